@@ -38,6 +38,7 @@ function(rcs_daemon target)
   if(JEMALLOC_FOUND)
     target_sources(${target} PRIVATE ${PROJECT_SOURCE_DIR}/src/tools/daemon/malloc_conf.cpp
       ${PROJECT_SOURCE_DIR}/src/tools/daemon/huge_pages.cpp)
+    target_compile_definitions(${target} PRIVATE RAFTCS_HUGE_PAGES)
     target_link_libraries(${target} PRIVATE PkgConfig::JEMALLOC)
   endif()
 endfunction()

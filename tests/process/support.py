@@ -10,6 +10,7 @@ import os
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import time
 
@@ -22,6 +23,7 @@ BUILD = os.path.abspath(BUILD)
 SERVER = os.path.join(BUILD, 'bin', 'raftcs-server')
 CLI = os.path.join(BUILD, 'bin', 'raftcs')
 PLUGINS = os.path.join(BUILD, 'plugins-out')
+LAST_LINES = 8
 # A test that is ended by force takes its servers along.
 WITH_US = ['setpriv', '--pdeathsig', 'KILL'] if shutil.which('setpriv') else []
 
@@ -198,7 +200,12 @@ class Cluster:
             raise
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, failure=None, *_):
+        if failure:  # their folder goes
+            for i, server in self.servers.items():
+                lines = server.text().splitlines() if server.process else []
+                print(f'--- the last words of server {i}', *lines[-LAST_LINES:], sep='\n',
+                      file=sys.stderr, flush=True)
         for server in self.servers.values():
             if server.running():
                 if server.paused:
@@ -220,6 +227,43 @@ class Cluster:
         return subprocess.Popen([CLI, '-e', self.endpoints, '--timeout', str(timeout_ms)] +
                                 [str(a) for a in arguments], stdin=subprocess.DEVNULL,
                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+
+    def must(self, *arguments, **keywords):
+        """What the command line prints; it has to succeed."""
+        result = self.cli(*arguments, **keywords)
+        if result.returncode != 0:
+            raise AssertionError(f'{arguments} ended with {result.returncode}: {result.stderr}')
+        return result.stdout
+
+    def add_service(self, name, kind, plugin):
+        """Of a plugin of the tests, which comes now. Not before the first services are made: a new
+        cluster would make this one too."""
+        wait_until(lambda: '"kv"' in self.cli('-o', 'json', 'service', 'list').stdout,
+                   'the first services')
+        path = os.path.join(self.plugins, plugin)
+        shutil.copy(os.path.join(BUILD, 'plugins-hostile', plugin), path + '.new')
+        os.rename(path + '.new', path)
+        self.must('service', 'create', name, kind)
+
+    def files_of(self, service, member):
+        """What a member tells of the state files of a service; nothing while it does not answer."""
+        nodes = json.loads(self.cli('-o', 'json', 'status').stdout or '{}').get('nodes', [])
+        return next((each.get('files', {}) for node in nodes if node.get('id') == member
+                     for each in node.get('services', []) if each['name'] == service), {})
+
+    def let_lead(self, member):
+        """To read its state: a client goes to the leader, also with queries that may be stale."""
+        told = []
+
+        def leads():
+            if self.leader() == member:
+                return True
+            told.append(self.cli('leader', 'transfer', member).stderr)
+            return False
+        try:
+            wait_until(leads, f'member {member} to lead')
+        except AssertionError as error:
+            raise AssertionError(f'{error}: {told[-1:]}') from None
 
     def load(self, counters, rate=200, window=16):
         return Load(self.endpoints, counters, rate, window)

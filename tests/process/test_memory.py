@@ -1,10 +1,14 @@
 #!/usr/bin/env python3
 """An idle node is small; one with much state has it on huge pages."""
+import os
 import re
 import time
 import unittest
 
 import support
+
+LATE_MAIN = os.path.join(support.BUILD, 'tests', 'process', 'late_main.so')
+LATE_S = 0.5  # more than any thread is made to wait by it
 
 
 class Memory(unittest.TestCase):
@@ -28,6 +32,31 @@ class Memory(unittest.TestCase):
                 self.assertLess(time.monotonic(), deadline, 'no huge pages')
                 load = cluster.cli('kv', 'load', '--verify-none', stdin=lines, timeout_ms=60000)
                 self.assertEqual(load.returncode, 0, load.stderr)
+
+
+class WhoLooksAtTheSize(unittest.TestCase):
+    """That thread opens a file. It must not come to read and close a descriptor of another."""
+
+    def cluster(self, redirection=''):
+        self.assertTrue(os.path.exists(LATE_MAIN))
+        cluster = support.Cluster(1, ['plugins.timeout_ms=10000'])
+        cluster.servers[1].arguments[:0] = [
+            'sh', '-c', f'LD_PRELOAD="$0" exec "$@" {redirection}', LATE_MAIN]
+        return cluster
+
+    def test_leaves_a_service_its_line_to_the_node(self):
+        with self.cluster() as cluster:
+            cluster.add_service('sum', 'org.test.sum', 'sum_1.so')
+            for total in ('1', '2', '3'):
+                self.assertEqual(cluster.must('call', 'sum', 1).strip(), total)
+                time.sleep(LATE_S)
+            self.assertNotIn('a new one runs', cluster.servers[1].text())
+
+    def test_leaves_no_standard_stream_closed(self):
+        with self.cluster('<&-') as cluster:
+            time.sleep(LATE_S)
+            self.assertEqual(os.readlink(f'/proc/{cluster.servers[1].process.pid}/fd/0'),
+                             '/dev/null')
 
 
 if __name__ == '__main__':

@@ -3,6 +3,8 @@
 // malloc_conf.cpp asks for huge pages. Each thread's part of the heap begins with one or two of
 // them, so an idle node would have 25 MiB more than it uses. A thread looks how large the program
 // is, and ends when it has allowed them.
+#include "daemon/huge_pages.hpp"
+
 #include <pthread.h>
 #include <signal.h>
 #include <sys/mman.h>
@@ -59,7 +61,9 @@ void* allow_when_large(void*) {
   return nullptr;
 }
 
-[[gnu::constructor]] void start_looking() {
+}  // namespace
+
+void tools::allow_huge_pages_when_large() {
   sigset_t all, before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);  // signals are for the program's own threads
@@ -70,5 +74,3 @@ void* allow_when_large(void*) {
     prctl(PR_SET_THP_DISABLE, 0, 0, 0, 0);
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
-
-}  // namespace

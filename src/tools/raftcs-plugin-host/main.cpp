@@ -19,6 +19,7 @@
 #include <fstream>
 #include <string>
 
+#include "daemon/huge_pages.hpp"
 #include "raftcs.h"
 
 namespace {
@@ -103,6 +104,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "it cannot be run: %s\n", std::strerror(errno));
     return kFailed;
   }
+  tools::allow_huge_pages_when_large();
   raftcs_error_t* error = nullptr;
   raftcs_plugin_serve(name_of_file(path), path, address, &error);
   std::fprintf(stderr, "%s\n", raftcs_error_text(error));

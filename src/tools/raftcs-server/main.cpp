@@ -21,6 +21,7 @@
 
 #include "common/api.hpp"
 #include "common/standard_streams.hpp"
+#include "daemon/huge_pages.hpp"
 #include "raftcs-server/end_on_signal.hpp"
 #include "raftcs-server/log.hpp"
 #include "raftcs-server/options.hpp"
@@ -228,6 +229,7 @@ int serve(const tools::ServerOptions& options) {
 
 int main(int argc, char** argv) {
   tools::occupy_standard_streams();
+  tools::allow_huge_pages_when_large();
   try {
     tools::ServerOptions options;
     int exit_code = tools::kDone;

@@ -73,6 +73,20 @@ build() {
   cmake --build --preset "$1" -j "$jobs" --target "${targets[@]}"
 }
 
+# tell_failures FILE: how the failed tests of a report ended, once more. Their output is thousands of
+# lines further up, and who keeps only a part of a run would not have it.
+tell_failures() {
+  python3 - "$1" <<'EOF'
+import sys
+from xml.etree import ElementTree
+failed = [t for t in ElementTree.parse(sys.argv[1]).iter('testcase') if t.get('status') == 'fail']
+for test in failed[:5]:
+    print('-- the end of', test.get('name'))
+    for line in (test.findtext('system-out') or '').splitlines()[-50:]:
+        print(line[:300])
+EOF
+}
+
 # run_tests REPORT PRESET CTEST_ARGUMENT...
 run_tests() {
   local report=$PWD/build/$1.tests.xml preset=$2 status=0
@@ -80,6 +94,7 @@ run_tests() {
   rm -f "$report"
   ctest --test-dir "build/$preset" --output-on-failure --no-tests=error --timeout 600 \
     --output-junit "$report" "$@" || status=$?
+  [ $status -eq 0 ] || tell_failures "$report"
   count "$report" $status
   return $status
 }

@@ -1,15 +1,11 @@
 #!/usr/bin/env python3
 """Queries of a service with its state in files run beside its commands: a long one holds up nobody
 and is ended, and each sees what was acknowledged before it."""
-import os
-import shutil
 import subprocess
 import unittest
 
 import support
-from support import wait_until
 
-PLUGIN = os.path.join(support.BUILD, 'plugins-hostile', 'queries.so')
 TIMEOUT_MS = 12000
 
 
@@ -17,11 +13,7 @@ class QueriesBeside(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(support.Cluster(3, (
             f'plugins.query_timeout_ms={TIMEOUT_MS}',)))
-        path = os.path.join(self.cluster.folder, 'plugins', 'new')
-        shutil.copy(PLUGIN, path)
-        os.rename(path, os.path.join(self.cluster.folder, 'plugins', 'queries.so'))
-        wait_until(lambda: self.cluster.cli('service', 'create', 'queries',
-                                            'org.test.queries').returncode == 0, 'the service')
+        self.cluster.add_service('queries', 'org.test.queries', 'queries.so')
 
     def call(self, *arguments):
         told = self.cluster.cli('call', 'queries', *arguments)

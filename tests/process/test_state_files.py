@@ -2,7 +2,6 @@
 """A service with its state in files has each record that was acknowledged: after kills, on a member
 whose files were lost, in a cluster made of a backup, and for the tools that read stored data."""
 import glob
-import json
 import os
 import shutil
 import signal
@@ -21,15 +20,6 @@ PLUGIN = os.path.join(support.BUILD, 'plugins-hostile', 'journal.so')
 
 SAMPLES = os.path.join(os.path.dirname(__file__), '..', 'released', 'state_files', '*.tar.xz')
 SAMPLE_RECORDS = 130
-
-
-def install(cluster):
-    """The plugin, and a service of it."""
-    path = os.path.join(cluster.folder, 'plugins', 'new')
-    shutil.copy(PLUGIN, path)
-    os.rename(path, os.path.join(cluster.folder, 'plugins', 'journal.so'))
-    wait_until(lambda: cluster.cli('service', 'create', 'journal',
-                                   'org.example.journal').returncode == 0, 'the service')
 
 
 class Released(unittest.TestCase):
@@ -70,7 +60,7 @@ class StateFiles(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(support.Cluster(3, (
             'snapshot.entries=40', 'snapshot.trailing_entries=10')))
-        install(self.cluster)
+        self.cluster.add_service('journal', 'org.example.journal', 'journal.so')
         self.count = 0
 
     def write(self, count):
@@ -85,6 +75,8 @@ class StateFiles(unittest.TestCase):
 
     def has_all(self, member):
         endpoint = f'127.0.0.1:{self.cluster.client_ports[member]}'
+        wait_until(lambda: self.told(member).get('bytes'), f'the files of member {member}')
+        self.cluster.let_lead(member)
         wait_until(lambda: self.read(self.count - 1, endpoint) == f'record {self.count - 1}',
                    f'record {self.count - 1} on {member}')
         for number in range(0, self.count, 7):
@@ -94,10 +86,7 @@ class StateFiles(unittest.TestCase):
         return glob.glob(os.path.join(self.cluster.folder, f'node-{member}', 'files-*'))
 
     def told(self, member):
-        """Of its state files."""
-        nodes = json.loads(self.cluster.cli('-o', 'json', 'status').stdout)['nodes']
-        services = next(node for node in nodes if node.get('id') == member)['services']
-        return next(each for each in services if each['name'] == 'journal').get('files', {})
+        return self.cluster.files_of('journal', member)
 
     def test_kills_and_lost_files(self):
         for member in (1, 2, 3):

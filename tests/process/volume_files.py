@@ -11,7 +11,6 @@ import argparse
 import collections
 import hashlib
 import os
-import shutil
 import sys
 import time
 
@@ -22,7 +21,6 @@ import support
 RECORD_BYTES = 256 * 1024
 IN_FLIGHT = 64
 WAIT_S = 600
-JOURNAL = os.path.join(support.BUILD, 'plugins-hostile', 'journal.so')
 
 
 def record(number):
@@ -74,18 +72,23 @@ class VolumeOfFiles:
 
     def compare(self, endpoint, step=1):
         with suite.raftcs.Client({'client.endpoints': endpoint}) as client:
-            last = str(self.written - 1).encode()
-            support.wait_until(lambda: client.query('journal', last, stale=True).app_code == 0,
-                               'the last record', WAIT_S)
-            for number in range(0, self.written, step):
-                found = client.query('journal', str(number).encode(), stale=True, timeout=WAIT_S)
+            for number in range(self.written - 1, -1, -step):
+                found = client.query('journal', str(number).encode(), timeout=WAIT_S)
                 if found.data != record(number):
                     raise AssertionError(f'record {number} at {endpoint} is another one')
 
+    def compare_member(self, member, step=1):
+        """Once its files have all records."""
+        endpoint = f'127.0.0.1:{self.cluster.client_ports[member]}'
+        support.wait_until(lambda: self.cluster.files_of('journal', member).get('bytes', 0)
+                           > self.written * RECORD_BYTES, f'the files of member {member}', WAIT_S)
+        self.cluster.let_lead(member)
+        self.compare(endpoint, step)
+
     def compare_all(self):  # files_memory_bytes is less than that
         self.cluster.converged()
-        for port in self.cluster.client_ports.values():
-            self.compare(f'127.0.0.1:{port}')
+        for member in self.cluster.servers:
+            self.compare_member(member)
 
     def restart_all(self):
         for server in self.cluster.servers.values():
@@ -109,7 +112,7 @@ class VolumeOfFiles:
             if name.startswith('files-'):
                 os.remove(os.path.join(self.cluster.folder, f'node-{lost}', name))
         self.cluster.servers[lost].start(WAIT_S)
-        self.compare(f'127.0.0.1:{self.cluster.client_ports[lost]}', step=7)
+        self.compare_member(lost, step=7)
 
     def restore(self):
         backup = os.path.join(self.cluster.folder, 'backup')
@@ -145,11 +148,7 @@ def main():
     parser.add_argument('--long', action='store_true', help='5 GiB')
     mebibytes = 5 * 1024 if parser.parse_args().long else 300
     with support.Cluster(3) as cluster:
-        new = os.path.join(cluster.folder, 'plugins', 'new')
-        shutil.copy(JOURNAL, new)
-        os.rename(new, os.path.join(cluster.folder, 'plugins', 'journal.so'))
-        create = ('service', 'create', 'journal', 'org.example.journal')
-        support.wait_until(lambda: cluster.cli(*create).returncode == 0, 'the service')
+        cluster.add_service('journal', 'org.example.journal', 'journal.so')
         VolumeOfFiles(cluster, mebibytes).run()
     return 0
 

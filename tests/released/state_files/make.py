@@ -21,7 +21,7 @@ SETTINGS = ('snapshot.entries=40', 'snapshot.trailing_entries=10', 'log.segment_
 
 def main(name):
     with support.Cluster(1, SETTINGS) as cluster:
-        test_state_files.install(cluster)
+        cluster.add_service('journal', 'org.example.journal', 'journal.so')
         for number in range(test_state_files.SAMPLE_RECORDS):
             cluster.cli('call', 'journal', f'record {number}').check_returncode()
         backup = os.path.join(cluster.folder, 'backup')

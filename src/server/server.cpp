@@ -43,7 +43,7 @@ namespace {
 constexpr DurationNs kJoinPatienceNs = 20 * kNsPerSecond;
 constexpr int kWorkerRetryMs = 500;            // a full disk, a missing plugin
 constexpr int kApartRetryMs = 2000;            // each try starts a process
-constexpr DurationNs kTellNs = 50 * kNsPerMs;  // results of the apply lane are told so often
+constexpr DurationNs kTellNs = 50 * kNsPerMs;  // results of state machines are told so often
 
 // `asked`: where to listen, `setting`: what others are to be told, if anything.
 Listening listening(const net::Listener& socket, const std::string& asked,
@@ -297,8 +297,8 @@ void RealServer::start_service_lanes() {
   apply_lane_->set_pace([this] { return end_lanes_ || sys::mono_now() >= tell_at_; },
                         [this] { return end_lanes_.load(); });
   snapshot_lane_ = std::make_unique<SnapshotLane>(*dir_, *fs_, options_.data_dir);
-  aparts_ = std::make_unique<ApartLanes>(
-      ApartLanes::Around{options_, *dir_, *fs_, plugins_, outbox_, end_lanes_, kApartRetryMs});
+  aparts_ = std::make_unique<ApartLanes>(ApartLanes::Around{
+      options_, *dir_, *fs_, plugins_, outbox_, end_lanes_, kApartRetryMs, kTellNs});
   apply_worker_ = std::make_unique<Worker<ApplyJob>>(
       "rcs-apply", kWorkerRetryMs, false, [this](std::vector<ApplyJob>* jobs) { run_apply(jobs); },
       [this] {

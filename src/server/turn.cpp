@@ -24,6 +24,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
           std::string("a check of raftcs itself failed: ") + first_check_failure()});
   if (node_.can_take_part()) {
     roles_changed(now);  // before batches are proposed in a role that has ended
+    sessions_.requests.tell_doubts();
     sessions_.propose(now);
     begin_read_round(now);
     run_raft(now);

@@ -181,5 +181,32 @@ class Aparts(suite.Suite):
         self.mended(7)
 
 
+class CatchingUp(suite.Suite):
+    def test_its_work_after_a_start_takes_longer_than_it_may_be_silent(self):
+        """It gets on all the while: no client is left in doubt, and nobody says that it stands."""
+        self.cluster.add_service('sum', 'org.test.trouble', 'trouble.so')
+        client, leader, slow = self.connected(), self.leader(), []
+        for _ in range(7):  # 2 s each, and in entries of their own
+            before = self.status(leader)['commit']
+            slow.append(client.start_submit('sum', b'slow', timeout=120))
+            wait_for(lambda at=before: self.status(leader)['commit'] > at, 'its entry')
+        for server in self.servers.values():
+            server.kill()
+        for server in self.servers.values():
+            server.start()
+        load = Load(self.connected(), 'brings the time into the log')
+        load.start()
+        self.addCleanup(load.enough.set)
+        other, added = self.connected(), []
+        for _ in range(28):
+            added.append(other.start_submit('sum', b'1', timeout=120))
+            time.sleep(0.5)
+        self.assertEqual([int(each.result().data) for each in added], list(range(1, 29)))
+        self.assertEqual([each.result().app_code for each in slow], [0] * 7)
+        load.finish()
+        for server in self.servers.values():
+            self.assertNotIn('cannot go on', server.text())
+
+
 if __name__ == '__main__':
     unittest.main(verbosity=2)

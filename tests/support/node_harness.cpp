@@ -221,7 +221,14 @@ bool NodeHarness::run_aparts(Machine& m) {
   for (auto& [service, apart] : m.aparts) {
     if (apart.jobs.empty() || now_ < apart.retry_at) continue;
     server::ApplyDone done;
+    const Index before = apart.lane->machine().applied();
+    const auto has_applied = [&, lane = apart.lane.get()] {
+      return m.apart_takes > 0 && lane->machine().applied() > before;
+    };
+    apart.lane->set_pace(has_applied, nullptr);
     apart.lane->run(&apart.jobs, &done);
+    apart.lane->set_pace(nullptr, nullptr);
+    if (has_applied()) apart.retry_at = now_ + m.apart_takes;
     if (!done.halted.is_ok()) apart.retry_at = now_ + kLaneRetryNs;
     m.node->apart_done(service, std::move(done), now_);
     return true;  // what it brings about may end lanes

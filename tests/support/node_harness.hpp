@@ -68,6 +68,8 @@ class NodeHarness {
     at(id).log_takes = takes;
   }  // each run of the lane
   void hold_apply(uint64_t id, bool on = true);
+  // Each entry takes its services apart so long.
+  void slow_aparts(uint64_t id, DurationNs takes) { at(id).apart_takes = takes; }
   size_t held_apply_jobs(uint64_t id) { return at(id).apply_jobs.size(); }
   uint64_t peer_frames(uint64_t id) { return at(id).peer_frames; }  // that it has sent, to anybody
   uint64_t peer_bytes(uint64_t id) { return at(id).peer_bytes; }    // likewise
@@ -92,7 +94,7 @@ class NodeHarness {
   struct Machine : NodeProcess {
     std::map<NodeId, std::string> routes;  // where it sends to whom
     Mono log_retry_at, apply_retry_at;
-    DurationNs log_takes = 0;
+    DurationNs log_takes = 0, apart_takes = 0;
     bool log_works = false;  // until log_retry_at
     bool hold_log = false, hold_apply = false, isolated = false, stopped = false;
     uint64_t peer_frames = 0, peer_bytes = 0;

@@ -102,12 +102,8 @@ bool ApplyLane::take_files(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   }
   *jobs = std::move(rest);
   if (!files_) return false;
+  // Without figures: each change of these words is logged. The status tells how far they are.
   out->halted = {RAFTCS_ERR_BUSY, "its state files come from another member"};
-  if (!out->files_taken.empty() && out->files_taken.back().bytes_all > 0)
-    out->halted = {RAFTCS_ERR_BUSY,
-                   out->halted.text() + ": " + std::to_string(out->files_taken.back().bytes >> 20) +
-                       " MiB have come, of " +
-                       std::to_string(out->files_taken.back().bytes_all >> 20) + " at most"};
   refuse_queries(jobs, out);
   jobs->clear();
   out->epoch = epoch_;

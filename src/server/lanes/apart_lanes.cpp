@@ -13,8 +13,9 @@ void ApartLanes::begin(ServiceNum service, Apart* apart) {
   apart->lane = std::make_unique<ApplyLane>(around_.dir, around_.plugins.registry().apart(),
                                             rsm::Limits{}, options.lane_bounds, service, around_.fs,
                                             options.data_dir, files);
-  const auto ends = [this] { return around_.ends.load(); };
-  apart->lane->set_pace(ends, ends);
+  // Long work is told of in parts: a lane that says nothing is taken for one that hangs.
+  apart->lane->set_pace([this, apart] { return around_.ends || sys::mono_now() >= apart->tell_at; },
+                        [this] { return around_.ends.load(); });
   apart->queries = std::make_unique<QueryThreads>(
       options.lane_bounds.query_threads,
       [this, service, apart](std::vector<ReadBeside>&& queries, const auto& is_over) {
@@ -22,8 +23,7 @@ void ApartLanes::begin(ServiceNum service, Apart* apart) {
       });
   apart->worker = std::make_unique<Worker<ApplyJob>>(
       "rcs-service", around_.retry_ms, false,
-      [this, service, lane = apart->lane.get(), queries = apart->queries.get()](
-          std::vector<ApplyJob>* todo) { run(service, *lane, *queries, todo); });
+      [this, service, apart](std::vector<ApplyJob>* todo) { run(service, *apart, todo); });
 }
 
 void ApartLanes::post(std::vector<NodeEffects::ApartJob>&& jobs) {
@@ -48,14 +48,14 @@ bool ApartLanes::post_query(ServiceNum service, QueryItem& item) {
   return true;
 }
 
-void ApartLanes::run(ServiceNum service, ApplyLane& lane, QueryThreads& queries,
-                     std::vector<ApplyJob>* jobs) {
+void ApartLanes::run(ServiceNum service, Apart& apart, std::vector<ApplyJob>* jobs) {
   for (bool halted = false; !jobs->empty() && !halted && !around_.ends;) {
     ApplyDone done;
     const Mono begun = sys::mono_now();
-    lane.run(jobs, &done);
+    apart.tell_at = begun + around_.tell_ns;
+    apart.lane->run(jobs, &done);
     done.took_ns = sys::mono_now() - begun;
-    if (!done.reads_beside.empty()) queries.post(std::exchange(done.reads_beside, {}));
+    if (!done.reads_beside.empty()) apart.queries->post(std::exchange(done.reads_beside, {}));
     halted = !done.halted.is_ok();
     if (halted) around_.plugins.look_again();
     around_.outbox.post([&](Handed& o) { o.apart.emplace_back(service, std::move(done)); });

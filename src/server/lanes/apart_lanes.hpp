@@ -29,6 +29,7 @@ class ApartLanes {
     Outbox& outbox;
     const std::atomic<bool>& ends;  // nobody waits for what is not done
     int retry_ms;                   // where a service stands
+    DurationNs tell_ns;             // what a lane has done is told so often
   };
   explicit ApartLanes(const Around& around) : around_(around) {}
 
@@ -43,6 +44,7 @@ class ApartLanes {
 
  private:
   struct Apart {  // of one service; its thread ends first
+    Mono tell_at;  // of its thread: the run at hand ends then
     std::unique_ptr<ApplyLane> lane;
     std::unique_ptr<QueryThreads> queries;
     std::unique_ptr<Worker<ApplyJob>> worker;
@@ -50,7 +52,7 @@ class ApartLanes {
     bool is_over = false;  // ... and its lane has nothing more to do
   };
   void begin(ServiceNum service, Apart* apart);
-  void run(ServiceNum service, ApplyLane& lane, QueryThreads& queries, std::vector<ApplyJob>* jobs);
+  void run(ServiceNum service, Apart& apart, std::vector<ApplyJob>* jobs);
   void run_queries(ServiceNum service, const Apart& apart, std::vector<ReadBeside>&& jobs,
                    const std::atomic<bool>& is_over);
 

@@ -21,6 +21,9 @@ namespace {
 constexpr uint64_t kBacklogs = 4;                    // of a state machine that stands
 constexpr size_t kTakenMax = 100'000;                // answers to compare with later
 constexpr DurationNs kNoSignNs = 10 * kNsPerSecond;  // with work and without a sign
+// Work that is older makes new commands wait. Well below rsm::kStandsAfterNs, from which on the log
+// refuses them: the oldest one may have waited for another leader before.
+constexpr DurationNs kBehindNs = 3 * kNsPerSecond;
 
 template <class T>
 std::pair<Index, uint32_t> place_of(const T& answers) {
@@ -72,6 +75,7 @@ void Aparts::begin(const rsm::Beginning& from, Mono now) {
 // Its process ends, and queries that wait are answered.
 void Aparts::end(ServiceNum service) {
   node_.state_files.erase(service);
+  node_.catching_up.erase(service);
   node_.out.apart.push_back({service, ApplyBase{}});
   node_.out.apart_ended.push_back(service);
 }
@@ -80,10 +84,10 @@ void Aparts::give(ServiceNum service, Copy& copy, std::vector<raft::Entry> work,
   if (work.empty()) return;
   if (copy.is_idle()) copy.worked_at = now;
   copy.given = work.back().index;
+  copy.to_do.emplace_back(copy.given, now);
   for (const raft::Entry& entry : work) copy.work_bytes += entry.payload.size();
   copy.entries += work.size();
   node_.out.apart.push_back({service, ApplyEntries{std::move(work)}});
-  look_at_ = std::min(look_at_, now + kNoSignNs);
 }
 
 void Aparts::applied(const ApplyDone& done, Mono now) {
@@ -112,7 +116,7 @@ void Aparts::applied(const ApplyDone& done, Mono now) {
   for (const rsm::Beginning& each : done.beginnings)
     if (copies_.contains(each.service)) begin(each, now);
   ask(done.apart_queries);
-  tell();
+  look(now);
 }
 
 void Aparts::ask(const std::vector<QueryItem>& items) {
@@ -147,11 +151,13 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
   Copy& copy = it->second;
   if (done.applied > copy.applied || done.halted.is_ok()) copy.worked_at = now;
   copy.applied = std::max(copy.applied, done.applied);
+  while (!copy.to_do.empty() && copy.to_do.front().first <= copy.applied) copy.to_do.pop_front();
   copy.spent += done.took_ns;
   copy.next_timer = done.next_timer;
   copy.wants_presence = done.wants_presence;
   for (rsm::Answers& answers : done.answers) made(service, copy, std::move(answers));
   if (copy.trouble.code() != RAFTCS_ERR_VERSION_MISMATCH) copy.trouble = done.halted;
+  copy.lacks_files = done.files_lost != files::Lost::no;
   copy.changed_bytes = done.files.changed_bytes;
   node_.state_files[service] = done.files;
   if (done.save) {
@@ -160,7 +166,7 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
   }
   if (!done.save_failed.is_ok()) not_saved(service, copy, done.save_failed);
   save_if_due(service, copy);
-  tell();
+  look(now);
 }
 
 void Aparts::made(ServiceNum service, Copy& copy, rsm::Answers&& answers) {
@@ -391,29 +397,46 @@ void Aparts::add_times(std::map<std::string, DurationNs>* times) const {
 }
 
 void Aparts::tick(Mono now) {
-  look_at_ = Mono::never();
-  for (auto& [service, copy] : copies_) {
-    if (copy.is_idle()) continue;
-    look_at_ = now + kNoSignNs;
-    if (copy.trouble.is_ok() && now - copy.worked_at >= kNoSignNs)
+  for (auto& [service, copy] : copies_)
+    if (!copy.is_idle() && copy.trouble.is_ok() && now - copy.worked_at >= kNoSignNs)
       copy.trouble = {RAFTCS_ERR_PLUGIN_FAILED,
                       "it has not come back for " + std::to_string(kNoSignNs / kNsPerSecond) +
                           " s from entry " + to_string(copy.applied.next()) + " or behind"};
+  look(now);
+}
+
+// Which copies are catching up, and when time alone may change what is said of them.
+void Aparts::look(Mono now) {
+  look_at_ = Mono::never();
+  for (const auto& [service, copy] : copies_) {
+    const bool works = !copy.to_do.empty() && copy.trouble.is_ok();
+    const Mono behind_at = works ? copy.to_do.front().second + kBehindNs : Mono::never();
+    if (now >= behind_at) {
+      node_.catching_up.insert(service);
+    } else {
+      node_.catching_up.erase(service);
+      look_at_ = std::min(look_at_, behind_at);
+    }
+    if (works) look_at_ = std::min(look_at_, copy.worked_at + kNoSignNs);
   }
   tell();
+}
+
+std::string Aparts::advice(const Copy& copy) const {
+  if (copy.trouble.code() == RAFTCS_ERR_BUSY) return {};  // its files come: there is nothing to do
+  if (!copy.lacks_files)
+    return ". Rename a file of its plugin that can over the old one; it is tried again";
+  return node_.is_alone() ? ". No other member has its state files: restore a backup"
+                          : ". Other members are asked for its state files";
 }
 
 void Aparts::tell() {
   Status worst;
   for (const auto& [service, copy] : copies_) {
     if (copy.trouble.is_ok()) continue;
-    worst = {copy.trouble.code(),
-             "service '" + name_of(service) +
-                 "' cannot go on here, and all others do: " + copy.trouble.text()};
-    if (copy.trouble.code() != RAFTCS_ERR_BUSY)  // its files come, and nobody need do anything
-      worst = {worst.code(),
-               worst.text() +
-                   ". Rename a file of its plugin that can over the old one; it is tried again"};
+    worst = {copy.trouble.code(), "service '" + name_of(service) +
+                                      "' cannot go on here, and all others do: " +
+                                      copy.trouble.text() + advice(copy)};
     break;
   }
   if (worst.text() == node_.why(Trouble::service).text()) return;

@@ -4,6 +4,7 @@
 
 #include <deque>
 #include <map>
+#include <utility>
 #include <vector>
 
 #include "server/core/node_state.hpp"
@@ -80,8 +81,10 @@ class Aparts {
     LogTime next_timer = LogTime::never();
     bool wants_presence = false;
     Status trouble;
+    bool lacks_files = false;   // that is the trouble
     bool begins_again = false;  // soon: what it has done counts no more
     Mono worked_at;
+    std::deque<std::pair<Index, Mono>> to_do;  // its work, up to which entry and since when
     DurationNs spent = 0;
     uint64_t plugin_mark = 0;  // 0: its answers were compared, or it has none
     bool is_idle() const { return applied >= given; }
@@ -96,7 +99,9 @@ class Aparts {
                const rsm::AnswersTaken& taken);
   void save_if_due(ServiceNum service, Copy& copy);
   void not_saved(ServiceNum service, Copy& copy, const Status& why);
+  void look(Mono now);
   void tell();
+  std::string advice(const Copy& copy) const;
   std::string name_of(ServiceNum service) const;
   std::string type_of(ServiceNum service) const;
   PluginFile file_of(const std::string& type) const;

@@ -18,6 +18,9 @@ constexpr const char* kNoSpaceText =
     "the disks of the cluster are nearly full: commands are refused until there is space, queries "
     "are answered. Free some where 'health' of 'raftcs status' says so";
 
+constexpr const char* kInDoubtText =
+    "the service does not go on at the moment: the command may still be applied";
+
 const char* busy_text(Verdict verdict) {
   switch (verdict) {
     case Verdict::share:
@@ -46,8 +49,7 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
     clients_.send(c, wire::RequestError{m.channel, m.id, status, retry_after_ms, text});
   };
   const auto not_now = [&](const Decision& why) {
-    refuse(RAFTCS_ERR_BUSY, why.retry_after_ms,
-           why.accepted() ? "a new cluster is making the service" : busy_text(why.verdict));
+    refuse(RAFTCS_ERR_BUSY, why.retry_after_ms, why_not_now(why));
     s.order.refused(m.id);
     s.refused_for = why.verdict;
   };
@@ -68,8 +70,11 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   // Where services have come and gone, the command may have run in one of this name: the log knows.
   if (service == node_.services.end() && !node_.services_changed)
     return refuse(RAFTCS_ERR_NOT_FOUND, 0, no_service(m.service));
-  // One that was applied is let through: its answer is there.
-  if (m.id > s.highest_request && !node_.majority_has_space(now)) {
+  const ServiceNum num = service == node_.services.end() ? ServiceNum() : service->second.num;
+  const bool is_new = m.id > s.highest_request;  // else it is let through: its answer is there
+  // The log may come to take such a service for one that stands, and refuse the command for good.
+  if (is_new && node_.catching_up.contains(num)) return not_now({Verdict::accepted, kRetrySoonMs});
+  if (is_new && !node_.majority_has_space(now)) {
     ++node_.counters.no_space;
     return refuse(RAFTCS_ERR_NO_SPACE, 0, kNoSpaceText);
   }
@@ -79,11 +84,17 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   s.order.accepted(m.id);
   ++s.inflight;
   s.last_logged = now;
-  const ServiceNum num = service == node_.services.end() ? ServiceNum() : service->second.num;
   if (name == nullptr)
     proposals_.add_command(s.num, m, num);
   else
     proposals_.add(rsm::Command{s.num, m.id, m.lowest_pending, num, m.payload, name});
+}
+
+const char* Requests::why_not_now(const Decision& decision) const {
+  if (!decision.accepted()) return busy_text(decision.verdict);
+  return node_.first_services.empty() && node_.first_apart.empty()
+             ? "a service that the session uses is catching up with earlier commands"
+             : "a new cluster is making the service";
 }
 
 Status Requests::check_name(const rsm::CommandName& name) const {
@@ -258,6 +269,10 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
     Session& s = *found;
     if (r.kind == rsm::ReplyKind::applied || r.kind == rsm::ReplyKind::duplicate)
       s.highest_request = std::max(s.highest_request, r.id);
+    if (r.kind == rsm::ReplyKind::in_doubt && node_.leads())
+      doubts_.emplace(r.session, r.id);
+    else if (!doubts_.empty())
+      doubts_.erase({r.session, r.id});
     if (!s.bound) continue;
     Connection* conn = clients_.find(s.conn);
     if (conn == nullptr) continue;
@@ -292,9 +307,7 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
         error.text = "the service does not go on at the moment: the command is not applied";
         break;
       case rsm::ReplyKind::in_doubt:
-        error.status = RAFTCS_ERR_EVICTED;
-        error.text = "the service does not go on at the moment: the command may still be applied";
-        break;
+        continue;  // see tell_doubts
       case rsm::ReplyKind::name_misuse:
         error.status = RAFTCS_ERR_MISUSE;
         error.text = "another command had this name";
@@ -313,6 +326,19 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
     }
     clients_.send(c, error);
   }
+}
+
+void Requests::send_doubts() {
+  for (const auto& [session, id] : std::exchange(doubts_, {})) {
+    const Session* s = sessions_.find(session);
+    Connection* conn = s != nullptr && s->bound ? clients_.find(s->conn) : nullptr;
+    if (conn == nullptr) continue;  // it asks again when it is back
+    clients_.send(*conn, wire::RequestError{s->channel, id, RAFTCS_ERR_EVICTED, 0, kInDoubtText});
+  }
+}
+
+void Requests::forget_doubts(SessionNum session) {
+  doubts_.erase(doubts_.lower_bound({session, {}}), doubts_.lower_bound({session.next(), {}}));
 }
 
 void Requests::answer_queries(std::vector<QueryDone>& queries) {

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <map>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "server/members/leadership_transfer.hpp"
@@ -33,6 +35,15 @@ class Requests {
   void answer_replies(std::vector<rsm::Reply>& replies);
   void answer_queries(std::vector<QueryDone>& queries);
 
+  // The log takes a service apart for one that stands when a command has waited for long. It may
+  // only be slow, or run its work again after a start. So clients hear that their commands are in
+  // doubt only when a service cannot go on here; else the answers come.
+  void tell_doubts() {
+    if (!doubts_.empty() && node_.has(Trouble::service)) send_doubts();
+  }
+  void forget_doubts(SessionNum session);
+  void forget_doubts() { doubts_.clear(); }
+
   // Linearizable queries wait for a read round.
   bool want_round() const { return !reads_.empty(); }
   void round_begins(uint64_t token);
@@ -57,6 +68,8 @@ class Requests {
   bool sees_enough(const wire::Query& m) const;
   void ask_leader(QueryItem&& item, const std::string& service, Mono now);
   bool knows_services() const;
+  void send_doubts();
+  const char* why_not_now(const Decision& decision) const;
   Status check_name(const rsm::CommandName& name) const;
   // Why a request is refused, for people.
   std::string too_large(size_t bytes) const;
@@ -78,6 +91,7 @@ class Requests {
   const Index log_at_start_;
   std::vector<QueryItem> reads_;       // for the next round
   std::map<uint64_t, Round> waiting_;  // by token
+  std::set<std::pair<SessionNum, RequestId>> doubts_;  // that are not told
 };
 
 }  // namespace raftcs::server

@@ -63,6 +63,7 @@ void Sessions::lost_leadership() {
   opening.refuse_creates();
   opening.refuse_takeovers();
   requests.refuse_reads();
+  requests.forget_doubts();
   opening.refuse_continues();
   pushes.drop_acks();
   timers.lost();
@@ -84,7 +85,10 @@ void Sessions::applied(ApplyDone& done, Mono now) {
   requests.answer_replies(done.output.replies);
   for (auto& push : done.output.pushes) pushes.deliver(push);
   for (auto& fetched : done.pushes_fetched) pushes.fetched(fetched);
-  for (const auto& ended : done.output.sessions_ended) opening.ended(ended);
+  for (const auto& ended : done.output.sessions_ended) {
+    requests.forget_doubts(ended.num);
+    opening.ended(ended);
+  }
   for (const auto& change : done.output.presence) timers.presence_changed(change);
 }
 

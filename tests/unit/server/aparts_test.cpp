@@ -181,6 +181,90 @@ TEST_F(ApartsTest, OneThatStandsForLongSaysSoToItsClients) {  // kStandsAfterNs
   EXPECT_EQ(answer(3), "bad;c;");
 }
 
+class SlowApartsTest : public ApartsTest {
+ protected:
+  void slow_down(DurationNs each_entry) {
+    for (uint64_t id = 1; id <= 3; ++id) c_.slow_aparts(id, each_entry);
+  }
+  // As the client library does it: gives the first answer that is not BUSY.
+  std::string insist(uint64_t id, const std::string& note) {
+    const std::string busy = "status " + std::to_string(RAFTCS_ERR_BUSY);
+    std::string found = busy;
+    for (const Mono until = c_.now() + 60 * kNsPerSecond; c_.now() < until;) {
+      if (found == busy) {
+        client_->clear();
+        ask(id, note);
+      }
+      c_.run(200 * kMs);
+      found = answer(id);
+      if (found != busy && found != "nothing") break;
+    }
+    return found;
+  }
+};
+
+TEST_F(SlowApartsTest, OneThatGetsOnAnswersHoweverLongItTakes) {
+  slow_down(4 * kNsPerSecond);
+  for (uint64_t id = 1; id <= 6; ++id) ask(id, "a");
+  for (int i = 0; i < 25; ++i) {
+    c_.run(kNsPerSecond);
+    EXPECT_TRUE(others_go_on());  // these bring the time into the log
+    EXPECT_EQ(status(leader_)["health"], "ok");
+  }
+  EXPECT_EQ(answer(6), "a;a;a;a;a;a;");
+  EXPECT_TRUE(client_->all<wire::RequestError>().empty());
+}
+
+TEST_F(SlowApartsTest, NewCommandsWaitWhileItCatchesUp) {  // kBehindNs
+  slow_down(4 * kNsPerSecond);
+  for (uint64_t id = 1; id <= 6; ++id) ask(id, "a");
+  for (int i = 0; i < 12; ++i) {
+    c_.run(kNsPerSecond);
+    EXPECT_TRUE(others_go_on());
+  }
+  client_->clear();
+  ask(1, "a");
+  EXPECT_EQ(answer(1), "a;") << "what has an answer does not wait";
+  ask(++ledger_id_, "b");
+  const auto refusal = client_->last<wire::RequestError>();
+  ASSERT_TRUE(refusal);
+  EXPECT_EQ(refusal->status, RAFTCS_ERR_BUSY);
+  EXPECT_NE(refusal->text.find("catching up"), std::string::npos) << refusal->text;
+  EXPECT_EQ(insist(ledger_id_, "b"), "a;a;a;a;a;a;b;");
+}
+
+TEST_F(SlowApartsTest, DoubtsAreToldWhenItGetsOnNoMore) {
+  slow_down(4 * kNsPerSecond);
+  for (uint64_t id = 1; id <= 4; ++id) ask(id, "a");
+  ask(5, "bad");
+  broken = true;
+  for (int i = 0; i < 13; ++i) {
+    c_.run(kNsPerSecond);
+    EXPECT_TRUE(others_go_on());
+  }
+  EXPECT_EQ(answer(5), "nothing");
+  c_.run(4 * kNsPerSecond);
+  EXPECT_EQ(answer(4), "a;a;a;a;");
+  EXPECT_EQ(answer(5), "status " + std::to_string(RAFTCS_ERR_EVICTED));
+  EXPECT_EQ(client_->all<wire::RequestError>().size(), 1u) << "not of what has its answer by now";
+}
+
+TEST_F(SlowApartsTest, OneThatHangsIsFoundOutAfterTenSeconds) {  // kNoSignNs
+  ask(1, "a");
+  c_.run(4 * kNsPerSecond);
+  slow_down(600 * kNsPerSecond);
+  ask(2, "b");
+  ask(3, "c");
+  c_.run(9 * kNsPerSecond);
+  EXPECT_EQ(status(leader_)["health"], "ok");
+  c_.run(kNsPerSecond + 100 * kMs);
+  EXPECT_TRUE(others_go_on());
+  EXPECT_NE(status(leader_)["health"].get<std::string>().find("has not come back for 10 s"),
+            std::string::npos);
+  EXPECT_EQ(answer(3), "status " + std::to_string(RAFTCS_ERR_EVICTED));
+  EXPECT_EQ(insist(4, "d"), "status " + std::to_string(RAFTCS_ERR_PLUGIN_FAILED));
+}
+
 TEST_F(ApartsTest, WhatItCannotRunIsRefusedOnAllMembers) {
   ask(1, "a");
   broken = true;

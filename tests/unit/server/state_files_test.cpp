@@ -48,6 +48,23 @@ TEST_F(StateFilesTest, ComeFromAnotherMemberWhereTheyAreGoneOrDamaged) {
   expect_all_the_same();
 }
 
+TEST_F(StateFilesTest, ThatAreGoneAreToldOfInFewLinesAndWithoutBlamingThePlugin) {
+  note(450);  // several parts
+  snapshots();
+  const uint64_t lost = follower();
+  c().kill(lost);
+  for (const std::string& name : file_names(lost))
+    ASSERT_TRUE(c().disk(lost).remove("/data/" + name).is_ok());
+  c().start(lost);
+  expect_all_the_same();
+  std::vector<std::string> told;
+  for (const std::string& line : c().lines(lost))
+    if (line.starts_with("service 'apart' cannot go on")) told.push_back(line);
+  ASSERT_EQ(told.size(), 2u) << testing::PrintToString(told);
+  EXPECT_TRUE(told[0].ends_with("Other members are asked for its state files")) << told[0];
+  EXPECT_TRUE(told[1].ends_with("its state files come from another member")) << told[1];
+}
+
 TEST_F(StateFilesTest, ComeToWhoWasAwayAndToWhoIsNew) {
   note(10);
   snapshots();

@@ -43,7 +43,7 @@ class ApartLanes {
   void stop();  // and waits
 
  private:
-  struct Apart {  // of one service; its thread ends first
+  struct Apart {   // of one service; its thread ends first
     Mono tell_at;  // of its thread: the run at hand ends then
     std::unique_ptr<ApplyLane> lane;
     std::unique_ptr<QueryThreads> queries;

@@ -434,9 +434,9 @@ void Aparts::tell() {
   Status worst;
   for (const auto& [service, copy] : copies_) {
     if (copy.trouble.is_ok()) continue;
-    worst = {copy.trouble.code(), "service '" + name_of(service) +
-                                      "' cannot go on here, and all others do: " +
-                                      copy.trouble.text() + advice(copy)};
+    worst = {copy.trouble.code(),
+             "service '" + name_of(service) +
+                 "' cannot go on here, and all others do: " + copy.trouble.text() + advice(copy)};
     break;
   }
   if (worst.text() == node_.why(Trouble::service).text()) return;

@@ -89,8 +89,8 @@ class Requests {
   Proposals& proposals_;
   Admission& admission_;
   const Index log_at_start_;
-  std::vector<QueryItem> reads_;       // for the next round
-  std::map<uint64_t, Round> waiting_;  // by token
+  std::vector<QueryItem> reads_;                       // for the next round
+  std::map<uint64_t, Round> waiting_;                  // by token
   std::set<std::pair<SessionNum, RequestId>> doubts_;  // that are not told
 };
 

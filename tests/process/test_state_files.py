@@ -70,8 +70,9 @@ class StateFiles(unittest.TestCase):
             self.count += 1
 
     def read(self, number, endpoints=None):
-        return cli('-e', endpoints or self.cluster.endpoints, 'call', 'journal', '--query',
-                   '--stale', number).stdout.strip()
+        told = cli('-e', endpoints or self.cluster.endpoints, 'call', 'journal', '--query',
+                   '--stale', number)
+        return told.stdout.strip() or told.stderr
 
     def has_all(self, member):
         endpoint = f'127.0.0.1:{self.cluster.client_ports[member]}'

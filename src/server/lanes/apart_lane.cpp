@@ -126,9 +126,11 @@ void ApplyLane::refuse_queries(std::vector<ApplyJob>* jobs, ApplyDone* out) {
     if (queries == nullptr) return false;
     for (QueryItem& item : queries->items) {
       rsm::QueryResult result;
-      result.status = out->halted.is_ok()
-                          ? Status(RAFTCS_ERR_BUSY, "the service begins anew; ask again")
-                          : Status(RAFTCS_ERR_PLUGIN_FAILED, out->halted.text());
+      result.status = out->halted;
+      if (out->halted.is_ok())
+        result.status = {RAFTCS_ERR_BUSY, "the service begins anew; ask again"};
+      else if (out->halted.code() != RAFTCS_ERR_BUSY)  // else its files come
+        result.status = {RAFTCS_ERR_PLUGIN_FAILED, out->halted.text()};
       out->queries.push_back({std::move(item), std::move(result), {}});
     }
     return true;

@@ -146,6 +146,10 @@ void Aparts::ask_at_once() {
 // --- answers ------------------------------------------------------------------------------------
 
 void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
+  if (done.files_lost != files::Lost::no && !node_.is_alone())  // they come, or another one leads
+    for (QueryDone& query : done.queries)
+      if (!query.result.status.is_ok())
+        query.result.status = {RAFTCS_ERR_BUSY, query.result.status.text()};
   const auto it = copies_.find(service);
   if (it == copies_.end() || it->second.epoch != done.epoch) return;
   Copy& copy = it->second;

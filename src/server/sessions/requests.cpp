@@ -348,7 +348,8 @@ void Requests::answer_queries(std::vector<QueryDone>& queries) {
       refuse_accepted(q.item, RAFTCS_ERR_NO_LEADER);
       continue;
     }
-    if (q.item.elsewhere && q.result.status.code() == RAFTCS_ERR_PLUGIN_FAILED) {
+    const raftcs_status_t code = q.result.status.code();
+    if (q.item.elsewhere && (code == RAFTCS_ERR_PLUGIN_FAILED || code == RAFTCS_ERR_BUSY)) {
       refuse_accepted(q.item, RAFTCS_ERR_NOT_LEADER);
       continue;
     }

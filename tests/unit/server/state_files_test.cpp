@@ -65,6 +65,27 @@ TEST_F(StateFilesTest, ThatAreGoneAreToldOfInFewLinesAndWithoutBlamingThePlugin)
   EXPECT_TRUE(told[1].ends_with("its state files come from another member")) << told[1];
 }
 
+// The client library asks again then, here or elsewhere.
+TEST_F(StateFilesTest, ThatAreOnTheirWayMakeQueriesWaitAndNotFail) {
+  note(450);
+  snapshots();
+  const uint64_t lost = follower();
+  c().kill(lost);
+  for (const std::string& name : file_names(lost))
+    ASSERT_TRUE(c().disk(lost).remove("/data/" + name).is_ok());
+  c().start(lost);
+  TestClient client(c(), lost);
+  std::set<raftcs_status_t> statuses;
+  for (uint64_t i = 1; i <= 10'000 && !statuses.contains(RAFTCS_OK); ++i) {
+    client.send(wire::Query{0, i, "apart", {}, wire::Consistency::stale});
+    c().run(kMs);
+    for (const auto& response : client.all<wire::QueryResponse>()) statuses.insert(response.status);
+    client.clear();
+  }
+  statuses.erase(RAFTCS_ERR_NO_LEADER);  // before it knows its services
+  EXPECT_EQ(statuses, (std::set<raftcs_status_t>{RAFTCS_ERR_BUSY, RAFTCS_OK}));
+}
+
 TEST_F(StateFilesTest, ComeToWhoWasAwayAndToWhoIsNew) {
   note(10);
   snapshots();

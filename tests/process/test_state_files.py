@@ -140,6 +140,10 @@ class StateFiles(unittest.TestCase):
         self.count += 1
         self.write(90)  # then what it has changed is merged
         wait_until(lambda: self.told(2).get('merges'), 'a merge that the other process tells of')
+        self.cluster.let_lead(2)
+        for _ in range(2):  # a snapshot may take the page of one of them out of memory
+            self.write(1)
+            self.assertEqual(self.read(self.count - 1), f'record {self.count - 1}')
         self.assertGreater(self.told(2)['hits'], 0)
         self.assertGreater(self.told(2)['bytes'], 20_000)
         self.cluster.servers[2].stop()

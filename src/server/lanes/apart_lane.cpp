@@ -29,6 +29,13 @@ bool names_files(const Bytes& base) {
   return !beginning || plugin::digest_of_files(*beginning);
 }
 
+FilesTaken cancelled(const ApplyFiles& part) {
+  FilesTaken done;
+  done.round = part.round;
+  done.status = {RAFTCS_ERR_CANCELLED, "the service has begun anew"};
+  return done;
+}
+
 }  // namespace
 
 // What waited before the last beginning is of an earlier one.
@@ -91,7 +98,8 @@ bool ApplyLane::take_files(std::vector<ApplyJob>* jobs, ApplyDone* out) {
         unfinished_.clear();
         if (!files_) files_.emplace(home_->home());
       }
-      if (files_) out->files_taken.push_back(files_->take(*files));
+      // Each part has an answer, for the next one is asked for only then.
+      out->files_taken.push_back(files_ ? files_->take(*files) : cancelled(*files));
       continue;
     }
     if (std::holds_alternative<ApplyBase>(job) && files_) {

@@ -138,6 +138,11 @@ void FileCopies::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles&& 
 void FileCopies::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   if (wanted.rest.size() < wanted.rest_bytes)
     return ask(service, wanted, wire::FilesPart::rest, {}, now);
+  // Which state has to stay is known when this node's own snapshot is restored, if it can be.
+  if (wanted.is_exact && node_.is_restoring() && !node_.has(Trouble::halted)) {
+    wanted.again_at = now + kLaterNs;
+    return;
+  }
   wanted.again_at = Mono::never();
   ApplyFiles first;
   first.round = wanted.round;

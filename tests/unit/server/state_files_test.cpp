@@ -105,6 +105,36 @@ TEST_F(StateFilesTest, ComeToWhoWasAwayAndToWhoIsNew) {
   expect_all_the_same();
 }
 
+// The leader's snapshot comes before the apply lane of a member has done anything. That lane goes
+// on so many milliseconds later, and with it the service begins, from a snapshot or from the log.
+class StateFilesAtTheStart : public StateFilesTest,
+                             public testing::WithParamInterface<std::tuple<int, bool>> {};
+
+TEST_P(StateFilesAtTheStart, ComeWheneverTheServiceBegins) {
+  const auto [late_ms, has_snapshot] = GetParam();
+  note(30);
+  if (has_snapshot) snapshots();
+  const uint64_t away = follower();
+  c().kill(away);
+  for (int i = 0; i < 2; ++i) {
+    note(30);
+    snapshots();
+  }
+  c().hold_apply(away);
+  c().start(away);
+  const auto has_said = [&](const char* words) {
+    return std::any_of(c().lines(away).begin(), c().lines(away).end(),
+                       [&](const std::string& line) { return line.find(words) != line.npos; });
+  };
+  ASSERT_TRUE(c().run_until([&] { return has_said("that it needs come now"); }, kNsPerSecond));
+  c().run(late_ms * kMs);
+  c().hold_apply(away, false);
+  expect_all_the_same();
+  EXPECT_FALSE(has_said("are not those of entry")) << "SN-13: it keeps what it had";
+}
+INSTANTIATE_TEST_SUITE_P(Late, StateFilesAtTheStart,
+                         testing::Combine(testing::Values(0, 2, 4, 6), testing::Bool()));
+
 // SN-13. Whenever it is interrupted, and alone: it has all that it once said it has.
 TEST_F(StateFilesTest, StayUntilThoseOfASnapshotAreHere) {
   note(30);

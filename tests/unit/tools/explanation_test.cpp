@@ -231,6 +231,24 @@ TEST(Explanation, AFullTableOfSessions) {
   EXPECT_EQ(e.command, "raftcs -e 127.0.0.1:7001 session list");
 }
 
+// A client may need that long to pass one silent address.
+TEST(Explanation, ATryThatWasHurriedBlamesNobody) {
+  Facts facts = facts_of(cluster());
+  for (const char* status : {"", "UNREACHABLE"}) {
+    facts.session_try = SessionTry{false, 655, status, "", true};
+    for (const Explanation& e : {what_is_wrong(facts), why_session_waits(facts)}) {
+      EXPECT_TRUE(e.is_well) << all_of(e);
+      EXPECT_TRUE(says(e, "--timeout left 655 ms to open a session")) << all_of(e);
+    }
+    EXPECT_EQ(why_session_waits(facts).answer, "nothing at the servers holds sessions up");
+    facts.session_try->is_hurried = false;
+    EXPECT_EQ(what_is_wrong(facts).answer, "sessions wait, or their commands do");
+  }
+  facts.session_try = SessionTry{false, 655, "RESOURCE_LIMIT", "too many sessions", true};
+  EXPECT_TRUE(says(what_is_wrong(facts), "not opened in 655 ms: RESOURCE_LIMIT"));
+  EXPECT_FALSE(what_is_wrong(facts).is_well);
+}
+
 TEST(Explanation, ASessionWithoutItsClient) {
   Facts facts = facts_of(cluster());
   facts.session = Json{{"number", 4},

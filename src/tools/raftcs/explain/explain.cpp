@@ -30,6 +30,7 @@ SessionTry try_session(const Context& context) {
   const int64_t most_ms = std::min(context.left_ms(), kSessionTryMs);
   Session session(context.endpoint_list(), most_ms);
   SessionTry tried;
+  tried.is_hurried = most_ms < kSessionTryMs;
   const int64_t begun = mono_ms();
   session.begin();
   while (!tried.connected && (tried.took_ms = mono_ms() - begun) < most_ms) {

@@ -18,6 +18,7 @@ struct SessionTry {
   bool connected = false;
   int64_t took_ms = 0;
   std::string status, text;  // the last trouble that the library told, by name and in words
+  bool is_hurried = false;   // --timeout left less time than a try is given
 };
 
 struct Facts {

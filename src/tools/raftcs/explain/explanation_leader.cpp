@@ -132,6 +132,7 @@ Explanation what_is_wrong(const Facts& facts) {
   if (!e.is_well) return e;
   const Explanation leads = e;
   if (e = why_session_waits(facts); !e.is_well) return e;
+  const std::vector<std::string> left_open = e.facts;
   const ClusterView view(facts.nodes);
   for (const MemberView& member : view.members) {
     const Explanation one = why_member_lags(facts, member.id);
@@ -145,6 +146,7 @@ Explanation what_is_wrong(const Facts& facts) {
   if (!e.is_well) return e;
   e = leads;
   if (e.facts.empty()) e.answer = "nothing is wrong: " + leads.answer;
+  e.facts.insert(e.facts.end(), left_open.begin(), left_open.end());
   return e;
 }
 

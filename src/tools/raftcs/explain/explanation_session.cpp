@@ -83,6 +83,12 @@ void add_row(Explanation& e, const ClusterView& view, const Json& row) {
                           acked));
 }
 
+// A client may need that long to pass one silent address. Only a server's refusal counts then.
+bool proves_nothing(const SessionTry& tried) {
+  return !tried.connected && tried.is_hurried &&
+         (tried.status.empty() || tried.status == "UNREACHABLE");
+}
+
 }  // namespace
 
 Explanation why_session_waits(const Facts& facts) {
@@ -105,6 +111,13 @@ Explanation why_session_waits(const Facts& facts) {
   add_load(e, facts, view);
   if (facts.session) add_row(e, view, *facts.session);
   if (const auto& tried = facts.session_try; tried && !tried->connected) {
+    if (e.facts.empty() && proves_nothing(*tried)) {
+      e.is_well = true;
+      e.answer = "nothing at the servers holds sessions up";
+      e.facts.push_back(say("--timeout left ", seconds_text(tried->took_ms),
+                            " to open a session, which was not enough: ask again with more time"));
+      return e;
+    }
     e.facts.push_back(say("a new session was not opened in ", seconds_text(tried->took_ms),
                           tried->status.empty() ? "" : ": ", tried->status,
                           tried->text.empty() ? "" : ": ", tried->text));

@@ -99,10 +99,32 @@ run_tests() {
   return $status
 }
 
+# No processes of their own, and quick enough to build twice. What else there is can be run by
+# hand: cmake --build --preset asan && ctest --test-dir build/asan. This tree has the known bugs of
+# tests/mutants in it, switched off but where three of them must be found.
+checked='unit_(base|raft|rsm|storage|sys)|paper|scenario|mutants_smoke'
+checked+='|replay_((client|server|peer)_frame|config_entry|core_step|ops|segment|session_table'
+checked+='|snapshot_file)'
+
+build_asan() {
+  configure asan -DRAFTCS_TOOLS=OFF -DRAFTCS_MUTANTS=ON && build asan "^($checked)$"
+}
+
+build_tsan() {
+  configure tsan -DRAFTCS_TOOLS=OFF && build tsan "^(unit_net|capi_(client|server)_test|kv)$"
+}
+
+# Tests of processes mostly wait. The sanitizers' trees are built in the time that they leave, and
+# in no other. What fails here fails again in its own stage, which tells why.
+build_ahead() {
+  { chrt --idle --pid 0 "$BASHPID" && build_asan && build_tsan; } >/dev/null 2>&1 &
+}
+
 mkdir -p build
 stage "packages" scripts/deps.sh test || failed=$((failed + 1))
 
 if stage "release: build" eval 'configure release -DRAFTCS_TESTS=ON -DRAFTCS_UNITY=ON && build release'; then
+  [ $quick -eq 1 ] || build_ahead
   # One more than there are cores: tests of processes mostly wait.
   stage "release: all tests" run_tests release release -j $((jobs + 1))
 else
@@ -113,22 +135,13 @@ if [ $quick -eq 0 ]; then
   export ASAN_OPTIONS=detect_leaks=1:abort_on_error=1:${ASAN_OPTIONS:-}
   export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1:${UBSAN_OPTIONS:-}
   export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=$PWD/tests/support/tsan.supp:ignore_noninstrumented_modules=1:${TSAN_OPTIONS:-}
-  # No processes of their own, and quick enough to build twice. What else there is can be run by
-  # hand: cmake --build --preset asan && ctest --test-dir build/asan. This tree has the known bugs of
-  # tests/mutants in it, switched off but where three of them must be found.
-  checked='unit_(base|raft|rsm|storage|sys)|paper|scenario|mutants_smoke'
-  checked+='|replay_((client|server|peer)_frame|config_entry|core_step|ops|segment|session_table'
-  checked+='|snapshot_file)'
-  if stage "address sanitizer: build" eval \
-    'configure asan -DRAFTCS_TOOLS=OFF -DRAFTCS_MUTANTS=ON && build asan "^($checked)$"'
-  then
+  stage "sanitizers: the rest of the build" wait
+  if stage "address sanitizer: build" build_asan; then
     stage "address sanitizer: tests" run_tests asan asan -j "$jobs" -L "^($checked)$"
   else
     failed=$((failed + 1))
   fi
-  if stage "thread sanitizer: build" eval \
-    'configure tsan -DRAFTCS_TOOLS=OFF && build tsan "^(unit_net|capi_(client|server)_test|kv)$"'
-  then
+  if stage "thread sanitizer: build" build_tsan; then
     stage "thread sanitizer: tests" run_tests tsan tsan -L '^unit_net$'
     stage "thread sanitizer: C API" run_tests tsan-capi tsan -R '^capi_(client|server)_test$'
   else

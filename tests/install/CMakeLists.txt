@@ -13,6 +13,7 @@ if(TARGET raftcs-server AND NOT RAFTCS_SANITIZE)
   rcs_install_test(install test_install.py)
   rcs_install_test(install_from_source test_from_source.py)
   rcs_install_test(install_client_alone test_client_alone.py)
+  rcs_install_test(install_configure_twice test_configure_twice.py)
   # As who only uses it may build it. With -O3 the compiler warns where nothing is wrong.
   add_test(NAME install_other_flags COMMAND ${CMAKE_CTEST_COMMAND} --build-and-test
     ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR}/other_flags --build-generator Ninja

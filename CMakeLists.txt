@@ -52,7 +52,7 @@ include(cmake/RaftcsFolders.cmake)
 
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
-# From its cache CMake 3.25 gives other flags than it found (-isystem), and all is compiled again.
+# Ask pkg-config each time. CMake 3.25 caches -isystem in another form, which forces a rebuild.
 unset(ZMQ_FOUND CACHE)
 pkg_check_modules(ZMQ REQUIRED IMPORTED_TARGET libzmq)
 pkg_check_modules(TOML REQUIRED IMPORTED_TARGET tomlplusplus)

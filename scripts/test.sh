@@ -114,8 +114,8 @@ build_tsan() {
   configure tsan -DRAFTCS_TOOLS=OFF && build tsan "^(unit_net|capi_(client|server)_test|kv)$"
 }
 
-# Tests of processes mostly wait. The sanitizers' trees are built in the time that they leave, and
-# in no other. What fails here fails again in its own stage, which tells why.
+# Builds the sanitizers' trees at idle priority, in the processor time that the tests leave. Errors
+# are not shown here: each tree's own stage runs the build again and reports them.
 build_ahead() {
   { chrt --idle --pid 0 "$BASHPID" && build_asan && build_tsan; } >/dev/null 2>&1 &
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Who configures a tree again has nothing to compile again."""
+"""Configuring a build tree a second time changes no compile command, so nothing is rebuilt."""
 import json
 import pathlib
 import subprocess

@@ -231,7 +231,7 @@ TEST(Explanation, AFullTableOfSessions) {
   EXPECT_EQ(e.command, "raftcs -e 127.0.0.1:7001 session list");
 }
 
-// A client may need that long to pass one silent address.
+// One silent address can use up a try that --timeout has shortened.
 TEST(Explanation, ATryThatWasHurriedBlamesNobody) {
   Facts facts = facts_of(cluster());
   for (const char* status : {"", "UNREACHABLE"}) {

@@ -83,7 +83,7 @@ void add_row(Explanation& e, const ClusterView& view, const Json& row) {
                           acked));
 }
 
-// A client may need that long to pass one silent address. Only a server's refusal counts then.
+// One silent address can use up a shortened try. Only a server's refusal is evidence then.
 bool proves_nothing(const SessionTry& tried) {
   return !tried.connected && tried.is_hurried &&
          (tried.status.empty() || tried.status == "UNREACHABLE");

@@ -76,13 +76,13 @@ Status Layer::read(uint32_t slot, Page* out) const {
 }
 
 // In few large writes where pages follow one another.
-Status Layer::put_pages(const Wrote& wrote) {
+Status Layer::put_pages(Pace& pace) {
   std::vector<uint8_t> run;
   uint64_t first = 0;
   const auto write_run = [&]() -> Status {
     if (run.empty()) return Status::ok();
     RCS_TRY(file_->write_at(first * kPageBytes, run.data(), run.size()));
-    RCS_TRY(wrote(*file_, run.size()));
+    RCS_TRY(pace.wrote(*file_, run.size()));
     run.clear();
     return Status::ok();
   };
@@ -140,10 +140,41 @@ Result<std::vector<uint8_t>> Layer::encode_table(const std::vector<std::string>&
   return out.take();
 }
 
-Status Layer::save(const std::vector<std::string>& names, const HashOf& hash_of,
-                   const Wrote& wrote) {
+Status Layer::save(const std::vector<std::string>& names, const HashOf& hash_of, Pace& pace) {
   RCS_TRY(open_file());
-  RCS_TRY(put_pages(wrote));
+  if (is_in_doubt_) RCS_TRY(put_again(names, pace));
+  const Status saved = write_rest(names, hash_of, pace);
+  is_in_doubt_ = !saved.is_ok();
+  // Without its trailer, so that no later process builds on it.
+  if (is_in_doubt_) (void)file_->truncate(slots_ * uint64_t{kPageBytes});
+  return saved;
+}
+
+// After a sync that has failed the system takes its pages for written, and the next one succeeds
+// without them (PS-02). They can be read for as long as it keeps them.
+Status Layer::put_again(const std::vector<std::string>& names, Pace& pace) {
+  Page page;
+  for (uint32_t file = 0; file < parts_.size(); ++file) {
+    const Part& part = parts_[file];
+    for (uint64_t n = part.places.next_block(0); n < part.places.end();
+         n = part.places.next_block(n + kGroupPages)) {
+      for (uint64_t i = n; i < n + kGroupPages; ++i) {
+        const Place& place = *part.places.find(i);
+        if (!place.is_here || place.is_dirty) continue;
+        RCS_TRY(read(place.slot, &page));
+        if (hash_page(hash_name(names[file]), i, page) != place.hash)
+          return {RAFTCS_ERR_CORRUPT, "a changed page of '" + names[file] + "' is damaged"};
+        RCS_TRY(file_->write_at(place.slot * uint64_t{kPageBytes}, page.bytes, kPageBytes));
+        RCS_TRY(pace.wrote(*file_, kPageBytes));
+      }
+    }
+  }
+  return Status::ok();
+}
+
+Status Layer::write_rest(const std::vector<std::string>& names, const HashOf& hash_of, Pace& pace) {
+  RCS_TRY(pace.write_back(*file_, slots_ * uint64_t{kPageBytes}));  // what put() has left there
+  RCS_TRY(put_pages(pace));
   RCS_ASSIGN(table, encode_table(names, hash_of));
   const uint64_t table_at = slots_ * uint64_t{kPageBytes};
   ByteWriter end;
@@ -159,13 +190,17 @@ Status Layer::save(const std::vector<std::string>& names, const HashOf& hash_of,
   return RCS_MUTANT("PS-15-name") ? Status::ok() : fs_.sync_directory(where_.directory);
 }
 
-void Layer::drop_pages() {
+void Layer::drop_pages(std::mutex& mutex) {
   for (Part& part : parts_)
     for (uint64_t n = part.places.next_block(0); n < part.places.end();
          n = part.places.next_block(n + kGroupPages))
       for (uint64_t i = n; i < n + kGroupPages; ++i) {
-        part.places.find(i)->page.reset();
-        part.places.find(i)->is_dirty = false;
+        Place& place = *part.places.find(i);
+        if (place.page == nullptr) continue;
+        std::unique_ptr<Page> gone;  // freed when the mutex is not locked any more
+        const std::lock_guard lock(mutex);
+        gone = std::move(place.page);
+        place.is_dirty = false;
       }
 }
 

@@ -14,10 +14,12 @@
 #include <compare>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
 #include "base/result.hpp"
+#include "files/pace.hpp"
 #include "files/page.hpp"
 #include "files/sparse_array.hpp"
 #include "files/where.hpp"
@@ -31,9 +33,6 @@ struct Label {
   uint64_t index = 0, part = 0;
   auto operator<=>(const Label&) const = default;
 };
-
-// Is told of each write of many pages, and may take its time.
-using Wrote = std::function<Status(sys::File& file, size_t bytes)>;
 
 class Layer {
  public:
@@ -88,8 +87,9 @@ class Layer {
   // Durable on return. `hash_of` gives the hash of a page that is not here. Requires: nothing of it
   // changes any more, and no hash is stale.
   using HashOf = std::function<Result<uint64_t>(uint32_t file, uint64_t page)>;
-  Status save(const std::vector<std::string>& names, const HashOf& hash_of, const Wrote& wrote);
-  void drop_pages();  // they are in the file
+  Status save(const std::vector<std::string>& names, const HashOf& hash_of, Pace& pace);
+  // They are in the file. Who reads them holds the mutex, and never waits long for it.
+  void drop_pages(std::mutex& mutex);
   Status remove();
 
   Label parent, label;
@@ -98,7 +98,9 @@ class Layer {
 
  private:
   Status open_file();
-  Status put_pages(const Wrote& wrote);
+  Status put_pages(Pace& pace);
+  Status put_again(const std::vector<std::string>& names, Pace& pace);
+  Status write_rest(const std::vector<std::string>& names, const HashOf& hash_of, Pace& pace);
   Result<std::vector<uint8_t>> encode_table(const std::vector<std::string>& names,
                                             const HashOf& hash_of);
 
@@ -107,6 +109,7 @@ class Layer {
   const std::string name_;
   std::unique_ptr<sys::File> file_;
   uint32_t slots_ = 0;
+  bool is_in_doubt_ = false;  // save() has failed: what the file has may never reach the disk
   std::vector<Part> parts_;
 };
 

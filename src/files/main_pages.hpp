@@ -21,6 +21,9 @@
 
 namespace raftcs::files {
 
+// Is told of each write of many pages, and may take its time.
+using Wrote = std::function<Status(sys::File& file, size_t bytes)>;
+
 class MainPages {
  public:
   struct File {

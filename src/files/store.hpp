@@ -165,7 +165,6 @@ class Store {
   void refresh_all();
   Status free_memory();
   Status merge(Layer& layer);
-  Wrote in_turns() const;
 
   sys::FileSystem& fs_;
   const Where where_;

@@ -1,12 +1,9 @@
 // store_saving.cpp: the part of Store that gives states their names, makes them durable, and merges
 // those that nobody needs any more.
-#include <chrono>
-#include <thread>
 #include <utility>
 
 #include "base/mutant.hpp"
 #include "files/store.hpp"
-#include "sys/clock.hpp"
 
 namespace raftcs::files {
 
@@ -48,21 +45,8 @@ Status Store::remove_strays() {
   return Status::ok();
 }
 
-// Else the system gathers all that is written, and the log waits behind it at the end.
-Wrote Store::in_turns() const {
-  if (!bounds_.shares_disk) return [](sys::File&, size_t) { return Status::ok(); };
-  return [unsynced = size_t{0}, since = sys::mono_now()](sys::File& file, size_t bytes) mutable {
-    unsynced += bytes;
-    if (unsynced < kRunBytes) return Status::ok();
-    RCS_TRY(file.sync_data());
-    std::this_thread::sleep_for(std::chrono::nanoseconds(sys::mono_now() - since));
-    since = sys::mono_now();
-    unsynced = 0;
-    return Status::ok();
-  };
-}
-
 Status Store::save() {
+  Pace pace(bounds_.shares_disk);
   for (;;) {
     std::shared_ptr<Layer> layer;
     size_t older = 0;
@@ -81,10 +65,10 @@ Status Store::save() {
           const Layer::Part* part = layer->part(file);
           return page >= part->base ? Result<uint64_t>(0) : hash_below(file, page, older);
         },
-        in_turns()));
+        pace));
+    layer->drop_pages(mutex_);
     const std::lock_guard lock(mutex_);
     layer->is_complete = true;
-    layer->drop_pages();
   }
   return remove_strays();
 }
@@ -117,9 +101,10 @@ Status Store::merge(Layer& layer) {
     for (const File& file : files_) names.push_back(file.name);
   }
   if (RCS_MUTANT("PS-16-layer")) RCS_TRY(layer.remove());
-  const auto wrote = [this, turns = in_turns()](sys::File& pages, size_t bytes) {
+  Pace pace(bounds_.shares_disk);
+  const auto wrote = [&](sys::File& pages, size_t bytes) {
     activity_->merged_bytes += bytes;
-    return turns(pages, bytes);
+    return pace.wrote(pages, bytes);
   };
   RCS_TRY(main_.merge(layer, names, wrote));
   {

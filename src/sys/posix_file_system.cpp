@@ -125,6 +125,17 @@ class PosixFile final : public File {
     }
   }
 
+  Status write_back(uint64_t offset, uint64_t size) override {
+    constexpr unsigned kAndWait =
+        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    if (::sync_file_range(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(size),
+                          kAndWait) == 0)
+      return Status::ok();
+    // Where the call is not known or not allowed, the sync does it all.
+    const bool is_left = errno == EINTR || errno == ENOSYS || errno == EPERM || errno == EINVAL;
+    return is_left ? Status::ok() : failure(errno, "syncing", path_);
+  }
+
   Status truncate(uint64_t size) override {
     for (;;) {
       if (::ftruncate(fd_.get(), static_cast<off_t>(size)) == 0) return Status::ok();

@@ -14,6 +14,7 @@ struct SimDisk::Inode {
   uint64_t size = 0;                   // as the process sees it
   std::map<uint64_t, Sector> pending;  // by sector number
   std::map<uint64_t, Sector> lost;     // clean after a failed sync, not on the disk
+  std::set<uint64_t> sent;             // pending, and written back: no work for a sync
   bool size_lost = false;
   uint64_t cut = UINT64_MAX;  // the shortest that it was since it was synced: behind it are zeros
 
@@ -107,7 +108,17 @@ class SimDisk::Handle final : public sys::File {
       if (alive() && !state_->disk->powered_off_) forget_pending();
       return status;
     }
+    send(0, UINT64_MAX);
+    inode_->sent.clear();
     inode_->sync();
+    return Status::ok();
+  }
+  Status write_back(uint64_t offset, uint64_t size) override {
+    RCS_TRY(enter(Call::write_back, false));
+    const auto end = inode_->pending.lower_bound((offset + size) / kSimSectorBytes);
+    send(offset / kSimSectorBytes, (offset + size) / kSimSectorBytes);
+    for (auto it = inode_->pending.lower_bound(offset / kSimSectorBytes); it != end; ++it)
+      inode_->sent.insert(it->first);
     return Status::ok();
   }
   Status truncate(uint64_t size) override {
@@ -137,6 +148,14 @@ class SimDisk::Handle final : public sys::File {
     if (!alive()) return {RAFTCS_ERR_IO, path_ + ": the handle died with its process"};
     return state_->disk->enter(call, path_, change);
   }
+  // The pending sectors from `first` to before `end` keep the disk busy, if they were not sent yet.
+  void send(uint64_t first, uint64_t end) {
+    uint64_t bytes = 0;
+    const auto& pending = inode_->pending;
+    for (auto it = pending.lower_bound(first); it != pending.end() && it->first < end; ++it)
+      if (!inode_->sent.contains(it->first)) bytes += kSimSectorBytes;
+    state_->disk->burst_bytes_max_ = std::max(state_->disk->burst_bytes_max_, bytes);
+  }
   void put(uint64_t offset, const uint8_t* data, uint64_t size) {
     for (uint64_t done = 0; done < size;) {
       const uint64_t at = offset + done, number = at / kSimSectorBytes,
@@ -146,6 +165,7 @@ class SimDisk::Handle final : public sys::File {
       std::memcpy(s.data() + within, data + done, static_cast<size_t>(part));
       inode_->pending[number] = s;
       inode_->lost.erase(number);
+      inode_->sent.erase(number);
       done += part;
     }
   }

@@ -41,9 +41,10 @@ enum class Call : uint8_t {
   sync_directory,
   free_bytes,
   lock,
-  drop_cache
+  drop_cache,
+  write_back
 };
-constexpr size_t kCallKinds = 15;
+constexpr size_t kCallKinds = 16;
 
 // What a crash makes of one pending thing. Sizes and directory operations know kept and
 // lost only; the others count as lost.
@@ -88,6 +89,7 @@ class SimDisk final : public sys::FileSystem {
   // --- observation ---------------------------------------------------------------------
   uint64_t calls(Call call) const { return calls_[static_cast<size_t>(call)]; }
   uint64_t bytes_written() const { return bytes_written_; }
+  uint64_t burst_bytes_max() const { return burst_bytes_max_; }  // that one call sent to the disk
   uint64_t changes() const { return changes_; }
   uint64_t used_bytes() const;
   std::vector<std::string> files() const;
@@ -137,6 +139,7 @@ class SimDisk final : public sys::FileSystem {
   std::map<Call, Fault> fail_at_;
   uint64_t changes_ = 0;
   uint64_t bytes_written_ = 0;
+  uint64_t burst_bytes_max_ = 0;
   std::optional<uint64_t> changes_max_;
   bool powered_off_ = false;
   std::optional<uint64_t> capacity_bytes_;

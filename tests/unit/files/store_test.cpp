@@ -166,6 +166,31 @@ TEST(Store, SurvivesAPowerCutAtAnyMoment) {  // also with few pages_in_memory an
   EXPECT_EQ(cuts, 600);
 }
 
+// Saving and merging are tried again, by this process or by the next one.
+TEST(Store, SurvivesAPowerCutAfterCallsHaveFailed) {
+  constexpr sim::Call kCalls[] = {sim::Call::sync,   sim::Call::sync,
+                                  sim::Call::write,  sim::Call::truncate,
+                                  sim::Call::rename, sim::Call::sync_directory};
+  for (uint64_t seed = 1; seed <= 100 && !testing::Test::HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    Machine machine(seed);
+    Prng& prng = machine.prng_;
+    for (int round = 0; round < 6; ++round) {
+      for (int n = 0; n < 8; ++n) machine.command();
+      machine.disk_.fail_nth(kCalls[prng.below(std::size(kCalls))], prng.between(1, 4));
+      machine.snapshot();
+      machine.disk_.clear_faults();
+      if (prng.chance(0.2)) {
+        machine.disk_.restart_process();
+        machine.open(machine.named_);
+      }
+      machine.save();
+    }
+    machine.disk_.crash(prng);
+    machine.open(machine.named_);
+  }
+}
+
 // What a process that was killed had not synced is there for the next one, like all else. That one
 // must not build on it, nor take anything away because of it.
 TEST(Store, SurvivesAPowerCutAfterItsProcessWasKilled) {
@@ -281,6 +306,45 @@ TEST(Store, MissesHashesThatWereCutOff) {
     EXPECT_EQ(opened.status().text(), path + " was cut short");
     EXPECT_TRUE(Store::open_to_remake(machine.disk_, kWhere, {}));
   }
+}
+
+// A sync of the log waits behind all that one call sends to the disk. Most pages have left memory
+// before the state is saved.
+TEST(Store, SendsLittleToASharedDiskAtOnce) {
+  sim::SimDisk disk;
+  Bounds bounds;
+  bounds.pages_in_memory = 2 * kRunBytes / kPageBytes;
+  bounds.shares_disk = true;
+  const auto store = Store::open(disk, kWhere, {}, bounds);
+  ASSERT_TRUE(store);
+  const auto file = (*store)->open_file("a", true);
+  const std::string bytes(8 * kRunBytes, 'x');
+  ASSERT_TRUE(file);
+  for (size_t at = 0; at < bytes.size(); at += kPageBytes)
+    ASSERT_TRUE((*store)->write(*file, at, bytes.data(), kPageBytes).is_ok());
+  ASSERT_TRUE((*store)->freeze({1}).is_ok());
+  ASSERT_TRUE((*store)->save().is_ok());
+  ASSERT_TRUE((*store)->merge({1}).is_ok());
+  EXPECT_GE(disk.burst_bytes_max(), kRunBytes);
+  EXPECT_LT(disk.burst_bytes_max(), 2 * kRunBytes);
+  std::string found(bytes.size(), ' ');
+  ASSERT_TRUE((*store)->read(*file, 0, found.data(), found.size()));
+  EXPECT_TRUE(found == bytes);
+}
+
+// After a sync that has failed, the system takes its pages for written (PS-02).
+TEST(Store, WritesAllAgainAfterASyncHasFailed) {
+  Machine machine(1);
+  const auto file = machine.store_->open_file("a", true);
+  const std::string bytes(kPagesMax * kPageBytes, 'x');  // most of it leaves memory at once
+  ASSERT_TRUE(file && machine.store_->write(*file, 0, bytes.data(), bytes.size()).is_ok());
+  ASSERT_TRUE(machine.store_->freeze({1}).is_ok());
+  machine.disk_.fail_nth(sim::Call::sync, 1);
+  EXPECT_EQ(machine.store_->save().code(), RAFTCS_ERR_IO);
+  ASSERT_TRUE(machine.store_->save().is_ok());
+  machine.disk_.crash({});
+  machine.states_[{1}] = {{"a", bytes}};
+  machine.open({1});
 }
 
 TEST(Store, HasItsBounds) {  // kFilesMax, kNameBytesMax

@@ -11,6 +11,7 @@ namespace raftcs::files {
 namespace {
 
 constexpr uint64_t kLayerMagic = 0x31594c4653434652;  // "RFCSFLY1"
+constexpr uint32_t kRunPages = kRunBytes / kPageBytes;
 constexpr size_t kTrailerBytes = 7 * sizeof(uint64_t);
 
 struct Trailer {
@@ -64,7 +65,8 @@ Status Layer::put(Place* place) {
   RCS_TRY(open_file());
   const uint32_t slot = place->slot == kNoSlot ? slots_ : place->slot;
   RCS_TRY(file_->write_at(slot * uint64_t{kPageBytes}, place->page->bytes, kPageBytes));
-  slots_ = std::max(slots_, slot + 1);
+  if (slot == slots_ && ++slots_ % kRunPages == 0)  // else a snapshot would send all at once
+    file_->write_back((slots_ - kRunPages) * uint64_t{kPageBytes}, kRunBytes);
   place->slot = slot;
   place->is_dirty = false;
   return Status::ok();
@@ -173,7 +175,6 @@ Status Layer::put_again(const std::vector<std::string>& names, Pace& pace) {
 }
 
 Status Layer::write_rest(const std::vector<std::string>& names, const HashOf& hash_of, Pace& pace) {
-  RCS_TRY(pace.write_back(*file_, slots_ * uint64_t{kPageBytes}));  // what put() has left there
   RCS_TRY(put_pages(pace));
   RCS_ASSIGN(table, encode_table(names, hash_of));
   const uint64_t table_at = slots_ * uint64_t{kPageBytes};
@@ -210,9 +211,15 @@ Status Layer::remove() {
   return there ? fs_.remove(where_.path(name_)) : Status::ok();
 }
 
+// A store that has loaded it goes on reading it.
+void Layer::shrink(Pace& pace) {
+  if (file_ != nullptr && file_->lock_alone()) pace.shrink(*file_);
+}
+
 Status Layer::load(std::vector<std::string>* names, const Told& hashes) {
   RCS_ASSIGN(opened, fs_.open(where_.path(name_), sys::OpenMode::read));
   file_ = std::move(opened);
+  RCS_TRY(file_->lock_shared());
   uint64_t size = 0;
   RCS_ASSIGN(trailer, read_trailer(*file_, &size));
   std::vector<uint8_t> table(size - kTrailerBytes - trailer.table_at);

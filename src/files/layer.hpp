@@ -91,6 +91,8 @@ class Layer {
   // They are in the file. Who reads them holds the mutex, and never waits long for it.
   void drop_pages(std::mutex& mutex);
   Status remove();
+  // Gives back the space of one that was removed. Requires: no other thread reads this object.
+  void shrink(Pace& pace);
 
   Label parent, label;
   uint64_t sum = 0;  // of the hashes of all pages in this state

@@ -21,12 +21,13 @@ Status Pace::wrote(sys::File& file, size_t bytes) {
   return Status::ok();
 }
 
-Status Pace::write_back(sys::File& file, uint64_t bytes) {
-  for (uint64_t at = 0; shares_disk_ && at < bytes; at += kRunBytes) {
-    RCS_TRY(file.write_back(at, kRunBytes));
-    rest();
+// What is left after an error goes when the file is closed.
+void Pace::shrink(sys::File& file) {
+  const Result<uint64_t> size = shares_disk_ ? file.size() : Result<uint64_t>(0);
+  for (uint64_t left = size ? *size : 0; left > kRunBytes; rest()) {
+    left -= kRunBytes;
+    if (!file.truncate(left).is_ok()) return;
   }
-  return Status::ok();
 }
 
 void Pace::rest() {

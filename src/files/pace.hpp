@@ -19,8 +19,8 @@ class Pace {
   explicit Pace(bool shares_disk);  // false: it does nothing
 
   Status wrote(sys::File& file, size_t bytes);
-  // For what was written to the beginning of the file earlier, and at no pace.
-  Status write_back(sys::File& file, uint64_t bytes);
+  // Makes it empty from its end on. To free all its blocks at once keeps the disk as busy.
+  void shrink(sys::File& file);
 
  private:
   void rest();

@@ -88,8 +88,12 @@ Status Store::merge(const Label& durable) {
   for (const std::shared_ptr<Layer>& layer : todo) bytes += layer->slots() * kPageBytes;
   activity_->merge_bytes = bytes;
   Status merged;
-  for (size_t i = 0; i < todo.size() && merged.is_ok(); ++i) merged = merge(*todo[i]);
+  size_t done = 0;
+  while (done < todo.size() && (merged = merge(*todo[done])).is_ok()) ++done;
   activity_->merge_bytes = activity_->merged_bytes = 0;
+  Pace pace(bounds_.shares_disk);
+  for (size_t i = 0; i < done; ++i)
+    if (todo[i].use_count() == 1) todo[i]->shrink(pace);  // else a page is being read from it
   return merged;
 }
 

@@ -33,9 +33,13 @@ class File {
   };
   virtual Status write_pieces_at(uint64_t offset, const std::vector<Piece>& pieces) = 0;
   virtual Status sync_data() = 0;  // fdatasync: contents and size are durable on return
-  // Sends what was written there to the disk and waits for it, so that a later sync has little to
-  // do. It makes nothing durable. An error is one of a sync.
-  virtual Status write_back(uint64_t offset, uint64_t size) = 0;
+  // Advice to send what was written there to the disk now, so that a later sync has little to do.
+  // It does not wait, and makes nothing durable. The sync tells of errors.
+  virtual void write_back(uint64_t offset, uint64_t size) = 0;
+  // A lock on the file, among all who have opened it, until it is closed. Neither waits. BUSY:
+  // somebody has it alone. Where the file system has no locks, all share it and nobody has it alone.
+  virtual Status lock_shared() = 0;
+  virtual bool lock_alone() = 0;
   virtual Status truncate(uint64_t size) = 0;
   virtual Result<uint64_t> size() = 0;
   // Makes later reads come from the disk. After a failed sync the kernel marks the pages

@@ -125,16 +125,16 @@ class PosixFile final : public File {
     }
   }
 
-  Status write_back(uint64_t offset, uint64_t size) override {
-    constexpr unsigned kAndWait =
-        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-    if (::sync_file_range(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(size),
-                          kAndWait) == 0)
-      return Status::ok();
-    // Where the call is not known or not allowed, the sync does it all.
-    const bool is_left = errno == EINTR || errno == ENOSYS || errno == EPERM || errno == EINVAL;
-    return is_left ? Status::ok() : failure(errno, "syncing", path_);
+  void write_back(uint64_t offset, uint64_t size) override {
+    (void)::sync_file_range(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(size),
+                            SYNC_FILE_RANGE_WRITE);
   }
+
+  Status lock_shared() override {
+    if (::flock(fd_.get(), LOCK_SH | LOCK_NB) == 0 || errno != EWOULDBLOCK) return Status::ok();
+    return {RAFTCS_ERR_BUSY, path_ + " is being removed"};
+  }
+  bool lock_alone() override { return ::flock(fd_.get(), LOCK_EX | LOCK_NB) == 0; }
 
   Status truncate(uint64_t size) override {
     for (;;) {

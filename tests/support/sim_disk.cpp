@@ -15,6 +15,7 @@ struct SimDisk::Inode {
   std::map<uint64_t, Sector> pending;  // by sector number
   std::map<uint64_t, Sector> lost;     // clean after a failed sync, not on the disk
   std::set<uint64_t> sent;             // pending, and written back: no work for a sync
+  std::weak_ptr<int> shared, alone;    // held by the handles that have locked it
   bool size_lost = false;
   uint64_t cut = UINT64_MAX;  // the shortest that it was since it was synced: behind it are zeros
 
@@ -113,16 +114,29 @@ class SimDisk::Handle final : public sys::File {
     inode_->sync();
     return Status::ok();
   }
-  Status write_back(uint64_t offset, uint64_t size) override {
-    RCS_TRY(enter(Call::write_back, false));
-    const auto end = inode_->pending.lower_bound((offset + size) / kSimSectorBytes);
-    send(offset / kSimSectorBytes, (offset + size) / kSimSectorBytes);
-    for (auto it = inode_->pending.lower_bound(offset / kSimSectorBytes); it != end; ++it)
+  void write_back(uint64_t offset, uint64_t size) override {
+    if (!alive()) return;
+    const uint64_t first = offset / kSimSectorBytes, end = (offset + size) / kSimSectorBytes;
+    send(first, end);
+    const auto& pending = inode_->pending;
+    for (auto it = pending.lower_bound(first); it != pending.end() && it->first < end; ++it)
       inode_->sent.insert(it->first);
+  }
+  Status lock_shared() override {
+    if (!inode_->alone.expired()) return {RAFTCS_ERR_BUSY, path_ + " is being removed"};
+    lock_ = inode_->shared.expired() ? std::make_shared<int>() : inode_->shared.lock();
+    inode_->shared = lock_;
     return Status::ok();
+  }
+  bool lock_alone() override {
+    lock_ = nullptr;
+    if (!inode_->alone.expired() || !inode_->shared.expired()) return false;
+    inode_->alone = lock_ = std::make_shared<int>();
+    return true;
   }
   Status truncate(uint64_t size) override {
     RCS_TRY(enter(Call::truncate, true));
+    if (!writable_) return {RAFTCS_ERR_IO, "resizing " + path_ + ": opened for reading"};
     const uint64_t sectors = (size + kSimSectorBytes - 1) / kSimSectorBytes;
     inode_->pending.erase(inode_->pending.lower_bound(sectors), inode_->pending.end());
     if (const auto last = inode_->pending.find(size / kSimSectorBytes);
@@ -180,6 +194,7 @@ class SimDisk::Handle final : public sys::File {
   InodePtr inode_;
   const std::string path_;
   const bool writable_;
+  std::shared_ptr<int> lock_;
 };
 
 class SimDisk::LockHandle final : public sys::FileSystem::Lock {

@@ -41,10 +41,9 @@ enum class Call : uint8_t {
   sync_directory,
   free_bytes,
   lock,
-  drop_cache,
-  write_back
+  drop_cache
 };
-constexpr size_t kCallKinds = 16;
+constexpr size_t kCallKinds = 15;
 
 // What a crash makes of one pending thing. Sizes and directory operations know kept and
 // lost only; the others count as lost.

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <map>
 #include <string>
 
@@ -324,12 +325,39 @@ TEST(Store, SendsLittleToASharedDiskAtOnce) {
     ASSERT_TRUE((*store)->write(*file, at, bytes.data(), kPageBytes).is_ok());
   ASSERT_TRUE((*store)->freeze({1}).is_ok());
   ASSERT_TRUE((*store)->save().is_ok());
+  const uint64_t truncations = disk.calls(sim::Call::truncate);
   ASSERT_TRUE((*store)->merge({1}).is_ok());
   EXPECT_GE(disk.burst_bytes_max(), kRunBytes);
   EXPECT_LT(disk.burst_bytes_max(), 2 * kRunBytes);
+  EXPECT_GE(disk.calls(sim::Call::truncate) - truncations, 8u) << "the layer goes in as many parts";
   std::string found(bytes.size(), ' ');
   ASSERT_TRUE((*store)->read(*file, 0, found.data(), found.size()));
   EXPECT_TRUE(found == bytes);
+}
+
+// On a real disk, for its locks. A backup, or a member that lacks the files, reads for long.
+TEST(Store, LeavesAMergedLayerToWhoStillReadsIt) {
+  std::string directory = testing::TempDir() + "store_XXXXXX";
+  ASSERT_NE(::mkdtemp(directory.data()), nullptr);
+  const Where where{directory, "x-"};
+  const auto fs = sys::posix_file_system();
+  Bounds bounds;
+  bounds.shares_disk = true;
+  const auto store = Store::open(*fs, where, {}, bounds);
+  ASSERT_TRUE(store);
+  const auto file = (*store)->open_file("a", true);
+  const std::string bytes(3 * kRunBytes, 'x');
+  ASSERT_TRUE(file && (*store)->write(*file, 0, bytes.data(), bytes.size()).is_ok());
+  ASSERT_TRUE((*store)->freeze({1}).is_ok());
+  ASSERT_TRUE((*store)->save().is_ok());
+  const auto reader = Store::open_to_read(*fs, where, {1});
+  ASSERT_TRUE(reader);
+  ASSERT_TRUE((*store)->merge({1}).is_ok());
+  std::string found(bytes.size(), ' ');
+  const auto read = (*reader)->read(*file, 0, found.data(), found.size());
+  EXPECT_TRUE(read) << read.status().text();
+  EXPECT_TRUE(found == bytes);
+  std::filesystem::remove_all(directory);
 }
 
 // After a sync that has failed, the system takes its pages for written (PS-02).

@@ -75,6 +75,16 @@ bool is_less(const A& a, const B& b) {
     return a < b;
 }
 
+// A search would wait for one cache line after the other. Asked for at once they come together.
+template <class T>
+void prefetch(const T& all) {
+  if constexpr (sizeof all <= 2048) {
+#pragma GCC unroll 32
+    for (size_t at = 0; at < sizeof all; at += 64)
+      __builtin_prefetch(reinterpret_cast<const char*>(&all) + at);
+  }
+}
+
 }  // namespace detail
 
 // A node has up to kWidth elements, and a leaf not many more than make 1 KiB: it is copied for the
@@ -240,6 +250,7 @@ class CowMap {
 
   template <class K>
   static size_t place_of(const Leaf& leaf, const K& key) {
+    detail::prefetch(leaf.entries);
     const auto begin = leaf.entries.begin();
     const auto before = [&](const Entry& e) { return detail::is_less(e.key, key); };
     return static_cast<size_t>(std::partition_point(begin, begin + leaf.count, before) - begin);
@@ -250,6 +261,7 @@ class CowMap {
   }
   template <class K>
   static size_t child_of(const Inner& inner, const K& key) {
+    detail::prefetch(inner);
     const auto second = inner.from.begin() + 1;
     const auto reached = [&](const Key& from) { return !detail::is_less(key, from); };
     return static_cast<size_t>(

@@ -5,8 +5,6 @@ namespace raftcs::server {
 
 Facts Node::Impl::facts(Mono now) {
   const raft::NodeStatus s = node_.raft.status();
-  const bool has_all = node_.identity.witness || node_.applied >= s.commit;
-  caught_up_ = caught_up_ || (node_.view.leader && has_all);
   Facts f;
   f.at = now;
   f.id = node_.identity.node;

@@ -112,6 +112,7 @@ class RealServer final : public Server {
   void carry_out(NodeEffects&& effects);
   void end_core();
   void run_apply(std::vector<ApplyJob>* jobs);
+  void post_apply(std::vector<ApplyJob>&& jobs, bool awaits_applied);
   void read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& items, Mono now);
 
   Options options_;
@@ -133,7 +134,7 @@ class RealServer final : public Server {
   std::unique_ptr<Worker<ApplyJob>> apply_worker_;
   std::unique_ptr<Worker<SnapshotJob>> snapshot_worker_;
   std::atomic<bool> end_lanes_{false};
-  std::atomic<bool> leads_{false};
+  std::atomic<bool> awaits_applied_{false};  // as the node said last
   Mono tell_at_;  // apply lane
 
   Outbox outbox_{options_.lane_bounds.result_bytes, [this] {
@@ -344,7 +345,7 @@ void RealServer::run_apply(std::vector<ApplyJob>* jobs) {
   if (from_files && ApplyLane::wants_plugins(*jobs)) plugins_.find_new();
   bool halted = false;
   while (!jobs->empty() && !halted && outbox_.wait_for_room()) {
-    const bool is_awaited = leads_ || !ApplyLane::only_entries(*jobs);
+    const bool only_entries = ApplyLane::only_entries(*jobs);
     ApplyDone done;
     const Mono begun = sys::mono_now();
     tell_at_ = begun + kTellNs;
@@ -352,14 +353,24 @@ void RealServer::run_apply(std::vector<ApplyJob>* jobs) {
     if (from_files && !done.halted.is_ok() && plugins_.find_new()) apply_lane_->run(jobs, &done);
     halted = !done.halted.is_ok();
     done.took_ns = sys::mono_now() - begun;
-    const auto hand_on = [&](Handed& o) {
+    outbox_.leave([&](Handed& o) {
       o.result_bytes += done.result_bytes;
       o.apply.push_back(std::move(done));
-    };
-    // Nobody waits for what a follower has applied: to wake the core for it costs as much as a
-    // message.
-    is_awaited || halted ? outbox_.post(hand_on) : outbox_.leave(hand_on);
+    });
+    // After the results are there: post_apply() looks for them after it has set the flag.
+    if (awaits_applied_ || !only_entries || halted) sockets_->wake();
   }
+}
+
+// Mostly nobody waits for what a follower applies. Then neither the lane is woken for it nor the
+// core afterwards: each wake-up costs as much as a message.
+void RealServer::post_apply(std::vector<ApplyJob>&& jobs, bool awaits_applied) {
+  const bool only_entries = ApplyLane::only_entries(jobs);
+  const bool awaited_before = awaits_applied_.exchange(awaits_applied);
+  apply_worker_->post(std::move(jobs), awaits_applied || !only_entries);
+  if (!awaits_applied || awaited_before) return;
+  apply_worker_->hurry();
+  outbox_.tell_applied();
 }
 
 void RealServer::read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& items, Mono now) {
@@ -446,7 +457,7 @@ void RealServer::carry_out(NodeEffects&& e) {
     sockets_->send_peer(f.peer, f.frame);  // lossy; raft sends again
   log_worker_->post(std::move(e.log));
   if (runs_services_) {
-    apply_worker_->post(std::move(e.apply));
+    post_apply(std::move(e.apply), e.awaits_applied);
     snapshot_worker_->post(std::move(e.snapshot));
     aparts_->post(std::move(e.apart));
     for (const ServiceNum service : e.apart_ended) aparts_->end(service);
@@ -463,7 +474,6 @@ void RealServer::carry_out(NodeEffects&& e) {
   if (observer_ != nullptr)
     for (const auto& state : e.states) observer_->state_changed(state);
   Info now_info = node_->info();
-  leads_ = now_info.leader == now_info.id;
   {
     std::lock_guard lock(info_mutex_);
     now_info.client_address = std::move(info_.client_address);

@@ -53,6 +53,9 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   relays_.take_frames(now);
   if (std::string refusal = node_.access.take_line(now); !refusal.empty())
     node_.log_line(RAFTCS_LOG_WARNING, std::move(refusal));
+  const bool has_all = node_.identity.witness || node_.applied >= node_.raft.commit_index();
+  caught_up_ = caught_up_ || (node_.view.leader && has_all);
+  node_.out.awaits_applied = node_.leads() || !caught_up_ || !sessions_.requests.questions.empty();
   return std::exchange(node_.out, {});
 }
 

@@ -165,6 +165,7 @@ void NodeHarness::take_effects(uint64_t id) {
   Machine& m = at(id);
   server::NodeEffects e = m.node->take_effects(now_);
   m.take_jobs(&e);
+  m.awaits_applied = e.awaits_applied;
   for (const auto& p : e.peer_addresses) m.routes[p.peer] = p.address;
   m.peer_frames += e.peer_frames.size();
   for (auto& f : e.peer_frames) {

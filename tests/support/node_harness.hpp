@@ -70,6 +70,7 @@ class NodeHarness {
   void hold_apply(uint64_t id, bool on = true);
   // Each entry takes its services apart so long.
   void slow_aparts(uint64_t id, DurationNs takes) { at(id).apart_takes = takes; }
+  bool awaits_applied(uint64_t id) { return at(id).awaits_applied; }  // as it said last
   size_t held_apply_jobs(uint64_t id) { return at(id).apply_jobs.size(); }
   uint64_t peer_frames(uint64_t id) { return at(id).peer_frames; }  // that it has sent, to anybody
   uint64_t peer_bytes(uint64_t id) { return at(id).peer_bytes; }    // likewise
@@ -97,6 +98,7 @@ class NodeHarness {
     DurationNs log_takes = 0, apart_takes = 0;
     bool log_works = false;  // until log_retry_at
     bool hold_log = false, hold_apply = false, isolated = false, stopped = false;
+    bool awaits_applied = false;
     uint64_t peer_frames = 0, peer_bytes = 0;
     std::vector<std::string> lines;
     std::map<uint64_t, server::AdminResult> admin_replies;

@@ -63,6 +63,8 @@ struct NodeEffects {
   std::vector<PeerFrame> peer_frames;
   std::vector<LogJob> log;
   std::vector<ApplyJob> apply;
+  // Somebody waits until the committed entries are applied. Else they may gather for a moment.
+  bool awaits_applied = false;
   struct ApartJob {
     ServiceNum service;
     ApplyJob job;

@@ -55,7 +55,7 @@ class Outbox {
     const std::lock_guard lock(mutex_);
     fill(handed_);
   }
-  // [apply lane] When it has nothing more to do.
+  // Wakes the core if the apply lane has left something.
   void tell_applied() {
     bool untold = false;
     leave([&](const Handed& handed) { untold = !handed.apply.empty(); });

@@ -184,6 +184,24 @@ TEST_F(MemberReads, AFollowerAnswersWithAllThatEndedBefore) {
   }
 }
 
+// Else a query would wait until the lane looks for work by itself.
+TEST_F(MemberReads, AFollowerHurriesItsLaneOnlyWhileAQueryWaits) {
+  write();
+  EXPECT_TRUE(cluster_.awaits_applied(leader_));
+  cluster_.hold_apply(other_);
+  write();
+  cluster_.run(10 * kMs);
+  EXPECT_FALSE(cluster_.awaits_applied(other_));
+  TestClient client(cluster_, other_);
+  client.send(wire::Query{0, 1, "ledger", Bytes(), wire::Consistency::linearizable, 0});
+  cluster_.run(20 * kMs);
+  EXPECT_TRUE(cluster_.awaits_applied(other_));
+  cluster_.hold_apply(other_, false);
+  cluster_.run(kMs);
+  EXPECT_EQ(client.all<wire::QueryResponse>().size(), 1u);
+  EXPECT_FALSE(cluster_.awaits_applied(other_));
+}
+
 // Of five only the leader and who asks it are left.
 TEST_F(MemberReads, RD_06_ALeaderThatNoMajorityFollowsAnswersNoQuestion) {
   write();

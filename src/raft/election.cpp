@@ -21,6 +21,8 @@
 namespace raftcs::raft {
 namespace {
 constexpr int kLastChoiceRank = 4;  // above that of every priority (membership_change.cpp)
+constexpr int kQuickElections = 2;  // that may be lost to split votes
+constexpr int kDoublingsMax = 3;
 }  // namespace
 
 int Node::Impl::later_by() const {
@@ -95,6 +97,7 @@ void Node::Impl::follow(NodeId leader) {
   become_follower(hard_.term, leader);
   leader_contact_ = now_;
   hurry_until_ = Mono();
+  elections_lost_ = 0;
   arm_election();
 }
 
@@ -119,6 +122,8 @@ bool Node::Impl::may_campaign() const {
 // --- asking -----------------------------------------------------------------------------
 
 void Node::Impl::election_timeout() {
+  if (std::holds_alternative<Candidate>(role_))
+    elections_lost_ = std::min(elections_lost_ + 1, kQuickElections + kDoublingsMax);
   arm_election();
   set_leader(NodeId());
   if (!may_campaign()) return;  // it only forgets a leader that is silent (EL-17)
@@ -147,6 +152,9 @@ void Node::Impl::campaign(bool transfer) {
   hard_.vote = options_.id;
   set_leader(NodeId());
   arm_election();
+  // A vote leaves when it is durable. Where that takes longer than an election, each would be late.
+  if (const int doublings = elections_lost_ - kQuickElections; doublings > 0)
+    election_at_ = election_at_ + (options_.election_timeout_ns << doublings);
   // The own vote is a vote: durable before it is counted and before anybody is asked (EL-02).
   role_ = Candidate{{}, RCS_MUTANT("EL-02") ? 0 : hard_write().seq, transfer};
   broadcast_vote_request(hard_.term, false, transfer);
@@ -206,6 +214,7 @@ void Node::Impl::on_vote_response(const Message& message, const VoteResponse& re
 
 void Node::Impl::become_leader() {
   leave_role();
+  elections_lost_ = 0;
   Leader lead;
   lead.heartbeat_at = now_ + options_.heartbeat_ns;
   lead.quorum_contact = now_;

@@ -236,6 +236,7 @@ NodeStatus Node::Impl::status() const {
   s.commit = commit_;
   s.first = log_.first();
   s.last = log_.last();
+  s.last_term = log_.last_term();
   s.durable = durable_;
   s.snapshot = snapshot_.index;
   s.membership_index = membership_index();

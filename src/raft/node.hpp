@@ -154,6 +154,7 @@ struct NodeStatus {
   Index commit;
   Index first;      // first entry in the log; last + 1 when empty
   Index last;
+  Term last_term;
   Index durable;    // own log durable up to here
   Index snapshot;   // 0: none
   bool leader_ready = false;  // leads and has committed an entry of its own term

@@ -154,6 +154,7 @@ struct Node::Impl {
   NodeId leader_;             // 0: none known
   Mono leader_contact_;       // last heard of leader_
   Mono election_at_;
+  int elections_lost_ = 0;  // in a row, for want of votes that a majority had promised
   Mono hurry_until_;  // the leader's connection ended: seek election as soon as can be
   std::optional<SnapshotReceive> receiving_;
   NodeId contradicted_by_;        // a leader of another history (follower.cpp)

@@ -189,5 +189,16 @@ TEST_P(WitnessFaultsTest, LosesNothingAndBearsALossWhenItSaysSo) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, WitnessFaultsTest, testing::Range<uint64_t>(1, 13));
 
+// Its vote takes longer than an election lasts.
+TEST_F(WitnessClusterTest, ItsDiskMayBeSlowerThanAnElection) {  // kQuickElections, kDoublingsMax
+  ASSERT_TRUE(bears_a_loss());
+  ASSERT_EQ(write(1, 3), 3u);
+  c().slow_log(kWitness, 3 * c().options(kWitness).election_timeout_ns);
+  const uint64_t lead = c().wait_for_leader(), left = 3 - lead;
+  lose(lead);
+  ASSERT_TRUE(c().run_until([&] { return c().node(left).info().leads; }, 30 * kNsPerSecond));
+  EXPECT_EQ(write(4, 3), 3u);
+}
+
 }  // namespace
 }  // namespace raftcs::test::TEST_FILE

@@ -9,6 +9,7 @@
 
 #include "base/mutant.hpp"
 #include "raft/membership.hpp"
+#include "rsm/ops.hpp"
 
 namespace raftcs::server {
 
@@ -47,7 +48,7 @@ void ReadIndexes::round_ready(uint64_t token, Index index) {
 void ReadIndexes::turn(Mono now) {
   ReadQuestions& questions = requests_.questions;
   requests_.freshness.applied(node_.applied);
-  if (questions.empty()) return;
+  if (questions.empty()) return keep_fresh(now);
   if (now >= ask_leader_at_) leader_changed(now);
   requests_.answer_here(questions.take_applied(node_.applied));
   if (leader_ == Leader::does_not || !requests_.may_answer_here())
@@ -57,6 +58,18 @@ void ReadIndexes::turn(Mono now) {
   if (leader_ != Leader::answers) return questions.ask_again_at(Mono::never());
   if (const auto number = questions.ask(now, requests_.freshness.clock(now)))
     send(node_.view.leader, {false, *number, {}});
+}
+
+// So that a query with `max_age` needs no question of its own, and has an answer when the leader is
+// gone. Heartbeats bring the turns. From the level of witnesses on, each leader knows the question.
+void ReadIndexes::keep_fresh(Mono now) {
+  if (now < refresh_at_) return;
+  const bool is_known = leader_ == Leader::answers || node_.cluster_level >= rsm::kLevelWitness;
+  if (!is_known || node_.identity.witness || !requests_.may_answer_here()) return;
+  refresh_at_ = now + kRefreshElectionTimeouts * node_.options.election_timeout_ns;
+  requests_.begin_questions();
+  const Mono clock = requests_.freshness.clock(now);
+  send(node_.view.leader, {false, requests_.questions.ask_anyway(clock), {}});
 }
 
 // One that says nothing is of a very old release, or out of reach at the moment.

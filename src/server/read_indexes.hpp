@@ -34,14 +34,17 @@ class ReadIndexes {
   using Questions = std::map<NodeId, uint64_t>;  // the last one of each member
   enum class Leader : uint8_t { unknown, asked, answers, does_not };
   static constexpr DurationNs kAskSilentAgainNs = 10 * kNsPerSecond;
+  static constexpr int kRefreshElectionTimeouts = 2;
+  void keep_fresh(Mono now);
   void ask_what_leader_knows(Mono now);
   void send(NodeId to, const wire::PeerRead& read);
 
   NodeState& node_;
   Requests& requests_;
   Offers& offers_;
-  Leader leader_ = Leader::unknown;        // of this term: does it answer?
-  Mono ask_leader_at_ = Mono::never();     // once more: it has said nothing
+  Leader leader_ = Leader::unknown;     // of this term: does it answer?
+  Mono ask_leader_at_ = Mono::never();  // once more: it has said nothing
+  Mono refresh_at_;
   Questions asked_;                        // for the next round
   std::map<uint64_t, Questions> waiting_;  // by token
 };

@@ -68,11 +68,12 @@ class Session(threading.Thread):
         self.base = f'{process.name}.{number}'
         self.name_now = self.base
         self.random = random.Random(f'{process.seed} {self.base}')
+        self.reads = 'nearest' if number % 2 else 'leader'  # linearizable at both
         self.client = self.connect()
         self.values = 0
 
     def connect(self):
-        return raftcs.Client({**self.process.settings, **self.settings})
+        return raftcs.Client({**self.process.settings, 'client.reads': self.reads, **self.settings})
 
     def value(self):
         self.values += 1

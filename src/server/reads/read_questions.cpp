@@ -12,11 +12,16 @@ std::optional<uint64_t> ReadQuestions::ask(Mono now, Mono clock) {
   if (asking_.empty()) return std::nullopt;
   const bool is_new = asking_.back().number == 0 && sent_.size() < kUnansweredMax;
   if (!is_new && now < again_at_) return std::nullopt;
-  if (sent_.size() >= kUnansweredMax) sent_.pop_front();
-  sent_.push_back({++count_, clock});
+  ask_anyway(clock);
   again_at_ = now + again_ns_;
   for (auto read = asking_.rbegin(); read != asking_.rend() && read->number == 0; ++read)
     read->number = count_;
+  return count_;
+}
+
+uint64_t ReadQuestions::ask_anyway(Mono clock) {
+  if (sent_.size() >= kUnansweredMax) sent_.pop_front();
+  sent_.push_back({++count_, clock});
   return count_;
 }
 

@@ -42,6 +42,8 @@ class ReadQuestions {
   bool empty() const { return asking_.empty() && applying_.empty(); }
   // The number of a question that is to leave now. `clock` goes on while the machine sleeps.
   std::optional<uint64_t> ask(Mono now, Mono clock);
+  // Likewise, though no query waits: its answer tells how new the state is. Requires: has_begun().
+  uint64_t ask_anyway(Mono clock);
   void ask_again_at(Mono at) { again_at_ = at; }
   // When the question was sent, at least; nothing: there was none, or it is too long ago.
   std::optional<Mono> answered(uint64_t number, Index index);

@@ -54,6 +54,7 @@ class Requests {
 
   // At a member that does not lead they wait for a read index of the leader (read_indexes.hpp).
   bool may_answer_here() const;
+  void begin_questions();  // before the first one
   void answer_here(std::vector<WaitingRead>&& reads);
   void refuse_here(std::vector<WaitingRead>&& reads);
   ReadQuestions questions;

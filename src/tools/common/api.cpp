@@ -87,6 +87,10 @@ void use_keys(const std::string& key, const std::string& server_keys, const std:
     if (!values[i]->empty()) setenv(kKeySettings[i].variable, values[i]->c_str(), 1);
 }
 
+void use_reads(const std::string& where) {
+  if (!where.empty()) setenv("RAFTCS_READS", where.c_str(), 1);
+}
+
 void set_keys(raftcs::Config& config) {
   for (const KeySetting& each : kKeySettings)
     if (const char* value = getenv(each.variable); value != nullptr && *value != '\0')
@@ -158,6 +162,8 @@ raftcs::Config client_config(const std::vector<std::string>& endpoints, int64_t 
   set(config, "client.connect_timeout_ms",
       std::to_string(std::clamp(timeout_ms / 3, kConnectMinMs, kConnectMaxMs)));
   set_keys(config);
+  if (const char* where = getenv("RAFTCS_READS"); where != nullptr && *where != '\0')
+    set(config, "client.reads", where);
   for (const std::string& pair : settings) set_pair(config, pair);
   return config;
 }

@@ -66,6 +66,7 @@ void set_pair(raftcs::Config& config, const std::string& pair);
 // For all clients made from now on, and the programs that are started; what is empty is said by
 // RAFTCS_KEY, RAFTCS_SERVER_KEY and RAFTCS_STAGE.
 void use_keys(const std::string& key, const std::string& server_keys, const std::string& stage);
+void use_reads(const std::string& where);  // likewise: client.reads, or RAFTCS_READS
 void set_keys(raftcs::Config& config);
 
 // "h:1, tcp://k:2" -> {"tcp://h:1", "tcp://k:2"}; throws Failure(kUsage) when none is left.

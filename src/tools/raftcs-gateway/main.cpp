@@ -111,6 +111,7 @@ class Program {
  private:
   static raftcs::Config config_of(const Options& options) {
     tools::use_keys(options.key, options.server_keys, options.stage);
+    tools::use_reads(options.reads);
     return tools::client_config(tools::parse_endpoints(options.endpoints), options.timeout_ms);
   }
 

@@ -47,6 +47,9 @@ void add_options(CLI::App& app, Options& options) {
                  "while a cluster gets keys: prepare or switch, as its servers")
       ->envname("RAFTCS_STAGE")
       ->check(CLI::IsMember({"prepare", "switch", "done"}));
+  app.add_option("--reads", options.reads, "who answers queries: the leader, or the nearest member")
+      ->envname("RAFTCS_READS")
+      ->check(CLI::IsMember({"leader", "nearest"}));
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ struct Options {
   std::string certificate, certificate_key;  // files; "": no TLS
   std::vector<std::string> names;
   int64_t timeout_ms = 10'000;
-  std::string key, server_keys, stage;  // as of raftcs
+  std::string key, server_keys, stage, reads;  // as of raftcs
 };
 
 // False: nothing is left to do but to end with *exit_code. Throws tools::Failure.

@@ -202,6 +202,22 @@ TEST_F(MemberReads, AFollowerHurriesItsLaneOnlyWhileAQueryWaits) {
   EXPECT_FALSE(cluster_.awaits_applied(other_));
 }
 
+// Nobody has asked these members before.
+TEST_F(MemberReads, WhoIsCutOffKnowsHowOldItsStateIs) {  // kRefreshElectionTimeouts
+  ASSERT_TRUE(cluster_.admin(leader_, "level_raise").status.is_ok());
+  const Index written = write();
+  const DurationNs timeout_ns = cluster_.options(other_).election_timeout_ns;
+  cluster_.run(20 * timeout_ns);
+  for (uint64_t id = 1; id <= cluster_.size(); ++id) cluster_.isolate(id);
+  cluster_.run(4 * timeout_ns);
+  for (const uint64_t id : {other_, leader_}) {
+    const wire::QueryResponse answer = ask(id, static_cast<uint64_t>(7 * timeout_ns / kMs));
+    EXPECT_EQ(answer.status, RAFTCS_OK) << id;
+    EXPECT_GE(answer.index, written);
+    EXPECT_NE(ask(id, static_cast<uint64_t>(4 * timeout_ns / kMs) - 10).status, RAFTCS_OK) << id;
+  }
+}
+
 // Of five only the leader and who asks it are left.
 TEST_F(MemberReads, RD_06_ALeaderThatNoMajorityFollowsAnswersNoQuestion) {
   write();

@@ -2,7 +2,8 @@
 //
 // Every member runs the service, and the leader's copy speaks for all: its answers are proposed,
 // and the first that the log has for an entry counts. The others compare theirs with it, so a state
-// machine that is not deterministic is found out at its first wrong answer.
+// machine that is not deterministic is found out at its first wrong answer. From then on that copy
+// says nothing to anybody, also if its node leads.
 //
 // What must hold: a base has nothing that the log has no answer for. Else a command that is refused
 // later would have run in it.
@@ -56,6 +57,7 @@ PluginFile Aparts::file_of(const std::string& type) const {
 void Aparts::begin(const rsm::Beginning& from, Mono now) {
   Copy copy;
   copy.epoch = ++epoch_;
+  node_.differing.erase(from.service);
   copy.answered = from.answered;
   copy.given = copy.applied = from.at;
   copy.named = {from.at, from.base};
@@ -75,6 +77,7 @@ void Aparts::begin(const rsm::Beginning& from, Mono now) {
 // Its process ends, and queries that wait are answered.
 void Aparts::end(ServiceNum service) {
   node_.state_files.erase(service);
+  node_.differing.erase(service);
   node_.catching_up.erase(service);
   node_.out.apart.push_back({service, ApplyBase{}});
   node_.out.apart_ended.push_back(service);
@@ -84,8 +87,10 @@ void Aparts::give(ServiceNum service, Copy& copy, std::vector<raft::Entry> work,
   if (work.empty()) return;
   if (copy.is_idle()) copy.worked_at = now;
   copy.given = work.back().index;
-  copy.to_do.emplace_back(copy.given, now);
-  for (const raft::Entry& entry : work) copy.work_bytes += entry.payload.size();
+  for (const raft::Entry& entry : work) {
+    copy.to_do.emplace_back(entry.index, now);
+    copy.work_bytes += entry.payload.size();
+  }
   copy.entries += work.size();
   node_.out.apart.push_back({service, ApplyEntries{std::move(work)}});
 }
@@ -161,6 +166,7 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
   copy.wants_presence = done.wants_presence;
   for (rsm::Answers& answers : done.answers) made(service, copy, std::move(answers));
   if (copy.trouble.code() != RAFTCS_ERR_VERSION_MISMATCH) copy.trouble = done.halted;
+  copy.is_silent = false;
   copy.lacks_files = done.files_lost != files::Lost::no;
   copy.changed_bytes = done.files.changed_bytes;
   node_.state_files[service] = done.files;
@@ -181,7 +187,7 @@ void Aparts::made(ServiceNum service, Copy& copy, rsm::Answers&& answers) {
     return copy.taken.pop_front();
   }
   if (answers.entry <= copy.answered) return;  // before this copy began
-  if (node_.serving()) proposals_.add(answers);
+  if (node_.serving() && !node_.differing.contains(service)) proposals_.add(answers);
   copy.made.push_back(std::move(answers));
 }
 
@@ -211,6 +217,7 @@ void Aparts::compare(ServiceNum service, Copy& copy, const rsm::Answers& made,
     copy.plugin_mark = 0;
     return;
   }
+  node_.differing.insert(service);
   copy.trouble = {RAFTCS_ERR_VERSION_MISMATCH,
                   "it answers entry " + to_string(made.entry) +
                       " otherwise than the leader's copy did: its plugin is another one, or is not "
@@ -230,7 +237,8 @@ Status Aparts::check_backlog() const {
 
 void Aparts::began_serving() {
   for (const auto& [service, copy] : copies_)
-    for (const rsm::Answers& answers : copy.made) proposals_.add(answers);
+    for (const rsm::Answers& answers : copy.made)
+      if (!node_.differing.contains(service)) proposals_.add(answers);
 }
 
 Status Aparts::refuse(const std::string& name, Index entry) {
@@ -402,10 +410,12 @@ void Aparts::add_times(std::map<std::string, DurationNs>* times) const {
 
 void Aparts::tick(Mono now) {
   for (auto& [service, copy] : copies_)
-    if (!copy.is_idle() && copy.trouble.is_ok() && now - copy.worked_at >= kNoSignNs)
+    if (!copy.to_do.empty() && copy.trouble.is_ok() && now - copy.worked_at >= kNoSignNs) {
+      copy.is_silent = true;
       copy.trouble = {RAFTCS_ERR_PLUGIN_FAILED,
                       "it has not come back for " + std::to_string(kNoSignNs / kNsPerSecond) +
-                          " s from entry " + to_string(copy.applied.next()) + " or behind"};
+                          " s from entry " + to_string(copy.to_do.front().first) + " or behind"};
+    }
   look(now);
 }
 
@@ -426,10 +436,18 @@ void Aparts::look(Mono now) {
   tell();
 }
 
-std::string Aparts::advice(const Copy& copy) const {
+std::string Aparts::advice(ServiceNum service, const Copy& copy) const {
   if (copy.trouble.code() == RAFTCS_ERR_BUSY) return {};  // its files come: there is nothing to do
-  if (!copy.lacks_files)
-    return ". Rename a file of its plugin that can over the old one; it is tried again";
+  if (!copy.lacks_files) {
+    const std::string mend =
+        ". Rename a file of its plugin that can over the old one; it is tried again";
+    // Where the log has an answer, another member has run the command.
+    const Index at = copy.to_do.empty() ? Index() : copy.to_do.front().first;
+    if (at <= copy.answered || copy.trouble.code() != RAFTCS_ERR_PLUGIN_FAILED) return mend;
+    const std::string skip = "raftcs service skip " + name_of(service) + " " + to_string(at);
+    if (copy.is_silent) return ". If its command never ends, refuse that: " + skip;
+    return mend + ". If no file can run its command, refuse that: " + skip;
+  }
   return node_.is_alone() ? ". No other member has its state files: restore a backup"
                           : ". Other members are asked for its state files";
 }
@@ -438,9 +456,9 @@ void Aparts::tell() {
   Status worst;
   for (const auto& [service, copy] : copies_) {
     if (copy.trouble.is_ok()) continue;
-    worst = {copy.trouble.code(),
-             "service '" + name_of(service) +
-                 "' cannot go on here, and all others do: " + copy.trouble.text() + advice(copy)};
+    worst = {copy.trouble.code(), "service '" + name_of(service) +
+                                      "' cannot go on here, and all others do: " +
+                                      copy.trouble.text() + advice(service, copy)};
     break;
   }
   if (worst.text() == node_.why(Trouble::service).text()) return;

@@ -82,9 +82,10 @@ class Aparts {
     bool wants_presence = false;
     Status trouble;
     bool lacks_files = false;   // that is the trouble
+    bool is_silent = false;     // or that a call has not come back
     bool begins_again = false;  // soon: what it has done counts no more
     Mono worked_at;
-    std::deque<std::pair<Index, Mono>> to_do;  // its work, up to which entry and since when
+    std::deque<std::pair<Index, Mono>> to_do;  // its work: each entry, and since when
     DurationNs spent = 0;
     uint64_t plugin_mark = 0;  // 0: its answers were compared, or it has none
     bool is_idle() const { return applied >= given; }
@@ -101,7 +102,7 @@ class Aparts {
   void not_saved(ServiceNum service, Copy& copy, const Status& why);
   void look(Mono now);
   void tell();
-  std::string advice(const Copy& copy) const;
+  std::string advice(ServiceNum service, const Copy& copy) const;
   std::string name_of(ServiceNum service) const;
   std::string type_of(ServiceNum service) const;
   PluginFile file_of(const std::string& type) const;

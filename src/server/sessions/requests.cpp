@@ -130,6 +130,8 @@ void Requests::query(Connection& c, const wire::Query& m, Mono now) {
   const bool is_there = service != node_.services.end() || asks_leader;  // it may come until then
   if (!is_there && !knows_services()) return refuse(item, RAFTCS_ERR_NO_LEADER);
   if (!is_there) return refuse(item, RAFTCS_ERR_NOT_FOUND, 0, no_service(m.service));
+  if (service != node_.services.end() && node_.differing.contains(service->second.num))
+    return refuse(item, who_may_answer_instead());
   if (m.payload.size() > node_.options.payload_bytes_max) {
     ++node_.counters.too_large;
     return refuse(item, RAFTCS_ERR_TOO_LARGE, 0, too_large(m.payload.size()));
@@ -187,8 +189,9 @@ raftcs_status_t Requests::who_may_answer_instead() const {
 
 // --- read rounds --------------------------------------------------------------------------------
 
+// Also a round for other members tells how new the state is here.
 void Requests::round_begins(uint64_t token) {
-  if (!reads_.empty()) waiting_[token] = {freshness.clock(node_.now), std::exchange(reads_, {})};
+  waiting_[token] = {freshness.clock(node_.now), std::exchange(reads_, {})};
 }
 
 void Requests::round_ready(uint64_t token, Index index) {
@@ -234,9 +237,13 @@ bool Requests::may_answer_here() const {
          !node_.has(Trouble::contradicted);
 }
 
-void Requests::ask_leader(QueryItem&& item, const std::string& service, Mono now) {
+void Requests::begin_questions() {
   if (!questions.has_begun())
     questions.begin(node_.environment.random != nullptr ? node_.environment.random->next_u64() : 0);
+}
+
+void Requests::ask_leader(QueryItem&& item, const std::string& service, Mono now) {
+  begin_questions();
   item.elsewhere = true;
   questions.add({std::move(item), service, now + node_.options.election_timeout_ns});
 }
@@ -248,6 +255,10 @@ void Requests::answer_here(std::vector<WaitingRead>&& reads) {
     const auto service = node_.services.find(read.service);
     if (service == node_.services.end()) {
       refuse_accepted(read.item, RAFTCS_ERR_NOT_FOUND, no_service(read.service));
+      continue;
+    }
+    if (node_.differing.contains(service->second.num)) {  // found out while it waited
+      refuse_accepted(read.item, RAFTCS_ERR_NOT_LEADER);
       continue;
     }
     read.item.service = service->second.num;

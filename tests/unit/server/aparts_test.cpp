@@ -10,8 +10,9 @@
 namespace raftcs::test::TEST_FILE {
 namespace {
 
-bool broken = false;     // "bad" cannot be run
-uint64_t broken_on = 0;  // likewise, on one node
+bool broken = false;        // "bad" cannot be run
+uint64_t broken_on = 0;     // likewise, on one node
+uint64_t different_on = 0;  // the node whose copy goes another way
 const NodeHarness* cluster = nullptr;
 bool different = false;  // each instance answers otherwise
 bool unsaved = false;    // snapshots fail
@@ -25,6 +26,7 @@ class Notes : public raftcs_sm::StateMachine {
     if ((broken || broken_on == cluster->at_work) && c.data == "bad")
       throw std::runtime_error("it is bad");
     notes_ += std::string(c.data) + ";";
+    if (different_on == cluster->at_work) notes_ += "?";
     answer.reply(0, different ? notes_ + std::to_string(number_) : notes_);
   }
   void query(const raftcs_sm::Query&, raftcs_sm::Answer& answer) override {
@@ -57,7 +59,7 @@ class ApartsTest : public testing::Test {
       : c_(3, [](server::Options& o) { o.bounds.apart_work_bytes = 200; },
            {raftcs_sm::type_of<Notes>()}) {
     broken = different = unsaved = false;
-    broken_on = 0;
+    broken_on = different_on = 0;
     cluster = &c_;
   }
   void SetUp() override {
@@ -261,6 +263,9 @@ TEST_F(SlowApartsTest, OneThatHangsIsFoundOutAfterTenSeconds) {  // kNoSignNs
   EXPECT_TRUE(others_go_on());
   EXPECT_NE(status(leader_)["health"].get<std::string>().find("has not come back for 10 s"),
             std::string::npos);
+  EXPECT_NE(status(leader_)["health"].get<std::string>().find(
+                "or behind. If its command never ends, refuse that: raftcs service skip apart "),
+            std::string::npos);
   EXPECT_EQ(answer(3), "status " + std::to_string(RAFTCS_ERR_EVICTED));
   EXPECT_EQ(insist(4, "d"), "status " + std::to_string(RAFTCS_ERR_PLUGIN_FAILED));
 }
@@ -270,9 +275,10 @@ TEST_F(ApartsTest, WhatItCannotRunIsRefusedOnAllMembers) {
   broken = true;
   ask(2, "bad");
   ask(3, "b");
-  const uint64_t entry = status(leader_)["applied"].get<uint64_t>() - 1;
-  for (uint64_t at = entry; at > 0 && answer(2) == "nothing"; --at)
-    c_.admin(leader_, "service_refuse", json{{"name", "apart"}, {"index", at}}.dump());
+  const std::string health = status(leader_)["health"], skip = "raftcs service skip apart ";
+  ASSERT_NE(health.find(skip), std::string::npos) << health;
+  const uint64_t at = std::stoull(health.substr(health.find(skip) + skip.size()));
+  c_.admin(leader_, "service_refuse", json{{"name", "apart"}, {"index", at}}.dump());
   c_.run(3 * kNsPerSecond);
   EXPECT_EQ(answer(2), "status " + std::to_string(RAFTCS_ERR_NOT_FOUND));
   EXPECT_EQ(answer(3), "a;b;");
@@ -371,6 +377,29 @@ TEST_F(ApartsTest, OneThatIsNotDeterministicIsFoundOutAtOnce) {
         status(id)["health"].get<std::string>().find("is not deterministic") != std::string::npos;
   EXPECT_EQ(told, 2u) << "the others than the leader";
   EXPECT_TRUE(others_go_on());
+}
+
+TEST_F(ApartsTest, ACopyThatDiffersAnswersNobodyAlsoIfItsNodeLeads) {
+  const uint64_t wrong = leader_ % 3 + 1, third = 6 - leader_ - wrong;
+  different_on = wrong;
+  ask(1, "a");
+  EXPECT_EQ(notes(wrong), "") << "not even what may be stale";
+  ASSERT_TRUE(c_.admin(leader_, "transfer", json{{"to", wrong}}.dump()).status.is_ok());
+  ASSERT_EQ(c_.wait_for_leader(), wrong);
+  TestClient client(c_, wrong);
+  ASSERT_TRUE(client.create(1, 8, 600'000));
+  client.send(wire::Request{1, RequestId(1), RequestId(1), "apart", Bytes::copy("b")});
+  client.send(wire::Query{0, 1, "apart", {}, wire::Consistency::linearizable});
+  c_.run(200 * kMs);
+  EXPECT_TRUE(client.all<wire::Response>().empty());
+  ASSERT_TRUE(client.last<wire::QueryResponse>());
+  EXPECT_EQ(client.last<wire::QueryResponse>()->status, RAFTCS_ERR_NO_LEADER);
+  ASSERT_TRUE(c_.run_until([&] { return !c_.node(wrong).info().leads; }, 30 * kNsPerSecond));
+  c_.run(kNsPerSecond);
+  for (const uint64_t id : {leader_, third}) {
+    EXPECT_EQ(status(id)["health"], "ok");
+    EXPECT_EQ(notes(id), "a;b;");
+  }
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ void PeerLinks::set(NodeId id, const std::string& address) {
     peers_.erase(it);
   }
   if (!address.empty()) {
-    Peer& peer = peers_[++last_number_] = {id, address, {}, -1, 0, {}, {}};
+    Peer& peer = peers_[++last_number_] = {id, address, {}, -1, 0, {}, {}, now};
     seek(last_number_, peer, now);
   }
   turn(now);
@@ -74,6 +74,7 @@ void PeerLinks::set_credentials(CredentialsPtr credentials) {
 
 void PeerLinks::seek_anew(uint32_t number, Peer& peer, Mono now) {
   peer.socket.close();
+  peer.sought_since = now;
   seek(number, peer, now);
 }
 
@@ -140,6 +141,13 @@ void PeerLinks::find_trouble() {
     if (trouble_.empty() && !peer.trouble.empty())
       trouble_ = "node " + to_string(peer.id) + " at '" + peer.address +
                  "' cannot be connected: " + peer.trouble;
+}
+
+std::vector<UnconnectedPeer> PeerLinks::unconnected() const {
+  std::vector<UnconnectedPeer> all;
+  for (const auto& [number, peer] : peers_)
+    if (peer.socket.handle() == nullptr) all.push_back({peer.id, peer.sought_since, peer.trouble});
+  return all;
 }
 
 void PeerLinks::watch(Poller* poller) const {

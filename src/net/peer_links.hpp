@@ -19,6 +19,7 @@
 #include "net/connector.hpp"
 #include "net/context.hpp"
 #include "net/poller.hpp"
+#include "net/server_sockets.hpp"
 
 namespace raftcs::net {
 
@@ -37,6 +38,7 @@ class PeerLinks {
   std::vector<NodeId> take_ended() { return std::exchange(ended_, {}); }  // connections
   // Why a peer cannot be connected, where that is more than silence; empty while there is none.
   const std::string& trouble() const { return trouble_; }
+  std::vector<UnconnectedPeer> unconnected() const;
 
   // Sees what became of connections and begins those that are due. Never waits.
   void turn(Mono now);
@@ -52,6 +54,7 @@ class PeerLinks {
     DurationNs pause;  // before the next search
     std::string trouble;
     CurveKey server;  // the key that it has
+    Mono sought_since;
   };
   using Peers = std::map<uint32_t, Peer>;  // by the number of their searches
 

@@ -67,6 +67,7 @@ class ZmqServerSockets final : public ServerSockets {
   bool send_peer(NodeId peer, const Bytes& frame) override { return peers_.send(peer, frame); }
   std::vector<NodeId> take_ended_peers() override { return peers_.take_ended(); }
   const std::string& peer_trouble() const override { return peers_.trouble(); }
+  std::vector<UnconnectedPeer> unconnected_peers() const override { return peers_.unconnected(); }
 
   std::vector<ConnId> take_moving_clients() override {
     const std::vector<uint32_t> moving = std::exchange(moving_, {});

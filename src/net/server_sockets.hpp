@@ -35,6 +35,12 @@ struct ServerInput {
   CurveKey key;  // that its connection came with
 };
 
+struct UnconnectedPeer {
+  NodeId id;
+  Mono since;
+  std::string why;  // empty: silence
+};
+
 // Who listens with keys, and whom it lets in.
 struct ServerKeys {
   KeyPair own;
@@ -72,6 +78,7 @@ class ServerSockets {
   virtual std::vector<NodeId> take_ended_peers() = 0;
   // Why a peer cannot be connected, where that is more than silence; it is tried again.
   virtual const std::string& peer_trouble() const = 0;
+  virtual std::vector<UnconnectedPeer> unconnected_peers() const = 0;
   // Clients that have sent a part of a long frame since the last call, and no whole one.
   virtual std::vector<ConnId> take_moving_clients() = 0;
   virtual bool send_client(ConnId conn, const Bytes& frame) = 0;  // false: gone or not reading

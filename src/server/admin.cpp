@@ -65,6 +65,18 @@ json files_json(const FilesFacts& files) {
   return j;
 }
 
+// Members that do not lead say nothing to one another until they have to elect.
+json unconnected_json(const NodeState& node) {
+  json all = json::array();
+  if (!node.environment.unconnected_peers) return all;
+  for (const net::UnconnectedPeer& peer : node.environment.unconnected_peers())
+    if (raft::find_member(node.raft.membership(), peer.id) != nullptr)
+      all.push_back({{"id", peer.id.value},
+                     {"for_ms", std::max<DurationNs>(node.now - peer.since, 0) / kNsPerMs},
+                     {"why", peer.why}});
+  return all;
+}
+
 }  // namespace
 
 void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
@@ -239,6 +251,7 @@ std::string Node::Impl::status_json() const {
          {"applied", node_.applied.value},
          {"first_index", s.first.value},
          {"last_index", s.last.value},
+         {"last_term", s.last_term.value},
          {"durable_index", s.durable.value},
          {"snapshot_index", s.snapshot.value},
          {"store_us", members_.pace.typical_ns(node_.identity.node) / 1'000},
@@ -246,6 +259,7 @@ std::string Node::Impl::status_json() const {
          {"log_file_bytes", log_file_bytes_},
          {"members", members},
          {"peers", peers},
+         {"unconnected", unconnected_json(node_)},
          {"clocks", clocks},
          {"services", services},
          {"level", node_.cluster_level},

@@ -261,6 +261,7 @@ Status RealServer::start(const std::vector<const raftcs_sm_type_t*>& types) {
   NodeEnvironment environment;
   environment.random = &sys::os_random();
   environment.list_plugins = [this] { return plugins_.list(); };
+  environment.unconnected_peers = [this] { return sockets_->unconnected_peers(); };
   environment.runs_apart = [this](const std::string& type) { return plugins_.run_apart(type); };
   if (dir_->healing() != nullptr) environment.healing = *dir_->healing();
   environment.lost_end = told_lost_end(*dir_);

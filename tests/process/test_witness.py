@@ -4,8 +4,10 @@ import glob
 import json
 import os
 import shutil
+import signal
 import tarfile
 import unittest
+import unittest.mock
 
 import members
 import support
@@ -132,6 +134,57 @@ class Witness(unittest.TestCase):
             looked = support.cli('log', verb, '--data', cluster.data(3))
             self.assertEqual(looked.returncode, 0, looked.stderr)
             self.assertIn(said, looked.stdout + looked.stderr)
+
+    def test_no_loss_is_promised_while_it_turns_the_follower_away(self):
+        cluster = self.members(3)
+        key = {who: os.path.join(cluster.folder, f'key-{who}') for who in (1, 2, 3, 'alice')}
+        for path in key.values():
+            self.assertEqual(support.cli('keygen', path).returncode, 0)
+
+        def allow(member, peers):
+            with open(f'{key[member]}.allow', 'w', encoding='ascii') as file:
+                for who in (*peers, 'alice'):
+                    with open(f'{key[who]}.pub', encoding='ascii') as public:
+                        roles = 'peer' if who in peers else 'read,write,admin'
+                        file.write(f'{public.read().strip()} n{who} {roles}\n')
+
+        for member in (1, 2, 3):
+            allow(member, (1, 2, 3))
+        plain = cluster.server
+        cluster.server = lambda n, *more: plain(n, '--set', f'security.key={key[n]}.key',
+                                                '--set', f'security.allow={key[n]}.allow', *more)
+        keys = {'RAFTCS_KEY': f"{key['alice']}.key",
+                'RAFTCS_SERVER_KEY': ','.join(f'{key[n]}.pub' for n in (1, 2, 3))}
+        with unittest.mock.patch.dict(os.environ, keys):
+            cluster.found((1, 2, 3), witness=3)
+            self.wait_until_any_may_be_lost(cluster)
+            leader = cluster.leader()
+            allow(3, (leader, 3))
+            cluster.servers[3].stop()
+            cluster.servers[3].start()
+            cut = f'member {3 - leader} cannot connect to member 3'
+            cluster.wait('the warning', lambda: cut in cluster.cli('status', '--check').stdout)
+            self.assertNotIn('any one may be lost', cluster.must('status').stderr)
+            self.assertIn(cut, cluster.cli('explain').stdout)
+            allow(3, (1, 2, 3))
+            cluster.servers[3].process.send_signal(signal.SIGHUP)
+            self.wait_until_any_may_be_lost(cluster)
+            cluster.servers[cluster.leader()].kill()
+            cluster.must('kv', 'put', 'after', 'a loss', timeout_ms=20000)
+
+    def test_it_explains_why_who_was_away_does_not_lead(self):
+        cluster = self.members()
+        cluster.found((1, 2, 3), witness=3)
+        self.wait_until_any_may_be_lost(cluster)
+        leader = cluster.leader()
+        cluster.servers[3 - leader].kill()
+        cluster.must('kv', 'put', 'only', 'here', timeout_ms=20000)
+        backup = cluster.must('backup', os.path.join(cluster.folder, 'backup'))
+        self.assertNotIn('behind the leader', backup.stderr)  # the witness is not asked
+        cluster.servers[leader].kill()
+        cluster.servers[3 - leader].launch()
+        cause = f'member {3 - leader} lacks acknowledged writes'
+        cluster.wait('the cause', lambda: cause in cluster.cli('explain').stdout)
 
     def test_settings_that_make_no_sense(self):
         cluster = self.members(2)

@@ -26,8 +26,9 @@ struct PluginFile {  // for administration
 };
 
 struct NodeEnvironment {
-  sys::RandomSource* random = nullptr;                    // session ids
-  std::function<std::vector<PluginFile>()> list_plugins;  // may be empty
+  sys::RandomSource* random = nullptr;                                   // session ids
+  std::function<std::vector<PluginFile>()> list_plugins;                 // may be empty
+  std::function<std::vector<net::UnconnectedPeer>()> unconnected_peers;  // likewise
   // Do new services of a state machine type run apart? May be empty.
   std::function<bool(const std::string& type)> runs_apart;
   std::function<int64_t()> wall_ms;         // the time of day, for people only; may be empty

@@ -191,8 +191,7 @@ Status check_witness(const Membership& current, const Membership& result) {
   const std::string id = to_string(witness->id);
   if (raft::find_witness(current) == nullptr)
     return bad_plan("a witness helps an even number of voters, such as 2, and " +
-                    std::to_string(with_data) +
-                    (with_data == 1 ? " votes" : " vote") +
+                    std::to_string(with_data) + (with_data == 1 ? " votes" : " vote") +
                     " here: add and promote another member with the data first, or have no "
                     "witness");
   if (with_data <= voters_with_data(current)) return Status::ok();
@@ -236,6 +235,14 @@ Membership joint_of(const Membership& current, const Membership& result) {
   return joint;
 }
 
+// Nobody hears a node before it is a member. 0: there is no such voter, or it spares nobody.
+size_t spare_with_new_voters(const Membership& current, const MemberPlan& plan) {
+  const auto unheard = std::count_if(plan.down.begin(), plan.down.end(), [&](NodeId id) {
+    return raft::find_member(current, id) == nullptr;
+  });
+  return unheard == 0 ? 0 : plan.after.up + static_cast<size_t>(unheard) - plan.after.needed;
+}
+
 void judge(const Membership& current, NodeId leader, MemberPlan* plan) {
   const Electorate& after = plan->after;
   const Member* lead = raft::find_member(plan->result, leader);
@@ -264,6 +271,8 @@ void judge(const Membership& current, NodeId leader, MemberPlan* plan) {
                          " are needed: nothing could be committed any more. Start the others "
                          "first, or give --force"};
     plan->notes.push_back("the change would lose the quorum");
+  } else if (const size_t spare = spare_with_new_voters(current, *plan); spare > 0) {
+    plan->notes.push_back("once the new voter is heard, " + std::to_string(spare) + " may fail");
   } else if (after.up == after.needed && after.voters > 1) {
     plan->notes.push_back("no voter may fail then: all that are up are needed");
   }

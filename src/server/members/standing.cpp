@@ -35,11 +35,15 @@ void Standing::look_at(const raft::Message& message) {
   wire::PeerContact contact;
   contact.index = node_.raft.status().membership_index;
   const std::string id = to_string(node_.identity.node);
+  const std::string as_it_runs = is_witness ? "with --witness" : "without --witness";
   refused(contact, std::string("the cluster has this node ") +
                        (is_witness ? "as a member with the data, and it runs as a witness"
                                    : "as a witness, and it was started without --witness") +
-                       ": remove it (raftcs member remove " + id + "), and add it again " +
-                       (is_witness ? "with" : "without") + " --witness");
+                       ". Start it with an empty directory and " +
+                       (is_witness ? "without --witness" : "--witness") +
+                       ", and then: raftcs member replace " + id + " " + id +
+                       ". Or remove it (raftcs member remove " + id + "), and add it again " +
+                       as_it_runs);
 }
 
 // voter, learner, leaving; waiting: never a member yet; removed; refused: the others say so;

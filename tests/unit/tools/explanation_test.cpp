@@ -154,6 +154,37 @@ TEST(Explanation, ElectionsInVain) {
   EXPECT_EQ(e.command, "nc -vz 10.0.0.1 7101");
 }
 
+TEST(Explanation, AWitnessThatKnowsOfMoreWrites) {
+  auto nodes = cluster();
+  for (NodeAnswer& node : nodes) {
+    node.status["members"][2]["witness"] = true;
+    node.status["leader"] = 0;
+    node.status["quorum"] = false;
+    node.status["last_term"] = 4;
+  }
+  silence(nodes[0]);
+  EXPECT_EQ(why_no_leader(facts_of(nodes)).command, "nc -vz 10.0.0.2 7101");
+  nodes[2].status["last_index"] = 5'004;
+  const Explanation e = what_is_wrong(facts_of(nodes));
+  EXPECT_EQ(e.answer,
+            "there is no leader: member 2 lacks acknowledged writes, so the witness does not vote "
+            "for it");
+  EXPECT_TRUE(says(e, "confirmed entry 5004, and the log of member 2 ends at 5000")) << all_of(e);
+  EXPECT_TRUE(says(e, "force-new-cluster"));
+  nodes[1].status["last_index"] = 6'000;  // which it wrote as the leader of an earlier term
+  nodes[1].status["last_term"] = 3;
+  EXPECT_EQ(what_is_wrong(facts_of(nodes)).answer, e.answer);
+}
+
+TEST(Explanation, FollowersThatCannotConnect) {
+  auto nodes = cluster();
+  nodes[1].status["unconnected"] = {{{"id", 3}, {"for_ms", 9'000}, {"why", ""}}};
+  const Explanation e = what_is_wrong(facts_of(nodes));
+  EXPECT_FALSE(e.is_well);
+  EXPECT_TRUE(says(e, "member 2 cannot connect to member 3 at tcp://10.0.0.3:7101")) << all_of(e);
+  EXPECT_EQ(e.command, "nc -vz 10.0.0.3 7101");
+}
+
 TEST(Explanation, AnotherClusterAtAnAddress) {
   auto nodes = cluster();
   nodes[2].status["cluster"] = "fedcba9876543210";

@@ -39,6 +39,48 @@ TEST(Judgement, AClusterWithAWitness) {
             "one more loss stops the cluster");
 }
 
+// The leader hears both, and would be the last to lead.
+TEST(Judgement, FollowersThatCannotConnect) {  // kCutMs
+  auto nodes = healthy(3);
+  nodes[0].status["members"][2]["peer_address"] = "tcp://c:7101";
+  nodes[1].status["unconnected"] = {{{"id", 3}, {"for_ms", 2'999}, {"why", "no key"}}};
+  EXPECT_EQ(judge(nodes).level, Level::good);
+  nodes[1].status["unconnected"][0]["for_ms"] = 3'000;
+  EXPECT_EQ(judge(nodes).line(),
+            "WARNING: member 2 cannot connect to member 3 at tcp://c:7101 (no key): if the leader "
+            "is lost, they cannot elect another together");
+  EXPECT_TRUE(judge(nodes).may_pass) << "member 3 may have come back just now";
+  lose(nodes, 3, 5'000);
+  EXPECT_EQ(judge(nodes).line().find("cannot connect"), std::string::npos) << "it is down";
+}
+
+TEST(Judgement, NoLossIsPromisedOnTheWordOfTheLeaderAlone) {
+  const auto said = [](const auto& change) {
+    auto nodes = healthy(3);
+    nodes[0].status["minority_may_fail"] = true;
+    change(nodes[1]);
+    return endurance_of(nodes, nodes[0].status);
+  };
+  EXPECT_EQ(said([](NodeAnswer& node) { node.status["health_level"] = 1; }), "any one may be lost");
+  EXPECT_EQ(said([](NodeAnswer& node) { node.status["health_level"] = 2; }),
+            "no other member may be lost now: member 2 does not do its part");
+  EXPECT_EQ(said([](NodeAnswer& node) { node.reachable = false; }),
+            "it is not known whether a member may be lost: member 2 does not answer here");
+  const auto cut = [](NodeAnswer& node) {
+    node.status["unconnected"] = {{{"id", 3}, {"for_ms", 9'000}}};
+  };
+  EXPECT_TRUE(said(cut).starts_with("no other member may be lost now: member 2 cannot connect"));
+}
+
+TEST(Judgement, FourVotersAndAWitnessHaveMoreThanOneCopy) {
+  auto nodes = healthy(5);
+  nodes[0].status["minority_may_fail"] = true;
+  EXPECT_EQ(endurance_of(nodes, nodes[0].status), "any 2 may be lost");
+  nodes[0].status["minority_may_fail"] = false;
+  EXPECT_EQ(endurance_of(nodes, nodes[0].status),
+            "a member is missing or catching up: another loss may stop the cluster");
+}
+
 TEST(Judgement, TwoLeadersAndTwoClusters) {
   auto nodes = healthy(3);
   nodes[1].status["role"] = "leader";

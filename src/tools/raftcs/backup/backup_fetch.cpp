@@ -141,7 +141,7 @@ std::string time_text(int64_t ms) {
   return text;
 }
 
-// Followers that the leader hears, the most advanced first; then the leader itself.
+// Followers with the data that the leader hears, the most advanced first; then the leader itself.
 std::vector<std::string> sources_of(const Json& leader) {
   Json peers = leader.value("peers", Json::array());
   std::stable_sort(peers.begin(), peers.end(), [](const Json& a, const Json& b) {
@@ -151,7 +151,8 @@ std::vector<std::string> sources_of(const Json& leader) {
   for (const Json& peer : peers)
     for (const Json& member : leader.value("members", Json::array()))
       if (member["id"] == peer["id"] && peer.value("active", false) &&
-          !peer.value("snapshotting", false) && !member.value("client_address", "").empty())
+          !peer.value("snapshotting", false) && !member.value("witness", false) &&
+          !member.value("client_address", "").empty())
         sources.push_back(member.value("client_address", ""));
   sources.push_back(leader.value("client_address", ""));
   return sources;

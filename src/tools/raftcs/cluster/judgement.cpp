@@ -15,6 +15,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
+constexpr int64_t kCutMs = 3'000;  // a connection that has ended is made anew sooner
+
 // Servers of the first releases say `health` only.
 Level health_of(const Json& status) {
   const bool good = field_or<std::string>(status, "health", "ok") == "ok";
@@ -28,6 +30,28 @@ std::string names_of(const std::vector<const NodeAnswer*>& nodes) {
     names += (names.empty() ? "" : ", ") + std::to_string(id_of(node->status)) + " (" +
              node->endpoint + ")";
   return names;
+}
+
+const NodeAnswer* answer_of(const std::vector<NodeAnswer>& nodes, const Json& leader, uint64_t id) {
+  const auto cluster = field_or<std::string>(leader, "cluster", "");
+  for (const NodeAnswer& node : nodes)
+    if (node.reachable && id_of(node.status) == id &&
+        field_or<std::string>(node.status, "cluster", "") == cluster)
+      return &node;
+  return nullptr;
+}
+
+bool votes(const Json& member) { return field_or<std::string>(member, "role", "") == "voter"; }
+
+// By their ids: the voters that follow this leader, and that it hears.
+std::map<uint64_t, const Json*> heard_voters(const Json& leader) {
+  std::map<uint64_t, const Json*> heard;
+  if (!leader.contains("members") || !leader.contains("peers")) return heard;
+  for (const Json& member : leader["members"])
+    for (const Json& peer : leader["peers"])
+      if (votes(member) && id_of(peer) == id_of(member) && field_or(peer, "silent_ms", 0) == 0)
+        heard[id_of(member)] = &member;
+  return heard;
 }
 
 class Judge {
@@ -156,7 +180,11 @@ class Judge {
       say(Level::critical, count + ", and " + std::to_string(majority) + " are needed");
     else if (well == majority && well < voters)
       say(Level::warning, count + ": one more loss stops the cluster");
-    const std::string endurance = endurance_of(leader);
+    for (const CutLink& cut : cut_links(nodes_, leader)) {
+      say(Level::warning, cut.text + ": if the leader is lost, they cannot elect another together");
+      found_.may_pass = true;
+    }
+    const std::string endurance = endurance_of(nodes_, leader);
     if (well == voters && !field_or(leader, "minority_may_fail", true))
       say(Level::warning, endurance);
     good_ = std::to_string(voters) + " of " + std::to_string(voters) + " voters, member " +
@@ -186,6 +214,7 @@ class Judge {
       found_.findings.push_back({Level::good, good_});
     else
       found_.level = found_.findings.front().level;
+    found_.may_pass = found_.may_pass || found_.level == Level::critical;
     return std::move(found_);
   }
 
@@ -207,14 +236,43 @@ std::string Judgement::line() const {
   return text;
 }
 
-std::string endurance_of(const Json& leader) {
+std::vector<CutLink> cut_links(const std::vector<NodeAnswer>& nodes, const Json& leader) {
+  std::vector<CutLink> all;
+  const auto heard = heard_voters(leader);
+  for (const auto& [from, member] : heard) {
+    const NodeAnswer* node = answer_of(nodes, leader, from);
+    if (node == nullptr || !node->status.contains("unconnected")) continue;
+    for (const Json& line : node->status["unconnected"]) {
+      const auto to = heard.find(id_of(line));
+      if (to == heard.end() || field_or(line, "for_ms", int64_t{0}) < kCutMs) continue;
+      const auto address = field_or<std::string>(*to->second, "peer_address", "");
+      const auto why = field_or<std::string>(line, "why", "");
+      all.push_back({from, to->first, address,
+                     "member " + std::to_string(from) + " cannot connect to member " +
+                         std::to_string(to->first) + " at " + address +
+                         (why.empty() ? "" : " (" + why + ")")});
+    }
+  }
+  return all;
+}
+
+std::string endurance_of(const std::vector<NodeAnswer>& nodes, const Json& leader) {
   if (!leader.contains("minority_may_fail") || !leader.contains("members")) return {};
-  if (!field_or(leader, "minority_may_fail", false))
-    return "no other member may be lost now: one may be the only copy of what is new";
   const Json& members = leader["members"];
-  const auto voters = std::count_if(members.begin(), members.end(), [](const Json& member) {
-    return field_or<std::string>(member, "role", "") == "voter";
-  });
+  const auto voters = std::count_if(members.begin(), members.end(), votes);
+  const std::string none = "no other member may be lost now: ";
+  if (!field_or(leader, "minority_may_fail", false))
+    return voters < 5 ? none + "one may be the only copy of what is new"
+                      : "a member is missing or catching up: another loss may stop the cluster";
+  for (const Json& member : members) {
+    if (!votes(member)) continue;
+    const NodeAnswer* node = answer_of(nodes, leader, id_of(member));
+    const std::string name = "member " + std::to_string(id_of(member));
+    if (node == nullptr)
+      return "it is not known whether a member may be lost: " + name + " does not answer here";
+    if (health_of(node->status) == Level::critical) return none + name + " does not do its part";
+  }
+  if (const auto cut = cut_links(nodes, leader); !cut.empty()) return none + cut.front().text;
   return voters < 5 ? "any one may be lost" : "any " + std::to_string(voters / 2) + " may be lost";
 }
 

@@ -20,11 +20,24 @@ struct Finding {
 struct Judgement {
   Level level = Level::good;
   std::vector<Finding> findings;  // the worst first
+  bool may_pass = false;          // by itself, within seconds: an election, or a new connection
   std::string line() const;       // "WARNING: member 3 ..."
 };
 
-// Of a leader in whose cluster a witness votes: whether a loss can be borne now. Else empty.
-std::string endurance_of(const nlohmann::ordered_json& leader);
+// Two voters that the leader hears, of which one cannot connect to the other. Nothing suffers from
+// it until they have to elect.
+struct CutLink {
+  uint64_t from = 0, to = 0;
+  std::string peer_address;  // of `to`
+  std::string text;
+};
+std::vector<CutLink> cut_links(const std::vector<NodeAnswer>& nodes,
+                               const nlohmann::ordered_json& leader);
+
+// Of a leader in whose cluster a witness votes: whether a loss can be borne now. Else empty. The
+// leader knows who has what, and only the others know whether they could go on without it.
+std::string endurance_of(const std::vector<NodeAnswer>& nodes,
+                         const nlohmann::ordered_json& leader);
 
 Judgement judge(const std::vector<NodeAnswer>& nodes);
 

@@ -14,9 +14,9 @@
 
 #include "common/text.hpp"
 #include "raftcs/cluster/asking.hpp"
+#include "raftcs/cluster/judgement.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/process/interrupt.hpp"
-#include "raftcs/cluster/judgement.hpp"
 
 namespace tools {
 
@@ -114,7 +114,7 @@ int run_status(const Context& context, bool wait_converged) {
     if (is_relayed(nodes))
       std::fprintf(stderr, "raftcs: commands go to the leader through another member\n");
     for (const Node& node : nodes)
-      if (const std::string endurance = endurance_of(node.status); !endurance.empty())
+      if (const std::string endurance = endurance_of(nodes, node.status); !endurance.empty())
         std::fprintf(stderr, "raftcs: %s\n", endurance.c_str());
     for (const Finding& finding : judge(nodes).findings)
       if (finding.level == Level::critical && reachable(nodes))
@@ -139,8 +139,7 @@ int run_check(const Context& context) {
   for (;;) {
     const int64_t each_ms = std::clamp<int64_t>(context.left_ms() / 2, 300, 2'000);
     judgement = judge(ask_all(session, endpoints, each_ms));
-    if (judgement.level != Level::critical || mono_ms() >= patience_ends || context.left_ms() <= 1)
-      break;
+    if (!judgement.may_pass || mono_ms() >= patience_ends || context.left_ms() <= 1) break;
     timespec pause{0, 300'000'000};
     nanosleep(&pause, nullptr);
   }

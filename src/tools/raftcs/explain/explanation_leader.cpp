@@ -38,6 +38,35 @@ void add_vain_elections(Explanation& e, const Facts& facts, const ClusterView& v
   suggest(e, "nc -vz " + host_and_port(silent->peer_address), "each other member");
 }
 
+// As voters compare logs. Earlier releases tell no term, and have no witness.
+std::pair<uint64_t, uint64_t> end_of_log(const MemberView& member) {
+  return {number(member.asked->status, "last_term"), number(member.asked->status, "last_index")};
+}
+
+// The witness votes for nobody who lacks what it has confirmed. False: that is not the cause.
+bool add_missing_writes(Explanation& e, const ClusterView& view) {
+  const MemberView *witness = nullptr, *best = nullptr;
+  for (const MemberView& member : view.members) {
+    if (!member.votes || !member.answers()) continue;
+    if (member.witness)
+      witness = &member;
+    else if (best == nullptr || end_of_log(member) > end_of_log(*best))
+      best = &member;
+  }
+  const bool is_needed = view.count_voters(true) == view.needed();
+  if (witness == nullptr || best == nullptr || !is_needed) return false;
+  if (end_of_log(*best) >= end_of_log(*witness)) return false;
+  e.answer = say("there is no leader: ", best->name(),
+                 " lacks acknowledged writes, so the witness does not vote for it");
+  e.facts.push_back(say("the witness has confirmed entry ", end_of_log(*witness).second,
+                        ", and the log of ", best->name(), " ends at ", end_of_log(*best).second));
+  add_silent_voters(e, view);
+  e.facts.push_back(
+      "a member that is away has these writes. If it is lost for good, raftcs force-new-cluster "
+      "goes on without them");
+  return true;
+}
+
 // No trouble of the cluster: it serves, and slower than it could.
 void add_detour(Explanation& e, const NodeAnswer& leader) {
   e.answer += ", and commands from here reach it through another member";
@@ -62,9 +91,10 @@ Explanation why_no_leader(const Facts& facts) {
     const uint64_t id = id_of(status);
     if (field_or(status, "serving", true)) {
       e.is_well = view.strange.empty();
-      const std::string endurance = endurance_of(status);
       e.answer = say("there is a leader: member ", id, " leads in term ", number(status, "term"),
-                     " and serves", endurance.empty() ? "" : "; ", endurance);
+                     " and serves");
+      if (const std::string endurance = endurance_of(facts.nodes, status); !endurance.empty())
+        e.answer += say("; ", voters - 1, " voters keep the data, and ", endurance);
       if (!e.is_well) e.answer = "these servers are not one cluster; " + e.answer;
       add_strangers(e, view);
       if (view.leader->relayed) add_detour(e, *view.leader);
@@ -99,6 +129,7 @@ Explanation why_no_leader(const Facts& facts) {
   }
   e.answer = "there is no leader: " + count;
   add_strangers(e, view);
+  if (answering >= view.needed() && add_missing_writes(e, view)) return e;
   if (answering < view.needed()) add_silent_voters(e, view);
   for (const MemberView& member : view.members) add_troubles(e, view, member, 1);
   if (answering >= view.needed()) add_vain_elections(e, facts, view);
@@ -123,6 +154,18 @@ Explanation explain_divergence(const ClusterView& view) {
   return e;
 }
 
+Explanation explain_cut_links(const Facts& facts, const ClusterView& view) {
+  Explanation e;
+  const std::vector<CutLink> all =
+      view.leader == nullptr ? std::vector<CutLink>() : cut_links(facts.nodes, view.leader->status);
+  e.is_well = all.empty();
+  if (e.is_well) return e;
+  e.answer = "the cluster serves, but if its leader is lost, the others may not elect another";
+  for (const CutLink& cut : all) e.facts.push_back(say(cut.text));
+  suggest(e, "nc -vz " + host_and_port(all.front().peer_address), say("member ", all.front().from));
+  return e;
+}
+
 }  // namespace
 
 Explanation what_is_wrong(const Facts& facts) {
@@ -144,6 +187,7 @@ Explanation what_is_wrong(const Facts& facts) {
     suggest(e, one.command, one.where);
   }
   if (!e.is_well) return e;
+  if (e = explain_cut_links(facts, view); !e.is_well) return e;
   e = leads;
   if (e.facts.empty()) e.answer = "nothing is wrong: " + leads.answer;
   e.facts.insert(e.facts.end(), left_open.begin(), left_open.end());

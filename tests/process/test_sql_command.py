@@ -70,6 +70,18 @@ class Statements(SqlCommand):
         self.assertIn('2 are needed', self.refusal('select ?, ?', 1))
         self.assertIn('one statement', self.refusal('select 1; select ?', 1, code=2))
 
+    def test_values_in_brackets_are_as_they_were_typed(self):
+        for value in ('[draft]', '["tea"]', '[1,2]', '[]', '[[a]]', '\x01[a]'):
+            self.assertEqual(self.rows('select ? as a', value), [(value,)])
+        said = self.cluster.must('lock', 'one', '--', 'sh', '-c', 'printf %s. "$0" "$1"', '[a,b]',
+                                 '[]')
+        self.assertEqual(said, '[a,b].[].')
+
+    def test_a_service_of_another_type(self):
+        said = self.cluster.cli('sql', '-s', 'kv', 'select 1')
+        self.assertEqual(said.returncode, 1)
+        self.assertIn('is it org.raftcs.sql?', said.stderr)
+
     def test_each_output(self):
         query = "select 1 as id, 'a' || char(27) || '[31m' as a, null as n, 0.1 as r, x'00ff' as b"
         self.assertEqual(self.sql(query),
@@ -153,6 +165,21 @@ class Scripts(SqlCommand):
         self.assertIn('FOREIGN KEY', self.refusal('insert into c values (1)'))
         self.sql(stdin='pragma foreign_keys = off; begin; insert into c values (1); commit;')
         self.assertEqual(self.rows('select * from c'), [(1,)])
+
+    def test_the_last_row_number_holds_over_commands(self):
+        self.sql(stdin='create table a(id integer primary key); create table b(parent);'
+                 'begin; insert into a values (7); commit;'
+                 'insert into b values (last_insert_rowid());')
+        self.assertEqual(self.rows('select parent from b'), [(7,)])
+
+    def test_a_schema_can_be_loaded_again(self):
+        self.sql('create table a(id integer primary key autoincrement); create index i on a(id);'
+                 'create virtual table words using fts5(text); analyze')
+        schema = self.sql('.schema')
+        self.assertEqual(self.sql('.schema A').count('CREATE'), 2)
+        self.sql('drop table a; drop table words')
+        self.sql(stdin=schema + 'CREATE TABLE sqlite_sequence(name,seq);\n')  # as sqlite3 has it
+        self.assertEqual(self.sql('.schema'), schema)
 
     def test_scripts_as_editors_save_them(self):
         self.sql(stdin="\ufeffcreate table t(a);\r\ninsert into t values ('ä');\r\n")
@@ -314,6 +341,32 @@ class Shell(SqlCommand):
             self.assertIn('2ä', shell.say("select count(*) || 'ä' as n from t;"))
             os.write(shell.terminal, b'.quit\n')
             self.assertEqual(shell.process.wait(60), 0)
+
+    def test_a_savepoint_begins_a_transaction(self):
+        self.sql('create table t(a); insert into t values (1)')
+        with Typing(self.cluster, self.service) as shell:
+            shell.say('savepoint One;', '*> ')
+            shell.say('delete from t;', '*> ')
+            shell.say('rollback to one;', '*> ')
+            shell.say('savepoint two; create table u(a); savepoint one; release one;', '*> ')
+            self.assertIn('u\r\n', shell.say('.tables', '*> '))
+            self.assertEqual(self.sql('.tables'), 't\n')
+            shell.say('release ONE;')
+            self.assertEqual(self.sql('.tables'), 't\nu\n')
+            self.assertIn('no such savepoint', shell.say('release one;'))
+            shell.say('begin; savepoint one; delete from t; release one;', '*> ')
+            shell.say('rollback;')
+        self.assertEqual(self.rows('select a from t'), [(1,)])
+
+    def test_the_last_row_number_holds_from_line_to_line(self):
+        self.sql('create table a(id integer primary key); create table b(parent)')
+        with Typing(self.cluster, self.service) as shell:
+            shell.say('insert into a values (7);')
+            shell.say('begin; insert into b values (last_insert_rowid());', '*> ')
+            shell.say('insert into a values (8);', '*> ')
+            shell.say('commit;')
+            shell.say('insert into b values (last_insert_rowid());')
+        self.assertEqual(self.rows('select parent from b'), [(7,), (8,)])
 
     def test_a_transaction_has_results_in_between(self):
         self.sql('create table t(id integer primary key, n integer unique)')

@@ -11,23 +11,32 @@
 
 namespace {
 
-// To CLI11 the argument "++" ends a subcommand, and nothing turns that off. Here it is a value as
-// any other: it goes in under another name and comes out as itself.
-constexpr const char* kPlusPlus = "\x01++";
+// To CLI11 the argument "++" ends a subcommand, and "[a,b]" is a list of two values. Nothing turns
+// that off. Here they are values as any other: they go in behind a mark, and come out as they were.
+constexpr char kMark = '\x01';
 
-void restore_plus_plus(CLI::App& app) {
+bool needs_mark(std::string_view argument) {
+  return argument == "++" || argument.starts_with(kMark) ||
+         (argument.starts_with('[') && argument.ends_with(']'));
+}
+
+void remove_marks(CLI::App& app) {
   for (CLI::Option* option : app.get_options()) {
     if (option->get_type_size_max() == 0) continue;  // a flag
-    option->transform([](const std::string& value) { return value == kPlusPlus ? "++" : value; });
+    option->transform(
+        [](const std::string& value) { return value.substr(value.starts_with(kMark) ? 1 : 0); });
   }
-  for (CLI::App* command : app.get_subcommands({})) restore_plus_plus(*command);
+  for (CLI::App* command : app.get_subcommands({})) remove_marks(*command);
 }
 
 void parse(CLI::App& app, int argc, char** argv) {
-  restore_plus_plus(app);
-  std::vector<const char*> arguments(argv, argv + argc);
-  for (const char*& argument : arguments)
-    if (std::string_view(argument) == "++") argument = kPlusPlus;
+  remove_marks(app);
+  std::vector<std::string> marked(argv, argv + argc);
+  std::vector<const char*> arguments;
+  for (std::string& argument : marked) {
+    if (needs_mark(argument)) argument.insert(0, 1, kMark);
+    arguments.push_back(argument.c_str());
+  }
   app.parse(argc, arguments.data());
 }
 
@@ -51,7 +60,7 @@ int parse_and_run(int argc, char** argv) {
       ->type_name("MS")
       ->check(CLI::Range(1, 86'400'000))
       ->take_last();
-  std::string key, server_keys, stage;
+  std::string key, server_keys, stage, reads;
   app.add_option("--key", key, "file with the own secret key; see raftcs keygen")
       ->envname("RAFTCS_KEY")
       ->type_name("FILE")
@@ -63,6 +72,10 @@ int parse_and_run(int argc, char** argv) {
   app.add_option("--stage", stage, "while a cluster gets keys: prepare or switch, as its servers")
       ->envname("RAFTCS_STAGE")
       ->check(CLI::IsMember({"prepare", "switch", "done"}))
+      ->take_last();
+  app.add_option("--reads", reads, "who answers queries: the leader, or the nearest member")
+      ->envname("RAFTCS_READS")
+      ->check(CLI::IsMember({"leader", "nearest"}))
       ->take_last();
   bool version = false;
   app.add_flag("--version", version, "print the version");
@@ -90,6 +103,7 @@ int parse_and_run(int argc, char** argv) {
   if (context.output == "csv" && !app.got_subcommand("sql"))
     throw tools::Failure(tools::kUsage, "-o csv is for raftcs sql alone");
   tools::use_keys(key, server_keys, stage);
+  tools::use_reads(reads);
   if (version) {
     tools::write_out("raftcs " + tools::version_text() + "\n");
     return tools::kDone;

@@ -38,7 +38,9 @@ int run_script(const Context& context, SqlService& service) {
   std::string note;
   const std::string text = utf8_of(read_in(), "", &note);
   if (!note.empty()) std::fprintf(stderr, "raftcs: %s\n", note.c_str());
-  SqlRunner(context, service, false).run(statements_of(text));
+  std::vector<Statement> statements = statements_of(text);
+  std::erase_if(statements, [](const Statement& one) { return makes_table_of_sqlite(one.text); });
+  SqlRunner(context, service, false).run(statements);
   return kDone;
 }
 

@@ -158,6 +158,7 @@ void SqlRunner::run(const std::vector<Statement>& statements) {
                                   [&](size_t first, const std::vector<SqlResult>& results) {
                                     keep_settings(service_, statements, first,
                                                   first + results.size());
+                                    service_.keep_last_id(results.back().last_id);
                                     for (const SqlResult& result : results)
                                       print(result, After::kDoing);
                                   }};

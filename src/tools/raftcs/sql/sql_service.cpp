@@ -67,6 +67,12 @@ std::string pack_sql(std::optional<std::string_view> sql, const SqlParameters& p
 SqlService::SqlService(const Context& context, std::string name, bool stale)
     : context_(context), name_(std::move(name)), stale_(stale) {}
 
+void SqlService::keep_last_id(int64_t last_id) {
+  const std::string setting = "last_insert_rowid";
+  if (last_id != 0 || settings_.contains(setting))
+    keep_setting(setting, "pragma " + setting + " = " + std::to_string(last_id));
+}
+
 Session& SqlService::session() {
   if (session_) return *session_;
   session_.emplace(context_.endpoint_list(), context_.timeout_ms);
@@ -109,6 +115,8 @@ Json SqlService::unpacked(const raftcs::Event& reply, size_t before, size_t coun
   expect_ok(reply, "sql");
   const std::string_view data = reply.data();
   Json packed = Json::from_msgpack(data.begin(), data.end(), true, false);
+  if (reply.app_code() != 0 && !packed.is_array())
+    throw Failure(kFailed, "service " + name_ + " refuses in another form: is it org.raftcs.sql?");
   if (reply.app_code() != 0) throw refusal_of(reply.app_code(), packed, before, count);
   return packed;
 }

@@ -86,6 +86,7 @@ class SqlService {
   // A statement that goes before all others from now on, in place of the one of the same name.
   // Commands share nothing, but to people they are one connection.
   void keep_setting(const std::string& setting, std::string_view sql) { settings_[setting] = sql; }
+  void keep_last_id(int64_t last_id);  // likewise, for last_insert_rowid()
   const std::map<std::string, std::string>& settings() const { return settings_; }
 
   // The next command runs once under this name.

@@ -1,9 +1,12 @@
 // sql_shell.cpp: see sql_shell.hpp.
 #include "raftcs/sql/sql_shell.hpp"
 
+#include <strings.h>
+
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <functional>
 #include <sstream>
 
 #include "common/payload.hpp"
@@ -24,20 +27,27 @@ constexpr const char* kShellHelp =
     "All else is SQL, and ends with a semicolon. COMMIT is refused\n"
     "if others have changed meanwhile what the transaction has read.\n";
 
-void print_tables(SqlService& service) {
+// In the transaction, if there is one.
+using Ask = std::function<Json(const std::string& sql)>;
+
+void print_tables(const Ask& ask) {
   std::string out;
-  for (const Json& row :
-       service.rows_of("select name from sqlite_schema where type in ('table', 'view')"
-                       " and name not like 'sqlite^_%' escape '^' order by name"))
+  for (const Json& row : ask("select name from sqlite_schema where type in ('table', 'view')"
+                             " and name not like 'sqlite^_%' escape '^' order by name"))
     out += terminal_text(row.at(0).get<std::string>()) + "\n";
   write_out(out);
 }
 
-void print_schema(SqlService& service, const std::string& table) {
+// Without what SQLite makes by itself, so that it can be loaded again.
+void print_schema(const Ask& ask, const std::string& table) {
   std::string out;
-  for (const Json& row : service.rows_of("select sql from sqlite_schema where sql is not null"
-                                         " and ?1 in ('', tbl_name collate nocase) order by rowid",
-                                         {table})) {
+  for (const Json& row :
+       ask("select sql, tbl_name from sqlite_schema where sql is not null"
+           " and name not like 'sqlite^_%' escape '^'"
+           " and name not in (select name from pragma_table_list where type = 'shadow')"
+           " order by rowid")) {
+    if (!table.empty() && strcasecmp(row.at(1).get<std::string>().c_str(), table.c_str()) != 0)
+      continue;
     std::istringstream lines(row.at(0).get<std::string>() + ";");
     for (std::string line; std::getline(lines, line);) {
       std::replace(line.begin(), line.end(), '\t', ' ');
@@ -52,25 +62,21 @@ std::string history_file() {
   return home == nullptr ? "" : std::string(home) + "/.raftcs_sql_history";
 }
 
-}  // namespace
-
-bool run_point_command(SqlService& service, const std::string& line) {
+bool run_point_command(const Ask& ask, const std::string& line) {
   std::istringstream words(line);
   std::string command, argument;
   words >> command >> argument;
   if (command == ".quit" || command == ".exit") return false;
   if (command == ".tables")
-    print_tables(service);
+    print_tables(ask);
   else if (command == ".schema")
-    print_schema(service, argument);
+    print_schema(ask, argument);
   else if (command == ".help")
     write_out(kShellHelp);
   else
     throw Failure(kUsage, terminal_text(command) + " is not known; .help lists what is");
   return true;
 }
-
-namespace {
 
 // What a person types, with the transaction that may be open.
 class SqlShell {
@@ -86,7 +92,8 @@ class SqlShell {
 
   // False: the shell is to end.
   bool take(const std::string& line) {
-    if (typed_.empty() && line.starts_with('.')) return run_point_command(service_, line);
+    if (typed_.empty() && line.starts_with('.'))
+      return run_point_command([this](const std::string& sql) { return rows_of(sql); }, line);
     typed_ += line + "\n";
     const Script script = split_statements(typed_);
     if (!script.rest.text.empty()) return true;
@@ -103,6 +110,7 @@ class SqlShell {
   static bool leaves_open(const std::vector<Statement>& statements) {
     bool is_open = false;
     for (const Statement& statement : statements) {
+      if (savepoint_of(statement.text)) return true;  // it is seen to one by one
       if (statement.kind == StatementKind::kBegin) is_open = true;
       if (statement.kind == StatementKind::kCommit || statement.kind == StatementKind::kRollback)
         is_open = false;
@@ -110,10 +118,35 @@ class SqlShell {
     return is_open;
   }
 
+  Json rows_of(const std::string& sql) {
+    return transaction_ ? in_transaction([&] { return transaction_->run(sql).rows; })
+                        : service_.rows_of(sql);
+  }
+
+  // As in SQLite, one outside of a transaction begins it, and to release that one commits.
+  void run_savepoint(const Statement& statement, const Savepoint& point) {
+    if (!transaction_) {
+      transaction_.emplace(service_);
+      savepoints_.clear();
+    }
+    run_in_transaction(statement);
+    const auto named = std::find(savepoints_.rbegin(), savepoints_.rend(), point.name);
+    if (point.verb == Savepoint::Verb::kSet)
+      savepoints_.push_back(point.name);
+    else if (named != savepoints_.rend())
+      savepoints_.erase(named.base() - (point.verb == Savepoint::Verb::kRelease ? 1 : 0),
+                        savepoints_.end());
+    if (savepoints_.empty()) run_in_transaction({"commit", statement.line, StatementKind::kCommit});
+  }
+
   void run(const Statement& statement) {
     const StatementKind kind = statement.kind;
-    if (!transaction_ && kind == StatementKind::kBegin) {
+    const std::optional<Savepoint> point = savepoint_of(statement.text);
+    if (point && (transaction_ || point->verb == Savepoint::Verb::kSet)) {
+      run_savepoint(statement, *point);
+    } else if (!transaction_ && kind == StatementKind::kBegin) {
       transaction_.emplace(service_);
+      savepoints_ = {std::nullopt};
     } else if (!transaction_) {
       runner_.run({statement});
     } else if (kind == StatementKind::kBegin) {
@@ -126,11 +159,20 @@ class SqlShell {
   }
 
   void run_in_transaction(const Statement& statement) {
-    try {
+    in_transaction([&] {
       if (statement.kind == StatementKind::kCommit)
         transaction_->commit();
       else
         runner_.print(transaction_->run(statement.text), After::kAsking);
+      return Json();
+    });
+  }
+
+  Json in_transaction(const std::function<Json()>& step) {
+    try {
+      Json result = step();
+      if (transaction_->is_over()) transaction_.reset();
+      return result;
     } catch (const Failure& failure) {
       const bool is_refused = dynamic_cast<const SqlRefusal*>(&failure) != nullptr;
       if (transaction_->is_over()) transaction_.reset();
@@ -139,16 +181,20 @@ class SqlShell {
                                   ". The transaction has ended, and nothing of it has changed");
       throw;
     }
-    if (transaction_->is_over()) transaction_.reset();
   }
 
   SqlService& service_;
   SqlRunner runner_;
   std::string typed_;
   std::optional<SqlTransaction> transaction_;
+  std::vector<std::optional<std::string>> savepoints_;  // in it; one without a name is BEGIN
 };
 
 }  // namespace
+
+bool run_point_command(SqlService& service, const std::string& line) {
+  return run_point_command([&](const std::string& sql) { return service.rows_of(sql); }, line);
+}
 
 int run_sql_shell(const Context& context, SqlService& service) {
   service.rows_of("select 1");  // what stands in the way is told before anything is typed

@@ -61,7 +61,9 @@ SqlResult SqlTransaction::run(const std::string& sql) {
 
 void SqlTransaction::commit() {
   is_over_ = true;
-  if (!steps_.empty()) service_.call({"commit", steps_, name_}, steps_.size(), true);
+  if (steps_.empty()) return;
+  const Json reply = service_.call({"commit", steps_, name_}, steps_.size(), true);
+  service_.keep_last_id(reply.at(1));
 }
 
 }  // namespace tools

@@ -18,6 +18,13 @@ raftcs_sql_text_t first_of(std::string_view text) {
   return found;
 }
 
+std::string name_in(const raftcs_sql_text_t& found) {
+  std::string name(found.name, found.name_len);
+  std::transform(name.begin(), name.end(), name.begin(),
+                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  return name;
+}
+
 StatementKind kind_of(int32_t kind) {
   switch (kind) {
     case RAFTCS_SQL_KIND_QUERY:
@@ -64,10 +71,22 @@ StatementKind kind_of_statement(std::string_view statement) {
 std::string setting_of(std::string_view statement) {
   const raftcs_sql_text_t found = first_of(statement);
   if (found.kind != RAFTCS_SQL_KIND_SETTING) return {};
-  std::string name(found.name, found.name_len);
-  std::transform(name.begin(), name.end(), name.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return name;
+  return name_in(found);
+}
+
+std::optional<Savepoint> savepoint_of(std::string_view statement) {
+  const raftcs_sql_text_t found = first_of(statement);
+  using Verb = Savepoint::Verb;
+  if (found.kind == RAFTCS_SQL_KIND_SAVEPOINT) return Savepoint{Verb::kSet, name_in(found)};
+  if (found.kind == RAFTCS_SQL_KIND_RELEASE) return Savepoint{Verb::kRelease, name_in(found)};
+  if (found.kind == RAFTCS_SQL_KIND_ROLLBACK_TO)
+    return Savepoint{Verb::kRollBackTo, name_in(found)};
+  return std::nullopt;
+}
+
+bool makes_table_of_sqlite(std::string_view statement) {
+  return statement.starts_with("CREATE TABLE sqlite_sequence(") ||
+         statement.starts_with("CREATE TABLE sqlite_stat");
 }
 
 std::string quoted_name(std::string_view name) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,15 @@ StatementKind kind_of_statement(std::string_view statement);
 
 // What a PRAGMA sets that belongs to a connection, such as "foreign_keys"; else nothing.
 std::string setting_of(std::string_view statement);
+
+struct Savepoint {
+  enum class Verb { kSet, kRelease, kRollBackTo } verb = Verb::kSet;
+  std::string name;  // in small letters
+};
+std::optional<Savepoint> savepoint_of(std::string_view statement);
+
+// sqlite3's `.schema` shows how it has made its own tables, and nobody else may make them.
+bool makes_table_of_sqlite(std::string_view statement);
 
 // A name as SQL has it, whatever is in it.
 std::string quoted_name(std::string_view name);

@@ -13,7 +13,7 @@ endfunction()
 
 # rcs_binding_python(test file library): with the environment that the helpers read.
 function(rcs_binding_python test file library timeout)
-  add_test(NAME ${test} COMMAND Python3::Interpreter ${here}/python/${file})
+  add_test(NAME ${test} COMMAND ${Python3_EXECUTABLE} ${here}/python/${file})
   set(environment "PYTHONPATH=${PROJECT_SOURCE_DIR}/bindings/python;PYTHONDONTWRITEBYTECODE=1")
   list(APPEND environment "RAFTCS_LIBRARY=${library}" ${ARGN})
   set_tests_properties(${test} PROPERTIES TIMEOUT ${timeout} ENVIRONMENT "${environment}"
@@ -87,17 +87,22 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET kv AND TARGET queue)
       rcs_binding_python(bindings.python.${part} test_${part}.py $<TARGET_FILE:raftcs> 120
                          ${cluster_environment})
     endforeach()
-    # Frameworks, each where it is installed.
-    foreach(framework sqlalchemy django)
-      execute_process(COMMAND ${Python3_EXECUTABLE} -c "import ${framework}, pytest"
-                      RESULT_VARIABLE missing OUTPUT_QUIET ERROR_QUIET)
-      if(missing)
-        message(STATUS "No test of ${framework} on raftcs: it needs ${framework} and pytest")
-      else()
-        rcs_binding_python(bindings.python.sql_${framework} test_sql_${framework}.py
-                           $<TARGET_FILE:raftcs> 300 ${cluster_environment})
-      endif()
-    endforeach()
+    # Frameworks, each where it is installed. Debian's packages are for Debian's Python, which need
+    # not be the first in PATH.
+    function(rcs_framework_test framework)
+      foreach(Python3_EXECUTABLE ${Python3_EXECUTABLE} /usr/bin/python3)
+        execute_process(COMMAND ${Python3_EXECUTABLE} -c "import ${framework}, pytest"
+                        RESULT_VARIABLE missing OUTPUT_QUIET ERROR_QUIET)
+        if(NOT missing)
+          rcs_binding_python(bindings.python.sql_${framework} test_sql_${framework}.py
+                             $<TARGET_FILE:raftcs> 300 ${cluster_environment})
+          return()
+        endif()
+      endforeach()
+      message(STATUS "No test of ${framework} on raftcs: it needs ${framework} and pytest")
+    endfunction()
+    rcs_framework_test(sqlalchemy)
+    rcs_framework_test(django)
   endif()
   if(Python3_FOUND)
     rcs_binding_program(bindings_cpp_cluster cpp/cluster_test.cpp raftcs)

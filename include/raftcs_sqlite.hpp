@@ -135,6 +135,13 @@ class Sqlite {
   int64_t changed_rows() const { return changed_rows_; }
   void limit_rows(int64_t most) { rows_max_ = most; }
 
+  // The last statement that was prepared has a recursive query, perhaps in a view.
+  bool is_recursive() const { return is_recursive_; }
+
+  // Earlier versions of this header let `CREATE TABLE temp.t` and fts3_tokenizer() pass, with which
+  // members come to differ. This is for entries of the log from that time.
+  void let_pass_as_before(bool passes) { passes_as_before_ = passes; }
+
   // What 'now' and random() are from here on, instead of what follows from the command.
   void set_time(int64_t ms_since_1970) { files_.set_time(ms_since_1970); }
   void set_seed(uint64_t seed) { random_ = seed; }
@@ -146,7 +153,7 @@ class Sqlite {
   // from here to the end of the transaction: SQLite itself takes foreign_keys only outside of one.
   sqlite3_stmt* prepare(std::string_view sql, const char** tail = nullptr) {
     setting_ = nullptr;
-    asks_data_version_ = false;
+    asks_data_version_ = is_recursive_ = false;
     sqlite3_stmt* made = nullptr;
     check(sqlite3_prepare_v3(db_, sql.data(), static_cast<int>(sql.size()),
                              SQLITE_PREPARE_PERSISTENT, &made, tail));
@@ -347,11 +354,17 @@ class Sqlite {
   }
 
   // What would be gone after a restart, or differ between members.
-  static int may(void* self, int action, const char* first, const char* second, const char*,
+  static int may(void* self, int action, const char* first, const char* second, const char* schema,
                  const char*) {
     Sqlite& db = *static_cast<Sqlite*>(self);
     if (db.controls_) return SQLITE_OK;
+    // Whatever is made in that schema gets a row in its table. SQLite itself only updates there.
+    const bool is_temp = action == SQLITE_INSERT && sqlite3_stricmp(schema, "temp") == 0;
+    if (is_temp && !db.passes_as_before_) action = SQLITE_CREATE_TEMP_TABLE;
     switch (action) {
+      case SQLITE_RECURSIVE:
+        db.is_recursive_ = true;
+        return SQLITE_OK;
       case SQLITE_TRANSACTION:
         return db.deny(
             "a command is a transaction already: BEGIN, COMMIT and ROLLBACK are not for it");
@@ -364,6 +377,8 @@ class Sqlite {
       case SQLITE_CREATE_TEMP_VIEW:
         return db.deny("TEMP is not supported: it would be gone after the command");
       case SQLITE_FUNCTION:
+        if (sqlite3_stricmp(second, "fts3_tokenizer") == 0 && !db.passes_as_before_)
+          return db.deny("fts3_tokenizer() is not supported: it deals in addresses of one process");
         return sqlite3_stricmp(second, "load_extension") == 0
                    ? db.deny("extensions are not supported")
                    : SQLITE_OK;
@@ -485,7 +500,8 @@ class Sqlite {
   const char* setting_ = nullptr;  // that the last statement has
   int64_t setting_value_ = 0;
   bool has_settings_ = false;  // other ones than at the beginning
-  bool asks_data_version_ = false;
+  bool asks_data_version_ = false, is_recursive_ = false;
+  bool passes_as_before_ = false;
   bool controls_ = false;  // runs a statement of its own
   uint32_t schema_ = 0;    // the number of the one that SQLite has in memory
   bool has_new_statistics_ = false;

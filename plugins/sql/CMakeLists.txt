@@ -20,10 +20,14 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   target_include_directories(sql_objects PRIVATE
     $<TARGET_PROPERTY:raftcs::raftcs,INTERFACE_INCLUDE_DIRECTORIES>)
 
+  # Odd versions from 3 on are left for this: they have the rules of the version before.
+  set(RAFTCS_SQLITE_NEXT_FROM 5 CACHE STRING "the behaviour version that begins another SQLite")
+
   # sql_moving(NAME BEFORE NEXT): the plugin with two versions of SQLite (moving.cpp). Each is joined
   # with the plugin's objects to one, in which only the function sql_before or sql_next is global.
   function(sql_moving name)
     raftcs_add_plugin(${name} moving.cpp)
+    target_compile_definitions(${name} PRIVATE RAFTCS_SQLITE_NEXT_FROM=${RAFTCS_SQLITE_NEXT_FROM})
     foreach(which before next)
       list(POP_FRONT ARGN library)
       set(object ${CMAKE_CURRENT_BINARY_DIR}/${name}_${which}.o)
@@ -42,7 +46,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   endfunction()
 
   set(RAFTCS_SQLITE_NEXT "" CACHE FILEPATH
-    "another libsqlite3.a, for SQL services from behaviour version 3 on")
+    "another libsqlite3.a, for SQL services from behaviour version RAFTCS_SQLITE_NEXT_FROM on")
   if(RAFTCS_SQLITE_NEXT)
     sql_moving(sql ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_NEXT})
   else()

@@ -1,6 +1,7 @@
 // engine.cpp: preparing, binding and stepping (engine.hpp).
 #include "engine.hpp"
 
+#include <algorithm>
 #include <vector>
 
 #include "functions.hpp"
@@ -12,6 +13,7 @@ using Refused = raftcs_sm::Sqlite::Refused;
 
 constexpr size_t kKeptMax = 100;
 constexpr size_t kKeptBytesMax = 10'000;  // of one statement
+constexpr int kValueBytesMax = 64 << 20;  // as raftcs_sm::Sqlite has it
 constexpr uint32_t kParametersMax = 32'766;
 
 std::string packed_columns(sqlite3_stmt* made, int width) {
@@ -39,12 +41,15 @@ std::string_view begin_of(std::string_view sql) {
   }
 }
 
+bool begins_with(std::string_view sql, std::string_view word) {
+  return sql.size() >= word.size() &&
+         sqlite3_strnicmp(sql.data(), word.data(), static_cast<int>(word.size())) == 0;
+}
+
 // Not CREATE and others, which write rows of SQLite's own.
 bool changes_rows(std::string_view sql) {
   for (const std::string_view word : {"insert", "replace", "update", "delete", "with"})
-    if (sql.size() > word.size() &&
-        sqlite3_strnicmp(sql.data(), word.data(), static_cast<int>(word.size())) == 0)
-      return true;
+    if (begins_with(sql, word)) return true;
   return false;
 }
 
@@ -87,6 +92,8 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
     return kept_.front();
   }
   if (sql.find('\0') != std::string_view::npos) throw Malformed("a statement has a zero byte");
+  if (is_strict_ && begins_with(begin_of(sql), "vacuum"))
+    throw Refused(SQLITE_AUTH, "VACUUM is not supported: the space of deleted rows is used again");
   const char* tail = nullptr;
   Prepared one;
   one.made = db_.prepare(sql, &tail);
@@ -103,6 +110,7 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
     one.width = sqlite3_column_count(one.made);
     one.reads = sqlite3_stmt_readonly(one.made) != 0;
     one.counts = !one.reads && changes_rows(begin_of(sql));
+    one.is_recursive = db_.is_recursive();
     one.columns = packed_columns(one.made, one.width);
   }
   const bool alters = db_.alterations() != alterations_;
@@ -112,8 +120,7 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
     has_others_ = true;
   }
   // Those of PRAGMAs stay as they are when tables change.
-  const bool is_pragma =
-      sqlite3_strnicmp(std::string(begin_of(sql).substr(0, 6)).c_str(), "pragma", 6) == 0;
+  const bool is_pragma = begins_with(begin_of(sql), "pragma");
   if (alters || explains || is_pragma || db_.is_setting() || one.made == nullptr ||
       !rest->empty() || sql.size() > kKeptBytesMax) {
     once_ = std::move(one);
@@ -191,9 +198,16 @@ void Engine::bind(const Prepared& one, int number, const Item& value) {
   db_.check(bound());
 }
 
+// What was prepared under other rules goes.
+void Engine::use_version(uint32_t apply_version) {
+  const bool is_strict = apply_version >= kStrictFrom;
+  if (is_strict != std::exchange(is_strict_, is_strict)) forget();
+  db_.let_pass_as_before(!is_strict);
+}
+
 // SQLite counts for each statement, also for those that FTS5 and others keep for themselves. So all
 // of them begin at 0: else the end would depend on what this member did before.
-void Engine::begin() {
+void Engine::begin(const Prepared& one) {
   if (!is_command_) {
     const auto is_late = [](void* self) {
       return Clock::now() - static_cast<Engine*>(self)->begin_ > kQueryMax ? 1 : 0;
@@ -203,12 +217,24 @@ void Engine::begin() {
   if (steps_left_ <= 0) throw TooMuchWork();
   for (sqlite3_stmt* s = nullptr; has_others_ && (s = sqlite3_next_stmt(db_.c(), s)) != nullptr;)
     sqlite3_stmt_status(s, SQLITE_STMTSTATUS_VM_STEP, 1);
+  if (is_strict_ && one.is_recursive)
+    return sqlite3_progress_handler(db_.c(), kRecursiveLookSteps, shorten_values, this);
   const auto is_too_much = [](void*) { return 1; };
   sqlite3_progress_handler(db_.c(), steps_left_, is_too_much, nullptr);
 }
 
+int Engine::shorten_values(void* self) {
+  auto& engine = *static_cast<Engine*>(self);
+  engine.recursive_steps_ += kRecursiveLookSteps;
+  const int64_t most = kRecursiveByteSteps / engine.recursive_steps_;
+  sqlite3_limit(engine.db_.c(), SQLITE_LIMIT_LENGTH,
+                static_cast<int>(std::min<int64_t>(most, kValueBytesMax)));
+  return engine.recursive_steps_ >= engine.steps_left_ ? 1 : 0;
+}
+
 bool Engine::step(const Prepared& one) {
   const int stepped = sqlite3_step(one.made);
+  if (stepped == SQLITE_TOOBIG && recursive_steps_ > 0) throw TooMuchWork{true};
   if (stepped == SQLITE_INTERRUPT || db_.changed_rows() > kRowsMax) throw TooMuchWork();
   db_.check(stepped);
   return stepped == SQLITE_ROW;
@@ -218,6 +244,10 @@ void Engine::end(const Prepared& one, int64_t changes_before) {
   const bool has_changed = one.counts && sqlite3_total_changes64(db_.c()) != changes_before;
   changes_ = has_changed ? sqlite3_changes64(db_.c()) : 0;
   if (one.made == nullptr) return;  // blanks, or a comment
+  // Else it would count BEGIN and COMMIT too, whose steps add up since this member began.
+  sqlite3_progress_handler(db_.c(), 0, nullptr, nullptr);
+  if (std::exchange(recursive_steps_, 0) > 0)
+    sqlite3_limit(db_.c(), SQLITE_LIMIT_LENGTH, kValueBytesMax);
   steps_left_ -= sqlite3_stmt_status(one.made, SQLITE_STMTSTATUS_VM_STEP, 1);
   sqlite3_reset(one.made);
   if (&one == &once_) sqlite3_finalize(std::exchange(once_.made, nullptr));

@@ -20,11 +20,20 @@ namespace sql {
 // the same on all members.
 constexpr int kStepsMax = 50'000'000;
 constexpr int kRowsMax = 200'000;
+// A step costs more if its values are long, and a recursive query may make them longer for ever, as
+// a path through rows that form a cycle. So there a value has at most this many bytes, divided by
+// the steps that the statement has taken: 64 MiB at first, 1 MiB after 32,768 steps.
+constexpr int64_t kRecursiveByteSteps = int64_t{1} << 35;
+constexpr int kRecursiveLookSteps = 1'024;
+// From this behaviour version on that holds, and raftcs_sm::Sqlite lets nothing pass as before.
+constexpr uint32_t kStrictFrom = 4;
 // No two members need answer a query alike, so time ends it.
 constexpr std::chrono::seconds kQueryMax{8};
 
 // The statements of the command would do more than that.
-struct TooMuchWork {};
+struct TooMuchWork {
+  bool by_recursion = false;
+};
 
 struct Prepared {
   std::string sql;
@@ -33,6 +42,7 @@ struct Prepared {
   std::string columns;  // [name, declared type or nil] for each, packed
   bool reads = false;   // and changes nothing
   bool counts = false;  // the rows that it changes
+  bool is_recursive = false;
 };
 
 class Engine {
@@ -56,6 +66,7 @@ class Engine {
     steps_left_ = kStepsMax;
     row_number_.reset();
     is_command_ = std::is_same_v<Call, raftcs_sm::Command>;
+    use_version(call.apply_version);
     begin_ = Clock::now();
     db_.transaction(call, [&] {
       follow();
@@ -68,6 +79,7 @@ class Engine {
   void hold(const raftcs_sm::Query& query, F&& f) {
     steps_left_ = kStepsMax;
     row_number_.reset();
+    use_version(query.apply_version);
     begin_ = Clock::now();
     db_.hold(query, [&] {
       follow();
@@ -96,7 +108,7 @@ class Engine {
       const Use use{this, &one, sqlite3_total_changes64(db_.c())};
       if (one.made != nullptr) {
         bind(one, in);
-        begin();
+        begin(one);
         while (step(one))
           if (is_last && !each_row(one)) break;
       }
@@ -120,7 +132,9 @@ class Engine {
   void bind(const Prepared& one, Unpacker* in);
   void bind(const Prepared& one, int number, const Item& value);
   [[noreturn]] static void refuse_parameters();
-  void begin();
+  void use_version(uint32_t apply_version);
+  void begin(const Prepared& one);
+  static int shorten_values(void* self);
   bool step(const Prepared& one);
   void end(const Prepared& one, int64_t changes_before);
   bool is_recorded() const { return recorder_ != nullptr && recorder_->is_recording(); }
@@ -139,6 +153,8 @@ class Engine {
   int64_t changes_ = 0;
   Clock::time_point begin_;  // of a query
   int steps_left_ = 0;
+  bool is_strict_ = false;
+  int recursive_steps_ = 0;  // of the statement that runs, if it is such a one
 };
 
 }  // namespace sql

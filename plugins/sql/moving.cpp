@@ -1,8 +1,10 @@
 // moving.cpp: the plugin with two versions of SQLite. A service has the second one from behaviour
-// version 3 on, so 'raftcs service upgrade' is the entry of the log at which all members change.
+// version kNextFrom on, so 'raftcs service upgrade' is the entry of the log at which all members
+// change.
 //
 // Each version is a plugin by itself (CMakeLists.txt), and all state is in files. So to change is
 // to end the one and to begin the other on the same files.
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <new>
@@ -17,7 +19,7 @@ const raftcs_plugin_entry_t* sql_next(void);
 
 namespace {
 
-constexpr uint32_t kNextFrom = 3;
+constexpr uint32_t kNextFrom = RAFTCS_SQLITE_NEXT_FROM;
 
 class Service {
  public:
@@ -80,7 +82,7 @@ const raftcs_sm_type_t* type_at(uint32_t number) {
     t.snapshot_version_write = next->snapshot_version_write;
     t.snapshot_version_read_min = next->snapshot_version_read_min;
     t.apply_version_min = next->apply_version_min;
-    t.apply_version_max = kNextFrom;
+    t.apply_version_max = std::max(kNextFrom, next->apply_version_max);
     t.create = create;
     t.destroy = [](void* sm) { delete &of(sm); };
     t.apply = [](void* sm, const raftcs_apply_batch_t* batch, const raftcs_sink_t* sink) {

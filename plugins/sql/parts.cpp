@@ -6,7 +6,6 @@
 namespace sql {
 namespace {
 
-constexpr size_t kPartBytes = 8 << 20;
 constexpr size_t kAheadBytes = 64 << 20;  // of one result
 constexpr size_t kKeptBytes = 128 << 20;  // of all
 constexpr int64_t kForgottenNs = 30'000'000'000;
@@ -39,7 +38,7 @@ std::vector<Part> result_in_parts(Engine& engine, std::string_view sql, Unpacker
   const Prepared& one = engine.run(sql, parameters, [&](const Prepared& running) {
     if (row < first) return ++row, true;
     if (parts.empty()) begin(running);
-    if (running.reads && parts.back().reply.size() > before.size() + kPartBytes) {
+    if (running.reads && parts.back().reply.size() > before.size() + kResultPartBytes) {
       end(true);
       is_cut = done > kAheadBytes;
       if (is_cut) return false;
@@ -47,7 +46,7 @@ std::vector<Part> result_in_parts(Engine& engine, std::string_view sql, Unpacker
     }
     pack_row(running, &parts.back().reply);
     ++row;
-    check_size(parts.back().reply, kResultBytesMax);
+    check_size(parts.back().reply.size(), kResultBytesMax);
     return true;
   });
   if (is_cut) return parts;

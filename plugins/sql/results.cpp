@@ -65,8 +65,11 @@ void pack_row(const Prepared& one, Packer* out) {
   }
 }
 
-void check_size(const Packer& reply, size_t bytes_max) {
-  if (reply.size() > bytes_max) throw refusal(kTooLarge, "the reply would be too large");
+void check_size(size_t reply_bytes, size_t bytes_max) {
+  if (reply_bytes <= bytes_max) return;
+  // The words for a command are in the log, and members compare them.
+  if (bytes_max != kResultBytesMax) throw refusal(kTooLarge, "the reply would be too large");
+  throw refusal(kTooLarge, "the reply would be too large: ask for less than 15 MiB at a time");
 }
 
 void add_head(const Prepared& one, Packer* out) {
@@ -94,7 +97,7 @@ void add_result(Engine& engine, std::string_view sql, Unpacker* parameters, size
       digest->add(std::string_view(out->str()).substr(row_at));
       *digests += digest->bytes();
     }
-    check_size(*out, bytes_max);
+    check_size(out->size() + (digests != nullptr ? digests->size() : 0), bytes_max);
     return true;
   });
   if (rows == 0) {

@@ -41,8 +41,9 @@ class Digest {
 };
 
 constexpr size_t kResultBytesMax = 15 << 20;  // of a query
+constexpr size_t kResultPartBytes = 8 << 20;  // of one that comes in parts, about
 // Throws a refusal if the reply has become too large.
-void check_size(const Packer& reply, size_t bytes_max);
+void check_size(size_t reply_bytes, size_t bytes_max);
 
 // The text of a statement; nil: the same as before, which is `last`.
 std::string_view read_sql(Unpacker* in, std::string_view last);

@@ -23,12 +23,21 @@ constexpr uint32_t kStatementsMax = 65'536;
 constexpr uint32_t kFollowedMax = 100;
 constexpr size_t kReplyBytesMax = 1 << 20;  // members keep it until the client has it
 
+std::string words_of(const TooMuchWork& why) {
+  if (why.by_recursion)
+    return "a recursive query takes too many steps for values as long as these: do its rows form a "
+           "cycle?";
+  return "it would take more than " + std::to_string(kStepsMax) +
+         " steps of SQLite's machine, change more than " + std::to_string(kRowsMax) +
+         " rows, or take a query more than " + std::to_string(kQueryMax.count()) + " s";
+}
+
 class SqlService : public raftcs_sm::FilesMachine {
  public:
   static constexpr raftcs_sm::Type kType{
       .id = "org.raftcs.sql",
       .flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY | RAFTCS_SM_BEGIN_HIGHEST,
-      .apply_version_max = 2};
+      .apply_version_max = kStrictFrom};
 
   void begin() override {
     if (History::is_there(files())) history_.emplace(files());
@@ -92,13 +101,11 @@ class SqlService : public raftcs_sm::FilesMachine {
       refused = why;
     } catch (const Malformed& why) {
       refused = refusal(kMalformed, why.what());
-    } catch (const TooMuchWork&) {
+    } catch (const TooMuchWork& why) {
       Packer reply;
       reply.array(2);
       reply.integer(at_);
-      reply.text("it would take more than " + std::to_string(kStepsMax) +
-                 " steps of SQLite's machine, change more than " + std::to_string(kRowsMax) +
-                 " rows, or take a query more than " + std::to_string(kQueryMax.count()) + " s");
+      reply.text(words_of(why));
       refused = {kTooMuchWork, reply.str()};
     } catch (const raftcs_sm::Sqlite::Refused& why) {
       Packer reply;
@@ -236,7 +243,7 @@ class SqlService : public raftcs_sm::FilesMachine {
 
   static uint64_t hash_of(std::string_view name) { return std::hash<std::string_view>()(name); }
 
-  // ["try", [step, ...], [name, n, turn]]
+  // ["try", [step, ...], [name, n, turn], [step, row, digest]]
   void try_steps(Unpacker in, uint32_t fields, const Query& query, Packer* out) {
     const std::vector<Step> steps = read_steps(&in);
     std::string_view name;
@@ -251,11 +258,15 @@ class SqlService : public raftcs_sm::FilesMachine {
       before = static_cast<uint32_t>(count);
       if (parts == 3) turn = in.next(Kind::integer, "a turn").integer;
     }
+    std::optional<PartFrom> part;
+    if (fields > 3) part = read_part_from(&in, steps.size());
+    if (part && before != 0) throw Malformed("a part needs all steps");
     if (!in.at_end()) throw Malformed("something follows that has no meaning");
     Program program{numbers_, hash_of(name), query.session, query.time_ns};
     if (name.empty()) {  // then the first step, which is in all queries, tells transactions apart
       program.name = steps.empty() ? 0 : static_cast<uint64_t>(steps[0].seed.value_or(0));
-      return engine_->transaction(query, [&] { try_steps(*engine_, steps, 0, program, out); });
+      return engine_->transaction(query,
+                                  [&] { try_steps(*engine_, steps, 0, program, part, out); });
     }
 
     if (before == 0) numbers_->release(program.name);
@@ -273,7 +284,8 @@ class SqlService : public raftcs_sm::FilesMachine {
       if (trial->engine.db().has_written() || trial->engine.is_over()) trials_.end(name);
     };
     try {
-      trial->engine.hold(query, [&] { try_steps(trial->engine, steps, before, program, out); });
+      trial->engine.hold(query,
+                         [&] { try_steps(trial->engine, steps, before, program, part, out); });
     } catch (const raftcs_sm::Sqlite::Refused&) {  // the program has seen that, and may go on
       trial_has_ended_ = trial->engine.db().has_ended();
       keep(at_ + 1);
@@ -285,14 +297,18 @@ class SqlService : public raftcs_sm::FilesMachine {
     keep(at_);
   }
   void try_steps(Engine& engine, const std::vector<Step>& steps, uint32_t before,
-                 const Program& program, Packer* out) {
+                 const Program& program, const std::optional<PartFrom>& part, Packer* out) {
     size_t old = steps.size();
     while (old > 0 && steps[old - 1].seen.is_new) --old;
-    out->array(steps.size() - old);
+    out->array(steps.size() - old + (part && part->step < old ? 1 : 0));
     at_ = before;
-    for (size_t i = 0; i < steps.size(); ++i, ++at_)
-      i < old ? repeat(engine, steps[i], at_, &program)
-              : try_new(engine, steps[i], program, kResultBytesMax, out);
+    for (size_t i = 0; i < steps.size(); ++i, ++at_) {
+      if (i < old) repeat(engine, steps[i], at_, &program);
+      if (part && part->step == i)
+        try_part(engine, steps[i], *part, out);
+      else if (i >= old)
+        try_new(engine, steps[i], program, kResultBytesMax, out);
+    }
   }
 
   // ["commit", [step, ...], name]
@@ -328,7 +344,7 @@ class SqlService : public raftcs_sm::FilesMachine {
 // Members that have another SQLite are found by it.
 static const char* version() {
   static char text[40];
-  std::snprintf(text, sizeof text, "1.1.0 (SQLite %s)", sqlite3_libversion());
+  std::snprintf(text, sizeof text, "1.2.0 (SQLite %s)", sqlite3_libversion());
   return text;
 }
 

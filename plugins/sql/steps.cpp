@@ -139,4 +139,64 @@ void try_new(Engine& engine, const Step& step, const Program& program, size_t by
   out->blob(digests);
 }
 
+PartFrom read_part_from(Unpacker* in, size_t steps) {
+  if (in->next(Kind::array, "[step, row, digest]").count != 3)
+    throw Malformed("[step, row, digest] is expected here");
+  const int64_t step = in->next(Kind::integer, "the number of a step").integer;
+  const int64_t row = in->next(Kind::integer, "the number of a row").integer;
+  const std::string_view digest = in->next(Kind::blob, "a digest").bytes;
+  if (step < 0 || static_cast<size_t>(step) >= steps) throw Malformed("there is no such step");
+  if (row < 0 || digest.size() != (row == 0 ? 0 : 8))
+    throw Malformed("a digest has 8 bytes, and none before the first row");
+  return {static_cast<size_t>(step), row, digest};
+}
+
+void try_part(Engine& engine, const Step& step, const PartFrom& from, Packer* out) {
+  set_time_and_seed(engine, step);
+  out->array(2);
+  const size_t result_at = out->size();
+  size_t count_at = 0;
+  int64_t row = 0;
+  bool is_cut = false;
+  std::optional<Digest> digest;
+  std::string digests;
+  Packer skipped;
+  const auto begin = [&](const Prepared& one) {
+    if (!digest) digest.emplace(one);
+    digests = digest->bytes();
+    if (row != from.row || (row > 0 && digests != from.digest))
+      throw refusal(kConflict, static_cast<int64_t>(from.step));
+    add_head(one, out);
+    count_at = out->open_array();
+  };
+  std::optional<Unpacker> parameters = step.parameters;
+  const Prepared& one =
+      engine.run(step.sql, parameters ? &*parameters : nullptr, [&](const Prepared& running) {
+        if (!running.reads) throw Malformed("only what reads comes in parts");
+        if (!digest) digest.emplace(running);
+        if (row == from.row) begin(running);
+        is_cut = row > from.row && out->size() + digests.size() > kResultPartBytes;
+        if (is_cut) return false;
+        skipped.clear();
+        Packer* const to = row++ < from.row ? &skipped : out;
+        const size_t row_at = to->size();
+        pack_row(running, to);
+        digest->add(std::string_view(to->str()).substr(row_at));
+        if (to == out) digests += digest->bytes();
+        check_size(out->size() + digests.size(), kResultBytesMax);
+        return true;
+      });
+  if (!one.reads) throw Malformed("only what reads comes in parts");
+  if (digests.empty()) begin(one);
+  out->resize(count_at, static_cast<size_t>(row - from.row));
+  out->integer(0);
+  out->integer(sqlite3_last_insert_rowid(engine.db().c()));
+  if (is_cut) {
+    out->set(result_at, '\x95');
+    out->array(1);
+    out->integer(row);
+  }
+  out->blob(digests);
+}
+
 }  // namespace sql

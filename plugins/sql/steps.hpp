@@ -44,4 +44,15 @@ void repeat(Engine& engine, const Step& step, int64_t at, const Program* program
 void try_new(Engine& engine, const Step& step, const Program& program, size_t bytes_max,
              Packer* out);
 
+// Where a part of a step's large result begins.
+struct PartFrom {
+  size_t step = 0;
+  int64_t row = 0;
+  std::string_view digest;  // of the rows before it, which the program has; empty: there are none
+};
+PartFrom read_part_from(Unpacker* in, size_t steps);
+// Runs a step that only reads, and adds [part of its result, digests]. Throws a conflict if the
+// rows before are others by now.
+void try_part(Engine& engine, const Step& step, const PartFrom& from, Packer* out);
+
 }  // namespace sql

@@ -220,9 +220,16 @@ Turn Protocol::ran(const Answer& answer) {
 Turn Protocol::more(uint64_t result) {
   if (then_ != nullptr) return refuse(RAFTCS_SQL_MISUSE, "the last message has no answer yet");
   const auto found = open_.find(result);
-  if (found == open_.end()) return refuse(RAFTCS_SQL_MISUSE, "this result has no more rows");
   more_of_ = result;
-  return send(RAFTCS_SQL_NEXT_QUERY, payload(found->second), &Protocol::more_came);
+  if (found != open_.end())
+    return send(RAFTCS_SQL_NEXT_QUERY, payload(found->second), &Protocol::more_came);
+  const Step* const step = transaction_ ? transaction_->steps.find(result) : nullptr;
+  if (step == nullptr || step->head.more.empty())
+    return refuse(RAFTCS_SQL_MISUSE,
+                  "this result has no more rows, or its transaction is over: read a large result "
+                  "before that");
+  if (transaction_->failed) return *transaction_->failed;
+  return ask_part(*step, transaction_->steps.known(), &Protocol::part_came);
 }
 
 Turn Protocol::more_came(const Answer& answer) {
@@ -274,10 +281,20 @@ Turn Protocol::try_steps(const std::vector<Asked>& asked) {
 Turn Protocol::attempt(size_t kept) {
   Message out;
   out.array(3).text("try");
-  transaction_->steps.pack(out, kept);
+  transaction_->steps.pack(out, kept, transaction_->steps.size());
   out.array(3).blob(name_).number(static_cast<int64_t>(kept)).number(static_cast<int64_t>(turns_));
   known_ = kept;
   return send(RAFTCS_SQL_NEXT_QUERY, out.take(), &Protocol::tried);
+}
+
+// With so many steps, from the first one on: all that the program has read is to be of one state.
+Turn Protocol::ask_part(const Step& step, size_t steps, Then then) {
+  Message out;
+  out.array(4).text("try");
+  transaction_->steps.pack(out, 0, steps);
+  out.array(3).blob(name_).number(0).number(static_cast<int64_t>(turns_));
+  transaction_->steps.pack_next_part(out, step);
+  return send(RAFTCS_SQL_NEXT_QUERY, out.take(), then);
 }
 
 Turn Protocol::tried(const Answer& answer) {
@@ -286,6 +303,46 @@ Turn Protocol::tried(const Answer& answer) {
     now.steps.were_forgotten();
     return attempt(0);
   }
+  const size_t steps = now.steps.size();
+  if (answer.status != RAFTCS_OK || answer.app_code != kTooLarge || steps == now.steps.known() ||
+      !now.steps[steps - 1].reads)
+    return take_results(answer);
+  too_large_ = answer;
+  too_large_.data = Bytes::copy(answer.data.view());
+  return ask_part(now.steps[steps - 1], steps, &Protocol::tried_in_parts);
+}
+
+// An earlier plugin knows no parts.
+Turn Protocol::tried_in_parts(const Answer& answer) {
+  const bool is_unknown = answer.status == RAFTCS_OK && answer.app_code == kMalformed;
+  return take_results(is_unknown ? too_large_ : answer);
+}
+
+Turn Protocol::part_came(const Answer& answer) {
+  if (auto refused = refusal(answer, 0)) {
+    if (refused->code == RAFTCS_SQL_CONFLICT) transaction_->failed = *refused;
+    return *refused;
+  }
+  wire::MsgpackIn in(answer.data);
+  in.read_array("results");
+  in.read_array("result and digests");
+  const size_t begin = in.position();
+  ResultHead head = read_result(in, answer.data);
+  const size_t size = in.position() - begin;
+  const std::string_view digests = in.read_bin_view("digests", UINT32_MAX);
+  if (!in.at_end()) return unreadable(answer);
+  Step& step = *transaction_->steps.find(more_of_);
+  step.head.more = std::move(head.more);
+  step.add_digests(digests);
+  Turn turn;
+  turn.data = answer.data.slice(begin, size);
+  turn.result = more_of_;
+  turn.count = 1;
+  return turn;
+}
+
+Turn Protocol::take_results(const Answer& answer) {
+  Transaction& now = *transaction_;
   if (auto refused = refusal(answer, asked_))
     return refused_in_transaction(std::move(*refused), answer);
   wire::MsgpackIn in(answer.data);
@@ -381,7 +438,7 @@ Turn Protocol::commit() {
   }
   Message out;
   out.array(3).text("commit");
-  now.steps.pack(out, 0);
+  now.steps.pack(out, 0, now.steps.size());
   return send(RAFTCS_SQL_NEXT_COMMAND, out.blob(name_).take(), &Protocol::committed);
 }
 

@@ -114,7 +114,11 @@ class Protocol {
   Turn begin(bool of_savepoint);
   Turn try_steps(const std::vector<Asked>& asked);
   Turn attempt(size_t kept);
+  Turn ask_part(const Step& step, size_t steps, Then then);
   Turn tried(const Answer& answer);
+  Turn tried_in_parts(const Answer& answer);
+  Turn part_came(const Answer& answer);
+  Turn take_results(const Answer& answer);
   Turn refused_in_transaction(Turn turn, const Answer& answer);
   Turn savepoint(const Asked& asked);
   Turn commit();
@@ -148,6 +152,7 @@ class Protocol {
   uint64_t turns_ = 0;  // transactions so far
   size_t known_ = 0;    // steps that were there before the ones that are tried
   size_t asked_ = 0;    // the first step of those
+  Answer too_large_;    // to the attempt before the one in parts
 
   int64_t lock_until_ms_ = 0;  // this connection waits
   int64_t lock_free_ms_ = 0;   // who has it may have it until then

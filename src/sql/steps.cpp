@@ -87,6 +87,11 @@ void Step::pack_seen(Message& out) const {
   saw_changes ? out.number(head.changes) : out.nil();
 }
 
+// They begin with the last one that is here.
+void Step::add_digests(std::string_view more) {
+  digests += more.substr(std::min(kDigestBytes, more.size()));
+}
+
 void Steps::add(std::string_view sql, std::string_view parameters, bool reads, uint64_t result,
                 const Moment& at) {
   Message rest;
@@ -121,9 +126,9 @@ void Steps::saw_id(Step& step) {
   writer->saw_id = true;
 }
 
-void Steps::pack(Message& out, size_t first) const {
-  out.array(steps_.size() - first);
-  for (size_t i = first; i < steps_.size(); ++i) {
+void Steps::pack(Message& out, size_t first, size_t end) const {
+  out.array(end - first);
+  for (size_t i = first; i < end; ++i) {
     const Step& step = steps_[i];
     out.array(5);
     if (i > first && step.sql == steps_[i - 1].sql)
@@ -133,6 +138,12 @@ void Steps::pack(Message& out, size_t first) const {
     out.packed(step.rest);
     step.pack_seen(out);
   }
+}
+
+void Steps::pack_next_part(Message& out, const Step& step) const {
+  const size_t rows = std::max<size_t>(step.digests.size() / kDigestBytes, 1) - 1;
+  out.array(3).number(&step - steps_.data()).number(static_cast<int64_t>(rows));
+  out.blob(rows == 0 ? "" : std::string_view(step.digests).substr(rows * kDigestBytes));
 }
 
 }  // namespace raftcs::sql

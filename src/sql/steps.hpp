@@ -71,6 +71,7 @@ struct Step {
 
   size_t size() const { return sql.size() + rest.size(); }
   void pack_seen(Message& out) const;
+  void add_digests(std::string_view more);  // of a further part
 };
 
 class Steps {
@@ -92,8 +93,10 @@ class Steps {
   // the last one before that inserts; until somebody has seen it, each attempt may give another.
   void saw_id(Step& step);
 
-  // Those from `first` on, as an array.
-  void pack(Message& out, size_t first) const;
+  // Those from `first` to, without, `end`, as an array.
+  void pack(Message& out, size_t first, size_t end) const;
+  // Where the next part of this one's result begins: behind the rows that have come.
+  void pack_next_part(Message& out, const Step& step) const;
 
   // Sending all steps each time would be the square of them, so a member is asked to go on after
   // those that it has; the less often, the more often it has them no more.

@@ -37,7 +37,7 @@ class File {
   // It does not wait, and makes nothing durable. The sync tells of errors.
   virtual void write_back(uint64_t offset, uint64_t size) = 0;
   // A lock on the file, among all who have opened it, until it is closed. Neither waits. BUSY:
-  // somebody has it alone. Where the file system has no locks, all share it and nobody has it alone.
+  // somebody has it alone. Where the file system has no locks, all share it and none is alone.
   virtual Status lock_shared() = 0;
   virtual bool lock_alone() = 0;
   virtual Status truncate(uint64_t size) = 0;

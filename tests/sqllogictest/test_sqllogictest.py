@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
-"""Files of SQLite's own project run on sql services while members are killed (README.md)."""
+"""Files of SQLite's own project run on sql services while members are killed, and one is replaced
+(README.md)."""
 import asyncio
 import hashlib
 import os
 import random
 import re
+import shutil
 import sqlite3
 import sys
 import tarfile
@@ -19,6 +21,7 @@ import support  # noqa: E402
 from raftcs import aio, msgpack  # noqa: E402
 
 SEED = int(os.environ.get('RAFTCS_SEED') or random.SystemRandom().randrange(2 ** 32))
+REPLACED_AT = 2  # this kill takes the member's disk, too
 RECORDS = None if os.environ.get('RAFTCS_ALL') else 9000
 KILL_EVERY = 1500  # records
 TOGETHER = 100  # queries
@@ -172,10 +175,16 @@ class SqlLogicTest(unittest.TestCase):
             await asyncio.wait([work], timeout=0.05)
             if sum(file.done for file in files) >= (kills + 1) * KILL_EVERY and not work.done():
                 kills += 1
-                member = cluster.servers[rng.randint(1, 3)]
+                node = rng.randint(1, 3)
+                member = cluster.servers[node]
                 member.kill()
+                if kills == REPLACED_AT:
+                    shutil.rmtree(os.path.join(cluster.folder, f'node-{node}'))
                 member.launch()  # by this thread: it would end with another one
                 await asyncio.to_thread(member.wait_ready)
+                if kills == REPLACED_AT:
+                    await asyncio.to_thread(cluster.must, 'member', 'replace', node, node, '--wait',
+                                            timeout_ms=120000)
         await work
         self.assertGreater(kills, 2)
         print(f'{sum(file.done for file in files)} records, {kills} members killed, '

@@ -6,14 +6,14 @@ that it has met the end. That is all that a transaction is held to when it commi
 from __future__ import annotations
 
 import sqlite3
-from typing import Any, Callable, Generic, List, NoReturn, Optional, TypeVar
+from typing import Any, Callable, Generic, List, NoReturn, Optional, TypeVar, Union
 
 from ._base import BaseClient
 from ._sql_rows import Result
 from ._sql_session import Session, next_part
 from ._sql_text import kind_of
 from ._sql_values import Description, Parameters, Reader, Row, plain
-from ._sql_wire import Run, Talk
+from ._sql_wire import Run, Step, Talk
 
 RowFactory = Optional[Callable[[Any, Any], Any]]
 Owner = TypeVar("Owner", bound="BaseConnection")
@@ -90,6 +90,12 @@ class BaseConnection:
     enable_load_extension = load_extension = blobopen = backup = serialize = _unsupported
     deserialize = getlimit = setlimit = interrupt = _unsupported
 
+    def _no_two_phases(self, *_: Any, **__: Any) -> NoReturn:
+        """Nothing is locked between two phases, so the first could promise nothing."""
+        raise sqlite3.NotSupportedError("two-phase commit is not supported")
+
+    xid = tpc_begin = tpc_prepare = tpc_commit = tpc_rollback = tpc_recover = _no_two_phases
+
 
 class BaseCursor(Generic[Owner]):
     """The result of a statement, and how far it has been read."""
@@ -106,7 +112,7 @@ class BaseCursor(Generic[Owner]):
         self._at = 0  # in the rows that are here
         self._reader = Reader()
         self._sql = ""
-        self._run: Optional[Run] = None
+        self._run: Union[Run, Step, None] = None  # what to ask again for the next part
         self._id_of: Optional[Result] = None
         self._last_id = 0  # before that
         self._is_closed = False
@@ -166,7 +172,7 @@ class BaseCursor(Generic[Owner]):
             return None
         row = self._reader.row(result.rows[self._at])
         self._at += 1
-        result.fetched = self._at
+        result.fetched = result.before + self._at
         return row if self.row_factory is None else self.row_factory(self, row)
 
     def _is_cut(self) -> bool:
@@ -177,7 +183,10 @@ class BaseCursor(Generic[Owner]):
     def _load(self) -> Talk[None]:
         """The next part of a large result."""
         assert self._result is not None and self._run is not None
-        self._show((yield from next_part(self._run, self._result)))
+        if isinstance(self._run, Step):
+            self._show((yield from self.connection._session.next_part(self._run)))
+        else:
+            self._show((yield from next_part(self._run, self._result)))
 
     def _show(self, result: Result) -> None:
         self._result, self._at = result, 0

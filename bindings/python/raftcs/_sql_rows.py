@@ -23,11 +23,12 @@ class Result:
     """What a statement gave, and what the program has looked at of that."""
 
     __slots__ = ("columns", "rows", "changes", "last_id", "more", "is_known", "fetched", "ended",
-                 "saw_id", "saw_changes", "parts", "is_utf8")
+                 "saw_id", "saw_changes", "parts", "is_utf8", "before")
 
     def __init__(self) -> None:
         self.columns: Sequence[Column] = ()
         self.rows: List[Row] = []
+        self.before = 0  # rows that came in earlier parts, within a transaction
         self.changes = 0
         self.last_id = 0
         self.more: Optional[List[int]] = None  # where the next part begins

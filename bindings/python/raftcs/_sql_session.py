@@ -19,7 +19,7 @@ from __future__ import annotations
 import itertools
 import os
 from sqlite3 import OperationalError, ProgrammingError
-from typing import Dict, Iterable, List, Optional, Sequence, Tuple
+from typing import Dict, Iterable, List, Optional, Sequence, Tuple, Union
 
 from . import _sql_lock as lock, _sql_text as text, _sql_wire as wire
 from ._base import name_of_part
@@ -80,7 +80,7 @@ class Session:
     # ---- statements
 
     def execute(self, sql: str, values: Plain,
-                name: Optional[str] = None) -> Talk[Tuple[Result, Optional[Run]]]:
+                name: Optional[str] = None) -> Talk[Tuple[Result, Union[Run, Step, None]]]:
         """One statement, as sqlite3 does it; and what to ask again for more of a large result. With
         a name it takes effect by itself, whatever the isolation level is."""
         kind = kind_of(sql)
@@ -105,7 +105,7 @@ class Session:
         elif self.transaction is not None:
             step = Step(sql, values)
             yield from self._add(kind, [step])
-            return step.result, None
+            return step.result, step
         else:
             front = self._front(sql)
             run = Run([*front, (sql, values)])
@@ -238,6 +238,9 @@ class Session:
     def _try(self, now: Transaction, new: Sequence[Step]) -> Talk[None]:
         steps = [*now.steps, *new]
         reply = yield from self._attempt(now, steps)
+        if reply.app_code == wire.TOO_LARGE and new and kind_of(new[-1].sql).reads:
+            part = yield Ask(False, wire.attempt_part(steps, self._name, now.turn, new[-1]))
+            reply = reply if part.app_code == wire.MALFORMED else part  # an earlier plugin
         try:
             self._count(wire.tried(reply, steps))
         except Refused as refused:
@@ -268,6 +271,22 @@ class Session:
                 return reply
             now.kept_from = 2 * now.size
         return (yield Ask(False, wire.attempt(steps, self._name, 0, now.turn)))
+
+    def next_part(self, step: Step) -> Talk[Result]:
+        """More rows of a large result. All that the program has read is of one state."""
+        if self.transaction is None or step not in self.transaction.steps:
+            raise ProgrammingError("the transaction is over: read its large results before that")
+        yield from self.flush()
+        now = self._open()
+        reply = yield Ask(False, wire.attempt_part(now.steps, self._name, now.turn, step))
+        try:
+            wire.part_tried(reply, now.steps, step)
+        except Refused as refused:
+            raise refused.reason from None
+        except Conflict as conflict:
+            now.failed = conflict
+            raise
+        return step.result
 
     def flush(self) -> Talk[None]:
         """Tries what has waited, as the program wants to know what it gave."""

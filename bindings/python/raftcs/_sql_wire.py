@@ -124,6 +124,13 @@ def attempt(items: Sequence[Step], name: bytes, kept: int, turn: int) -> bytes:
     return b"\x93\xa3try" + _packed(items[kept:]) + msgpack.pack([name, kept, turn])
 
 
+def attempt_part(items: Sequence[Step], name: bytes, turn: int, step: Step) -> bytes:
+    """The same with all steps, for the rows of one of them that have not come yet."""
+    rows = max(len(step.digests) // DIGEST - 1, 0)
+    begin = [items.index(step), rows, step.digests[-DIGEST:] if rows else b""]
+    return b"\x94" + attempt(items, name, 0, turn)[1:] + msgpack.pack(begin)
+
+
 def _array(items: List[bytes]) -> bytes:
     """Of what is packed already."""
     head = msgpack.pack([None] * len(items))
@@ -182,6 +189,16 @@ def tried(reply: Reply, items: Sequence[Step]) -> List[Result]:
         at = step.result.read(reply.data, at + 1)  # in an array of two
         step.digests, at = msgpack.unpack_at(reply.data, at)
     return [step.result for step in new]
+
+
+def part_tried(reply: Reply, items: Sequence[Step], step: Step) -> None:
+    """Gives this step the next rows of its result in the place of those before."""
+    _check(reply, items)
+    result, last_id = step.result, step.result.last_id
+    result.before += len(result.rows)
+    at = result.read(reply.data, array_at(reply.data, 0)[1] + 1)  # in an array of two
+    result.last_id = last_id
+    step.digests += msgpack.unpack_at(reply.data, at)[0][DIGEST:]
 
 
 def committed(reply: Reply, items: Sequence[Step]) -> Tuple[int, int]:

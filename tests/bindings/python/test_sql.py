@@ -30,6 +30,31 @@ class Statements(OneServer, unittest.TestCase):
         self.assertEqual(sql.Date(2002, 12, 25), datetime.date(2002, 12, 25))
         self.assertEqual(bytes(sql.Binary(b"x")), b"x")
 
+    def test_two_phase_commit_is_refused(self):
+        with self.assertRaisesRegex(sql.NotSupportedError, "two-phase commit"):
+            self.db.tpc_begin("one")
+
+    def test_a_large_result_in_a_transaction_is_of_one_state(self):
+        service = self.create()
+        self.db, other = self.connect(service), self.connect(service)
+        self.db.execute("create table big(i, x)")
+        self.db.execute("with recursive n(i) as (select 1 union all select i + 1 from n limit 200)"
+                        " insert into big select i, zeroblob(100000) from n")
+        self.db.commit()
+        for changed, ends in ((200, None), (1, sql.Conflict), (200, sql.ProgrammingError)):
+            self.db.execute("begin")
+            cursor = self.db.execute("select * from big")
+            self.assertEqual(cursor.fetchone()[0], 1)
+            other.execute("update big set x = randomblob(100000) where rowid = ?", [changed])
+            other.commit()
+            if ends is sql.ProgrammingError:
+                self.db.commit()
+            if ends is None:  # the row that has changed had not come yet
+                self.assertEqual([row[0] for row in cursor], list(range(2, 201)))
+            else:
+                self.assertRaises(ends, cursor.fetchall)
+            self.db.rollback()
+
     def test_rows_come_in_all_ways(self):
         self.fill(*((str(number), number) for number in range(9)))
         cursor = self.db.cursor()

@@ -311,7 +311,7 @@ TEST(Store, MissesHashesThatWereCutOff) {
 
 // A sync of the log waits behind all that one call sends to the disk. Most pages have left memory
 // before the state is saved.
-TEST(Store, SendsLittleToASharedDiskAtOnce) {
+TEST(Store, SendsLittleToASharedDiskAtOnce) {  // kRunPages
   sim::SimDisk disk;
   Bounds bounds;
   bounds.pages_in_memory = 2 * kRunBytes / kPageBytes;

@@ -24,9 +24,9 @@ TEST(SqlMoving, GoesOnWithTheSameFiles) {  // kNextFrom
     EXPECT_EQ(shown(plain.apply(one)), shown(moving.apply(one))) << statement;
     EXPECT_TRUE(plain.files.contents() == moving.files.contents()) << statement;
   };
-  for (const uint32_t version : {1, 2, 3}) {
+  for (const uint32_t version : {1, 2, 4, 5}) {
     moving.apply_version = version;
-    plain.apply_version = std::min(version, 2u);
+    plain.apply_version = std::min(version, 4u);
     const std::string name = "t" + std::to_string(version);
     run("create table " + name + "(id integer primary key, a text)");
     run("create virtual table f" + name + " using fts5(x)");
@@ -42,16 +42,16 @@ TEST(SqlMoving, GoesOnWithTheSameFiles) {  // kNextFrom
 // A member that restarts, or answers a query about an earlier moment.
 TEST(SqlMoving, BeginsWithTheVersionInForce) {
   Machine moving(kMoving);
-  moving.apply_version = 3;
+  moving.apply_version = 5;
   moving.apply(command("run", {"create table t(a)", "insert into t values (5)"}));
   Machine fresh(kMoving, moving.files.contents());
   const std::string all = command("run", {"select a from t"});
-  for (const uint32_t version : {3, 2, 3}) {
+  for (const uint32_t version : {5, 4, 5}) {
     fresh.apply_version = version;
     EXPECT_EQ(shown(fresh.query(all)), "[[[['a', nil]], [[5]], 0, 0]]");
   }
   fresh.files.broken = true;
-  fresh.apply_version = 2;
+  fresh.apply_version = 4;
   EXPECT_LT(fresh.query(all).app_code, 0);
   fresh.files.broken = false;
   EXPECT_EQ(shown(fresh.query(all)), "[[[['a', nil]], [[5]], 0, 0]]");

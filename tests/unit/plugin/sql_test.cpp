@@ -90,7 +90,13 @@ TEST(Sql, WhatCannotBeIsRefusedByName) {
       {"attach 'other.db' as o", "ATTACH"},
       {"create temp table x(a)", "TEMP"},
       {"create temp view x as select 1", "TEMP"},
-      {"vacuum", "cannot VACUUM from within a transaction"},
+      {"create table temp.x(a)", "TEMP"},
+      {"create table \"TEMP\".x as select 1", "TEMP"},
+      {"create view temp.x as select 1", "TEMP"},
+      {"create trigger temp.x after insert on t begin select 1; end", "TEMP"},
+      {"create virtual table temp.x using fts5(a)", "TEMP"},
+      {"select fts3_tokenizer('simple')", "not authorized to use function: fts3_tokenizer"},
+      {"vacuum", "VACUUM is not supported"},
       {"select load_extension('x')", "load_extension"},
       {"pragma journal_mode = wal", "PRAGMA journal_mode"},
       {"pragma optimize", "PRAGMA optimize"},
@@ -107,6 +113,23 @@ TEST(Sql, WhatCannotBeIsRefusedByName) {
     EXPECT_NE(db.run({statement}).find(words), std::string::npos) << db.run({statement});
   EXPECT_EQ(db.rows("select 7 as data_version"), "[[7]]");
   EXPECT_EQ(db.rows("pragma journal_mode"), "[['truncate']]");
+}
+
+// What replays the log decides as it did.
+TEST(Sql, EarlierVersionsAnswerAsTheyDid) {  // kStrictFrom
+  for (const uint32_t version : {1, 2, 3}) {
+    Database db;
+    db.apply_version = version;
+    EXPECT_EQ(db.run({"create table temp.x(a)", "drop table temp.x"}),
+              "[[[], [], 0, 0], [[], [], 0, 0]]");
+    EXPECT_EQ(db.run({"vacuum"}), "1 [0, 1, 'cannot VACUUM from within a transaction']");
+    const Statements late_and_long = {
+        "with recursive n(i) as (select 1 union all select i + 1 from n limit 10000) "
+        "select length(hex(zeroblob(max(i) * 100))) from n"};
+    EXPECT_EQ(db.run(late_and_long).front(), '[');
+    db.apply_version = 4;
+    EXPECT_EQ(db.run(late_and_long).front(), '6');
+  }
 }
 
 TEST(Sql, NumbersOfRowsMayRunOut) {
@@ -316,7 +339,7 @@ class Reading {
   uint32_t fields_ = 0;
 };
 
-TEST(Sql, LargeResultsComeInParts) {  // kPartBytes, kAheadBytes, kKeptBytes, kForgottenNs
+TEST(Sql, LargeResultsComeInParts) {  // kResultPartBytes, kAheadBytes, kKeptBytes, kForgottenNs
   Database db;
   db.run({"create table t(a)",
           "insert into t select zeroblob(1000000) from (with recursive n(i) as (select 1 union all "
@@ -360,6 +383,38 @@ TEST(Sql, WorkHasAnEnd) {  // kStepsMax, kRowsMax, kQueryMax
   EXPECT_EQ(db.ask({one, numbers + "-1) select max(i) from n"}), refused);
   EXPECT_EQ(db.rows("select count(*) from t"), "[[0]]");
   EXPECT_EQ(db.run({numbers + "200000) insert into t select i from n"}).front(), '[');
+}
+
+TEST(Sql, APathThroughACycleHasAnEnd) {  // kRecursiveByteSteps, kRecursiveLookSteps, kValueBytesMax
+  Database db;
+  const std::string paths =
+      "with recursive p(id, path) as (select 1, '' union all "
+      "select t.id, path || '/' || name from t join p on t.parent = p.id) select path from p";
+  db.run({"create table t(id integer primary key, parent, name)", "create view paths as " + paths,
+          "insert into t values (1, 2, 'tea'), (2, 1, 'drinks')"});
+  for (const std::string& from : {"(" + paths + ")", std::string("paths")})
+    EXPECT_EQ(db.run({"update t set name = (select max(length(path)) from " + from + ")"}),
+              "6 [0, 'a recursive query takes too many steps for values as long as these: do its "
+              "rows form a cycle?']");
+  EXPECT_EQ(db.run({"insert into t values (3, 3, zeroblob(60000000))"}).front(), '[');
+}
+
+// SQLite adds up the steps of BEGIN and COMMIT over all commands since the member began. What the
+// last statement had left of its limit must not count for them.
+TEST(Sql, TheLimitOfWorkEndsWithItsStatement) {
+  Database db;
+  const auto count_to = [](int n) {
+    return "with recursive n(i) as (select 1 union all select i + 1 from n limit " +
+           std::to_string(n) + ") select count(*) from n";
+  };
+  // As many as fit, each of 100,000 steps or fewer.
+  Statements many(10'000, count_to(4'000));
+  const std::string refused = db.run(many);
+  ASSERT_EQ(refused.substr(0, 3), "6 [");
+  many.resize(std::stoul(refused.substr(3)));
+  many.emplace_back("select 1");
+  ASSERT_EQ(db.run(many).front(), '[');
+  for (int n = 0; n < 50'000; ++n) ASSERT_EQ(db.run({}), "[]") << n;
 }
 
 TEST(Sql, WhatIsSortedOrChangedMayBeMoreThanMemory) {  // kInMemoryMax

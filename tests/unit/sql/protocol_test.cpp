@@ -55,6 +55,32 @@ TEST_F(Talk, WhatOnlyReadsIsAQuery) {
   EXPECT_EQ(shown(end.data), "[[['1',nil]],[[1]],0,0]");
 }
 
+TEST_F(Talk, ALargeResultInATransactionIsAskedForInParts) {
+  const auto too_large = [](Message& out) { out.array(1).text("too large"); };
+  const auto part = [this](std::string_view digests, bool has_more) {
+    Message out;
+    out.array(1).array(2).array(has_more ? 5 : 4).array(1).array(2).text("n").nil();
+    out.array(1).array(1).number(7).number(0).number(0);
+    if (has_more) out.array(1).number(1);
+    return reply(out.blob(digests).take());
+  };
+  run("begin");
+  run("select n from t");
+  EXPECT_EQ(reply(kTooLarge, too_large).next, RAFTCS_SQL_NEXT_QUERY);
+  const Turn refused = reply(kMalformed, [](Message& out) { out.array(1).text("unknown"); });
+  EXPECT_EQ(refused.text, "too large") << "an earlier plugin";
+
+  run("select n from t");
+  reply(kTooLarge, too_large);
+  const uint64_t result = part("columns.digest 1", true).result;
+  const std::string next = protocol.more(result).data.str();
+  EXPECT_TRUE(next.ends_with(std::string("\x93\x00\x01\xc4\x08", 5) + "digest 1"));
+  EXPECT_EQ(part("digest 1digest 2", false).count, 1u);
+  EXPECT_EQ(protocol.more(result).code, RAFTCS_SQL_MISUSE);
+  protocol.saw(result, 2, RAFTCS_SQL_SAW_END);
+  EXPECT_NE(run("delete from t").data.view().find("digest 2"), std::string::npos);
+}
+
 TEST_F(Talk, AConnectionKeepsItsSettingsAndItsLastId) {
   EXPECT_EQ(run("pragma foreign_keys = off").next, RAFTCS_SQL_NEXT_DONE);
   EXPECT_EQ(shown(run("insert into t values (1)").data),

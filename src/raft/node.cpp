@@ -295,10 +295,10 @@ Refusal Node::propose_membership(const Membership& membership, Mono now, Index* 
   return impl_->propose_membership(membership, index, term);
 }
 
-void Node::read_index(uint64_t token, Mono now) {
+void Node::read_index(uint64_t token, Mono now, bool may_wait) {
   InvariantGuard guard(*impl_);
   impl_->see(now);
-  impl_->read_index(token);
+  impl_->read_index(token, may_wait);
 }
 
 Refusal Node::transfer_leadership(NodeId target, Mono now) {

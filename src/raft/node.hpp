@@ -193,7 +193,8 @@ class Node {
   Refusal propose_membership(const Membership& membership, Mono now, Index* index, Term* term);
   // Asks for a linearizable read index (thesis 6.4). Answered in reads_ready or
   // reads_failed, in every case.
-  void read_index(uint64_t token, Mono now);
+  // `may_wait`: it costs no message, and is confirmed by the next heartbeats.
+  void read_index(uint64_t token, Mono now, bool may_wait = false);
   Refusal transfer_leadership(NodeId target, Mono now);
   // The driver wants to lead no more (stalled disk, shutdown): step down if leading.
   void step_down(Mono now);

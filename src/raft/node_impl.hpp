@@ -48,6 +48,7 @@ struct PendingRead {
   uint64_t token = 0;
   Index index;
   uint64_t round = 0;
+  bool may_wait = false;
 };
 
 struct Transfer {
@@ -276,7 +277,7 @@ struct Node::Impl {
   void install(const SnapshotMeta& meta);
 
   // --- read_index.cpp ---------------------------------------------------------------------
-  void read_index(uint64_t token);
+  void read_index(uint64_t token, bool may_wait);
   void start_round(Leader& lead);
   void confirm_reads(Leader& lead);
   void release_early_reads(Leader& lead);

@@ -18,14 +18,14 @@
 
 namespace raftcs::raft {
 
-void Node::Impl::read_index(uint64_t token) {
+void Node::Impl::read_index(uint64_t token, bool may_wait) {
   Leader* lead = leading();
   if (!lead) {
     out_.reads_failed.push_back(token);
   } else if (!lead->ready && !RCS_MUTANT("RD-01")) {
     lead->reads_early.push_back(token);
   } else {
-    lead->reads_new.push_back({token, commit_, 0});
+    lead->reads_new.push_back({token, commit_, 0, may_wait});
   }
 }
 
@@ -37,13 +37,15 @@ void Node::Impl::release_early_reads(Leader& lead) {
 void Node::Impl::start_round(Leader& lead) {
   if (lead.reads_new.empty()) return;
   ++lead.round;
+  bool may_wait = true;
   for (PendingRead& read : lead.reads_new) {
+    may_wait = may_wait && read.may_wait;
     read.round = lead.round;
     lead.reads_waiting.push_back(read);
   }
   lead.reads_new.clear();
   for (Progress& peer : lead.peers) {
-    if (voters_.contains(peer.id)) peer.poke = true;
+    if (!may_wait && voters_.contains(peer.id)) peer.poke = true;
   }
   confirm_reads(lead);  // alone, nobody else has to agree
 }

@@ -115,6 +115,7 @@ void hash_leader(const Node::Impl& n, const Leader& lead, Hasher* h) {
   for (uint64_t token : lead.reads_early) h->add(token);
   h->add(lead.reads_new.size());
   for (const PendingRead& r : lead.reads_new) {
+    h->add(uint64_t{r.may_wait});
     h->add(r.token);
     h->add(r.index);
   }

@@ -29,7 +29,9 @@ void ReadIndexes::take(const wire::PeerEnvelope& e, const wire::PeerRead& read) 
   // Who was removed gets no more entries, and would wait for them.
   if (raft::find_member(node_.raft.membership(), e.from) == nullptr) return;
   if (RCS_MUTANT("RD-06")) return send(e.from, {true, read.number, node_.raft.commit_index()});
-  if (node_.leads()) asked_[e.from] = read.number;
+  if (!node_.leads()) return;
+  may_wait_ = read.may_wait && (may_wait_ || asked_.empty());
+  asked_[e.from] = read.number;
 }
 
 // --- the leader ---------------------------------------------------------------------------------
@@ -69,7 +71,7 @@ void ReadIndexes::keep_fresh(Mono now) {
   refresh_at_ = now + kRefreshElectionTimeouts * node_.options.election_timeout_ns;
   requests_.begin_questions();
   const Mono clock = requests_.freshness.clock(now);
-  send(node_.view.leader, {false, requests_.questions.ask_anyway(clock), {}});
+  send(node_.view.leader, {false, requests_.questions.ask_anyway(clock), {}, true});
 }
 
 // One that says nothing is of a very old release, or out of reach at the moment.

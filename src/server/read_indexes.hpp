@@ -25,6 +25,7 @@ class ReadIndexes {
 
   // As leader: questions wait for a read round, as its own queries do.
   bool want_round() const { return !asked_.empty(); }
+  bool may_wait() const { return may_wait_; }  // all of them, for the next heartbeat
   void round_begins(uint64_t token);
   void round_ready(uint64_t token, Index index);
   void round_failed(uint64_t token) { waiting_.erase(token); }
@@ -45,7 +46,8 @@ class ReadIndexes {
   Leader leader_ = Leader::unknown;     // of this term: does it answer?
   Mono ask_leader_at_ = Mono::never();  // once more: it has said nothing
   Mono refresh_at_;
-  Questions asked_;                        // for the next round
+  Questions asked_;  // for the next round
+  bool may_wait_ = true;
   std::map<uint64_t, Questions> waiting_;  // by token
 };
 

@@ -65,10 +65,11 @@ Mono Node::Impl::operations_deadline(Mono now) const {
 
 void Node::Impl::begin_read_round(Mono now) {
   if (!sessions_.want_round() && !read_indexes_.want_round()) return;
+  const bool may_wait = !sessions_.want_round() && read_indexes_.may_wait();
   const uint64_t token = ++read_token_;
   sessions_.round_begins(token);
   read_indexes_.round_begins(token);
-  node_.raft.read_index(token, now);
+  node_.raft.read_index(token, now, may_wait);
 }
 
 void Node::Impl::maybe_snapshot(Mono now) {

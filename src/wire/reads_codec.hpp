@@ -13,9 +13,10 @@ constexpr uint32_t kPeerReadsType = 6;
 constexpr const char* kReadsOffer = "raftcs.reads";
 
 struct PeerRead {
-  bool answers = false;  // else it asks
-  uint64_t number = 0;   // of the question; an answer is one to all lower numbers too
-  Index index;           // of an answer: up to here is all that was committed at the question
+  bool answers = false;   // else it asks
+  uint64_t number = 0;    // of the question; an answer is one to all lower numbers too
+  Index index;            // of an answer: up to here is all that was committed at the question
+  bool may_wait = false;  // of a question: no query waits, so the next heartbeat is soon enough
   bool operator==(const PeerRead&) const = default;
 };
 Bytes encode_peer_read(const PeerEnvelope& envelope, const PeerRead& read);

@@ -9,7 +9,8 @@ namespace raftcs::wire::TEST_FILE {
 namespace {
 
 TEST(Reads, RoundTrip) {
-  for (const PeerRead& r : {PeerRead{}, PeerRead{true, UINT64_MAX, Index(UINT64_MAX)}}) {
+  for (const PeerRead& r :
+       {PeerRead{}, PeerRead{false, 1, {}, true}, PeerRead{true, UINT64_MAX, Index(UINT64_MAX)}}) {
     PeerRead read;
     ASSERT_TRUE(read_frame(&decode_peer_read, encode_peer_read(some_envelope(), r), &read));
     EXPECT_EQ(read, r);
@@ -21,10 +22,11 @@ TEST(Reads, LaterFieldsAreSkipped) {
   buffer.start(256, 0);
   Packer out(buffer);
   const EnvelopeAt at = pack_envelope(out, buffer, kPeerReadsType, some_envelope());
-  out.pack_array(4);
+  out.pack_array(5);
   out.pack_true();
   out.pack_uint64(7);
   out.pack_uint64(8);
+  out.pack_false();
   pack_text(out, "later");
   fill_crc(buffer, at);
   PeerRead read;

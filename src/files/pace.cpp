@@ -8,13 +8,20 @@
 #include "sys/clock.hpp"
 
 namespace raftcs::files {
+namespace {
 
-Pace::Pace(bool shares_disk)
-    : shares_disk_(shares_disk), since_(shares_disk ? sys::mono_now() : Mono()) {}
+constexpr size_t kHurriedRuns = 16;  // for one sync
+
+}  // namespace
+
+Pace::Pace(bool shares_disk, const std::atomic<bool>& is_behind)
+    : shares_disk_(shares_disk),
+      is_behind_(is_behind),
+      since_(shares_disk ? sys::mono_now() : Mono()) {}
 
 Status Pace::wrote(sys::File& file, size_t bytes) {
   unsynced_ += bytes;
-  if (!shares_disk_ || unsynced_ < kRunBytes) return Status::ok();
+  if (!shares_disk_ || unsynced_ < (is_behind_ ? kHurriedRuns : 1) * kRunBytes) return Status::ok();
   RCS_TRY(file.sync_data());
   unsynced_ = 0;
   rest();
@@ -31,7 +38,7 @@ void Pace::shrink(sys::File& file) {
 }
 
 void Pace::rest() {
-  std::this_thread::sleep_for(std::chrono::nanoseconds(sys::mono_now() - since_));
+  if (!is_behind_) std::this_thread::sleep_for(std::chrono::nanoseconds(sys::mono_now() - since_));
   since_ = sys::mono_now();
 }
 

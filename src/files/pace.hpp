@@ -2,10 +2,13 @@
 //
 // The system gathers what is written until it is synced, and a sync of the log then waits behind
 // all of it. So pages go in runs of kRunBytes, and after each the disk rests as long as it worked.
+// But not while commands change pages faster than that: then each layer would be larger than the
+// one before, and with it the space on the disk and the time of a restart.
 //
 // Threads: one.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 
@@ -16,7 +19,8 @@ namespace raftcs::files {
 
 class Pace {
  public:
-  explicit Pace(bool shares_disk);  // false: it does nothing
+  // Without `shares_disk` it does nothing. `is_behind` may change meanwhile.
+  Pace(bool shares_disk, const std::atomic<bool>& is_behind);
 
   Status wrote(sys::File& file, size_t bytes);
   // Makes it empty from its end on. To free all its blocks at once keeps the disk as busy.
@@ -26,6 +30,7 @@ class Pace {
   void rest();
 
   const bool shares_disk_;
+  const std::atomic<bool>& is_behind_;
   Mono since_;
   size_t unsynced_ = 0;
 };

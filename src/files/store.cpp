@@ -417,6 +417,7 @@ Status Store::free_memory() {
     }
     order_.pop_front();
   }
+  look_behind();
   return Status::ok();
 }
 

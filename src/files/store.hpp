@@ -18,6 +18,7 @@
 // that of the state machine.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <map>
 #include <memory>
@@ -38,6 +39,7 @@ struct Bounds {
   size_t pages_in_memory = 16'384;  // changed ones; more are put into a file
   size_t stale_max = 1'024;         // pages whose hash is computed later
   size_t pages_for_views = 16'384;  // as they were; more end the oldest view
+  size_t pages_behind = 98'304;     // of one layer; with more, save and merge hurry
   bool shares_disk = false;         // save and merge leave it to others for half of the time
 };
 
@@ -164,6 +166,7 @@ class Store {
   void refresh(FileId file, uint64_t page, Place* place);
   void refresh_all();
   Status free_memory();
+  void look_behind();
   Status merge(Layer& layer);
 
   sys::FileSystem& fs_;
@@ -175,6 +178,7 @@ class Store {
   std::deque<std::shared_ptr<Layer>> layers_;  // oldest first; the last one changes
   Views views_;                                // likewise
   std::shared_ptr<const View> below_;          // in the place of main
+  std::atomic<bool> is_behind_{false};
   uint64_t layer_number_ = 0;
   std::vector<std::string> strays_;  // layers of states that nobody will ask for
   std::vector<File> files_;

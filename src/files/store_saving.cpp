@@ -1,5 +1,6 @@
 // store_saving.cpp: the part of Store that gives states their names, makes them durable, and merges
 // those that nobody needs any more.
+#include <algorithm>
 #include <utility>
 
 #include "base/mutant.hpp"
@@ -45,8 +46,16 @@ Status Store::remove_strays() {
   return Status::ok();
 }
 
+// A layer is larger than the host lets it become, so its snapshot has had to wait. Requires: the
+// mutex is locked.
+void Store::look_behind() {
+  is_behind_ = std::any_of(layers_.begin(), layers_.end(), [this](const auto& layer) {
+    return (layer == layers_.back() || layer->is_complete) && layer->slots() > bounds_.pages_behind;
+  });
+}
+
 Status Store::save() {
-  Pace pace(bounds_.shares_disk);
+  Pace pace(bounds_.shares_disk, is_behind_);
   for (;;) {
     std::shared_ptr<Layer> layer;
     size_t older = 0;
@@ -69,6 +78,7 @@ Status Store::save() {
     layer->drop_pages(mutex_);
     const std::lock_guard lock(mutex_);
     layer->is_complete = true;
+    look_behind();
   }
   return remove_strays();
 }
@@ -91,7 +101,7 @@ Status Store::merge(const Label& durable) {
   size_t done = 0;
   while (done < todo.size() && (merged = merge(*todo[done])).is_ok()) ++done;
   activity_->merge_bytes = activity_->merged_bytes = 0;
-  Pace pace(bounds_.shares_disk);
+  Pace pace(bounds_.shares_disk, is_behind_);
   for (size_t i = 0; i < done; ++i)
     if (todo[i].use_count() == 1) todo[i]->shrink(pace);  // else a page is being read from it
   return merged;
@@ -105,7 +115,7 @@ Status Store::merge(Layer& layer) {
     for (const File& file : files_) names.push_back(file.name);
   }
   if (RCS_MUTANT("PS-16-layer")) RCS_TRY(layer.remove());
-  Pace pace(bounds_.shares_disk);
+  Pace pace(bounds_.shares_disk, is_behind_);
   const auto wrote = [&](sys::File& pages, size_t bytes) {
     activity_->merged_bytes += bytes;
     return pace.wrote(pages, bytes);
@@ -114,6 +124,7 @@ Status Store::merge(Layer& layer) {
   {
     const std::lock_guard lock(mutex_);
     layers_.pop_front();
+    look_behind();
   }
   ++activity_->merges;
   return layer.remove();

@@ -1,16 +1,19 @@
 #!/usr/bin/env python3
 """large_database.py: one server with an SQL service of so many GiB, with default settings.
 
-  large_database.py [--gib N] [--writes N]
+  large_database.py [--gib N] [--snapshots N] [--behind N]
 
-Prints the memory that the server takes while the database grows, how long single writes take
-without and with a snapshot, and how long a start takes after kill -9 until the first answer. Needs
-about 1.3 times the space, in the folder for temporary files, on a real disk.
+Prints the memory that the server takes while the database grows. Then how long single writes of
+100 KB take, without and with the snapshots that they make due. Then how long a start takes after
+kill -9, until the first answer. Needs the space and 2 GiB more in the folder for temporary files,
+on a real disk.
 """
 from __future__ import annotations
 
 import argparse
 import os
+import random
+import shutil
 import sys
 import time
 from typing import Any
@@ -23,6 +26,8 @@ import support  # noqa: E402
 
 BLOB_BYTES = 100_000
 ROWS = 640  # in a command: 64 MB
+LOOK_EVERY = 20  # writes
+QUIET_S = 5
 GROW = f"""insert into big(v) with recursive c(i) as
            (select 1 union all select i + 1 from c where i < {ROWS})
            select randomblob({BLOB_BYTES}) from c"""
@@ -46,27 +51,48 @@ def memory_mib(server: int) -> int:
     return total >> 10
 
 
-def latencies_ms(client: Any, count: int) -> list[float]:
-    """Of single writes, one after the other, sorted."""
+def files_of(client: Any) -> Any:
+    """What the status tells of the service's files."""
+    return next(each['files'] for each in client.admin('status')['services']
+                if each['name'] == 'big')
+
+
+def rewrite(client: Any, rows: int) -> list[float]:
+    """Writes rows anew, one after the other, until a snapshot has begun. The milliseconds of each;
+    it began during the last LOOK_EVERY."""
     found = []
-    for key in range(count):
-        begin = time.monotonic()
-        ask(client, 'submit', 'update small set n = n + 1 where k = ?', key % 100)
-        found.append((time.monotonic() - begin) * 1e3)
-    return sorted(found)
+    before = changed = 0
+    while changed >= before:
+        for _ in range(LOOK_EVERY):
+            begin = time.monotonic()
+            ask(client, 'submit', f'update big set v = randomblob({BLOB_BYTES}) where id = ?',
+                random.randint(1, rows))
+            found.append((time.monotonic() - begin) * 1e3)
+        before, changed = changed, files_of(client)['changed_bytes']
+    return found
+
+
+def wait_until_quiet(client: Any) -> None:
+    """Nothing is saved or merged, and the disk has all."""
+    time.sleep(QUIET_S)
+    while files_of(client).get('merge'):
+        time.sleep(QUIET_S)
+    os.sync()
 
 
 def show(name: str, found: list[float]) -> None:
     """The middle and the end of them."""
-    print(f'{name:32} median {found[len(found) // 2]:.2f} ms, '
-          f'99.9 % {found[-len(found) // 1000]:.1f} ms, longest {found[-1]:.1f} ms', flush=True)
+    found = sorted(found)
+    print(f'{name:32} median {found[len(found) // 2]:.1f} ms, 99 % '
+          f'{found[len(found) * 99 // 100]:.1f} ms, longest {found[-1]:.1f} ms', flush=True)
 
 
 def main() -> None:
     """Grows it, and measures."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument('--gib', type=float, default=5)
-    parser.add_argument('--writes', type=int, default=5000)
+    parser.add_argument('--snapshots', type=int, default=5)
+    parser.add_argument('--behind', type=int, default=2000, help='commands before the kill')
     wanted = parser.parse_args()
     with support.Cluster(1, (), plugins=('kv.so', 'sql.so')) as cluster:
         server = cluster.servers[1]
@@ -77,24 +103,30 @@ def main() -> None:
             ask(client, 'submit', 'insert into small with recursive c(i) as (select 0 union all'
                 ' select i + 1 from c where i < 99) select i, 0 from c')
             commands = int(wanted.gib * (1 << 30) / (ROWS * BLOB_BYTES))
-            begin = time.monotonic()
+            begin, used = time.monotonic(), shutil.disk_usage(cluster.folder).used
             for done in range(1, commands + 1):
                 ask(client, 'submit', GROW)
                 if done % max(1, commands // 10) == 0:
                     print(f'{done * ROWS * BLOB_BYTES / (1 << 30):6.1f} GiB  '
                           f'{memory_mib(server.process.pid)} MiB of memory  '
+                          f"{shutil.disk_usage(cluster.folder).used - used >> 20} MiB of disk  "
                           f'{time.monotonic() - begin:.0f} s', flush=True)
-            show('writes', latencies_ms(client, wanted.writes))
-            ask(client, 'submit', GROW)  # something to save
-            cluster.cli('snapshot')
-            show('writes, a snapshot beside them', latencies_ms(client, wanted.writes))
+            rewrite(client, commands * ROWS)
+            wait_until_quiet(client)
+            runs = [rewrite(client, commands * ROWS) for _ in range(1 + wanted.snapshots)]
+            show('writes without a snapshot', runs[0][:-LOOK_EVERY])
+            show('as snapshots begin', [ms for each in runs for ms in each[-LOOK_EVERY:]])
+            show('while they are saved and merged', [ms for each in runs[1:] for ms in each])
+            for _ in range(wanted.behind):
+                ask(client, 'submit', 'update small set n = n + 1 where k = 1')
+            print(f"{files_of(client)['changed_bytes'] >> 20} MiB have changed since the last one")
         server.kill()
         begin = time.monotonic()
         server.start(600)
         with suite.raftcs.Client({'client.endpoints': cluster.endpoints}) as client:
             count = ask(client, 'query', 'select max(id) from big')
             print(f'start after kill -9, first answer {time.monotonic() - begin:.2f} s')
-        if count != [[(commands + 1) * ROWS]]:
+        if count != [[commands * ROWS]]:
             raise SystemExit(f'rows are missing: {count}')
 
 

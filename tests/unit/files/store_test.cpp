@@ -335,6 +335,30 @@ TEST(Store, SendsLittleToASharedDiskAtOnce) {  // kRunPages
   EXPECT_TRUE(found == bytes);
 }
 
+TEST(Store, HurriesWhenALayerHasGrownTooLarge) {  // pages_behind, kHurriedRuns
+  sim::SimDisk disk;
+  Bounds bounds;
+  bounds.pages_in_memory = 8;
+  bounds.pages_behind = 4 * kRunBytes / kPageBytes;
+  bounds.shares_disk = true;
+  const auto store = Store::open(disk, kWhere, {}, bounds);
+  ASSERT_TRUE(store);
+  const auto file = (*store)->open_file("a", true);
+  const std::string page(kPageBytes, 'x');
+  uint64_t index = 0;
+  const auto syncs_of_a_merge = [&](size_t runs) {
+    for (size_t at = 0; at < runs * kRunBytes; at += kPageBytes)
+      EXPECT_TRUE((*store)->write(*file, at, page.data(), page.size()).is_ok());
+    EXPECT_TRUE((*store)->freeze({++index}).is_ok() && (*store)->save().is_ok());
+    const uint64_t before = disk.calls(sim::Call::sync);
+    EXPECT_TRUE((*store)->merge({index}).is_ok());
+    return disk.calls(sim::Call::sync) - before;
+  };
+  const uint64_t at_its_end = syncs_of_a_merge(3) - 3;
+  EXPECT_EQ(syncs_of_a_merge(17), at_its_end + 1);
+  EXPECT_EQ(syncs_of_a_merge(3), at_its_end + 3) << "it has caught up";
+}
+
 // On a real disk, for its locks. A backup, or a member that lacks the files, reads for long.
 TEST(Store, LeavesAMergedLayerToWhoStillReadsIt) {
   std::string directory = testing::TempDir() + "store_XXXXXX";

@@ -308,6 +308,7 @@ void Aparts::save_if_due(ServiceNum service, Copy& copy) {
   if (copy.base && (copy.made.empty() || copy.made.front().entry > copy.base->job.at)) {
     copy.named = {copy.base->job.at, std::move(copy.base->bytes)};
     copy.is_asked = false;
+    copy.unnamed_bytes += std::exchange(copy.saving_bytes, 0);
     node_.out.apply.push_back(ApplyAdvance{service, copy.named.at, copy.named.base});
     copy.base.reset();
     copy.work_bytes = copy.entries = 0;
@@ -321,7 +322,7 @@ void Aparts::save_if_due(ServiceNum service, Copy& copy) {
                       (copy.is_asked && copy.applied > copy.named.at);
   if (copy.saving || holds_saves_ || !copy.trouble.is_ok() || !is_due) return;
   copy.saving = true;
-  copy.unnamed_bytes += copy.changed_bytes;
+  copy.saving_bytes += copy.changed_bytes;
   const auto kept = kept_.find(service);
   // Of its files, what the node's next snapshot will name may not take the place of what the last
   // one names.

@@ -75,6 +75,7 @@ class Aparts {
     Index durable;                        // a snapshot on the disk has this state's name
     uint64_t changed_bytes = 0;           // of its files ...
     uint64_t unnamed_bytes = 0;           // ... and what has changed from `durable` to `named`
+    uint64_t saving_bytes = 0;            // from `named` to what is being saved
     bool is_asked = false;                // for a later one than `named`
     bool saving = false;
     std::optional<ServiceSaved> base;  // to be taken when the log has all before it

@@ -100,6 +100,41 @@ class ApartsTest : public testing::Test {
   uint64_t ledger_id_ = 1000;
 };
 
+// One that began with the save would name the state before, and a restart would do all that work
+// again.
+TEST(Aparts, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
+  server::Part part;
+  part.lead();
+  server::Admission admission{{}};
+  server::Proposals proposals(part.node, admission);
+  server::Aparts aparts(part.node, proposals);
+  const ServiceNum apart(2);
+  const auto work = [&](uint64_t index, uint64_t changed_bytes) {
+    server::ApplyDone given, done;
+    given.output.work.push_back({apart, {}});
+    given.output.work.back().entry.index = done.applied = Index(index);
+    aparts.applied(given, part.now);
+    done.epoch = 1;
+    done.files.changed_bytes = changed_bytes;
+    aparts.worked(apart, done, part.now);
+  };
+  const auto saved = [&](uint64_t index) {
+    server::ServiceSaved done;
+    done.job.service = apart;
+    done.job.epoch = 1;
+    done.job.at = Index(index);
+    aparts.saved(std::move(done));
+  };
+  work(2, 1);
+  EXPECT_FALSE(aparts.named_state(apart, Index(2)));  // which has it saved
+  saved(2);
+  EXPECT_FALSE(aparts.wants_snapshot());
+  work(3, part.node.options.bounds.changed_bytes + 1);
+  EXPECT_FALSE(aparts.wants_snapshot());
+  saved(3);
+  EXPECT_TRUE(aparts.wants_snapshot());
+}
+
 // The apply lane would only hand them on.
 TEST(Aparts, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
   server::Part part;

@@ -267,6 +267,33 @@ class Import(SqlCommand):
         self.assertIn('give its name', self.refusal('import', '-', stdin=b'SQLite format 3\0',
                                                     code=2))
 
+    def test_a_dump_of_a_newer_sqlite(self):
+        dump = r"""PRAGMA foreign_keys=OFF;
+            BEGIN TRANSACTION;
+            CREATE TABLE "it's"(id integer primary key autoincrement, t);
+            INSERT INTO "it's" VALUES(1,unistr('x\u000a\u0001''y\\u0041'));
+            INSERT INTO "it's" VALUES(2,'unistr(''\u000a'')');
+            ANALYZE sqlite_schema;
+            INSERT INTO sqlite_stat1 VALUES('it''s','i','2 1');
+            ANALYZE sqlite_schema;
+            INSERT INTO sqlite_stat4 VALUES('it''s','i','1 1','0 0','0 0',x'031509780a0179');
+            PRAGMA writable_schema=ON;
+            CREATE TABLE IF NOT EXISTS sqlite_sequence(name,seq);
+            DELETE FROM sqlite_sequence;
+            INSERT INTO sqlite_sequence VALUES('it''s',9);
+            CREATE INDEX i on "it's"(t);
+            PRAGMA writable_schema=OFF;
+            COMMIT;"""
+        self.sql('import', '-', stdin=dump)
+        self.sql('insert into "it\'s"(t) values (null)')
+        self.assertEqual(self.rows('select * from "it\'s" order by id'),
+                         [(1, "x\n\x01'y\\u0041"), (2, r"unistr('\u000a')"), (10, None)])
+
+    def test_json_is_not_taken_for_csv(self):
+        path = self.file('orders.json', '[{"item": "tea", "n": 1}]')
+        self.assertIn('is JSON', self.refusal('import', path, code=2))
+        self.assertEqual(self.sql('.tables'), '')
+
 
 class Failover(unittest.TestCase):
     def test_an_import_does_not_lose_or_double_rows_when_the_leader_dies(self):

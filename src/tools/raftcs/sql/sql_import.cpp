@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/text.hpp"
+#include "raftcs/sql/dump.hpp"
 #include "raftcs/sql/import_sending.hpp"
 #include "raftcs/sql/saved_text.hpp"
 #include "raftcs/sql/sql_script.hpp"
@@ -61,20 +62,13 @@ void import_dump(const Context& context, SqlService& service, const std::string&
       statements.begin(), statements.end(),
       [](const Statement& statement) { return statement.kind == StatementKind::kRollback; });
   if (is_broken) throw Failure(kUsage, "the dump ends with ROLLBACK: it is not complete");
-  constexpr std::string_view kWritesSchema = "PRAGMA writable_schema";  // for virtual tables
-  const bool has_virtual =
-      std::any_of(statements.begin(), statements.end(), [&](const Statement& statement) {
-        return strncasecmp(statement.text.c_str(), kWritesSchema.data(), kWritesSchema.size()) == 0;
-      });
-  if (has_virtual)
+  if (has_virtual_table(statements))
     throw Failure(
         kUsage,
         "the dump has a virtual table, as FTS5 makes them, and only the SQLite file itself "
         "has all of it: raftcs sql -s " +
             service.name() + " import FILE");
-  std::erase_if(statements, [](const Statement& statement) {
-    return statement.kind == StatementKind::kBegin || statement.kind == StatementKind::kCommit;
-  });
+  statements = for_the_service(std::move(statements));
   if (statements.empty()) throw Failure(kUsage, "the input has no statements");
   send_import(
       service,
@@ -165,6 +159,9 @@ int import_file(const Context& context, SqlService& service, const ImportOptions
                                 "own names");
     return import_sqlite(context, service, options.file);
   }
+  for (const char* ending : {".json", ".jsonl", ".ndjson"})
+    if (options.file.ends_with(ending))
+      throw Failure(kUsage, options.file + " is JSON: import takes an SQLite file, a dump or CSV");
   const std::string bytes = read_file(options.file);
   if (bytes.starts_with(kSqliteMark))
     throw Failure(kUsage, "this is an SQLite file: give its name instead of -");

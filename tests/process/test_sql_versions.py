@@ -9,12 +9,13 @@ import support
 from members import Members
 
 OTHER = 'SQLite 99'
+MOVING = os.path.join(support.BUILD, 'plugins-moving', 'sql_moving.so')
 
 
-def install(folder, other=False):
+def install(folder, other=False, source=os.path.join(support.PLUGINS, 'sql.so')):
     """sql.so, or one that says it has another SQLite, by a rename over the file that is there."""
     os.makedirs(folder, exist_ok=True)
-    with open(os.path.join(support.PLUGINS, 'sql.so'), 'rb') as file:
+    with open(source, 'rb') as file:
         plugin = file.read()
     if other:
         plugin, count = re.subn(rb'\(SQLite %s\)', f'({OTHER})'.encode(), plugin)
@@ -89,6 +90,22 @@ class Versions(unittest.TestCase):
         self.stands(node, 'the leader runs it with ')
         self.cluster.wait('another one to lead', lambda: self.cluster.leader() != node)
         self.goes_on(node)
+
+    @unittest.skipUnless(os.path.exists(MOVING), 'it is not built with sanitizers')
+    def test_a_second_sqlite_begins_at_an_entry(self):
+        for node in (1, 2, 3):
+            early = self.cluster.cli('service', 'upgrade', 'sql', 5, '--yes')
+            self.assertEqual(early.returncode, 1, early.stderr)
+            self.assertEqual(self.cluster.servers[node].stop(), 0)
+            install(self.plugins(node), source=MOVING)
+            self.cluster.servers[node].start()
+            self.sql(f'insert into t values ({node})')
+            self.cluster.must('status', '--converged', timeout_ms=30000)
+        self.assertIn('version 5', self.cluster.must('service', 'upgrade', 'sql', '--yes').stderr)
+        self.sql('insert into t values (4)')
+        self.cluster.must('status', '--converged', timeout_ms=30000)
+        self.assertEqual(self.sql('select sum(a) from t').split()[-1], '10')
+        self.cluster.wait('all to be well', lambda: all(self.health(n) == 'ok' for n in (1, 2, 3)))
 
     def test_a_new_member(self):
         self.sql('insert into t values (1)')

@@ -32,8 +32,9 @@ class Installed(Page):
     def place(text):
         """The same with other ports: 127.0.0.1:7001 to 7003 and 7101 to 7103 become free ones."""
         for number in (70, 71):
-            free = cluster.free_ports(20)
-            begin = next(port // 10 for port in free if port % 10 == 0 and port + 3 in free)
+            free = set(cluster.free_ports(100))  # other tests take some of those in between
+            begin = min(port // 10 for port in free
+                        if port % 10 == 1 and {port + 1, port + 2} <= free)
             text = re.sub(rf'(127\.0\.0\.1):{number}0', rf'\1:{begin}', text)
         return text
 

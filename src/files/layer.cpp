@@ -145,7 +145,7 @@ Result<std::vector<uint8_t>> Layer::encode_table(const std::vector<std::string>&
 Status Layer::save(const std::vector<std::string>& names, const HashOf& hash_of, Pace& pace) {
   RCS_TRY(open_file());
   if (is_in_doubt_) RCS_TRY(put_again(names, pace));
-  const Status saved = write_rest(names, hash_of, pace);
+  Status saved = write_rest(names, hash_of, pace);
   is_in_doubt_ = !saved.is_ok();
   // Without its trailer, so that no later process builds on it.
   if (is_in_doubt_) (void)file_->truncate(slots_ * uint64_t{kPageBytes});

@@ -76,7 +76,7 @@ def tidy(paths, folder):
     return ['clang-tidy', '--quiet', '--warnings-as-errors=*', '--config-file=.clang-tidy',
             '--header-filter=' + shown, path, '--', *language,
             '-DMSGPACK_NO_BOOST', '-DRAFTCS_SOURCE_DIR=""', '-DRAFTCS_BINARY_DIR=""',
-            *('-I' + folder for folder in INCLUDES)]
+            '-DRAFTCS_SQLITE_NEXT_FROM=5', *('-I' + folder for folder in INCLUDES)]
 
 
 def main(stack):

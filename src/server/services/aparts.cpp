@@ -440,8 +440,7 @@ void Aparts::look(Mono now) {
 std::string Aparts::advice(ServiceNum service, const Copy& copy) const {
   if (copy.trouble.code() == RAFTCS_ERR_BUSY) return {};  // its files come: there is nothing to do
   if (!copy.lacks_files) {
-    const std::string mend =
-        ". Rename a file of its plugin that can over the old one; it is tried again";
+    std::string mend = ". Rename a file of its plugin that can over the old one; it is tried again";
     // Where the log has an answer, another member has run the command.
     const Index at = copy.to_do.empty() ? Index() : copy.to_do.front().first;
     if (at <= copy.answered || copy.trouble.code() != RAFTCS_ERR_PLUGIN_FAILED) return mend;

@@ -363,15 +363,12 @@ void RealServer::run_apply(std::vector<ApplyJob>* jobs) {
   }
 }
 
-// Mostly nobody waits for what a follower applies. Then neither the lane is woken for it nor the
-// core afterwards: each wake-up costs as much as a message.
+// Mostly nobody waits for what a follower has applied: to wake the core for it costs as much as a
+// message.
 void RealServer::post_apply(std::vector<ApplyJob>&& jobs, bool awaits_applied) {
-  const bool only_entries = ApplyLane::only_entries(jobs);
   const bool awaited_before = awaits_applied_.exchange(awaits_applied);
-  apply_worker_->post(std::move(jobs), awaits_applied || !only_entries);
-  if (!awaits_applied || awaited_before) return;
-  apply_worker_->hurry();
-  outbox_.tell_applied();
+  apply_worker_->post(std::move(jobs));
+  if (awaits_applied && !awaited_before) outbox_.tell_applied();
 }
 
 void RealServer::read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& items, Mono now) {

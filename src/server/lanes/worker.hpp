@@ -43,22 +43,12 @@ class Worker {
         thread_([this] { loop(); }) {}
   ~Worker() { stop(); }
 
-  // What nobody waits for does not wake a thread that looks again within kQuiet by itself. A
-  // wake-up costs more than most jobs.
-  void post(std::vector<Job>&& jobs, bool is_awaited = true) {
+  void post(std::vector<Job>&& jobs) {
     if (jobs.empty()) return;
     {
       std::lock_guard lock(mutex_);
       for (Job& job : jobs) queue_.push_back(std::move(job));
-      if (!is_awaited && looks_again_) return;
     }
-    ready_.notify_one();
-  }
-  // What was posted is awaited after all.
-  void hurry() {
-    std::unique_lock lock(mutex_);
-    if (queue_.empty()) return;
-    lock.unlock();
     ready_.notify_one();
   }
   // Runs what was posted, once, then ends the thread.
@@ -82,10 +72,7 @@ class Worker {
         std::unique_lock lock(mutex_);
         auto wanted = [&] { return stopping_ || !queue_.empty(); };
         if (jobs.empty() && idle_work) {
-          looks_again_ = true;
-          const bool is_wanted = ready_.wait_for(lock, kQuiet, wanted);
-          looks_again_ = false;
-          if (!is_wanted) {
+          if (!ready_.wait_for(lock, kQuiet, wanted)) {
             lock.unlock();
             idle_work = idle_();
             continue;
@@ -119,7 +106,6 @@ class Worker {
   std::condition_variable ready_;
   std::vector<Job> queue_;
   bool stopping_ = false;
-  bool looks_again_ = false;
   std::thread thread_;  // last: starts when everything is there
 };
 

@@ -184,7 +184,7 @@ TEST_F(MemberReads, AFollowerAnswersWithAllThatEndedBefore) {
   }
 }
 
-// Else a query would wait until the lane looks for work by itself.
+// Else a query would wait until the lane tells by itself what it has applied.
 TEST_F(MemberReads, AFollowerHurriesItsLaneOnlyWhileAQueryWaits) {
   write();
   EXPECT_TRUE(cluster_.awaits_applied(leader_));

@@ -101,6 +101,7 @@ class Reads(suite.Suite):
         version = kv.Kv(self.connected()).put('shown', 'a')
         for bounds in (['--max-age', '60000'], ['--min-index', str(version)], ['--stale']):
             for command in (['kv', 'get', 'shown'], ['kv', 'range', 'shown', 'shown0'],
+                            ['kv', 'dump'],
                             ['call', 'kv', '--query', '--hex', '92a3676574a573686f776e']):
                 done = self.cluster.cli('-o', 'json', *command, *bounds)
                 self.assertEqual(done.returncode, 0, done.stderr)

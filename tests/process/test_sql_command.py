@@ -113,7 +113,8 @@ class Statements(SqlCommand):
 
     def test_a_query_needs_no_leader_when_stale(self):
         self.sql('create table t(id integer primary key)')
-        self.assertEqual(self.sql('--stale', 'select count(*) as n from t'), 'n\n-\n0\n')
+        for bound in (['--stale'], ['--max-age', 60000], ['--min-index', 1]):
+            self.assertEqual(self.sql(*bound, 'select count(*) as n from t'), 'n\n-\n0\n')
 
     def test_a_large_result_comes_in_parts(self):
         rows = 50_000  # of 400 bytes: more than is held back, kHeldBytesMax
@@ -344,8 +345,10 @@ class Typing:
         os.close(self.terminal)
 
     def read_until(self, text):
-        while text not in self.seen:
-            self.seen += os.read(self.terminal, 4096).decode()
+        parts = [self.seen]
+        while text not in ''.join(parts[-len(text):]):
+            parts.append(os.read(self.terminal, 1 << 16).decode())
+        self.seen = ''.join(parts)
         before, _, self.seen = self.seen.partition(text)
         return before
 
@@ -394,6 +397,30 @@ class Shell(SqlCommand):
             shell.say('commit;')
             shell.say('insert into b values (last_insert_rowid());')
         self.assertEqual(self.rows('select parent from b'), [(7,), (8,)])
+
+    def test_begin_immediate_takes_the_lock(self):
+        with Typing(self.cluster, self.service) as waits:
+            with Typing(self.cluster, self.service) as holds:
+                holds.say('begin immediate;', '*> ')
+                said = waits.say('begin immediate;')
+                self.assertIn('database is locked', said)
+                self.assertNotIn('has ended', said)
+                os.write(holds.terminal, b'.quit\n')
+                self.assertEqual(holds.process.wait(60), 0)
+            waits.say('begin immediate; create table t(a);', '*> ')
+            waits.say('commit;')
+        self.assertEqual(self.sql('.tables'), 't\n')
+
+    def test_a_result_of_a_transaction_may_be_larger_than_a_reply(self):
+        self.sql('create table t(a)')
+        with Typing(self.cluster, self.service) as shell:
+            shell.say('begin; insert into t values (1);', '*> ')
+            said = shell.say(
+                'with recursive c(i) as (select 1 union all select i + 1 from c where i < 17)'
+                " select printf('%.1000000c', 'x') as x, 'row ' || i as n from c;", '*> ')
+            self.assertEqual((said.count('row 1\r'), said.count('row 17\r')), (1, 1))
+            shell.say('commit;')
+        self.assertEqual(self.rows('select a from t'), [(1,)])
 
     def test_a_transaction_has_results_in_between(self):
         self.sql('create table t(id integer primary key, n integer unique)')

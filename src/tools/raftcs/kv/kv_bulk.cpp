@@ -22,6 +22,7 @@ namespace {
 using raftcs::pack;
 
 struct BulkOptions {
+  Freshness fresh;
   std::string service = "kv";
   uint32_t window = 512;
   uint32_t rate = 0;
@@ -227,9 +228,10 @@ int run_verify(const Context& context, const BulkOptions& bulk) {
 
 int run_dump(const Context& context, const BulkOptions& bulk) {
   Session session(context.endpoint_list(), context.timeout_ms);
-  session.open();
+  session.open_for(bulk.fresh);
   uint64_t count = 0;
   KvRange everything;
+  everything.fresh = bulk.fresh;
   everything.service = bulk.service;
   read_range(session, everything, [&](const std::vector<KvRow>& rows) {
     std::string out;
@@ -319,7 +321,8 @@ void add_kv_bulk_commands(CLI::App& kv, Context& context) {
   add_number(count, "--times", counting->times, "0: until interrupted")
       ->check(CLI::Range(0, 100'000'000));
   add_number(count, "--rate", counting->rate, "at most so many a second; 0: no limit");
-  add(kv, context, "dump", "all keys as TSV", run_dump, std::make_shared<BulkOptions>());
+  auto dumping = std::make_shared<BulkOptions>();
+  add_freshness(add(kv, context, "dump", "all keys as TSV", run_dump, dumping), &dumping->fresh);
 }
 
 }  // namespace tools

@@ -21,7 +21,7 @@ struct SqlOptions {
   std::string sql;
   std::string name;  // of the command
   std::vector<std::string> parameters;
-  bool stale = false;
+  Freshness fresh;
   ImportOptions import;
   ExportOptions to;
   FollowOptions follow;
@@ -45,7 +45,7 @@ int run_script(const Context& context, SqlService& service) {
 }
 
 int run_sql(const Context& context, const SqlOptions& options) {
-  SqlService service(context, options.service, options.stale);
+  SqlService service(context, options.service, options.fresh);
   if (!options.name.empty() && options.sql.empty())
     throw Failure(kUsage, "--name is for one statement, which is given as an argument");
   if (options.sql.empty())
@@ -90,7 +90,7 @@ void add_import(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
   command->callback([&context, options] {
     options->import.csv.has_header = !options->no_header;
     context.action = [&context, options] {
-      SqlService service(context, options->service, false);
+      SqlService service(context, options->service);
       return import_file(context, service, options->import);
     };
   });
@@ -137,7 +137,7 @@ void add_sql_command(CLI::App& app, Context& context) {
       "statements; without them: standard input, which is a shell when it is a terminal");
   sql->add_option("VALUE", options->parameters, "values for the question marks in it");
   add_name(sql, &options->name);
-  sql->add_flag("--stale", options->stale, "whatever the asked server has");
+  add_freshness(sql, &options->fresh);
   sql->callback([&context, options, sql] {
     if (!sql->get_subcommands().empty()) return;
     context.action = [&context, options] { return run_sql(context, *options); };

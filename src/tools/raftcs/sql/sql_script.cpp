@@ -39,12 +39,6 @@ std::string effect_of(const std::vector<Statement>& statements, size_t begun, bo
          (is_unknown ? "" : ", and nothing from there on");
 }
 
-void append(SqlResult& result, SqlResult& part) {
-  for (Json& row : part.rows) result.rows.push_back(std::move(row));
-  result.next = std::move(part.next);
-  result.bytes += part.bytes;
-}
-
 }  // namespace
 
 std::vector<ScriptPart> parts_of(const std::vector<Statement>& statements) {
@@ -116,7 +110,7 @@ void SqlRunner::query(const std::vector<std::string>& packed) {
       if (held.empty())
         held = std::move(results);
       else
-        append(held.back(), results.back());
+        held.back().append(std::move(results.back()));
     } catch (const SqlRefusal& refusal) {
       if (refusal.why() != SqlRefusal::kChanged) throw;
       if (output)

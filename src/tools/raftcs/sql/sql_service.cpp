@@ -20,13 +20,19 @@ SqlRefusal refusal_of(int32_t why, const Json& reply, size_t before, size_t coun
   const size_t sent = has_statement ? reply[0].get<size_t>() : 0;
   const size_t statement = sent - std::min(before, sent);
   std::string words = "the service refused with code " + std::to_string(why);
-  if (why == SqlRefusal::kConflict) words = "others have changed what this transaction has read";
   if (reply.is_array())
     for (const Json& item : reply)
       if (item.is_string()) words = terminal_text(item.get<std::string>());
   const bool has_code = has_statement && reply.size() > 2 && reply[1].is_number_integer();
   return {why, statement < count ? statement : SqlRefusal::kEnd, words,
-          has_code ? reply[1].get<int64_t>() : 0, reply.is_array() && reply.size() > 3};
+          has_code ? reply[1].get<int64_t>() : 0};
+}
+
+SqlMoment new_moment() {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const uint64_t high = std::random_device{}(), low = std::random_device{}();
+  return {std::chrono::duration_cast<std::chrono::milliseconds>(now).count(),
+          static_cast<int64_t>(high << 31 ^ low)};
 }
 
 }  // namespace
@@ -44,6 +50,12 @@ SqlResult result_of(Json& packed) {
   result.last_id = packed.at(3);
   if (packed.size() > 4) result.next = std::move(packed.at(4));
   return result;
+}
+
+void SqlResult::append(SqlResult&& part) {
+  for (Json& row : part.rows) rows.push_back(std::move(row));
+  next = std::move(part.next);
+  bytes += part.bytes;
 }
 
 std::string pack_sql(std::optional<std::string_view> sql, const SqlParameters& parameters) {
@@ -64,11 +76,11 @@ std::string pack_sql(std::optional<std::string_view> sql, const SqlParameters& p
   return out;
 }
 
-SqlService::SqlService(const Context& context, std::string name, bool stale)
-    : context_(context), name_(std::move(name)), stale_(stale) {}
+SqlService::SqlService(const Context& context, std::string name, const Freshness& fresh)
+    : context_(context), name_(std::move(name)), fresh_(fresh) {}
 
 void SqlService::keep_last_id(int64_t last_id) {
-  const std::string setting = "last_insert_rowid";
+  const std::string setting = kLastId;
   if (last_id != 0 || settings_.contains(setting))
     keep_setting(setting, "pragma " + setting + " = " + std::to_string(last_id));
 }
@@ -76,18 +88,8 @@ void SqlService::keep_last_id(int64_t last_id) {
 Session& SqlService::session() {
   if (session_) return *session_;
   session_.emplace(context_.endpoint_list(), context_.timeout_ms);
-  if (stale_)
-    session_->begin();
-  else
-    session_->open();
+  session_->open_for(fresh_);
   return *session_;
-}
-
-SqlMoment new_moment() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  const uint64_t high = std::random_device{}(), low = std::random_device{}();
-  return {std::chrono::duration_cast<std::chrono::milliseconds>(now).count(),
-          static_cast<int64_t>(high << 31 ^ low)};
 }
 
 // ["run", [statement, ...], from, time_ms, seed]
@@ -108,11 +110,15 @@ std::string SqlService::run_of(const std::string* statements, size_t count,
   return out;
 }
 
-Json SqlService::unpacked(const raftcs::Event& reply, size_t before, size_t count) const {
+void SqlService::expect_reply(const raftcs::Event& reply) const {
   if (reply.status() == RAFTCS_ERR_TOO_LARGE)
     throw SqlRefusal(SqlRefusal::kCommandTooLarge, 0, describe(reply.status(), reply.text()));
   if (reply.status() == RAFTCS_ERR_NOT_FOUND) throw no_such_service(name_, reply.text());
   expect_ok(reply, "sql");
+}
+
+Json SqlService::unpacked(const raftcs::Event& reply, size_t before, size_t count) const {
+  expect_reply(reply);
   const std::string_view data = reply.data();
   Json packed = Json::from_msgpack(data.begin(), data.end(), true, false);
   if (reply.app_code() != 0 && !packed.is_array())
@@ -121,12 +127,11 @@ Json SqlService::unpacked(const raftcs::Event& reply, size_t before, size_t coun
   return packed;
 }
 
-Json SqlService::call(const Json& message, size_t count, bool is_command) {
-  std::string payload;
-  Json::to_msgpack(message, payload);
-  return unpacked(
-      is_command ? session().submit(name_, payload) : session().query(name_, payload, {stale_}), 0,
-      count);
+raftcs::Event SqlService::send(std::string_view payload, bool is_command) {
+  raftcs::Event reply =
+      is_command ? session().submit(name_, payload) : session().query(name_, payload);
+  expect_reply(reply);
+  return reply;
 }
 
 std::vector<SqlResult> SqlService::results_of(const raftcs::Event& reply, size_t count) const {
@@ -157,7 +162,7 @@ std::vector<SqlResult> SqlService::run_command(const std::string* statements, si
 std::vector<SqlResult> SqlService::run_query(const std::string* statements, size_t count,
                                              const Json& from) {
   if (from.is_null()) moment_ = new_moment();
-  return results_of(session().query(name_, run_of(statements, count, from), {stale_}), count);
+  return results_of(session().query(name_, run_of(statements, count, from), fresh_), count);
 }
 
 Json SqlService::rows_of(std::string_view sql, const SqlParameters& parameters) {

@@ -25,6 +25,7 @@ struct SqlResult {
   int64_t last_id = 0;
   Json next;         // where the next part begins, if there is one
   size_t bytes = 0;  // of the whole answer
+  void append(SqlResult&& part);
 };
 
 // The service refused, so nothing has changed.
@@ -38,25 +39,18 @@ class SqlRefusal : public Failure {
     kReplyTooLarge = 5,
     kTooMuchWork = 6,
   };
-  SqlRefusal(int32_t why, size_t statement, const std::string& text, int64_t code = 0,
-             bool has_ended = false)
-      : Failure(kFailed, text),
-        why_(why),
-        statement_(statement),
-        code_(code),
-        has_ended_(has_ended) {}
+  SqlRefusal(int32_t why, size_t statement, const std::string& text, int64_t code = 0)
+      : Failure(kFailed, text), why_(why), statement_(statement), code_(code) {}
   int32_t why() const { return why_; }
   // Which of those sent, from 0. kEnd: the end of the transaction, as for deferred foreign keys.
   size_t statement() const { return statement_; }
   static constexpr size_t kEnd = SIZE_MAX;
-  int64_t code() const { return code_; }         // SQLite's
-  bool has_ended() const { return has_ended_; }  // SQLite has taken back the transaction as well
+  int64_t code() const { return code_; }  // SQLite's
 
  private:
   int32_t why_;
   size_t statement_;
   int64_t code_;
-  bool has_ended_;
 };
 
 Failure no_such_service(const std::string& name, std::string_view text);
@@ -66,20 +60,19 @@ struct SqlMoment {
   int64_t time_ms = 0;
   int64_t seed = 0;
 };
-SqlMoment new_moment();
 
 SqlResult result_of(Json& packed);
 
 class SqlService {
  public:
-  SqlService(const Context& context, std::string name, bool stale);
+  SqlService(const Context& context, std::string name, const Freshness& fresh = {});
 
   // Packed statements, and a result for each. These throw SqlRefusal.
   std::vector<SqlResult> run_command(const std::string* statements, size_t count);
   std::vector<SqlResult> run_query(const std::string* statements, size_t count,
                                    const Json& from = {});
-  // Another command or query, of `count` statements: the reply as it is.
-  Json call(const Json& message, size_t count, bool is_command);
+  // Another command, or a query that sees all: the reply, whatever its app code.
+  raftcs::Event send(std::string_view payload, bool is_command);
   // All rows of a small result.
   Json rows_of(std::string_view sql, const SqlParameters& parameters = {});
 
@@ -87,6 +80,7 @@ class SqlService {
   // Commands share nothing, but to people they are one connection.
   void keep_setting(const std::string& setting, std::string_view sql) { settings_[setting] = sql; }
   void keep_last_id(int64_t last_id);  // likewise, for last_insert_rowid()
+  static constexpr const char* kLastId = "last_insert_rowid";
   const std::map<std::string, std::string>& settings() const { return settings_; }
 
   // The next command runs once under this name.
@@ -99,12 +93,13 @@ class SqlService {
  private:
   Session& session();
   std::string run_of(const std::string* statements, size_t count, const Json& from) const;
+  void expect_reply(const raftcs::Event& reply) const;
   Json unpacked(const raftcs::Event& reply, size_t before, size_t count) const;
   std::vector<SqlResult> results_of(const raftcs::Event& reply, size_t count) const;
 
   const Context& context_;
   std::string name_;
-  bool stale_;
+  Freshness fresh_;
   std::string command_name_;
   std::map<std::string, std::string> settings_;
   SqlMoment moment_;  // the parts of a result have the same

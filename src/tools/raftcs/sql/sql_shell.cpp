@@ -88,7 +88,12 @@ class SqlShell {
     return service_.name() + (transaction_ ? "*" : "") + (typed_.empty() ? "> " : "...> ");
   }
   void forget_line() { typed_.clear(); }
-  bool has_transaction() const { return transaction_.has_value(); }
+  // Others need not wait for the time of its lock.
+  void leave() {
+    if (!transaction_) return;
+    transaction_->run("rollback");
+    std::fprintf(stderr, "without COMMIT, nothing has changed\n");
+  }
 
   // False: the shell is to end.
   bool take(const std::string& line) {
@@ -110,7 +115,7 @@ class SqlShell {
   static bool leaves_open(const std::vector<Statement>& statements) {
     bool is_open = false;
     for (const Statement& statement : statements) {
-      if (savepoint_of(statement.text)) return true;  // it is seen to one by one
+      if (is_about_savepoint(statement.text)) return true;  // it is seen to one by one
       if (statement.kind == StatementKind::kBegin) is_open = true;
       if (statement.kind == StatementKind::kCommit || statement.kind == StatementKind::kRollback)
         is_open = false;
@@ -119,64 +124,30 @@ class SqlShell {
   }
 
   Json rows_of(const std::string& sql) {
-    return transaction_ ? in_transaction([&] { return transaction_->run(sql).rows; })
-                        : service_.rows_of(sql);
+    return transaction_ ? run_in_transaction(sql).rows : service_.rows_of(sql);
   }
 
-  // As in SQLite, one outside of a transaction begins it, and to release that one commits.
-  void run_savepoint(const Statement& statement, const Savepoint& point) {
-    if (!transaction_) {
-      transaction_.emplace(service_);
-      savepoints_.clear();
-    }
-    run_in_transaction(statement);
-    const auto named = std::find(savepoints_.rbegin(), savepoints_.rend(), point.name);
-    if (point.verb == Savepoint::Verb::kSet)
-      savepoints_.push_back(point.name);
-    else if (named != savepoints_.rend())
-      savepoints_.erase(named.base() - (point.verb == Savepoint::Verb::kRelease ? 1 : 0),
-                        savepoints_.end());
-    if (savepoints_.empty()) run_in_transaction({"commit", statement.line, StatementKind::kCommit});
-  }
-
+  // As in SQLite, a savepoint outside of a transaction begins it, and to release that one commits.
   void run(const Statement& statement) {
-    const StatementKind kind = statement.kind;
-    const std::optional<Savepoint> point = savepoint_of(statement.text);
-    if (point && (transaction_ || point->verb == Savepoint::Verb::kSet)) {
-      run_savepoint(statement, *point);
-    } else if (!transaction_ && kind == StatementKind::kBegin) {
-      transaction_.emplace(service_);
-      savepoints_ = {std::nullopt};
-    } else if (!transaction_) {
-      runner_.run({statement});
-    } else if (kind == StatementKind::kBegin) {
-      throw Failure(kUsage, "a transaction has begun already");
-    } else if (kind == StatementKind::kRollback) {
-      transaction_.reset();
-    } else {
-      run_in_transaction(statement);
-    }
+    const bool controls =
+        is_about_savepoint(statement.text) || statement.kind == StatementKind::kBegin ||
+        statement.kind == StatementKind::kCommit || statement.kind == StatementKind::kRollback;
+    if (!transaction_ && !controls) return runner_.run({statement});
+    if (!transaction_) transaction_.emplace(service_);
+    const SqlResult result = run_in_transaction(statement.text);
+    if (!controls) runner_.print(result, After::kAsking);
   }
 
-  void run_in_transaction(const Statement& statement) {
-    in_transaction([&] {
-      if (statement.kind == StatementKind::kCommit)
-        transaction_->commit();
-      else
-        runner_.print(transaction_->run(statement.text), After::kAsking);
-      return Json();
-    });
-  }
-
-  Json in_transaction(const std::function<Json()>& step) {
+  SqlResult run_in_transaction(const std::string& sql) {
+    const bool was_open = transaction_->is_open();
     try {
-      Json result = step();
-      if (transaction_->is_over()) transaction_.reset();
+      SqlResult result = transaction_->run(sql);
+      if (!transaction_->is_open()) transaction_.reset();
       return result;
     } catch (const Failure& failure) {
       const bool is_refused = dynamic_cast<const SqlRefusal*>(&failure) != nullptr;
-      if (transaction_->is_over()) transaction_.reset();
-      if (!transaction_ && is_refused)
+      if (!transaction_->is_open()) transaction_.reset();
+      if (was_open && !transaction_ && is_refused)
         throw Failure(kUsage, std::string(failure.what()) +
                                   ". The transaction has ended, and nothing of it has changed");
       throw;
@@ -187,7 +158,6 @@ class SqlShell {
   SqlRunner runner_;
   std::string typed_;
   std::optional<SqlTransaction> transaction_;
-  std::vector<std::optional<std::string>> savepoints_;  // in it; one without a name is BEGIN
 };
 
 }  // namespace
@@ -218,7 +188,7 @@ int run_sql_shell(const Context& context, SqlService& service) {
         service.disconnect();
     }
   }
-  if (shell.has_transaction()) std::fprintf(stderr, "without COMMIT, nothing has changed\n");
+  shell.leave();
   return kDone;
 }
 

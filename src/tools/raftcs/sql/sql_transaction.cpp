@@ -1,69 +1,91 @@
-// sql_transaction.cpp: see sql_transaction.hpp, and plugins/sql/README.md for the messages.
+// sql_transaction.cpp: see sql_transaction.hpp.
 #include "raftcs/sql/sql_transaction.hpp"
 
-#include <random>
+#include <chrono>
+#include <exception>
+#include <thread>
 #include <utility>
-#include <vector>
+
+#include "common/payload.hpp"
 
 namespace tools {
 
 namespace {
 
-constexpr size_t kNameBytes = 16;
-constexpr std::ptrdiff_t kDigestBytes = 8;
+// The service's own refusals are in the turn.
+void expect_turn(raftcs_status_t status) {
+  if (status != RAFTCS_OK) throw Failure(kFailed, "sql: " + describe(status, {}));
+}
 
-// All of a result was shown.
-Json seen_all(const SqlResult& result, const Json& digests) {
-  const auto& bytes = digests.get_binary();
-  const auto at = static_cast<std::ptrdiff_t>(result.rows.size()) * kDigestBytes;
-  return {result.rows.size(), true,
-          Json::binary(std::vector<uint8_t>(bytes.begin() + at, bytes.begin() + at + kDigestBytes)),
-          result.last_id, result.changes};
+raftcs_sql_protocol_t* new_protocol() {
+  raftcs_sql_protocol_t* made = nullptr;
+  expect_turn(raftcs_sql_protocol_create(nullptr, &made));
+  return made;
 }
 
 }  // namespace
 
-SqlTransaction::SqlTransaction(SqlService& service) : service_(service) {
-  std::vector<uint8_t> name(kNameBytes);
-  std::random_device random;
-  for (uint8_t& byte : name) byte = static_cast<uint8_t>(random());
-  name_ = Json::binary(std::move(name));
-  for (const auto& [setting, sql] : service_.settings()) {
-    add(sql);
-    steps_.back().back() = Json::array();
-  }
+SqlTransaction::SqlTransaction(SqlService& service)
+    : service_(service), protocol_(new_protocol(), raftcs_sql_protocol_destroy) {
+  turn_.struct_size = sizeof turn_;
+  for (const auto& [setting, sql] : service_.settings())
+    if (setting != SqlService::kLastId) run(sql);
 }
 
-void SqlTransaction::add(const std::string& sql) {
-  const SqlMoment moment = new_moment();
-  steps_.push_back({sql, nullptr, moment.time_ms, moment.seed, nullptr});
+void SqlTransaction::start(const std::string& sql) {
+  const std::vector<uint8_t> packed = Json::to_msgpack(Json::array({{sql, Json::array()}}));
+  expect_turn(raftcs_sql_protocol_run(protocol_.get(), packed.data(), packed.size(), &turn_));
+}
+
+// Sends what the turns ask for, until there is a result.
+SqlResult SqlTransaction::finish() {
+  std::exception_ptr unanswered;  // its words are better than those of a status
+  while (turn_.next != RAFTCS_SQL_NEXT_DONE) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(turn_.wait_ms));
+    std::optional<raftcs::Event> reply;
+    try {
+      reply = service_.send({static_cast<const char*>(turn_.data), turn_.data_len},
+                            turn_.next == RAFTCS_SQL_NEXT_COMMAND);
+    } catch (const Failure&) {
+      if (!unanswered) unanswered = std::current_exception();
+    }
+    const std::string_view data = reply ? reply->data() : std::string_view();
+    expect_turn(raftcs_sql_protocol_answer(
+        protocol_.get(), reply ? RAFTCS_OK : RAFTCS_ERR_CANCELLED, RAFTCS_OUTCOME_NONE,
+        reply ? reply->app_code() : 0, data.data(), data.size(), "", &turn_));
+  }
+  if (turn_.code == RAFTCS_ERR_CANCELLED && unanswered) std::rethrow_exception(unanswered);
+  if (turn_.code == RAFTCS_SQL_CONFLICT) {
+    if (is_open()) run("rollback");
+    throw SqlRefusal(SqlRefusal::kConflict, 0,
+                     "others have changed what this transaction has read");
+  }
+  if (turn_.code != RAFTCS_SQL_OK)
+    throw SqlRefusal(SqlRefusal::kRefused, 0, terminal_text(turn_.text));
+  const auto* bytes = static_cast<const uint8_t*>(turn_.data);
+  Json packed = Json::from_msgpack(bytes, bytes + turn_.data_len);
+  return result_of(packed);
 }
 
 SqlResult SqlTransaction::run(const std::string& sql) {
-  add(sql);
-  try {
-    Json reply = service_.call({"try", steps_, {name_, 0, 0}}, steps_.size(), false);
-    SqlResult result = result_of(reply.at(0).at(0));
-    steps_.back().back() = seen_all(result, reply[0].at(1));
-    return result;
-  } catch (const SqlRefusal& refusal) {
-    is_over_ = refusal.why() == SqlRefusal::kConflict || refusal.has_ended();
-    if (refusal.why() == SqlRefusal::kRefused)
-      steps_.back().back() = Json::array({refusal.code()});
-    else
-      steps_.erase(steps_.size() - 1);
-    throw;
-  } catch (const Failure&) {  // nobody has answered: it can be said again
-    steps_.erase(steps_.size() - 1);
-    throw;
+  const bool was_open = is_open();
+  start(sql);
+  SqlResult result = finish();
+  const uint64_t number = turn_.result;
+  const auto saw = [&](uint32_t flags) {
+    expect_turn(raftcs_sql_protocol_saw(protocol_.get(), number, result.rows.size(), flags));
+  };
+  while (!result.next.is_null()) {
+    saw(0);
+    expect_turn(raftcs_sql_protocol_more(protocol_.get(), number, &turn_));
+    result.append(finish());
   }
-}
-
-void SqlTransaction::commit() {
-  is_over_ = true;
-  if (steps_.empty()) return;
-  const Json reply = service_.call({"commit", steps_, name_}, steps_.size(), true);
-  service_.keep_last_id(reply.at(1));
+  saw(RAFTCS_SQL_SAW_END | RAFTCS_SQL_SAW_LAST_ID | RAFTCS_SQL_SAW_CHANGES);
+  // The library keeps no such setting, so it is the first statement.
+  const auto last_id = service_.settings().find(SqlService::kLastId);
+  if (!was_open && is_open() && last_id != service_.settings().end()) run(last_id->second);
+  if (!is_open() && result.last_id != 0) service_.keep_last_id(result.last_id);
+  return result;
 }
 
 }  // namespace tools

@@ -1,32 +1,31 @@
 // sql_transaction.hpp: from BEGIN to COMMIT with results in between, as a person has it in the
-// shell.
-//
-// Nothing is locked. Each statement is tried together with all before it; COMMIT sends all of them,
-// and is refused if they would show something else by then.
+// shell. The library says what is to be sent, as it does for the drivers (raftcs_sql.h).
 #pragma once
 
+#include <memory>
 #include <string>
 
 #include "raftcs/sql/sql_service.hpp"
+#include "raftcs_sql.h"
 
 namespace tools {
 
 class SqlTransaction {
  public:
+  // It begins with its first statement: BEGIN or SAVEPOINT.
   explicit SqlTransaction(SqlService& service);
 
-  // A refused statement has no effect, and the transaction goes on unless is_over().
+  // A refused statement has no effect, and the transaction goes on if is_open().
   SqlResult run(const std::string& sql);
-  void commit();
-  bool is_over() const { return is_over_; }
+  bool is_open() const { return turn_.in_transaction != 0; }
 
  private:
-  void add(const std::string& sql);
+  void start(const std::string& sql);
+  SqlResult finish();
 
   SqlService& service_;
-  Json name_;  // whose row numbers the service keeps free
-  Json steps_ = Json::array();
-  bool is_over_ = false;
+  std::unique_ptr<raftcs_sql_protocol_t, void (*)(raftcs_sql_protocol_t*)> protocol_;
+  raftcs_sql_turn_t turn_{};
 };
 
 }  // namespace tools

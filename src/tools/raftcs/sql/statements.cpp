@@ -74,14 +74,10 @@ std::string setting_of(std::string_view statement) {
   return name_in(found);
 }
 
-std::optional<Savepoint> savepoint_of(std::string_view statement) {
-  const raftcs_sql_text_t found = first_of(statement);
-  using Verb = Savepoint::Verb;
-  if (found.kind == RAFTCS_SQL_KIND_SAVEPOINT) return Savepoint{Verb::kSet, name_in(found)};
-  if (found.kind == RAFTCS_SQL_KIND_RELEASE) return Savepoint{Verb::kRelease, name_in(found)};
-  if (found.kind == RAFTCS_SQL_KIND_ROLLBACK_TO)
-    return Savepoint{Verb::kRollBackTo, name_in(found)};
-  return std::nullopt;
+bool is_about_savepoint(std::string_view statement) {
+  const auto kind = first_of(statement).kind;
+  return kind == RAFTCS_SQL_KIND_SAVEPOINT || kind == RAFTCS_SQL_KIND_RELEASE ||
+         kind == RAFTCS_SQL_KIND_ROLLBACK_TO;
 }
 
 bool makes_table_of_sqlite(std::string_view statement) {

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,11 +30,8 @@ StatementKind kind_of_statement(std::string_view statement);
 // What a PRAGMA sets that belongs to a connection, such as "foreign_keys"; else nothing.
 std::string setting_of(std::string_view statement);
 
-struct Savepoint {
-  enum class Verb { kSet, kRelease, kRollBackTo } verb = Verb::kSet;
-  std::string name;  // in small letters
-};
-std::optional<Savepoint> savepoint_of(std::string_view statement);
+// SAVEPOINT, RELEASE or ROLLBACK TO.
+bool is_about_savepoint(std::string_view statement);
 
 // sqlite3's `.schema` shows how it has made its own tables, and nobody else may make them.
 bool makes_table_of_sqlite(std::string_view statement);

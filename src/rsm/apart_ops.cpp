@@ -18,6 +18,14 @@ Uuid uuid_of(SessionNum num, uint8_t what) {
   return id;
 }
 
+std::vector<Asker> askers_of(const Apart& apart, Index entry) {
+  std::vector<Asker> askers;
+  if (apart.open.empty() || apart.open.back().entry != entry) return askers;
+  askers.reserve(apart.open.back().commands.size());
+  for (const Apart::Command& c : apart.open.back().commands) askers.push_back({c.session, c.id});
+  return askers;
+}
+
 }  // namespace
 
 // --- what it is given ---------------------------------------------------------------------------
@@ -95,7 +103,7 @@ void Applier::hand_out_work(const raft::Entry& entry) {
     raft::Entry work{entry.index, entry.term, entry.type, now_, apart.next.take()};
     apart.next = OpsWriter();
     apart.work.push_back(work);
-    out_->work.push_back({service->num, std::move(work)});
+    out_->work.push_back({service->num, std::move(work), askers_of(apart, entry.index)});
   }
 }
 
@@ -114,9 +122,11 @@ void Applier::tell_in_doubt(const Apart& apart) {
 
 // --- what it has answered -----------------------------------------------------------------------
 
-void Applier::answer(const Apart::Command& command, Index entry, ReplyKind kind, int32_t app_code,
-                     const Bytes& data) {
+void Applier::answer(const Service& service, const Apart::Command& command, Index entry,
+                     ReplyKind kind, int32_t app_code, const Bytes& data) {
+  const size_t at = out_->replies.size();
   answer_one(command, entry, kind, app_code, data);
+  if (at < out_->replies.size()) out_->replies[at].apart = service.num;
   if (command.name == 0) return;
   for (const Apart::Command& other : settle_name(command.name, entry, kind, app_code, data))
     answer_one(other, entry, kind, app_code, data);
@@ -151,14 +161,18 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
   const bool fits = op.refused ? is_open && !goes_on
                     : op.last  ? op.replies.size() == commands.size()
                                : op.replies.size() <= commands.size();
-  if (!is_next || !fits) return Status::ok();
+  if (!is_next || !fits) {
+    if (op.refused) out_->refusals_in_vain.push_back(op.service);
+    return Status::ok();
+  }
   *outcome = mix(op.entry.value, op.part);
   const size_t answered = op.refused ? commands.size() : op.replies.size();
   for (size_t i = 0; i < answered; ++i) {
     if (op.refused)
-      answer(commands[i], op.entry, ReplyKind::unknown_service, 0, {});
+      answer(*service, commands[i], op.entry, ReplyKind::unknown_service, 0, {});
     else
-      answer(commands[i], op.entry, ReplyKind::applied, op.replies[i].app_code, op.replies[i].data);
+      answer(*service, commands[i], op.entry, ReplyKind::applied, op.replies[i].app_code,
+             op.replies[i].data);
   }
   commands.erase(commands.begin(), commands.begin() + static_cast<ptrdiff_t>(answered));
   apart.at = op.entry;
@@ -201,7 +215,7 @@ void Applier::refuse_open(Service& service) {
   if (service.apart == nullptr) return;
   for (const Apart::Open& open : service.apart->open)
     for (const Apart::Command& command : open.commands)
-      answer(command, open.entry, ReplyKind::unknown_service, 0, {});
+      answer(service, command, open.entry, ReplyKind::unknown_service, 0, {});
   hash_replies();
 }
 

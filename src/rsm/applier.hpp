@@ -126,8 +126,8 @@ class Applier {
   void tell_in_doubt(const Apart& apart);
   void tell_taken(const Session& session, PushId up_to);
   void hand_out_work(const raft::Entry& entry);
-  void answer(const Apart::Command& command, Index entry, ReplyKind kind, int32_t app_code,
-              const Bytes& data);
+  void answer(const Service& service, const Apart::Command& command, Index entry, ReplyKind kind,
+              int32_t app_code, const Bytes& data);
   void answer_one(const Apart::Command& command, Index entry, ReplyKind kind, int32_t app_code,
                   const Bytes& data);
   static void forget_commands(Apart& apart, Index entry);

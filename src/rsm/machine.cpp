@@ -92,6 +92,7 @@ void ApplyOutput::clear() {
   services_renamed.clear();
   work.clear();
   answers_taken.clear();
+  refusals_in_vain.clear();
 }
 
 Machine::Machine(TypeSource& types, const Limits& limits, bool alone)

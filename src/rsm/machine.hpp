@@ -124,7 +124,8 @@ struct Reply {
   ReplyKind kind = ReplyKind::applied;
   int32_t app_code = 0;
   Bytes data;
-  Index index;  // of the entry that applied it (for a duplicate: the first time)
+  Index index;         // of the entry that applied it (for a duplicate: the first time)
+  ServiceNum apart{};  // the service apart that was given this very command
 };
 
 struct SessionStarted {
@@ -182,9 +183,14 @@ struct ServiceRenamed {  // answers each RenameService of a service that is ther
   Index index;
 };
 
+struct Asker {
+  SessionNum session;
+  RequestId id;
+};
 struct Work {  // for a service apart
   ServiceNum service;
   raft::Entry entry;
+  std::vector<Asker> askers{};  // of its commands
 };
 struct AnswersTaken {
   ServiceNum service;
@@ -211,6 +217,7 @@ struct ApplyOutput {
   std::vector<ServiceRenamed> services_renamed;
   std::vector<Work> work;
   std::vector<AnswersTaken> answers_taken;
+  std::vector<ServiceNum> refusals_in_vain;  // their entry was not the next to be answered
   void clear();
 };
 

@@ -56,6 +56,7 @@ json files_json(const FilesFacts& files) {
   json j{{"bytes", files.bytes},   {"changed_bytes", files.changed_bytes},
          {"hits", files.hits},     {"misses", files.misses},
          {"merges", files.merges}, {"copies", json::array()}};
+  j["pause_us"] = files.pause_ns / 1000;
   if (files.merge_bytes > 0)
     j["merge"] = {{"bytes", files.merge_bytes}, {"done", files.merged_bytes}};
   for (const FilesCopy& copy : files.copies)
@@ -156,9 +157,9 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.skip(from, with); }},
       {"service_refuse", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) {
-         n.clients_.answer(
-             from, n.aparts_.refuse(text_arg(with, "name"), Index(number_arg(with, "index"))),
-             "{}");
+         const Status refused = n.aparts_.refuse(
+             text_arg(with, "name"), Index(number_arg(with, "index")), flag_arg(with, "force"));
+         n.clients_.answer(from, refused, "{}");
        }},
       {"service_drop", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.changes_.drop(from, with); }},

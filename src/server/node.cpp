@@ -174,6 +174,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
     if (was_restoring && !node_.is_restoring()) members_.eligibility.update();
   }
   state_hash_ = done.state_hash;
+  aparts_.early.drop_sent(&done.output.replies);
   sessions_.applied(done, now);
   for (const auto& created : done.output.services_created) services_.created(created);
   for (const auto& raised : done.output.versions_raised) upgrades_.raised(raised);
@@ -185,6 +186,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   for (const auto& dropped : done.output.services_dropped) changes_.dropped(dropped);
   for (const auto& measured : done.measured) changes_.measured(measured);
   aparts_.applied(done, now);
+  send_early_replies();
   if (const Status backlog = aparts_.check_backlog(); !backlog.is_ok()) return fail(backlog);
   sessions_.requests.answer_queries(done.queries);
   for (const auto& listed : done.listed) lists_.listed(listed);
@@ -212,6 +214,11 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   maybe_snapshot(now);
 }
 
+void Node::Impl::send_early_replies() {
+  std::vector<rsm::Reply> replies = aparts_.early.take_replies();
+  sessions_.requests.answer_replies(replies);
+}
+
 void Node::Impl::read_beside(std::vector<QueryDone>&& done, Mono now) {
   if (node_.finished) return;
   node_.now = now;
@@ -222,6 +229,7 @@ void Node::Impl::apart_done(ServiceNum service, ApplyDone&& done, Mono now) {
   if (node_.finished) return;
   node_.now = now;
   aparts_.worked(service, done, now);
+  send_early_replies();
   file_copies_.worked(service, done, now);
   for (ServicesTried& tried : done.services_tried) services_.tried(std::move(tried));
   sessions_.requests.answer_queries(done.queries);

@@ -61,6 +61,7 @@ struct Node::Impl {
   void restore(const raft::SnapshotMeta& snapshot);
   void begin_read_round(Mono now);
   void maybe_snapshot(Mono now);
+  void send_early_replies();
   Mono operations_deadline(Mono now) const;
   void roles_changed(Mono now);
   void lost_leadership();

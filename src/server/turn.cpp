@@ -108,6 +108,7 @@ void Node::Impl::carry_out(raft::Effects&& e) {
   }
   if (!e.apply.empty()) {
     upkeep_.handed_to_lane(e.apply, node_.now);
+    aparts_.early.committed(e.apply);
     out.apply.push_back(ApplyEntries{std::move(e.apply)});
     if (const Status backlog = upkeep_.check_backlog(); !backlog.is_ok()) fail(backlog);
   }

@@ -113,9 +113,12 @@ def main() -> None:
                           f'{time.monotonic() - begin:.0f} s', flush=True)
             rewrite(client, commands * ROWS)
             wait_until_quiet(client)
-            runs = [rewrite(client, commands * ROWS) for _ in range(1 + wanted.snapshots)]
+            runs, pauses = [], []
+            for _ in range(1 + wanted.snapshots):
+                runs.append(rewrite(client, commands * ROWS))
+                pauses.append(files_of(client)['pause_us'] / 1e3)
+            show('the pause as a snapshot begins', pauses)
             show('writes without a snapshot', runs[0][:-LOOK_EVERY])
-            show('as snapshots begin', [ms for each in runs for ms in each[-LOOK_EVERY:]])
             show('while they are saved and merged', [ms for each in runs[1:] for ms in each])
             for _ in range(wanted.behind):
                 ask(client, 'submit', 'update small set n = n + 1 where k = 1')

@@ -239,7 +239,7 @@ const raftcs_sm_type_t* LedgerTypes::find(const std::string& id) {
     for (uint32_t i = 0; i < kLedgerVersions; ++i) all[i] = make_type(i + 1);
     return all;
   }();
-  if (id == kSpareType) return spare_type();
+  if (is_spare(id)) return spare_type(id);
   return id == kLedgerType ? &files[loaded_ - 1] : nullptr;
 }
 

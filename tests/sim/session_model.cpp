@@ -187,6 +187,7 @@ void SessionModel::on(const rsm::DropService& op) {
   if (s == nullptr) return;
   for (const Service::Open& open : std::exchange(s->open, {}))
     for (rsm::Reply reply : open.replies) {
+      s->said[{reply.session, reply.id}] = reply.data.str();  // an early reply may have left
       reply.kind = rsm::ReplyKind::unknown_service;
       reply.data = Bytes();
       spare_answers(reply);
@@ -218,7 +219,7 @@ bool SessionModel::has_service(const std::string& name) const {
 std::vector<std::string> SessionModel::spares() const {
   std::vector<std::string> names;
   for (const Service& s : services_)
-    if (!s.name.empty() && s.type == kSpareType) names.push_back(s.name);
+    if (!s.name.empty() && is_spare(s.type)) names.push_back(s.name);
   return names;
 }
 
@@ -326,7 +327,7 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op) {
     const size_t at = expected_.back().replies.size();
     if (asked->name == "ledger") {
       run_ledger(s, op, &reply);
-    } else if (asked->type == kSpareType) {
+    } else if (is_spare(asked->type)) {
       run_spare(*asked, op, &reply);
     } else if (truth_ != nullptr && at < truth_->replies.size()) {
       reply.app_code = truth_->replies[at].app_code;
@@ -362,8 +363,7 @@ bool SessionModel::knows_name(const rsm::Command& op, rsm::Reply* reply) {
 }
 
 void SessionModel::run_spare(Service& spare, const rsm::Command& op, rsm::Reply* reply) {
-  const std::string text = spare_reply(spare.name, ++spare.commands);
-  if (text.size() <= limits_.reply_bytes_max) reply->data = Bytes::copy(text.data(), text.size());
+  reply->data = spare_data(spare.name, ++spare.commands);
   if (const auto command = decode_command(op.payload.data(), op.payload.size()))
     spare_ops_.insert({command->op.who, command->op.what});
 }
@@ -380,12 +380,59 @@ void SessionModel::give_to_spare(Service& spare, const rsm::Command& op, rsm::Re
   answer.session = op.session;
   answer.id = op.id;
   answer.index = index_;
-  const std::string text = spare_reply(spare.name, ++spare.commands);
-  if (text.size() <= limits_.reply_bytes_max) answer.data = Bytes::copy(text.data(), text.size());
+  answer.data = spare_data(spare.name, ++spare.commands);
   if (spare.open.empty() || spare.open.back().entry != index_)
-    spare.open.push_back({index_, now_, {}});
+    spare.open.push_back({index_, now_, {}, {}});
   spare.open.back().replies.push_back(std::move(answer));
+  spare.open.back().names.push_back(spare.name);
+  if (const auto command = decode_command(op.payload.data(), op.payload.size()))
+    given_[{command->op.who, command->op.what}] = {op.service, index_, op.session, op.id};
   reply->kind = kNoReplyYet;
+}
+
+Bytes SessionModel::spare_data(const std::string& name, uint64_t number) const {
+  const std::string text = spare_reply(name, number);
+  return text.size() <= limits_.reply_bytes_max ? Bytes::copy(text.data(), text.size()) : Bytes();
+}
+
+// The commands behind it get lower numbers than they would have had.
+void SessionModel::refuse(Service& spare) {
+  for (const Service::Open& open : spare.open) spare.commands -= open.replies.size();
+  const Service::Open refused = std::move(spare.open.front());
+  spare.open.pop_front();
+  spare.answered = refused.entry;
+  spare.refused.insert(refused.entry);
+  for (rsm::Reply reply : refused.replies) {
+    reply.kind = rsm::ReplyKind::unknown_service;
+    reply.data = Bytes();
+    spare_answers(reply);
+  }
+  for (Service::Open& open : spare.open)
+    for (size_t i = 0; i < open.replies.size(); ++i)
+      open.replies[i].data = spare_data(open.names[i], ++spare.commands);
+  if (spare.open.empty()) spare.stands = false;
+  ++kinds_["commands of a service apart were refused"];
+}
+
+std::optional<std::string> SessionModel::spare_said(const LedgerOp& op) const {
+  const auto given = given_.find({op.who, op.what});
+  if (given == given_.end()) return std::nullopt;
+  const Given& where = given->second;
+  const Service& spare = services_.at(where.service.value - 1);
+  if (spare.refused.contains(where.entry)) return std::nullopt;
+  const auto said = spare.said.find({where.session, where.id});
+  if (said != spare.said.end()) return said->second;
+  for (const Service::Open& open : spare.open)
+    for (const rsm::Reply& reply : open.replies)
+      if (reply.session == where.session && reply.id == where.id) return reply.data.str();
+  return std::nullopt;
+}
+
+std::optional<std::pair<std::string, Index>> SessionModel::next_open(ServiceNum num) const {
+  if (!num || num.value > services_.size()) return std::nullopt;
+  const Service& spare = services_[num.value - 1];
+  if (spare.open.empty()) return std::nullopt;
+  return std::pair(spare.name, spare.open.front().entry);
 }
 
 void SessionModel::spare_answers(const rsm::Reply& reply) {
@@ -405,9 +452,10 @@ void SessionModel::spare_answers(const rsm::Reply& reply) {
 void SessionModel::on(const rsm::Answers& op) {
   Service* spare = service(op.service);
   if (spare == nullptr || op.entry <= spare->answered) return;
-  if (op.refused || !op.pushes.empty() || op.part != 0 || !op.last)
+  if (!op.pushes.empty() || op.part != 0 || !op.last)
     broken_ = "a spare said what no spare says";
   if (spare->open.empty() || spare->open.front().entry != op.entry) return;
+  if (op.refused) return refuse(*spare);
   const std::vector<rsm::Reply> replies = std::move(spare->open.front().replies);
   if (replies.size() != op.replies.size()) {
     broken_ = "a spare answered another number of commands than it was given";
@@ -417,6 +465,7 @@ void SessionModel::on(const rsm::Answers& op) {
   spare->answered = op.entry;
   for (size_t i = 0; i < replies.size(); ++i) {
     if (replies[i].data.str() != op.replies[i].data.str()) broken_ = "a spare gave another answer";
+    spare->said[{replies[i].session, replies[i].id}] = replies[i].data.str();
     spare_answers(replies[i]);
   }
   if (spare->open.empty()) spare->stands = false;

@@ -9,6 +9,7 @@
 
 #include <deque>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -59,6 +60,11 @@ class SessionModel {
   // The names of the services beside the ledger (spare_machine.hpp).
   std::vector<std::string> spares() const;
   bool ran_on_spare(const LedgerOp& op) const { return spare_ops_.contains({op.who, op.what}); }
+  bool was_given_to_spare(const LedgerOp& op) const { return given_.contains({op.who, op.what}); }
+  // What a spare apart says to a command, by the log so far; none: it is refused.
+  std::optional<std::string> spare_said(const LedgerOp& op) const;
+  // The name of a service apart, and the entry that it has to answer next.
+  std::optional<std::pair<std::string, Index>> next_open(ServiceNum num) const;
 
  private:
   struct CachedReply {
@@ -123,11 +129,23 @@ class SessionModel {
       Index entry;
       LogTime time;
       std::vector<rsm::Reply> replies;  // as they are to be
+      std::vector<std::string> names;   // of the service, for each
     };
     std::deque<Open> open;
     Index answered;
     bool stands = false;
+    std::set<Index> refused;
+    std::map<std::pair<SessionNum, RequestId>, std::string> said;
   };
+  struct Given {  // a command, to a spare apart
+    ServiceNum service;
+    Index entry;
+    SessionNum session;
+    RequestId id;
+  };
+  std::map<std::pair<uint32_t, uint64_t>, Given> given_;
+  Bytes spare_data(const std::string& name, uint64_t number) const;
+  void refuse(Service& spare);
   void look_at_spares();
   std::vector<Service> services_;                      // by number, from 1
   std::set<std::pair<uint32_t, uint64_t>> spare_ops_;  // that ran on one

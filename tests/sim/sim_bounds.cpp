@@ -65,6 +65,7 @@ const std::vector<BoundField>& bound_fields() {
       node<&Bounds::apart_work_bytes>("apart_work", 1, 5'000),
       node<&Bounds::changed_bytes>("changed_bytes", 1, 100'000),
       lane<&LaneBounds::measured_bytes>("measured_bytes", 1, 16),
+      node<&Bounds::replied_wait_ns>("replied_wait_ns", 0, 400 * kNsPerMs),
   };
   return fields;
 }

@@ -93,7 +93,7 @@ void Cluster::start(SimNode& n) {
   server::NodeEnvironment environment;
   environment.wall_ms = [this, &n] { return n.clock.local(now_).ns / kNsPerMs; };
   environment.list_plugins = [this] { return plugin_files(); };
-  environment.runs_apart = [](const std::string& type) { return type == kSpareType; };
+  environment.runs_apart = is_spare;
   n.begin_node(std::move(*image), std::move(environment), n.clock.local(now_));
   // Scanning the log after each input takes more than half of a run.
   n.node->set_invariant_checks(true, p_.seed % 16 == 3 ? 1 : 32);

@@ -171,14 +171,17 @@ void Cluster::run_apart(SimNode& n, ServiceNum service) {
   if (faulty_ && faults_.chance(0.01)) {
     time += static_cast<DurationNs>(faults_.between(100, service ? 15'000 : 5'000)) * kNsPerMs;
     hit("a service apart was slow");
+    refuse_later(service, time);
   }
   after(time, [this, &n, life, service] {
     const auto there = n.aparts.find(service);
     if (!n.up || n.life != life || there == n.aparts.end() || !there->second.lane) return;
     SimNode::Apart& apart = there->second;
     auto done = std::make_shared<server::ApplyDone>();
-    if (faulty_ && faults_.chance(0.01))
+    if (faulty_ && faults_.chance(0.01)) {
       apart.fails_until = now_ + static_cast<DurationNs>(faults_.between(1, 40'000)) * kNsPerMs;
+      refuse_later(service, apart.fails_until - now_);
+    }
     spares_fail_ = faulty_ && now_ < apart.fails_until;
     apart.lane->run(&apart.jobs, done.get());
     spares_fail_ = false;

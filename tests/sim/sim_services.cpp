@@ -21,13 +21,27 @@ void Cluster::change_services() {
   const auto fresh = [&] { return "\"" + spare_name(faults_.below(kSpareNames)) + "\""; };
   const uint64_t what = faults_.below(spares.empty() ? 4 : 10);
   if (what == 0) return ask(*lead, "level_raise", "{}");
+  const std::string type = what == 1 ? kSpareType : kOwnSpareType;
   if (what < 4)
-    return ask(*lead, "service_create",
-               "{\"name\":" + fresh() + ",\"type\":\"" + std::string(kSpareType) + "\"}");
+    return ask(*lead, "service_create", "{\"name\":" + fresh() + ",\"type\":\"" + type + "\"}");
   if (what < 9)
     return ask(*lead, "service_rename", "{\"name\":" + any() + ",\"to\":" + fresh() + "}");
   ask(*lead, "service_drop",
       "{\"name\":" + any() + ",\"dry_run\":" + (faults_.chance(0.3) ? "true" : "false") + "}");
+}
+
+// An operator gives up on a copy that is slow or fails: at any time, or just before it goes on.
+void Cluster::refuse_later(ServiceNum service, DurationNs ends_in) {
+  if (!faults_.chance(0.5)) return;
+  const auto before = faults_.chance(0.5) ? ends_in : std::min(ends_in, 4 * p_.disk_mean_ns);
+  after(ends_in - static_cast<DurationNs>(faults_.below(before + 1)), [this, service] {
+    SimNode* const lead = leading_node();
+    const auto open = model_.next_open(service);
+    if (!faulty_ || lead == nullptr || lead->paused_until > now_ || !open) return;
+    const uint64_t entry = open->second.value + (faults_.chance(0.2) ? 1 : 0);
+    ask(*lead, "service_refuse",
+        "{\"name\":\"" + open->first + "\",\"index\":" + std::to_string(entry) + "}");
+  });
 }
 
 void Cluster::services_changed(const std::string& verb, const server::AdminResult& result) {
@@ -45,23 +59,29 @@ void Cluster::for_spare(OpRecord* r) {
 }
 
 // What it answered is compared by the model; here, whether the client was told the truth.
-void Cluster::spare_replied(const OpRecord& r, const client::Event& e) {
+void Cluster::spare_replied(OpRecord& r, const client::Event& e) {
+  r.said.assign(e.data.data(), e.data.data() + e.data.size());
   if (r.is_query) {
-    const std::string said(e.data.data(), e.data.data() + e.data.size());
-    if (e.status == RAFTCS_OK && said.find(':') == std::string::npos)
-      fail("a query of a spare was answered: " + said);
+    if (e.status == RAFTCS_OK && r.said.find(':') == std::string::npos)
+      fail("a query of a spare was answered: " + r.said);
     return;
   }
-  if (r.outcome == RAFTCS_OUTCOME_APPLIED && !model_.ran_on_spare(r.op))
-    fail("a command that no spare has run was acknowledged");
+  if (r.outcome == RAFTCS_OUTCOME_APPLIED && !model_.ran_on_spare(r.op)) {
+    if (!model_.was_given_to_spare(r.op)) fail("a command that no spare has was acknowledged");
+    hit("a reply left before the log had it");
+  }
   hit(e.status == RAFTCS_OK ? "a spare answered" : "a spare was not there");
 }
 
 void Cluster::check_spares() {
-  for (const OpRecord& r : records_)
-    if (!r.spare.empty() && !r.is_query && r.outcome == RAFTCS_OUTCOME_NOT_APPLIED &&
-        model_.ran_on_spare(r.op))
+  for (const OpRecord& r : records_) {
+    if (r.spare.empty() || r.is_query) continue;
+    if (r.outcome == RAFTCS_OUTCOME_NOT_APPLIED && model_.ran_on_spare(r.op))
       fail("a command of a spare that was reported as not applied was applied");
+    if (r.outcome == RAFTCS_OUTCOME_APPLIED && model_.was_given_to_spare(r.op) &&
+        model_.spare_said(r.op) != r.said)
+      fail("a spare's client has the reply '" + r.said + "', and the log has not");
+  }
 }
 
 }  // namespace raftcs::sim

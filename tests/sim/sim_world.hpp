@@ -47,6 +47,7 @@ struct OpRecord {
   bool plugin = false;    // for the plugin under test, with these bytes
   Bytes payload;
   std::string spare;  // for the service of this name (sim_services.cpp)
+  std::string said;   // by that one
   bool named = false;  // a command that runs once, however often it is submitted
   bool again = false;  // and was submitted before
 };
@@ -333,9 +334,10 @@ class Cluster {
 
   // services beside the ledger
   void change_services();
+  void refuse_later(ServiceNum service, DurationNs ends_in);
   void services_changed(const std::string& verb, const server::AdminResult& result);
   void for_spare(OpRecord* r);
-  void spare_replied(const OpRecord& r, const client::Event& e);
+  void spare_replied(OpRecord& r, const client::Event& e);
   void check_spares();
 
   // hostile

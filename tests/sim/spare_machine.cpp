@@ -91,12 +91,12 @@ raftcs_status_t query(void* sm, const raftcs_query_t*, const raftcs_sink_t* sink
 
 }  // namespace
 
-const raftcs_sm_type_t* spare_type() {
-  static const raftcs_sm_type_t type = [] {
+const raftcs_sm_type_t* spare_type(const std::string& id) {
+  const auto named = [](const char* name) {
     raftcs_sm_type_t t{};
     t.struct_size = sizeof t;
     t.flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY;
-    t.id = kSpareType;
+    t.id = name;
     t.snapshot_version_write = t.snapshot_version_read_min = 1;
     t.apply_version_min = t.apply_version_max = 1;
     t.create = create;
@@ -104,8 +104,9 @@ const raftcs_sm_type_t* spare_type() {
     t.apply = apply;
     t.query = query;
     return t;
-  }();
-  return *plugin::with_files(&type);
+  };
+  static const raftcs_sm_type_t foreign = named(kSpareType), own = named(kOwnSpareType);
+  return *plugin::with_files(id == kOwnSpareType ? &own : &foreign);
 }
 
 std::string spare_reply(const std::string& name, uint64_t number) {

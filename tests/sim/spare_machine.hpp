@@ -13,11 +13,15 @@
 namespace raftcs::sim {
 
 constexpr const char* kSpareType = "sim.spare";
+constexpr const char* kOwnSpareType = "org.raftcs.spare";  // the same; its replies leave early
+inline bool is_spare(const std::string& type) {
+  return type == kSpareType || type == kOwnSpareType;
+}
 
 // The calls into all spares fail, and leave nothing behind.
 inline bool spares_fail_ = false;
 
-const raftcs_sm_type_t* spare_type();
+const raftcs_sm_type_t* spare_type(const std::string& id);
 std::string spare_reply(const std::string& name, uint64_t number);
 
 }  // namespace raftcs::sim

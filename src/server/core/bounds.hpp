@@ -27,6 +27,8 @@ struct Bounds {
   uint64_t gather_max = 256;
   DurationNs gather_ns = 2 * kNsPerMs;
   uint64_t gather_pause = 32;
+  // Answers whose replies have left wait so long for commands (services/early_replies.hpp).
+  DurationNs replied_wait_ns = 5 * kNsPerMs;
   uint64_t peer_frame_bytes = 1 << 20;  // a frame is ended when it has reached this
   uint64_t return_lag_max = 4'096;      // entries that any disk writes within a round
 

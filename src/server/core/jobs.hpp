@@ -209,6 +209,7 @@ struct FilesTaken {
 // Of a service's state files, as its lane has them.
 struct FilesState : files::Sizes {
   std::shared_ptr<const files::Activity> activity;  // of any thread; null: nobody has them open
+  DurationNs pause_ns = 0;                          // of commands, when their last save began
 };
 // What state machines want of the leader.
 struct Wishes {

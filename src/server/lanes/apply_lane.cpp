@@ -105,6 +105,8 @@ void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   drop_replaced(jobs, out);
   size_t at = 0;
   for (; at < jobs->size() && !is_full(*out) && out->halted.is_ok(); ++at) {
+    // A save has a run of its own: answers do not wait for it, and its time is known.
+    if (at > 0 && (out->save || std::holds_alternative<ApplySave>((*jobs)[at]))) break;
     out->halted = run_one((*jobs)[at], out);
     if (!out->halted.is_ok() || has_rest((*jobs)[at])) break;
   }

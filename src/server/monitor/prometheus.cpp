@@ -155,6 +155,10 @@ void write_files(Writer& w, const Facts& f) {  // beside their sizes
   w.family("raftcs_service_files_misses_total", "counter",
            "Pages of state files that it read from a file, which the system may have in memory.");
   each(&FilesFacts::misses);
+  w.family("raftcs_service_files_pause_seconds", "gauge",
+           "How long a service's commands waited when its last save began.");
+  for (const auto& [service, files] : f.service_files)
+    w.sample(label("service", service), seconds(files.pause_ns));
   w.family("raftcs_service_files_merges_total", "counter",
            "Saved states whose changed pages were brought to their places.");
   each(&FilesFacts::merges);

@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "base/mutant.hpp"
+#include "plugin/own_types.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -64,8 +65,10 @@ void Aparts::begin(const rsm::Beginning& from, Mono now) {
   if (const auto before = copies_.find(from.service); before != copies_.end()) {
     copy.spent = before->second.spent;
     copy.durable = before->second.durable;
+    copy.refusals = before->second.refusals;
   }
   const std::string type = type_of(from.service);
+  copy.is_own_type = plugin::is_own_type(type);
   copy.plugin_mark = node_.environment.calls == nullptr ? 0 : file_of(type).mark;
   if (copy.plugin_mark != 0) node_.environment.calls->has_state(copy.plugin_mark);
   node_.out.apart.push_back(
@@ -79,6 +82,7 @@ void Aparts::end(ServiceNum service) {
   node_.state_files.erase(service);
   node_.differing.erase(service);
   node_.catching_up.erase(service);
+  early.forget(service);
   node_.out.apart.push_back({service, ApplyBase{}});
   node_.out.apart_ended.push_back(service);
 }
@@ -103,10 +107,14 @@ void Aparts::applied(const ApplyDone& done, Mono now) {
     for (const auto& [service, copy] : copies_)
       if (!there.contains(service)) end(service);
     copies_.clear();
+    early.forget();
     node_.out.snapshot.push_back(FilesSweep{there});
     for (const rsm::Beginning& each : done.restored->beginnings) {
       begin(each, now);
-      copies_.at(each.service).durable = each.at;
+      Copy& copy = copies_.at(each.service);
+      copy.durable = each.at;
+      for (const raft::Entry& entry : each.work)
+        if (copy.is_own_type && entry.index > each.answered) early.given(each.service, entry, {});
     }
   }
   std::map<ServiceNum, std::vector<raft::Entry>> work;
@@ -115,7 +123,11 @@ void Aparts::applied(const ApplyDone& done, Mono now) {
     if (!copies_.contains(service)) begin({service, {}, {}, {}, {}}, now);
     give(service, copies_.at(service), std::move(entries), now);
   }
+  for (const rsm::Work& each : done.output.work)
+    if (!each.askers.empty() && copies_.at(each.service).is_own_type)
+      early.given(each.service, each.entry, each.askers);
   for (const rsm::AnswersTaken& taken : done.output.answers_taken) took(taken.service, taken);
+  for (const ServiceNum service : done.output.refusals_in_vain) refused_in_vain(service);
   for (const rsm::ServiceDropped& dropped : done.output.services_dropped)
     if (copies_.erase(dropped.num) != 0) end(dropped.num);
   for (const rsm::Beginning& each : done.beginnings)
@@ -169,6 +181,10 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
   copy.is_silent = false;
   copy.lacks_files = done.files_lost != files::Lost::no;
   copy.changed_bytes = done.files.changed_bytes;
+  if (copy.saving)
+    copy.throttle.worked(done.took_ns, copy.changed_bytes, node_.options.bounds.changed_bytes, now);
+  if (done.save) copy.pause_ns = done.took_ns;
+  done.files.pause_ns = copy.pause_ns;
   node_.state_files[service] = done.files;
   if (done.save) {
     done.save->bytes = copy.named.base.size();
@@ -187,8 +203,26 @@ void Aparts::made(ServiceNum service, Copy& copy, rsm::Answers&& answers) {
     return copy.taken.pop_front();
   }
   if (answers.entry <= copy.answered) return;  // before this copy began
-  if (node_.serving() && !node_.differing.contains(service)) proposals_.add(answers);
+  if (speaks(service, copy)) early.propose(answers);
   copy.made.push_back(std::move(answers));
+}
+
+// Not while what it says may rest on commands that the log refuses.
+bool Aparts::speaks(ServiceNum service, const Copy& copy) const {
+  return node_.serving() && !node_.differing.contains(service) && !copy.begins_again &&
+         copy.refusals == 0;
+}
+
+void Aparts::propose_made(ServiceNum service, const Copy& copy) {
+  if (!speaks(service, copy)) return;
+  for (const rsm::Answers& answers : copy.made) proposals_.add(answers);
+}
+
+void Aparts::refused_in_vain(ServiceNum service) {
+  const auto copy = copies_.find(service);
+  if (copy == copies_.end() || copy->second.refusals == 0) return;
+  --copy->second.refusals;
+  propose_made(service, copy->second);
 }
 
 void Aparts::took(ServiceNum service, const rsm::AnswersTaken& taken) {
@@ -196,6 +230,8 @@ void Aparts::took(ServiceNum service, const rsm::AnswersTaken& taken) {
   if (it == copies_.end()) return;
   Copy& copy = it->second;
   if (taken.last) copy.answered = taken.entry;
+  early.taken(taken);
+  if (taken.refused && copy.refusals > 0) --copy.refusals;
   // It may have run them: it begins again without.
   if (taken.refused) return begin_again(service);
   while (!copy.made.empty() && place_of(copy.made.front()) < place_of(taken)) copy.made.pop_front();
@@ -236,21 +272,31 @@ Status Aparts::check_backlog() const {
 }
 
 void Aparts::began_serving() {
-  for (const auto& [service, copy] : copies_)
-    for (const rsm::Answers& answers : copy.made)
-      if (!node_.differing.contains(service)) proposals_.add(answers);
+  for (auto& [service, copy] : copies_) {
+    copy.refusals = 0;  // those of earlier terms are applied, or lost
+    propose_made(service, copy);
+  }
 }
 
-Status Aparts::refuse(const std::string& name, Index entry) {
+Status Aparts::refuse(const std::string& name, Index entry, bool force) {
   const auto service = node_.services.find(name);
   if (service == node_.services.end() || !copies_.contains(service->second.num))
     return {RAFTCS_ERR_NOT_FOUND, "no service '" + name + "' runs apart"};
-  const Copy& copy = copies_.at(service->second.num);
-  if (copy.is_idle() || entry <= copy.answered || entry > copy.given)
+  const ServiceNum num = service->second.num;
+  Copy& copy = copies_.at(num);
+  const bool is_proposed = entry <= copy.applied && speaks(num, copy);
+  if (copy.is_idle() || entry <= copy.answered || entry > copy.given || is_proposed)
     return {RAFTCS_ERR_BAD_STATE,
             "service '" + name + "' does not stand at entry " + to_string(entry)};
+  if (!force && early.may_have_left(num, entry))
+    return {RAFTCS_ERR_BAD_STATE,
+            "an earlier leader may have run entry " + to_string(entry) +
+                " and told its clients so. Let a member lead on which service '" + name +
+                "' goes on. If there is none: raftcs service skip --force " + name + " " +
+                to_string(entry)};
+  ++copy.refusals;
   rsm::Answers refused;
-  refused.service = service->second.num;
+  refused.service = num;
   refused.entry = entry;
   refused.refused = true;
   proposals_.add(refused);
@@ -426,12 +472,12 @@ void Aparts::look(Mono now) {
   for (const auto& [service, copy] : copies_) {
     const bool works = !copy.to_do.empty() && copy.trouble.is_ok();
     const Mono behind_at = works ? copy.to_do.front().second + kBehindNs : Mono::never();
-    if (now >= behind_at) {
+    if (now >= behind_at || now < copy.throttle.until())
       node_.catching_up.insert(service);
-    } else {
+    else
       node_.catching_up.erase(service);
-      look_at_ = std::min(look_at_, behind_at);
-    }
+    for (const Mono at : {behind_at, copy.throttle.until()})
+      if (now < at) look_at_ = std::min(look_at_, at);
     if (works) look_at_ = std::min(look_at_, copy.worked_at + kNoSignNs);
   }
   tell();

@@ -8,13 +8,18 @@
 #include <vector>
 
 #include "server/core/node_state.hpp"
+#include "server/services/early_replies.hpp"
+#include "server/services/throttle.hpp"
 #include "server/sessions/proposals.hpp"
 
 namespace raftcs::server {
 
 class Aparts {
  public:
-  Aparts(NodeState& node, Proposals& proposals) : node_(node), proposals_(proposals) {}
+  Aparts(NodeState& node, Proposals& proposals)
+      : early(node, proposals), node_(node), proposals_(proposals) {}
+
+  EarlyReplies early;
 
   // What the apply lane has done. Requires: it is told of in order.
   void applied(const ApplyDone& done, Mono now);
@@ -60,7 +65,8 @@ class Aparts {
   Wishes with(Wishes others) const;                                // and those of the copies
   void add_times(std::map<std::string, DurationNs>* times) const;  // that their calls took
   // Refuses the commands at which the service stands, for administration. Requires: serving.
-  Status refuse(const std::string& name, Index entry);
+  // `force`: also if a client may have their replies.
+  Status refuse(const std::string& name, Index entry, bool force);
 
  private:
   struct Copy {
@@ -85,9 +91,13 @@ class Aparts {
     bool lacks_files = false;   // that is the trouble
     bool is_silent = false;     // or that a call has not come back
     bool begins_again = false;  // soon: what it has done counts no more
+    uint64_t refusals = 0;      // proposed and not applied: it may have to forget commands
+    bool is_own_type = false;   // one that comes with a release
     Mono worked_at;
     std::deque<std::pair<Index, Mono>> to_do;  // its work: each entry, and since when
     DurationNs spent = 0;
+    DurationNs pause_ns = 0;  // of its commands, when its last save began
+    Throttle throttle;
     uint64_t plugin_mark = 0;  // 0: its answers were compared, or it has none
     bool is_idle() const { return applied >= given; }
   };
@@ -97,6 +107,9 @@ class Aparts {
   void give(ServiceNum service, Copy& copy, std::vector<raft::Entry> work, Mono now);
   void took(ServiceNum service, const rsm::AnswersTaken& taken);
   void made(ServiceNum service, Copy& copy, rsm::Answers&& answers);
+  bool speaks(ServiceNum service, const Copy& copy) const;
+  void propose_made(ServiceNum service, const Copy& copy);
+  void refused_in_vain(ServiceNum service);
   void compare(ServiceNum service, Copy& copy, const rsm::Answers& made,
                const rsm::AnswersTaken& taken);
   void save_if_due(ServiceNum service, Copy& copy);

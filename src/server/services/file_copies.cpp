@@ -311,6 +311,7 @@ std::map<ServiceNum, FilesFacts> FileCopies::facts(Mono now) const {
   for (const auto& [service, state] : node_.state_files) {
     FilesFacts& files = all[service];
     static_cast<files::Sizes&>(files) = state;
+    files.pause_ns = state.pause_ns;
     if (state.activity == nullptr) continue;
     files.hits = state.activity->hits;
     files.misses = state.activity->misses;

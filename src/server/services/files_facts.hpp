@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/strong_id.hpp"
+#include "base/time.hpp"
 #include "files/home.hpp"
 #include "raft/types.hpp"
 
@@ -18,6 +19,7 @@ struct FilesCopy {  // on its way between this member and another one
 struct FilesFacts : files::Sizes {
   uint64_t hits = 0, misses = 0;  // pages that were read from memory, and from a file
   uint64_t merges = 0;
+  DurationNs pause_ns = 0;                     // of commands, when the last save began
   uint64_t merge_bytes = 0, merged_bytes = 0;  // of the one that is under way; 0: none is
   std::vector<FilesCopy> copies;
   bool is_any() const { return bytes > 0 || !copies.empty(); }

@@ -6,8 +6,8 @@
 // turns, half of them in each of two entries, then share one entry. If clients do not return,
 // entries stop waiting for them for a while.
 //
-// Clients of a service that runs apart are answered by a second entry. It waits for nobody, and
-// they come back after it.
+// Clients of a service that runs apart are answered when it has run their commands, or by a second
+// entry. That one waits for nobody, and they come back after it.
 //
 // Commands do not wait when there are few, as nothing would join them, or so many that they cost
 // more than the entry does.
@@ -55,6 +55,8 @@ class Gathering {
     idle_since_ = now;
     round_ns_ = now - last_at_;
   }
+  // Clients were answered only now, some time after their entry was committed.
+  void replied(Mono now) { idle_since_ = now; }
   void lost() { under_way_ = expected_ = pause_ = 0; }  // leadership
 
  private:

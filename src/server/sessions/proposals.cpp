@@ -18,6 +18,13 @@ void Proposals::add(const rsm::Answers& answers) {
   count();
 }
 
+void Proposals::add_replied(const rsm::Answers& answers) {
+  batch_.add(answers);
+  if (replied_++ == 0) replied_since_ = node_.now;
+  gathering_.replied(node_.now);
+  count();
+}
+
 void Proposals::add_alone(const rsm::Op& operation) {
   if (!batch_.empty()) seal();
   batch_.add(operation);
@@ -42,8 +49,13 @@ void Proposals::seal() {
   const bool is_large = batch_.size() > 2 * node_.options.batch_bytes_max;
   sealed_.push_back(
       {is_large ? batch_.take() : batch_.take_copy(), waiting_, admission_.take_bill()});
-  batch_size_ = 0;
+  batch_size_ = replied_ = 0;
   waiting_ = {};
+}
+
+Mono Proposals::due(Mono now) const {
+  if (replied_ == batch_size_) return replied_since_ + node_.options.bounds.replied_wait_ns;
+  return gathering_.due(waiting_, now);
 }
 
 void Proposals::flush(Mono now) {
@@ -52,8 +64,8 @@ void Proposals::flush(Mono now) {
     if (sealed_.empty()) {
       const size_t uncommitted = proposals_.size() - committed_;
       if (batch_.empty() || uncommitted >= node_.options.bounds.pipelined_batches) return;
-      if (const Mono due = gathering_.due(waiting_, now); due > now) {
-        due_at_ = due;
+      if (const Mono at = due(now); at > now) {
+        due_at_ = at;
         return;
       }
       seal();
@@ -64,6 +76,7 @@ void Proposals::flush(Mono now) {
     if (refusal == raft::Refusal::not_leader) return drop();
     if (refusal != raft::Refusal::none) return;  // transferring or too much uncommitted: keep
     last_at_ = now;
+    last_time_ = node_.raft.entry(index)->time;
     gathering_.proposed(sealed_.front().waiting, now);
     proposals_.push_back({index, std::move(sealed_.front().bill)});
     sealed_.pop_front();
@@ -92,7 +105,7 @@ void Proposals::applied(Mono now) {
 void Proposals::drop() {
   sealed_.clear();
   batch_ = rsm::OpsWriter();
-  batch_size_ = 0;
+  batch_size_ = replied_ = 0;
   waiting_ = {};
   admission_.lost();
 }

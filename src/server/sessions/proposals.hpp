@@ -20,13 +20,15 @@ class Proposals {
       : node_(node), admission_(admission), gathering_(node.options.bounds) {}
 
   void add(const rsm::Op& operation);
-  void add(const rsm::Answers& answers);     // of a service that runs apart
-  void add_alone(const rsm::Op& operation);  // in an entry of its own
+  void add(const rsm::Answers& answers);          // of a service that runs apart
+  void add_replied(const rsm::Answers& answers);  // likewise, and nobody waits for them
+  void add_alone(const rsm::Op& operation);       // in an entry of its own
   void add_command(SessionNum session, const wire::Request& request, ServiceNum service);
 
   bool empty() const { return batch_.empty() && sealed_.empty(); }
   bool are_held_up() const { return !sealed_.empty(); }  // consensus takes nothing at the moment
   Mono last_at() const { return last_at_; }              // something went into the log
+  LogTime last_time() const { return last_time_; }       // likewise, by cluster time
 
   void flush(Mono now);                  // into consensus, as far as it takes them
   Mono next() const { return due_at_; }  // when to flush, if nothing comes before
@@ -44,6 +46,7 @@ class Proposals {
     Waiting waiting;
     Admission::Bill bill;
   };
+  Mono due(Mono now) const;
   void count();
   void seal();
   void drop();
@@ -52,11 +55,14 @@ class Proposals {
   Admission& admission_;
   rsm::OpsWriter batch_;
   uint64_t batch_size_ = 0;    // operations
+  uint64_t replied_ = 0;       // of them, those of add_replied() ...
+  Mono replied_since_;         // ... and when the first one came
   Waiting waiting_;            // in it
   std::deque<Sealed> sealed_;  // before batch_; more than one when a turn was rich
   std::deque<Proposal> proposals_;
   size_t committed_ = 0;  // prefix of proposals_ that is committed
   Mono last_at_;
+  LogTime last_time_;
   Gathering gathering_;
   Mono due_at_ = Mono::never();
 };

@@ -3,12 +3,11 @@
 
 #include <algorithm>
 
+#include "plugin/own_types.hpp"
 #include "server/start/plugin_order.hpp"
 
 namespace raftcs::server {
 namespace {
-
-constexpr char kOwnTypes[] = "org.raftcs.";  // those that come with a release
 
 bool names(const std::vector<std::string>& files, const std::string& file) {
   return std::any_of(files.begin(), files.end(),
@@ -82,7 +81,7 @@ bool Plugins::run_apart(const std::string& type) const {
     if (std::find(file.types.begin(), file.types.end(), type) == file.types.end()) continue;
     if (file.file.empty()) return false;
     if (isolated_.takes(file.file)) return true;
-    return type.rfind(kOwnTypes, 0) != 0 && !names(options_.isolated.in_node, file.file) &&
+    return !plugin::is_own_type(type) && !names(options_.isolated.in_node, file.file) &&
            isolated_.can_run();
   }
   return false;

@@ -106,9 +106,11 @@ int upgrade_service(const Context& context, const Upgrade& wish) {
 
 // One that runs apart holds up nobody, and goes on at once.
 int refuse_entry(const Context& context, Session& session, const std::string& name,
-                 uint64_t index) {
+                 uint64_t index, bool force) {
   const Json args{{"name", name}, {"index", index}};
-  parse_reply(session.admin({}, "service_refuse", args.dump()), "service skip");
+  Json wish = args;
+  if (force) wish["force"] = true;
+  parse_reply(session.admin({}, "service_refuse", wish.dump()), "service skip");
   if (context.json())
     print_json(args, After::kDoing);
   else
@@ -121,12 +123,12 @@ int refuse_entry(const Context& context, Session& session, const std::string& na
 
 // All members stand at the entry, or nothing is done; then each is told. One that was not reached
 // stands still, and running it again does the rest.
-int skip_entry(const Context& context, const std::string& name, uint64_t index) {
+int skip_entry(const Context& context, const std::string& name, uint64_t index, bool force) {
   Session session(context.endpoint_list(), context.left_ms());
   const raftcs::Event listed = session.admin({}, "services");  // none where the nodes stand
   for (const Json& service : listed.ok() ? parse_reply(listed, "services") : Json())
     if (service.value("name", "") == name && service.value("apart", false))
-      return refuse_entry(context, session, name, index);
+      return refuse_entry(context, session, name, index, force);
   const Json members = parse_reply(session.admin({}, "members"), "members");
   struct Step {
     Json wish;
@@ -171,8 +173,12 @@ void add_service_skip_command(CLI::App& service, Context& context) {
   command->add_option("NAME", *name, "the service's name")->required();
   add_number(command, "INDEX", *index, "the entry, as the health of the nodes names it")
       ->required();
-  command->callback([&context, name, index] {
-    context.action = [&context, name, index] { return skip_entry(context, *name, *index); };
+  auto force = std::make_shared<bool>(false);
+  command->add_flag("--force", *force, "also if an earlier leader may have told clients a result");
+  command->callback([&context, name, index, force] {
+    context.action = [&context, name, index, force] {
+      return skip_entry(context, *name, *index, *force);
+    };
   });
 }
 

@@ -1,0 +1,72 @@
+// early_replies.hpp: replies of a service apart that leave before the log has them
+// (docs/decisions/0062).
+//
+// A committed command has one result, and each copy of a type that comes with a release finds it.
+// So the leader replies as soon as its copy has, and the answers go into the log with the next
+// entry. A command then waits for one entry instead of two.
+//
+// What must hold: the log never refuses a command whose client has a reply. So
+//  - only the leader that proposed a command replies early, and only while its log has no entry
+//    that is kEarlyNs later, and the answers are in its next entry at the latest;
+//  - replies leave in the order of the log, for each rests on the commands before it.
+// A later leader that finds such an entry, and no answers, knows that nobody has a reply.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "server/core/node_state.hpp"
+#include "server/sessions/proposals.hpp"
+
+namespace raftcs::server {
+
+// Equal on all members for ever.
+constexpr DurationNs kEarlyNs = 500 * kNsPerMs;
+
+class EarlyReplies {
+ public:
+  EarlyReplies(const NodeState& node, Proposals& proposals) : node_(node), proposals_(proposals) {}
+
+  void committed(const std::vector<raft::Entry>& entries);
+  // The state was restored, or the service dropped.
+  void forget() { services_.clear(); }
+  void forget(ServiceNum service) { services_.erase(service); }
+  // Requires: its type comes with a release. Without `askers` the replies wait for the log.
+  void given(ServiceNum service, const raft::Entry& work, std::vector<rsm::Asker> askers);
+  // What this leader's copy has answered, for any service apart.
+  void propose(const rsm::Answers& answers);
+  void taken(const rsm::AnswersTaken& taken);
+
+  std::vector<rsm::Reply> take_replies() { return std::exchange(replies_, {}); }
+  // Of the replies that the log brings about, those that have left already.
+  void drop_sent(std::vector<rsm::Reply>* replies) const;
+  // Replies to an entry that has no answers in the log, from any leader. Requires: serving.
+  bool may_have_left(ServiceNum service, Index entry) const;
+
+ private:
+  struct Stamp {
+    Index index;
+    Term term;
+    LogTime time;
+  };
+  struct Open {  // an entry with work, and without answers in the log
+    Stamp entry;
+    std::vector<rsm::Asker> askers;
+    std::vector<rsm::Answers::Reply> replies;  // as this leader has proposed them
+  };
+  struct Service {
+    std::deque<Open> sent, waiting;  // all of the first come before all of the second
+  };
+  bool may_send(const Open& open) const;
+  void send(ServiceNum num, Service& service);
+
+  const NodeState& node_;
+  Proposals& proposals_;
+  std::map<ServiceNum, Service> services_;
+  std::deque<Stamp> term_ends_;  // the last committed entry with operations of each term
+  std::vector<rsm::Reply> replies_;
+};
+
+}  // namespace raftcs::server

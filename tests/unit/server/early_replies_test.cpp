@@ -1,0 +1,233 @@
+// Replies of a service apart that leave before the log has them, and what the log may refuse.
+#include "server/services/early_replies.hpp"
+
+#include <gtest/gtest.h>
+
+#include "membership_fixture.hpp"
+#include "raftcs_plugin.hpp"
+
+namespace raftcs::test::TEST_FILE {
+namespace {
+
+std::set<uint64_t> broken_on;  // nodes on which "bad" cannot be run
+const NodeHarness* cluster = nullptr;
+
+// Notes what it is told, and answers with all of it.
+class Notes : public raftcs_sm::StateMachine {
+ public:
+  static constexpr raftcs_sm::Type kType{.id = "org.raftcs.apart"};
+  void apply(const raftcs_sm::Command& c, raftcs_sm::Answer& answer) override {
+    if (broken_on.contains(cluster->at_work) && c.data == "bad") throw std::runtime_error("bad");
+    notes_ += std::string(c.data) + ";";
+    answer.reply(0, notes_);
+  }
+  void query(const raftcs_sm::Query&, raftcs_sm::Answer& answer) override {
+    answer.reply(0, notes_);
+  }
+  std::unique_ptr<raftcs_sm::Snapshot> snapshot() override {
+    struct Copy : raftcs_sm::Snapshot {
+      std::string notes;
+      void write(raftcs_sm::Writer& out) override { out.bytes(notes); }
+    };
+    auto copy = std::make_unique<Copy>();
+    copy->notes = notes_;
+    return copy;
+  }
+  void restore(uint32_t, raftcs_sm::Reader& in) override {
+    notes_ = in.bytes();
+    in.end();
+  }
+
+ private:
+  std::string notes_;
+};
+
+struct ForeignNotes : Notes {
+  static constexpr raftcs_sm::Type kType{.id = "org.test.foreignapart"};
+};
+
+class EarlyReplies : public testing::Test {
+ protected:
+  EarlyReplies()
+      : c_(3, nullptr, {raftcs_sm::type_of<Notes>(), raftcs_sm::type_of<ForeignNotes>()}) {
+    broken_on.clear();
+    cluster = &c_;
+  }
+  void SetUp() override {
+    ASSERT_NE(leader_ = c_.wait_for_leader(), 0u);
+    c_.run(kNsPerSecond);
+    client_ = std::make_unique<TestClient>(c_, leader_);
+    ASSERT_TRUE(client_->create(1, 7, 600'000));
+    session_ = client_->session(1);
+    c_.run(50 * kMs);
+  }
+  void send(uint64_t id, const std::string& note, const std::string& service = "apart") {
+    client_->send(wire::Request{1, RequestId(id), RequestId(1), service, Bytes::copy(note)});
+  }
+  std::vector<std::string> answers(uint64_t id) {
+    std::vector<std::string> all;
+    for (const auto& r : client_->all<wire::Response>())
+      if (r.id == RequestId(id)) all.push_back(r.result.str());
+    for (const auto& r : client_->all<wire::RequestError>())
+      if (r.id == RequestId(id)) all.push_back("status " + std::to_string(r.status));
+    return all;
+  }
+  // Gives the entries that were committed until the answer came.
+  uint64_t ask(uint64_t id, const std::string& note, const std::string& service = "apart") {
+    const Index before = committed();
+    send(id, note, service);
+    for (int i = 0; i < 1000 && answers(id).empty(); ++i) c_.run(kMs / 4);
+    return committed() - before;
+  }
+  Index committed() { return c_.node(leader_).raft().commit_index(); }
+  void lose_leader() {
+    c_.kill(leader_);
+    ASSERT_NE(leader_ = c_.wait_for_leader(), 0u);
+    client_ = std::make_unique<TestClient>(c_, leader_);
+    ASSERT_TRUE(client_->resume(1, session_, 7));
+  }
+  Status refuse(Index entry, bool force = false) {
+    const json args{{"name", "apart"}, {"index", entry.value}, {"force", force}};
+    return c_.admin(leader_, "service_refuse", args.dump()).status;
+  }
+  void others_go_on_for(DurationNs time) {
+    c_.run(time);
+    client_->command(1, ++ledger_id_);
+    c_.run(10 * kMs);
+  }
+  static std::vector<std::string> once(const std::string& answer) { return {answer}; }
+  static std::vector<std::string> refused() {
+    return once("status " + std::to_string(RAFTCS_ERR_NOT_FOUND));
+  }
+
+  NodeHarness c_;
+  std::unique_ptr<TestClient> client_;
+  Uuid session_;
+  uint64_t leader_ = 0;
+  uint64_t ledger_id_ = 100;
+};
+
+TEST_F(EarlyReplies, ACommandTakesOneEntryAndHasOneReply) {
+  std::string all;
+  for (uint64_t id = 1; id <= 5; ++id) EXPECT_EQ(ask(id, "a"), 1u) << id;
+  const Index last = committed();
+  c_.run(50 * kMs);
+  EXPECT_EQ(committed(), last.next()) << "the last answers follow by themselves";
+  for (uint64_t id = 1; id <= 5; ++id) EXPECT_EQ(answers(id), once(all += "a;"));
+}
+
+TEST_F(EarlyReplies, OtherTypesAreNotTrustedSoFar) {
+  EXPECT_EQ(ask(1, "a", "foreignapart"), 2u);
+  EXPECT_EQ(answers(1), once("a;"));
+}
+
+TEST_F(EarlyReplies, ACopyOfTheCommandIsAnsweredToo) {
+  ask(1, "a");
+  client_->clear();
+  send(1, "a");
+  c_.run(50 * kMs);
+  EXPECT_EQ(answers(1), once("a;"));
+}
+
+TEST_F(EarlyReplies, TheNextLeaderFindsTheSame) {
+  ask(1, "a");
+  lose_leader();
+  ask(1, "a");
+  ask(2, "b");
+  c_.run(50 * kMs);
+  EXPECT_EQ(answers(1), once("a;"));
+  EXPECT_EQ(answers(2), once("a;b;"));
+}
+
+TEST_F(EarlyReplies, TheNextLeaderRefusesSuchACommandOnlyByForce) {
+  broken_on = {1, 2, 3};
+  broken_on.erase(leader_);
+  ask(1, "bad");
+  ASSERT_EQ(answers(1), once("bad;"));
+  const Index entry = committed();
+  lose_leader();
+  const Status not_done = refuse(entry);
+  EXPECT_EQ(not_done.code(), RAFTCS_ERR_BAD_STATE);
+  EXPECT_NE(not_done.text().find("service skip --force apart " + to_string(entry)),
+            std::string::npos)
+      << not_done.text();
+  EXPECT_TRUE(refuse(entry, true).is_ok());
+  send(2, "b");
+  c_.run(3 * kNsPerSecond);
+  EXPECT_EQ(answers(2), once("b;"));
+}
+
+TEST_F(EarlyReplies, WhatStoodUnderItsOwnLeaderIsRefusedByAnyOther) {
+  broken_on = {1, 2, 3};
+  send(1, "bad");
+  c_.run(10 * kMs);
+  const Index entry = committed();
+  others_go_on_for(server::kEarlyNs);
+  lose_leader();
+  send(1, "bad");
+  c_.run(10 * kMs);  // a copy behind the refusal would have an answer of its own
+  EXPECT_TRUE(refuse(entry).is_ok());
+  c_.run(3 * kNsPerSecond);
+  EXPECT_EQ(answers(1), refused());
+}
+
+TEST_F(EarlyReplies, AreLateAfterHalfASecondOfTheLog) {  // kEarlyNs
+  for (const bool is_late : {false, true}) {
+    const uint64_t id = is_late ? 3 : 1;
+    c_.slow_aparts(leader_, server::kEarlyNs + 100 * kMs);
+    ask(id, "a");  // its lane rests after this one
+    c_.slow_aparts(leader_, 0);
+    send(id + 1, "b");
+    others_go_on_for(server::kEarlyNs + (is_late ? 10 : -10) * kMs);
+    for (uint64_t other = 1; other <= 3; ++other) c_.hold_log(other);
+    c_.run(200 * kMs);
+    EXPECT_EQ(answers(id + 1).size(), is_late ? 0u : 1u);
+    for (uint64_t other = 1; other <= 3; ++other) c_.hold_log(other, false);
+    c_.run(kNsPerSecond);
+    EXPECT_EQ(answers(id + 1).size(), 1u);
+  }
+}
+
+// The refusal is proposed, and before it is committed the copy runs the command after all.
+class RefusedAtTheLastMoment : public EarlyReplies,
+                               public testing::WithParamInterface<const char*> {};
+
+TEST_P(RefusedAtTheLastMoment, LaterRepliesDoNotRestOnIt) {
+  broken_on = {1, 2, 3};
+  send(1, "bad", GetParam());
+  c_.run(10 * kMs);
+  const json args{{"name", GetParam()}, {"index", committed().value}};
+  send(2, "b", GetParam());
+  c_.run(10 * kMs);
+  for (uint64_t id = 1; id <= 3; ++id) c_.hold_apply(id);
+  ASSERT_TRUE(c_.admin(leader_, "service_refuse", args.dump()).status.is_ok());
+  broken_on.clear();
+  c_.run(3 * kNsPerSecond);
+  for (uint64_t id = 1; id <= 3; ++id) c_.hold_apply(id, false);
+  c_.run(3 * kNsPerSecond);
+  EXPECT_EQ(answers(1), refused());
+  EXPECT_EQ(answers(2), once("b;"));
+  EXPECT_EQ(json::parse(c_.admin(leader_, "status").json)["health"], "ok");
+}
+
+TEST_P(RefusedAtTheLastMoment, ARefusalOfALaterEntryChangesNothing) {
+  broken_on = {1, 2, 3};
+  send(1, "bad", GetParam());
+  c_.run(10 * kMs);
+  send(2, "b", GetParam());
+  c_.run(10 * kMs);
+  const json args{{"name", GetParam()}, {"index", committed().value}};
+  for (uint64_t id = 1; id <= 3; ++id) c_.hold_apply(id);
+  ASSERT_TRUE(c_.admin(leader_, "service_refuse", args.dump()).status.is_ok());
+  broken_on.clear();
+  c_.run(3 * kNsPerSecond);
+  for (uint64_t id = 1; id <= 3; ++id) c_.hold_apply(id, false);
+  c_.run(3 * kNsPerSecond);
+  EXPECT_EQ(answers(1), once("bad;"));
+  EXPECT_EQ(answers(2), once("bad;b;"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Types, RefusedAtTheLastMoment, testing::Values("apart", "foreignapart"));
+
+}  // namespace
+}  // namespace raftcs::test::TEST_FILE

@@ -45,6 +45,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Member {{ $labels.member }} of {{ $labels.job }} is not heard by the leader.
+      - alert: RaftcsMembersCutOff
+        expr: >-
+          raftcs_member_unconnected_seconds > 60
+          unless on (job, member) raftcs_member_silent_seconds > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot connect to member {{ $labels.member }}; an election may fail."
       - alert: RaftcsServerDown
         expr: up{job=~".*raftcs.*"} == 0
         for: 2m

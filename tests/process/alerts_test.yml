@@ -144,3 +144,23 @@ tests:
           - exp_labels: {severity: warning, job: raftcs, member: '2'}
             exp_annotations:
               summary: The clock of member 2 of raftcs is 5m 0s off.
+
+  - name: two followers cannot connect to one another, and a third member is down
+    interval: 1m
+    input_series:
+      - series: 'raftcs_member_unconnected_seconds{job="raftcs", instance="2", member="3"}'
+        values: '0+60x5'
+      - series: 'raftcs_member_silent_seconds{job="raftcs", instance="1", member="3"}'
+        values: '0x5'
+      - series: 'raftcs_member_unconnected_seconds{job="raftcs", instance="2", member="4"}'
+        values: '0+60x5'
+      - series: 'raftcs_member_silent_seconds{job="raftcs", instance="1", member="4"}'
+        values: '0+60x5'
+    alert_rule_test:
+      - {eval_time: 1m, alertname: RaftcsMembersCutOff}
+      - eval_time: 3m
+        alertname: RaftcsMembersCutOff
+        exp_alerts:
+          - exp_labels: {severity: warning, job: raftcs, instance: '2', member: '3'}
+            exp_annotations:
+              summary: 2 cannot connect to member 3; an election may fail.

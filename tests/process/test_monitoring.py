@@ -89,6 +89,9 @@ class Monitoring(unittest.TestCase):
             cluster.servers[leader].says(f'member {first} is lost: not heard for ')
             silent = f'raftcs_member_silent_seconds{{member="{first}"}}'
             self.assertGreater(cluster.metric(leader, silent), 0)
+            unconnected = 'raftcs_member_unconnected_seconds{{member="{}"}}'.format
+            support.wait_until(lambda: cluster.metric(second, unconnected(first)) > 0, 'its loss')
+            self.assertEqual(cluster.metric(second, unconnected(leader)), 0)
             code, line = cluster.check()
             self.assertEqual(code, 1, line)
             self.assertRegex(line, f'^WARNING: .*member {first} is not heard')

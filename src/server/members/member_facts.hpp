@@ -16,6 +16,7 @@ struct MemberFacts {
   DurationNs silent_ns = 0;    // likewise; 0: it is heard
   int64_t clock_ahead_ms = 0;  // likewise; 0: as those of the others
   bool witness = false;
+  DurationNs unconnected_ns = 0;  // this node has no connection to it; 0: it has one
 };
 
 struct MembersFacts {

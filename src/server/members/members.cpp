@@ -33,12 +33,16 @@ Mono Members::next() const {
 MembersFacts Members::facts(Mono now) const {
   const raft::NodeStatus status = node_.raft.status();
   MembersFacts facts;
+  std::vector<net::UnconnectedPeer> unconnected;
+  if (node_.environment.unconnected_peers) unconnected = node_.environment.unconnected_peers();
   for (const raft::Member& m : node_.raft.membership().members) {
     MemberFacts member{
         m.id, m.role, m.client_address, 0, absences.silent_ns(m.id, now), clocks.ahead_ms(m.id)};
     for (const raft::PeerProgress& p : status.peers)
       if (p.id == m.id && !m.witness) member.lag = status.lag_of(p.match);
     member.witness = m.witness;
+    for (const net::UnconnectedPeer& peer : unconnected)
+      if (peer.id == m.id) member.unconnected_ns = std::max<DurationNs>(now - peer.since, 1);
     facts.members.push_back(std::move(member));
   }
   if (node_.leads()) facts.voters_to_spare = absences.voters_to_spare(now);

@@ -103,6 +103,10 @@ void write_members(Writer& w, const Facts& f) {
            "Since when the leader has not heard a member; 0: it is heard, and elsewhere.");
   for (const MemberFacts& m : f.members)
     w.sample(label("member", to_string(m.id)), seconds(m.silent_ns));
+  w.family("raftcs_member_unconnected_seconds", "gauge",
+           "Since when this server cannot connect to a member; 0: it has a connection.");
+  for (const MemberFacts& m : f.members)
+    w.sample(label("member", to_string(m.id)), seconds(m.unconnected_ns));
   w.family("raftcs_member_clock_offset_seconds", "gauge",
            "How far a member's time of day is ahead of the others'; 0: by less than 2 s, and "
            "where this one does not lead.");

@@ -11,6 +11,7 @@
 
 #include "common/payload.hpp"
 #include "raftcs/sql/line_input.hpp"
+#include "raftcs/sql/sql_output.hpp"
 #include "raftcs/sql/sql_script.hpp"
 #include "raftcs/sql/sql_transaction.hpp"
 #include "raftcs/sql/statements.hpp"
@@ -82,7 +83,7 @@ bool run_point_command(const Ask& ask, const std::string& line) {
 class SqlShell {
  public:
   SqlShell(const Context& context, SqlService& service)
-      : service_(service), runner_(context, service, true) {}
+      : context_(context), service_(service), runner_(context, service, true) {}
 
   std::string prompt() const {
     return service_.name() + (transaction_ ? "*" : "") + (typed_.empty() ? "> " : "...> ");
@@ -124,7 +125,10 @@ class SqlShell {
   }
 
   Json rows_of(const std::string& sql) {
-    return transaction_ ? run_in_transaction(sql).rows : service_.rows_of(sql);
+    if (!transaction_) return service_.rows_of(sql);
+    SqlResult all = in_transaction([&] { return transaction_->run(sql); });
+    while (!all.next.is_null()) all.append(next_part());
+    return std::move(all.rows);
   }
 
   // As in SQLite, a savepoint outside of a transaction begins it, and to release that one commits.
@@ -134,14 +138,25 @@ class SqlShell {
         statement.kind == StatementKind::kCommit || statement.kind == StatementKind::kRollback;
     if (!transaction_ && !controls) return runner_.run({statement});
     if (!transaction_) transaction_.emplace(service_);
-    const SqlResult result = run_in_transaction(statement.text);
-    if (!controls) runner_.print(result, After::kAsking);
+    SqlResult part = in_transaction([&] { return transaction_->run(statement.text); });
+    if (controls) return;
+    if (part.columns.empty()) return runner_.print(part, After::kAsking);
+    SqlOutput output(context_.output, part.columns);
+    write_out(output.add(part.rows));
+    while (!part.next.is_null()) {
+      part = next_part();
+      write_out(output.add(part.rows));
+    }
   }
 
-  SqlResult run_in_transaction(const std::string& sql) {
+  SqlResult next_part() {
+    return in_transaction([&] { return transaction_->next_part(); });
+  }
+
+  SqlResult in_transaction(const std::function<SqlResult()>& step) {
     const bool was_open = transaction_->is_open();
     try {
-      SqlResult result = transaction_->run(sql);
+      SqlResult result = step();
       if (!transaction_->is_open()) transaction_.reset();
       return result;
     } catch (const Failure& failure) {
@@ -154,6 +169,7 @@ class SqlShell {
     }
   }
 
+  const Context& context_;
   SqlService& service_;
   SqlRunner runner_;
   std::string typed_;

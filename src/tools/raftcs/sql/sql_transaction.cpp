@@ -67,25 +67,41 @@ SqlResult SqlTransaction::finish() {
   return result_of(packed);
 }
 
+// All that comes is shown.
+SqlResult SqlTransaction::seen(SqlResult part) {
+  rows_ += part.rows.size();
+  const uint32_t all = RAFTCS_SQL_SAW_END | RAFTCS_SQL_SAW_LAST_ID | RAFTCS_SQL_SAW_CHANGES;
+  expect_turn(
+      raftcs_sql_protocol_saw(protocol_.get(), result_, rows_, part.next.is_null() ? all : 0));
+  return part;
+}
+
+// The library keeps no such setting, so it is the first statement.
+void SqlTransaction::begin_with_last_id() {
+  const auto last_id = service_.settings().find(SqlService::kLastId);
+  if (last_id == service_.settings().end()) return;
+  try {
+    run(last_id->second);
+  } catch (const Failure&) {
+    if (is_open()) run("rollback");
+    throw;
+  }
+}
+
 SqlResult SqlTransaction::run(const std::string& sql) {
   const bool was_open = is_open();
   start(sql);
   SqlResult result = finish();
-  const uint64_t number = turn_.result;
-  const auto saw = [&](uint32_t flags) {
-    expect_turn(raftcs_sql_protocol_saw(protocol_.get(), number, result.rows.size(), flags));
-  };
-  while (!result.next.is_null()) {
-    saw(0);
-    expect_turn(raftcs_sql_protocol_more(protocol_.get(), number, &turn_));
-    result.append(finish());
-  }
-  saw(RAFTCS_SQL_SAW_END | RAFTCS_SQL_SAW_LAST_ID | RAFTCS_SQL_SAW_CHANGES);
-  // The library keeps no such setting, so it is the first statement.
-  const auto last_id = service_.settings().find(SqlService::kLastId);
-  if (!was_open && is_open() && last_id != service_.settings().end()) run(last_id->second);
+  result_ = turn_.result;
+  rows_ = 0;
+  if (!was_open && is_open()) begin_with_last_id();
   if (!is_open() && result.last_id != 0) service_.keep_last_id(result.last_id);
-  return result;
+  return was_open ? seen(std::move(result)) : result;
+}
+
+SqlResult SqlTransaction::next_part() {
+  expect_turn(raftcs_sql_protocol_more(protocol_.get(), result_, &turn_));
+  return seen(finish());
 }
 
 }  // namespace tools

@@ -17,15 +17,19 @@ class SqlTransaction {
 
   // A refused statement has no effect, and the transaction goes on if is_open().
   SqlResult run(const std::string& sql);
+  SqlResult next_part();  // of the last result. Requires: the last part has `next`
   bool is_open() const { return turn_.in_transaction != 0; }
 
  private:
   void start(const std::string& sql);
   SqlResult finish();
+  SqlResult seen(SqlResult part);
+  void begin_with_last_id();
 
   SqlService& service_;
   std::unique_ptr<raftcs_sql_protocol_t, void (*)(raftcs_sql_protocol_t*)> protocol_;
   raftcs_sql_turn_t turn_{};
+  uint64_t result_ = 0, rows_ = 0;  // the last one, and how much of it has come
 };
 
 }  // namespace tools

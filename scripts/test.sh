@@ -56,10 +56,13 @@ count() {
   passed=$((passed + tests - ${fails:-0} - idle))
 }
 
-configure() {  # configure PRESET CMAKE_OPTION...
+# configure PRESET CMAKE_OPTION...: with three times as many sources in a compilation as usual, which
+# takes more memory and less time.
+configure() {
   local preset=$1
   shift
-  cmake --preset "$preset" -DRAFTCS_WERROR=ON "$@" >"build/$preset.configure.log" 2>&1 ||
+  cmake --preset "$preset" -DRAFTCS_WERROR=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=24 "$@" \
+    >"build/$preset.configure.log" 2>&1 ||
     { cat "build/$preset.configure.log"; return 1; }
 }
 

@@ -18,7 +18,7 @@ namespace tools {
 
 namespace {
 
-constexpr int kLookAgainMs = 200;  // for an interrupt, and for the end of --for
+constexpr int kLookForNewsMs = 200;  // for an interrupt, and for the end of --for
 
 struct CloseDatabase {
   void operator()(raftcs_sql_t* db) const { raftcs_sql_close(db); }
@@ -155,7 +155,7 @@ int follow_tables(const Context& context, const std::string& service,
   raftcs_sql_open_client(like.client().handle(), service.c_str(), &made);
   const Database db(made);
   const Followed changes = begin_to_follow(db.get(), service, options);
-  raftcs_sql_busy_timeout(db.get(), kLookAgainMs);
+  raftcs_sql_busy_timeout(db.get(), kLookForNewsMs);
   const std::string what = options.tables.empty() ? "all tables" : join(options.tables, ", ");
   std::fprintf(stderr, "following %s\n", terminal_text(what).c_str());
   print_changes(context, service, db.get(), changes.get(), options);

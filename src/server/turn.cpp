@@ -25,6 +25,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   if (node_.can_take_part()) {
     roles_changed(now);  // before batches are proposed in a role that has ended
     sessions_.requests.tell_doubts();
+    aparts_.turn();
     sessions_.propose(now);
     begin_read_round(now);
     run_raft(now);

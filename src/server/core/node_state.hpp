@@ -146,7 +146,8 @@ struct NodeState {
   std::map<std::string, rsm::ServiceInfo, std::less<>> services;
   std::map<ServiceNum, FilesState> state_files;       // of this member's copies
   std::set<ServiceNum> differing;                     // copies that answered otherwise than the log
-  std::set<ServiceNum> catching_up;                   // copies that get on, and are behind
+  std::set<ServiceNum> catching_up;                   // copies that get on, with old work to do
+  std::set<ServiceNum> throttled;                     // copies whose saves lag behind
   std::set<std::string, std::less<>> first_services;  // of a new cluster: this leader makes them
   std::set<std::string, std::less<>> first_apart;     // likewise, and no session waits for these
   Mono first_apart_by;                                // nor does anybody else from then on

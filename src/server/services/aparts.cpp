@@ -32,6 +32,13 @@ std::pair<Index, uint32_t> place_of(const T& answers) {
   return {answers.entry, answers.part};
 }
 
+void set_in(std::set<ServiceNum>* services, ServiceNum service, bool is_in) {
+  if (is_in)
+    services->insert(service);
+  else
+    services->erase(service);
+}
+
 }  // namespace
 
 std::string Aparts::name_of(ServiceNum service) const {
@@ -58,6 +65,7 @@ PluginFile Aparts::file_of(const std::string& type) const {
 void Aparts::begin(const rsm::Beginning& from, Mono now) {
   Copy copy;
   copy.epoch = ++epoch_;
+  copy.throttle = Throttle(node_.options.bounds.changed_bytes);
   node_.differing.erase(from.service);
   copy.answered = from.answered;
   copy.given = copy.applied = from.at;
@@ -82,6 +90,7 @@ void Aparts::end(ServiceNum service) {
   node_.state_files.erase(service);
   node_.differing.erase(service);
   node_.catching_up.erase(service);
+  node_.throttled.erase(service);
   early.forget(service);
   node_.out.apart.push_back({service, ApplyBase{}});
   node_.out.apart_ended.push_back(service);
@@ -91,10 +100,15 @@ void Aparts::give(ServiceNum service, Copy& copy, std::vector<raft::Entry> work,
   if (work.empty()) return;
   if (copy.is_idle()) copy.worked_at = now;
   copy.given = work.back().index;
+  uint64_t bytes = 0;
   for (const raft::Entry& entry : work) {
     copy.to_do.emplace_back(entry.index, now);
-    copy.work_bytes += entry.payload.size();
+    bytes += entry.payload.size();
   }
+  copy.work_bytes += bytes;
+  copy.kept_bytes += bytes;
+  if (copy.saving && copy.has_files && copy.trouble.is_ok())
+    copy.throttle.given(bytes, copy.kept_bytes, now);
   copy.entries += work.size();
   node_.out.apart.push_back({service, ApplyEntries{std::move(work)}});
 }
@@ -171,6 +185,7 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
   if (it == copies_.end() || it->second.epoch != done.epoch) return;
   Copy& copy = it->second;
   if (done.applied > copy.applied || done.halted.is_ok()) copy.worked_at = now;
+  const bool got_on = done.applied > copy.applied && done.halted.is_ok();
   copy.applied = std::max(copy.applied, done.applied);
   while (!copy.to_do.empty() && copy.to_do.front().first <= copy.applied) copy.to_do.pop_front();
   copy.spent += done.took_ns;
@@ -181,8 +196,8 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
   copy.is_silent = false;
   copy.lacks_files = done.files_lost != files::Lost::no;
   copy.changed_bytes = done.files.changed_bytes;
-  if (copy.saving)
-    copy.throttle.worked(done.took_ns, copy.changed_bytes, node_.options.bounds.changed_bytes, now);
+  copy.has_files = done.files.bytes > 0;
+  if (copy.saving && got_on) copy.throttle.worked(done.took_ns, copy.changed_bytes, now);
   if (done.save) copy.pause_ns = done.took_ns;
   done.files.pause_ns = copy.pause_ns;
   node_.state_files[service] = done.files;
@@ -203,7 +218,8 @@ void Aparts::made(ServiceNum service, Copy& copy, rsm::Answers&& answers) {
     return copy.taken.pop_front();
   }
   if (answers.entry <= copy.answered) return;  // before this copy began
-  if (speaks(service, copy)) early.propose(answers);
+  copy.has_unsaid = copy.has_unsaid || !speaks(service, copy);
+  if (!copy.has_unsaid) early.propose(answers);
   copy.made.push_back(std::move(answers));
 }
 
@@ -213,16 +229,18 @@ bool Aparts::speaks(ServiceNum service, const Copy& copy) const {
          copy.refusals == 0;
 }
 
-void Aparts::propose_made(ServiceNum service, const Copy& copy) {
-  if (!speaks(service, copy)) return;
-  for (const rsm::Answers& answers : copy.made) proposals_.add(answers);
+// A leader may stop serving for a while, as when it waits for a plugin.
+void Aparts::turn() {
+  for (auto& [service, copy] : copies_)
+    if (copy.has_unsaid && speaks(service, copy)) {
+      for (const rsm::Answers& answers : copy.made) proposals_.add(answers);
+      copy.has_unsaid = false;
+    }
 }
 
 void Aparts::refused_in_vain(ServiceNum service) {
   const auto copy = copies_.find(service);
-  if (copy == copies_.end() || copy->second.refusals == 0) return;
-  --copy->second.refusals;
-  propose_made(service, copy->second);
+  if (copy != copies_.end() && copy->second.refusals > 0) --copy->second.refusals;
 }
 
 void Aparts::took(ServiceNum service, const rsm::AnswersTaken& taken) {
@@ -274,8 +292,9 @@ Status Aparts::check_backlog() const {
 void Aparts::began_serving() {
   for (auto& [service, copy] : copies_) {
     copy.refusals = 0;  // those of earlier terms are applied, or lost
-    propose_made(service, copy);
+    copy.has_unsaid = true;
   }
+  turn();
 }
 
 Status Aparts::refuse(const std::string& name, Index entry, bool force) {
@@ -348,6 +367,7 @@ void Aparts::not_saved(ServiceNum service, Copy& copy, const Status& why) {
                                          "' was not saved, and will be later: " + why.text());
   copy.work_bytes = copy.entries = 0;
   copy.saving = false;
+  copy.throttle.saved();
 }
 
 void Aparts::save_if_due(ServiceNum service, Copy& copy) {
@@ -357,6 +377,8 @@ void Aparts::save_if_due(ServiceNum service, Copy& copy) {
     copy.unnamed_bytes += std::exchange(copy.saving_bytes, 0);
     node_.out.apply.push_back(ApplyAdvance{service, copy.named.at, copy.named.base});
     copy.base.reset();
+    copy.kept_bytes -= std::exchange(copy.kept_saving_bytes, 0);
+    copy.throttle.saved();
     copy.work_bytes = copy.entries = 0;
     copy.saving = false;
   }
@@ -369,6 +391,7 @@ void Aparts::save_if_due(ServiceNum service, Copy& copy) {
   if (copy.saving || holds_saves_ || !copy.trouble.is_ok() || !is_due) return;
   copy.saving = true;
   copy.saving_bytes += copy.changed_bytes;
+  copy.kept_saving_bytes = copy.kept_bytes;
   const auto kept = kept_.find(service);
   // Of its files, what the node's next snapshot will name may not take the place of what the last
   // one names.
@@ -472,10 +495,8 @@ void Aparts::look(Mono now) {
   for (const auto& [service, copy] : copies_) {
     const bool works = !copy.to_do.empty() && copy.trouble.is_ok();
     const Mono behind_at = works ? copy.to_do.front().second + kBehindNs : Mono::never();
-    if (now >= behind_at || now < copy.throttle.until())
-      node_.catching_up.insert(service);
-    else
-      node_.catching_up.erase(service);
+    set_in(&node_.catching_up, service, now >= behind_at);
+    set_in(&node_.throttled, service, now < copy.throttle.until() && copy.trouble.is_ok());
     for (const Mono at : {behind_at, copy.throttle.until()})
       if (now < at) look_at_ = std::min(look_at_, at);
     if (works) look_at_ = std::min(look_at_, copy.worked_at + kNoSignNs);

@@ -31,6 +31,7 @@ class Aparts {
   void snapshot_written();
   bool wants_snapshot() const;  // much of state files waits to be merged
   void began_serving();
+  void turn();  // proposes the answers that had to wait
   // Queries go through the apply lane because their service may be given work there that they must
   // see. Where there is none, they go to their service at once.
   void ask_at_once();
@@ -77,6 +78,8 @@ class Aparts {
     std::deque<rsm::AnswersTaken> taken;  // that are not made here yet
     uint64_t work_bytes = 0;              // since its base
     uint64_t entries = 0;                 // likewise
+    uint64_t kept_bytes = 0;              // of all work that the node keeps for it ...
+    uint64_t kept_saving_bytes = 0;       // ... and of that before the save under way
     State named;                          // where it would begin
     Index durable;                        // a snapshot on the disk has this state's name
     uint64_t changed_bytes = 0;           // of its files ...
@@ -92,11 +95,13 @@ class Aparts {
     bool is_silent = false;     // or that a call has not come back
     bool begins_again = false;  // soon: what it has done counts no more
     uint64_t refusals = 0;      // proposed and not applied: it may have to forget commands
+    bool has_unsaid = false;    // some of `made` is not proposed
     bool is_own_type = false;   // one that comes with a release
     Mono worked_at;
     std::deque<std::pair<Index, Mono>> to_do;  // its work: each entry, and since when
     DurationNs spent = 0;
     DurationNs pause_ns = 0;  // of its commands, when its last save began
+    bool has_files = false;
     Throttle throttle;
     uint64_t plugin_mark = 0;  // 0: its answers were compared, or it has none
     bool is_idle() const { return applied >= given; }
@@ -108,7 +113,6 @@ class Aparts {
   void took(ServiceNum service, const rsm::AnswersTaken& taken);
   void made(ServiceNum service, Copy& copy, rsm::Answers&& answers);
   bool speaks(ServiceNum service, const Copy& copy) const;
-  void propose_made(ServiceNum service, const Copy& copy);
   void refused_in_vain(ServiceNum service);
   void compare(ServiceNum service, Copy& copy, const rsm::Answers& made,
                const rsm::AnswersTaken& taken);

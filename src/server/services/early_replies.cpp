@@ -61,7 +61,7 @@ void EarlyReplies::taken(const rsm::AnswersTaken& taken) {
 // Leaders of the releases before this level refuse any command that has no answer in the log.
 bool EarlyReplies::may_send(const Open& open) const {
   return !open.askers.empty() && open.replies.size() == open.askers.size() && node_.serving() &&
-         node_.cluster_level >= rsm::kLevelWitness && open.entry.term == node_.raft.term() &&
+         node_.cluster_level >= rsm::kLevelEarly && open.entry.term == node_.raft.term() &&
          !proposals_.are_held_up() && proposals_.last_time() - open.entry.time < kEarlyNs;
 }
 
@@ -91,7 +91,7 @@ void EarlyReplies::drop_sent(std::vector<rsm::Reply>* replies) const {
 
 bool EarlyReplies::may_have_left(ServiceNum service, Index entry) const {
   const auto found = services_.find(service);
-  if (found == services_.end() || node_.cluster_level < rsm::kLevelWitness) return false;
+  if (found == services_.end() || node_.cluster_level < rsm::kLevelEarly) return false;
   const auto& [sent, waiting] = found->second;
   if (find_entry(sent, entry) != sent.end()) return true;
   const auto open = find_entry(waiting, entry);

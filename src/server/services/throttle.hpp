@@ -1,9 +1,9 @@
-// throttle.hpp: commands wait when they change state files faster than these are saved.
+// throttle.hpp: commands wait when they come faster than state files are saved.
 //
-// While one layer of changed pages is saved and merged, the next one grows. If it grows faster,
-// each layer is larger than the one before, and so are the space on the disk and the time of a
-// restart. So from twice the size at which a layer is due, new commands wait after each piece of
-// work, the longer the larger it is. No command waits for the whole save.
+// While one layer of changed pages is saved and merged, the next one grows, and the node keeps the
+// commands since the last save in memory and in its snapshots. If these grow faster, each save
+// takes longer than the one before. So new commands wait after each piece of work, the longer the
+// more there is. Sessions that seldom write do not (sessions/requests.cpp).
 #pragma once
 
 #include <algorithm>
@@ -13,21 +13,38 @@
 
 namespace raftcs::server {
 
+// For the time in which a save is under way.
 class Throttle {
  public:
-  // The service has worked so long, and its last save is not done.
-  void worked(DurationNs took_ns, uint64_t changed_bytes, uint64_t due_bytes, Mono now) {
-    const double excess = static_cast<double>(changed_bytes) / static_cast<double>(due_bytes) - 2;
-    if (excess <= 0) return;
-    const double wait_ns = std::min<double>(kSlope * excess * static_cast<double>(took_ns), kMaxNs);
-    until_ = std::min(std::max(until_, now) + static_cast<DurationNs>(wait_ns), now + kMaxNs);
+  // `due_bytes`: of changed pages, from which on a save is due.
+  explicit Throttle(uint64_t due_bytes = 1) : due_bytes_(static_cast<double>(due_bytes)) {}
+
+  // The service has worked so long. Nobody waits up to twice `due_bytes`.
+  void worked(DurationNs took_ns, uint64_t changed_bytes, Mono now) {
+    const double excess = static_cast<double>(changed_bytes) / due_bytes_ - 2;
+    if (excess > 0) wait(kSlope * excess * static_cast<double>(took_ns), now);
   }
+  // It was given so many bytes of commands. Nobody waits while a quarter of `due_bytes` is kept. At
+  // twice that, as much again may come in a second; at three times, a quarter of it.
+  void given(uint64_t bytes, uint64_t kept_bytes, Mono now) {
+    const double free_bytes = due_bytes_ / 4;
+    const double excess = static_cast<double>(kept_bytes) / free_bytes - 1;
+    if (excess > 0)
+      wait(excess * excess * static_cast<double>(bytes) / free_bytes * kNsPerSecond, now);
+  }
+  void saved() { until_ = Mono(); }
   Mono until() const { return until_; }
 
  private:
   static constexpr double kSlope = 4;  // times the work, for each `due_bytes` more
-  static constexpr DurationNs kMaxNs = kNsPerSecond;
+  static constexpr DurationNs kMaxNs = 5 * kNsPerSecond;
 
+  void wait(double time_ns, Mono now) {
+    const auto more_ns = static_cast<DurationNs>(std::min<double>(time_ns, kMaxNs));
+    until_ = std::min(std::max(until_, now) + more_ns, now + kMaxNs);
+  }
+
+  double due_bytes_;
   Mono until_;
 };
 

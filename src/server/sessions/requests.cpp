@@ -13,6 +13,9 @@ namespace raftcs::server {
 namespace {
 
 constexpr size_t kServicesToldMax = 10;
+// A session that writes no more often is not throttled. Else it would rarely get in beside a bulk
+// load, as those who are refused do not queue.
+constexpr DurationNs kSeldomNs = kNsPerSecond;
 
 constexpr const char* kNoSpaceText =
     "the disks of the cluster are nearly full: commands are refused until there is space, queries "
@@ -74,6 +77,8 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   const bool is_new = m.id > s.highest_request;  // else it is let through: its answer is there
   // The log may come to take such a service for one that stands, and refuse the command for good.
   if (is_new && node_.catching_up.contains(num)) return not_now({Verdict::accepted, kRetrySoonMs});
+  if (is_new && node_.throttled.contains(num) && now - s.last_command < kSeldomNs)
+    return not_now({Verdict::accepted, kRetrySoonMs});
   if (is_new && !node_.majority_has_space(now)) {
     ++node_.counters.no_space;
     return refuse(RAFTCS_ERR_NO_SPACE, 0, kNoSpaceText);
@@ -83,7 +88,7 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   if (!admitted.accepted()) return not_now(admitted);
   s.order.accepted(m.id);
   ++s.inflight;
-  s.last_logged = now;
+  s.last_logged = s.last_command = now;
   if (name == nullptr)
     proposals_.add_command(s.num, m, num);
   else

@@ -52,6 +52,7 @@ struct Session {
 
   Mono last_heard;     // by this leader, in this leadership
   Mono last_logged;    // when this leader last proposed anything for it
+  Mono last_command;   // when this leader last let one in
   bool heard = false;  // since the last touch
 
   bool connected = true;        // as the log says

@@ -135,6 +135,31 @@ TEST(Aparts, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
   EXPECT_TRUE(aparts.wants_snapshot());
 }
 
+// Later answers would not count without it, so the service stood until another member led.
+TEST(Aparts, WhatWasAnsweredWhileTheLeaderWaitedForAPluginIsProposedAfterwards) {
+  server::Part part;
+  part.lead();
+  part.node.view.term = part.node.raft.term();
+  part.node.view.leader_ready = true;
+  server::Admission admission{{}};
+  server::Proposals proposals(part.node, admission);
+  server::Aparts aparts(part.node, proposals);
+  const ServiceNum apart(2);
+  server::ApplyDone given, done;
+  given.output.work.push_back({apart, {}});
+  given.output.work.back().entry.index = done.applied = Index(2);
+  aparts.applied(given, part.now);
+  part.node.set(server::Trouble::halted, {RAFTCS_ERR_NOT_FOUND, "no plugin"});
+  done.epoch = 1;
+  done.answers.emplace_back().entry = Index(2);
+  aparts.worked(apart, done, part.now);
+  aparts.turn();
+  EXPECT_TRUE(proposals.empty());
+  part.node.set(server::Trouble::halted);
+  aparts.turn();
+  EXPECT_FALSE(proposals.empty());
+}
+
 // The apply lane would only hand them on.
 TEST(Aparts, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
   server::Part part;
@@ -216,6 +241,34 @@ TEST_F(ApartsTest, OneThatStandsForLongSaysSoToItsClients) {  // kStandsAfterNs
   c_.run(3 * kNsPerSecond);
   ask(3, "c");
   EXPECT_EQ(answer(3), "bad;c;");
+}
+
+TEST_F(ApartsTest, OnlyBusySessionsWaitForASaveThatLags) {  // kSeldomNs
+  ask(1, "a");
+  const json services = json::parse(c_.admin(leader_, "services").json);
+  const auto apart = std::find_if(services.begin(), services.end(),
+                                  [](const json& each) { return each["name"] == "apart"; });
+  uint64_t applied = 1000;
+  const auto ask_while_it_lags = [&](uint64_t id, const std::string& note) {
+    for (int i = 0; i < 2; ++i) {  // the first one begins the save
+      server::ApplyDone done;
+      done.epoch = 1;
+      done.applied = Index(++applied);
+      done.took_ns = kNsPerSecond;
+      done.files.changed_bytes = UINT64_MAX / 2;
+      c_.node(leader_).apart_done(ServiceNum((*apart)["number"].get<uint32_t>()), std::move(done),
+                                  c_.now());
+    }
+    client_->clear();
+    ask(id, note);
+    return answer(id);
+  };
+  const std::string busy = "status " + std::to_string(RAFTCS_ERR_BUSY);
+  c_.run(900 * kMs);
+  EXPECT_EQ(ask_while_it_lags(2, "b"), busy);
+  c_.run(10 * kMs);
+  EXPECT_EQ(ask_while_it_lags(2, "b"), "a;b;");
+  EXPECT_EQ(ask_while_it_lags(3, "c"), busy);
 }
 
 class SlowApartsTest : public ApartsTest {

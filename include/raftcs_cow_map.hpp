@@ -26,55 +26,6 @@ namespace raftcs_sm {
 
 namespace detail {
 
-// Bytes as a number that is as large as they sort.
-template <class Number>
-uint64_t sortable(const char* text) {
-  Number number;
-  std::memcpy(&number, text, sizeof number);
-#if __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__
-  return sizeof number == 8 ? __builtin_bswap64(number)
-                            : __builtin_bswap32(static_cast<uint32_t>(number));
-#else
-  return number;
-#endif
-}
-
-// a < b. Keys are short and a search compares many, so a call of memcmp would cost more than the
-// bytes. What is left at the end is read with some that were equal before.
-inline bool sorts_before(std::string_view a, std::string_view b) {
-  const size_t both = std::min(a.size(), b.size());
-  const char *x = a.data(), *y = b.data();
-  uint64_t p = 0, q = 0;
-  if (both >= 8) {
-    for (size_t at = 0; at + 8 < both && p == q; at += 8) {
-      p = sortable<uint64_t>(x + at);
-      q = sortable<uint64_t>(y + at);
-    }
-    if (p != q) return p < q;
-    p = sortable<uint64_t>(x + both - 8);
-    q = sortable<uint64_t>(y + both - 8);
-  } else if (both >= 4) {
-    p = sortable<uint32_t>(x) << 32 | sortable<uint32_t>(x + both - 4);
-    q = sortable<uint32_t>(y) << 32 | sortable<uint32_t>(y + both - 4);
-  } else {
-    for (size_t at = 0; at < both; ++at) {
-      p = p << 8 | static_cast<uint8_t>(x[at]);
-      q = q << 8 | static_cast<uint8_t>(y[at]);
-    }
-  }
-  return p != q ? p < q : a.size() < b.size();
-}
-// Other types have an order of their own, also where they can become texts.
-template <class T>
-constexpr bool is_text = std::is_same_v<T, std::string> || std::is_same_v<T, std::string_view>;
-template <class A, class B>
-bool is_less(const A& a, const B& b) {
-  if constexpr (is_text<A> && is_text<B>)
-    return sorts_before(a, b);
-  else
-    return a < b;
-}
-
 // A search would wait for one cache line after the other. Asked for at once they come together.
 template <class T>
 void prefetch(const T& all) {
@@ -84,6 +35,143 @@ void prefetch(const T& all) {
       __builtin_prefetch(reinterpret_cast<const char*>(&all) + at);
   }
 }
+
+// Other types have an order of their own, also where they can become texts.
+template <class T>
+constexpr bool is_text = std::is_same_v<T, std::string> || std::is_same_v<T, std::string_view>;
+
+// Where a key is among others, or where it would be.
+struct Place {
+  size_t at;
+  bool is_there;
+};
+
+// Searches the sorted keys of a node, which are key_at(0) to key_at(count - 1). The node tells it
+// of each change of them.
+template <class Key, size_t kMax, bool = is_text<Key>>
+class Finder {
+ public:
+  template <class K, class KeyAt>
+  Place find(const K& key, size_t count, KeyAt key_at) const {
+    size_t low = 0;
+    for (size_t high = count; low < high;) {
+      const size_t middle = (low + high) / 2;
+      if (key_at(middle) < key)
+        low = middle + 1;
+      else
+        high = middle;
+    }
+    return {low, low < count && !(key < key_at(low))};
+  }
+  template <class KeyAt>
+  void changed(size_t /*count*/, KeyAt) {}
+  template <class KeyAt>
+  void inserted(size_t /*at*/, size_t /*count*/, KeyAt) {}
+  void erased(size_t /*at*/) {}
+};
+
+// To compare texts takes long, and long ones are elsewhere in memory. So it keeps a number for
+// each: its word of eight bytes at the first place where those of the node are not all equal. Only
+// texts that have the same word there are compared.
+template <class Key, size_t kMax>
+class Finder<Key, kMax, true> {
+ public:
+  Finder() { words_.fill(kNone); }
+
+  template <class K, class KeyAt>
+  Place find(const K& key, size_t count, KeyAt key_at) const {
+    if constexpr (is_text<K>)
+      return find_text(key, count, key_at);
+    else
+      return Finder<Key, kMax, false>().find(key, count, key_at);
+  }
+  template <class KeyAt>
+  void changed(size_t count, KeyAt key_at) {
+    equal_ = count == 0 ? 0 : equal_bytes(key_at(0), key_at(count - 1));
+    for (size_t i = 0; i < words_.size(); ++i) words_[i] = i < count ? word_of(key_at(i)) : kNone;
+  }
+  template <class KeyAt>
+  void inserted(size_t at, size_t count, KeyAt key_at) {
+    if (equal_bytes(key_at(0), key_at(count - 1)) != equal_) return changed(count, key_at);
+    std::copy_backward(words_.begin() + at, words_.end() - 1, words_.end());
+    words_[at] = word_of(key_at(at));
+  }
+  void erased(size_t at) {
+    std::copy(words_.begin() + at + 1, words_.end(), words_.begin() + at);
+    words_.back() = kNone;
+  }
+
+ private:
+  static constexpr uint64_t kNone = UINT64_MAX;  // behind the last one
+
+  template <class KeyAt>
+  Place find_text(std::string_view key, size_t count, KeyAt key_at) const {
+    if (equal_ != 0) {
+      if (count == 0) return {0, false};
+      if (equal_bytes(key, key_at(0)) < equal_) return {key < key_at(0) ? 0 : count, false};
+    }
+    const uint64_t word = word_of(key);
+    const size_t at = first_not_below<kMax>(word, 0);
+    if (at == count || words_[at] != word) return {at, false};
+    if (key.size() <= equal_ + 8 && key.size() == key_at(at).size()) return {at, true};
+    return compare_texts(key, at, count, key_at);
+  }
+  // Among so many from `at` on. The steps are the same for each word: there is no jump to guess.
+  template <size_t kCount>
+  size_t first_not_below(uint64_t word, size_t at) const {
+    constexpr size_t kHalf = kCount / 2;
+    const size_t is_below = words_[at + kHalf] < word ? 1 : 0;
+    if constexpr (kCount == 1)
+      return at + is_below;
+    else
+      return first_not_below<kCount - kHalf>(word, at + (kHalf & -is_below));
+  }
+  // Those that have the word of the one at `low`.
+  template <class KeyAt>
+  [[gnu::noinline]] Place compare_texts(std::string_view key, size_t low, size_t count,
+                                        KeyAt key_at) const {
+    size_t high = low + 1;
+    while (high < count && words_[high] == words_[low]) ++high;
+    while (low < high) {
+      const size_t middle = (low + high) / 2;
+      const int order = key.compare(key_at(middle));
+      if (order == 0) return {middle, true};
+      if (order > 0)
+        low = middle + 1;
+      else
+        high = middle;
+    }
+    return {low, false};
+  }
+
+  // At their beginning, in whole words.
+  static size_t equal_bytes(std::string_view a, std::string_view b) {
+    const size_t both = std::min(a.size(), b.size());
+    size_t at = 0;
+    while (at + 8 <= both && std::memcmp(a.data() + at, b.data() + at, 8) == 0) at += 8;
+    return at;
+  }
+  // With zeros behind the end. Requires: the text has equal_ bytes at least.
+  uint64_t word_of(std::string_view text) const {
+    const char* from = text.data() + equal_;
+    const size_t size = text.size() - equal_;
+    if (size >= 8) return sortable(from) << 32 | sortable(from + 4);
+    if (size >= 4) return sortable(from) << 32 | sortable(from + size - 4) << (64 - 8 * size);
+    uint64_t word = 0;
+    for (size_t i = 0; i < size; ++i)
+      word |= uint64_t{static_cast<uint8_t>(from[i])} << (56 - 8 * i);
+    return word;
+  }
+  // Four bytes as a number that is as large as they sort.
+  static uint64_t sortable(const char* bytes) {
+    uint32_t number = 0;
+    std::memcpy(&number, bytes, sizeof number);
+    return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? __builtin_bswap32(number) : number;
+  }
+
+  size_t equal_ = 0;  // bytes that all begin with
+  std::array<uint64_t, kMax> words_;
+};
 
 }  // namespace detail
 
@@ -114,8 +202,8 @@ class CowMap {
     if (node == nullptr) return nullptr;
     while (!node->is_leaf) node = as_inner(*node).children[child_of(as_inner(*node), key)].get();
     const Leaf& leaf = as_leaf(*node);
-    const size_t at = place_of(leaf, key);
-    return is_at(leaf, at, key) ? &leaf.entries[at].value : nullptr;
+    const auto [at, is_there] = place_of(leaf, key);
+    return is_there ? &leaf.entries[at].value : nullptr;
   }
   template <class K>
   const Value& at(const K& key) const {
@@ -128,7 +216,7 @@ class CowMap {
     Iterator it;
     if (root_.get() == nullptr) return it;
     it.descend(*root_.get(), [&](const Inner& inner) { return child_of(inner, key); });
-    it.at_ = place_of(*it.leaf_, key);
+    it.at_ = place_of(*it.leaf_, key).at;
     if (it.at_ == it.leaf_->count) it.next_leaf();
     return it;
   }
@@ -155,11 +243,10 @@ class CowMap {
       Node& node = own(*ref);
       if (node.is_leaf) {
         Leaf& leaf = as_leaf(node);
-        const size_t at = place_of(leaf, key);
-        if (is_at(leaf, at, key)) return leaf.entries[at].value;
+        const auto [at, is_there] = place_of(leaf, key);
+        if (is_there) return leaf.entries[at].value;
         if (leaf.count < kLeafMax) {
-          open_gap(leaf.entries, leaf.count++, at);
-          leaf.entries[at] = {Key(key), Value()};
+          insert(leaf, at, Key(key));
           ++size_;
           return leaf.entries[at].value;
         }
@@ -234,13 +321,21 @@ class CowMap {
 
   struct Leaf : Node {
     Leaf() : Node(true) {}
+    auto keys() const {
+      return [this](size_t at) -> const Key& { return entries[at].key; };
+    }
+    detail::Finder<Key, kLeafMax> finder;
     std::array<Entry, kLeafMax> entries;
   };
-  // Child n has the keys from `from[n]` on; the first one also all below.
+  // Child n has the keys from `from[n]` on; the first one also all below, so from[0] is not read.
   struct Inner : Node {
     Inner() : Node(false) {}
-    std::array<Key, kWidth> from;
+    auto keys() const {
+      return [this](size_t at) -> const Key& { return from[at + 1]; };
+    }
+    detail::Finder<Key, kWidth - 1> finder;
     std::array<Ref, kWidth> children;
+    std::array<Key, kWidth> from;
   };
 
   static Leaf& as_leaf(Node& node) { return static_cast<Leaf&>(node); }
@@ -249,23 +344,26 @@ class CowMap {
   static const Inner& as_inner(const Node& node) { return static_cast<const Inner&>(node); }
 
   template <class K>
-  static size_t place_of(const Leaf& leaf, const K& key) {
-    detail::prefetch(leaf.entries);
-    const auto begin = leaf.entries.begin();
-    const auto before = [&](const Entry& e) { return detail::is_less(e.key, key); };
-    return static_cast<size_t>(std::partition_point(begin, begin + leaf.count, before) - begin);
-  }
-  template <class K>
-  static bool is_at(const Leaf& leaf, size_t at, const K& key) {
-    return at < leaf.count && !detail::is_less(key, leaf.entries[at].key);
+  static detail::Place place_of(const Leaf& leaf, const K& key) {
+    detail::prefetch(leaf);
+    return leaf.finder.find(key, leaf.count, leaf.keys());
   }
   template <class K>
   static size_t child_of(const Inner& inner, const K& key) {
-    detail::prefetch(inner);
-    const auto second = inner.from.begin() + 1;
-    const auto reached = [&](const Key& from) { return !detail::is_less(key, from); };
-    return static_cast<size_t>(
-        std::partition_point(second, inner.from.begin() + inner.count, reached) - second);
+    if constexpr (detail::is_text<Key>) {
+      detail::prefetch(inner.finder);
+      detail::prefetch(inner.children);
+    } else {
+      detail::prefetch(inner);
+    }
+    const auto [at, is_there] = inner.finder.find(key, inner.count - 1, inner.keys());
+    return is_there ? at + 1 : at;
+  }
+  static void keys_changed(Node& node) {
+    if (node.is_leaf)
+      as_leaf(node).finder.changed(node.count, as_leaf(node).keys());
+    else if (node.count > 0)
+      as_inner(node).finder.changed(node.count - 1, as_inner(node).keys());
   }
 
   // The node as one that only this map refers to. Requires: what holds `ref` is so.
@@ -293,8 +391,13 @@ class CowMap {
     std::move(from.begin() + begin, from.begin() + end, to.begin() + at);
   }
 
+  [[gnu::noinline]] static void insert(Leaf& leaf, size_t at, Key key) {
+    open_gap(leaf.entries, leaf.count++, at);
+    leaf.entries[at] = {std::move(key), Value()};
+    leaf.finder.inserted(at, leaf.count, leaf.keys());
+  }
   // Moves all but the first `kept` elements of a child into a new one behind it.
-  static void split(Inner& above, size_t child, uint32_t kept) {
+  [[gnu::noinline]] static void split(Inner& above, size_t child, uint32_t kept) {
     Node& low = *above.children[child].get();
     open_gap(above.from, above.count, child + 1);
     open_gap(above.children, above.count, child + 1);
@@ -313,6 +416,9 @@ class CowMap {
     above.children[child + 1] = Ref(high);
     high->count = low.count - kept;
     low.count = kept;
+    keys_changed(low);
+    keys_changed(*high);
+    above.finder.inserted(child, above.count - 1, above.keys());
   }
 
   // Requires: the key is there. Leaves no empty node but `ref` itself.
@@ -320,8 +426,10 @@ class CowMap {
   static void erase_below(Ref& ref, const K& key) {
     Node& node = own(ref);
     if (node.is_leaf) {
-      close_gap(as_leaf(node).entries, node.count, place_of(as_leaf(node), key));
-      --node.count;
+      Leaf& leaf = as_leaf(node);
+      const size_t at = place_of(leaf, key).at;
+      close_gap(leaf.entries, leaf.count--, at);
+      leaf.finder.erased(at);
       return;
     }
     Inner& inner = as_inner(node);
@@ -341,6 +449,7 @@ class CowMap {
     close_gap(inner.from, inner.count, child);
     close_gap(inner.children, inner.count, child);
     --inner.count;
+    keys_changed(inner);
   }
   // Moves what is in the child behind `child` to it.
   static void join(Inner& above, size_t child) {
@@ -355,6 +464,7 @@ class CowMap {
     }
     low.count += high.count;
     high.count = 0;
+    keys_changed(low);
     drop_child(above, child + 1);
   }
 

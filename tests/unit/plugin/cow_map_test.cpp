@@ -64,9 +64,55 @@ TEST(CowMap, TextsAreInTheOrderOfTheirBytes) {
     const std::string a = text(), b = random() % 2 == 0
                                           ? text()
                                           : a.substr(0, random() % (a.size() + 1)) + text();
-    ASSERT_EQ(detail::is_less(a, b), a < b);
-    ASSERT_EQ(detail::is_less(std::string_view(b), a), b < a);
+    Map map;
+    map[a] = 1;
+    map[std::string_view(b)] = 2;
+    ASSERT_EQ(map.size(), a == b ? 1u : 2u);
+    ASSERT_EQ(map.begin()->key, std::min(a, b));
   }
+}
+
+// Nodes whose keys begin alike for some words or none, end within a word, or have zeros where
+// others end; and keys that are looked for in a node though they begin otherwise.
+TEST(CowMap, FindsTextsHoweverMuchOfThemIsEqual) {
+  for (uint64_t seed = 1; seed <= 30; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937_64 random(seed);
+    const auto text = [&random](size_t size) {
+      std::string bytes(size, '\0');
+      for (char& each : bytes) each = "\0a\xff\xff"[random() % 4];
+      return bytes;
+    };
+    const std::string stems[] = {text(8), text(17), text(30), std::string(30, '\xff')};
+    const auto key = [&] {
+      const std::string& stem = stems[random() % 4];
+      const size_t size = random() % 4 == 0 ? random() % 31 : stem.size();
+      return stem.substr(0, size) + text(random() % 6);
+    };
+    Map map;
+    Model model;
+    for (uint64_t step = 0; step < 2000; ++step) {
+      const std::string changed = key();
+      const auto next = model.lower_bound(changed);
+      if (next != model.end() && random() % 4 < (step < 1200 ? 1u : 3u)) {
+        ASSERT_TRUE(map.erase(next->first));
+        model.erase(next);
+      } else {
+        map[changed] = model[changed] = step;
+      }
+      ASSERT_NO_FATAL_FAILURE(expect_found(map, model, changed));
+      ASSERT_NO_FATAL_FAILURE(expect_found(map, model, key()));
+    }
+    expect_equal(map, model);
+  }
+}
+
+TEST(CowMap, TextsMayBeGivenAsLiterals) {
+  Map map;
+  for (const char* key : {"b", "a", "c"}) map[key] = 1;
+  EXPECT_NE(map.find(std::string_view("a")), nullptr);
+  EXPECT_NE(map.find("c"), nullptr);
+  EXPECT_EQ(map.find("d"), nullptr);
 }
 
 struct Backwards {

@@ -22,8 +22,11 @@ inline uint64_t add_to_hash(uint64_t h, std::string_view s) {
     h ^= h >> 32;
     at += 8;
   };
-  while (end - at >= 32) add_word(), add_word(), add_word(), add_word();
-  while (end - at >= 8) add_word();
+  for (size_t n = s.size() / 64; n > 0; --n) {
+#pragma GCC unroll 8
+    for (int i = 0; i < 8; ++i) add_word();
+  }
+  for (size_t n = s.size() % 64 / 8; n > 0; --n) add_word();
   for (; at != end; ++at) h = (h ^ static_cast<uint8_t>(*at)) * 0x100000001b3ull;
   return h;
 }

@@ -17,7 +17,8 @@ namespace msgpack_lite {
 class Reader {
  public:
   // With `floats` a whole number may also be written as one, as JavaScript writes large ones.
-  explicit Reader(std::string_view bytes, bool floats = false) : in_(bytes), floats_(floats) {}
+  explicit Reader(std::string_view bytes, bool floats = false)
+      : at_(bytes.data()), end_(at_ + bytes.size()), floats_(floats) {}
 
   // The number of elements that follow.
   uint32_t array() {
@@ -30,9 +31,9 @@ class Reader {
   std::string_view bytes() {
     const uint8_t t = byte();
     if ((t & 0xe0) == 0xa0) return take(t & 0x1f);
-    if (t == 0xd9 || t == 0xc4) return take(big(1));
-    if (t == 0xda || t == 0xc5) return take(big(2));
-    if (t == 0xdb || t == 0xc6) return take(big(4));
+    if (t == 0xc4 || t == 0xd9) return take(big(1));
+    if (t == 0xc5 || t == 0xda) return take(big(2));
+    if (t == 0xc6 || t == 0xdb) return take(big(4));
     fail();
     return {};
   }
@@ -67,13 +68,13 @@ class Reader {
   }
   // True, and past it, if nil comes next.
   bool nil() {
-    if (in_.empty() || static_cast<uint8_t>(in_[0]) != 0xc0) return false;
-    in_.remove_prefix(1);
+    if (at_ == end_ || static_cast<uint8_t>(*at_) != 0xc0) return false;
+    ++at_;
     return true;
   }
 
   bool failed() const { return failed_; }
-  bool done() const { return !failed_ && in_.empty(); }
+  bool done() const { return !failed_ && at_ == end_; }
   void refuse() { fail(); }  // what was read has no meaning here
 
  private:
@@ -84,36 +85,30 @@ class Reader {
   }
   uint32_t fail() {
     failed_ = true;
-    in_ = {};
+    at_ = end_;
     return 0;
   }
+  size_t left() const { return static_cast<size_t>(end_ - at_); }
   uint8_t byte() {
-    if (in_.empty()) {
-      fail();
-      return 0xc1;  // never used by MessagePack
-    }
-    const auto b = static_cast<uint8_t>(in_[0]);
-    in_.remove_prefix(1);
-    return b;
+    if (at_ != end_) return static_cast<uint8_t>(*at_++);
+    fail();
+    return 0xc1;  // never used by MessagePack
   }
   uint64_t big(unsigned n) {
-    if (in_.size() < n) return fail();
+    if (left() < n) return fail();
     uint64_t v = 0;
-    for (unsigned i = 0; i < n; ++i) v = v << 8 | static_cast<uint8_t>(in_[i]);
-    in_.remove_prefix(n);
+    for (unsigned i = 0; i < n; ++i) v = v << 8 | static_cast<uint8_t>(at_[i]);
+    at_ += n;
     return v;
   }
   std::string_view take(uint64_t n) {
-    if (failed_ || n > in_.size()) {
-      fail();
-      return {};
-    }
-    const std::string_view s = in_.substr(0, n);
-    in_.remove_prefix(n);
-    return s;
+    if (n > left()) n = fail();
+    at_ += n;
+    return {at_ - n, n};
   }
 
-  std::string_view in_;
+  const char* at_;
+  const char* end_;
   bool floats_;
   bool failed_ = false;
 };

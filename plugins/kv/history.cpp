@@ -40,13 +40,13 @@ bool is_present(const Values& values, const Change& change) {
 
 }  // namespace
 
-void History::add(std::string_view key, ValuePtr value, uint64_t version) {
+void History::add(std::string_view key, const ValuePtr& value, uint64_t version) {
   const uint64_t number = last_.first == version ? last_.second + 1 : 0;
-  append({{version, number}, std::string(key), std::move(value)});
+  append({version, number}, key, value);
   while (bytes_ > kRememberedBytesMax) forget_oldest();
 }
 
-void History::append(Change change) {
+void History::append(Place place, std::string_view key, const ValuePtr& value) {
   if (blocks_.empty() || is_last_shared_ || blocks_.back()->size() == kBlockChangesMax ||
       bytes_in_last_ > kBlockBytesMax) {
     blocks_.push_back(std::make_shared<Block>());
@@ -54,12 +54,13 @@ void History::append(Change change) {
     is_last_shared_ = false;
     bytes_in_last_ = 0;
   }
-  bytes_ += size_of(change);
-  bytes_in_last_ += size_of(change);
+  const Change& change = blocks_.back()->emplace_back(place, key, value);
+  const size_t size = size_of(change);
+  bytes_ += size;
+  bytes_in_last_ += size;
   digest_ ^= hash(change);
-  last_ = change.place;
+  last_ = place;
   ++count_;
-  blocks_.back()->push_back(std::move(change));
 }
 
 void History::forget_oldest() {
@@ -115,7 +116,7 @@ void History::read(const Store& store, raftcs_sm::Reader& in) {
     }
     if (place <= last_ || kind > kPresent || (kind == kPresent && !change.value))
       throw raftcs_sm::Error(RAFTCS_ERR_CORRUPT, "the changes that are remembered make no sense");
-    append(std::move(change));
+    append(place, change.key, change.value);
   }
 }
 

@@ -23,6 +23,7 @@ namespace kv {
 using Place = std::pair<uint64_t, uint64_t>;
 
 struct Change {
+  Change(Place at, std::string_view of, ValuePtr to) : place(at), key(of), value(std::move(to)) {}
   Place place;
   std::string key;
   ValuePtr value;  // nullptr: deleted
@@ -33,7 +34,7 @@ class History {
   bool has_begun() const { return last_forgotten_ != Place{}; }
   void begin(uint64_t version) { last_ = last_forgotten_ = {version - 1, UINT64_MAX}; }
 
-  void add(std::string_view key, ValuePtr value, uint64_t version);
+  void add(std::string_view key, const ValuePtr& value, uint64_t version);
   // Before it is copied for a snapshot, which is read beside apply.
   void share() { is_last_shared_ = true; }
 
@@ -63,7 +64,7 @@ class History {
  private:
   using Block = std::vector<Change>;
 
-  void append(Change change);
+  void append(Place place, std::string_view key, const ValuePtr& value);
   void forget_oldest();
 
   std::deque<std::shared_ptr<Block>> blocks_;  // none is empty

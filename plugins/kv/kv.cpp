@@ -137,37 +137,18 @@ class Kv : public raftcs_sm::StateMachine {
       .host_minor_required = 1,
       .leaps = true};
 
-  void apply(const raftcs_sm::Command& command, Answer& answer) override {
+  // In one piece, without calls for each step of a put.
+  [[gnu::flatten]] void apply(const raftcs_sm::Command& command, Answer& answer) override {
     if (command.apply_version >= 4) watches_.tell_lost_in_time(command.time_ns);
     watches_.tell_next_lost(answer);
     const bool since_2 = command.apply_version >= 2;
-    const bool since_3 = command.apply_version >= 3;
     if (since_2) since_2_.last_index = command.index;
-    if (since_3) watches_.remember(command.index);
+    if (command.apply_version >= 3) watches_.remember(command.index);
     Reader in(command.data, since_2);
     const uint32_t size = in.array();
     const std::string_view op = in.bytes();
-    const bool is_put = size == 3 && op == "put";  // most are
-    if (since_2 && !is_put && op == "txn" && size == 3) return transact(command, in, answer);
-    const std::string_view key = in.bytes();
-    if (in.failed()) return answer.reply(kMalformed);
-    if (key.size() > kKeyBytesMax) return answer.reply(kTooLarge);
-    if (is_put && !(since_2 && is_election(key))) return put(command, key, in, answer);
-    if (since_2 && apply_since_2(command, op, size, key, in, answer)) return;
-    if (op == "del" && size == 2) return del(command, key, in, answer);
-    if (op == "cas" && size == 4) return cas(command, key, in, answer);
-    if (op == "incr" && size == 3) return incr(command, key, in, answer);
-    if (op == "append" && size == 3) return append(command, key, in, answer);
-    if (since_3 && op == "watch" && size == 4) return watch_from(command, key, in, answer);
-    const bool watching = op == "watch";
-    if ((watching || op == "unwatch") && (size == 2 || size == 3)) {
-      const bool prefix = size == 3 && in.boolean();
-      if (!in.done()) return answer.reply(kMalformed);
-      const Watch w{prefix, std::string(key)};
-      return watching ? watches_.watch(command, w, answer)
-                      : watches_.unwatch(command.session, w, answer);
-    }
-    answer.reply(kMalformed);
+    if (size == 3 && op == "put") return put(command, in, answer);  // most are
+    apply_other(command, op, size, in, answer);
   }
 
   void query(const raftcs_sm::Query& query, Answer& answer) override {
@@ -232,10 +213,46 @@ class Kv : public raftcs_sm::StateMachine {
  private:
   const Value* find(std::string_view key) const { return store_.find(key); }
 
-  void put(const raftcs_sm::Command& c, std::string_view key, Reader& in, Answer& answer) {
+  // The reply to most changes. All commands of an entry have the same one, so it is kept.
+  std::string_view changed_at(uint64_t index) {
+    if (index != replied_index_) reply_ = Writer().array(1).integer(number(index)).str();
+    replied_index_ = index;
+    return reply_;
+  }
+
+  void put(const raftcs_sm::Command& c, Reader& in, Answer& answer) {
+    const std::string_view key = in.bytes();
+    if (in.failed()) return answer.reply(kMalformed);
+    if (key.size() > kKeyBytesMax) return answer.reply(kTooLarge);
+    if (c.apply_version >= 2 && is_election(key)) return answer.reply(kElection);
     const std::string_view value = in.bytes();
     if (!in.done()) return answer.reply(kMalformed);
     store(c, key, value, answer);
+  }
+
+  [[gnu::noinline]] void apply_other(const raftcs_sm::Command& command, std::string_view op,
+                                     uint32_t size, Reader in, Answer& answer) {
+    const bool since_2 = command.apply_version >= 2;
+    const bool since_3 = command.apply_version >= 3;
+    if (since_2 && op == "txn" && size == 3) return transact(command, in, answer);
+    const std::string_view key = in.bytes();
+    if (in.failed()) return answer.reply(kMalformed);
+    if (key.size() > kKeyBytesMax) return answer.reply(kTooLarge);
+    if (since_2 && apply_since_2(command, op, size, key, in, answer)) return;
+    if (op == "del" && size == 2) return del(command, key, in, answer);
+    if (op == "cas" && size == 4) return cas(command, key, in, answer);
+    if (op == "incr" && size == 3) return incr(command, key, in, answer);
+    if (op == "append" && size == 3) return append(command, key, in, answer);
+    if (since_3 && op == "watch" && size == 4) return watch_from(command, key, in, answer);
+    const bool watching = op == "watch";
+    if ((watching || op == "unwatch") && (size == 2 || size == 3)) {
+      const bool prefix = size == 3 && in.boolean();
+      if (!in.done()) return answer.reply(kMalformed);
+      const Watch w{prefix, std::string(key)};
+      return watching ? watches_.watch(command, w, answer)
+                      : watches_.unwatch(command.session, w, answer);
+    }
+    answer.reply(kMalformed);
   }
 
   void del(const raftcs_sm::Command& c, std::string_view key, Reader& in, Answer& answer) {
@@ -306,13 +323,13 @@ class Kv : public raftcs_sm::StateMachine {
              Answer& answer, const Binding& binding = {}, std::string_view more = {}) {
     if (value.size() + more.size() > kValueBytesMax) return answer.reply(kTooLarge);
     const auto& set = store_.set(key, value, c.index, binding, more);
-    answer.reply(kOk, Writer().array(1).integer(number(c.index)).str());
+    answer.reply(kOk, changed_at(c.index));
     watches_.tell_put(key, set, answer);
   }
 
   void erase(const raftcs_sm::Command& c, std::string_view key, Answer& answer) {
     store_.erase(key);
-    answer.reply(kOk, Writer().array(1).integer(number(c.index)).str());
+    answer.reply(kOk, changed_at(c.index));
     watches_.tell_deleted(key, c.index, answer);
   }
 
@@ -502,7 +519,7 @@ class Kv : public raftcs_sm::StateMachine {
     if (!in.done()) return answer.reply(kMalformed);
     if (refusal != kOk) return answer.reply(refusal);
     if (failed >= 0) return answer.reply(kCompareFailed, Writer().array(1).integer(failed).str());
-    answer.reply(kOk, Writer().array(1).integer(number(c.index)).str());
+    answer.reply(kOk, changed_at(c.index));
     for (const auto& [key, value] : changes) {
       if (value) {
         watches_.tell_put(key, store_.set(key, *value, c.index), answer);
@@ -516,6 +533,8 @@ class Kv : public raftcs_sm::StateMachine {
   kv::Store store_;
   kv::Watches watches_{store_};
   Since2 since_2_;
+  uint64_t replied_index_ = 0;
+  std::string reply_ = Writer().array(1).integer(0).str();
 };
 
 std::map<std::string, Binding> read_since_2(raftcs_sm::Reader& in, Since2* state) {

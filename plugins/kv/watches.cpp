@@ -183,9 +183,8 @@ bool Watches::tellable(const Watch& w) const {
   return true;
 }
 
-void Watches::tell_put(std::string_view key, const ValuePtr& value, Answer& answer) {
-  if (state_.history.has_begun()) state_.history.add(key, value, value->version);
-  if (!watchers_.empty()) tell(key, put_event(key, *value), answer);
+void Watches::tell_watchers(std::string_view key, const Value& value, Answer& answer) {
+  tell(key, put_event(key, value), answer);
 }
 void Watches::tell_deleted(std::string_view key, uint64_t version, Answer& answer) {
   if (state_.history.has_begun()) state_.history.add(key, nullptr, version);

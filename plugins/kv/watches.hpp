@@ -81,7 +81,10 @@ class Watches {
   std::string versions(uint64_t latest) const;
   void session_ended(uint64_t session);
 
-  void tell_put(std::string_view key, const ValuePtr& value, Answer& answer);
+  void tell_put(std::string_view key, const ValuePtr& value, Answer& answer) {
+    if (state_.history.has_begun()) state_.history.add(key, value, value->version);
+    if (!watchers_.empty()) tell_watchers(key, *value, answer);
+  }
   void tell_deleted(std::string_view key, uint64_t version, Answer& answer);
   // From this version on changes are remembered, if they are not yet.
   void remember(uint64_t version) {
@@ -110,6 +113,7 @@ class Watches {
   bool tellable(const Watch& w) const;
   bool is_told(uint64_t session, const Watch& w, std::string_view key) const;
   bool is_told(uint64_t session, std::string_view key) const;
+  void tell_watchers(std::string_view key, const Value& value, Answer& answer);
   void tell(std::string_view key, const std::string& event, Answer& answer);
   void catch_up(uint64_t session, uint64_t version, Answer& answer);
   void lose_covering(uint64_t session, std::string_view key, Answer& answer);

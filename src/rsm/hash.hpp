@@ -22,28 +22,33 @@ inline uint64_t mix(uint64_t h, uint64_t v) {
   return fold(h ^ 0x9E3779B97F4A7C15ull, v ^ 0xD1B54A32D192ED03ull) + 0x8CB92BA72F3D8DD7ull;
 }
 
+template <class T>
+uint64_t number_at(const uint8_t* from) {
+  T number;
+  std::memcpy(&number, from, sizeof number);
+  return number;
+}
+
+// Up to eight bytes, with zeros behind them. Two reads that overlap cost less than a memcpy.
+inline uint64_t few_bytes_at(const uint8_t* p, size_t n) {
+  if (n >= 4) return number_at<uint32_t>(p) | number_at<uint32_t>(p + n - 4) << 8 * (n - 4);
+  if (n >= 2) return number_at<uint16_t>(p) | number_at<uint16_t>(p + n - 2) << 8 * (n - 2);
+  return n == 1 ? *p : 0;
+}
+
 inline uint64_t hash64(uint64_t seed, const void* data, size_t size) {
   const auto* p = static_cast<const uint8_t*>(data);
   uint64_t h = mix(seed, size);
-  const auto add = [&h](Wide bytes) {
-    const auto a = static_cast<uint64_t>(bytes), b = static_cast<uint64_t>(bytes >> 64);
+  const auto add = [&h](uint64_t a, uint64_t b) {
     h = fold(a ^ 0xA0761D6478BD642Full, b ^ h) + 0xE7037ED1A0B428DBull;
   };
-  const auto at = [](const uint8_t* from) {
-    Wide bytes;
-    std::memcpy(&bytes, from, 16);
-    return bytes;
-  };
-  size_t n = size;
-  for (; n >= 32; n -= 32, p += 32) add(at(p)), add(at(p + 16));
-  if (n >= 16) add(at(p)), n -= 16, p += 16;
-  if (n > 0 && size >= 16) {  // what was read before is shifted out
-    add(at(p + n - 16) >> 8 * (16 - n));
-  } else if (n > 0) {
-    Wide bytes = 0;
-    std::memcpy(&bytes, p, n);
-    add(bytes);
-  }
+  const uint8_t* const last = p + size / 16 * 16;
+#pragma GCC unroll 4
+  for (; p != last; p += 16) add(number_at<uint64_t>(p), number_at<uint64_t>(p + 8));
+  if (const size_t n = size % 16; n > 8)
+    add(number_at<uint64_t>(p), few_bytes_at(p + 8, n - 8));
+  else if (n > 0)
+    add(few_bytes_at(p, n), 0);
   return mix(h, 0x589965CC75374CC3ull);
 }
 

@@ -58,7 +58,8 @@ Status Applier::apply_ops(const raft::Entry& entry) {
   while (reader.next(&op)) {
     const size_t end = reader.position();
     op_at_ = at;
-    Status status = apply_op(op, entry.payload.data() + at, end - at);
+    const auto* c = std::get_if<Command>(&op);
+    Status status = c != nullptr ? command(*c) : apply_op(op, entry.payload.data() + at, end - at);
     if (!status.is_ok()) {
       if (!std::exchange(gave_back_, false)) resume_at_ = at;
       return status;
@@ -82,8 +83,7 @@ Status Applier::apply_ops(const raft::Entry& entry) {
   return Status::ok();
 }
 
-Status Applier::apply_op(Op& op, const uint8_t* bytes, size_t size) {
-  if (const auto* c = std::get_if<Command>(&op)) return command(*c);
+Status Applier::apply_op(const Op& op, const uint8_t* bytes, size_t size) {
   RCS_TRY(flush());
   uint64_t outcome = 0;
   RCS_TRY(std::visit([&](const auto& o) { return on(o, &outcome); }, op));

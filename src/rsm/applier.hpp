@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "base/small_copies.hpp"
 #include "rsm/machine.hpp"
 #include "rsm/ops.hpp"
 #include "rsm/state.hpp"
@@ -41,30 +42,35 @@ class Applier {
     uint64_t digest;
     size_t reply_at;  // its place in out_->replies
     uint64_t name;    // its number, or 0
+    bool replied = false;
   };
   struct Call;  // what the sink of one call into a plugin needs
 
   // applier.cpp
   Status apply_ops(const raft::Entry& entry);
-  Status apply_op(Op& op, const uint8_t* bytes, size_t size);
+  Status apply_op(const Op& op, const uint8_t* bytes, size_t size);
   void hash_replies();
   void hash_op(const uint8_t* bytes, size_t size, uint64_t outcome);
 
   // commands.cpp
-  Status command(const Command& op);
+  // In one piece, since calls would be a fifth of its cost; what is seldom needed is noinline.
+  [[gnu::flatten]] Status command(const Command& op);
+  [[gnu::noinline]] void answer_again(const CachedReply& cached, const Command& op,
+                                      uint64_t digest);
   Status count(ReplyCache& replies);
   bool is_copy(const CachedReply& cached, const Command& op, uint64_t digest) const;
   void add_reply(const Command& op, uint64_t digest, ReplyKind kind, int32_t app_code, Bytes data,
                  Index index);
   Status enqueue(const Command& op, Session* session, Service* service, uint64_t digest,
                  uint64_t name);
-  Status flush();
+  [[gnu::noinline]] Status flush();
   Status give_back_batch(Status why);
   void publish_batch();
   void publish_skipped();
 
   // named_commands.cpp
-  Result<bool> knows(const Command& op, Session* session, uint64_t digest, uint64_t* name);
+  [[gnu::noinline]] Result<bool> knows(const Command& op, Session* session, uint64_t digest,
+                                       uint64_t* name);
   void give(const NamedReply& known, const Command& op, Session* session, uint64_t digest);
   void refuse_for_ever(const Command& op, Session* session, uint64_t digest, ReplyKind kind);
   void wait_for(uint64_t name, const Command& op, Session* session, uint64_t digest);
@@ -121,8 +127,8 @@ class Applier {
   MeetSessions all_sessions(const Service& service) const;
   Status meet(const MeetSessions::Met& met);
   Status part(SessionNum num, int32_t reason);
-  void give_command(const Command& op, Session* session, Service& service, uint64_t digest,
-                    uint64_t name);
+  [[gnu::noinline]] void give_command(const Command& op, Session* session, Service& service,
+                                      uint64_t digest, uint64_t name);
   void tell_in_doubt(const Apart& apart);
   void tell_taken(const Session& session, PushId up_to);
   void hand_out_work(const raft::Entry& entry);
@@ -159,7 +165,7 @@ class Applier {
   size_t batch_push_first_ = 0;
   std::vector<Waiting> waiting_;
   std::vector<raftcs_command_t> commands_;
-  std::vector<uint8_t> replied_;
+  SmallCopies reply_copies_;
 };
 
 // What a sink points at during one call into a plugin.

@@ -52,16 +52,7 @@ Status Applier::command(const Command& op) {
     cached = replies.find(op.id);
   }
   if (cached != nullptr) {
-    if (!is_copy(*cached, op, digest))
-      add_reply(op, digest, ReplyKind::misuse, 0, {}, index_);
-    else if (cached->state == CachedReply::State::waiting) {
-      const Service* asked = s_.service(op.service);  // else its answer comes
-      if (s_.replays || (asked != nullptr && asked->apart != nullptr && asked->apart->stands))
-        add_reply(op, digest, ReplyKind::in_doubt, 0, {}, cached->index);
-    } else if (const auto refusal = refusal_in(cached->state))
-      add_reply(op, digest, *refusal, 0, {}, cached->index);
-    else
-      add_reply(op, digest, ReplyKind::duplicate, cached->app_code, cached->data, cached->index);
+    answer_again(*cached, op, digest);
     return Status::ok();
   }
   // A machine of one keeps no replies, so its batches have no bound by session.
@@ -90,6 +81,19 @@ Status Applier::command(const Command& op) {
   if (service->apart == nullptr) return enqueue(op, session, service, digest, name);
   give_command(op, session, *service, digest, name);
   return Status::ok();
+}
+
+void Applier::answer_again(const CachedReply& cached, const Command& op, uint64_t digest) {
+  if (!is_copy(cached, op, digest))
+    add_reply(op, digest, ReplyKind::misuse, 0, {}, index_);
+  else if (cached.state == CachedReply::State::waiting) {
+    const Service* asked = s_.service(op.service);  // else its answer comes
+    if (s_.replays || (asked != nullptr && asked->apart != nullptr && asked->apart->stands))
+      add_reply(op, digest, ReplyKind::in_doubt, 0, {}, cached.index);
+  } else if (const auto refusal = refusal_in(cached.state))
+    add_reply(op, digest, *refusal, 0, {}, cached.index);
+  else
+    add_reply(op, digest, ReplyKind::duplicate, cached.app_code, cached.data, cached.index);
 }
 
 // Clients name a service, and the leader finds its number. So where services were dropped or
@@ -140,7 +144,6 @@ Status Applier::flush() {
   }
   Service* service = batch_service_;
   batch_push_first_ = out_->pushes.size();
-  replied_.assign(commands_.size(), 0);
   raftcs_apply_batch_t batch{};
   batch.struct_size = sizeof batch;
   batch.entry_stride = sizeof(raftcs_command_t);

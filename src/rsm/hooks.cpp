@@ -40,17 +40,18 @@ raftcs_status_t Applier::sink_reply(const raftcs_sink_t* sink, uint32_t entry, i
   Applier& a = *call->applier;
   if (entry >= a.waiting_.size() || app_code < 0 || (data == nullptr && len != 0))
     return RAFTCS_ERR_INVALID_ARGUMENT;
-  if (a.replied_[entry] != 0) return RAFTCS_ERR_BAD_STATE;
+  Waiting& waiting = a.waiting_[entry];
+  if (waiting.replied) return RAFTCS_ERR_BAD_STATE;
   if (len > std::min(kAnswerBytesMax, a.s_.limits.reply_bytes_max)) return RAFTCS_ERR_TOO_LARGE;
-  Reply& reply = a.out_->replies[a.waiting_[entry].reply_at];
+  Reply& reply = a.out_->replies[waiting.reply_at];
   try {
-    reply.data = Bytes::copy(data, len);
+    reply.data = a.reply_copies_.copy(data, len);
   } catch (const std::bad_alloc&) {
     call->out_of_memory = true;
     return RAFTCS_ERR_NO_MEMORY;
   }
   reply.app_code = app_code;
-  a.replied_[entry] = 1;
+  waiting.replied = true;
   return RAFTCS_OK;
 }
 

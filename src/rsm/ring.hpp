@@ -17,18 +17,19 @@ class Ring {
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
   // Requires: i < size().
-  T& operator[](size_t i) { return block_[(head_ + i) & (block_.size() - 1)]; }
-  const T& operator[](size_t i) const { return block_[(head_ + i) & (block_.size() - 1)]; }
+  T& operator[](size_t i) { return block_[(head_ + i) & mask_]; }
+  const T& operator[](size_t i) const { return block_[(head_ + i) & mask_]; }
 
-  void push_back(T value) {
+  // Adds a place that holds T{}.
+  T& extend() {
     if (size_ == block_.size()) grow();
-    ++size_;
-    (*this)[size_ - 1] = std::move(value);
+    return (*this)[size_++];
   }
+  void push_back(T value) { extend() = std::move(value); }
   // Requires: !empty().
   void pop_front() {
     (*this)[0] = T{};
-    head_ = (head_ + 1) & (block_.size() - 1);
+    head_ = (head_ + 1) & mask_;
     --size_;
     shrink();
   }
@@ -41,10 +42,11 @@ class Ring {
  private:
   static constexpr size_t kKeep = 64;  // an idle session keeps a small block, not a large one
 
-  void grow() {
+  [[gnu::noinline]] void grow() {
     std::vector<T> bigger(block_.empty() ? 4 : block_.size() * 2);
     for (size_t i = 0; i < size_; ++i) bigger[i] = std::move((*this)[i]);
     block_ = std::move(bigger);
+    mask_ = block_.size() - 1;
     head_ = 0;
   }
   void shrink() {
@@ -55,6 +57,7 @@ class Ring {
   }
 
   std::vector<T> block_;
+  size_t mask_ = 0;  // its size less one, which else takes a division
   size_t head_ = 0;
   size_t size_ = 0;
 };

@@ -20,7 +20,8 @@
 // keeps in memory of them depends on how they came to be. Statements of the old one must go.
 //
 // Replicas are compared by their pages, and versions of SQLite may write other ones. So give each
-// member the same version, or link SQLite into the plugin.
+// member the same version, or link SQLite into the plugin. Where a view, a subquery or CREATE TABLE
+// AS has six columns of one name, SQLite draws names at random: give them names of their own.
 #pragma once
 
 #include <sqlite3.h>
@@ -103,6 +104,7 @@ class Sqlite {
   void transaction(const Query& query, F&& f) {
     set_time(query.time_ns / 1'000'000);
     set_seed(static_cast<uint64_t>(query.time_ns));
+    follow_statistics();
     within(begin_read_, rollback_, f);
   }
 
@@ -113,6 +115,7 @@ class Sqlite {
     set_time(query.time_ns / 1'000'000);
     set_seed(static_cast<uint64_t>(query.time_ns));
     if (sqlite3_get_autocommit(db_) != 0) {
+      follow_statistics();
       follow();
       start(begin_read_);
     }
@@ -211,6 +214,8 @@ class Sqlite {
       case SQLITE_INTERNAL:
       case SQLITE_MISUSE:
         if (code == SQLITE_CORRUPT_VTAB) break;  // what a statement has made of a virtual table
+        // Another version of SQLite has made the index, and computed other values: REINDEX helps.
+        if (code == SQLITE_CORRUPT_INDEX) break;
         throw Error(RAFTCS_ERR_PLUGIN_FAILED, text);
       default:
         break;
@@ -243,6 +248,9 @@ class Sqlite {
     defaults();
     exec("pragma cache_size=-" + std::to_string(cache_kib_));
     add_functions();
+    // Some builds have these tables, which show pages as they are in memory, and addresses.
+    for (const char* module : {"sqlite_dbpage", "bytecode"})
+      check(sqlite3_create_module(db_, module, nullptr, nullptr));
     if (opened_) opened_(*this);
     const std::pair<sqlite3_stmt**, const char*> all[] = {
         {&begin_write_, "begin immediate"},
@@ -252,6 +260,10 @@ class Sqlite {
         {&no_changes_, "delete from raftcs_none"}};
     for (const auto& [made, sql] : all)
       check(sqlite3_prepare_v3(db_, sql, -1, SQLITE_PREPARE_PERSISTENT, made, nullptr));
+    const int found =
+        sqlite3_prepare_v2(db_, "select * from sqlite_stat1", -1, &read_statistics_, nullptr);
+    if (found != SQLITE_ERROR) check(found);  // that table comes with the first ANALYZE
+    if (read_statistics_ != nullptr) statistics_ = hash_statistics();
     sqlite3_set_authorizer(db_, &may, this);
     sqlite3_update_hook(
         db_,
@@ -271,17 +283,37 @@ class Sqlite {
     controls_ = false;
   }
   void close() {
-    for (sqlite3_stmt** made : {&begin_write_, &begin_read_, &commit_, &rollback_, &no_changes_})
+    for (sqlite3_stmt** made :
+         {&begin_write_, &begin_read_, &commit_, &rollback_, &no_changes_, &read_statistics_})
       sqlite3_finalize(std::exchange(*made, nullptr));
     sqlite3_close_v2(std::exchange(db_, nullptr));
   }
 
   // For queries the files may be of another moment each time, with other tables. SQLite notices
-  // that for most statements only, and not always when the statistics have changed.
+  // that for most statements only.
   void follow() {
     if (files_.schema_version() == schema_) return;
     close();
     open();
+  }
+  // Nor does it notice other statistics. They decide the order of rows without ORDER BY, which must
+  // be the same when a command runs the statement again.
+  void follow_statistics() {
+    if (read_statistics_ == nullptr || files_.schema_version() != schema_) return;
+    if (files_.last_change() == statistics_at_ || hash_statistics() == statistics_) return;
+    close();
+    open();
+  }
+  uint64_t hash_statistics() {
+    uint64_t hash = 0;
+    while (sqlite3_step(read_statistics_) == SQLITE_ROW)
+      for (int i = 0; i < sqlite3_column_count(read_statistics_); ++i) {
+        const auto* text = reinterpret_cast<const char*>(sqlite3_column_text(read_statistics_, i));
+        hash = mixed(hash + std::hash<std::string_view>()(text != nullptr ? text : ""));
+      }
+    check(sqlite3_reset(read_statistics_));
+    statistics_at_ = files_.last_change();
+    return hash;
   }
   void start(sqlite3_stmt* begin) {
     control(begin);
@@ -297,11 +329,10 @@ class Sqlite {
     try {
       start(begin);
       f();
-      if (has_new_statistics_) tell_of_statistics();
       control(end);
     } catch (...) {
       has_ended_ = sqlite3_get_autocommit(db_) != 0;
-      has_last_row_ = has_new_statistics_ = false;
+      has_last_row_ = false;
       must_renew_ = true;
       if (sqlite3_get_autocommit(db_) == 0) control(rollback_);
       renew();
@@ -333,17 +364,6 @@ class Sqlite {
     if (!must && files_.schema_version() == schema_) return;  // as with IF NOT EXISTS
     close();
     open();
-  }
-  // Other connections read them when tables have changed, so it is made to look like that.
-  void tell_of_statistics() {
-    has_new_statistics_ = false;
-    sqlite3_stmt* made = nullptr;
-    check(sqlite3_prepare_v2(db_, "pragma schema_version", -1, &made, nullptr));
-    const int64_t version = sqlite3_step(made) == SQLITE_ROW ? sqlite3_column_int64(made, 0) : 0;
-    check(sqlite3_finalize(made));
-    controls_ = true;
-    exec("pragma schema_version=" + std::to_string(static_cast<int32_t>(version + 1)));
-    controls_ = false;
   }
   void control(sqlite3_stmt* statement) {
     controls_ = true;  // SQLite may prepare it again
@@ -388,15 +408,13 @@ class Sqlite {
       case SQLITE_UPDATE:
       case SQLITE_DELETE:  // also for CREATE, DROP and ALTER: they change sqlite_master
         if (sqlite3_strnicmp(first, "sqlite_", 7) == 0 && sqlite3_stricmp(first, "sqlite_sequence"))
-          db.alters(false);
-        if (sqlite3_strnicmp(first, "sqlite_stat", 11) == 0) db.has_new_statistics_ = true;
+          db.alters(sqlite3_strnicmp(first, "sqlite_stat", 11) == 0);
         return SQLITE_OK;
       case SQLITE_SAVEPOINT:  // ROLLBACK TO takes changes of tables back
         if (db.alterations_ != db.altered_before_) db.alters(true);
         return SQLITE_OK;
       case SQLITE_ANALYZE:
         db.alters(true);
-        db.has_new_statistics_ = true;
         return SQLITE_OK;
       case SQLITE_READ:
         return sqlite3_stricmp(first, "sqlite_stmt") == 0 ||
@@ -491,7 +509,7 @@ class Sqlite {
   sqlite3* db_ = nullptr;
   uint64_t connections_ = 0, alterations_ = 0, altered_before_ = 0;
   sqlite3_stmt *begin_write_ = nullptr, *begin_read_ = nullptr, *commit_ = nullptr,
-               *rollback_ = nullptr, *no_changes_ = nullptr;
+               *rollback_ = nullptr, *no_changes_ = nullptr, *read_statistics_ = nullptr;
   sqlite3_int64 changes_before_ = 0;
   uint32_t pages_max_ = 0;
   int64_t changed_rows_ = 0, rows_max_ = INT64_MAX;
@@ -502,9 +520,10 @@ class Sqlite {
   bool has_settings_ = false;  // other ones than at the beginning
   bool asks_data_version_ = false, is_recursive_ = false;
   bool passes_as_before_ = false;
-  bool controls_ = false;  // runs a statement of its own
-  uint32_t schema_ = 0;    // the number of the one that SQLite has in memory
-  bool has_new_statistics_ = false;
+  bool controls_ = false;       // runs a statement of its own
+  uint32_t schema_ = 0;         // the number of the one that SQLite has in memory
+  uint64_t statistics_ = 0;     // the hash of those that it has in memory
+  uint32_t statistics_at_ = 0;  // the change after which they were looked at last
   bool has_ended_ = false;
   bool must_renew_ = false;    // the connection, if anything was altered
   bool has_last_row_ = false;  // 2^63-1: SQLite would draw the number of the next one

@@ -40,11 +40,8 @@ class SqliteFiles {
   uint32_t change_counter() const { return change_counter_; }
   uint32_t pages() const { return pages_; }
   // Another number whenever tables have changed; as it is in the file.
-  uint32_t schema_version() {
-    uint8_t bytes[4] = {};
-    (void)read(main_, bytes, sizeof bytes, 40);
-    return u32(bytes);
-  }
+  uint32_t schema_version() { return in_head(40); }
+  uint32_t last_change() { return in_head(24); }     // the counter, as it is in the file
   bool has_written() const { return has_written_; }  // anything, since the beginning
   bool was_too_large() { return std::exchange(was_too_large_, false); }  // a journal, or a sort
   bool has_failed() const { return has_failed_; }  // the host could not read or write
@@ -72,6 +69,11 @@ class SqliteFiles {
 
   static uint32_t u32(const uint8_t* b) {
     return uint32_t{b[0]} << 24 | uint32_t{b[1]} << 16 | uint32_t{b[2]} << 8 | b[3];
+  }
+  uint32_t in_head(uint64_t offset) {
+    uint8_t bytes[4] = {};
+    (void)read(main_, bytes, sizeof bytes, offset);
+    return u32(bytes);
   }
   bool failed(raftcs_status_t status) {
     has_failed_ = has_failed_ || status != RAFTCS_OK;

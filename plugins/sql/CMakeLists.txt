@@ -1,6 +1,6 @@
 # The reference plugin "sql": an SQLite database. SQLite is linked into it, so that all members of a
-# cluster that have the same file of the plugin have the same version, and nothing else in the
-# process draws from its generator of random numbers.
+# cluster that have the same file of the plugin have the same version, and its generator of
+# random numbers can be replaced.
 find_library(RAFTCS_SQLITE_STATIC libsqlite3.a)
 find_path(RAFTCS_SQLITE_INCLUDE sqlite3.h)
 if(RAFTCS_SQLITE_STATIC AND RAFTCS_SQLITE_INCLUDE)
@@ -14,11 +14,13 @@ if(RAFTCS_SQLITE_STATIC AND RAFTCS_SQLITE_INCLUDE)
 endif()
 if(RAFTCS_SQLITE_HAS_HOOK)
   add_library(sql_objects OBJECT sql.cpp dates.cpp digests.cpp engine.cpp functions.cpp history.cpp
-    lock.cpp parts.cpp recorder.cpp regexp.cpp results.cpp row_numbers.cpp steps.cpp)
+    lock.cpp no_draws.cpp parts.cpp recorder.cpp regexp.cpp results.cpp row_numbers.cpp steps.cpp)
   set_target_properties(sql_objects PROPERTIES POSITION_INDEPENDENT_CODE ON
     CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
   target_include_directories(sql_objects PRIVATE
     $<TARGET_PROPERTY:raftcs::raftcs,INTERFACE_INCLUDE_DIRECTORIES>)
+  target_include_directories(sql_objects SYSTEM PRIVATE ${RAFTCS_SQLITE_INCLUDE})
+  set(first_counts -Wl,--allow-multiple-definition)  # no_draws.cpp comes before SQLite
 
   # Odd versions from 3 on are left for this: they have the rules of the version before.
   set(RAFTCS_SQLITE_NEXT_FROM 5 CACHE STRING "the behaviour version that begins another SQLite")
@@ -33,7 +35,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
       set(object ${CMAKE_CURRENT_BINARY_DIR}/${name}_${which}.o)
       add_custom_command(OUTPUT ${object}
         COMMAND ${CMAKE_CXX_COMPILER} -r -nostdlib -o ${object} $<TARGET_OBJECTS:sql_objects>
-          -Wl,--force-group-allocation ${library}
+          -Wl,--force-group-allocation ${first_counts} ${library}
         COMMAND ${CMAKE_OBJCOPY} --redefine-sym raftcs_plugin_entry_v1=sql_${which} ${object}
         COMMAND ${CMAKE_OBJCOPY} --wildcard --weaken-symbol=_Z* ${object}
         COMMAND ${CMAKE_OBJCOPY} --keep-global-symbol=sql_${which} ${object}
@@ -51,10 +53,16 @@ if(RAFTCS_SQLITE_HAS_HOOK)
     sql_moving(sql ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_NEXT})
   else()
     raftcs_add_plugin(sql $<TARGET_OBJECTS:sql_objects>)
-    target_link_libraries(sql PRIVATE ${RAFTCS_SQLITE_STATIC} ${CMAKE_DL_LIBS} m)
+    target_link_libraries(sql PRIVATE ${first_counts} ${RAFTCS_SQLITE_STATIC} ${CMAKE_DL_LIBS} m)
   endif()
+  set(RAFTCS_SQLITE_TESTED_NEXT "" CACHE FILEPATH
+    "another libsqlite3.a for the tests of a move; without it they have the same one twice")
   if(NOT RAFTCS_SANITIZE)  # for tests
-    sql_moving(sql_moving ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_STATIC})
+    if(RAFTCS_SQLITE_TESTED_NEXT)
+      sql_moving(sql_moving ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_TESTED_NEXT})
+    else()
+      sql_moving(sql_moving ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_STATIC})
+    endif()
     set_target_properties(sql_moving PROPERTIES EXCLUDE_FROM_ALL ON
       LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/plugins-moving)
   endif()

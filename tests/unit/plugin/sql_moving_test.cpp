@@ -1,6 +1,6 @@
 // sql_moving_test.cpp: the sql plugin with two versions of SQLite: a service begins with the second
-// one at an entry of the log. Here both are of the same version, so the files must be the same as
-// with one.
+// one at an entry of the log. The files must be the same as with one, also where the second is
+// really another (RAFTCS_SQLITE_TESTED_NEXT): 3.40 and 3.53 write the same for these statements.
 #include <gtest/gtest.h>
 
 #include "sql_rig.hpp"

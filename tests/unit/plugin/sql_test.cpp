@@ -178,6 +178,30 @@ TEST(Sql, ServicesOfOneProcessMakeTheSameBytes) {
   EXPECT_TRUE(files[0] == files[1]);
 }
 
+// SQLite would draw: for the sixth column of one name, and from 3.47 on for what marks a locale.
+TEST(Sql, SqliteItselfDrawsNoNumbers) {
+  Database one, other;
+  for (const char* statement :
+       {"create table t as select 1 a, 2 a, 3 a, 4 a, 5 a, 6 a, 7 a",
+        "create view v as select a, a, a, a, a, a, a from t", "select * from v",
+        "select * from (select a, a, a, a, a, a from t)", "select fts5_locale('de', 'Wort')"}) {
+    const std::string run = command("run", {statement});
+    EXPECT_EQ(one.apply(run).bytes, other.apply(run).bytes) << statement;
+    EXPECT_TRUE(one.files.contents() == other.files.contents()) << statement;
+  }
+  EXPECT_EQ(one.rows("select \"a:5\", \"a:6\" from t"), "[[6, 7]]");
+}
+
+// Some builds of SQLite have them. They show pages as they are in memory, and addresses.
+TEST(Sql, TablesThatShowAMembersMemoryAreNotThere) {
+  Database db;
+  for (const std::string name : {"sqlite_dbpage", "bytecode"}) {
+    EXPECT_EQ(db.run({"select count(*) from " + name}), "1 [0, 1, 'no such table: " + name + "']");
+    EXPECT_EQ(db.run({"create virtual table v using " + name}),
+              "1 [0, 1, 'no such module: " + name + "']");
+  }
+}
+
 // What SQLite knows of the tables must not depend on when the member was started.
 TEST(Sql, AMemberThatIsNewGoesOnAlike) {
   Database db;
@@ -234,6 +258,26 @@ TEST(Sql, TheFilesMayBeOfAnotherMomentForEachQuery) {
   EXPECT_NE(ask(plan).find("INDEX i"), std::string::npos);
   db.run({"analyze", "update sqlite_stat1 set stat = '1000000 900000' where idx = 'i'"});
   EXPECT_EQ(ask(plan), Database(db.files.contents()).rows(plan));
+}
+
+// They decide which index is used, and so the order of rows.
+TEST(Sql, NewStatisticsCountAtOnceEverywhere) {
+  Database db, reader;
+  db.run({"create table t(a, b)", "create index ia on t(a)", "create index ib on t(b)",
+          "insert into t values (1, 2), (2, 1)", "analyze"});
+  const std::string select = "select a from t where a in (1, 2) and b in (1, 2)";
+  const std::string many = "with n(i) as (select 3 union all select i + 1 from n limit 500) ";
+  const std::pair<Statements, const char*> all[] = {
+      {{"update sqlite_stat1 set stat = iif(idx = 'ia', '9000 9000', '9000 1')"}, "[[2], [1]]"},
+      {{"update sqlite_stat1 set stat = iif(idx = 'ib', '9000 9000', '9000 1')"}, "[[1], [2]]"},
+      {{many + "insert into t select 0, i from n", "analyze"}, "[[2], [1]]"},
+  };
+  for (const auto& [change, rows] : all) {
+    db.run(change);
+    EXPECT_EQ(db.run({select}), Database(db.files.contents()).run({select})) << change[0];
+    reader.files.set(db.files.contents());
+    EXPECT_EQ(reader.rows(select), rows) << change[0];
+  }
 }
 
 TEST(Sql, ParametersAreValues) {
@@ -467,6 +511,21 @@ TEST(Sql, StatementsAreKeptWithinBounds) {  // kKeptMax, kKeptBytesMax
     }
     EXPECT_EQ(db.rows("select 1" + std::string(10'000, ' ')), "[[1]]");
   }
+}
+
+// As after a move to an SQLite that computes an expression otherwise. All members meet it alike.
+TEST(Sql, AnIndexThatIsOutOfDateStopsNoService) {
+  Database before;
+  before.run(
+      {"create table t(a)", "create index i on t(a) where a > 5", "insert into t values (3)"});
+  Database::Contents files = before.files.contents();
+  std::string& bytes = files.at("main.db");
+  bytes.replace(bytes.find("a > 5"), 5, "a > 1");
+  Database db(files);
+  const Statements remove = {"delete from t where rowid = 1"};
+  EXPECT_EQ(db.run(remove).substr(0, 10), "1 [0, 779,");
+  db.run({"reindex i"});
+  EXPECT_EQ(db.run(remove), "[[[], [], 1, 0]]");
 }
 
 TEST(Sql, ADiskThatFailsIsNoReply) {

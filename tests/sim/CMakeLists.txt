@@ -3,7 +3,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   add_library(rcs_sim STATIC sim_cluster.cpp sim_lanes.cpp sim_net.cpp sim_clients.cpp
     sim_hostile.cpp sim_faults.cpp sim_partitions.cpp sim_disk_faults.cpp sim_rot.cpp sim_losses.cpp sim_founding.cpp
     sim_healing.cpp sim_members.cpp sim_plugin_faults.cpp sim_upgrades.cpp sim_services.cpp
-    sim_witness.cpp oracles_witness.cpp
+    sim_witness.cpp oracles_witness.cpp sim_power_cuts.cpp
     sim_plugin.cpp plugin_under_test.cpp plugin_probe.cpp
     ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/surroundings.cpp
     plugin_reference.cpp oracles.cpp oracles_elections.cpp oracles_members.cpp oracles_durable.cpp

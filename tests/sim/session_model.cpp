@@ -215,6 +215,13 @@ bool SessionModel::has_service(const std::string& name) const {
                      [&](const Service& s) { return s.name == name; });
 }
 
+std::vector<ServiceNum> SessionModel::services_apart() const {
+  std::vector<ServiceNum> numbers;
+  for (size_t i = 0; i < services_.size(); ++i)
+    if (!services_[i].name.empty() && services_[i].apart) numbers.emplace_back(i + 1);
+  return numbers;
+}
+
 std::vector<std::string> SessionModel::spares() const {
   std::vector<std::string> names;
   for (const Service& s : services_)

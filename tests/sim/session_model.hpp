@@ -58,6 +58,7 @@ class SessionModel {
   const std::map<std::string, uint64_t>& kinds() const { return kinds_; }
   // The names of the services beside the ledger (spare_machine.hpp).
   std::vector<std::string> spares() const;
+  std::vector<ServiceNum> services_apart() const;
   bool ran_on_spare(const LedgerOp& op) const { return spare_ops_.contains({op.who, op.what}); }
 
  private:

@@ -65,6 +65,7 @@ void Cluster::start(SimNode& n) {
   n.disk.clear_faults();
   n.disk.set_capacity(std::nullopt);
   n.spoiled = false;
+  cut_power_before_syncs(n);
   if (faulty_ && p_.bad_starts && n.life > 0) spoil_start(n);
   std::vector<std::string> notes;
   const Uuid before = n.incarnation;

@@ -54,6 +54,7 @@ constexpr const char* kSometimes[] = {
     "a command was evicted",
     "a configuration in force was checked",
     "a connection to another node ended",
+    "a copy of a disk lost power before a sync",
     "a copy of a witness's position rotted",
     "a crash came between work and its report",
     "a disk stalled",

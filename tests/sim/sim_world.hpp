@@ -398,6 +398,8 @@ class Cluster {
   void disk_full(SimNode& n);
   void disk_slow(SimNode& n);
   void spoil_start(SimNode& n);
+  void cut_power_before_syncs(SimNode& n);
+  void cut_power_of_a_copy(const SimNode& n);
   void plugin_fails(SimNode& n);
   bool plugin_failed(SimNode& n, const Status& status);
   void install(SimNode& n, uint32_t version);

@@ -405,6 +405,7 @@ Status SimDisk::enter(Call call, const std::string& path, bool change) {
   if (change && changes_max_ && changes_ >= *changes_max_) powered_off_ = true;
   if (powered_off_) return {RAFTCS_ERR_IO, path + ": the simulated machine is off"};
   if (change) ++changes_;
+  if (before_sync_ && (call == Call::sync || call == Call::sync_directory)) before_sync_(path);
   auto it = fail_at_.find(call);
   if (it == fail_at_.end() || it->second.at != count) return Status::ok();
   const raftcs_status_t code = it->second.code;

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -86,6 +87,9 @@ class SimDisk final : public sys::FileSystem {
   void wipe();
 
   // --- observation ---------------------------------------------------------------------
+  // Is told the file or directory, while what is to be synced is still pending.
+  using Watcher = std::function<void(const std::string& path)>;
+  void before_sync(Watcher watcher) { before_sync_ = std::move(watcher); }
   uint64_t calls(Call call) const { return calls_[static_cast<size_t>(call)]; }
   uint64_t bytes_written() const { return bytes_written_; }
   uint64_t burst_bytes_max() const { return burst_bytes_max_; }  // that one call sent to the disk
@@ -136,6 +140,7 @@ class SimDisk final : public sys::FileSystem {
     raftcs_status_t code = RAFTCS_OK;
   };
   std::map<Call, Fault> fail_at_;
+  Watcher before_sync_;
   uint64_t changes_ = 0;
   uint64_t bytes_written_ = 0;
   uint64_t burst_bytes_max_ = 0;

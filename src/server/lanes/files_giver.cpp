@@ -55,6 +55,11 @@ Result<files::Store*> FilesGiver::store_of(ServiceNum service, Index at) {
   return open_.at(service).store.get();
 }
 
+Result<files::Store*> FilesGiver::open_anew(ServiceNum service, Index at) {
+  open_.erase(service);
+  return store_of(service, at);
+}
+
 Status FilesGiver::answer(const FilesRead& job, FilesWereRead* done) {
   RCS_ASSIGN(store, store_of(job.service, job.at));
   const files::CopyList list = files::list_of(*store);

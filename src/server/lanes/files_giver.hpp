@@ -27,6 +27,8 @@ class FilesGiver {
   void sweep(const std::set<ServiceNum>& there) const;
   // Valid until the next call.
   Result<files::Store*> store_of(ServiceNum service, Index at);
+  // Likewise, as the disk has it now: one that is open can be read after its files have gone.
+  Result<files::Store*> open_anew(ServiceNum service, Index at);
 
  private:
   struct Open {

@@ -71,7 +71,7 @@ std::map<ServiceNum, Index> SnapshotLane::lacking(const raft::SnapshotChunk& las
   std::map<ServiceNum, Index> lacks;
   if (!contents) return lacks;  // who writes it will find what is wrong
   for (const ServiceFiles& each : files_named_in(*contents)) {
-    const auto store = files_.store_of(each.service, each.at);
+    const auto store = files_.open_anew(each.service, each.at);
     if (!store || files::list_of(**store).digest != each.list.digest) lacks[each.service] = each.at;
   }
   return lacks;

@@ -105,8 +105,8 @@ int upgrade_service(const Context& context, const Upgrade& wish) {
 }
 
 // One that runs apart holds up nobody, and goes on at once.
-int refuse_entry(const Context& context, Session& session, const std::string& name,
-                 uint64_t index, bool force) {
+int refuse_entry(const Context& context, Session& session, const std::string& name, uint64_t index,
+                 bool force) {
   const Json args{{"name", name}, {"index", index}};
   Json wish = args;
   if (force) wish["force"] = true;

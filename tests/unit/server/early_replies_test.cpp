@@ -188,41 +188,38 @@ TEST_F(EarlyReplies, AreLateAfterHalfASecondOfTheLog) {  // kEarlyNs
   }
 }
 
-// The refusal is proposed, and before it is committed the copy runs the command after all.
+// The refusal is proposed, and before it is applied the copy runs the command after all.
 class RefusedAtTheLastMoment : public EarlyReplies,
-                               public testing::WithParamInterface<const char*> {};
+                               public testing::WithParamInterface<const char*> {
+ protected:
+  // Two commands wait, each in an entry of its own, and this one is refused.
+  void refuse_command(uint64_t refused_id) {
+    broken_on = {1, 2, 3};
+    Index entry;
+    for (const uint64_t id : {1u, 2u}) {
+      send(id, id == 1 ? "bad" : "b", GetParam());
+      c_.run(10 * kMs);
+      if (id == refused_id) entry = committed();
+    }
+    for (uint64_t id = 1; id <= 3; ++id) c_.hold_apply(id);
+    const json args{{"name", GetParam()}, {"index", entry.value}};
+    ASSERT_TRUE(c_.admin(leader_, "service_refuse", args.dump()).status.is_ok());
+    broken_on.clear();
+    c_.run(3 * kNsPerSecond);
+    for (uint64_t id = 1; id <= 3; ++id) c_.hold_apply(id, false);
+    c_.run(3 * kNsPerSecond);
+  }
+};
 
 TEST_P(RefusedAtTheLastMoment, LaterRepliesDoNotRestOnIt) {
-  broken_on = {1, 2, 3};
-  send(1, "bad", GetParam());
-  c_.run(10 * kMs);
-  const json args{{"name", GetParam()}, {"index", committed().value}};
-  send(2, "b", GetParam());
-  c_.run(10 * kMs);
-  for (uint64_t id = 1; id <= 3; ++id) c_.hold_apply(id);
-  ASSERT_TRUE(c_.admin(leader_, "service_refuse", args.dump()).status.is_ok());
-  broken_on.clear();
-  c_.run(3 * kNsPerSecond);
-  for (uint64_t id = 1; id <= 3; ++id) c_.hold_apply(id, false);
-  c_.run(3 * kNsPerSecond);
+  refuse_command(1);
   EXPECT_EQ(answers(1), refused());
   EXPECT_EQ(answers(2), once("b;"));
   EXPECT_EQ(json::parse(c_.admin(leader_, "status").json)["health"], "ok");
 }
 
 TEST_P(RefusedAtTheLastMoment, ARefusalOfALaterEntryChangesNothing) {
-  broken_on = {1, 2, 3};
-  send(1, "bad", GetParam());
-  c_.run(10 * kMs);
-  send(2, "b", GetParam());
-  c_.run(10 * kMs);
-  const json args{{"name", GetParam()}, {"index", committed().value}};
-  for (uint64_t id = 1; id <= 3; ++id) c_.hold_apply(id);
-  ASSERT_TRUE(c_.admin(leader_, "service_refuse", args.dump()).status.is_ok());
-  broken_on.clear();
-  c_.run(3 * kNsPerSecond);
-  for (uint64_t id = 1; id <= 3; ++id) c_.hold_apply(id, false);
-  c_.run(3 * kNsPerSecond);
+  refuse_command(2);
   EXPECT_EQ(answers(1), once("bad;"));
   EXPECT_EQ(answers(2), once("bad;b;"));
 }

@@ -36,75 +36,69 @@ TEST(Throttle, LetsTheFewerBytesInTheMoreAreKept) {
   EXPECT_EQ(wait_ms(192), 1000);
 }
 
-// They stay in memory until a save has all that they did.
-TEST(Throttle, CommandsThatCameDuringASaveCountForTheNextOne) {
-  server::Options options;
-  options.bounds.changed_bytes = 4'000;
-  options.bounds.apart_work_bytes = 100;
-  server::Part part(options);
-  part.lead();
-  server::Admission admission{{}};
-  server::Proposals proposals(part.node, admission);
-  server::Aparts aparts(part.node, proposals);
-  const ServiceNum apart(2);
-  uint64_t index = 1;
-  const auto is_throttled_by = [&](size_t bytes) {
+// One service with state files, on a leader that saves after 100 bytes of commands.
+class ThrottledService : public testing::Test {
+ protected:
+  static constexpr uint64_t kDueBytes = 4'000;
+  static server::Options options() {
+    server::Options small;
+    small.bounds.changed_bytes = kDueBytes;
+    small.bounds.apart_work_bytes = 100;
+    return small;
+  }
+  ThrottledService() { part_.lead(); }
+
+  bool is_throttled() const { return part_.node.throttled.contains(service_); }
+  // It gets a command, and runs it in 10 ms.
+  bool is_throttled_after(size_t command_bytes, uint64_t changed_bytes) {
     server::ApplyDone given, done;
-    given.output.work.push_back({apart, {}});
-    given.output.work.back().entry.payload = Bytes::copy(std::string(bytes, 'x'));
-    given.output.work.back().entry.index = done.applied = Index(++index);
-    aparts.applied(given, part.now);
+    given.output.work.push_back({service_, {}});
+    given.output.work.back().entry.payload = Bytes::copy(std::string(command_bytes, 'x'));
+    given.output.work.back().entry.index = done.applied = Index(++index_);
+    aparts_.applied(given, part_.now);
     done.epoch = done.files.bytes = 1;
-    aparts.worked(apart, done, part.now);
-    return part.node.throttled.contains(apart);
-  };
-  const auto save_is_done = [&] {
-    server::ServiceSaved done;
-    done.job.service = apart;
-    done.job.epoch = 1;
-    aparts.saved(std::move(done));
-  };
-  EXPECT_FALSE(is_throttled_by(500));  // begins a save
-  EXPECT_FALSE(is_throttled_by(500));
-  EXPECT_TRUE(is_throttled_by(300));
-  save_is_done();
-  EXPECT_FALSE(is_throttled_by(150));  // begins the next one, with 950 kept
-  EXPECT_TRUE(is_throttled_by(100));
+    done.took_ns = 10 * kNsPerMs;
+    done.files.changed_bytes = changed_bytes;
+    aparts_.worked(service_, done, part_.now);
+    return is_throttled();
+  }
+
+  server::Part part_{options()};
+  server::Admission admission_{{}};
+  server::Proposals proposals_{part_.node, admission_};
+  server::Aparts aparts_{part_.node, proposals_};
+  const ServiceNum service_{2};
+  uint64_t index_ = 1;
+};
+
+// They stay in memory until a save has all that they did.
+TEST_F(ThrottledService, CommandsThatCameDuringASaveCountForTheNextOne) {
+  EXPECT_FALSE(is_throttled_after(500, 0));  // begins a save
+  EXPECT_FALSE(is_throttled_after(500, 0));
+  EXPECT_TRUE(is_throttled_after(300, 0));
+  server::ServiceSaved saved;
+  saved.job.service = service_;
+  saved.job.epoch = 1;
+  aparts_.saved(std::move(saved));
+  EXPECT_FALSE(is_throttled_after(150, 0));  // begins the next one, with 950 kept
+  EXPECT_TRUE(is_throttled_after(100, 0));
 }
 
-TEST(Throttle, AServiceIsThrottledWhileItsSaveLags) {
-  server::Part part;
-  part.lead();
-  server::Admission admission{{}};
-  server::Proposals proposals(part.node, admission);
-  server::Aparts aparts(part.node, proposals);
-  const ServiceNum apart(2);
-  uint64_t index = 1;
-  const auto is_throttled_with = [&](uint64_t layers) {
-    server::ApplyDone given, done;
-    given.output.work.push_back({apart, {}});
-    given.output.work.back().entry.index = done.applied = Index(++index);
-    aparts.applied(given, part.now);
-    done.epoch = 1;
-    done.took_ns = 10 * kNsPerMs;
-    done.files.changed_bytes = layers * part.node.options.bounds.changed_bytes;
-    aparts.worked(apart, done, part.now);
-    return part.node.throttled.contains(apart);
-  };
-  EXPECT_FALSE(is_throttled_with(9)) << "one large command, and no save was under way";
-  EXPECT_FALSE(is_throttled_with(2));
-  EXPECT_TRUE(is_throttled_with(3));
-  EXPECT_EQ(aparts.next(), part.now + 40 * kNsPerMs);
-  aparts.tick(aparts.next());
-  EXPECT_FALSE(part.node.throttled.contains(apart));
+TEST_F(ThrottledService, ChangedPagesCountWhileItsSaveLags) {
+  EXPECT_FALSE(is_throttled_after(0, 9 * kDueBytes)) << "no save was under way";
+  EXPECT_FALSE(is_throttled_after(0, 2 * kDueBytes));
+  EXPECT_TRUE(is_throttled_after(0, 3 * kDueBytes));
+  EXPECT_EQ(aparts_.next(), part_.now + 40 * kNsPerMs);
+  aparts_.tick(aparts_.next());
+  EXPECT_FALSE(is_throttled());
 
   server::ApplyDone stands;
   stands.epoch = 1;
   stands.took_ns = kNsPerSecond;
-  stands.files.changed_bytes = 3 * part.node.options.bounds.changed_bytes;
+  stands.files.changed_bytes = 3 * kDueBytes;
   stands.halted = {RAFTCS_ERR_PLUGIN_FAILED, "it tries again"};
-  aparts.worked(apart, stands, part.now + kNsPerSecond);
-  EXPECT_FALSE(part.node.throttled.contains(apart)) << "its clients are to hear the real cause";
+  aparts_.worked(service_, stands, part_.now + kNsPerSecond);
+  EXPECT_FALSE(is_throttled()) << "its clients are to hear the real cause";
 }
 
 }  // namespace

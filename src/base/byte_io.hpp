@@ -67,27 +67,31 @@ class ByteReader {
   uint32_t u32() { return fixed<uint32_t>(); }
   uint64_t u64() { return fixed<uint64_t>(); }
   uint64_t varint() {
-    if (!failed_ && remaining() != 0 && bytes_[at_] < 0x80) return bytes_[at_++];
+    if (failed_) return 0;
     uint64_t v = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-      const uint8_t b = u8();
-      if (failed_) return 0;
-      if (shift == 63 && (b & 0x7f) > 1) break;  // over 64 bits
-      v |= static_cast<uint64_t>(b & 0x7f) << shift;
-      if ((b & 0x80) == 0) return v;
+    for (size_t at = at_, shift = 0; at < bytes_.size() && shift < 64; shift += 7) {
+      const uint64_t b = bytes_[at++];
+      v |= (b & 0x7f) << shift;
+      if (b >= 0x80) continue;
+      if (shift == 63 && b > 1) break;  // over 64 bits
+      at_ = at;
+      return v;
     }
     failed_ = true;
     return 0;
   }
   // A slice that shares the reader's owner; nothing is copied.
   Bytes raw(size_t n) {
-    if (failed_ || n > remaining()) {
-      failed_ = true;
-      return {};
-    }
-    Bytes b = bytes_.slice(at_, n);
-    at_ += n;
+    Bytes b;
+    raw_into(&b, n);
     return b;
+  }
+  // Cheaper where `out` is a slice of this reader already.
+  void raw_into(Bytes* out, size_t n) {
+    failed_ = failed_ || n > remaining();
+    if (failed_) return void(*out = {});
+    out->assign_slice(bytes_, at_, n);
+    at_ += n;
   }
   Bytes blob() {
     uint64_t n = varint();

@@ -450,7 +450,7 @@ bool OpsReader::next_command(size_t start, Op* op) {
   command->service = ServiceNum(in_.varint());
   command->name = nullptr;
   const size_t at = in_.position();
-  if (at <= end) command->payload = in_.raw(end - at);
+  if (at <= end) in_.raw_into(&command->payload, end - at);
   failed_ = in_.failed() || at > end;
   if (failed_) failed_at_ = start;
   return !failed_;

@@ -198,7 +198,7 @@ class OpsReader {
   size_t position() const;
 
  private:
-  bool next_command(size_t start, Op* op);
+  [[gnu::flatten]] bool next_command(size_t start, Op* op);
 
   ByteReader in_;
   size_t base_ = 0;

@@ -164,8 +164,8 @@ class SqliteFiles {
     }
     if (size == 0) return SQLITE_OK;
     const uint64_t at = offset - to->in_file;
-    if (to->bytes.size() < at + size) to->bytes.resize(at + size);
-    std::memcpy(to->bytes.data() + at, from, size);
+    if (to->bytes.size() < at) to->bytes.resize(at);
+    to->bytes.replace(at, size, from, size);
     return to->bytes.size() < kInMemoryMax ? SQLITE_OK : move_to_file(to);
   }
   int move_to_file(Passing* one) {

@@ -15,6 +15,17 @@ struct Page {
   uint8_t bytes[kPageBytes];
 };
 
+// Some bytes of a page, and where they are to be read to.
+struct PagePart {
+  PagePart(size_t from, size_t count, void* to) : at(from), size(count), out(to) {}
+  PagePart(Page* whole) : PagePart(0, kPageBytes, whole->bytes) {}
+  void copy_from(const Page& page) const { std::memcpy(out, page.bytes + at, size); }
+  void clear() const { std::memset(out, 0, size); }
+
+  size_t at, size;
+  void* out;
+};
+
 constexpr uint64_t pages_of(uint64_t bytes) { return (bytes + kPageBytes - 1) / kPageBytes; }
 
 namespace detail {

@@ -96,7 +96,7 @@ Result<Store::FileId> Store::open_file(const std::string& name, bool create) {
 
 // --- reading ------------------------------------------------------------------------------------
 
-Status Store::read_page(FileId id, const File& file, uint64_t n, Page* out) {
+Status Store::read_page(FileId id, const File& file, uint64_t n, const PagePart& out) {
   std::shared_ptr<Layer> from;
   uint32_t slot = 0;
   uint64_t hash = 0;
@@ -108,7 +108,7 @@ Status Store::read_page(FileId id, const File& file, uint64_t n, Page* out) {
       const Place* place = part->places.find(n);
       if (place != nullptr && place->is_here) {
         if (place->page != nullptr) {
-          *out = *place->page;
+          out.copy_from(*place->page);
           ++activity_->hits;
           return Status::ok();
         }
@@ -116,25 +116,33 @@ Status Store::read_page(FileId id, const File& file, uint64_t n, Page* out) {
         slot = place->slot;
         hash = place->hash;
       } else if (n >= part->base) {
-        *out = Page{};
-        return Status::ok();
+        return out.clear(), Status::ok();
       }
     }
     if (from == nullptr && below_ == nullptr) {
       RCS_ASSIGN(of_main, main_.hash_of(id, n));
       hash = of_main;
     }
+    if (hash != 0 && hash == glimpsed_hash_ && out.size < kPageBytes) {
+      out.copy_from(glimpsed_);
+      ++activity_->hits;
+      return Status::ok();
+    }
   }
   if (from == nullptr && below_ != nullptr) return below_->read(id, n, out);
-  if (hash == 0) {
-    *out = Page{};
-    return Status::ok();
-  }
+  if (hash == 0) return out.clear(), Status::ok();
   ++activity_->misses;
-  RCS_TRY(from != nullptr ? from->read(slot, out) : main_.read(id, n, out));
-  if (hash_page(file.name_hash, n, *out) == hash) return Status::ok();
-  return {RAFTCS_ERR_CORRUPT, "page " + std::to_string(n) + " of the file '" + file.name + "' in " +
-                                  where_.path("*") + " is damaged"};
+  Page page;
+  RCS_TRY(from != nullptr ? from->read(slot, &page) : main_.read(id, n, &page));
+  if (hash_page(file.name_hash, n, page) != hash)
+    return {RAFTCS_ERR_CORRUPT, "page " + std::to_string(n) + " of the file '" + file.name +
+                                    "' in " + where_.path("*") + " is damaged"};
+  out.copy_from(page);
+  if (out.size == kPageBytes) return Status::ok();
+  const std::lock_guard lock(mutex_);
+  glimpsed_ = page;
+  glimpsed_hash_ = hash;
+  return Status::ok();
 }
 
 // Of a page as the oldest `layers` layers have it. Requires: the mutex is locked.
@@ -167,12 +175,10 @@ Result<size_t> Store::read(FileId id, uint64_t offset, void* out, size_t size) {
   const size_t there =
       offset >= end ? 0 : static_cast<size_t>(std::min<uint64_t>(size, end - offset));
   auto* to = static_cast<uint8_t*>(out);
-  Page page;
   for (size_t done = 0; done < there;) {
     const size_t at = (offset + done) % kPageBytes;
     const size_t part = std::min(there - done, kPageBytes - at);
-    RCS_TRY(read_page(id, files_[id], (offset + done) / kPageBytes, &page));
-    std::memcpy(to + done, page.bytes + at, part);
+    RCS_TRY(read_page(id, files_[id], (offset + done) / kPageBytes, {at, part, to + done}));
     done += part;
   }
   return there;

@@ -114,7 +114,7 @@ class Store {
   // For View. The first one requires: nothing changes the files meanwhile.
   Views::Place begin_view();
   void end_view(Views::Place moment);
-  Status read_page_at(Views::Place moment, FileId file, uint64_t page, Page* out);
+  Status read_page_at(Views::Place moment, FileId file, uint64_t page, const PagePart& out);
   void end_views(const Status& why);
 
  private:
@@ -154,7 +154,7 @@ class Store {
   void begin_layer();
   Layer& live() { return *layers_.back(); }
 
-  Status read_page(FileId id, const File& file, uint64_t page, Page* out);
+  Status read_page(FileId id, const File& file, uint64_t page, const PagePart& out);
   Status keep_for_views(FileId file, uint64_t from, uint64_t to);
   Result<uint64_t> hash_below(FileId file, uint64_t page, size_t layers);
   Layer::Part& touch(FileId file, uint64_t cut = 0);
@@ -175,9 +175,13 @@ class Store {
   std::shared_ptr<Activity> activity_ = std::make_shared<Activity>();
   mutable std::mutex mutex_;  // of layers_, what is in them, and hashes of main
   MainPages main_;
+  std::shared_ptr<const View> below_;          // in the place of main
   std::deque<std::shared_ptr<Layer>> layers_;  // oldest first; the last one changes
   Views views_;                                // likewise
-  std::shared_ptr<const View> below_;          // in the place of main
+  // The last page of which a part was read from a file, and its hash; likewise. A plugin looks at
+  // the head of a file in each call, and a page is checked whole.
+  Page glimpsed_{};
+  uint64_t glimpsed_hash_ = 0;
   std::atomic<bool> is_behind_{false};
   uint64_t layer_number_ = 0;
   std::vector<std::string> strays_;  // layers of states that nobody will ask for

@@ -24,16 +24,15 @@ void Store::end_views(const Status& why) {
 
 // The page as it is now, unless it has changed. That is looked at after it was read: a change while
 // it was being read counts too.
-Status Store::read_page_at(Views::Place moment, FileId id, uint64_t n, Page* out) {
-  *out = Page{};
+Status Store::read_page_at(Views::Place moment, FileId id, uint64_t n, const PagePart& out) {
   const std::vector<File>& files = moment->files;
-  if (id >= files.size() || n >= pages_of(files[id].size)) return Status::ok();
+  if (id >= files.size() || n >= pages_of(files[id].size)) return out.clear(), Status::ok();
   Status read = read_page(id, files[id], n, out);
   const std::lock_guard lock(mutex_);
   RCS_TRY(moment->ended);
   const Page* kept = views_.find(moment, id, n);
   if (kept == nullptr) return read;
-  *out = *kept;
+  out.copy_from(*kept);
   return Status::ok();
 }
 

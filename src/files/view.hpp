@@ -19,7 +19,7 @@ class View {
   View& operator=(const View&) = delete;
 
   const std::vector<FileState>& files() const { return files_; }
-  Status read(Store::FileId file, uint64_t page, Page* out) const {
+  Status read(Store::FileId file, uint64_t page, const PagePart& out) const {
     return store_->read_page_at(moment_, file, page, out);
   }
 

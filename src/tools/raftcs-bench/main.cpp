@@ -89,7 +89,7 @@ void sleep_until(uint64_t ns) {
 double cpu_of(const std::vector<pid_t>& pids) {
   double sum = pids.empty() ? -1 : 0;
   for (pid_t pid : pids) {
-    double one = cpu_seconds(pid);
+    double one = cpu_seconds_with_children(pid);
     if (one < 0) return -1;
     sum += one;
   }

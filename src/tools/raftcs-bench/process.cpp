@@ -11,8 +11,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 
 #include "common/api.hpp"
@@ -32,6 +34,17 @@ double cpu_seconds(pid_t pid) {
     return -1;
   }
   return static_cast<double>(user + system) / static_cast<double>(sysconf(_SC_CLK_TCK));
+}
+
+double cpu_seconds_with_children(pid_t pid) {
+  double seconds = cpu_seconds(pid);
+  std::error_code gone;
+  const std::string threads = "/proc/" + std::to_string(pid) + "/task";
+  for (const auto& thread : std::filesystem::directory_iterator(threads, gone)) {
+    std::ifstream children(thread.path() / "children");
+    for (pid_t child = 0; children >> child;) seconds += std::max(cpu_seconds(child), 0.0);
+  }
+  return seconds;
 }
 
 double cpu_seconds_self() { return cpu_seconds(getpid()); }

@@ -11,6 +11,7 @@ namespace tools {
 
 // User and system seconds so far, from /proc; -1 when the process is gone.
 double cpu_seconds(pid_t pid);
+double cpu_seconds_with_children(pid_t pid);  // services run in processes of their own
 double cpu_seconds_self();
 std::string self_path();
 

@@ -135,7 +135,8 @@ Result<Word> Instance::run(Call* call, const raftcs_sink_t* sink) {
     ++at;
     return reply;
   };
-  return talk(call->frame, answer, launch_.call_timeout_ns);
+  const Bytes frame = call->commands ? wire::encode_program(*call->commands) : call->frame;
+  return talk(frame, answer, launch_.call_timeout_ns);
 }
 
 Status Instance::repeat(Call* call) {
@@ -252,8 +253,15 @@ raftcs_status_t Instance::create() {
 raftcs_status_t Instance::change(const wire::ProgramMessage& message, const raftcs_sink_t* sink) {
   Call call{wire::encode_program(message), {}, 0};
   const raftcs_status_t status = this->call(&call, sink);
-  if (status == RAFTCS_OK) keep(std::move(call));
-  return status;
+  if (status != RAFTCS_OK) return status;
+  const auto* commands = std::get_if<wire::ProgramApply>(&message);
+  if (const Bytes* source = rsm::source_of_commands(); commands != nullptr && source != nullptr) {
+    call.frame = {};
+    call.commands = *commands;
+    call.source = *source;
+  }
+  keep(std::move(call));
+  return RAFTCS_OK;
 }
 
 raftcs_status_t Instance::query(const wire::ProgramMessage& message, const raftcs_sink_t* sink) {
@@ -278,7 +286,7 @@ void Instance::keep(Call call) {
 }
 
 uint64_t Instance::weight_of(const Call& call) const {
-  uint64_t bytes = bounds_.call_bytes + call.frame.size();
+  uint64_t bytes = bounds_.call_bytes + call.bytes;
   for (const Answer& answer : call.answers) bytes += sizeof answer + answer.frame.size();
   return bytes;
 }

@@ -15,6 +15,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -72,6 +73,10 @@ class Instance {
     Bytes frame;
     std::vector<Answer> answers;  // to what the program asked
     uint64_t done = 0;            // a hash of its last word
+    // In the place of the frame: commands that point into bytes which the node keeps anyway.
+    std::optional<wire::ProgramApply> commands = {};
+    Bytes source = {};
+    size_t bytes = frame.size();
   };
   using Answerer = std::function<Result<Bytes>(const Word&)>;
   using Try = std::function<Result<Word>()>;

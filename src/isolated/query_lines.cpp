@@ -17,8 +17,40 @@ constexpr std::ptrdiff_t kLinesMax = 4;
 constexpr DurationNs kLookNs = 50 * kNsPerMs;  // does anybody still wait?
 
 constexpr DurationNs kHoldUpNs = 2 * kNsPerMs;  // one may be in the way of others for so long
+constexpr size_t kTogetherBytesMax = 64 << 10;  // a line takes them while the first one runs
+// To be woken by each answer costs both sides more than a short query does. So while many are still
+// to come, the thread sleeps for as long as they are likely to take.
+constexpr size_t kNapsFrom = 8;
+constexpr DurationNs kShortQueryNs = 8'000;
+
+using Asked = rsm::Beside::Asked;
 
 Status busy() { return {RAFTCS_ERR_BUSY, "it must be one of the calls"}; }
+Status too_late() { return {RAFTCS_ERR_RESOURCE_LIMIT, "the query took too long and was ended"}; }
+
+size_t count_together(std::span<const Asked> all) {
+  size_t count = 1;
+  for (size_t bytes = all[0].query->len; count < all.size(); ++count)
+    if ((bytes += all[count].query->len) > kTogetherBytesMax) break;
+  return count;
+}
+
+std::vector<Bytes> frames_of(std::span<const Asked> all, const rsm::Patience& patience) {
+  std::vector<Bytes> frames;
+  frames.reserve(all.size());
+  for (const Asked& one : all) {
+    const raftcs_query_t& query = *one.query;
+    const std::string_view data(static_cast<const char*>(query.data), query.len);
+    frames.push_back(wire::encode_program(
+        wire::ProgramQuery{query.apply_version, query.cluster_time_ns, query.session, data,
+                           static_cast<uint64_t>(patience.timeout_ns / kNsPerMs)}));
+  }
+  return frames;
+}
+
+void give_back(size_t from, size_t to, const rsm::Beside::Answered& answered) {
+  for (size_t i = from; i < to; ++i) answered(i, std::nullopt);
+}
 
 Status read_answer(const Bytes& frame, const raftcs_sink_t& sink) {
   RCS_ASSIGN(answer, wire::decode_program(frame));
@@ -105,69 +137,63 @@ Status QueryLines::query(const raftcs_query_t& query, const raftcs_sink_t& sink,
   return status;
 }
 
-// The program answers one after the other. When one takes long, those behind it go back, to be
-// asked on another line; what comes for them here later is ignored.
 void QueryLines::query_all(std::span<const Asked> all, const rsm::Patience& patience,
                            const Answered& answered) {
-  const auto give_back = [&](size_t from) {
-    for (size_t i = from; i < all.size(); ++i) answered(i, std::nullopt);
-  };
+  const std::span<const Asked> sent = all.first(count_together(all));
+  give_back(sent.size(), all.size(), answered);
   std::optional<Line> line = ended_ ? std::nullopt : take();
-  if (!line) {
-    answered(0, busy());
-    return give_back(1);
-  }
-  size_t others = line->unanswered;  // answers that come first
-  for (const Asked& one : all) {
-    wire::ProgramQuery message{one.query->apply_version,
-                               one.query->cluster_time_ns,
-                               one.query->session,
-                               {static_cast<const char*>(one.query->data), one.query->len}};
-    message.timeout_ms = static_cast<uint64_t>(patience.timeout_ns / kNsPerMs);
-    if (!line->to->send(wire::encode_program(message)).is_ok()) {  // nobody is at the other end
-      ended_ = true;
-      answered(0, busy());
-      return give_back(1);
-    }
-    ++line->unanswered;
-  }
-  size_t wanted = all.size();
+  if (line && line->to->send(frames_of(sent, patience)).is_ok())
+    return await(std::move(*line), sent, patience, answered);
+  if (line) ended_ = true;  // nobody is at the other end
+  answered(0, busy());
+  give_back(1, sent.size(), answered);
+}
+
+// The program answers one after the other. When one takes long, those behind it go back, to be
+// asked on another line; what comes for them here later is ignored. Answers are passed on together,
+// because each that leaves alone wakes four threads on its way.
+void QueryLines::await(Line line, std::span<const Asked> all, const rsm::Patience& patience,
+                       const Answered& answered) {
+  size_t others = line.unanswered;  // answers that come first
+  line.unanswered += all.size();
+  size_t got = 0, passed_on = 0, wanted = all.size();
   bool has_ended = false;
-  Bytes frame;
   net::Poller poller;
   Mono late = sys::mono_now() + kHoldUpNs;
-  for (size_t i = 0; i < wanted;) {
-    if (line->to->receive(&frame)) {
-      --line->unanswered;
+  const Mono pass_on_at = late;
+  for (Bytes frame; got < wanted;) {
+    if (line.to->receive(&frame)) {
+      --line.unanswered;
       late = sys::mono_now() + kHoldUpNs;
       if (others > 0)
         --others;
       else
-        answered(i, read_answer(frame, *all[i].sink)), ++i;
+        answered(got, read_answer(frame, *all[got].sink)), ++got;
       continue;
     }
-    if (has_ended || patience.is_over()) {
-      ended_ = ended_ || has_ended;
-      line->hangs = true;
-      if (!has_ended) give(std::move(*line));
-      answered(i, has_ended
-                      ? busy()
-                      : Status(RAFTCS_ERR_RESOURCE_LIMIT, "the query took too long and was ended"));
-      if (wanted == all.size()) give_back(i + 1);
-      return;
-    }
     const Mono now = sys::mono_now();
-    if (i + 1 < wanted && now >= late) {
-      wanted = i + 1;
-      give_back(wanted);
+    if (has_ended || patience.is_over()) {
+      line.hangs = true;
+      answered(got, has_ended ? busy() : too_late());
+      give_back(got + 1, wanted, answered);
+      break;
     }
+    if (now >= pass_on_at && std::exchange(passed_on, got) < got && patience.pass_on)
+      patience.pass_on();
+    if (now >= late) give_back(got + 1, std::exchange(wanted, got + 1), answered);
+    Mono until = passed_on < got ? pass_on_at : got + 1 < wanted ? late : now + kLookNs;
+    const bool naps = wanted - got >= kNapsFrom;
+    if (naps) until = std::min(until, now + static_cast<DurationNs>(wanted - got) * kShortQueryNs);
     poller.clear();
-    poller.add(line->to->event_fd());
+    poller.add(naps ? -1 : line.to->event_fd());
     if (end_.get() >= 0) poller.add(end_.get());
-    poller.wait(i + 1 < wanted ? late : now + kLookNs);
+    poller.wait(until);
     has_ended = poller.readable_from(1);
   }
-  give(std::move(*line));
+  if (has_ended)
+    ended_ = true;
+  else
+    give(std::move(line));
 }
 
 }  // namespace raftcs::isolated

@@ -34,7 +34,7 @@ class QueryLines final : public rsm::Beside {
                  const Answered& answered) override;
 
  private:
-  static constexpr size_t kTogetherMax = 32;  // on one line, answered in their order
+  static constexpr size_t kTogetherMax = 128;  // on one line, answered in their order
   struct Line {
     std::unique_ptr<net::PrivateLine> to;
     size_t unanswered = 0;
@@ -43,6 +43,8 @@ class QueryLines final : public rsm::Beside {
   explicit QueryLines(int end_fd);
   std::optional<Line> take();
   void give(Line&& line);
+  void await(Line line, std::span<const Asked> all, const rsm::Patience& patience,
+             const Answered& answered);
 
   const sys::Descriptor end_;
   std::atomic<bool> ended_{false};

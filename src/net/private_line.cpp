@@ -72,10 +72,12 @@ void PrivateLine::take_away() {
   directory_.clear();
 }
 
-Status PrivateLine::send(const Bytes& frame, int timeout_ms) {
-  if (stream_) return stream_->send(frame, timeout_ms);
-  if (send_part(socket_->handle(), frame, false) == Sent::ok) return Status::ok();
-  return {RAFTCS_ERR_IO, "cannot send to the other process: " + zmq_error_text()};
+Status PrivateLine::send(std::span<const Bytes> frames, int timeout_ms) {
+  if (stream_) return stream_->send(frames, timeout_ms);
+  for (const Bytes& frame : frames)
+    if (send_part(socket_->handle(), frame, false) != Sent::ok)
+      return {RAFTCS_ERR_IO, "cannot send to the other process: " + zmq_error_text()};
+  return Status::ok();
 }
 
 bool PrivateLine::receive(Bytes* frame) {

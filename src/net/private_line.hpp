@@ -9,6 +9,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -39,7 +40,8 @@ class PrivateLine {
   void take_away();                                        // the address: whoever should has come
 
   // A stream waits for room, so long at most (-1: for ever): then it is of no more use.
-  Status send(const Bytes& frame, int timeout_ms = 10'000);
+  Status send(std::span<const Bytes> frames, int timeout_ms = 10'000);
+  Status send(const Bytes& frame, int timeout_ms = 10'000) { return send({&frame, 1}, timeout_ms); }
   bool receive(Bytes* frame);  // does not wait
   // See Poller: receive until there is nothing.
   int event_fd() const { return stream_ ? stream_->event_fd() : socket_->event_fd(); }

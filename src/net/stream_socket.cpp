@@ -1,6 +1,7 @@
 // stream_socket.cpp: see stream_socket.hpp.
 #include "net/stream_socket.hpp"
 
+#include <arpa/inet.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -10,6 +11,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <climits>
 #include <cstring>
 #include <system_error>
 
@@ -40,6 +42,16 @@ Result<int> open_at(const std::string& path, sockaddr_un* address) {
 
 void do_not_wait(int fd) { ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK); }
 
+// What is left of the parts when so many bytes are sent.
+std::span<iovec> behind(std::span<iovec> parts, size_t sent) {
+  for (; !parts.empty() && sent >= parts[0].iov_len; parts = parts.subspan(1))
+    sent -= parts[0].iov_len;
+  if (parts.empty()) return parts;
+  parts[0].iov_base = static_cast<uint8_t*>(parts[0].iov_base) + sent;
+  parts[0].iov_len -= sent;
+  return parts;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<StreamSocket>> StreamSocket::listen(const std::string& path) {
@@ -68,35 +80,37 @@ int StreamSocket::event_fd() const {
   return connected_.get() >= 0 ? connected_.get() : listening_.get();
 }
 
-Status StreamSocket::send(const Bytes& frame, int timeout_ms) {
-  uint8_t length[kLengthBytes];
-  for (size_t i = 0; i < kLengthBytes; ++i)
-    length[i] = static_cast<uint8_t>(frame.size() >> (8 * (kLengthBytes - 1 - i)));
-  iovec parts[2] = {{length, sizeof length}, {const_cast<uint8_t*>(frame.data()), frame.size()}};
-  msghdr message{};
-  message.msg_iov = parts;
-  message.msg_iovlen = 2;
-  while (message.msg_iovlen > 0) {
+Status StreamSocket::send(std::span<const Bytes> frames, int timeout_ms) {
+  std::vector<uint32_t> lengths(frames.size());
+  std::vector<iovec> parts;
+  parts.reserve(2 * frames.size());
+  for (size_t i = 0; i < frames.size(); ++i) {
+    lengths[i] = htonl(static_cast<uint32_t>(frames[i].size()));
+    parts.push_back({&lengths[i], kLengthBytes});
+    parts.push_back({const_cast<uint8_t*>(frames[i].data()), frames[i].size()});
+  }
+  for (std::span<iovec> left = parts; !left.empty();) {
+    msghdr message{};
+    message.msg_iov = left.data();
+    message.msg_iovlen = std::min<size_t>(left.size(), IOV_MAX);
     const ssize_t sent = ::sendmsg(connected_.get(), &message, MSG_NOSIGNAL);
-    if (sent < 0 && errno == EINTR) continue;
-    if (sent < 0) {
-      pollfd room{connected_.get(), POLLOUT, 0};
-      if (errno == EAGAIN && ::poll(&room, 1, timeout_ms) > 0) continue;
+    if (sent >= 0) {
+      left = behind(left, static_cast<size_t>(sent));
+    } else if (errno != EINTR && (errno != EAGAIN || !wait_for_room(timeout_ms))) {
       is_over_ = true;
       return {RAFTCS_ERR_IO, "cannot send to the other process"};
     }
-    for (auto left = static_cast<size_t>(sent); message.msg_iovlen > 0;) {
-      iovec& part = *message.msg_iov;
-      const size_t taken = std::min(left, part.iov_len);
-      part.iov_base = static_cast<uint8_t*>(part.iov_base) + taken;
-      part.iov_len -= taken;
-      left -= taken;
-      if (part.iov_len > 0) break;
-      ++message.msg_iov;
-      --message.msg_iovlen;
-    }
   }
   return Status::ok();
+}
+
+// The other end may read nothing before it has sent something itself, so that is taken meanwhile.
+bool StreamSocket::wait_for_room(int timeout_ms) {
+  const bool reads = !is_over_ && end_ - begin_ < static_cast<size_t>(PrivateLine::kFrameBytesMax);
+  pollfd line{connected_.get(), static_cast<short>(reads ? POLLOUT | POLLIN : POLLOUT), 0};
+  const int ready = ::poll(&line, 1, timeout_ms);
+  if (ready > 0 && (line.revents & POLLIN) != 0) read_more();
+  return ready > 0 || (ready < 0 && errno == EINTR);
 }
 
 bool StreamSocket::take_frame(Bytes* frame) {
@@ -126,22 +140,24 @@ bool StreamSocket::receive(Bytes* frame) {
     connected_.reset(fd);
     listening_.reset(-1);
   }
-  while (!take_frame(frame)) {
-    if (is_over_) return false;
-    if (begin_ > 0) {
-      std::memmove(in_.data(), in_.data() + begin_, end_ - begin_);
-      end_ -= begin_;
-      begin_ = 0;
-    }
-    if (in_.size() == end_) in_.resize(end_ + kReadBytes);
-    const ssize_t got = ::recv(connected_.get(), in_.data() + end_, in_.size() - end_, 0);
-    if (got < 0 && errno == EINTR) continue;
-    if (got < 0 && errno == EAGAIN) return false;
-    if (got <= 0) is_over_ = true;
-    if (got <= 0) return false;
-    end_ += static_cast<size_t>(got);
-  }
+  while (!take_frame(frame))
+    if (is_over_ || !read_more()) return false;
   return true;
+}
+
+// False: nothing is there.
+bool StreamSocket::read_more() {
+  if (begin_ > 0) {
+    std::memmove(in_.data(), in_.data() + begin_, end_ - begin_);
+    end_ -= begin_;
+    begin_ = 0;
+  }
+  if (in_.size() == end_) in_.resize(end_ + kReadBytes);
+  const ssize_t got = ::recv(connected_.get(), in_.data() + end_, in_.size() - end_, 0);
+  if (got < 0 && (errno == EINTR || errno == EAGAIN)) return errno == EINTR;
+  if (got <= 0) is_over_ = true;
+  if (got > 0) end_ += static_cast<size_t>(got);
+  return got > 0;
 }
 
 }  // namespace raftcs::net

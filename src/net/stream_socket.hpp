@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -21,12 +22,14 @@ class StreamSocket {
   static Result<std::unique_ptr<StreamSocket>> listen(const std::string& path);  // for one
   static Result<std::unique_ptr<StreamSocket>> connect(const std::string& path);
 
-  Status send(const Bytes& frame, int timeout_ms);  // waits for room (private_line.hpp)
-  bool receive(Bytes* frame);                       // does not wait
+  Status send(std::span<const Bytes> frames, int timeout_ms);  // waits for room (private_line.hpp)
+  bool receive(Bytes* frame);                                  // does not wait
   int event_fd() const;  // readable when receive() may give something; -1: the other end is gone
 
  private:
   StreamSocket(int listening, int connected) : listening_(listening), connected_(connected) {}
+  bool wait_for_room(int timeout_ms);
+  bool read_more();
   bool take_frame(Bytes* frame);
 
   sys::Descriptor listening_;  // until the other one is there

@@ -100,7 +100,7 @@ void Applier::hand_out_work(const raft::Entry& entry) {
       tell_in_doubt(apart);
     }
     if (apart.next.empty()) continue;
-    raft::Entry work{entry.index, entry.term, entry.type, now_, apart.next.take()};
+    raft::Entry work{entry.index, entry.term, entry.type, now_, apart.next.take_copy()};
     apart.next = OpsWriter();
     apart.work.push_back(work);
     out_->work.push_back({service->num, std::move(work), askers_of(apart, entry.index)});

@@ -27,6 +27,7 @@ Status Applier::apply(const raft::Entry& entry, ApplyOutput* out) {
                   "entry " + to_string(entry.index) + " came after entry " + to_string(s_.applied));
   }
   index_ = entry.index;
+  payload_ = &entry.payload;
   now_ = std::max(s_.time, entry.time);  // a fault of a leader must not turn time back
   out_ = out;
   if (resume_at_ == 0) reply_bytes_before_ = s_.reply_bytes;

@@ -155,6 +155,7 @@ class Applier {
   // Of the entry at hand.
   Index index_;
   LogTime now_;
+  const Bytes* payload_ = nullptr;
   uint64_t reply_bytes_before_ = 0;  // in all caches when it began
   ApplyOutput* out_ = nullptr;
   size_t replies_hashed_ = 0;            // places of out_->replies that are in the hash

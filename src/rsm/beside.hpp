@@ -18,6 +18,7 @@ constexpr char kBesideExtension[] = "raftcs.beside/1";
 struct Patience {
   DurationNs timeout_ns = 0;
   std::function<bool()> is_over;  // nobody waits any more: the time is up, or the server ends
+  std::function<void()> pass_on = nullptr;  // what was answered: the rest takes longer
 };
 
 class Beside {

@@ -69,7 +69,8 @@ void ApartLanes::run_queries(ServiceNum service, const Apart& apart, std::vector
   const DurationNs timeout_ns = around_.options.query_timeout_ns;
   const Mono until = sys::mono_now() + timeout_ns;
   const rsm::Patience patience{timeout_ns,
-                               [&] { return around_.ends || is_over || sys::mono_now() >= until; }};
+                               [&] { return around_.ends || is_over || sys::mono_now() >= until; },
+                               [this] { around_.outbox.wake(); }};
   std::vector<const rsm::QueryBeside*> all;
   all.reserve(jobs.size());
   for (const ReadBeside& job : jobs) all.push_back(&job.run);
@@ -80,8 +81,9 @@ void ApartLanes::run_queries(ServiceNum service, const Apart& apart, std::vector
       return around_.outbox.post(
           [&](Handed& o) { o.read_again.emplace_back(service, std::move(item)); });
     QueryDone done{std::move(item), std::move(*result), apart.lane->begun()};
-    around_.outbox.post([&](Handed& o) { o.read_beside.push_back(std::move(done)); });
+    around_.outbox.leave([&](Handed& o) { o.read_beside.push_back(std::move(done)); });
   });
+  around_.outbox.wake();
 }
 
 void ApartLanes::end(ServiceNum service) {

@@ -55,6 +55,7 @@ class Outbox {
     const std::lock_guard lock(mutex_);
     fill(handed_);
   }
+  void wake() { wake_(); }
   // Wakes the core if the apply lane has left something.
   void tell_applied() {
     bool untold = false;

@@ -292,6 +292,28 @@ TEST(Instance, AQueryMayFailAndTheServiceGoesOn) {
   EXPECT_EQ(node.call("6"), "11");
 }
 
+// The node keeps the work of a service apart until its state is saved.
+TEST(Instance, OfAServiceApartKeepsNoCopyOfCommands) {
+  Node node(sum("1"), Apart(), true, true);
+  node.begin("org.test.sum");
+  std::weak_ptr<const void> kept;
+  {
+    rsm::OpsWriter ops;
+    ops.add(node.command("5"));
+    ops.add(node.command("7"));
+    const raft::Entry entry{node.machine.applied().next(), Term(1), raft::EntryType::ops,
+                            LogTime{node.time_ns}, ops.take()};
+    kept = entry.payload.owner();
+    ASSERT_TRUE(node.machine.apply(entry, &node.out).is_ok());
+  }
+  EXPECT_FALSE(kept.expired());
+  kill_children();
+  EXPECT_EQ(node.call("6"), "18");
+  node.snapshot();
+  EXPECT_EQ(node.call("1"), "19");
+  EXPECT_TRUE(kept.expired());
+}
+
 // Its queries go to the program on lines of their own.
 TEST(Instance, AnswersQueriesBesideItsCalls) {
   Node apart(built("plugins-hostile/queries.so"), Apart());
@@ -359,6 +381,52 @@ TEST(Instance, AnswersSeveralQueriesTogether) {
       (std::vector<std::string>{std::to_string(RAFTCS_ERR_RESOURCE_LIMIT), dropped, dropped}));
   EXPECT_EQ(order, (std::vector<int>{1, 2, 0}));
   answered(10);
+}
+
+TEST(Instance, PassesAnswersOnBeforeALongQueryEnds) {  // kNapsFrom, kShortQueryNs
+  Node apart(built("plugins-hostile/queries.so"), Apart());
+  apart.begin("org.test.queries");
+  const auto query = [&](const char* text) {
+    return apart.machine.query_beside(ServiceNum(1), SessionNum(1), Bytes::copy(text));
+  };
+  const rsm::QueryBeside quick = query(""), hangs = query("hang");
+  std::vector<const rsm::QueryBeside*> all(20, &quick);
+  all.push_back(&hangs);
+  size_t answered = 0, given_back = 0, passed_on = 0;
+  bool is_given_up = false;
+  const Mono until = sys::mono_in_ms(20'000);
+  const rsm::Patience patience{kNsPerSecond,
+                               [&] { return passed_on == 20 || sys::mono_now() >= until; },
+                               [&] { passed_on = answered; }};
+  rsm::QueryBeside::run_all(all, patience, [&](size_t, std::optional<rsm::QueryResult>&& result) {
+    if (!result)
+      ++given_back;
+    else if (result->status.is_ok())
+      ++answered;
+    else
+      is_given_up = true;
+  });
+  // Where the machine is busy a quick one seems long, and those behind it come back.
+  EXPECT_EQ(answered + given_back + (is_given_up ? 1 : 0), all.size());
+  EXPECT_EQ(is_given_up, given_back == 0);
+  EXPECT_TRUE(!is_given_up || passed_on == 20) << passed_on;
+}
+
+// Each is more than a line holds, so the program answers the first while others are still sent.
+TEST(Instance, LargeQueriesAndAnswersDoNotWaitForEachOther) {  // kTogetherBytesMax
+  Node apart(built("plugins-hostile/queries.so"), Apart());
+  apart.begin("org.test.queries");
+  const std::string large(2 << 20, 'x');
+  const auto query = apart.machine.query_beside(ServiceNum(1), SessionNum(1), Bytes::copy(large));
+  const std::vector<const rsm::QueryBeside*> all(3, &query);
+  std::vector<std::string> answers(all.size());
+  rsm::QueryBeside::run_all(all, {60 * kNsPerSecond, [] { return false; }},
+                            [&](size_t i, std::optional<rsm::QueryResult>&& result) {
+                              answers[i] = !result                        ? "not run"
+                                           : result->data.view() == large ? "answered"
+                                                                          : result->status.text();
+                            });
+  EXPECT_EQ(answers, (std::vector<std::string>{"answered", "not run", "not run"}));
 }
 
 // Lines whose query still runs are not used, and a program without any other is replaced.

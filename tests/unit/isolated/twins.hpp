@@ -40,10 +40,11 @@ inline void kill_children() {
 }
 
 struct Node {
-  explicit Node(const std::string& file, Options options = {}, bool apart = true)
+  explicit Node(const std::string& file, Options options = {}, bool apart = true,
+                bool alone = false)
       : loader(std::move(options)),
         registry([this](int, std::string_view line) { log += std::string(line) + "\n"; }),
-        machine(registry, {}) {
+        machine(registry, {}, alone) {
     // raftcs-plugin-host is found there.
     setenv("PATH", (built("bin") + ":/usr/bin:/bin").c_str(), 1);
     if (apart) registry.set_apart(&loader);

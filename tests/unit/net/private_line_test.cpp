@@ -76,6 +76,23 @@ TEST(PrivateLine, AsAStream) {
   EXPECT_FALSE(here->send(Bytes::copy("x")).is_ok());
 }
 
+TEST(PrivateLine, BothEndsOfAStreamMaySendMuchAtOnce) {
+  auto here = PrivateLine::listen(PrivateLine::Kind::kStream);
+  ASSERT_TRUE(here.is_ok()) << here.status().text();
+  auto there = PrivateLine::connect(here->address());
+  ASSERT_TRUE(there.is_ok()) << there.status().text();
+  ASSERT_TRUE(there->send(Bytes::copy("hello")).is_ok());
+  EXPECT_EQ(next(*here).view(), "hello");
+
+  const auto exchange = [large = Bytes::copy(std::string(4 << 20, 'x'))](PrivateLine& line) {
+    ASSERT_TRUE(line.send(large).is_ok());
+    EXPECT_TRUE(next(line) == large);
+  };
+  std::thread other([&] { exchange(*there); });
+  exchange(*here);
+  other.join();
+}
+
 TEST(PrivateLine, WithoutAFolderSaysWhatToDo) {
   setenv("TMPDIR", "/no/such/folder", 1);
   const auto line = PrivateLine::listen();

@@ -47,6 +47,7 @@ struct Options {
   uint64_t trailing_entries = 1024;        // kept behind a snapshot for followers a little late
   uint64_t trailing_bytes = 16 << 20;
   uint64_t reader_bytes = 64 << 20;  // likewise, for who reads the log: keep_behind()
+  uint64_t held_bytes = 512 << 20;   // likewise, for who gets a snapshot; or twice its size
   Index cut_through{};  // a snapshot keeps none of the entries up to here, for whoever it may be
   // How long a leader with nothing to append waits before it tells followers of a higher commit
   // index by an empty append: a next entry soon carries it for nothing.

@@ -66,15 +66,22 @@ void Node::Impl::compact() {
 // As far as can be now: what is durable here, and not what a peer will need right after the
 // snapshot it is receiving. The rest goes as soon as nobody needs it, `later` and in one piece: a
 // peer has the entries behind its snapshot then, or is silent, or the next snapshot asks anew.
+//
+// The log is in memory, and state files may take hours to come. So a peer gets another snapshot
+// where too much would have to be held for it. A snapshot that is slower than twice its size of
+// log is on a line that could not carry the log either.
 void Node::Impl::cut_log(bool later) {
   Index to = std::min({compaction_goal_, durable_, handed_out_});
   if (const Leader* lead = leading()) {
     for (const Progress& p : lead->peers) {
       if (p.witness || !p.is_heard(now_, options_.election_timeout_ns)) continue;
-      if (p.mode == Progress::Mode::snapshot)
-        to = std::min(to, p.snapshot.meta.index);
-      else if (later)
-        to = std::min(to, p.match);
+      if (p.mode != Progress::Mode::snapshot) {
+        if (later) to = std::min(to, p.match);
+        continue;
+      }
+      const SnapshotMeta& sent = p.snapshot.meta;
+      const bool is_little = log_.bytes() <= std::max(options_.held_bytes, 2 * sent.size);
+      if (is_little && sent.index >= log_.base().index) to = std::min(to, sent.index);
     }
   }
   if (to <= log_.base().index || (later && to < compaction_goal_)) return;

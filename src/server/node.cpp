@@ -127,6 +127,8 @@ void Node::Impl::peer_contact(const wire::PeerEnvelope& e, const wire::PeerConta
     if (members_.contacts.admits(e, now)) node_.second_choices[e.from] = now;
   } else if (c.reason == wire::ContactReason::time_of_day) {
     if (members_.contacts.admits(e, now)) members_.clocks.told(e.from, c);
+  } else if (c.reason == wire::ContactReason::save_lags) {
+    if (members_.contacts.admits(e, now)) aparts_.save_lags_at(e.from, c, now);
   } else if (c.reason == wire::ContactReason::heal && e.cluster == node_.identity.cluster) {
     members_.healing.asked(e, c, now);
   } else if (c.reason == wire::ContactReason::admitted) {

@@ -5,7 +5,8 @@ killed under load, a member without its files, a backup restored. All records ar
     volume_files.py          300 MiB, which ctest runs
     volume_files.py --long   5 GiB
 
-Prints the time of each step and the most memory that a server and its services took.
+Prints the time of each step and the most memory that a server and its services took. Together
+that must be less than 1 GiB.
 """
 import argparse
 import collections
@@ -21,6 +22,7 @@ import support
 RECORD_BYTES = 256 * 1024
 IN_FLIGHT = 64
 WAIT_S = 600
+MEMORY_KIB = 1 << 20
 
 
 def record(number):
@@ -141,6 +143,8 @@ class VolumeOfFiles:
         self.step('all compared', self.compare_all)
         print('most memory, MiB:',
               ', '.join(f'{kind} {kib >> 10}' for kind, kib in sorted(self.most_kib.items())))
+        if sum(self.most_kib.values()) >= MEMORY_KIB:
+            raise AssertionError('a server and its service take 1 GiB or more')
 
 
 def main():

@@ -66,6 +66,7 @@ const std::vector<BoundField>& bound_fields() {
       node<&Bounds::changed_bytes>("changed_bytes", 1, 100'000),
       lane<&LaneBounds::measured_bytes>("measured_bytes", 1, 16),
       node<&Bounds::replied_wait_ns>("replied_wait_ns", 0, 400 * kNsPerMs),
+      node<&Bounds::held_bytes>("held_bytes", 1, 2'000),
   };
   return fields;
 }

@@ -65,7 +65,7 @@ PluginFile Aparts::file_of(const std::string& type) const {
 void Aparts::begin(const rsm::Beginning& from, Mono now) {
   Copy copy;
   copy.epoch = ++epoch_;
-  copy.throttle = Throttle(node_.options.bounds.changed_bytes);
+  copy.throttle = copy.for_followers = Throttle(node_.options.bounds.changed_bytes);
   node_.differing.erase(from.service);
   copy.answered = from.answered;
   copy.given = copy.applied = from.at;
@@ -91,6 +91,7 @@ void Aparts::end(ServiceNum service) {
   node_.differing.erase(service);
   node_.catching_up.erase(service);
   node_.throttled.erase(service);
+  lags_.forget(service);
   early.forget(service);
   node_.out.apart.push_back({service, ApplyBase{}});
   node_.out.apart_ended.push_back(service);
@@ -107,8 +108,8 @@ void Aparts::give(ServiceNum service, Copy& copy, std::vector<raft::Entry> work,
   }
   copy.work_bytes += bytes;
   copy.kept_bytes += bytes;
-  if (copy.saving && copy.has_files && copy.trouble.is_ok())
-    copy.throttle.given(bytes, copy.kept_bytes, now);
+  copy.throttle.given(bytes, copy.lag_bytes(), now);
+  copy.for_followers.given_to_follower(bytes, lags_.most_kept_bytes(service, now), now);
   copy.entries += work.size();
   node_.out.apart.push_back({service, ApplyEntries{std::move(work)}});
 }
@@ -361,6 +362,13 @@ void Aparts::saved(ServiceSaved&& saved) {
   save_if_due(it->first, copy);
 }
 
+void Aparts::save_lags_at(NodeId follower, const wire::PeerContact& contact, Mono now) {
+  const auto copy = copies_.find(lags_.told(follower, contact, now));
+  if (copy == copies_.end() || lags_.most_kept_bytes(copy->first, now) != 0) return;
+  copy->second.for_followers.saved();
+  look(now);
+}
+
 // It is tried again after as much work as it takes to be due.
 void Aparts::not_saved(ServiceNum service, Copy& copy, const Status& why) {
   node_.log_line(RAFTCS_LOG_WARNING, "the state of service '" + name_of(service) +
@@ -463,6 +471,22 @@ void Aparts::took_files(ServiceNum service, Index at, Bytes base) {
   begin_again(service);
 }
 
+bool Aparts::has_much_waiting(ServiceNum service) const {
+  const auto copy = copies_.find(service);
+  return copy != copies_.end() &&
+         copy->second.work_bytes > kBacklogs / 2 * node_.options.bounds.backlog_bytes_min;
+}
+
+void Aparts::begin_later(ServiceNum service, const State& state) {
+  const auto it = copies_.find(service);
+  if (it == copies_.end() || state.at <= it->second.named.at) return;
+  Copy& copy = it->second;
+  copy.named = state;
+  copy.work_bytes = 0;  // but for what the other member has not saved, which is bounded there
+  while (!copy.to_do.empty() && copy.to_do.front().first <= state.at) copy.to_do.pop_front();
+  node_.out.apply.push_back(ApplyAdvance{service, state.at, state.base});
+}
+
 // --- time, and what is wrong --------------------------------------------------------------------
 
 Wishes Aparts::with(Wishes others) const {
@@ -496,8 +520,9 @@ void Aparts::look(Mono now) {
     const bool works = !copy.to_do.empty() && copy.trouble.is_ok();
     const Mono behind_at = works ? copy.to_do.front().second + kBehindNs : Mono::never();
     set_in(&node_.catching_up, service, now >= behind_at);
-    set_in(&node_.throttled, service, now < copy.throttle.until() && copy.trouble.is_ok());
-    for (const Mono at : {behind_at, copy.throttle.until()})
+    const Mono waits_until = std::max(copy.throttle.until(), copy.for_followers.until());
+    set_in(&node_.throttled, service, now < waits_until && copy.trouble.is_ok());
+    for (const Mono at : {behind_at, waits_until, lags_.tell(service, copy.lag_bytes(), now)})
       if (now < at) look_at_ = std::min(look_at_, at);
     if (works) look_at_ = std::min(look_at_, copy.worked_at + kNoSignNs);
   }

@@ -9,6 +9,7 @@
 
 #include "server/core/node_state.hpp"
 #include "server/services/early_replies.hpp"
+#include "server/services/save_lags.hpp"
 #include "server/services/throttle.hpp"
 #include "server/sessions/proposals.hpp"
 
@@ -17,7 +18,7 @@ namespace raftcs::server {
 class Aparts {
  public:
   Aparts(NodeState& node, Proposals& proposals)
-      : early(node, proposals), node_(node), proposals_(proposals) {}
+      : early(node, proposals), node_(node), proposals_(proposals), lags_(node) {}
 
   EarlyReplies early;
 
@@ -26,6 +27,7 @@ class Aparts {
   // What the lane of one has done; its queries are for who called.
   void worked(ServiceNum service, ApplyDone& done, Mono now);
   void saved(ServiceSaved&& saved);
+  void save_lags_at(NodeId follower, const wire::PeerContact& contact, Mono now);
   // A snapshot of the node names the states of the copies in it; from now on, durably.
   void snapshot_begins(const std::map<ServiceNum, Index>& bases) { in_snapshot_ = bases; }
   void snapshot_written();
@@ -62,6 +64,9 @@ class Aparts {
   // Of its files: has a later state taken the place of this one?
   bool may_be_merged(ServiceNum service, Index at) const;
   void took_files(ServiceNum service, Index at, Bytes base);
+  bool has_much_waiting(ServiceNum service) const;  // half of what check_backlog() allows
+  // Its work up to this state is forgotten. Requires: it has no files to begin with anyway.
+  void begin_later(ServiceNum service, const State& state);
 
   Wishes with(Wishes others) const;                                // and those of the copies
   void add_times(std::map<std::string, DurationNs>* times) const;  // that their calls took
@@ -102,9 +107,13 @@ class Aparts {
     DurationNs spent = 0;
     DurationNs pause_ns = 0;  // of its commands, when its last save began
     bool has_files = false;
-    Throttle throttle;
+    Throttle throttle, for_followers;
     uint64_t plugin_mark = 0;  // 0: its answers were compared, or it has none
     bool is_idle() const { return applied >= given; }
+    uint64_t lag_bytes() const {  // that wait for a save of its files, if they are many
+      const bool lags = saving && has_files && trouble.is_ok();
+      return lags && kept_bytes > throttle.free_bytes() ? kept_bytes : 0;
+    }
   };
   void begin(const rsm::Beginning& from, Mono now);
   void end(ServiceNum service);
@@ -127,6 +136,7 @@ class Aparts {
 
   NodeState& node_;
   Proposals& proposals_;
+  SaveLags lags_;
   std::map<ServiceNum, Copy> copies_;
   std::map<ServiceNum, Index> in_snapshot_, kept_;
   std::map<std::string, plugin::Edition> leaders_;  // by type

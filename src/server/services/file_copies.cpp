@@ -66,6 +66,10 @@ void FileCopies::worked(ServiceNum service, const ApplyDone& done, Mono now) {
       wanted.again_at = now + kAnswerNs;
     } else if (!taken.ask.empty()) {
       ask(service, wanted, wire::FilesPart::pages, taken.ask, now);
+      ask_for_later(service, wanted, now);
+    } else if (!wanted.is_exact && wanted.at < aparts_.begins_at(service)) {
+      wanted.doubts = false;
+      begin(service, wanted, now);
     } else {
       took(service, std::move(wanted_.extract(it).mapped()));
     }
@@ -78,6 +82,13 @@ void FileCopies::took(ServiceNum service, Wanted&& wanted) {
   if (install_ && --install_->lacking == 0) node_.out.snapshot.push_back(install_->last);
 }
 
+void FileCopies::ask_for_later(ServiceNum service, Wanted& wanted, Mono now) {
+  if (wanted.is_exact || wanted.later != nullptr || !aparts_.has_much_waiting(service)) return;
+  wanted.later = std::make_unique<Wanted>();
+  wanted.later->is_later = true;
+  begin(service, *wanted.later, now);
+}
+
 void FileCopies::begin(ServiceNum service, Wanted& wanted, Mono now) {
   wanted.round = ++count_;
   if (wanted.is_exact) {
@@ -86,7 +97,7 @@ void FileCopies::begin(ServiceNum service, Wanted& wanted, Mono now) {
     return ask(service, wanted, wire::FilesPart::state, {}, now);
   }
   wanted.from = next_member(wanted.from);
-  wanted.at = aparts_.begins_at(service);
+  wanted.at = aparts_.begins_at(service) + (wanted.is_later ? 1 : 0);
   wanted.rest.clear();
   wanted.list = {};
   ask(service, wanted, wire::FilesPart::begin, {}, now);
@@ -138,6 +149,10 @@ void FileCopies::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles&& 
 void FileCopies::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   if (wanted.rest.size() < wanted.rest_bytes)
     return ask(service, wanted, wire::FilesPart::rest, {}, now);
+  const bool is_further_round = !wanted.is_exact && wanted.bytes_all > 0;
+  if (wanted.is_later || is_further_round)
+    aparts_.begin_later(service, {wanted.at, Bytes::copy(wanted.rest.data(), wanted.rest.size())});
+  if (wanted.is_later) return wanted_.at(service).later.reset();
   // Which state has to stay is known when this node's own snapshot is restored, if it can be.
   if (wanted.is_exact && node_.is_restoring() && !node_.has(Trouble::halted)) {
     wanted.again_at = now + kLaterNs;
@@ -301,9 +316,11 @@ void FileCopies::send(NodeId to, const wire::PeerFiles& files) {
 
 void FileCopies::take(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono now) {
   if (!f.answers) return asked(e, std::move(f), now);
-  const auto wanted = wanted_.find(f.service);
-  if (wanted != wanted_.end() && wanted->second.round == f.round && wanted->second.from == e.from)
-    answered(f.service, wanted->second, std::move(f), now);
+  const auto found = wanted_.find(f.service);
+  if (found == wanted_.end()) return;
+  for (Wanted* wanted : {&found->second, found->second.later.get()})
+    if (wanted != nullptr && wanted->round == f.round && wanted->from == e.from)
+      return answered(f.service, *wanted, std::move(f), now);
 }
 
 std::map<ServiceNum, FilesFacts> FileCopies::facts(Mono now) const {
@@ -335,12 +352,14 @@ void FileCopies::tick(Mono now) {
   else if (install_ && install_->unanswered > kUnansweredMax)
     give_up_install("nobody answers", now);
   for (auto& [service, wanted] : wanted_)
-    if (now >= wanted.again_at) begin(service, wanted, now);
+    for (Wanted* each : {&wanted, wanted.later.get()})
+      if (each != nullptr && now >= each->again_at) begin(service, *each, now);
 }
 
 Mono FileCopies::next() const {
   Mono at = Mono::never();
-  for (const auto& [service, wanted] : wanted_) at = std::min(at, wanted.again_at);
+  for (const auto& [service, wanted] : wanted_)
+    at = std::min({at, wanted.again_at, wanted.later ? wanted.later->again_at : at});
   for (const auto& [state, given] : given_) at = std::min(at, given.until);
   for (const auto& [state, until] : held_) at = std::min(at, until);
   return at;

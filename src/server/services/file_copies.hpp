@@ -5,6 +5,10 @@
 // asks another member for a state that it has named, and gets the pages that differ, one part after
 // the other. When all are here the service begins anew, from that state.
 //
+// Commands come meanwhile, and wait in memory. When they are many, the node asks for the name of a
+// later state and forgets those before it. The pages that have changed by then come in another
+// round.
+//
 // A snapshot that comes from the leader names states of files. It is complete, and takes the place
 // of what this node has, only when these are here too. Else the leader would be the only one to
 // have all of a service, and this node would have less than it once said.
@@ -14,6 +18,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <vector>
 
 #include "server/services/aparts.hpp"
@@ -54,6 +59,8 @@ class FileCopies {
     std::vector<uint8_t> rest;  // what the state machine has beside the files
     uint64_t rest_bytes = 0;
     uint64_t bytes_done = 0, bytes_all = 0;  // 0: the list has not come
+    std::unique_ptr<Wanted> later;           // of which only `at` and `rest` are wanted ...
+    bool is_later = false;                   // ... as this one
   };
   struct Install {
     SnapshotWriteChunk last;
@@ -79,6 +86,7 @@ class FileCopies {
 
   NodeId next_member(NodeId after) const;
   void took(ServiceNum service, Wanted&& wanted);
+  void ask_for_later(ServiceNum service, Wanted& wanted, Mono now);
   void give_up_install(const std::string& why, Mono now);
   void end_install();
   void begin(ServiceNum service, Wanted& wanted, Mono now);

@@ -253,6 +253,29 @@ TEST_F(NewerSnapshot, SN_11_ALateAnswerDoesNotBeginTheNewestSnapshot) {  // kChu
   EXPECT_EQ(newest->offset, 0u);
 }
 
+// State files that belong to a snapshot may take hours to come, and the log is in memory.
+TEST_F(NewerSnapshot, SN_09_OnlySoMuchIsHeldForWhoGetsASnapshot) {  // held_bytes
+  options_.trailing_entries = 0;
+  options_.held_bytes = 100;
+  ASSERT_TRUE(lead_and_send("12345678", true));
+  const auto first_after = [&](uint64_t index, size_t bytes) {
+    node_->propose(Bytes::copy(std::string(bytes, 'x')), now_, nullptr, nullptr);
+    flush();
+    persist();
+    get(2, 2, ack(index));
+    node_->applied(Index(index));
+    node_->snapshot_taken(snapshot_meta(index, 2), now_);
+    flush();
+    return status().first.value;
+  };
+  EXPECT_EQ(first_after(3, 100), 3u);
+  EXPECT_EQ(first_after(4, 1), 5u);
+  EXPECT_EQ(first_after(5, 1), 6u) << "what is left is of no use to it";
+  const Effects e = get(3, 2, SnapshotChunkResponse{Index(2), true, 8});
+  ASSERT_EQ(e.read_chunks.size(), 1u);
+  EXPECT_EQ(e.read_chunks[0].index, Index(5));
+}
+
 // One that begins again anyway, perhaps because what it got was damaged, begins with the newest.
 TEST_F(NewerSnapshot, SN_11_WhoBeginsAgainBeginsWithTheNewestSnapshot) {
   ASSERT_TRUE(lead_and_send("12345678", true));

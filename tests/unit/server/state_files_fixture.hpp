@@ -71,12 +71,13 @@ class StateFilesTest : public MembershipTest {
     ASSERT_TRUE(client_->create(1, 7, 600'000));
   }
   void connect(uint64_t id) { client_ = std::make_unique<TestClient>(c(), id); }
-  void note(int count) {
+  void note(int count, DurationNs every_ns = 50 * kMs, size_t dots = 0) {
     for (int i = 0; i < count; ++i) {
       const std::string text = "n" + std::to_string(++id_);
-      client_->send(wire::Request{1, RequestId(id_), RequestId(id_), "apart", Bytes::copy(text)});
+      client_->send(wire::Request{1, RequestId(id_), RequestId(id_), "apart",
+                                  Bytes::copy(text + std::string(dots, '.'))});
       all_ += text + ";";
-      c().run(50 * kMs);
+      c().run(every_ns);
     }
     const auto last = client_->last<wire::Response>();
     ASSERT_TRUE(last && last->id == RequestId(id_));

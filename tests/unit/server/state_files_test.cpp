@@ -65,6 +65,21 @@ TEST_F(StateFilesTest, ThatAreGoneAreToldOfInFewLinesAndWithoutBlamingThePlugin)
   EXPECT_TRUE(told[1].ends_with("its state files come from another member")) << told[1];
 }
 
+// More of them than may wait in memory.
+TEST_F(StateFilesTest, ComeWhileCommandsGoOn) {
+  note(2000, 10 * kMs);
+  snapshots();
+  const uint64_t lost = follower();
+  c().kill(lost);
+  for (const std::string& name : file_names(lost))
+    ASSERT_TRUE(c().disk(lost).remove("/data/" + name).is_ok());
+  c().options(lost).bounds.backlog_bytes_min = 11'000;
+  c().start(lost);
+  note(150, 10 * kMs, 1'000);
+  EXPECT_EQ(status(lost)["health"], "ok") << "it has caught up before the commands ended";
+  expect_all_the_same();
+}
+
 // The client library asks again then, here or elsewhere.
 TEST_F(StateFilesTest, ThatAreOnTheirWayMakeQueriesWaitAndNotFail) {
   note(450);

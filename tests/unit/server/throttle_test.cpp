@@ -36,6 +36,19 @@ TEST(Throttle, LetsTheFewerBytesInTheMoreAreKept) {
   EXPECT_EQ(wait_ms(192), 1000);
 }
 
+TEST(Throttle, AFollowerNeverStopsTheCluster) {  // kFollowerFreesMax
+  const Mono now{kNsPerSecond};
+  const auto wait_ms = [now](uint64_t kept_mib) {
+    server::Throttle throttle(256 << 20);
+    throttle.given_to_follower(4 << 20, kept_mib << 20, now);
+    return std::max<DurationNs>(throttle.until() - now, 0) / kNsPerMs;
+  };
+  EXPECT_EQ(wait_ms(64), 0);
+  EXPECT_EQ(wait_ms(192), 250);
+  EXPECT_EQ(wait_ms(320), 1000);
+  EXPECT_EQ(wait_ms(100'000), 1000);
+}
+
 // One service with state files, on a leader that saves after 100 bytes of commands.
 class ThrottledService : public testing::Test {
  protected:
@@ -82,6 +95,74 @@ TEST_F(ThrottledService, CommandsThatCameDuringASaveCountForTheNextOne) {
   aparts_.saved(std::move(saved));
   EXPECT_FALSE(is_throttled_after(150, 0));  // begins the next one, with 950 kept
   EXPECT_TRUE(is_throttled_after(100, 0));
+}
+
+class ThrottledByFollower : public ThrottledService {
+ protected:
+  ThrottledByFollower() {
+    part_.node.view.role = raft::Role::leader;
+    is_throttled_after(1, 0);
+  }
+  void hear(const std::string& text, NodeId from = NodeId(1)) {  // the only member
+    aparts_.save_lags_at(from, {"", wire::ContactReason::save_lags, Index(), text}, part_.now);
+  }
+};
+
+TEST_F(ThrottledByFollower, UntilItsSaveHasEnded) {
+  hear("2 3000");
+  EXPECT_TRUE(is_throttled_after(10, 0));
+  hear("2 0");
+  EXPECT_FALSE(is_throttled());
+  EXPECT_FALSE(is_throttled_after(10, 0));
+}
+
+TEST_F(ThrottledByFollower, NotWhenItHasFallenSilent) {
+  hear("2 3000");
+  part_.now = part_.now + (server::kSaidForNs - 1);
+  EXPECT_TRUE(is_throttled_after(1, 0));
+  part_.now = part_.now + 10 * kNsPerMs;
+  EXPECT_FALSE(is_throttled_after(10, 0));
+}
+
+TEST_F(ThrottledByFollower, NotByStrangersOrNonsense) {
+  hear("2 3000", NodeId(9));
+  for (const char* text : {"", "2", "2 ", "3 3000", "x 3000", "2 -1", "2 99999999999999999999"})
+    hear(text);
+  EXPECT_FALSE(is_throttled_after(10, 0));
+}
+
+TEST_F(ThrottledService, AFollowerTellsItsLeaderWhileItKeepsMuch) {  // kTellLagNs
+  part_.node.view.role = raft::Role::follower;
+  part_.node.view.leader = NodeId(2);
+  const auto told = [this] {
+    std::string texts;
+    for (const auto& sent : std::exchange(part_.node.out.peer_frames, {})) {
+      wire::PeerEnvelope envelope;
+      wire::PeerContact contact;
+      wire::DecodeError error;
+      EXPECT_TRUE(wire::decode_peer_contact(sent.frame, {}, &envelope, &contact, &error));
+      EXPECT_EQ(envelope.to, NodeId(2));
+      EXPECT_EQ(contact.reason, wire::ContactReason::save_lags);
+      texts += contact.text + ";";
+    }
+    return texts;
+  };
+  is_throttled_after(1000, 0);  // begins a save
+  EXPECT_EQ(told(), "");
+  is_throttled_after(300, 0);
+  is_throttled_after(200, 0);
+  EXPECT_EQ(told(), "2 1300;");
+  aparts_.tick(part_.now + 99 * kNsPerMs);
+  EXPECT_EQ(told(), "");
+  aparts_.tick(part_.now + 100 * kNsPerMs);
+  EXPECT_EQ(told(), "2 1500;");
+  server::ServiceSaved saved;
+  saved.job.service = service_;
+  saved.job.epoch = 1;
+  aparts_.saved(std::move(saved));
+  aparts_.tick(part_.now + 200 * kNsPerMs);
+  aparts_.tick(part_.now + 300 * kNsPerMs);
+  EXPECT_EQ(told(), "2 0;");
 }
 
 TEST_F(ThrottledService, ChangedPagesCountWhileItsSaveLags) {

@@ -6,7 +6,7 @@
     tidy.py selftest         refuses a tree made of one bad file per rule
 
 Rules: which folder of src/ may include which (read from CMakeLists.txt, so that there is one
-list); no circle among the folders of a folder; third-party headers, threads, clocks and exceptions only behind their fences; no unfinished
+list); no circle among the folders of a folder; third-party headers, threads, clocks and exceptions only behind their fences; no two types of one name; no unfinished
 notes; file heads; lengths; links in the pages; scripts that are executable and parse. Each finding is one line
 PATH:LINE: SENTENCE on stdout; the exit code is 1 when there is any.
 """
@@ -60,6 +60,8 @@ THROW = re.compile(r'\bthrow\b')
 CATCHING = re.compile(r'^src/(rsm/|config/toml_file\.cpp$)')
 UNDONE = re.compile(r'\b(TO' r'DO|FIX' r'ME|XX' r'X)\b')
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
+NAMESPACE = re.compile(r'namespace ?([\w:]*) \{$')
+TYPE = re.compile(r'(?:struct|class|enum class|enum) (\w+)(?: final)?(?: :[^;]*)? \{')
 MD_LINK = re.compile(r'(?<!\!)\[[^\]]*\]\(([^)\s]+)\)')
 
 
@@ -124,6 +126,7 @@ class Checker:
         self.findings = []
         self.warnings = []
         self.rooms = {}  # folders within a folder of src/: {one: {other that it includes: where}}
+        self.types = {}  # whole name: the file that defines it
 
     def say(self, name, line, sentence):
         self.findings.append(f'{name}:{line}: {sentence}')
@@ -185,6 +188,19 @@ class Checker:
             banned = THROW if CATCHING.search(name) else EXCEPTION
             if name.startswith(PURE) and banned.search(line):
                 self.say(name, number, 'no exceptions here: give back a Status or a Result')
+
+    def check_types(self, name, text):
+        """The linker takes two types of one name for the same, and keeps one's functions."""
+        spaces = []
+        for number, line in enumerate(text.splitlines(), 1):
+            if match := NAMESPACE.match(line):
+                spaces.append(match[1])
+            elif line.startswith('}  // namespace'):
+                spaces = spaces[:-1]
+            elif (match := TYPE.match(line)) and all(spaces):
+                other = self.types.setdefault('::'.join([*spaces, match[1]]), name)
+                if other != name:
+                    self.say(name, number, f'{other} has another type named {match[1]}')
 
     # ---- form ---------------------------------------------------------------------------
     def check_form(self, name, text):
@@ -252,6 +268,8 @@ class Checker:
             if name.endswith(CODE):
                 self.check_includes(name, text)
                 self.check_tokens(name, text)
+                if name.startswith('src/'):
+                    self.check_types(name, text)
             if name.endswith('.md'):
                 self.check_links(name, text)
             if name.endswith(('.sh', '.py')) or name.startswith(('scripts/', '.ci/')):
@@ -309,6 +327,7 @@ GOOD_TREE = {
     'src/raft/good.cpp': HEAD + '#include "base/a.hpp"\nint a;  // try to throw printf( nothing\n',
     'src/base/a.hpp': '// a.hpp: a sample.\n#pragma once\nconst char* a = "throw TO" "DO exit(";\n',
     'src/net/in/a.hpp': '// a.hpp: a sample.\n#pragma once\n#include "net/out/b.hpp"\n',
+    'src/base/one.hpp': HEAD + 'namespace a {\nstruct One {};\n}  // namespace a\n',
     'docs/page.md': '[there](../src/base/a.hpp) and `[x](y)`\n',
 }
 BAD_FILES = [
@@ -334,6 +353,7 @@ BAD_FILES = [
     ('src/net/a.cpp', HEAD + 'int a; ' + '// x' * 30 + '\n', 'columns'),
     ('src/net/a.cpp', HEAD + 'int a;\n' * 900, 'lines; at most'),
     ('src/net/a.cpp', '#include <string>\n', 'begins with a sentence'),
+    ('src/net/a.cpp', HEAD + 'namespace a {\nclass One {};\n}  // namespace a\n', 'another type'),
     ('docs/bad.md', '# x\n[gone](nowhere.md)\n', 'leads nowhere'),
     ('scripts/a.sh', '#!/bin/bash\nif true; then\n', 'bash -n'),
     ('scripts/b.sh', '#!/bin/bash\n# b\ntrue\n', 'executable'),

@@ -24,7 +24,7 @@ struct SqlOptions {
   Freshness fresh;
   ImportOptions import;
   ExportOptions to;
-  FollowOptions follow;
+  SqlFollowOptions follow;
   bool no_header = false;
 };
 
@@ -111,7 +111,7 @@ void add_export(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
 void add_follow(CLI::App& sql, Context& context, const std::shared_ptr<SqlOptions>& options) {
   CLI::App* command =
       sql.add_subcommand("follow", "print the changes of rows, one per line, until interrupted");
-  FollowOptions& follow = options->follow;
+  SqlFollowOptions& follow = options->follow;
   command->add_option("TABLE", follow.tables, "without one: all tables");
   add_number(command, "--from", follow.from, "each change after this version, not only new ones")
       ->type_name("VERSION");

@@ -111,7 +111,7 @@ class ChangeOutput {
 };
 
 Followed begin_to_follow(raftcs_sql_t* db, const std::string& service,
-                         const FollowOptions& options) {
+                         const SqlFollowOptions& options) {
   std::vector<const char*> tables;
   for (const std::string& table : options.tables) tables.push_back(table.c_str());
   tables.push_back(nullptr);
@@ -123,7 +123,7 @@ Followed begin_to_follow(raftcs_sql_t* db, const std::string& service,
 }
 
 void print_changes(const Context& context, const std::string& service, raftcs_sql_t* db,
-                   raftcs_sql_stmt_t* changes, const FollowOptions& options) {
+                   raftcs_sql_stmt_t* changes, const SqlFollowOptions& options) {
   const int64_t end_ms =
       options.seconds > 0 ? mono_ms() + static_cast<int64_t>(options.seconds * 1000) : INT64_MAX;
   ChangeOutput output(context.output);
@@ -147,7 +147,7 @@ void print_changes(const Context& context, const std::string& service, raftcs_sq
 }  // namespace
 
 int follow_tables(const Context& context, const std::string& service,
-                  const FollowOptions& options) {
+                  const SqlFollowOptions& options) {
   catch_interrupts();
   Session(context.endpoint_list(), context.timeout_ms).open();  // says what stands in the way
   Session like(context.endpoint_list(), context.timeout_ms);    // only for its settings

@@ -10,13 +10,14 @@
 
 namespace tools {
 
-struct FollowOptions {
+struct SqlFollowOptions {
   std::vector<std::string> tables;  // none: all
   std::optional<uint64_t> from;     // the version behind which it begins
   uint64_t count = 0;
   double seconds = 0;
 };
 
-int follow_tables(const Context& context, const std::string& service, const FollowOptions& options);
+int follow_tables(const Context& context, const std::string& service,
+                  const SqlFollowOptions& options);
 
 }  // namespace tools

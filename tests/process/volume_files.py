@@ -106,7 +106,7 @@ class VolumeOfFiles:
             expect(found.data, record(0), 'the first record')
 
     def lose_a_member(self):
-        """Its disk is new: all comes from the others."""
+        """Its disk is new: all comes from the others, while more is written."""
         leader = self.cluster.leader()
         lost = next(i for i in self.cluster.servers if i != leader)
         self.cluster.servers[lost].kill()
@@ -114,6 +114,7 @@ class VolumeOfFiles:
             if name.startswith('files-'):
                 os.remove(os.path.join(self.cluster.folder, f'node-{lost}', name))
         self.cluster.servers[lost].start(WAIT_S)
+        self.write(self.written + self.wanted // 8)
         self.compare_member(lost, step=7)
 
     def restore(self):
@@ -139,7 +140,7 @@ class VolumeOfFiles:
         self.step('the first answer', self.first_answer)
         self.step('a member without its files', self.lose_a_member)
         self.step('a backup, restored', self.restore)
-        self.step('more records', lambda: self.write(self.wanted + 50))
+        self.step('more records', lambda: self.write(self.written + 50))
         self.step('all compared', self.compare_all)
         print('most memory, MiB:',
               ', '.join(f'{kind} {kib >> 10}' for kind, kib in sorted(self.most_kib.items())))

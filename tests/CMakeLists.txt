@@ -2,6 +2,13 @@
 find_package(GTest REQUIRED)
 include(GoogleTest)
 
+# An environment in which the simulator and the explorer take up to a quarter less time.
+set(RAFTCS_QUICK_MALLOC "")
+if(JEMALLOC_FOUND AND NOT RAFTCS_SANITIZE)
+  list(GET JEMALLOC_LINK_LIBRARIES 0 jemalloc)
+  set(RAFTCS_QUICK_MALLOC LD_PRELOAD=${jemalloc})
+endif()
+
 function(rcs_gtest name)
   cmake_parse_arguments(ARG "" "DIR" "DEPS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_DIR}/*.cpp)
@@ -12,7 +19,7 @@ function(rcs_gtest name)
   # Several files in one compilation: each begins with `namespace ...::TEST_FILE`, which is another
   # one for each there, so that they may use the same names.
   set_target_properties(${name} PROPERTIES UNITY_BUILD ${RAFTCS_UNITY}
-    UNITY_BUILD_UNIQUE_ID TEST_FILE UNITY_BUILD_BATCH_SIZE 8)
+    UNITY_BUILD_UNIQUE_ID TEST_FILE UNITY_BUILD_BATCH_SIZE 16)
   set(shared ${sources})
   list(FILTER shared EXCLUDE REGEX "_test\\.cpp$")
   set_source_files_properties(${shared} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -11,7 +11,7 @@
 namespace sql {
 namespace {
 
-constexpr const char* kFile = "lock";
+constexpr const char* kLockFile = "lock";
 constexpr size_t kNameBytes = 16;
 constexpr size_t kPlacesMax = 1'000;
 constexpr int64_t kWaitMsMax = 600'000, kHoldMsMax = 60'000;
@@ -110,7 +110,7 @@ void Lock::give_up(std::string_view name, int64_t now_ns) {
 }
 
 Lock::Places Lock::read() {
-  const auto file = files_.find(kFile);
+  const auto file = files_.find(kLockFile);
   if (!file) return {};
   Places places(file->size() / sizeof(Place));
   if (!places.empty()) file->read(0, places.data(), places.size() * sizeof(Place));
@@ -118,7 +118,7 @@ Lock::Places Lock::read() {
 }
 
 void Lock::write(const Places& places) {
-  raftcs_sm::File file = files_.open(kFile);
+  raftcs_sm::File file = files_.open(kLockFile);
   const size_t size = places.size() * sizeof(Place);
   if (size > 0) file.write(0, {reinterpret_cast<const char*>(places.data()), size});
   file.truncate(size);

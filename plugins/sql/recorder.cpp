@@ -1,5 +1,4 @@
 // recorder.cpp: see recorder.hpp.
-#define SQLITE_ENABLE_PREUPDATE_HOOK  // sqlite3.h then has its functions
 #include "recorder.hpp"
 
 #include <algorithm>

@@ -9,7 +9,7 @@
 namespace sql {
 namespace {
 
-constexpr int64_t kForgottenNs = 10'000'000'000;
+constexpr int64_t kOwnedNs = 10'000'000'000;
 constexpr size_t kOwnersMax = 1'000;
 // Left free for rows that others add without a trial, when there are others.
 constexpr int64_t kGap = 16;
@@ -208,7 +208,7 @@ int64_t RowNumbers::next(Engine& engine, const std::string& table, uint64_t owne
   ++number;
 
   const std::lock_guard lock(mutex_);
-  const int64_t old = time_ns - kForgottenNs;
+  const int64_t old = time_ns - kOwnedNs;
   Owners& all = held(engine, table);
   std::erase_if(all, [old](const auto& one) { return one.second.time_ns < old; });
   if (all.size() >= kOwnersMax) all.clear();

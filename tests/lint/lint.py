@@ -20,8 +20,12 @@ import tempfile
 FROZEN = ('tests/abi/frozen/', 'tests/released/')
 SKIPPED = ('.git', 'build', 'node_modules', '__pycache__')
 CPP = ('.c', '.h', '.cpp', '.hpp')
-TOGETHER_MAX = 25
+TOGETHER_MAX = 60
 APART = {'tools': 3, 'net': 2}  # programs; <linux/tcp.h> and <netinet/tcp.h> exclude each other
+ALONE = ('plugins/sql/moving.cpp', 'plugins/sql/regexp.cpp')  # use names of others
+# These look only at the file that is named to them, not at those that it includes.
+OF_MAIN_FILE = ('clang-analyzer-*', '-clang-analyzer-security.insecureAPI.Deprecated*',
+                'misc-unused-using-decls', 'misc-unused-alias-decls')
 INCLUDES = ('src', 'include', '.', 'tests', 'src/tools', 'plugins', 'bindings/cpp')
 TYPED = ('bindings/python/raftcs',)
 # Macros of GoogleTest; headers that come with Node.js, and with a JDK.
@@ -58,15 +62,16 @@ def together(paths):
     libraries = {}
     for path in paths:
         parts = path.split('/')
-        alone = parts[0] != 'src' or path.endswith('.c')
-        library = path if alone else '/'.join(parts[:APART.get(parts[1], 1)])
+        alone = parts[0] not in ('src', 'plugins') or path.endswith('.c') or path in ALONE
+        depth = 2 if parts[0] == 'plugins' else APART.get(parts[1], 1)
+        library = path if alone else '/'.join(parts[:depth])
         libraries.setdefault(library, []).append(path)
     for files_of_one in libraries.values():
         for i in range(0, len(files_of_one), TOGETHER_MAX):
             yield files_of_one[i:i + TOGETHER_MAX]
 
 
-def tidy(paths, folder):
+def tidy(paths, folder, *options):
     path, shown = paths[0], ''
     if len(paths) > 1:
         path = os.path.join(folder, paths[0].replace('/', '-'))
@@ -74,7 +79,8 @@ def tidy(paths, folder):
         shown = '(' + '|'.join(map(re.escape, paths)) + ')$'
     language = ['-std=c++20'] if path.endswith(('.cpp', '.hpp')) else ['-std=c11']
     return ['clang-tidy', '--quiet', '--warnings-as-errors=*', '--config-file=.clang-tidy',
-            '--header-filter=' + shown, path, '--', *language,
+            '--header-filter=' + shown, *options, path, '--', *language, '-Wreserved-identifier',
+            '-DSQLITE_ENABLE_PREUPDATE_HOOK',
             '-DMSGPACK_NO_BOOST', '-DRAFTCS_SOURCE_DIR=""', '-DRAFTCS_BINARY_DIR=""',
             '-DRAFTCS_SQLITE_NEXT_FROM=5', *('-I' + folder for folder in INCLUDES)]
 
@@ -91,7 +97,11 @@ def main(stack):
         tidied = [path for path in new
                   if path.endswith(('.c', '.cpp')) and not path.startswith(UNTIDIED)]
         folder = stack.enter_context(tempfile.TemporaryDirectory())
-        commands += [tidy(paths, folder) for paths in together(tidied)]
+        groups = sorted(together(tidied), key=len, reverse=True)
+        commands += [tidy(paths, folder) for paths in groups]
+        commands += [tidy([path], folder, '--checks=-*,' + ','.join(OF_MAIN_FILE))
+                     for paths in groups if len(paths) > 1 and paths[0].startswith('plugins/')
+                     for path in paths]
     if kind == 'python':
         commands = [['flake8', '--max-line-length=100', *new]] if new else []
         commands += [['mypy', '--strict', '--cache-dir=/dev/null', path] for path in TYPED]

@@ -27,6 +27,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   add_executable(sim_session_time session_time_test.cpp session_ids_test.cpp ledger_bytes_test.cpp
     scenario.cpp shrink_test.cpp)
   target_link_libraries(sim_session_time PRIVATE rcs_sim GTest::gtest_main)
+  target_compile_options(sim_session_time PRIVATE -O0 -g1)  # compiles in half the time
   gtest_discover_tests(sim_session_time DISCOVERY_MODE PRE_TEST
     PROPERTIES TIMEOUT 300 LABELS sim_session_time)
   set(seeds 600)
@@ -36,6 +37,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   add_test(NAME sim_seeds COMMAND raftcs-sim --from 1 --seeds ${seeds})
   add_test(NAME sim_regress
            COMMAND raftcs-sim --list ${CMAKE_CURRENT_SOURCE_DIR}/regress_seeds.txt)
+  set_tests_properties(sim_seeds sim_regress PROPERTIES ENVIRONMENT "${RAFTCS_QUICK_MALLOC}")
   # COST: the longest begins first, so that two cores end at the same time.
   set_tests_properties(sim_seeds PROPERTIES TIMEOUT 900 COST 1000)
 endif()

@@ -36,6 +36,14 @@ struct SimDisk::Inode {
     if (auto it = lost.find(number); it != lost.end()) return it->second;
     return durable_sector(number);
   }
+  bool is_as_durable(uint64_t offset, uint64_t count) const {
+    const auto has_none = [&](const std::map<uint64_t, Sector>& sectors) {
+      const auto next = sectors.lower_bound(offset / kSimSectorBytes);
+      return next == sectors.end() || next->first * kSimSectorBytes >= offset + count;
+    };
+    return offset + count <= std::min<uint64_t>(durable.size(), cut) && has_none(pending) &&
+           has_none(lost);
+  }
   void put_durable(uint64_t number, const Sector& s, uint64_t size_max) {
     const uint64_t at = number * kSimSectorBytes;
     if (at >= size_max) return;
@@ -72,6 +80,10 @@ class SimDisk::Handle final : public sys::File {
     if (offset >= inode_->size) return size_t{0};
     const auto n = static_cast<size_t>(std::min<uint64_t>(size, inode_->size - offset));
     auto* to = static_cast<uint8_t*>(out);
+    if (inode_->is_as_durable(offset, n)) {  // mostly; much quicker than by sectors
+      std::copy_n(inode_->durable.data() + offset, n, to);
+      return n;
+    }
     for (size_t done = 0; done < n;) {
       const uint64_t at = offset + done, within = at % kSimSectorBytes;
       const auto part = static_cast<size_t>(std::min<uint64_t>(n - done, kSimSectorBytes - within));

@@ -204,7 +204,7 @@ TEST_F(SqlSteps, OfWhichAMemberKeepsAFew) {  // kMost, kForgottenNs
   EXPECT_TRUE(goes_on("new"));
 }
 
-TEST_F(SqlSteps, HoldNumbersForAWhile) {  // kForgottenNs, kOwnersMax
+TEST_F(SqlSteps, HoldNumbersForAWhile) {  // kOwnedNs, kOwnersMax
   const std::string add = "insert into t(n) values (99)";
   const auto number = [&](int64_t seed) {
     const Answer answer = tried({{add, "", seed}});

@@ -188,6 +188,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   for (const auto& dropped : done.output.services_dropped) changes_.dropped(dropped);
   for (const auto& measured : done.measured) changes_.measured(measured);
   aparts_.applied(done, now);
+  file_copies_.work_came(now);
   send_early_replies();
   if (const Status backlog = aparts_.check_backlog(); !backlog.is_ok()) return fail(backlog);
   sessions_.requests.answer_queries(done.queries);

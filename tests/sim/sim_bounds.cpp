@@ -67,6 +67,7 @@ const std::vector<BoundField>& bound_fields() {
       lane<&LaneBounds::measured_bytes>("measured_bytes", 1, 16),
       node<&Bounds::replied_wait_ns>("replied_wait_ns", 0, 400 * kNsPerMs),
       node<&Bounds::held_bytes>("held_bytes", 1, 2'000),
+      node<&Bounds::waiting_work_bytes>("waiting_work", 1, 2'000),
   };
   return fields;
 }

@@ -38,6 +38,9 @@ struct Bounds {
   // Of state files, before their state is saved, and before a snapshot of the node names it.
   uint64_t changed_bytes = 256 << 20;
 
+  // Of commands that wait while state files come; then a later state is asked for.
+  uint64_t waiting_work_bytes = 128 << 20;
+
   size_t late_checks = 60;  // comparisons of replicas that still take answers: one each second
 
   // Clients.

@@ -281,12 +281,16 @@ void Aparts::compare(ServiceNum service, Copy& copy, const rsm::Answers& made,
 }
 
 Status Aparts::check_backlog() const {
-  for (const auto& [service, copy] : copies_)
-    if (!copy.trouble.is_ok() &&
-        copy.work_bytes > kBacklogs * node_.options.bounds.backlog_bytes_min)
+  const uint64_t least = node_.options.bounds.backlog_bytes_min;
+  for (const auto& [service, copy] : copies_) {
+    // A restart brings all of the log at once, before any other member has been asked.
+    const bool gets_files = copy.lacks_files || copy.trouble.code() == RAFTCS_ERR_BUSY;
+    const uint64_t each = gets_files ? std::max(least, node_.options.snapshot_log_bytes) : least;
+    if (!copy.trouble.is_ok() && copy.work_bytes > kBacklogs * each)
       return {RAFTCS_ERR_RESOURCE_LIMIT, std::to_string(copy.work_bytes >> 20) +
                                              " MiB of work wait for service '" + name_of(service) +
                                              "', which cannot go on here: " + copy.trouble.text()};
+  }
   return Status::ok();
 }
 
@@ -473,8 +477,7 @@ void Aparts::took_files(ServiceNum service, Index at, Bytes base) {
 
 bool Aparts::has_much_waiting(ServiceNum service) const {
   const auto copy = copies_.find(service);
-  return copy != copies_.end() &&
-         copy->second.work_bytes > kBacklogs / 2 * node_.options.bounds.backlog_bytes_min;
+  return copy != copies_.end() && copy->second.work_bytes > node_.options.bounds.waiting_work_bytes;
 }
 
 void Aparts::begin_later(ServiceNum service, const State& state) {

@@ -64,7 +64,7 @@ class Aparts {
   // Of its files: has a later state taken the place of this one?
   bool may_be_merged(ServiceNum service, Index at) const;
   void took_files(ServiceNum service, Index at, Bytes base);
-  bool has_much_waiting(ServiceNum service) const;  // half of what check_backlog() allows
+  bool has_much_waiting(ServiceNum service) const;
   // Its work up to this state is forgotten. Requires: it has no files to begin with anyway.
   void begin_later(ServiceNum service, const State& state);
 

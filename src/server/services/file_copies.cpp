@@ -66,7 +66,6 @@ void FileCopies::worked(ServiceNum service, const ApplyDone& done, Mono now) {
       wanted.again_at = now + kAnswerNs;
     } else if (!taken.ask.empty()) {
       ask(service, wanted, wire::FilesPart::pages, taken.ask, now);
-      ask_for_later(service, wanted, now);
     } else if (!wanted.is_exact && wanted.at < aparts_.begins_at(service)) {
       wanted.doubts = false;
       begin(service, wanted, now);
@@ -82,11 +81,15 @@ void FileCopies::took(ServiceNum service, Wanted&& wanted) {
   if (install_ && --install_->lacking == 0) node_.out.snapshot.push_back(install_->last);
 }
 
-void FileCopies::ask_for_later(ServiceNum service, Wanted& wanted, Mono now) {
-  if (wanted.is_exact || wanted.later != nullptr || !aparts_.has_much_waiting(service)) return;
-  wanted.later = std::make_unique<Wanted>();
-  wanted.later->is_later = true;
-  begin(service, *wanted.later, now);
+// Only where the lane has begun to take pages: until then the service may go on with its own.
+void FileCopies::work_came(Mono now) {
+  for (auto& [service, wanted] : wanted_) {
+    const bool is_under_way = !wanted.is_exact && wanted.bytes_all > 0;
+    if (!is_under_way || wanted.later != nullptr || !aparts_.has_much_waiting(service)) continue;
+    wanted.later = std::make_unique<Wanted>();
+    wanted.later->is_later = true;
+    begin(service, *wanted.later, now);
+  }
 }
 
 void FileCopies::begin(ServiceNum service, Wanted& wanted, Mono now) {

@@ -32,6 +32,7 @@ class FileCopies {
   FileCopies(NodeState& node, Aparts& aparts) : node_(node), aparts_(aparts) {}
 
   void worked(ServiceNum service, const ApplyDone& done, Mono now);  // by its lane
+  void work_came(Mono now);                                          // for any service
   void lost(ServiceNum service, bool is_damaged, Mono now);
   // Requires: the frames of who sent it are taken.
   void take(const wire::PeerEnvelope& envelope, wire::PeerFiles&& files, Mono now);
@@ -86,7 +87,6 @@ class FileCopies {
 
   NodeId next_member(NodeId after) const;
   void took(ServiceNum service, Wanted&& wanted);
-  void ask_for_later(ServiceNum service, Wanted& wanted, Mono now);
   void give_up_install(const std::string& why, Mono now);
   void end_install();
   void begin(ServiceNum service, Wanted& wanted, Mono now);

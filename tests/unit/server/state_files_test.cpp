@@ -65,6 +65,20 @@ TEST_F(StateFilesTest, ThatAreGoneAreToldOfInFewLinesAndWithoutBlamingThePlugin)
   EXPECT_TRUE(told[1].ends_with("its state files come from another member")) << told[1];
 }
 
+TEST_F(StateFilesTest, ComeAfterARestartWithALongLog) {
+  note(40);
+  snapshots();
+  note(100, 10 * kMs, 1'000);
+  const uint64_t lost = follower();
+  c().kill(lost);
+  for (const std::string& name : file_names(lost))
+    ASSERT_TRUE(c().disk(lost).remove("/data/" + name).is_ok());
+  c().options(lost).bounds.backlog_bytes_min = 11'000;
+  c().start(lost);
+  note(30, 10 * kMs);
+  expect_all_the_same();
+}
+
 // More of them than may wait in memory.
 TEST_F(StateFilesTest, ComeWhileCommandsGoOn) {
   note(2000, 10 * kMs);
@@ -74,6 +88,8 @@ TEST_F(StateFilesTest, ComeWhileCommandsGoOn) {
   for (const std::string& name : file_names(lost))
     ASSERT_TRUE(c().disk(lost).remove("/data/" + name).is_ok());
   c().options(lost).bounds.backlog_bytes_min = 11'000;
+  c().options(lost).snapshot_log_bytes = 11'000;
+  c().options(lost).bounds.waiting_work_bytes = 22'000;
   c().start(lost);
   note(150, 10 * kMs, 1'000);
   EXPECT_EQ(status(lost)["health"], "ok") << "it has caught up before the commands ended";

@@ -36,6 +36,17 @@ FilesTaken cancelled(const ApplyFiles& part) {
   return done;
 }
 
+// A save may outlive its lane, as when the service is dropped, and its instance uses the home.
+std::shared_ptr<rsm::Snapshot> with_home(std::shared_ptr<rsm::Snapshot> snapshot,
+                                         std::shared_ptr<ServiceHome> home) {
+  struct Both {
+    std::shared_ptr<ServiceHome> home;
+    std::shared_ptr<rsm::Snapshot> snapshot;  // ends first
+  };
+  const auto both = std::make_shared<Both>(Both{std::move(home), std::move(snapshot)});
+  return {both, both->snapshot.get()};
+}
+
 }  // namespace
 
 // What waited before the last beginning is of an earlier one.
@@ -125,7 +136,12 @@ void ApplyLane::save(const ApplySave& job, ApplyDone* out) {
   home_->home().durable = {job.durable.value, 0};
   auto snapshot = take_snapshot();
   out->save_failed = snapshot.status();  // no reason to stop applying
-  if (snapshot) out->save = {alone_, epoch_, machine_.applied(), std::move(*snapshot)};
+  if (snapshot) out->save = {alone_, epoch_, machine_.applied(), with_home(*snapshot, home_)};
+}
+
+// A save that is still on its way writes and merges nothing any more.
+ApplyLane::~ApplyLane() {
+  if (home_ != nullptr) ++home_->home().openings;
 }
 
 void ApplyLane::refuse_queries(std::vector<ApplyJob>* jobs, ApplyDone* out) {

@@ -28,7 +28,8 @@ class ApplyLane {
             const LaneBounds& bounds, ServiceNum alone, sys::FileSystem& fs,
             const std::string& directory, const files::Bounds& files = {})
       : ApplyLane(dir, types, nullptr, limits, bounds, alone,
-                  std::make_unique<ServiceHome>(types, fs, directory, alone, files)) {}
+                  std::make_shared<ServiceHome>(types, fs, directory, alone, files)) {}
+  ~ApplyLane();
   // Asked between two entries or queries. `enough`: results are to be told now, the rest is done in
   // the next run. `ended`: nobody waits for what is done, also not for a restore.
   void set_pace(std::function<bool()> enough, std::function<bool()> ended) {
@@ -49,7 +50,7 @@ class ApplyLane {
  private:
   ApplyLane(storage::DataDir& dir, rsm::TypeSource& types, ApplyWatch* watch,
             const rsm::Limits& limits, const LaneBounds& bounds, ServiceNum alone = {},
-            std::unique_ptr<ServiceHome> home = nullptr)
+            std::shared_ptr<ServiceHome> home = nullptr)
       : dir_(dir),
         watch_(watch),
         alone_(alone),
@@ -89,7 +90,7 @@ class ApplyLane {
   storage::DataDir& dir_;
   ApplyWatch* const watch_;  // null: nobody looks
   const ServiceNum alone_;   // the lane is of this service apart; 0: of all others
-  const std::unique_ptr<ServiceHome> home_;  // null: it is of no service
+  const std::shared_ptr<ServiceHome> home_;  // null: it is of no service
   std::optional<FilesTaker> files_;          // while they come
   uint64_t epoch_ = 0;
   bool stands_ = false;  // could not go on the last time

@@ -2,6 +2,7 @@
 // parts (thousands of accepted queries may answer some MiB each), snapshots replace what waits.
 #include <gtest/gtest.h>
 
+#include "plugin/files_type.hpp"
 #include "raftcs_plugin.hpp"
 #include "rsm/ops.hpp"
 #include "server/lanes/apply_lane.hpp"
@@ -49,6 +50,41 @@ struct TalkerTypes : sim::LedgerTypes {
     return raftcs_sm::type_of<Talker>();
   }
 };
+
+class WithFiles : public raftcs_sm::FilesMachine {
+ public:
+  static constexpr raftcs_sm::Type kType{.id = "org.test.files", .flags = RAFTCS_SM_ON_DISK};
+  void begin() override { files().open("one").write(0, "x"); }
+  void apply(const raftcs_sm::Command&, raftcs_sm::Answer&) override {}
+  void query(const raftcs_sm::Query&, raftcs_sm::Answer&) override {}
+};
+
+// As when its service is dropped, or the server ends.
+TEST_F(LaneTest, ASaveThatOutlivesItsLaneWritesNothing) {
+  struct Types : sim::LedgerTypes {
+    const raftcs_sm_type_t* find(const std::string&) override {
+      return *plugin::with_files(raftcs_sm::type_of<WithFiles>());
+    }
+    const raftcs_sm_type_t* find_for(const std::string& id, const rsm::TypeNeeds&) override {
+      return find(id);
+    }
+  } types;
+  ApplyDone done;
+  {
+    ApplyLane lane(*dir_, types, {}, {}, ServiceNum(1), disk_, "/data");
+    rsm::OpsWriter ops;
+    ops.add(rsm::CreateService{"s", "org.test.files"});
+    std::vector<ApplyJob> jobs;
+    jobs.push_back(ApplyEntries{{{Index(1), Term(1), raft::EntryType::ops, {}, ops.take()}}});
+    jobs.push_back(ApplySave{});
+    for (int run = 0; run < 2; ++run) lane.run(&jobs, &done);
+    ASSERT_TRUE(done.save) << done.halted.text() << done.save_failed.text();
+  }
+  const std::vector<std::string> before = *disk_.list("/data");
+  EXPECT_FALSE(done.save->snapshot->write([](const void*, size_t) { return true; }).is_ok());
+  done.save.reset();
+  EXPECT_EQ(*disk_.list("/data"), before);
+}
 
 class ResultsInParts : public LaneTest {
  protected:

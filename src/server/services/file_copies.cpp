@@ -167,7 +167,12 @@ void FileCopies::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   first.at = wanted.at;
   first.begins = true;
   first.doubts = wanted.doubts;
-  if (wanted.is_exact) first.keep = aparts_.durable(service);
+  if (wanted.is_exact) {
+    // States that follow from the durable one stay with it. Without one, the next snapshot of this
+    // node may still name what the service has saved.
+    const Index durable = aparts_.durable(service);
+    first.keep = durable ? durable : aparts_.begins_at(service);
+  }
   first.data = wanted.list;
   node_.out.apart.push_back({service, std::move(first)});
 }

@@ -19,8 +19,9 @@ constexpr DurationNs kLookNs = 50 * kNsPerMs;  // does anybody still wait?
 constexpr DurationNs kHoldUpNs = 2 * kNsPerMs;  // one may be in the way of others for so long
 constexpr size_t kTogetherBytesMax = 64 << 10;  // a line takes them while the first one runs
 // To be woken by each answer costs both sides more than a short query does. So while many are still
-// to come, the thread sleeps for as long as they are likely to take.
+// to come, the thread sleeps for as long as they are likely to take. Long ones would fill the line.
 constexpr size_t kNapsFrom = 8;
+constexpr size_t kShortAnswerBytes = 1024;
 constexpr DurationNs kShortQueryNs = 8'000;
 
 using Asked = rsm::Beside::Asked;
@@ -182,7 +183,7 @@ void QueryLines::await(Line line, std::span<const Asked> all, const rsm::Patienc
       patience.pass_on();
     if (now >= late) give_back(got + 1, std::exchange(wanted, got + 1), answered);
     Mono until = passed_on < got ? pass_on_at : got + 1 < wanted ? late : now + kLookNs;
-    const bool naps = wanted - got >= kNapsFrom;
+    const bool naps = frame.size() <= kShortAnswerBytes && wanted - got >= kNapsFrom && got > 0;
     if (naps) until = std::min(until, now + static_cast<DurationNs>(wanted - got) * kShortQueryNs);
     poller.clear();
     poller.add(naps ? -1 : line.to->event_fd());

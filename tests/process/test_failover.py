@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """The leader dies under load: nothing is lost, nothing happens twice."""
 import json
+import os
+import tempfile
 import time
 import unittest
 
@@ -66,6 +68,16 @@ class Failover(unittest.TestCase):
                     cluster.servers[i].start()
             get = cluster.cli('kv', 'get', 'before')
             self.assertEqual((get.returncode, get.stdout), (0, '1\n'), get.stderr)
+
+    def test_the_benchmark_tells_the_pause_of_a_single_session(self):
+        programs = os.path.join(support.BUILD, 'bin')
+        with tempfile.TemporaryDirectory() as folder:
+            said = support.subprocess.run(
+                [os.path.join(programs, 'raftcs-bench'), 'failover:1:1', '--start', '3', '--dir',
+                 folder, '--plugins', os.path.join(support.BUILD, 'plugins-out'), '--repeat', '1',
+                 '--keys', '10', '--warmup', '0.1', '--seconds', '4'],
+                stdout=support.subprocess.PIPE, text=True, check=True).stdout
+        self.assertGreater(json.loads(said)['away_ms'], 0)
 
 
 if __name__ == '__main__':

@@ -106,6 +106,7 @@ class Worker {
       });
       uint64_t begun = now;
       now = mono_ns();
+      if (one.good) succeeded(now);
       if (begun < begin_ns_ || now >= end_ns_) continue;
       if (one.good)
         histogram_.add(now - begun);
@@ -171,12 +172,16 @@ class Worker {
     submit_to(slot / options_.workload.window, payloads_[next_key()], slot);
   }
 
+  void succeeded(uint64_t now) {
+    if (now >= begin_ns_) away_ns_ = std::max(away_ns_, now - std::max(last_good_ns_, begin_ns_));
+    last_good_ns_ = now;
+  }
+
   void ended(const Ended& one) {
     uint64_t now = mono_ns();
     if (one.good) {
       if (now >= begin_ns_ && now < end_ns_) histogram_.add(now - slots_[one.tag]);
-      if (now >= begin_ns_) away_ns_ = std::max(away_ns_, now - std::max(last_good_ns_, begin_ns_));
-      last_good_ns_ = now;
+      succeeded(now);
       start(one.tag);
       return;
     }

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """budget.py: what a durable write costs on each thread of leader, follower and client.
 
-  budget.py [--seconds S] [WORKLOAD ...]
+  budget.py [--seconds S] [--system-calls] [WORKLOAD ...]
 
 Three nodes in the folder for temporary files, which must be on a real disk. Prints microseconds of
-processor time for a command, and how much of them the kernel took.
+processor time for a command, and how much of them the kernel took. --system-calls also counts
+those of all servers; it needs Debian's linux-perf, and root.
 """
 from __future__ import annotations
 
@@ -47,10 +48,19 @@ def spent(before: Times, after: Times) -> Times:
             for name, (total, kernel) in after.items()}
 
 
-def measure(cluster: support.Cluster, workload: str, seconds: float) -> None:
+def system_calls(processes: list[int], seconds: float) -> int:
+    """Of all their threads, in the time that follows."""
+    said = subprocess.run(['perf', 'stat', '-x,', '-e', 'raw_syscalls:sys_enter', '-p',
+                           ','.join(map(str, processes)), '--', 'sleep', str(seconds)],
+                          stderr=subprocess.PIPE, text=True, check=True).stderr
+    return int(said.splitlines()[-1].split(',')[0])
+
+
+def measure(cluster: support.Cluster, workload: str, seconds: float, counts_calls: bool) -> None:
     """One table."""
     leader = cluster.leader()
-    nodes = {'leader': leader, 'follower': next(i for i in cluster.servers if i != leader)}
+    one, other = (i for i in cluster.servers if i != leader)
+    nodes = {'leader': leader, 'follower': one, 'other follower': other}
     processes = {who: cluster.servers[i].process.pid for who, i in nodes.items()}
     with subprocess.Popen([os.path.join(support.BUILD, 'bin', 'raftcs-bench'), '-e',
                            cluster.endpoints, '--repeat', '1', '-o', 'json', '--seconds',
@@ -60,7 +70,11 @@ def measure(cluster: support.Cluster, workload: str, seconds: float) -> None:
         with open(f'/proc/{load.pid}/task/{load.pid}/children', encoding='ascii') as file:
             processes['client'] = int((file.read().split() or [load.pid])[0])
         begin = {who: threads(pid) for who, pid in processes.items()}
-        time.sleep(seconds)
+        calls = 0
+        if counts_calls:
+            calls = system_calls([processes[who] for who in nodes], seconds)
+        else:
+            time.sleep(seconds)
         end = {who: threads(pid) for who, pid in processes.items()}
         result = json.loads(load.communicate()[0])['results'][0]
     commands = result['per_second'] * seconds
@@ -71,6 +85,8 @@ def measure(cluster: support.Cluster, workload: str, seconds: float) -> None:
                                             key=lambda each: -each[1][0]):
             if total / commands >= 0.05:
                 print(f'| {who} | {name} | {total / commands:.2f} | {kernel / commands:.2f} |')
+    if counts_calls:
+        print(f'\nsystem calls of the three servers for a command: {calls / commands:.1f}')
     sys.stdout.flush()
 
 
@@ -79,10 +95,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument('workloads', nargs='*', default=['put:1:1', 'put:64:1', 'put:16:64'])
     parser.add_argument('--seconds', type=float, default=10)
+    parser.add_argument('--system-calls', action='store_true')
     wanted = parser.parse_args()
     with support.Cluster(3) as cluster:
         for workload in wanted.workloads:
-            measure(cluster, workload, wanted.seconds)
+            measure(cluster, workload, wanted.seconds, wanted.system_calls)
 
 
 if __name__ == '__main__':

@@ -227,6 +227,14 @@ void Core::retry(Session& s, const Way& hint, DurationNs not_before, Mono now) {
   arm(s);
 }
 
+// The server says that it leads and serves. Pauses grow during an election, and would outlast it.
+void Core::leader_calls(const Link& link, Mono now) {
+  for (const auto& s : sessions_) {
+    if (!s || s->phase != Phase::waiting || s->cluster != link.cluster) continue;
+    if (s->search.end_pause(link.way(), now)) arm(*s);
+  }
+}
+
 // A binding ended while the session lives on.
 void Core::leave(Session& s, const Way& hint, Fate fate, Mono now) {
   s.search.left(now - s.bound_since, s.progressed);

@@ -135,6 +135,7 @@ class Core {
   void ask(Session& s, Mono now);
   Way redirect_of(const Link& link, Mono now) const;
   void retry(Session& s, const Way& hint, DurationNs not_before, Mono now);
+  void leader_calls(const Link& link, Mono now);
   void leave(Session& s, const Way& hint, Fate fate, Mono now);
   void refuse_server(Session& s, raftcs_status_t status, const char* text, Mono now);
   void bind(Session& s, uint64_t timeout_ms, Mono now);

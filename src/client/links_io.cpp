@@ -73,6 +73,7 @@ void Core::dispatch(Link& link, wire::ServerMessage& message, Mono now) {
     const bool is_news = link.cluster->learn(t->leader, t->members);
     if (is_news) topology_dirty_ = true;
     measured(link, is_news, now);
+    if (t->leader.id && t->leader.id == link.welcome.node) leader_calls(link, now);
   } else if (auto* a = std::get_if<wire::AdminReply>(&message)) {
     on_admin_reply(link, *a, now);
   } else if (auto* u = std::get_if<wire::Unsupported>(&message)) {

@@ -2,6 +2,7 @@
 #include "client/search.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace raftcs::client {
 
@@ -25,6 +26,15 @@ void Search::wait(Random& random, DurationNs pause_max, DurationNs not_before, M
   wake_at_ = now + std::max(pause, random.at_least(not_before));
 }
 
+bool Search::end_pause(const Way& leader, Mono now) {
+  const bool lacks_leader = trouble_ == RAFTCS_OK || trouble_ == RAFTCS_ERR_NO_LEADER ||
+                            trouble_ == RAFTCS_ERR_UNREACHABLE;
+  if (!lacks_leader || !std::exchange(may_end_pause_, false)) return false;
+  route.target = leader;
+  wake_at_ = std::min(wake_at_, now);
+  return true;
+}
+
 bool Search::is_refused_by_all(const Addresses& all, DurationNs patience, Mono now) {
   unanswered_ = 0;
   foreign_since_ = std::min(foreign_since_, now);
@@ -41,7 +51,7 @@ bool Search::is_refused_by_all(const Addresses& all, DurationNs patience, Mono n
 void Search::found() {
   attempt_ = unanswered_ = 0;
   note(RAFTCS_OK, {});
-  has_credit_ = true;
+  has_credit_ = may_end_pause_ = true;
   route.prefer_leader();
   route.target = {};
   refused_.clear();

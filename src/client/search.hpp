@@ -30,6 +30,8 @@ class Search {
   bool follows(const Way& hint);
   // Until the pause is over, which is `pause_max` long at most, and `not_before` has passed.
   void wait(Random& random, DurationNs pause_max, DurationNs not_before, Mono now);
+  // The leader is there. Once in a search, and not against a server's wish. False: it waits on.
+  bool end_pause(const Way& leader, Mono now);
   void wait_no_more() { wake_at_ = Mono::never(); }
   Mono wake_at() const { return wake_at_; }
 
@@ -64,7 +66,8 @@ class Search {
 
  private:
   Backoff backoff_;
-  bool has_credit_ = true;              // a hint may be followed at once
+  bool has_credit_ = true;  // a hint may be followed at once
+  bool may_end_pause_ = true;
   std::vector<std::string> refused_;    // addresses whose last word was: never this session
   Mono foreign_since_ = Mono::never();  // only such words have been heard since
   uint32_t attempt_ = 0;                // of the present search, from 1

@@ -179,6 +179,7 @@ void Node::Impl::began_serving(Mono now) {
   sessions_.began_serving(now);
   upkeep_.began_serving(now);
   members_.began_serving(now);
+  clients_.announce_topology();  // only now it names itself, and clients that wait come at once
   node_.publish_state();
   levels_.began_serving();
   aparts_.began_serving();

@@ -45,6 +45,39 @@ TEST(ClientScenario, T_C23_T_TS12_T_TS22_T_TS51_LeaderChangeMovesTheSession) {
   EXPECT_ENDED(w, 1, RAFTCS_OK, RAFTCS_OUTCOME_APPLIED);
 }
 
+// A session at the only server, which has refused it so often that its pauses are long.
+struct Refused : Bound {
+  explicit Refused(RejectReason why) : Bound(options_for({kA})), reason(why) {
+    give(link, wire::SessionClosed{ch, CloseReason::not_leader, {}});
+    for (int n = 0; n < 5; ++n) refuse_next();
+  }
+  void refuse_next() {
+    std::optional<wire::ContinueSession> asked;
+    for (int ms = 0; ms < 2'000 && !(asked = get<wire::ContinueSession>(link)); ++ms) run(kMs);
+    ASSERT_TRUE(asked);
+    give(link, wire::SessionRejected{asked->channel, asked->nonce, reason, {}, 20, ""});
+  }
+  bool comes_when_told_of(uint64_t leader) {
+    give(link, wire::Topology{hint(leader), {}});
+    run(0);
+    return count<wire::ContinueSession>(link) > 0;
+  }
+  const RejectReason reason;
+};
+
+TEST(ClientScenario, ALeaderThatSaysItServesEndsThePauseOnce) {
+  Refused w(RejectReason::not_leader);
+  EXPECT_FALSE(w.comes_when_told_of(0));
+  EXPECT_TRUE(w.comes_when_told_of(1));
+  w.refuse_next();
+  EXPECT_FALSE(w.comes_when_told_of(1)) << "or a server could make it ask without end";
+}
+
+TEST(ClientScenario, AnOverloadedLeaderIsLeftAloneWhateverItSays) {
+  Refused w(RejectReason::overloaded);
+  EXPECT_FALSE(w.comes_when_told_of(1));
+}
+
 TEST(ClientScenario, T_TS07_T_TS15_T_TS55_SilentServersAreTriedInTurnForEver) {
   World w;
   const SessionHandle s = w.engine.add(options_for({kA, kB, kC}));

@@ -16,6 +16,21 @@ uint64_t other_than(const NodeHarness& cluster, uint64_t id) {
   return id == cluster.size() ? 1 : id + 1;
 }
 
+// Clients that wait for a leader come when they hear it.
+TEST(Leadership, ANewLeaderNamesItselfToItsClientsWhenItServes) {
+  NodeHarness cluster(3);
+  const uint64_t leader = cluster.wait_for_leader();
+  const uint64_t next = other_than(cluster, leader);
+  TestClient client(cluster, next);
+  client.send(wire::Hello{});
+  const std::string wish = "{\"to\":" + std::to_string(next) + "}";
+  ASSERT_TRUE(cluster.admin(leader, "transfer", wish).status.is_ok());
+  ASSERT_EQ(cluster.wait_for_leader(), next);
+  const auto topology = client.last<wire::Topology>();
+  ASSERT_TRUE(topology);
+  EXPECT_EQ(topology->leader.id, NodeId(next));
+}
+
 // Python writes 2.0, and JavaScript libraries write large numbers so: the third node is meant then,
 // and not anybody.
 TEST(Leadership, IsHandedToWhomAFloatNames) {

@@ -35,6 +35,7 @@ Status check_order(const config::Config& values, const char* low, const char* hi
 }
 
 void read_limits(const config::Config& v, server::Options* o) {
+  o->spare_interval_ns = ms(v, "raft.spare_interval_ms");
   o->append_bytes_max = u64(v, "raft.append_bytes");
   o->batch_bytes_max = u64(v, "batch.bytes");
   o->batch_commands_max = u32(v, "batch.commands");

@@ -139,7 +139,8 @@ class Loop : public std::enable_shared_from_this<Loop> {
   void run() {
     for (bool goes_on = true; goes_on;) {
       spin();
-      if (falling_asleep()) poller_.wait(std::min(deadline_, links_->due()));
+      has_slept_ = falling_asleep();
+      if (has_slept_) poller_.wait(std::min(deadline_, links_->due()));
       std::lock_guard hold(inbox_lock_);
       sleeping_ = false;
       goes_on = !stopping_;
@@ -169,7 +170,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
 
   // What came in, what goes out, events.
   void one_turn() {
-    links_->collect(&inputs_);
+    links_->collect(&inputs_, has_slept_ ? &poller_ : nullptr);
     deadline_ = turn(inputs_);
     for (const net::LinkInput& in : inputs_)
       if (in.down) links_->close(in.link);  // the engine has let go of it: so do its sockets
@@ -186,7 +187,8 @@ class Loop : public std::enable_shared_from_this<Loop> {
   // False: there is something to do already.
   bool falling_asleep() {
     try {
-      if (!links_->drained()) links_->collect(&inputs_);
+      poller_.clear();
+      if (!links_->drained()) links_->collect(&inputs_, &poller_);
       if (!inputs_.empty() || !links_->drained()) return false;
       links_->watch(&poller_);
     } catch (const std::bad_alloc&) {
@@ -266,6 +268,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
   std::vector<Delivery> deliveries_;
   Mono deadline_;
   net::Poller poller_;
+  bool has_slept_ = false;  // then the poller knows which links have news
   std::mutex engine_lock_;
   CallRunner calls_;
   std::mutex inbox_lock_;

@@ -175,6 +175,11 @@ constexpr Setting kSettings[] = {
      "Silence after which a follower seeks election; the real value is drawn between it and its "
      "double.",
      nullptr},
+    {"raft.spare_interval_ms", Type::duration_ms, "5", "0..1000", "ms",
+     "A voter that the last commit did not need gets the entries of this time in one batch, which "
+     "saves processor time and syncs. When another member stalls, a write or read waits at most so "
+     "much longer. 0: all members get each message at once.",
+     nullptr},
     {"raft.append_bytes", Type::bytes, "1048576", "4096..67108864", "bytes",
      "Most log bytes in one message to a follower.", nullptr},
     {"batch.bytes", Type::bytes, "1048576", "4096..67108864", "bytes",

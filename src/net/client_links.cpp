@@ -38,6 +38,8 @@ struct Link {
   Mono ends_at = Mono::never();  // its connection is gone; the last frames come until then
   std::string trouble;           // why it is gone
   bool dead = false;  // reported down; nothing more comes of it
+  bool is_new = true;     // its monitor was not asked yet
+  bool is_dirty = false;  // sent on, or not drained to the end: its descriptor may tell nothing
   bool sought = false;                  // by the connector: there is no socket yet, and
   std::vector<Bytes> waiting;           // these wait for it
   std::optional<Socket::Traffic> seen;  // since the last frame
@@ -92,18 +94,25 @@ class ZmqClientLinks final : public ClientLinks {
       it->second.waiting.push_back(frame);
       return it->second.waiting.size() <= kWaitingFramesMax;
     }
+    it->second.is_dirty = true;
     return send_part(it->second.socket.handle(), frame, false) == Sent::ok;
   }
 
-  void collect(std::vector<LinkInput>* out) override {
+  void collect(std::vector<LinkInput>* out, const Poller* news) override {
     waker_.drain();
     drained_ = true;
     if (!connector_.idle()) follow_searches(out);
     for (auto& [id, link] : links_) {
       if (link.dead || link.sought) continue;
+      const bool may_end = news == nullptr || link.is_new || link.ends_at != Mono::never() ||
+                           news->has_found(link.monitor_fd);
+      if (!may_end && !link.is_dirty && !news->has_found(link.fd)) continue;
       // All frames first: what arrived before the connection went is still good.
-      drain_monitor(link);
-      if (!drain_frames(id, link, out)) {
+      link.is_dirty = true;
+      if (may_end) drain_monitor(link);
+      link.is_new = false;
+      link.is_dirty = !drain_frames(id, link, out);
+      if (link.is_dirty) {
         drained_ = false;
       } else if (link.ends_at != Mono::never() && link.ends_at <= sys::mono_now()) {
         link.dead = true;
@@ -161,6 +170,7 @@ class ZmqClientLinks final : public ClientLinks {
     link->monitor_fd = socket.monitor_fd();
     link->socket = std::move(socket);
     link->sought = false;
+    link->is_new = true;
   }
 
   void follow_searches(std::vector<LinkInput>* out) {

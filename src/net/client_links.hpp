@@ -47,8 +47,9 @@ class ClientLinks {
   virtual void abandon(std::vector<LinkInput>* out) = 0;
   // Never blocks. False: the pipe is full or the link is gone; the caller treats the link as down.
   virtual bool send(uint32_t link, const Bytes& frame) = 0;
-  // Appends what has arrived. Never waits.
-  virtual void collect(std::vector<LinkInput>* out) = 0;
+  // Appends what has arrived. Never waits. With `news`, it asks only the links that were used
+  // since, and those whose descriptors it has found: each question is two system calls.
+  virtual void collect(std::vector<LinkInput>* out, const Poller* news = nullptr) = 0;
   // Nothing has arrived or been sent since that collect cannot have seen: one may sleep.
   virtual bool drained() const = 0;
   // Sets the descriptors to sleep on; requires drained(). Whoever slept collects again, and may

@@ -271,6 +271,12 @@ Received receive_part(void* socket, Bytes* out, bool* more, CurveKey* from, int*
   return Received::frame;
 }
 
+bool has_frame(void* socket) {
+  int events = 0;
+  size_t size = sizeof events;
+  return zmq_getsockopt(socket, ZMQ_EVENTS, &events, &size) != 0 || (events & ZMQ_POLLIN) != 0;
+}
+
 Sent send_part(void* socket, const Bytes& data, bool more) {
   zmq_msg_t msg;
   if (data.size() <= kCopyBytesMax || !data.owner()) {

@@ -114,6 +114,8 @@ enum class Received { frame, nothing, failed };
 // its connection came with, none where no key was asked for. `descriptor`: of its connection.
 Received receive_part(void* socket, Bytes* out, bool* more, CurveKey* from = nullptr,
                       int* descriptor = nullptr);
+// Whether receive_part() may give something. If not, the descriptor tells of the next frame.
+bool has_frame(void* socket);
 enum class Sent { ok, full, unreachable, failed };
 Sent send_part(void* socket, const Bytes& data, bool more);
 

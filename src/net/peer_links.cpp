@@ -88,12 +88,7 @@ bool PeerLinks::send(NodeId id, const Bytes& frame) {
   auto it = find(id);
   if (it == peers_.end()) return false;
   const Socket& socket = it->second.socket;
-  const auto is_sent = [&] {
-    return socket.handle() != nullptr && send_part(socket.handle(), frame, false) == Sent::ok;
-  };
-  if (is_sent()) return true;
-  turn(sys::mono_now());  // it may have come back just now
-  return is_sent();
+  return socket.handle() != nullptr && send_part(socket.handle(), frame, false) == Sent::ok;
 }
 
 void PeerLinks::turn(Mono now) {

@@ -55,6 +55,11 @@ void Poller::wait(Mono deadline) {
 
 bool Poller::readable(size_t i) const { return items_[i].revents != 0; }
 
+bool Poller::has_found(int fd) const {
+  return std::any_of(items_.begin(), items_.end(),
+                     [fd](const pollfd& item) { return item.fd == fd && item.revents != 0; });
+}
+
 bool Poller::readable_from(size_t i) const {
   return std::any_of(items_.begin() + static_cast<ptrdiff_t>(i), items_.end(),
                      [](const pollfd& item) { return item.revents != 0; });

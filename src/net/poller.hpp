@@ -42,6 +42,7 @@ class Poller {
   void add(int fd);  // in the order that readable() counts
   void wait(Mono deadline);
   bool readable(size_t i) const;
+  bool has_found(int fd) const;  // it was waited for, and is readable
   bool readable_from(size_t i) const;  // any from there on
 
  private:

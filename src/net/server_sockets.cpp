@@ -48,6 +48,7 @@ class ZmqServerSockets final : public ServerSockets {
   }
 
   void set_keys(const std::optional<ServerKeys>& keys, const CredentialsPtr& to_peers) override {
+    lines_changed_ = true;
     peers_.set_credentials(to_peers);
     if (!keys || !keys_) return;
     allowed_clients_->set(keys->clients);
@@ -63,8 +64,16 @@ class ZmqServerSockets final : public ServerSockets {
   const Listener& clients() const override { return clients_; }
   const Listener& peers() const override { return peers_in_; }
 
-  void set_peer(NodeId peer, const std::string& address) override { peers_.set(peer, address); }
-  bool send_peer(NodeId peer, const Bytes& frame) override { return peers_.send(peer, frame); }
+  void set_peer(NodeId peer, const std::string& address) override {
+    lines_changed_ = true;
+    peers_.set(peer, address);
+  }
+  bool send_peer(NodeId peer, const Bytes& frame) override {
+    if (peers_.send(peer, frame)) return true;
+    lines_changed_ = true;
+    peers_.turn(sys::mono_now());  // it may have come back just now
+    return peers_.send(peer, frame);
+  }
   std::vector<NodeId> take_ended_peers() override { return peers_.take_ended(); }
   const std::string& peer_trouble() const override { return peers_.trouble(); }
   std::vector<UnconnectedPeer> unconnected_peers() const override { return peers_.unconnected(); }
@@ -88,7 +97,8 @@ class ZmqServerSockets final : public ServerSockets {
     return send_part(clients_.handle(), *counted, false) == Sent::ok;
   }
 
-  void poll(Mono deadline, std::vector<ServerInput>* out) override {
+  void poll(Mono deadline, std::vector<ServerInput>* out,
+            std::unique_lock<std::mutex>* lock) override {
     // Clients' socket was sent on since it was drained; the peers' one is never sent on.
     if (peers_dirty_) drain_peers(out);
     if (clients_dirty_) drain_clients(out);
@@ -98,17 +108,27 @@ class ZmqServerSockets final : public ServerSockets {
       return;
     }
     poller_.clear();
+    lines_changed_ = false;
     poller_.add(waker_.fd());
     poller_.add(clients_fd_);
     poller_.add(peers_fd_);
     poller_.add(clients_.events_fd());
     poller_.add(peers_in_.events_fd());
     peers_.watch(&poller_);
-    poller_.wait(std::min(deadline, due()));
+    const Mono until = sleeps_until_ = std::min(deadline, due());
+    if (lock != nullptr) lock->unlock();
+    poller_.wait(until);
+    if (lock != nullptr) lock->lock();
     waker_.drain();
     if (poller_.readable(2)) drain_peers(out);
     if (poller_.readable(1)) drain_clients(out);
     look_at_lines(poller_.readable_from(3));
+  }
+
+  // Sending may have taken the edge of a frame that arrived meanwhile.
+  bool may_sleep_on(Mono deadline) override {
+    if (clients_dirty_) clients_dirty_ = has_frame(clients_.handle());
+    return !clients_dirty_ && !peers_dirty_ && !lines_changed_ && deadline >= sleeps_until_;
   }
 
   void wake() override { waker_.wake(); }
@@ -211,6 +231,8 @@ class ZmqServerSockets final : public ServerSockets {
   int peers_fd_ = -1;
   bool clients_dirty_ = true;
   bool peers_dirty_ = true;
+  bool lines_changed_ = false;  // the poller may not have all descriptors
+  Mono sleeps_until_;
   Poller poller_;
   uint64_t foreign_frames_ = 0;
   uint64_t revoked_frames_ = 0;

@@ -7,10 +7,11 @@
 // own and a peer that restarts meets a fresh one. Nothing is queued for one that is away (TR-03).
 // Sending never blocks; what cannot be sent is told to the caller.
 //
-// Threads: one; wake() may be called from any.
+// Threads: one at a time; wake() may be called from any.
 #pragma once
 
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -82,8 +83,13 @@ class ServerSockets {
   // Clients that have sent a part of a long frame since the last call, and no whole one.
   virtual std::vector<ConnId> take_moving_clients() = 0;
   virtual bool send_client(ConnId conn, const Bytes& frame) = 0;  // false: gone or not reading
-  // Appends what has arrived, waiting until `deadline` at most when there is nothing.
-  virtual void poll(Mono deadline, std::vector<ServerInput>* out) = 0;
+  // Appends what has arrived, waiting until `deadline` at most when there is nothing. While it
+  // waits it lets go of `lock`, and whoever takes that may use the sockets, but for poll().
+  virtual void poll(Mono deadline, std::vector<ServerInput>* out,
+                    std::unique_lock<std::mutex>* lock = nullptr) = 0;
+  // After such a use. False: the poll() that waits must be woken, or it would miss a frame, a
+  // connection or `deadline`.
+  virtual bool may_sleep_on(Mono deadline) = 0;
   virtual void wake() = 0;
   virtual void close() = 0;  // frees the addresses; only wake() may be called afterwards
   virtual uint64_t foreign_frames() const = 0;  // dropped: own identity, several parts

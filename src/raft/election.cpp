@@ -23,6 +23,7 @@ namespace {
 constexpr int kLastChoiceRank = 4;  // above that of every priority (membership_change.cpp)
 constexpr int kQuickElections = 2;  // that may be lost to split votes
 constexpr int kDoublingsMax = 3;
+constexpr int kMoments = 16;  // in an election timeout, after the leader's connection has ended
 }  // namespace
 
 int Node::Impl::later_by() const {
@@ -48,7 +49,7 @@ void Node::Impl::connection_ended(NodeId peer) {
   int64_t before = 0;
   for (const Member& m : membership().members)
     before += m.id < options_.id && m.id != peer && voters_.contains(m.id);
-  election_at_ = std::min(election_at_, now_ + t / 64 + before * t / 16 + later_by() * t / 2);
+  election_at_ = std::min(election_at_, now_ + t / 64 + before * t / kMoments + later_by() * t / 2);
 }
 
 void Node::Impl::set_term(Term term) {
@@ -272,6 +273,9 @@ void Node::Impl::on_pre_vote(const Message& message, const VoteRequest& request)
   const VoteResponse response{true, granted, message.term};
   if (granted) return send_in_term(message.from, message.term, response);
   send(message.from, response, hard_write());
+  // Who lacks entries, as a spare does, has asked in vain: the others need not leave it its moment.
+  if (now_ < hurry_until_ && role() == Role::follower && !is_up_to_date(request))
+    election_at_ = std::max(now_, election_at_ + -(options_.election_timeout_ns / kMoments));
 }
 
 // Requires: message.term == hard_.term. Grants whatever this node believes about its own

@@ -82,7 +82,7 @@ void Node::Impl::tick() {
 
 Mono Node::Impl::next_deadline() const {
   if (const Leader* lead = leading()) {
-    Mono at = std::min(lead->heartbeat_at, lead->notice_at);
+    Mono at = std::min({lead->heartbeat_at, lead->notice_at, lead->spares_at, lead->ask_spares_at});
     if (lead->transfer) at = std::min(at, lead->transfer->give_up);
     return at;
   }
@@ -294,6 +294,8 @@ Refusal Node::propose_membership(const Membership& membership, Mono now, Index* 
   impl_->see(now);
   return impl_->propose_membership(membership, index, term);
 }
+
+void Node::hurry(NodeId member) { impl_->hurry(member); }
 
 void Node::read_index(uint64_t token, Mono now, bool may_wait) {
   InvariantGuard guard(*impl_);

@@ -52,6 +52,8 @@ struct Options {
   // How long a leader with nothing to append waits before it tells followers of a higher commit
   // index by an empty append: a next entry soon carries it for nothing.
   DurationNs commit_notice_delay_ns = 0;
+  // A voter that the last commit did not need gets messages at most so often (spares.cpp).
+  DurationNs spare_interval_ns = 0;
   // What the other members may take to store an entry before a witness confirms it in their place.
   DurationNs witness_patience_ns = kNsPerSecond;
   uint64_t seed = 1;                       // election timeouts
@@ -196,6 +198,8 @@ class Node {
   // reads_failed, in every case.
   // `may_wait`: it costs no message, and is confirmed by the next heartbeats.
   void read_index(uint64_t token, Mono now, bool may_wait = false);
+  // The member waits for what is committed: it is told now, if it lacks something.
+  void hurry(NodeId member);
   Refusal transfer_leadership(NodeId target, Mono now);
   // The driver wants to lead no more (stalled disk, shutdown): step down if leading.
   void step_down(Mono now);

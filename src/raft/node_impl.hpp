@@ -70,6 +70,8 @@ struct Leader {
   bool ready = false;           // first_own is committed
   Mono heartbeat_at;
   Mono notice_at = Mono::never();  // when followers are told of commit_ by an empty append
+  Mono spares_at = Mono::never();  // when entries that wait for a spare voter leave
+  Mono ask_spares_at = Mono::never();  // if reads still wait then
   Mono quorum_contact;          // a quorum has answered since then
   // LogTime: `clock` was the cluster time at `clock_at`.
   LogTime clock;
@@ -295,6 +297,13 @@ struct Node::Impl {
   void tell_witness(Leader& lead, Progress& peer);
   bool minority_may_fail(const Leader& lead) const;
   void take_position(const SnapshotMeta& meta);
+
+  // --- spares.cpp ---------------------------------------------------------------------------
+  void choose_spares(Leader& lead);
+  bool gathers_for(const Progress& peer) const;
+  void ask_voters(Leader& lead);
+  void ask_spares_if_late(Leader& lead);
+  void hurry(NodeId member);
 
   // --- transfer.cpp -------------------------------------------------------------------------
   Refusal transfer_leadership(NodeId target);

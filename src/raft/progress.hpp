@@ -82,6 +82,8 @@ struct Progress {
   uint64_t round_acked = 0;  // highest read round answered (RD-03)
   bool heard = false;        // answered in this leadership
   Mono last_contact;
+  bool spare = false;  // a voter that the last commit did not need (spares.cpp)
+  Mono gather_until;   // while it is spare, its entries wait until then
   SnapshotSend snapshot;         // only in mode snapshot
   // A witness has no mode: it gets positions (witness.cpp).
   bool witness = false;

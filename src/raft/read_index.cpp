@@ -44,9 +44,7 @@ void Node::Impl::start_round(Leader& lead) {
     lead.reads_waiting.push_back(read);
   }
   lead.reads_new.clear();
-  for (Progress& peer : lead.peers) {
-    if (!may_wait && voters_.contains(peer.id)) peer.poke = true;
-  }
+  if (!may_wait) ask_voters(lead);
   confirm_reads(lead);  // alone, nobody else has to agree
 }
 

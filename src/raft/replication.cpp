@@ -51,9 +51,14 @@ void Node::Impl::append_as_leader(Leader& lead, EntryType type, Bytes payload) {
 void Node::Impl::replicate() {
   Leader* lead = leading();
   start_round(*lead);
+  ask_spares_if_late(*lead);
   drive_transfer(*lead);
+  lead->spares_at = Mono::never();
   for (Progress& peer : lead->peers) replicate_to(*lead, peer);
-  if (now_ >= lead->notice_at) lead->notice_at = Mono::never();
+  const bool is_owed = std::any_of(lead->peers.begin(), lead->peers.end(), [&](const Progress& p) {
+    return p.mode == Progress::Mode::replicate && p.commit_sent < commit_ && !gathers_for(p);
+  });
+  if (now_ >= lead->notice_at || !is_owed) lead->notice_at = Mono::never();
   drop_departed(*lead);
   leave_if_removed();
 }
@@ -72,6 +77,10 @@ void Node::Impl::replicate_to(Leader& lead, Progress& peer) {
       }
       break;
     case Progress::Mode::replicate: {
+      if (gathers_for(peer)) {
+        lead.spares_at = std::min(lead.spares_at, peer.gather_until);
+        break;
+      }
       bool sent = false;
       while (peer.mode == Progress::Mode::replicate && peer.next <= log_.last() &&
              peer.inflights.has_room(options_.inflight_appends_max, options_.inflight_bytes_max)) {
@@ -115,6 +124,8 @@ bool Node::Impl::send_append(Leader& lead, Progress& peer, bool with_entries) {
     for (const Entry& e : request.entries) bytes += e.payload.size();
     peer.next = request.entries.back().index.next();
     peer.inflights.add(request.entries.back().index, bytes);
+    // Who is catching up does not wait.
+    peer.gather_until = peer.next > log_.last() ? now_ + options_.spare_interval_ns : Mono();
   }
   send(peer.id, std::move(request));
   return true;
@@ -197,6 +208,7 @@ void Node::Impl::commit_to(Index index) {
   commit_ = index;
   if (receiving_ && receiving_->meta.index <= commit_) receiving_.reset();
   if (!lead) return;
+  choose_spares(*lead);
   if (lead->notice_at == Mono::never()) lead->notice_at = now_ + options_.commit_notice_delay_ns;
   if (!lead->ready && commit_ >= lead->first_own) {
     lead->ready = true;

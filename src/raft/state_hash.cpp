@@ -84,6 +84,7 @@ void hash_peer(const Node::Impl& n, const Progress& p, Hasher* h) {
          static_cast<uint64_t>(p.notice_sent) << 2 | static_cast<uint64_t>(p.departing) << 3 |
          static_cast<uint64_t>(p.heard) << 4 | static_cast<uint64_t>(p.witness) << 5);
   h->add(age(n.now_, p.last_contact, timeout));
+  if (p.spare) h->add(left(n.now_, p.gather_until));
   if (p.witness) {
     h->add(p.told);
     h->add(left(n.now_, p.tell_again_at));
@@ -109,6 +110,7 @@ void hash_leader(const Node::Impl& n, const Leader& lead, Hasher* h) {
   h->add(lead.leaving);
   h->add(left(n.now_, lead.heartbeat_at));
   h->add(left(n.now_, lead.notice_at));
+  if (lead.ask_spares_at != Mono::never()) h->add(left(n.now_, lead.ask_spares_at));
   h->add(static_cast<uint64_t>(n.cluster_time(n.now_).ns));
   h->add(age(n.now_, lead.quorum_contact, timeout));
   h->add(lead.reads_early.size());

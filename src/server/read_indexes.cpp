@@ -32,6 +32,7 @@ void ReadIndexes::take(const wire::PeerEnvelope& e, const wire::PeerRead& read) 
   if (!node_.leads()) return;
   may_wait_ = read.may_wait && (may_wait_ || asked_.empty());
   asked_[e.from] = read.number;
+  if (!read.may_wait) node_.raft.hurry(e.from);
 }
 
 // --- the leader ---------------------------------------------------------------------------------

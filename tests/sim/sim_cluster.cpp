@@ -31,6 +31,7 @@ void Cluster::make_nodes() {
     n->options.trailing_entries = p_.trailing_entries;
     n->options.election_timeout_ns = p_.election_ms * kNsPerMs;
     n->options.heartbeat_ns = n->options.election_timeout_ns / 10;
+    n->options.spare_interval_ns = p_.spare_ms * kNsPerMs;
     n->options.bounds = p_.bounds;
     n->options.lane_bounds = p_.lane_bounds;
     n->options.storage_bounds = p_.storage_bounds;

@@ -88,6 +88,7 @@ struct Profile {
   uint32_t batch_commands = 4096;
   uint32_t requests_max = 1024;
   uint32_t election_ms = 500;
+  uint32_t spare_ms = 5;
   uint32_t appends_max = 64;           // unanswered by a peer
   uint32_t append_entries = 16'384;    // in one of them
   uint64_t disk_reserve = 0;           // with less space commands are refused

@@ -82,6 +82,7 @@ constexpr Field kFields[] = {
     {"append_bytes", &Profile::append_bytes},
     {"requests_max", &Profile::requests_max},
     {"election_ms", &Profile::election_ms},
+    {"spare_ms", &Profile::spare_ms},
     {"appends_max", &Profile::appends_max},
     {"append_entries", &Profile::append_entries},
     {"disk_reserve", &Profile::disk_reserve},
@@ -318,6 +319,12 @@ void draw_witness(Profile* p, bool calm) {
   if (!calm && !p->churn && !p->bit_rot) p->wipes = r.chance(0.5);
 }
 
+// From none to longer than a heartbeat takes to come.
+void draw_spare_interval(Profile* p) {
+  Prng r(p->seed * 7741 + 43);
+  if (r.chance(0.5)) p->spare_ms = r.chance(0.4) ? 0 : static_cast<uint32_t>(r.between(1, 100));
+}
+
 }  // namespace
 
 rsm::Limits limits_of(const Profile& profile) {
@@ -417,6 +424,7 @@ Profile profile_of(uint64_t seed) {
   draw_early_wipe(&p);
   draw_witness(&p, calm);
   draw_bounds(&p);
+  draw_spare_interval(&p);
   // Whom a client reaches must be there in the end, and what it passes on stay in order.
   p.walls = seed % 4 == 1 && p.nodes > 1 && !p.churn && !p.wipes && !p.early_wipe && !p.reorder;
   return p;

@@ -34,6 +34,7 @@ raft::Options raft_options(const Options& o, const storage::Identity& identity,
   r.snapshot_chunk_bytes = o.bounds.snapshot_chunk_bytes;
   r.cut_through = environment.last_skipped;
   r.commit_notice_delay_ns = kCommitNoticeDelayNs;
+  r.spare_interval_ns = o.spare_interval_ns;
   uint64_t a, b;
   std::memcpy(&a, identity.incarnation.bytes.data(), 8);
   std::memcpy(&b, identity.incarnation.bytes.data() + 8, 8);

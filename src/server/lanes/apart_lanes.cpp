@@ -58,7 +58,8 @@ void ApartLanes::run(ServiceNum service, Apart& apart, std::vector<ApplyJob>* jo
     if (!done.reads_beside.empty()) apart.queries->post(std::exchange(done.reads_beside, {}));
     halted = !done.halted.is_ok();
     if (halted) around_.plugins.look_again();
-    around_.outbox.post([&](Handed& o) { o.apart.emplace_back(service, std::move(done)); });
+    around_.outbox.leave([&](Handed& o) { o.apart.emplace_back(service, std::move(done)); });
+    around_.hand_over(!jobs->empty() || apart.worker->has_jobs());
   }
 }
 

@@ -1,10 +1,12 @@
 // apart_lanes.hpp: the threads of the services that run apart: for each one its lane, and those of
 // the queries beside it.
 //
-// Threads: the core. What they do comes to it through the outbox.
+// Threads: who has the core's turn; sweep() and stop() the core itself. What they do comes to it
+// through the outbox.
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <utility>
@@ -27,9 +29,10 @@ class ApartLanes {
     sys::FileSystem& fs;
     Plugins& plugins;
     Outbox& outbox;
-    const std::atomic<bool>& ends;  // nobody waits for what is not done
-    int retry_ms;                   // where a service stands
-    DurationNs tell_ns;             // what a lane has done is told so often
+    std::function<void(bool is_busy)> hand_over;  // a lane has left results there
+    const std::atomic<bool>& ends;                // nobody waits for what is not done
+    int retry_ms;                                 // where a service stands
+    DurationNs tell_ns;                           // what a lane has done is told so often
   };
   explicit ApartLanes(const Around& around) : around_(around) {}
 

@@ -3,7 +3,7 @@
 // The apply lane makes no further results before the core has taken the previous ones, so their
 // number is bounded.
 //
-// Threads: any; take() and the ends by the core.
+// Threads: any; take() and the ends by who has the core's turn.
 #pragma once
 
 #include <condition_variable>

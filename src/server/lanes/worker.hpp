@@ -7,13 +7,15 @@
 
 #include <pthread.h>
 
-#include <chrono>
-#include <condition_variable>
 #include <csignal>
 #include <functional>
 #include <mutex>
 #include <thread>
+#include <utility>
 #include <vector>
+
+#include "sys/clock.hpp"
+#include "sys/semaphore.hpp"
 
 namespace raftcs::server {
 
@@ -43,25 +45,50 @@ class Worker {
         thread_([this] { loop(); }) {}
   ~Worker() { stop(); }
 
-  void post(std::vector<Job>&& jobs) {
+  // `may_wait`: a thread that was busy a moment ago finds them by itself, within kQuietMs.
+  void post(std::vector<Job>&& jobs, bool may_wait = false) {
     if (jobs.empty()) return;
-    {
-      std::lock_guard lock(mutex_);
-      for (Job& job : jobs) queue_.push_back(std::move(job));
-    }
-    ready_.notify_one();
+    std::unique_lock lock(mutex_);
+    for (Job& job : jobs) queue_.push_back(std::move(job));
+    if (!may_wait || !naps_) wake(lock);
+  }
+  // What was posted may wait no more.
+  void hurry() {
+    std::unique_lock lock(mutex_);
+    if (!queue_.empty()) wake(lock);
+  }
+  bool has_jobs() {
+    std::lock_guard lock(mutex_);
+    return !queue_.empty();
   }
   // Runs what was posted, once, then ends the thread.
   void stop() {
-    {
-      std::lock_guard lock(mutex_);
-      stopping_ = true;
-    }
-    ready_.notify_one();
+    std::unique_lock lock(mutex_);
+    stopping_ = true;
+    wake(lock);
     if (thread_.joinable()) thread_.join();
   }
 
  private:
+  // Lets go of the lock first, which the thread takes next.
+  void wake(std::unique_lock<std::mutex>& lock) {
+    const bool slept = std::exchange(sleeps_, false);
+    lock.unlock();
+    if (slept) woken_.post();
+  }
+  // False: the deadline came first.
+  template <class Wanted>
+  bool wait(std::unique_lock<std::mutex>& lock, Mono deadline, const Wanted& wanted) {
+    for (bool in_time = true; in_time && !wanted();) {
+      sleeps_ = true;
+      lock.unlock();
+      in_time = woken_.wait(deadline);
+      lock.lock();
+      sleeps_ = false;
+    }
+    return wanted();
+  }
+
   void loop() {
     prepare_thread(name_);
     std::vector<Job> jobs;
@@ -72,16 +99,19 @@ class Worker {
         std::unique_lock lock(mutex_);
         auto wanted = [&] { return stopping_ || !queue_.empty(); };
         if (jobs.empty() && idle_work) {
-          if (!ready_.wait_for(lock, kQuiet, wanted)) {
+          naps_ = true;
+          const bool is_wanted = wait(lock, sys::mono_in_ms(kQuietMs), wanted);
+          naps_ = false;
+          if (!is_wanted) {
             lock.unlock();
             idle_work = idle_();
             continue;
           }
         } else if (jobs.empty()) {
-          ready_.wait(lock, wanted);
+          wait(lock, Mono::never(), wanted);
         } else {
-          ready_.wait_for(lock, std::chrono::milliseconds(retry_ms_),
-                          [&] { return stopping_ || (retry_early_ && !queue_.empty()); });
+          wait(lock, sys::mono_in_ms(retry_ms_),
+               [&] { return stopping_ || (retry_early_ && !queue_.empty()); });
         }
         last = stopping_;
         for (Job& job : queue_) jobs.push_back(std::move(job));
@@ -95,7 +125,7 @@ class Worker {
     }
   }
 
-  static constexpr auto kQuiet = std::chrono::milliseconds(3);
+  static constexpr int kQuietMs = 3;
 
   const char* name_;
   const int retry_ms_;
@@ -103,9 +133,11 @@ class Worker {
   Run run_;
   Idle idle_;
   std::mutex mutex_;
-  std::condition_variable ready_;
+  sys::Semaphore woken_;
   std::vector<Job> queue_;
   bool stopping_ = false;
+  bool sleeps_ = false;  // and nobody has woken it yet
+  bool naps_ = false;    // it waits for kQuietMs at most
   std::thread thread_;  // last: starts when everything is there
 };
 

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <thread>
@@ -174,6 +175,104 @@ TEST(ClientLinks, WhatArrivedBeforeTheEndIsRead) {
     (*links)->collect(&answers);
   ASSERT_EQ(answers.size(), kFrames + 1);
   for (size_t n = 0; n < kFrames; ++n) ASSERT_EQ(answers[n].frame, Bytes::copy(std::to_string(n)));
+}
+
+// A server with a client that has said one thing. The client sleeps as its runtime does.
+class Talk : public testing::Test {
+ protected:
+  void SetUp() override {
+    ServerSockets::Options options;
+    options.client_listen = options.peer_listen = "tcp://127.0.0.1:*";
+    auto server = ServerSockets::bind(options);
+    auto links = ClientLinks::create(1 << 20);
+    ASSERT_TRUE(server && links);
+    server_ = std::move(*server);
+    links_ = std::move(*links);
+    ASSERT_TRUE(links_->open(1, server_->client_address()).is_ok());
+    ASSERT_TRUE(links_->send(1, Bytes::copy("hello")));
+    std::vector<ServerInput> asked;
+    while (asked.empty() && in_time()) server_->poll(end_, &asked);
+    ASSERT_EQ(asked.size(), 1u);
+    conn_ = asked[0].conn;
+  }
+  bool in_time() const { return sys::mono_now() < end_; }
+  std::vector<LinkInput> client_hears() {
+    std::vector<LinkInput> inputs;
+    Poller poller;
+    while (inputs.empty() && in_time()) {
+      poller.clear();
+      links_->collect(&inputs, &poller);
+      if (!inputs.empty() || !links_->drained()) continue;
+      links_->watch(&poller);
+      poller.wait(std::min(end_, links_->due()));
+      if (in_time()) links_->collect(&inputs, &poller);
+    }
+    return inputs;
+  }
+
+  const Mono end_ = sys::mono_now() + 60 * kNsPerSecond;
+  std::unique_ptr<ServerSockets> server_;
+  std::unique_ptr<ClientLinks> links_;
+  ConnId conn_ = 0;
+};
+
+TEST_F(Talk, WhoAsksOnlyLinksWithNewsMissesNoFrameAndNoEnd) {
+  for (int n = 0; n < 200; ++n) {
+    ASSERT_TRUE(server_->send_client(conn_, Bytes::copy("answer")));
+    // Sending takes the edge of the answer, if that has arrived.
+    if (n % 2 == 0) std::this_thread::sleep_for(std::chrono::milliseconds(2));
+    if (n % 4 < 2) {
+      ASSERT_TRUE(links_->send(1, Bytes::copy("more")));
+    }
+    ASSERT_EQ(client_hears().size(), 1u) << n;
+  }
+  server_->close();
+  const std::vector<LinkInput> last = client_hears();
+  ASSERT_EQ(last.size(), 1u);
+  EXPECT_TRUE(last[0].down);
+}
+
+TEST_F(Talk, AServerThatSleepsMissesNoFrameWhileAnotherThreadSends) {
+  constexpr size_t kFrames = 300;
+  std::mutex mutex;
+  std::atomic<size_t> heard{0};
+  std::thread core([&] {
+    std::unique_lock lock(mutex);
+    while (heard < kFrames && in_time()) {
+      std::vector<ServerInput> inputs;
+      server_->poll(end_, &inputs, &lock);
+      heard += inputs.size();
+    }
+  });
+  for (size_t n = 0; n < kFrames && in_time(); ++n) {
+    {
+      const std::lock_guard lock(mutex);  // keeps the core from the frame that comes now
+      EXPECT_TRUE(links_->send(1, Bytes::copy("question")));
+      std::this_thread::sleep_for(std::chrono::microseconds(10 * n));
+      EXPECT_TRUE(server_->send_client(conn_, Bytes::copy("answer")));
+      if (!server_->may_sleep_on(end_)) server_->wake();
+    }
+    while (heard <= n && in_time()) std::this_thread::yield();
+  }
+  EXPECT_TRUE(in_time());
+  core.join();
+  EXPECT_EQ(heard, kFrames);
+}
+
+TEST_F(Talk, AServerThatSleepsIsWokenForAnEarlierDeadlineOrANewPeer) {
+  const auto fall_asleep = [&] {
+    std::vector<ServerInput> none;
+    server_->wake();
+    server_->poll(end_, &none);
+  };
+  fall_asleep();
+  EXPECT_TRUE(server_->may_sleep_on(end_));
+  EXPECT_FALSE(server_->may_sleep_on(Mono()));
+  server_->set_peer(NodeId(2), server_->peer_address());
+  EXPECT_FALSE(server_->may_sleep_on(end_));
+  fall_asleep();
+  EXPECT_FALSE(server_->send_peer(NodeId(3), Bytes::copy("to nobody")));
+  EXPECT_FALSE(server_->may_sleep_on(end_));
 }
 
 TEST(ClientLinks, AFrameLargerThanAServerTakesEndsItsConnection) {  // frame_bytes_max

@@ -50,6 +50,25 @@ TEST_F(ConnectionEnded, WhoStillHearsTheLeaderRefuses) {
   EXPECT_TRUE(only<VoteResponse>(get(3, 3, asks))->granted);
 }
 
+TEST_F(ConnectionEnded, NobodyWaitsForOneThatLacksEntries) {  // kMoments
+  options_.id = NodeId(3);
+  BootImage image;
+  image.hard_state.term = Term(2);
+  image.entries = {config_entry(1, 1, three()), entry(2, 2)};
+  node_.emplace(options_, std::move(image), now_);
+  get(2, 2, append(2, 2, 1));
+  const VoteRequest behind{true, false, Index(1), Term(1)};
+  const DurationNs usual = patience();
+  get(1, 3, behind);
+  EXPECT_EQ(patience(), usual) << "the leader is heard";
+
+  node_->connection_ended(NodeId(2), now_);
+  EXPECT_GT(patience(), options_.election_timeout_ns / 16) << "node 1 goes first";
+  now_ = now_ + options_.election_timeout_ns / 64;
+  EXPECT_FALSE(only<VoteResponse>(get(1, 3, behind))->granted);
+  EXPECT_EQ(patience(), 0);
+}
+
 // The disk is given the time that it needs, and not an election timeout.
 TEST_F(ConnectionEnded, WhatIsBeingWrittenIsWaitedFor) {
   follow();

@@ -184,6 +184,25 @@ TEST_F(MemberReads, AFollowerAnswersWithAllThatEndedBefore) {
   }
 }
 
+TEST(SpareReads, AMemberThatReadsWaitsForNoBatch) {
+  NodeHarness cluster(3, [](server::Options& o) { o.spare_interval_ns = 40 * kMs; });
+  const uint64_t leader = cluster.wait_for_leader();
+  TestClient writer(cluster, leader);
+  ASSERT_TRUE(writer.create(1, 7));
+  for (uint64_t id = 1; id <= 12; ++id) {
+    const Mono begun = cluster.now();
+    writer.command(1, id);
+    ASSERT_TRUE(
+        cluster.run_until([&] { return writer.all<wire::Response>().size() == id; }, kMs * 99));
+    TestClient reader(cluster, id % 3 + 1);
+    reader.send(wire::Query{0, 1, "ledger", Bytes(), wire::Consistency::linearizable, 0});
+    ASSERT_TRUE(cluster.run_until([&] { return reader.last<wire::QueryResponse>().has_value(); },
+                                  kMs * 99));
+    EXPECT_GE(reader.last<wire::QueryResponse>()->index, writer.last<wire::Response>()->index);
+    EXPECT_LT(cluster.now() - begun, 15 * kMs) << id;
+  }
+}
+
 // Else a query would wait until the lane tells by itself what it has applied.
 TEST_F(MemberReads, AFollowerHurriesItsLaneOnlyWhileAQueryWaits) {
   write();

@@ -1,0 +1,144 @@
+// real_server.hpp: the rim of a node: four threads, the sockets and the disk.
+// server.cpp starts it, and running.cpp is what its threads do.
+//
+//   rcs-core   polls the sockets, feeds the node, carries out its effects; never waits for
+//              anything else
+//   rcs-log    LogLane        rcs-apply   ApplyLane        rcs-snap   SnapshotLane
+//
+// A witness runs no services, and has no more than the first two of these threads.
+//
+// A lane's results go into an outbox. If the core sleeps and the lane has nothing more to do, the
+// lane takes the core's next turn itself; otherwise it wakes the core. Shutdown: the node says
+// `stopped`, the core flushes its frames and ends, then the lanes finish what they have and end.
+#pragma once
+
+#include <atomic>
+#include <mutex>
+#include <thread>
+
+#include "net/server_sockets.hpp"
+#include "server/core/repeats.hpp"
+#include "server/lanes/apart_lanes.hpp"
+#include "server/lanes/apply_lane.hpp"
+#include "server/lanes/log_lane.hpp"
+#include "server/lanes/outbox.hpp"
+#include "server/lanes/snapshot_lane.hpp"
+#include "server/lanes/worker.hpp"
+#include "server/monitor/monitor.hpp"
+#include "server/node.hpp"
+#include "server/server.hpp"
+#include "server/start/plugins.hpp"
+#include "server/start/security.hpp"
+#include "server/start/whereabouts.hpp"
+
+namespace raftcs::server {
+
+class RealServer final : public Server {
+ public:
+  RealServer(const Options& options, Observer* observer)
+      : options_(options),
+        observer_(observer),
+        fs_(sys::posix_file_system()),
+        plugins_(options_, *fs_, [this](int level, const std::string& text) { log(level, text); }) {
+  }
+
+  ~RealServer() override {
+    begin_stop();
+    join();
+  }
+
+  Status start(const std::vector<const raftcs_sm_type_t*>& types);
+  void begin_stop() override {
+    outbox_.post([](Handed& o) { o.stop = true; });
+  }
+  void join() override {
+    std::lock_guard lock(join_mutex_);
+    if (core_.joinable()) core_.join();
+  }
+  Info info() const override {
+    std::lock_guard lock(info_mutex_);
+    return info_;
+  }
+  Status reload() override {
+    RCS_ASSIGN(security, read_security(options_));
+    warn_of(security);
+    outbox_.post([&](Handed& o) { o.security = std::move(security); });
+    return Status::ok();
+  }
+  void admin(const std::string& verb, const std::string& args,
+             std::function<void(AdminResult)> done) override {
+    if (!outbox_.call({verb, args, done})) done({{RAFTCS_ERR_CLOSED, "the server is stopped"}, {}});
+  }
+
+ private:
+  void log(int level, const std::string& line) {
+    if (observer_ != nullptr) observer_->log(level, line);
+  }
+  void warn_of(const Security& security) {
+    for (const std::string& doubt : security.doubts) log(RAFTCS_LOG_WARNING, doubt);
+  }
+  Status start_monitor();
+  Status bind_sockets();
+  void tell_openness();
+  void tell_own(const net::Listener& own, const char* setting, std::string* told);
+  void settle_addresses(const raft::BootImage& image);
+  Status find_cluster();
+  Status watch_calls(NodeEnvironment* environment, raft::BootImage* image);
+  Status leap(int64_t wall_ms, raft::BootImage* image);
+  void start_lanes();
+  void start_service_lanes();
+  void run_core();
+  Mono next_deadline() const;
+  void turn(std::vector<net::ServerInput>* inputs);
+  void hand_over(bool lane_is_busy);
+  void tell_peer_trouble(Mono now);
+  void take_outbox(Mono now);
+  void carry_out(NodeEffects&& effects);
+  void end_core();
+  void run_apply(std::vector<ApplyJob>* jobs);
+  void post_apply(std::vector<ApplyJob>&& jobs, bool awaits_applied);
+  void read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& items, Mono now);
+
+  Options options_;
+  Security security_;  // at the start
+  Observer* observer_;
+  std::unique_ptr<sys::FileSystem> fs_;
+  Plugins plugins_;
+  std::unique_ptr<Monitor> monitor_;  // null: none is wished for
+  std::unique_ptr<net::ServerSockets> sockets_;
+  Listening clients_, peers_;  // as it is asked for
+  std::unique_ptr<storage::DataDir> dir_;
+  std::unique_ptr<Node> node_;
+  bool runs_services_ = true;  // a witness does not: what is of the other lanes is null
+  std::unique_ptr<LogLane> log_lane_;
+  std::unique_ptr<ApplyWatch> apply_watch_;
+  std::unique_ptr<ApplyLane> apply_lane_;
+  std::unique_ptr<SnapshotLane> snapshot_lane_;
+  std::unique_ptr<Worker<LogJob>> log_worker_;
+  std::unique_ptr<Worker<ApplyJob>> apply_worker_;
+  std::unique_ptr<Worker<SnapshotJob>> snapshot_worker_;
+  std::atomic<bool> end_lanes_{false};
+  std::atomic<bool> awaits_applied_{false};  // as the node said last
+  Mono tell_at_;                             // apply lane
+
+  Outbox outbox_{options_.lane_bounds.result_bytes, [this] {
+                   if (sockets_) sockets_->wake();
+                 }};
+  std::unique_ptr<ApartLanes> aparts_;
+  // Of the node, the sockets and what follows. The core holds it, except while it sleeps.
+  std::mutex turn_mutex_;
+  std::map<uint64_t, std::function<void(AdminResult)>> admin_calls_;
+  uint64_t admin_token_ = 0;
+  bool finished_ = false;
+
+  uint64_t foreign_frames_ = 0;  // told of in the log
+  std::string peer_trouble_;     // likewise
+  Repeats peer_troubles_;
+
+  mutable std::mutex info_mutex_;
+  Info info_;
+  std::mutex join_mutex_;
+  std::thread core_;
+};
+
+}  // namespace raftcs::server

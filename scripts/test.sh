@@ -56,13 +56,14 @@ count() {
   passed=$((passed + tests - ${fails:-0} - idle))
 }
 
-# configure PRESET CMAKE_OPTION...: with three times as many sources in a compilation as usual, which
-# takes more memory and less time.
+# configure PRESET CMAKE_OPTION...: with three times as many sources in a compilation as usual, and
+# g++ collects no garbage below 2 GiB. Both take more memory and less time.
 configure() {
-  local preset=$1
+  local preset=$1 flags=${CXXFLAGS:-}
   shift
-  cmake --preset "$preset" -DRAFTCS_WERROR=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=24 "$@" \
-    >"build/$preset.configure.log" 2>&1 ||
+  [[ $("${CXX:-c++}" --version) == *clang* ]] || flags+=' --param=ggc-min-heapsize=2097152'
+  cmake --preset "$preset" -DRAFTCS_WERROR=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=24 \
+    -DCMAKE_CXX_FLAGS="$flags" "$@" >"build/$preset.configure.log" 2>&1 ||
     { cat "build/$preset.configure.log"; return 1; }
 }
 
@@ -73,7 +74,9 @@ build() {
     mapfile -t targets < <(ninja -C "build/$1" -t targets all | sed -n 's/^\([^/:]*\): phony$/\1/p' |
       grep -E "$2" | sort -u)
   fi
-  cmake --build --preset "$1" -j "$jobs" --target "${targets[@]}"
+  # With these, ccache runs no preprocessor of its own, and compilers get huge pages.
+  CCACHE_DEPEND=1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216 \
+    cmake --build --preset "$1" -j "$jobs" --target "${targets[@]}"
 }
 
 # tell_failures FILE: how the failed tests of a report ended, once more. Their output is thousands of
@@ -145,7 +148,7 @@ if [ $quick -eq 0 ]; then
     failed=$((failed + 1))
   fi
   if stage "thread sanitizer: build" build_tsan; then
-    stage "thread sanitizer: tests" run_tests tsan tsan -L '^unit_net$'
+    stage "thread sanitizer: tests" run_tests tsan tsan -j $((jobs + 1)) -L '^unit_net$'
     stage "thread sanitizer: C API" run_tests tsan-capi tsan -R '^capi_(client|server)_test$'
   else
     failed=$((failed + 1))

@@ -9,6 +9,9 @@ if(JEMALLOC_FOUND AND NOT RAFTCS_SANITIZE)
   set(RAFTCS_QUICK_MALLOC LD_PRELOAD=${jemalloc})
 endif()
 
+# An environment in which compilers and clang-tidy take up to a tenth less time.
+set(RAFTCS_HUGE_PAGES GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216)
+
 function(rcs_gtest name)
   cmake_parse_arguments(ARG "" "DIR" "DEPS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_DIR}/*.cpp)

@@ -68,6 +68,20 @@ TEST(SessionTime, ADeadSessionEndsThoughLeadersChange) {
   expect_all_well(s);
 }
 
+// The live client finds each leader at once, so its touch carries little of that leader's time.
+TEST(SessionTime, ReignsShorterThanThePauseBetweenTouchesCountForHalfAtLeast) {
+  Scenario s({.seed = 4, .clients = 2, .timeout_ms = 60'000});
+  s.kill_client(1);
+  s.new_leader();
+  const LogTime before = s.cluster_time();
+  for (int i = 0; i < 20; ++i) {
+    s.run(kSecond);
+    s.new_leader();
+  }
+  EXPECT_GE(s.cluster_time() - before, 10 * kSecond);
+  expect_all_well(s);
+}
+
 // --- no quorum -----------------------------------------------------------------------------
 
 TEST(SessionTime, HoursWithoutQuorum) {

@@ -54,8 +54,7 @@ void Liveness::turn(Mono now) {
 void Liveness::began(Mono now) {
   node_.serving_since = node_.attentive_since = now;
   const DurationNs soon = std::min(interval(), kSoonNs);
-  touch_at_ = now + interval();
-  expire_at_ = now + soon;
+  touch_at_ = expire_at_ = now + soon;
 }
 
 DurationNs Liveness::interval() const {
@@ -95,7 +94,13 @@ void Liveness::tick(Mono now) {
 // Whose last entry is younger than an eighth of its timeout waits: one session with a short
 // timeout does not make touches frequent for all.
 void Liveness::flush_touches(Mono now) {
-  touch_at_ = now + interval();
+  // A leader takes the time since its last entry with it. While a session has not found this one,
+  // the pauses are half of its age: so short reigns count too, and the dead end.
+  bool misses_some = false;
+  sessions_.for_each([&](const Session& s) { misses_some |= s.last_heard < node_.serving_since; });
+  const DurationNs young = std::max((now - node_.serving_since) / 2, kSoonNs);
+  const DurationNs pause = misses_some ? std::min(interval(), young) : interval();
+  touch_at_ = now + pause;
   if (proposals_.are_held_up())
     return;  // consensus takes nothing at the moment: one touch later will do
   rsm::Touch touch;
@@ -113,7 +118,8 @@ void Liveness::flush_touches(Mono now) {
   });
   // Cluster time is what the log has of it. An idle log would let a leader that falls take the age
   // of silent sessions with it, so time passes in the log while there are sessions (W-S7).
-  const bool log_is_idle = sessions_.size() > 0 && now - proposals_.last_at() >= interval();
+  const DurationNs idle = misses_some ? pause / 2 : pause;
+  const bool log_is_idle = sessions_.size() > 0 && now - proposals_.last_at() >= idle;
   if (touch.sessions.empty() && !log_is_idle) return;
   std::sort(touch.sessions.begin(), touch.sessions.end());
   proposals_.add(std::move(touch));

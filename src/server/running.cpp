@@ -126,10 +126,10 @@ Mono RealServer::next_deadline() const {
 }
 
 // [a lane, between its jobs] It has left results in the outbox. To wake the core costs more than
-// the turn that follows.
+// the turn that follows. Timers that are due are left to the core, which reads its frames first.
 void RealServer::hand_over(bool lane_is_busy) {
   std::unique_lock lock(turn_mutex_, std::defer_lock);
-  if (!lane_is_busy && lock.try_lock() && !finished_) {
+  if (!lane_is_busy && lock.try_lock() && !finished_ && sys::mono_now() < next_deadline()) {
     std::vector<net::ServerInput> none;
     turn(&none);
     if (!finished_ && sockets_->may_sleep_on(next_deadline())) return;

@@ -70,6 +70,8 @@ class HealTest : public testing::Test {
     c().run(2 * kNsPerSecond);
     EXPECT_EQ(status(id)["standing"], "voter");
     EXPECT_EQ(status(id)["health"], "ok");
+    // The leader logs the time now and then, and such an entry may be on its way.
+    c().run_until([&] { return status(id)["applied"] == status(leader())["applied"]; }, 20 * kMs);
     EXPECT_EQ(status(id)["state_hash"], status(leader())["state_hash"]);
   }
 

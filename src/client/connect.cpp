@@ -231,7 +231,9 @@ void Core::retry(Session& s, const Way& hint, DurationNs not_before, Mono now) {
 void Core::leader_calls(const Link& link, Mono now) {
   for (const auto& s : sessions_) {
     if (!s || s->phase != Phase::waiting || s->cluster != link.cluster) continue;
-    if (s->search.end_pause(link.way(), now)) arm(*s);
+    // The link may be that of another client of this process, with endpoints of its own.
+    const Way way = is_own_address(*s, link.endpoint) ? link.way() : leader_for(*s, now);
+    if (s->search.end_pause(way, now)) arm(*s);
   }
 }
 

@@ -73,6 +73,20 @@ TEST(ClientScenario, ALeaderThatSaysItServesEndsThePauseOnce) {
   EXPECT_FALSE(w.comes_when_told_of(1)) << "or a server could make it ask without end";
 }
 
+TEST(ClientScenario, ItComesByItsOwnWayThoughTheLeaderCalledOnThatOfAnotherClient) {
+  Refused w(RejectReason::not_leader);
+  const std::string elsewhere = "tcp://elsewhere:9";
+  w.engine.open(w.engine.add(options_for({elsewhere})), w.now);
+  const LinkId other = w.link_to(elsewhere);
+  wire::Welcome welcome = w.welcome_of(other);
+  welcome.node = NodeId(1);
+  w.give(other, welcome);
+  w.give(other, wire::Topology{w.hint(1), {}});
+  w.run(0);
+  EXPECT_EQ(w.count<wire::ContinueSession>(other), 0u);
+  EXPECT_EQ(w.count<wire::ContinueSession>(w.link), 1u);
+}
+
 TEST(ClientScenario, AnOverloadedLeaderIsLeftAloneWhateverItSays) {
   Refused w(RejectReason::overloaded);
   EXPECT_FALSE(w.comes_when_told_of(1));

@@ -273,7 +273,7 @@ void Node::Impl::on_pre_vote(const Message& message, const VoteRequest& request)
   const VoteResponse response{true, granted, message.term};
   if (granted) return send_in_term(message.from, message.term, response);
   send(message.from, response, hard_write());
-  // Who lacks entries, as a spare does, has asked in vain: the others need not leave it its moment.
+  // A pre-candidate that lacks entries cannot win, so this node need not wait out its time slot.
   if (now_ < hurry_until_ && role() == Role::follower && !is_up_to_date(request))
     election_at_ = std::max(now_, election_at_ + -(options_.election_timeout_ns / kMoments));
 }

@@ -94,8 +94,8 @@ void Liveness::tick(Mono now) {
 // Whose last entry is younger than an eighth of its timeout waits: one session with a short
 // timeout does not make touches frequent for all.
 void Liveness::flush_touches(Mono now) {
-  // A leader takes the time since its last entry with it. While a session has not found this one,
-  // the pauses are half of its age: so short reigns count too, and the dead end.
+  // Cluster time since the last entry is lost when a leader ends. While a session has not reached
+  // this leader, the pause is half of the time it has served, so that short terms count too.
   bool misses_some = false;
   sessions_.for_each([&](const Session& s) { misses_some |= s.last_heard < node_.serving_since; });
   const DurationNs young = std::max((now - node_.serving_since) / 2, kSoonNs);

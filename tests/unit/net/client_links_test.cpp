@@ -219,7 +219,7 @@ class Talk : public testing::Test {
 TEST_F(Talk, WhoAsksOnlyLinksWithNewsMissesNoFrameAndNoEnd) {
   for (int n = 0; n < 200; ++n) {
     ASSERT_TRUE(server_->send_client(conn_, Bytes::copy("answer")));
-    // Sending takes the edge of the answer, if that has arrived.
+    // The pause lets the answer arrive first. A send then consumes the descriptor's signal.
     if (n % 2 == 0) std::this_thread::sleep_for(std::chrono::milliseconds(2));
     if (n % 4 < 2) {
       ASSERT_TRUE(links_->send(1, Bytes::copy("more")));
@@ -248,6 +248,7 @@ TEST_F(Talk, AServerThatSleepsMissesNoFrameWhileAnotherThreadSends) {
     {
       const std::lock_guard lock(mutex);  // keeps the core from the frame that comes now
       EXPECT_TRUE(links_->send(1, Bytes::copy("question")));
+      // Growing pauses put the send before, beside and after the frame's arrival.
       std::this_thread::sleep_for(std::chrono::microseconds(10 * n));
       EXPECT_TRUE(server_->send_client(conn_, Bytes::copy("answer")));
       if (!server_->may_sleep_on(end_)) server_->wake();
@@ -257,6 +258,26 @@ TEST_F(Talk, AServerThatSleepsMissesNoFrameWhileAnotherThreadSends) {
   EXPECT_TRUE(in_time());
   core.join();
   EXPECT_EQ(heard, kFrames);
+}
+
+// The test above seldom meets this case: the sleeper is quick to see the descriptor.
+TEST_F(Talk, AFrameWhoseSignalASendHasConsumedWakesTheSleeper) {
+  std::vector<ServerInput> inputs;
+  server_->wake();
+  server_->poll(end_, &inputs);
+  ASSERT_TRUE(server_->send_client(conn_, Bytes::copy("answer")));
+  ASSERT_TRUE(server_->may_sleep_on(end_));
+  ASSERT_EQ(client_hears().size(), 1u);
+  ASSERT_TRUE(links_->send(1, Bytes::copy("question")));
+  bool may_sleep = true;
+  while (may_sleep && in_time()) {
+    ASSERT_TRUE(server_->send_client(conn_, Bytes::copy("answer")));
+    may_sleep = server_->may_sleep_on(end_);
+    ASSERT_EQ(client_hears().size(), 1u);
+  }
+  ASSERT_FALSE(may_sleep);
+  server_->poll(end_, &inputs);
+  EXPECT_EQ(inputs.size(), 1u);
 }
 
 TEST_F(Talk, AServerThatSleepsIsWokenForAnEarlierDeadlineOrANewPeer) {

@@ -123,11 +123,10 @@ def main() -> None:
     rates: dict[tuple[str, int], list[float]] = {}
     os.makedirs(options.dir, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=os.path.abspath(options.dir)) as out:
-        tempfile.tempdir = out  # the servers' data too
         env = environment(out)
         commands = built(names, out, env)
         for _ in range(options.rounds):
-            with cluster.Cluster(3) as servers:
+            with cluster.Cluster(3, out) as servers:
                 env['RAFTCS_ENDPOINTS'] = servers.endpoints
                 for window in WINDOWS:
                     rates.setdefault((PEER, window), []).append(

@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.stream.LongStream;
 import org.raftcs.Change;
@@ -95,7 +96,7 @@ final class ClusterTest {
     private static void queues() throws InterruptedException {
         try (Client client = new Client(WorkQueue.worker(ClientOptions.of(), 2, "slow"))) {
             WorkQueue queue = WorkQueue.of(client);
-            QueueSettings brief = QueueSettings.DEFAULTS.withVisibility(Duration.ofMillis(200))
+            QueueSettings brief = QueueSettings.DEFAULTS.withVisibility(Duration.ofSeconds(1))
                     .withPolicy(QueueSettings.Policy.LEAST_LOADED).withAttempts(1);
             queue.create("slow", brief).join();
             queue.create("slow", brief).join();
@@ -104,11 +105,11 @@ final class ClusterTest {
             queue.put("slow", new byte[0]).join();
             CountDownLatch ended = new CountDownLatch(1);
             Worker worker = queue.work(job -> {
-                Thread.sleep(700); // it is kept by extending it
+                Thread.sleep(3500); // it is kept by extending it
                 Tests.equal(1L, job.attempt());
                 ended.countDown();
             });
-            ended.await();
+            Tests.isTrue(ended.await(30, TimeUnit.SECONDS), "the job has run");
             worker.close();
             byte[] state = client.query("queue", Packer.pack("queues", "slow")).join().data();
             List<?> row = (List<?>) Unpacker.items(state).get(0);

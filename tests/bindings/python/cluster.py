@@ -21,6 +21,16 @@ sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "
 from ports import free_ports  # noqa: E402
 
 READY_SECONDS = 30
+MEMORY = "/dev/shm"
+MEMORY_FREE_BYTES_MIN = 4 << 30
+
+
+def place_for_data():
+    """In memory, if there is room. These tests watch locks and jobs run out in real time, and a
+    sync takes half a second while a compiler beside them writes to the same disk."""
+    if os.access(MEMORY, os.W_OK) and shutil.disk_usage(MEMORY).free >= MEMORY_FREE_BYTES_MIN:
+        return MEMORY
+    return None
 
 
 class Node:
@@ -75,10 +85,10 @@ class Node:
 
 
 class Cluster:
-    """`size` nodes that form one cluster; a context manager."""
+    """`size` nodes that form one cluster, with their data under `place`; a context manager."""
 
-    def __init__(self, size):
-        self.folder = tempfile.mkdtemp(prefix="raftcs-bindings-")
+    def __init__(self, size, place=None):
+        self.folder = tempfile.mkdtemp(prefix="raftcs-bindings-", dir=place or place_for_data())
         ports = free_ports(2 * size)
         self.nodes = [Node(i + 1, ports[2 * i], ports[2 * i + 1], self.folder)
                       for i in range(size)]

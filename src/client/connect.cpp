@@ -394,7 +394,8 @@ void Core::on_rejected(Session& s, const wire::SessionRejected& m, Mono now) {
 void Core::note_rejection(Session& s, const wire::SessionRejected& m, const Way& hint) {
   using enum wire::RejectReason;
   const std::string& here = s.link->endpoint;
-  if (m.reason == overloaded) s.search.note(RAFTCS_ERR_BUSY, here + " is overloaded");
+  if (m.reason == overloaded)  // also the code of a server that is not ready yet
+    s.search.note(RAFTCS_ERR_BUSY, here + " is busy" + (m.text.empty() ? "" : ": " + m.text));
   if (m.reason == limit)
     s.search.note(RAFTCS_ERR_RESOURCE_LIMIT, m.text.empty() ? "too many sessions" : m.text);
   if ((m.reason == not_leader || m.reason == draining) && hint.empty())

@@ -104,6 +104,24 @@ TEST(ClientTelling, LDR05_LDR06_NoLeaderIsToldApartFromUnreachable) {
   EXPECT_EQ(w.engine.info(s).trouble, RAFTCS_ERR_UNREACHABLE);
 }
 
+TEST(ClientTelling, AServerThatOpensNoSessionYetIsQuotedAndNotCalledOverloaded) {
+  World w;
+  const SessionHandle s = w.engine.add(options_for({kA}));
+  w.engine.open(s, w.now);
+  w.submit(s, 1, "x", w.now + kNsPerSecond);
+  run_refusing(w, 2 * kNsPerSecond, [](LinkId) -> std::optional<wire::SessionRejected> {
+    wire::SessionRejected r;
+    r.reason = wire::RejectReason::overloaded;
+    r.text = "a new cluster is making its first services";
+    return r;
+  });
+  EXPECT_EQ(w.engine.info(s).trouble, RAFTCS_ERR_BUSY);
+  auto reply = w.event(EventKind::reply);
+  ASSERT_TRUE(reply);
+  EXPECT_NE(reply->text.find("making its first services"), std::string::npos) << reply->text;
+  EXPECT_EQ(reply->text.find("overloaded"), std::string::npos) << reply->text;
+}
+
 TEST(ClientTelling, DrainingMovesTheClientWithoutAnError) {
   World w;
   const SessionHandle s = w.engine.add(options_for({kA, kB}));

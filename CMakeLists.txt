@@ -70,7 +70,7 @@ rcs_folder(plugin DEPS base sys rsm files LINK ${CMAKE_DL_LIBS})
 rcs_folder(net DEPS base sys wire LINK PkgConfig::ZMQ)
 rcs_folder(http DEPS base sys)
 rcs_folder(isolated DEPS base rsm wire sys files plugin net LINK ${CMAKE_DL_LIBS})
-if(RAFTCS_SANITIZE STREQUAL "thread")
+if(RAFTCS_SANITIZE STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   target_compile_options(rcs_http PRIVATE -Wno-tsan)  # Boost.Asio has fences, which it does not know
 endif()
 rcs_folder(client DEPS base sys wire net config LINK Threads::Threads)

@@ -17,6 +17,13 @@ if(RAFTCS_SANITIZE)
   target_compile_options(rcs_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   target_compile_options(rcs_flags INTERFACE -fsanitize=${RAFTCS_SANITIZE} -fno-omit-frame-pointer)
   target_link_options(rcs_flags INTERFACE -fsanitize=${RAFTCS_SANITIZE})
+  # Tests ask for these macros, which g++ defines and clang 14 does not.
+  foreach(kind ADDRESS THREAD)
+    string(TOLOWER ${kind} name)
+    if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND RAFTCS_SANITIZE MATCHES ${name})
+      target_compile_definitions(rcs_flags INTERFACE __SANITIZE_${kind}__)
+    endif()
+  endforeach()
 endif()
 
 # rcs_precompile(TARGET HEADER...): headers of libraries that take longer to read than the target's

@@ -57,11 +57,14 @@ count() {
 }
 
 # configure PRESET CMAKE_OPTION...: with three times as many sources in a compilation as usual, and
-# g++ collects no garbage below 2 GiB. Both take more memory and less time.
+# g++ collects no garbage below 2 GiB. Both take more memory and less time. The sanitizers' presets
+# use clang, which builds them in half the time.
 configure() {
   local preset=$1 flags=${CXXFLAGS:-}
   shift
-  [[ $("${CXX:-c++}" --version) == *clang* ]] || flags+=' --param=ggc-min-heapsize=2097152'
+  if [[ $preset == release && $("${CXX:-c++}" --version) != *clang* ]]; then
+    flags+=' --param=ggc-min-heapsize=2097152'
+  fi
   cmake --preset "$preset" -DRAFTCS_WERROR=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=24 \
     -DCMAKE_CXX_FLAGS="$flags" "$@" >"build/$preset.configure.log" 2>&1 ||
     { cat "build/$preset.configure.log"; return 1; }

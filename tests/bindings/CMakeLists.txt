@@ -9,6 +9,7 @@ function(rcs_binding_program name source library)
   add_executable(${name} ${source})
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/bindings/cpp)
   target_link_libraries(${name} PRIVATE ${library} rcs_flags GTest::gtest_main Threads::Threads)
+  target_compile_options(${name} PRIVATE -O0 -g1)  # compiles in half the time
 endfunction()
 
 # rcs_binding_python(test file library): with the environment that the helpers read.

@@ -346,6 +346,8 @@ class Sqlite {
     constexpr uint32_t kStep = 65'536;
     const uint32_t most = (files_.pages() / kStep + 3) * kStep;
     if (most == std::exchange(pages_max_, most)) return;
+    // Pages in memory have bytes where the file has zeros, and from now on those would be written.
+    if (!files_.cleans_pages()) sqlite3_db_release_memory(db_);
     controls_ = true;
     exec("pragma max_page_count=" + std::to_string(most));
     controls_ = false;

@@ -39,6 +39,7 @@ class SqliteFiles {
   // something.
   uint32_t change_counter() const { return change_counter_; }
   uint32_t pages() const { return pages_; }
+  bool cleans_pages() const { return pages_ < kCleanedPagesMax; }  // see clean()
   // Another number whenever tables have changed; as it is in the file.
   uint32_t schema_version() { return in_head(40); }
   uint32_t last_change() { return in_head(24); }     // the counter, as it is in the file
@@ -63,6 +64,9 @@ class SqliteFiles {
   };
   static constexpr size_t kInMemoryMax = 4 << 20;     // of a passing file; whole pages
   static constexpr uint64_t kPassingMax = 256 << 20;  // so much may one of them have
+  // A page of a long value begins with the number of the next one. From 2^25 on that can look like
+  // the head of a page of a tree. One transaction adds less than is left until there.
+  static constexpr uint32_t kCleanedPagesMax = (1u << 25) - 3 * 65'536;
 
   static Opened& opened(sqlite3_file* file) { return *reinterpret_cast<Opened*>(file); }
   static SqliteFiles& of(sqlite3_vfs* vfs) { return *static_cast<SqliteFiles*>(vfs->pAppData); }
@@ -126,7 +130,8 @@ class SqliteFiles {
   }
   int write_main(uint32_t file, const void* data, size_t size, uint64_t offset) {
     uint8_t page[65'536];
-    if (size >= 512 && (size & (size - 1)) == 0 && offset % size == 0) {
+    const bool is_page = size >= 512 && (size & (size - 1)) == 0 && offset % size == 0;
+    if (is_page && (offset == 0 || cleans_pages())) {
       std::memcpy(page, data, size);
       clean(page, size, offset == 0);
       data = page;

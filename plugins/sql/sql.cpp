@@ -344,7 +344,7 @@ class SqlService : public raftcs_sm::FilesMachine {
 // Members that have another SQLite are found by it.
 static const char* version() {
   static char text[40];
-  std::snprintf(text, sizeof text, "1.2.0 (SQLite %s)", sqlite3_libversion());
+  std::snprintf(text, sizeof text, "1.2.1 (SQLite %s)", sqlite3_libversion());
   return text;
 }
 

@@ -27,6 +27,11 @@ struct Answer {
   std::vector<std::pair<uint64_t, std::string>> pushed;  // to whom, and what
 };
 
+// Bytes in the first file that take no memory, and that nobody reads or writes.
+struct Hole {
+  uint64_t at = 0, size = 0;
+};
+
 // What a query writes is gone after it. With `broken` no file can be read or written.
 class Files {
  public:
@@ -47,6 +52,7 @@ class Files {
                      size_t* n) -> raftcs_status_t {
       if (of(f).broken) return RAFTCS_ERR_IO;
       const std::string& bytes = of(f).all_[file].bytes;
+      offset = of(f).in_memory(file, offset);
       *n = offset < bytes.size() ? std::min(cap, bytes.size() - offset) : 0;
       if (*n > 0) std::memcpy(buf, bytes.data() + offset, *n);
       return RAFTCS_OK;
@@ -56,16 +62,17 @@ class Files {
       if (of(f).broken) return RAFTCS_ERR_IO;
       ++of(f).writes;
       std::string& bytes = of(f).changing()[file].bytes;
+      offset = of(f).in_memory(file, offset);
       if (bytes.size() < offset + len) bytes.resize(offset + len);
       std::memcpy(bytes.data() + offset, data, len);
       return RAFTCS_OK;
     };
     table_.truncate = [](const raftcs_files_t* f, uint32_t file, uint64_t size) -> raftcs_status_t {
-      of(f).changing()[file].bytes.resize(size);
+      of(f).changing()[file].bytes.resize(of(f).in_memory(file, size));
       return RAFTCS_OK;
     };
     table_.size = [](const raftcs_files_t* f, uint32_t file, uint64_t* size) -> raftcs_status_t {
-      *size = of(f).all_[file].bytes.size();
+      *size = of(f).all_[file].bytes.size() + (file == 0 ? of(f).hole.size : 0);
       return RAFTCS_OK;
     };
     table_.remove = [](const raftcs_files_t* f, uint32_t file) -> raftcs_status_t {
@@ -99,12 +106,16 @@ class Files {
 
   bool broken = false;
   uint64_t writes = 0;
+  Hole hole;
 
  private:
   struct File {
     std::string name, bytes;
   };
   static Files& of(const raftcs_files_t* files) { return *static_cast<Files*>(files->ctx); }
+  uint64_t in_memory(uint32_t file, uint64_t offset) const {
+    return file == 0 && offset >= hole.at + hole.size ? offset - hole.size : offset;
+  }
   std::vector<File>& changing() {
     if (is_query_ && before_.empty()) before_ = all_;
     return all_;
@@ -118,7 +129,7 @@ class Files {
 class Machine {
  public:
   explicit Machine(const std::string& plugin,
-                   const std::map<std::string, std::string>& contents = {}) {
+                   const std::map<std::string, std::string>& contents = {}, const Hole& hole = {}) {
     void* library = dlopen(plugin.c_str(), RTLD_NOW | RTLD_LOCAL);
     if (library == nullptr) throw std::runtime_error(dlerror());
     void* symbol = dlsym(library, "raftcs_plugin_entry_v1");
@@ -133,6 +144,7 @@ class Machine {
       return std::strcmp(id, RAFTCS_FILES_EXTENSION) == 0 ? of(host).files.table() : nullptr;
     };
     files.set(contents);
+    files.hole = hole;
     static std::atomic<int> number = 0;
     const std::string service = "shop-" + std::to_string(++number);
     const raftcs_sm_args_t args{sizeof args, 1, service.c_str()};
@@ -153,6 +165,22 @@ class Machine {
       answer.app_code = s;
     pushed.insert(pushed.end(), answer.pushed.begin(), answer.pushed.end());
     return answer;
+  }
+  // In one call, as the commands of one entry of the log. `most`: in calls of so many.
+  std::vector<Answer> apply(const std::vector<std::string>& commands, size_t most) {
+    std::vector<Answer> answers(commands.size());
+    std::vector<raftcs_command_t> all;
+    ++index;
+    for (const std::string& one : commands) all.push_back({index, session, one.data(), one.size()});
+    for (size_t at = 0; at < all.size(); at += most) {
+      const auto count = static_cast<uint32_t>(std::min(most, all.size() - at));
+      const raftcs_apply_batch_t batch{sizeof batch,  sizeof all[0], count,
+                                       apply_version, time_ns,       &all[at]};
+      const raftcs_sink_t sink = sink_to(&answers[at]);
+      if (const raftcs_status_t s = type_->apply(machine_, &batch, &sink); s != RAFTCS_OK)
+        answers[at].app_code = s;
+    }
+    return answers;
   }
   Answer query(const std::string& command) {
     Answer answer;
@@ -184,9 +212,9 @@ class Machine {
     raftcs_sink_t sink{};
     sink.struct_size = sizeof sink;
     sink.ctx = answer;
-    sink.reply = [](const raftcs_sink_t* s, uint32_t, int32_t code, const void* data,
+    sink.reply = [](const raftcs_sink_t* s, uint32_t entry, int32_t code, const void* data,
                     size_t size) -> raftcs_status_t {
-      auto& to = *static_cast<Answer*>(s->ctx);
+      Answer& to = static_cast<Answer*>(s->ctx)[entry];
       to.app_code = code;
       to.bytes.assign(static_cast<const char*>(data), size);
       return RAFTCS_OK;
@@ -253,7 +281,8 @@ inline std::string shown(const Answer& answer) {
 class Database : public Machine {
  public:
   using Contents = std::map<std::string, std::string>;
-  explicit Database(const Contents& contents = {}) : Machine(kPlugin, contents) {}
+  explicit Database(const Contents& contents = {}, const Hole& hole = {})
+      : Machine(kPlugin, contents, hole) {}
   std::string run(const Statements& statements) { return shown(apply(command("run", statements))); }
   std::string ask(const Statements& statements) { return shown(query(command("run", statements))); }
   // The rows of one SELECT.
@@ -267,5 +296,12 @@ class Database : public Machine {
     return shown(&in);
   }
 };
+
+// The database as if it had so many pages. Gives the hole that stands for the new ones.
+inline Hole enlarge(Database::Contents* contents, uint32_t pages) {
+  std::string& bytes = contents->at("main.db");
+  for (size_t i = 0; i < 4; ++i) bytes[28 + i] = static_cast<char>(pages >> (24 - 8 * i));
+  return {bytes.size(), uint64_t{pages} * 4096 - bytes.size()};
+}
 
 }  // namespace sql_rig

@@ -200,7 +200,8 @@ Layer::Part& Store::touch(FileId id, uint64_t cut) {
   return part;
 }
 
-void Store::remember(FileId id, uint64_t n, Place* place) {
+// `is_replaced`: its page may be left with any bytes, which saves reading the old ones.
+void Store::remember(FileId id, uint64_t n, Place* place, bool is_replaced) {
   if (place->marked == mark_) return;
   ChangedPage change{id, n, {}};
   change.before.hash = place->hash;
@@ -209,12 +210,14 @@ void Store::remember(FileId id, uint64_t n, Place* place) {
   change.before.is_here = place->is_here;
   change.before.is_stale = place->is_stale;
   if (place->page != nullptr) {
-    change.before.page = std::make_unique<Page>(*place->page);
+    change.before.page =
+        is_replaced ? std::make_unique_for_overwrite<Page>() : std::make_unique<Page>(*place->page);
     change.before.is_dirty = true;
   }
   place->slot = Layer::kNoSlot;  // what is there may be wanted again
   place->marked = mark_;
-  changes_.emplace_back(std::move(change));
+  Change& kept = changes_.emplace_back(std::move(change));
+  if (is_replaced) std::get<ChangedPage>(kept).before.page.swap(place->page);
 }
 
 Status Store::change(FileId id, uint64_t n, size_t at, const void* data, size_t size) {
@@ -237,7 +240,7 @@ Status Store::change(FileId id, uint64_t n, size_t at, const void* data, size_t 
   const std::lock_guard lock(mutex_);
   Place& place = live().part_at(id).places.at(n);
   if (!place.is_here) place.hash = below;
-  remember(id, n, &place);
+  remember(id, n, &place, size == kPageBytes && !keeps);
   place.is_here = true;
   if (fresh != nullptr) {
     place.page = std::move(fresh);

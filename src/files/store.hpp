@@ -158,7 +158,7 @@ class Store {
   Status keep_for_views(FileId file, uint64_t from, uint64_t to);
   Result<uint64_t> hash_below(FileId file, uint64_t page, size_t layers);
   Layer::Part& touch(FileId file, uint64_t cut = 0);
-  void remember(FileId file, uint64_t page, Place* place);
+  void remember(FileId file, uint64_t page, Place* place, bool is_replaced = false);
   Status change(FileId file, uint64_t page, size_t at, const void* data, size_t size);
   Status cut(FileId file, uint64_t size);
   Status undo(ChangedPage* change);

@@ -126,6 +126,26 @@ class Answer {
   uint32_t entry_;
 };
 
+// The commands of one call. Members group them differently: that must not show in state or replies.
+class CommandBatch {
+ public:
+  CommandBatch(const raftcs_apply_batch_t* batch, const raftcs_sink_t* sink)
+      : batch_(batch), sink_(sink) {}
+
+  size_t size() const { return batch_->count; }
+  Command command(size_t i) const {
+    const auto* all = reinterpret_cast<const uint8_t*>(batch_->commands);
+    const auto* c = reinterpret_cast<const raftcs_command_t*>(all + i * batch_->entry_stride);
+    return {c->index, c->session, batch_->cluster_time_ns, batch_->apply_version,
+            {static_cast<const char*>(c->data), c->len}};
+  }
+  Answer answer(size_t i) const { return Answer(sink_, static_cast<uint32_t>(i)); }
+
+ private:
+  const raftcs_apply_batch_t* batch_;
+  const raftcs_sink_t* sink_;
+};
+
 inline Capabilities capabilities_of(uint32_t count, const char* const* names,
                                     const char* const* values) {
   Capabilities all;
@@ -290,6 +310,13 @@ class StateMachine {
  public:
   virtual ~StateMachine() = default;
   virtual void apply(const Command& command, Answer& answer) = 0;
+  // For who can do several commands at once for less.
+  virtual void apply_batch(const CommandBatch& batch) {
+    for (size_t i = 0, n = batch.size(); i < n; ++i) {
+      Answer answer = batch.answer(i);
+      apply(batch.command(i), answer);
+    }
+  }
   virtual void query(const Query& query, Answer& answer) = 0;
   virtual void session_started(const SessionEvent&, Answer& /*pushes only*/) {}
   virtual void session_ended(const SessionEvent&, Answer& /*pushes only*/) {}
@@ -412,16 +439,7 @@ raftcs_status_t create(const raftcs_host_t* host, const raftcs_sm_args_t* args, 
 inline void destroy(void* sm) { delete of(sm); }
 
 inline raftcs_status_t apply(void* sm, const raftcs_apply_batch_t* b, const raftcs_sink_t* sink) {
-  return guard(of(sm), "apply", [&] {
-    const auto* at = reinterpret_cast<const uint8_t*>(b->commands);
-    for (uint32_t i = 0; i < b->count; ++i, at += b->entry_stride) {
-      const auto* c = reinterpret_cast<const raftcs_command_t*>(at);
-      const Command command{c->index, c->session, b->cluster_time_ns, b->apply_version,
-                            view(c->data, c->len)};
-      Answer answer(sink, i);
-      of(sm)->apply(command, answer);
-    }
-  });
+  return guard(of(sm), "apply", [&] { of(sm)->apply_batch(CommandBatch(b, sink)); });
 }
 inline raftcs_status_t query(void* sm, const raftcs_query_t* q, const raftcs_sink_t* sink) {
   return guard(of(sm), "query", [&] {

@@ -93,11 +93,7 @@ class Sqlite {
   // The same, but throws what was refused, and whatever else f throws. Nothing has changed then.
   template <class F>
   void transaction(const Command& command, F&& f) {
-    // Commands may share an index. Those of one come in order, and no snapshot is between them.
-    same_index_ = command.index == index_ ? same_index_ + 1 : 0;
-    index_ = command.index;
-    set_time(command.time_ns / 1'000'000);
-    set_seed(command.index ^ mixed(static_cast<uint64_t>(command.time_ns) + same_index_));
+    set_time_and_seed(command);
     within(begin_write_, commit_, f);
   }
   template <class F>
@@ -106,6 +102,25 @@ class Sqlite {
     set_seed(static_cast<uint64_t>(query.time_ns));
     follow_statistics();
     within(begin_read_, rollback_, f);
+  }
+
+  // One transaction for several commands: f calls next() before each. If it throws, none has come.
+  // SQLite counts transactions in the file, so this alone makes members differ: see how the plugin
+  // sql uses it.
+  template <class F>
+  void together(F&& f) {
+    const uint64_t index = index_, same_index = same_index_;
+    try {
+      within(begin_write_, commit_, f);
+    } catch (...) {
+      index_ = index;
+      same_index_ = same_index;
+      throw;
+    }
+  }
+  void next(const Command& command) {
+    set_time_and_seed(command);
+    forget_changes();
   }
 
   // One transaction for several queries, which ends with this object. It holds while the files are
@@ -315,9 +330,19 @@ class Sqlite {
     statistics_at_ = files_.last_change();
     return hash;
   }
+  void set_time_and_seed(const Command& command) {
+    // Commands may share an index. Those of one come in order, and no snapshot is between them.
+    same_index_ = command.index == index_ ? same_index_ + 1 : 0;
+    index_ = command.index;
+    set_time(command.time_ns / 1'000'000);
+    set_seed(command.index ^ mixed(static_cast<uint64_t>(command.time_ns) + same_index_));
+  }
   void start(sqlite3_stmt* begin) {
     control(begin);
     limit_growth();
+    forget_changes();
+  }
+  void forget_changes() {
     sqlite3_set_last_insert_rowid(db_, 0);
     if (sqlite3_changes64(db_) != 0) control(no_changes_);
     changes_before_ = sqlite3_total_changes64(db_);

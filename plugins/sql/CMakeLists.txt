@@ -13,8 +13,9 @@ if(RAFTCS_SQLITE_STATIC AND RAFTCS_SQLITE_INCLUDE)
   endif()
 endif()
 if(RAFTCS_SQLITE_HAS_HOOK)
-  add_library(sql_objects OBJECT sql.cpp dates.cpp digests.cpp engine.cpp functions.cpp history.cpp
-    lock.cpp no_draws.cpp parts.cpp recorder.cpp regexp.cpp results.cpp row_numbers.cpp steps.cpp)
+  add_library(sql_objects OBJECT sql.cpp dates.cpp digests.cpp engine.cpp functions.cpp
+    held_pages.cpp history.cpp lock.cpp no_draws.cpp parts.cpp recorder.cpp regexp.cpp results.cpp
+    row_numbers.cpp sharing.cpp steps.cpp)
   rcs_unity(sql_objects)
   set_source_files_properties(regexp.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # another Step
   target_compile_definitions(sql_objects PRIVATE SQLITE_ENABLE_PREUPDATE_HOOK)  # for sqlite3.h

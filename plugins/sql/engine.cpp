@@ -114,6 +114,7 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
     one.columns = packed_columns(one.made, one.width);
   }
   const bool alters = db_.alterations() != alterations_;
+  one.is_plain = !alters && (changes_rows(begin_of(sql)) || begins_with(begin_of(sql), "select"));
   if (alters) {  // then the kept ones may have other columns
     forget();
     alterations_ = db_.alterations();
@@ -262,13 +263,26 @@ void Engine::follow() {
   if (db_.connections() == connection_) return;
   connection_ = db_.connections();
   forget();
+  has_others_ = has_row("select 1 from sqlite_schema where rootpage = 0 and type = 'table'");
+  has_plain_tables_.reset();
+}
+
+// Virtual tables write at a commit, and deferred foreign keys are checked there.
+bool Engine::has_plain_tables() {
+  if (!has_plain_tables_)
+    has_plain_tables_ = !has_row(
+        "select 1 from sqlite_schema where type = 'table' and "
+        "(rootpage = 0 or instr(lower(sql), 'deferred'))");
+  return *has_plain_tables_;
+}
+
+// True if that cannot be told.
+bool Engine::has_row(const char* select) {
   sqlite3_stmt* made = nullptr;
-  db_.check(sqlite3_prepare_v2(db_.c(),
-                               "select 1 from sqlite_schema where rootpage = 0 and type = 'table'",
-                               -1, &made, nullptr));
+  db_.check(sqlite3_prepare_v2(db_.c(), select, -1, &made, nullptr));
   const int found = sqlite3_step(made);
   sqlite3_finalize(made);
-  has_others_ = found != SQLITE_DONE;
+  return found != SQLITE_DONE;
 }
 
 void Engine::forget() {

@@ -35,6 +35,9 @@ struct TooMuchWork {
   bool by_recursion = false;
 };
 
+// In a transaction of several commands: this one might do something else than it does alone.
+struct NotPlain {};
+
 struct Prepared {
   std::string sql;
   sqlite3_stmt* made = nullptr;
@@ -43,6 +46,7 @@ struct Prepared {
   bool reads = false;   // and changes nothing
   bool counts = false;  // the rows that it changes
   bool is_recursive = false;
+  bool is_plain = false;  // reads or changes rows, and nothing else
 };
 
 class Engine {
@@ -57,12 +61,7 @@ class Engine {
 
   template <class Call, class F>
   void transaction(const Call& call, F&& f) {
-    struct End {
-      Engine* engine;
-      ~End() {
-        if (engine->db_.connections() != engine->connection_) engine->forget();
-      }
-    } end{this};
+    const Ending ending{this};
     steps_left_ = kStepsMax;
     row_number_.reset();
     is_command_ = std::is_same_v<Call, raftcs_sm::Command>;
@@ -72,6 +71,24 @@ class Engine {
       follow();
       f();
     });
+  }
+
+  // One transaction for several commands (raftcs_sm::Sqlite::together). Throws NotPlain.
+  template <class F>
+  void together(uint32_t apply_version, F&& f) {
+    const Ending ending{this};
+    is_command_ = is_shared_ = true;
+    use_version(apply_version);
+    db_.together([&] {
+      follow();
+      if (!has_plain_tables()) throw NotPlain();
+      f();
+    });
+  }
+  void next(const raftcs_sm::Command& command, int steps_max) {
+    steps_left_ = steps_max;
+    row_number_.reset();
+    db_.next(command);
   }
 
   // One transaction for several queries (raftcs_sm::Sqlite::hold).
@@ -104,8 +121,9 @@ class Engine {
       std::string_view rest;
       const Prepared& one = prepare(sql, &rest);
       const bool is_last = rest.empty();
-      if (!is_last && in != nullptr) refuse_parameters();
       const Use use{this, &one, sqlite3_total_changes64(db_.c())};
+      if (!is_last && in != nullptr) refuse_parameters();
+      if (is_shared_ && !one.is_plain) throw NotPlain();
       if (one.made != nullptr) {
         bind(one, in);
         begin(one);
@@ -119,6 +137,13 @@ class Engine {
 
  private:
   using Clock = std::chrono::steady_clock;
+  struct Ending {  // of a transaction
+    Engine* engine;
+    ~Ending() {
+      engine->is_shared_ = false;
+      if (engine->db_.connections() != engine->connection_) engine->forget();
+    }
+  };
   // Of the statement that runs: what it holds is free when it ends, however it does.
   struct Use {
     Engine* engine;
@@ -140,6 +165,8 @@ class Engine {
   bool is_recorded() const { return recorder_ != nullptr && recorder_->is_recording(); }
   void follow();  // another connection, which has none of the statements
   void forget();
+  bool has_plain_tables();
+  bool has_row(const char* select);
 
   Recorder* const recorder_;
   raftcs_sm::Sqlite db_;
@@ -148,7 +175,8 @@ class Engine {
   Prepared once_;  // one that is not kept
   uint64_t connection_ = 0, alterations_ = 0;
   std::optional<int64_t> row_number_;
-  bool is_command_ = false;
+  bool is_command_ = false, is_shared_ = false;
+  std::optional<bool> has_plain_tables_;
   bool has_others_ = true;  // statements of virtual tables, perhaps
   int64_t changes_ = 0;
   Clock::time_point begin_;  // of a query

@@ -7,6 +7,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace sql {
 
@@ -180,6 +181,7 @@ class Packer {
   void clear() { out_.clear(); }
 
   const std::string& str() const { return out_; }
+  std::string take() { return std::move(out_); }
   size_t size() const { return out_.size(); }
 
  private:

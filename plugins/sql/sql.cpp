@@ -9,6 +9,7 @@
 #include "history.hpp"
 #include "lock.hpp"
 #include "parts.hpp"
+#include "sharing.hpp"
 #include "steps.hpp"
 #include "trials.hpp"
 
@@ -40,11 +41,21 @@ class SqlService : public raftcs_sm::FilesMachine {
       .apply_version_max = kStrictFrom};
 
   void begin() override {
+    sharing_.emplace(files());
     if (History::is_there(files())) history_.emplace(files());
     record();
     numbers_ = &RowNumbers::of(service());
   }
 
+  void apply_batch(const raftcs_sm::CommandBatch& batch) override {
+    for (size_t at = 0; at < batch.size();) {
+      const size_t shared = apply_shared(batch, at);
+      at += shared;
+      if (shared > 0) continue;
+      Answer answer = batch.answer(at);
+      apply(batch.command(at++), answer);
+    }
+  }
   void apply(const Command& command, Answer& answer) override {
     parts_.forget(command.time_ns);
     Recorded recorded;
@@ -87,6 +98,23 @@ class SqlService : public raftcs_sm::FilesMachine {
   }
 
  private:
+  // Gives how many commands from there on are done. Followers are told where transactions end.
+  size_t apply_shared(const raftcs_sm::CommandBatch& batch, size_t from) {
+    if (!recorder_.followed().empty()) return 0;
+    const auto replies = sharing_->apply(*engine_, batch, from, [this](const Command& command) {
+      parts_.forget(command.time_ns);
+      numbers_->written(command.session, command.time_ns);
+      Unpacker in(command.data);
+      const uint32_t fields = in.next().count;
+      in.skip();  // "run"
+      Packer out;
+      run(in, fields, nullptr, &out);
+      return out.take();
+    });
+    for (size_t i = 0; i < replies.size(); ++i) batch.answer(from + i).reply(kDone, replies[i]);
+    return replies.size();
+  }
+
   // Whatever f refuses becomes the reply. What is thrown otherwise ends the call.
   template <class F>
   void answer_with(Answer& answer, F&& f) {
@@ -125,7 +153,7 @@ class SqlService : public raftcs_sm::FilesMachine {
     const TableNames followed = history_ ? history_->followed() : TableNames();
     const bool has_hook = !recorder_.followed().empty();
     if (followed != recorder_.followed()) recorder_.follow(followed);
-    if (!engine_ || has_hook == followed.empty()) engine_.emplace(files(), &recorder_);
+    if (!engine_ || has_hook == followed.empty()) engine_.emplace(sharing_->files(), &recorder_);
   }
 
   // False: it is no command that version 2 has added.
@@ -329,6 +357,7 @@ class SqlService : public raftcs_sm::FilesMachine {
   }
 
   Recorder recorder_;
+  std::optional<Sharing> sharing_;
   std::optional<Engine> engine_;
   std::optional<History> history_;  // from the first time that somebody follows a table
   Parts parts_;

@@ -1,6 +1,7 @@
 // sql_test.cpp: the sql plugin: what its statements give, what it refuses, and that the same
 // commands make the same bytes.
 #include <gtest/gtest.h>
+#include <malloc.h>
 
 #include <thread>
 
@@ -511,6 +512,16 @@ TEST(Sql, StatementsAreKeptWithinBounds) {  // kKeptMax, kKeptBytesMax
     }
     EXPECT_EQ(db.rows("select 1" + std::string(10'000, ' ')), "[[1]]");
   }
+}
+
+TEST(Sql, SeveralStatementsWithParametersAreRefusedAndNotKept) {
+  Database db;
+  const std::string refused = "\x92\xa3run\x91\x92\xb2select ?; select 2\x91\x01";
+  EXPECT_EQ(shown(db.apply(refused)),
+            "1 [0, 25, 'several statements at once cannot have parameters']");
+  const size_t before = mallinfo2().uordblks;
+  for (int i = 0; i < 5'000; ++i) db.apply(refused);
+  EXPECT_LT(mallinfo2().uordblks, before + 1'000'000);
 }
 
 // As after a move to an SQLite that computes an expression otherwise. All members meet it alike.

@@ -210,7 +210,11 @@ constexpr Setting kSettings[] = {
     {"snapshot.entries", Type::integer, "100000", "1..1000000000000", "",
      "A snapshot is made after this many log entries...", nullptr},
     {"snapshot.log_bytes", Type::bytes, "268435456", "65536..1099511627776", "bytes",
-     "...or after this many log bytes, whichever comes first.", nullptr},
+     "...or after this many log bytes...", nullptr},
+    {"snapshot.work_ms", Type::duration_ms, "5000", "1..86400000", "ms",
+     "...or when commands have run this long, and ten times as long as the last snapshot took. A "
+     "restart runs them again.",
+     nullptr},
     {"snapshot.trailing_entries", Type::integer, "1024", "0..1000000000", "",
      "Log entries kept behind a snapshot for followers that are a little late.", nullptr},
 

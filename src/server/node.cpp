@@ -170,6 +170,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
     const Index restored = done.restored ? done.restored->meta.index : Index();
     node_.counters.entries_applied += done.applied - std::max(node_.applied, restored);
     if (done.took_ns > 0) node_.timings.applies.add(done.took_ns);
+    if (!done.restored) node_.replay.add(done.took_ns);
     const bool was_restoring = node_.is_restoring();
     node_.applied = done.applied;
     node_.raft.applied(node_.applied);

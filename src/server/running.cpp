@@ -36,6 +36,8 @@ void RealServer::start_service_lanes() {
           SnapshotDone done = snapshot_lane_->run(job, [this] { return end_lanes_.load(); });
           if (auto* written = std::get_if<SnapshotWritten>(&done))
             written->took_ns = sys::mono_now() - begun;
+          if (auto* saved = std::get_if<ServiceSaved>(&done))
+            saved->took_ns = sys::mono_now() - begun;
           outbox_.post([&](Handed& o) { o.snapshot.push_back(std::move(done)); });
         }
         jobs->clear();

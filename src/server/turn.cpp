@@ -77,7 +77,8 @@ void Node::Impl::maybe_snapshot(Mono now) {
   // Who joins later must not get the log with an entry that only the members know to skip.
   const Index skipped = node_.environment.last_skipped;
   const bool hides_skip = node_.snapshot_index < skipped && skipped <= node_.applied;
-  const bool is_wanted = upkeep_.scrubbing.wants_snapshot() || aparts_.wants_snapshot();
+  const bool is_wanted = upkeep_.scrubbing.wants_snapshot() || aparts_.wants_snapshot() ||
+                         node_.replay.is_above(node_.options.snapshot_work_ns);
   upkeep_.snapshots.take_if_due(is_wanted || hides_skip, now);
 }
 

@@ -205,6 +205,7 @@ bool NodeHarness::run_lanes(Machine& m) {
       m.apply_retry_at = now_ + kLaneRetryNs;
     else if (!done.halted.is_ok())
       give_up("applying halted: " + done.halted.text());
+    done.took_ns = m.aparts.empty() ? m.run_ns : 0;
     m.node->apply_done(std::move(done), now_);
   }
   worked = run_aparts(m) || worked;
@@ -212,7 +213,10 @@ bool NodeHarness::run_lanes(Machine& m) {
     worked = true;
     server::SnapshotJob job = std::move(m.snapshot_jobs.front());
     m.snapshot_jobs.pop_front();
-    m.node->snapshot_done(m.snapshot_lane->run(job, [] { return false; }), now_);
+    server::SnapshotDone done = m.snapshot_lane->run(job, [] { return false; });
+    if (auto* written = std::get_if<server::SnapshotWritten>(&done)) written->took_ns = m.save_ns;
+    if (auto* saved = std::get_if<server::ServiceSaved>(&done)) saved->took_ns = m.save_ns;
+    m.node->snapshot_done(std::move(done), now_);
   }
   return worked;
 }
@@ -231,6 +235,7 @@ bool NodeHarness::run_aparts(Machine& m) {
     apart.lane->set_pace(nullptr, nullptr);
     if (has_applied()) apart.retry_at = now_ + m.apart_takes;
     if (!done.halted.is_ok()) apart.retry_at = now_ + kLaneRetryNs;
+    done.took_ns = m.run_ns;
     m.node->apart_done(service, std::move(done), now_);
     return true;  // what it brings about may end lanes
   }

@@ -70,6 +70,11 @@ class NodeHarness {
   void hold_apply(uint64_t id, bool on = true);
   // Each entry takes its services apart so long.
   void slow_aparts(uint64_t id, DurationNs takes) { at(id).apart_takes = takes; }
+  // What its lanes report of each run of state machines, and of each save. No time passes.
+  void report_times(uint64_t id, DurationNs run_ns, DurationNs save_ns) {
+    at(id).run_ns = run_ns;
+    at(id).save_ns = save_ns;
+  }
   bool awaits_applied(uint64_t id) { return at(id).awaits_applied; }  // as it said last
   size_t held_apply_jobs(uint64_t id) { return at(id).apply_jobs.size(); }
   uint64_t peer_frames(uint64_t id) { return at(id).peer_frames; }  // that it has sent, to anybody
@@ -95,7 +100,7 @@ class NodeHarness {
   struct Machine : NodeProcess {
     std::map<NodeId, std::string> routes;  // where it sends to whom
     Mono log_retry_at, apply_retry_at;
-    DurationNs log_takes = 0, apart_takes = 0;
+    DurationNs log_takes = 0, apart_takes = 0, run_ns = 0, save_ns = 0;
     bool log_works = false;  // until log_retry_at
     bool hold_log = false, hold_apply = false, isolated = false, stopped = false;
     bool awaits_applied = false;

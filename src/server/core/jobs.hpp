@@ -349,6 +349,7 @@ struct ServiceSaved {
   SaveService job;
   Status status;
   Bytes bytes;
+  DurationNs took_ns = 0;
 };
 struct FilesWereRead {
   uint64_t token = 0;

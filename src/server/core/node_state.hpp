@@ -19,6 +19,7 @@
 #include "server/core/effects.hpp"
 #include "server/core/histogram.hpp"
 #include "server/core/options.hpp"
+#include "server/core/replay_time.hpp"
 #include "wire/codec.hpp"
 
 namespace raftcs::server {
@@ -159,6 +160,7 @@ struct NodeState {
   Index applied;
   Index restoring_to;  // the last snapshot that the apply lane was given, also at the start
   Index snapshot_index;
+  ReplayTime replay;  // that a snapshot would spare
   bool draining = false, stopping = false, finished = false;
   Mono now;              // of the last input
   Mono serving_since;    // by this node

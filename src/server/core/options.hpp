@@ -75,8 +75,9 @@ struct Options {
   uint64_t scrub_bytes_per_second = 1 << 20;         // files are read again so fast; 0: never
   DurationNs scrub_period_ns = 3600 * kNsPerSecond;  // from pass to pass
   bool reseed = false;  // as if the data were damaged: for a node whose state is wrong
-  uint64_t snapshot_entries = 100'000;      // snapshot after this many entries ...
-  uint64_t snapshot_log_bytes = 256 << 20;  // ... or this much log
+  uint64_t snapshot_entries = 100'000;             // snapshot after this many entries ...
+  uint64_t snapshot_log_bytes = 256 << 20;         // ... or this much log
+  DurationNs snapshot_work_ns = 5 * kNsPerSecond;  // ... or this much work (replay_time.hpp)
   uint64_t trailing_entries = 1'024;
   uint64_t payload_bytes_max = 1 << 20;
   uint64_t name_keep_ms = 24 * 3600 * 1000;  // the reply to a command with a name

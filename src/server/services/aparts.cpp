@@ -190,6 +190,8 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
   copy.applied = std::max(copy.applied, done.applied);
   while (!copy.to_do.empty() && copy.to_do.front().first <= copy.applied) copy.to_do.pop_front();
   copy.spent += done.took_ns;
+  if (got_on && copy.is_restored) copy.unsaved.add(done.took_ns);
+  copy.is_restored = copy.is_restored || done.halted.is_ok();
   copy.next_timer = done.next_timer;
   copy.wants_presence = done.wants_presence;
   for (rsm::Answers& answers : done.answers) made(service, copy, std::move(answers));
@@ -362,6 +364,7 @@ void Aparts::saved(ServiceSaved&& saved) {
   if (it == copies_.end() || it->second.epoch != saved.job.epoch) return;
   Copy& copy = it->second;
   if (!saved.status.is_ok()) return not_saved(it->first, copy, saved.status);
+  copy.unsaved.saved_in(saved.took_ns);
   copy.base = std::move(saved);
   save_if_due(it->first, copy);
 }
@@ -387,6 +390,7 @@ void Aparts::save_if_due(ServiceNum service, Copy& copy) {
     copy.named = {copy.base->job.at, std::move(copy.base->bytes)};
     copy.is_asked = false;
     copy.unnamed_bytes += std::exchange(copy.saving_bytes, 0);
+    node_.replay.add(std::exchange(copy.saving_work_ns, 0));
     node_.out.apply.push_back(ApplyAdvance{service, copy.named.at, copy.named.base});
     copy.base.reset();
     copy.kept_bytes -= std::exchange(copy.kept_saving_bytes, 0);
@@ -399,10 +403,12 @@ void Aparts::save_if_due(ServiceNum service, Copy& copy) {
   const bool is_due = copy.work_bytes > most ||
                       copy.changed_bytes > node_.options.bounds.changed_bytes ||
                       copy.entries >= node_.options.snapshot_entries ||
+                      copy.unsaved.is_above(node_.options.snapshot_work_ns) ||
                       (copy.is_asked && copy.applied > copy.named.at);
   if (copy.saving || holds_saves_ || !copy.trouble.is_ok() || !is_due) return;
   copy.saving = true;
   copy.saving_bytes += copy.changed_bytes;
+  copy.saving_work_ns += copy.unsaved.take();
   copy.kept_saving_bytes = copy.kept_bytes;
   const auto kept = kept_.find(service);
   // Of its files, what the node's next snapshot will name may not take the place of what the last

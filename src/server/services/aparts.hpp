@@ -90,7 +90,10 @@ class Aparts {
     uint64_t changed_bytes = 0;           // of its files ...
     uint64_t unnamed_bytes = 0;           // ... and what has changed from `durable` to `named`
     uint64_t saving_bytes = 0;            // from `named` to what is being saved
-    bool is_asked = false;                // for a later one than `named`
+    ReplayTime unsaved;                   // of its work since the last save began
+    DurationNs saving_work_ns = 0;        // that the save under way spares
+    bool is_restored = false;
+    bool is_asked = false;  // for a later one than `named`
     bool saving = false;
     std::optional<ServiceSaved> base;  // to be taken when the log has all before it
     LogTime next_timer = LogTime::never();

@@ -47,6 +47,7 @@ void Snapshots::take_if_due(bool mends, Mono now) {
                    mends;
   if (!due) return;
   running_ = true;
+  node_.replay.take();
   node_.out.apply.push_back(
       ApplyBeginSnapshot{RCS_MUTANT("SN-04") ? node_.raft.membership() : membership_});
 }
@@ -67,6 +68,7 @@ void Snapshots::written(const SnapshotWritten& done, Mono now) {
   again_at_ = taken || overtaken ? Mono::never() : not_before_;
   if (taken) {
     node_.snapshot_index = std::max(node_.snapshot_index, done.meta.index);
+    node_.replay.saved_in(done.took_ns);
     node_.raft.snapshot_taken(done.meta, now);
     log_bytes_before_ = node_.raft.log_bytes();
   } else if (!overtaken) {
@@ -86,6 +88,7 @@ void Snapshots::written(const SnapshotWritten& done, Mono now) {
 }
 
 void Snapshots::received(Index index) {
+  node_.replay.take();
   node_.snapshot_index = std::max(node_.snapshot_index, index);
   node_.set(Trouble::no_snapshot);
   node_.update_health();

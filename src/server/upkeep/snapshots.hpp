@@ -1,7 +1,8 @@
 // snapshots.hpp: when a snapshot is taken, and what follows from it.
 //
 // One at a time: the apply lane begins it, the snapshot lane writes it. It is due after so many
-// entries or so much log, when an operator asks, or when it is to take the place of damage.
+// entries, so much log or so much work, when an operator asks, or when it is to take the place of
+// damage.
 #pragma once
 
 #include <vector>

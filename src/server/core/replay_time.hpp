@@ -1,0 +1,31 @@
+// replay_time.hpp: how long a restart would take to run commands again, and when that is reason
+// enough to save their state.
+//
+// Entries and bytes do not tell: one SQL command may take a second, and each entry of a service
+// that runs apart waits for another process.
+#pragma once
+
+#include <algorithm>
+#include <utility>
+
+#include "base/time.hpp"
+
+namespace raftcs::server {
+
+class ReplayTime {
+ public:
+  void add(DurationNs work_ns) { work_ns_ += work_ns; }
+  bool is_above(DurationNs limit_ns) const {
+    return work_ns_ > std::max(limit_ns, kWorkPerSave * save_ns_);
+  }
+  DurationNs take() { return std::exchange(work_ns_, 0); }  // a save begins
+  void saved_in(DurationNs took_ns) { save_ns_ = took_ns; }
+
+ private:
+  static constexpr int kWorkPerSave = 10;  // so a large state is not saved all the time
+
+  DurationNs work_ns_ = 0;
+  DurationNs save_ns_ = 0;  // that the last save took
+};
+
+}  // namespace raftcs::server

@@ -137,7 +137,7 @@ Result<Word> Program::receive(DurationNs timeout_ns) {
   if (timeout_ns == 0) timeout_ns = timeout_ns_;
   const Mono until = sys::mono_now() + timeout_ns;
   net::Poller poller;
-  for (;;) {
+  for (bool has_waited = false;; has_waited = true) {
     Word word;
     while (line_.receive(&word.frame)) {
       auto message = wire::decode_program(word.frame);
@@ -149,8 +149,10 @@ Result<Word> Program::receive(DurationNs timeout_ns) {
       word.message = std::move(*message);
       return word;
     }
-    pass_on_output();
-    if (process_->has_ended()) return ended();
+    if (has_waited) {  // output, or its end, would end the first wait at once
+      pass_on_output();
+      if (process_->has_ended()) return ended();
+    }
     const Mono now = sys::mono_now();
     if (now >= until)
       return end("was ended because it had not answered for " +

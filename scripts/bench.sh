@@ -4,7 +4,7 @@
 #   scripts/bench.sh DIR [--rounds N] [--seconds S] [--plots FOLDER] [--without etcd,zookeeper]
 #   scripts/bench.sh sql DIR [--rounds N] [--seconds S]     SQL, beside PostgreSQL and dqlite
 #
-# DIR must be on a real disk. Takes some 20 minutes, or 6 for SQL; installs what it needs from
+# DIR must be on a real disk. Takes some 20 minutes, or 15 for SQL; installs what it needs from
 # Debian's packages.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -44,6 +44,15 @@ endfunction()
 foreach(folder base raft rsm wire sys storage files net plugin isolated config http client sql server replay)
   rcs_gtest(unit_${folder} DIR unit/${folder} DEPS ${folder})
 endforeach()
+# These run without free descriptors, and the check of an object's type needs a pipe. Without one it
+# calls every object invalid.
+if(RAFTCS_SANITIZE MATCHES undefined)
+  add_library(rcs_no_vptr_check INTERFACE)  # so the option comes after those of rcs_flags
+  target_compile_options(rcs_no_vptr_check INTERFACE -fno-sanitize=vptr)
+  foreach(target rcs_sys unit_sys)
+    set_property(TARGET ${target} APPEND PROPERTY LINK_LIBRARIES rcs_no_vptr_check)
+  endforeach()
+endif()
 if(TARGET rcs_tools_common)
   rcs_gtest(unit_tools DIR unit/tools DEPS tools_common)
   foreach(name cluster/cluster_view cluster/judgement explain/explaining

@@ -126,8 +126,6 @@ TEST_F(PosixFileSystemTest, LockIsExclusiveAndGoesWithItsHolder) {
 }
 
 TEST_F(PosixFileSystemTest, WithoutDescriptorsNothingIsDoneAndTheCauseIsNamed) {
-  // The sanitizer needs a pipe to check the first call on an object.
-  EXPECT_FALSE(fs_->exists(path_ + "/f").value());
   {
     const test::Descriptors none(0);
     const auto file = fs_->open(path_ + "/f", OpenMode::create);

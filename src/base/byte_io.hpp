@@ -58,6 +58,22 @@ class ByteWriter {
   std::vector<uint8_t> out_;
 };
 
+constexpr size_t kShortVarintBytesMax = 9;
+
+// Moves *at behind it. False: it is longer. Requires: kShortVarintBytesMax bytes may be read.
+inline bool read_short_varint(const uint8_t** at, uint64_t* number) {
+  const uint8_t* p = *at;
+  uint64_t v = *p++;
+  // Each byte takes away the mark of the one before.
+  for (unsigned shift = 7; p[-1] >= 0x80; shift += 7) {
+    if (shift == 7 * kShortVarintBytesMax) return false;
+    v += (uint64_t{*p++} - 1) << shift;
+  }
+  *at = p;
+  *number = v;
+  return true;
+}
+
 class ByteReader {
  public:
   explicit ByteReader(Bytes b) : bytes_(std::move(b)) {}
@@ -82,16 +98,16 @@ class ByteReader {
   }
   // A slice that shares the reader's owner; nothing is copied.
   Bytes raw(size_t n) {
-    Bytes b;
-    raw_into(&b, n);
-    return b;
-  }
-  // Cheaper where `out` is a slice of this reader already.
-  void raw_into(Bytes* out, size_t n) {
     failed_ = failed_ || n > remaining();
-    if (failed_) return void(*out = {});
-    out->assign_slice(bytes_, at_, n);
+    if (failed_) return {};
     at_ += n;
+    return bytes_.slice(at_ - n, n);
+  }
+  // For who checks the bounds itself: what remains, and [from, to) of it. Reading goes on at `to`.
+  const uint8_t* peek() const { return bytes_.data() + at_; }
+  void take_slice(Bytes* out, size_t from, size_t to) {
+    out->assign_slice(bytes_, at_ + from, to - from);
+    at_ += to;
   }
   Bytes blob() {
     uint64_t n = varint();

@@ -1,7 +1,7 @@
 // crc32c.cpp: with the SSE4.2 instruction where the processor has it, else by table.
 //
-// The instruction has a latency of three cycles and a throughput of one; 8 bytes a time in
-// one stream is about 6 GB/s, far from being what limits a command. Kept simple for that.
+// The instruction has a latency of three cycles and a throughput of one. So three stripes are
+// summed side by side, and joined: each command goes through here twice on each member.
 #include "base/crc32c.hpp"
 
 #include <array>
@@ -31,14 +31,46 @@ uint32_t by_table(uint32_t crc, const uint8_t* p, size_t n) {
 }
 
 #if defined(__x86_64__)
+constexpr size_t kStripeBytes = 256;
+
+// What each byte of a sum becomes when a stripe of zeros follows. A CRC is linear in its bits.
+constexpr auto kOverStripe = [] {
+  std::array<std::array<uint32_t, 256>, 4> tables{};
+  for (uint32_t bit = 0; bit < 32; ++bit) {
+    uint32_t c = 1u << bit;
+    for (size_t n = 0; n < kStripeBytes; ++n) c = kTable[c & 0xff] ^ (c >> 8);
+    auto& table = tables[bit / 8];
+    const uint32_t top = 1u << bit % 8;
+    for (uint32_t low = 0; low < top; ++low) table[top | low] = table[low] ^ c;
+  }
+  return tables;
+}();
+
+uint64_t over_stripe(uint64_t c) {
+  return kOverStripe[0][c & 0xff] ^ kOverStripe[1][c >> 8 & 0xff] ^ kOverStripe[2][c >> 16 & 0xff] ^
+         kOverStripe[3][c >> 24];
+}
+
+uint64_t word_at(const uint8_t* p) {
+  uint64_t word;
+  std::memcpy(&word, p, 8);
+  return word;
+}
+
 __attribute__((target("sse4.2"))) uint32_t by_instruction(uint32_t crc, const uint8_t* p,
                                                           size_t n) {
   uint64_t c = crc;
-  for (; n >= 8; n -= 8, p += 8) {
-    uint64_t word;
-    std::memcpy(&word, p, 8);
-    c = _mm_crc32_u64(c, word);
+  for (; n >= 3 * kStripeBytes; n -= 3 * kStripeBytes, p += 3 * kStripeBytes) {
+    uint64_t second = 0, third = 0;
+#pragma GCC unroll 4
+    for (size_t at = 0; at < kStripeBytes; at += 8) {
+      c = _mm_crc32_u64(c, word_at(p + at));
+      second = _mm_crc32_u64(second, word_at(p + kStripeBytes + at));
+      third = _mm_crc32_u64(third, word_at(p + 2 * kStripeBytes + at));
+    }
+    c = over_stripe(over_stripe(c) ^ second) ^ third;
   }
+  for (; n >= 8; n -= 8, p += 8) c = _mm_crc32_u64(c, word_at(p));
   auto c32 = static_cast<uint32_t>(c);
   for (; n > 0; --n) c32 = _mm_crc32_u8(c32, *p++);
   return c32;

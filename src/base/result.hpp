@@ -16,7 +16,7 @@ namespace raftcs {
 
 class [[nodiscard]] Status {
  public:
-  Status() = default;
+  Status() {}  // not defaulted: `{}` would fill all of it with zeros first
   Status(raftcs_status_t code, std::string text) : code_(code), text_(std::move(text)) {}
 
   static Status ok() { return {}; }

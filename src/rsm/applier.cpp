@@ -56,7 +56,13 @@ Status Applier::apply_ops(const raft::Entry& entry) {
   OpsReader reader(entry.payload, resume_at_);
   Op op;
   size_t at = resume_at_;
-  while (reader.next(&op)) {
+  for (;;) {
+    if (Status status = plain_commands(reader); !status.is_ok()) {
+      if (!std::exchange(gave_back_, false)) resume_at_ = op_at_;
+      return status;
+    }
+    at = reader.position();
+    if (!reader.next(&op)) break;
     const size_t end = reader.position();
     op_at_ = at;
     const auto* c = std::get_if<Command>(&op);
@@ -65,7 +71,6 @@ Status Applier::apply_ops(const raft::Entry& entry) {
       if (!std::exchange(gave_back_, false)) resume_at_ = at;
       return status;
     }
-    at = end;
   }
   op_at_ = at;
   if (Status status = flush(); !status.is_ok()) {

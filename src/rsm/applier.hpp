@@ -54,7 +54,8 @@ class Applier {
 
   // commands.cpp
   // In one piece, since calls would be a fifth of its cost; what is seldom needed is noinline.
-  [[gnu::flatten]] Status command(const Command& op);
+  [[gnu::flatten]] Status plain_commands(OpsReader& reader);
+  Status command(const Command& op);
   [[gnu::noinline]] void answer_again(const CachedReply& cached, const Command& op,
                                       uint64_t digest);
   Status count(ReplyCache& replies);

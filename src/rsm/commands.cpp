@@ -30,6 +30,14 @@ std::optional<ReplyKind> refusal_in(CachedReply::State state) {
 
 }  // namespace
 
+// Those that come next. On an error op_at_ is where the one that failed begins.
+Status Applier::plain_commands(OpsReader& reader) {
+  Command op;
+  for (op_at_ = reader.position(); reader.next_plain(&op); op_at_ = reader.position())
+    RCS_TRY(command(op));
+  return Status::ok();
+}
+
 Status Applier::command(const Command& op) {
   const uint64_t digest = hash64(op.service.value, op.payload.data(), op.payload.size());
   Session* session = s_.sessions.find(op.session);

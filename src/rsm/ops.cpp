@@ -424,11 +424,32 @@ OpsReader::OpsReader(Bytes payload, size_t offset)
       base_(offset),
       failed_(offset > payload.size()) {}
 
+// Five numbers follow the kind. Where each may take nine bytes, none needs a bound of its own.
+bool OpsReader::next_plain(Command* command) {
+  constexpr size_t kHeadBytesMax = 1 + 5 * kShortVarintBytesMax;
+  const size_t remaining = in_.remaining();
+  const uint8_t* const begin = in_.peek();
+  if (remaining < kHeadBytesMax || failed_ || *begin != static_cast<uint8_t>(Kind::command))
+    return false;
+  const uint8_t* at = begin + 1;
+  uint64_t size = 0;
+  if (!read_short_varint(&at, &size)) return false;
+  const size_t end = static_cast<size_t>(at - begin) + size;
+  if (!read_short_varint(&at, &command->session.value) ||
+      !read_short_varint(&at, &command->id.value) ||
+      !read_short_varint(&at, &command->lowest_pending.value) ||
+      !read_short_varint(&at, &command->service.value))
+    return false;
+  const auto head = static_cast<size_t>(at - begin);
+  if (end > remaining || head > end) return false;
+  in_.take_slice(&command->payload, head, end);
+  return true;
+}
+
 bool OpsReader::next(Op* op) {
   if (failed_ || in_.remaining() == 0) return false;
   const size_t start = in_.position();
   const auto kind = static_cast<Kind>(in_.u8());
-  if (kind == Kind::command) return next_command(start, op);
   Bytes body = in_.blob();
   if (in_.failed() || !decode(kind, std::move(body), op)) {
     failed_ = true;
@@ -437,25 +458,5 @@ bool OpsReader::next(Op* op) {
   }
   return true;
 }
-
-// As decode() does; nearly all operations are commands.
-bool OpsReader::next_command(size_t start, Op* op) {
-  const uint64_t size = in_.varint();
-  const size_t end = in_.position() + static_cast<size_t>(std::min<uint64_t>(size, SIZE_MAX / 2));
-  auto* command = std::get_if<Command>(op);
-  if (command == nullptr) command = &op->emplace<Command>();
-  command->session = SessionNum(in_.varint());
-  command->id = RequestId(in_.varint());
-  command->lowest_pending = RequestId(in_.varint());
-  command->service = ServiceNum(in_.varint());
-  command->name = nullptr;
-  const size_t at = in_.position();
-  if (at <= end) in_.raw_into(&command->payload, end - at);
-  failed_ = in_.failed() || at > end;
-  if (failed_) failed_at_ = start;
-  return !failed_;
-}
-
-size_t OpsReader::position() const { return base_ + (failed_ ? failed_at_ : in_.position()); }
 
 }  // namespace raftcs::rsm

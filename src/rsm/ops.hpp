@@ -193,13 +193,14 @@ class OpsReader {
  public:
   explicit OpsReader(Bytes payload, size_t offset = 0);
   bool next(Op* op);
+  // As next(), but quicker, for a command without a name: nearly all operations are. It leaves the
+  // name alone. False: nothing was read, and next() must be asked.
+  bool next_plain(Command* command);
   bool failed() const { return failed_; }
   // Offset of the next operation; after a failure, of the one that failed.
-  size_t position() const;
+  size_t position() const { return base_ + (failed_ ? failed_at_ : in_.position()); }
 
  private:
-  [[gnu::flatten]] bool next_command(size_t start, Op* op);
-
   ByteReader in_;
   size_t base_ = 0;
   size_t failed_at_ = 0;

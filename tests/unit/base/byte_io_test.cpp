@@ -51,4 +51,32 @@ TEST(Crc32c, KnownVectors) {  // RFC 3720 B.4
   EXPECT_EQ(crc32c(crc32c(0, "1234", 4), "56789", 5), 0xE3069283u);
 }
 
+// Long inputs are summed in stripes, single bytes never.
+TEST(Crc32c, IsTheSameByteByByte) {  // kStripeBytes
+  std::vector<uint8_t> bytes(2500);
+  for (size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<uint8_t>(i * i / 7 + i);
+  uint32_t so_far = 77;
+  for (size_t size = 1; size < bytes.size(); ++size) {
+    so_far = crc32c(so_far, &bytes[size], 1);
+    ASSERT_EQ(crc32c(77, &bytes[1], size), so_far) << size;
+  }
+}
+
+TEST(ShortVarint, IsAsAnyOtherUpToNineBytes) {  // kShortVarintBytesMax
+  for (unsigned bits = 0; bits < 64; ++bits) {
+    for (const uint64_t number : {(uint64_t{1} << bits) - 1, uint64_t{1} << bits}) {
+      ByteWriter out;
+      out.varint(number);
+      const size_t size = out.size();
+      out.u64(UINT64_MAX);
+      const uint8_t* at = out.data();
+      uint64_t read = 0;
+      ASSERT_EQ(read_short_varint(&at, &read), size <= 9) << number;
+      if (size > 9) continue;
+      EXPECT_EQ(read, number);
+      EXPECT_EQ(at, out.data() + size);
+    }
+  }
+}
+
 }  // namespace raftcs::TEST_FILE

@@ -51,6 +51,38 @@ Bytes encode_all(const std::vector<Op>& ops) {
   return w.take();
 }
 
+// Also with any one byte changed, and cut anywhere.
+TEST(Ops, PlainCommandsReadAlikeOnTheQuickWay) {  // kHeadBytesMax
+  size_t quick_ones = 0;
+  const auto compare = [&](const std::string& bytes) {
+    OpsReader quick(Bytes::copy(bytes)), usual(Bytes::copy(bytes));
+    Command plain;
+    if (!quick.next_plain(&plain)) {
+      ASSERT_TRUE(quick.position() == 0 && !quick.failed());
+      return;
+    }
+    ++quick_ones;
+    Op op;
+    ASSERT_TRUE(usual.next(&op));
+    const Command& c = std::get<Command>(op);
+    ASSERT_TRUE(c.session == plain.session && c.id == plain.id && c.service == plain.service &&
+                c.lowest_pending == plain.lowest_pending && c.payload == plain.payload && !c.name);
+    ASSERT_EQ(quick.position(), usual.position());
+  };
+  for (const uint64_t n : {uint64_t{1}, uint64_t{300}, UINT64_MAX >> 1, UINT64_MAX}) {
+    OpsWriter writer;
+    writer.add(Command{SessionNum(n), RequestId(n), RequestId(n - 1), ServiceNum(n),
+                       Bytes::copy(std::string(130, '\xff'))});
+    const std::string whole = writer.take().str();
+    for (size_t at = 0; at < whole.size(); ++at) {
+      compare(whole.substr(0, at));
+      for (const char byte : {'\x00', '\x01', '\x11', '\x7f', '\x80', '\xff'})
+        compare(std::string(whole).replace(at, 1, 1, byte));
+    }
+  }
+  EXPECT_GT(quick_ones, 2000u);
+}
+
 }  // namespace
 
 TEST(Ops, T_M17_EveryKindRoundTrips) {

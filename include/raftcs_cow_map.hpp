@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <cstring>
 #include <iterator>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -27,13 +28,17 @@ namespace raftcs_sm {
 namespace detail {
 
 // A search would wait for one cache line after the other. Asked for at once they come together.
+template <size_t kBytes>
+void prefetch_bytes(const void* from) {
+  if constexpr (kBytes <= 2048) {
+#pragma GCC unroll 32
+    for (size_t at = 0; at < kBytes; at += 64)
+      __builtin_prefetch(static_cast<const char*>(from) + at);
+  }
+}
 template <class T>
 void prefetch(const T& all) {
-  if constexpr (sizeof all <= 2048) {
-#pragma GCC unroll 32
-    for (size_t at = 0; at < sizeof all; at += 64)
-      __builtin_prefetch(reinterpret_cast<const char*>(&all) + at);
-  }
+  prefetch_bytes<sizeof all>(&all);
 }
 
 // Other types have an order of their own, also where they can become texts.
@@ -89,15 +94,19 @@ class Finder<Key, kMax, true> {
   void changed(size_t count, KeyAt key_at) {
     equal_ = count == 0 ? 0 : equal_bytes(key_at(0), key_at(count - 1));
     for (size_t i = 0; i < words_.size(); ++i) words_[i] = i < count ? word_of(key_at(i)) : kNone;
+    for (size_t i = 0; i < count; ++i) rests_[i] = rest_of(key_at(i));
   }
   template <class KeyAt>
   void inserted(size_t at, size_t count, KeyAt key_at) {
     if (equal_bytes(key_at(0), key_at(count - 1)) != equal_) return changed(count, key_at);
     std::copy_backward(words_.begin() + at, words_.end() - 1, words_.end());
+    std::copy_backward(rests_.begin() + at, rests_.end() - 1, rests_.end());
     words_[at] = word_of(key_at(at));
+    rests_[at] = rest_of(key_at(at));
   }
   void erased(size_t at) {
     std::copy(words_.begin() + at + 1, words_.end(), words_.begin() + at);
+    std::copy(rests_.begin() + at + 1, rests_.end(), rests_.begin() + at);
     words_.back() = kNone;
   }
 
@@ -113,7 +122,7 @@ class Finder<Key, kMax, true> {
     const uint64_t word = word_of(key);
     const size_t at = first_not_below<kMax>(word, 0);
     if (at == count || words_[at] != word) return {at, false};
-    if (key.size() <= equal_ + 8 && key.size() == key_at(at).size()) return {at, true};
+    if (key.size() <= equal_ + 8 && key.size() == equal_ + rests_[at]) return {at, true};
     return compare_texts(key, at, count, key_at);
   }
   // Among so many from `at` on. The steps are the same for each word: there is no jump to guess.
@@ -162,6 +171,9 @@ class Finder<Key, kMax, true> {
       word |= uint64_t{static_cast<uint8_t>(from[i])} << (56 - 8 * i);
     return word;
   }
+  uint8_t rest_of(std::string_view text) const {
+    return static_cast<uint8_t>(std::min<size_t>(text.size() - equal_, 9));
+  }
   // Four bytes as a number that is as large as they sort.
   static uint64_t sortable(const char* bytes) {
     uint32_t number = 0;
@@ -171,6 +183,7 @@ class Finder<Key, kMax, true> {
 
   size_t equal_ = 0;  // bytes that all begin with
   std::array<uint64_t, kMax> words_;
+  std::array<uint8_t, kMax> rests_{};  // bytes of each behind those; 9: more than its word
 };
 
 }  // namespace detail
@@ -266,6 +279,28 @@ class CowMap {
     }
   }
 
+  // Calls change(i, (*this)[key_at(i)]) for each i below `count`, in turn. In a large map that is
+  // faster, as their leaves come from memory together. Requires: `change` does not use the map.
+  template <class KeyAt, class Change>
+  void change_each(size_t count, const KeyAt& key_at, const Change& change) {
+    for (size_t from = 0; from < count; from += kAtOnceMax) {
+      const size_t some = std::min(count - from, kAtOnceMax);
+      const size_t height = count_inner_levels();
+      std::array<Found, kAtOnceMax> all;
+      for (size_t i = 0; i < some; ++i) all[i].leaf = fetch_leaf(key_at(from + i), height);
+      bool are_ours = true;
+      for (size_t i = 0; i < some && are_ours; ++i)
+        are_ours = look_in_leaf(key_at(from + i), &all[i]);
+      // For all of them: another thread may give up its share between two looks at one leaf.
+      if (!are_ours) all.fill({});
+      for (size_t i = 0; i < some; ++i) {
+        Value* value = all[i].value;
+        if (value == nullptr) value = &make_place(key_at(from + i), {&all[i], some - i});
+        change(from + i, *value);
+      }
+    }
+  }
+
   template <class K>
   bool erase(const K& key) {
     if (find(key) == nullptr) return false;
@@ -280,6 +315,7 @@ class CowMap {
  private:
   static constexpr size_t kLeafMax = std::min(kWidth, std::max<size_t>(8, 1024 / sizeof(Entry)));
   static constexpr size_t kHeightMax = 16;  // each level takes many splits of the one below
+  static constexpr size_t kAtOnceMax = 16;  // about as many reads as a processor has under way
 
   struct Node {
     explicit Node(bool leaf) : is_leaf(leaf) {}
@@ -327,6 +363,9 @@ class CowMap {
     detail::Finder<Key, kLeafMax> finder;
     std::array<Entry, kLeafMax> entries;
   };
+  // What a search reads: the finder and the first key, or else all keys.
+  static constexpr size_t kLeafHeadBytes =
+      sizeof(Leaf) - (detail::is_text<Key> ? (kLeafMax - 1) * sizeof(Entry) : 0);
   // Child n has the keys from `from[n]` on; the first one also all below, so from[0] is not read.
   struct Inner : Node {
     Inner() : Node(false) {}
@@ -364,6 +403,56 @@ class CowMap {
       as_leaf(node).finder.changed(node.count, as_leaf(node).keys());
     else if (node.count > 0)
       as_inner(node).finder.changed(node.count - 1, as_inner(node).keys());
+  }
+
+  struct Found {
+    Leaf* leaf;    // null: the key must be looked for from the root
+    Value* value;  // null: it is not there, and belongs at ...
+    size_t at;
+  };
+
+  size_t count_inner_levels() const {
+    size_t levels = 0;
+    for (const Node* node = root_.get(); node != nullptr && !node->is_leaf; ++levels)
+      node = as_inner(*node).children[0].get();
+    return levels;
+  }
+  // Does not wait for it. Null: there is none, or another map shares the way to it.
+  template <class K>
+  Leaf* fetch_leaf(const K& key, size_t height) {
+    const Ref* ref = &root_;
+    for (; height > 0; --height) {
+      if (ref->is_shared()) return nullptr;
+      const Inner& inner = as_inner(*ref->get());
+      const auto [at, is_there] = inner.finder.find(key, inner.count - 1, inner.keys());
+      ref = &inner.children[is_there ? at + 1 : at];
+    }
+    auto* leaf = static_cast<Leaf*>(ref->get());
+    if (leaf != nullptr) detail::prefetch_bytes<kLeafHeadBytes>(leaf);
+    return leaf;
+  }
+  // False: it is not this map's alone.
+  template <class K>
+  static bool look_in_leaf(const K& key, Found* found) {
+    Leaf* leaf = found->leaf;
+    if (leaf == nullptr || leaf->owners.load(std::memory_order_acquire) != 1) return false;
+    const auto [at, is_there] = leaf->finder.find(key, leaf->count, leaf->keys());
+    found->at = at;
+    found->value = is_there ? &leaf->entries[at].value : nullptr;
+    __builtin_prefetch(found->value);
+    return true;
+  }
+  // For the first of them. What was found for the others in its leaf moves, and is forgotten.
+  template <class K>
+  [[gnu::noinline]] Value& make_place(const K& key, std::span<Found> all) {
+    const Found first = all[0];
+    if (first.leaf == nullptr) return (*this)[key];
+    for (Found& other : all)
+      if (other.leaf == first.leaf) other = {};
+    if (first.leaf->count == kLeafMax) return (*this)[key];
+    insert(*first.leaf, first.at, Key(key));
+    ++size_;
+    return first.leaf->entries[first.at].value;
   }
 
   // The node as one that only this map refers to. Requires: what holds `ref` is so.

@@ -23,7 +23,7 @@ class Bindings {
     if (binding.session != 0) by_session_[binding.session].emplace(key);
     if (binding.end_ns != 0) by_end_.emplace(binding.end_ns, key);
   }
-  void remove(std::string_view key, const Binding& binding) {
+  [[gnu::noinline]] void remove(std::string_view key, const Binding& binding) {
     if (binding.end_ns != 0) by_end_.erase({binding.end_ns, std::string(key)});
     if (binding.session == 0) return;
     const auto it = by_session_.find(binding.session);

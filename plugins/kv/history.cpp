@@ -13,7 +13,7 @@ namespace {
 constexpr size_t kRememberedBytesMax = 16u << 20;
 constexpr size_t kChangeBytes = 128;
 
-// What is forgotten stays in memory until all of its block is.
+// What is forgotten of a shared block stays in memory until all of it is.
 constexpr size_t kBlockChangesMax = 256;
 constexpr size_t kBlockBytesMax = 1u << 20;
 
@@ -33,9 +33,10 @@ uint64_t hash(const Change& change) {
 
 bool is_present(const Values& values, const Change& change) {
   const ValuePtr* now = values.find(change.key);
-  return now != nullptr && (*now == change.value || ((*now)->version == change.value->version &&
-                                                     (*now)->hash == change.value->hash &&
-                                                     (*now)->bytes == change.value->bytes));
+  return now != nullptr &&
+         (now->get() == change.value.get() ||
+          ((*now)->version == change.value->version && (*now)->hash == change.value->hash &&
+           (*now)->bytes == change.value->bytes));
 }
 
 }  // namespace
@@ -47,11 +48,10 @@ void History::add(std::string_view key, const ValuePtr& value, uint64_t version)
 }
 
 void History::append(Place place, std::string_view key, const ValuePtr& value) {
-  if (blocks_.empty() || is_last_shared_ || blocks_.back()->size() == kBlockChangesMax ||
+  if (blocks_.size() == shared_blocks_ || blocks_.back()->size() == kBlockChangesMax ||
       bytes_in_last_ > kBlockBytesMax) {
     blocks_.push_back(std::make_shared<Block>());
     blocks_.back()->reserve(kBlockChangesMax);
-    is_last_shared_ = false;
     bytes_in_last_ = 0;
   }
   const Change& change = blocks_.back()->emplace_back(place, key, value);
@@ -64,18 +64,19 @@ void History::append(Place place, std::string_view key, const ValuePtr& value) {
 }
 
 void History::forget_oldest() {
-  const Block& first = *blocks_.front();
-  const Change& oldest = first[static_cast<size_t>(forgotten_in_first_)];
+  Block& first = *blocks_.front();
+  Change& oldest = first[static_cast<size_t>(forgotten_in_first_)];
   bytes_ -= size_of(oldest);
   digest_ ^= hash(oldest);
   last_forgotten_ = oldest.place;
   --count_;
-  if (static_cast<size_t>(++forgotten_in_first_) < first.size()) {
-    // The next command forgets this one, and it is the oldest in memory.
-    __builtin_prefetch(first[static_cast<size_t>(forgotten_in_first_)].value.get());
-    return;
-  }
+  if (shared_blocks_ == 0) oldest.value = {};  // now that it is in the processor's cache
+  const auto next = static_cast<size_t>(++forgotten_in_first_);
+  // The next commands forget these, and they are the oldest in memory.
+  if (next + 2 < first.size()) __builtin_prefetch(first[next + 2].value.get());
+  if (next < first.size()) return;
   blocks_.pop_front();
+  if (shared_blocks_ > 0) --shared_blocks_;
   forgotten_in_first_ = 0;
 }
 
@@ -104,15 +105,14 @@ void History::read(const Store& store, raftcs_sm::Reader& in) {
   for (uint64_t n = in.u64(); n > 0; --n) {
     const uint64_t version = in.u64();
     const Place place{version, in.u64()};
-    Change change{place, in.bytes(), nullptr};
+    Change change{place, in.bytes(), {}};
     const uint64_t kind = in.u64();
     if (kind == kPresent) change.value = store.share(change.key);
     if (kind == kReplaced) {
       const uint64_t version_of_value = in.u64();
       const uint64_t hash = in.u64();
-      auto value = make_value(version_of_value, {}, in.bytes());
-      value->hash = hash;
-      change.value = std::move(value);
+      change.value = ValueMaker().make(version_of_value, {}, in.bytes(), {},
+                                       [hash](std::string_view) { return hash; });
     }
     if (place <= last_ || kind > kPresent || (kind == kPresent && !change.value))
       throw raftcs_sm::Error(RAFTCS_ERR_CORRUPT, "the changes that are remembered make no sense");

@@ -26,7 +26,7 @@ struct Change {
   Change(Place at, std::string_view of, ValuePtr to) : place(at), key(of), value(std::move(to)) {}
   Place place;
   std::string key;
-  ValuePtr value;  // nullptr: deleted
+  ValuePtr value;  // none: deleted
 };
 
 class History {
@@ -36,7 +36,7 @@ class History {
 
   void add(std::string_view key, const ValuePtr& value, uint64_t version);
   // Before it is copied for a snapshot, which is read beside apply.
-  void share() { is_last_shared_ = true; }
+  void share() { shared_blocks_ = blocks_.size(); }
 
   // Calls tell(change) for all from there on, until that gives false. True: it came to the end.
   template <class F>
@@ -69,7 +69,7 @@ class History {
 
   std::deque<std::shared_ptr<Block>> blocks_;  // none is empty
   ptrdiff_t forgotten_in_first_ = 0;
-  bool is_last_shared_ = false;
+  size_t shared_blocks_ = 0;  // so many of the first must not change
   size_t bytes_in_last_ = 0;
   Place last_;  // of the last change
   Place last_forgotten_;

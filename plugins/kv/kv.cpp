@@ -9,8 +9,10 @@
 // Values are immutable, and shared with snapshots as the map is (raftcs_cow_map.hpp): to begin one
 // takes no longer with millions of keys, and it is written beside apply.
 #include <algorithm>
+#include <array>
 #include <map>
 #include <set>
+#include <span>
 #include <vector>
 
 #include "../common/msgpack_lite.hpp"
@@ -137,17 +139,35 @@ class Kv : public raftcs_sm::StateMachine {
       .host_minor_required = 1,
       .leaps = true};
 
-  // In one piece, without calls for each step of a put.
-  [[gnu::flatten]] void apply(const raftcs_sm::Command& command, Answer& answer) override {
-    if (command.apply_version >= 4) watches_.tell_lost_in_time(command.time_ns);
-    watches_.tell_next_lost(answer);
-    const bool since_2 = command.apply_version >= 2;
-    if (since_2) since_2_.last_index = command.index;
-    if (command.apply_version >= 3) watches_.remember(command.index);
-    Reader in(command.data, since_2);
+  // Most commands are puts, and those that follow each other are stored together. In one piece,
+  // without calls for each step.
+  [[gnu::flatten]] void apply_batch(const raftcs_sm::CommandBatch& batch) override {
+    for (size_t at = 0; at < batch.size();) {
+      const size_t most = std::min(puts_.size(), batch.size() - at);
+      size_t count = 0;
+      while (count < most && read_put(batch.command(at + count), &puts_[count])) ++count;
+      if (count == 0) {
+        Answer answer = batch.answer(at);
+        apply(batch.command(at++), answer);
+        continue;
+      }
+      store_.set_all({puts_.data(), count}, [&](size_t i, const kv::ValuePtr& value) {
+        Answer answer = batch.answer(at + i);
+        before_each(batch.command(at + i), answer);
+        watches_.tell_put(puts_[i].key, value, answer);
+      });
+      // Last, as the host's locks would wait for each new value to reach memory.
+      for (const kv::Put& put : std::span(puts_).first(count))
+        batch.answer(at++).reply(kOk, changed_at(put.version));
+    }
+  }
+
+  [[gnu::noinline]] void apply(const raftcs_sm::Command& command, Answer& answer) override {
+    before_each(command, answer);
+    Reader in(command.data, command.apply_version >= 2);
     const uint32_t size = in.array();
     const std::string_view op = in.bytes();
-    if (size == 3 && op == "put") return put(command, in, answer);  // most are
+    if (size == 3 && op == "put") return put(command, in, answer);
     apply_other(command, op, size, in, answer);
   }
 
@@ -215,9 +235,29 @@ class Kv : public raftcs_sm::StateMachine {
 
   // The reply to most changes. All commands of an entry have the same one, so it is kept.
   std::string_view changed_at(uint64_t index) {
-    if (index != replied_index_) reply_ = Writer().array(1).integer(number(index)).str();
-    replied_index_ = index;
+    if (index != replied_index_) write_reply(index);
     return reply_;
+  }
+  [[gnu::noinline]] void write_reply(uint64_t index) {
+    reply_ = Writer().array(1).integer(number(index)).str();
+    replied_index_ = index;
+  }
+
+  void before_each(const raftcs_sm::Command& command, Answer& answer) {
+    if (command.apply_version >= 4) watches_.tell_lost_in_time(command.time_ns);
+    if (watches_.owes_word_of_loss()) watches_.tell_next_lost(answer);
+    if (command.apply_version >= 2) since_2_.last_index = command.index;
+    if (command.apply_version >= 3) watches_.remember(command.index);
+  }
+
+  // True for a put that succeeds and begins as the bindings write it. put() takes any other.
+  bool read_put(const raftcs_sm::Command& c, kv::Put* put) const {
+    constexpr std::string_view kBegin = "\x93\xa3put";
+    if (!c.data.starts_with(kBegin)) return false;
+    Reader in(c.data.substr(kBegin.size()));
+    *put = {in.bytes(), in.bytes(), c.index};
+    return in.done() && put->key.size() <= kKeyBytesMax && put->value.size() <= kValueBytesMax &&
+           !is_election(put->key);
   }
 
   void put(const raftcs_sm::Command& c, Reader& in, Answer& answer) {
@@ -404,7 +444,10 @@ class Kv : public raftcs_sm::StateMachine {
 
   // While anybody stands for an election its key says who leads, and nothing else.
   bool is_election(std::string_view key) const {
-    return !since_2_.locks.empty() && since_2_.locks.holder({true, std::string(key)}).has_value();
+    return !since_2_.locks.empty() && has_leader(key);
+  }
+  [[gnu::noinline]] bool has_leader(std::string_view election) const {
+    return since_2_.locks.holder({true, std::string(election)}).has_value();
   }
 
   void claim(const raftcs_sm::Command& c, const LockName& lock, bool says_wait, Reader& in,
@@ -533,6 +576,7 @@ class Kv : public raftcs_sm::StateMachine {
   kv::Store store_;
   kv::Watches watches_{store_};
   Since2 since_2_;
+  std::array<kv::Put, kv::kPutsAtOnceMax> puts_;  // within apply_batch()
   uint64_t replied_index_ = 0;
   std::string reply_ = Writer().array(1).integer(0).str();
 };

@@ -2,16 +2,17 @@
 // and which keys go by themselves.
 #pragma once
 
+#include <array>
 #include <cstdint>
-#include <memory>
+#include <span>
 #include <string>
 #include <string_view>
-#include <type_traits>
 #include <utility>
 
 #include "../common/hash.hpp"
 #include "bindings.hpp"
 #include "raftcs_cow_map.hpp"
+#include "value.hpp"
 
 namespace kv {
 
@@ -27,30 +28,16 @@ enum AppCode : int32_t {
   kForgotten = 8,  // the changes since a version
 };
 
-struct Value {
-  uint64_t version;
-  std::string_view bytes;  // behind it in memory
-  Binding binding{};
-  uint64_t hash = 0;  // with its key; kept, since to read a large value again costs a change more
-};
-using ValuePtr = std::shared_ptr<const Value>;
-
-// Of the bytes, and of `more` behind them. In one piece of memory: a change touches few places.
-inline std::shared_ptr<Value> make_value(uint64_t version, const Binding& binding,
-                                         std::string_view bytes, std::string_view more = {}) {
-  static_assert(std::is_trivially_destructible_v<Value> && alignof(Value) == alignof(uint64_t));
-  const size_t size = bytes.size() + more.size();
-  auto memory = std::make_shared_for_overwrite<uint64_t[]>((sizeof(Value) + size + 7) / 8);
-  char* data = reinterpret_cast<char*>(memory.get()) + sizeof(Value);
-  bytes.copy(data, bytes.size());
-  more.copy(data + bytes.size(), more.size());
-  auto* value = new (memory.get()) Value{version, {data, size}, binding};
-  return {std::move(memory), value};
-}
-
 using Values = raftcs_sm::CowMap<std::string, ValuePtr>;
 
 inline int64_t number(uint64_t v) { return static_cast<int64_t>(v); }  // as MessagePack has it
+
+struct Put {
+  std::string_view key;
+  std::string_view value;
+  uint64_t version;
+};
+constexpr size_t kPutsAtOnceMax = 16;
 
 class Store {
  public:
@@ -60,7 +47,7 @@ class Store {
   }
   ValuePtr share(std::string_view key) const {
     const ValuePtr* value = values_.find(key);
-    return value == nullptr ? nullptr : *value;
+    return value == nullptr ? ValuePtr() : *value;
   }
   Binding binding_of(std::string_view key) const {
     const Value* value = find(key);
@@ -76,16 +63,22 @@ class Store {
     ValuePtr& present = values_[key];
     // It was changed long ago: it comes from memory while the new one is hashed.
     __builtin_prefetch(present.get());
-    auto fresh = make_value(version, binding, value, more);
-    fresh->hash = hash(key, *fresh);
-    if (present != nullptr) {
-      digest_ ^= present->hash;
-      bindings_.remove(key, present->binding);
-    }
-    digest_ ^= fresh->hash;
+    retire(key, std::exchange(present, make(key, value, version, binding, more)));
     bindings_.add(key, binding);
-    present = std::move(fresh);
     return present;
+  }
+  // As set() for each in turn, and then was_set(i, value), which must not use this store. What they
+  // need comes from memory together. Requires: kPutsAtOnceMax at most.
+  template <class WasSet>
+  void set_all(std::span<const Put> puts, const WasSet& was_set) {
+    const auto key_at = [puts](size_t i) { return puts[i].key; };
+    values_.change_each(puts.size(), key_at, [&](size_t i, ValuePtr& present) {
+      const Put& put = puts[i];
+      replaced_[i] = std::exchange(present, make(put.key, put.value, put.version, {}, {}));
+      was_set(i, present);
+    });
+    for (size_t i = 0; i < puts.size(); ++i) __builtin_prefetch(replaced_[i].get());
+    for (size_t i = 0; i < puts.size(); ++i) retire(puts[i].key, std::move(replaced_[i]));
   }
   void erase(std::string_view key) {
     const Value& present = *find(key);
@@ -95,14 +88,28 @@ class Store {
   }
 
  private:
+  ValuePtr make(std::string_view key, std::string_view value, uint64_t version,
+                const Binding& binding, std::string_view more) {
+    const auto hash_of = [&](std::string_view all) { return hash(key, all, version, binding); };
+    ValuePtr fresh = maker_.make(version, binding, value, more, hash_of);
+    digest_ ^= fresh->hash;
+    return fresh;
+  }
+  void retire(std::string_view key, ValuePtr replaced) {
+    if (!replaced) return;
+    digest_ ^= replaced->hash;
+    if (replaced->binding != Binding{}) bindings_.remove(key, replaced->binding);
+    maker_.drop(std::move(replaced));
+  }
   // Order does not matter in it, so it is kept up to date with each change.
-  static uint64_t hash(std::string_view key, const Value& value) {
-    uint64_t h = 0xcbf29ce484222325ull ^ value.version;
+  static uint64_t hash(std::string_view key, std::string_view value, uint64_t version,
+                       const Binding& binding) {
+    uint64_t h = 0xcbf29ce484222325ull ^ version;
     h = plugins::add_to_hash(h, key);
-    h = plugins::add_to_hash(h, value.bytes);
-    if (value.binding != Binding{}) {
-      const auto end_ns = static_cast<uint64_t>(value.binding.end_ns);
-      h = (h ^ value.binding.session) * 0x9E3779B97F4A7C15ull ^ end_ns;
+    h = plugins::add_to_hash(h, value);
+    if (binding != Binding{}) {
+      const auto end_ns = static_cast<uint64_t>(binding.end_ns);
+      h = (h ^ binding.session) * 0x9E3779B97F4A7C15ull ^ end_ns;
     }
     return h ^ (h >> 29);
   }
@@ -110,6 +117,8 @@ class Store {
   Values values_;
   Bindings bindings_;  // an index of values_
   uint64_t digest_ = 0;
+  ValueMaker maker_;
+  std::array<ValuePtr, kPutsAtOnceMax> replaced_;  // within set_all()
 };
 
 }  // namespace kv

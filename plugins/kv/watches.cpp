@@ -187,7 +187,7 @@ void Watches::tell_watchers(std::string_view key, const Value& value, Answer& an
   tell(key, put_event(key, value), answer);
 }
 void Watches::tell_deleted(std::string_view key, uint64_t version, Answer& answer) {
-  if (state_.history.has_begun()) state_.history.add(key, nullptr, version);
+  if (state_.history.has_begun()) state_.history.add(key, {}, version);
   if (!watchers_.empty()) tell(key, deleted_event(key, version), answer);
 }
 

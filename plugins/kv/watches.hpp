@@ -97,7 +97,8 @@ class Watches {
     state_.history.begin(version);
   }
   // Each command tries one session that is owed the word of a loss, in turn.
-  void tell_next_lost(Answer& answer);
+  [[gnu::noinline]] void tell_next_lost(Answer& answer);
+  bool owes_word_of_loss() const { return !state_.lost.empty(); }
   // From now on they are also tried by themselves.
   void tell_lost_in_time(int64_t time_ns);
 
@@ -113,7 +114,7 @@ class Watches {
   bool tellable(const Watch& w) const;
   bool is_told(uint64_t session, const Watch& w, std::string_view key) const;
   bool is_told(uint64_t session, std::string_view key) const;
-  void tell_watchers(std::string_view key, const Value& value, Answer& answer);
+  [[gnu::noinline]] void tell_watchers(std::string_view key, const Value& value, Answer& answer);
   void tell(std::string_view key, const std::string& event, Answer& answer);
   void catch_up(uint64_t session, uint64_t version, Answer& answer);
   void lose_covering(uint64_t session, std::string_view key, Answer& answer);

@@ -6,6 +6,7 @@
 #include <deque>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <random>
 #include <string>
 #include <thread>
@@ -169,6 +170,53 @@ TEST(CowMap, IsAMapAndItsCopiesStayAsTheyWere) {  // kLeafMax
     while (!map.empty()) map.erase(std::string(map.begin()->key));
     EXPECT_EQ(map.begin(), map.end());
     for (const auto& [copy, then] : copies) expect_equal(copy, then);
+  }
+}
+
+// The same key twice, new keys in one leaf, leaves that split, and copies that share some of them.
+TEST(CowMap, ChangesManyKeysAsOneAfterTheOther) {  // kAtOnceMax
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937_64 random(seed);
+    Map map, copy;
+    Model model, then;
+    for (int step = 0; step < 100; ++step) {
+      const uint64_t from = random() % 2000, range = 1 + random() % (step % 2 == 0 ? 20 : 2000);
+      std::vector<std::string> keys(random() % 40);
+      for (std::string& key : keys) key = key_of(from + random() % range);
+      size_t calls = 0;
+      map.change_each(
+          keys.size(), [&](size_t i) { return std::string_view(keys[i]); },
+          [&](size_t i, uint64_t& value) {
+            EXPECT_EQ(i, calls++);
+            EXPECT_EQ(value++, model[keys[i]]++);
+          });
+      ASSERT_EQ(calls, keys.size());
+      if (random() % 10 != 0) continue;
+      ASSERT_NO_FATAL_FAILURE(expect_equal(copy, then));
+      copy = map;
+      then = model;
+    }
+    expect_equal(map, model);
+    expect_equal(copy, then);
+  }
+}
+
+// As when a snapshot ends on its thread just then: here it ends whenever a key is asked for.
+TEST(CowMap, ACopyMayEndWhileManyKeysAreChanged) {
+  const std::vector<uint64_t> keys = {9, 10, 11, 12, 9, 13, 14, 8};
+  for (size_t ends_at = 0; ends_at < 3 * keys.size(); ++ends_at) {
+    CowMap<uint64_t, uint64_t, 6> map;
+    for (uint64_t n = 0; n < 40; n += 2) map[n] = n;
+    std::optional copy(map);
+    size_t asked = 0;
+    const auto key_at = [&](size_t i) {
+      if (asked++ == ends_at) copy.reset();
+      return keys[i];
+    };
+    map.change_each(keys.size(), key_at, [&](size_t i, uint64_t& value) { value = keys[i]; });
+    EXPECT_EQ(map.size(), 23u);
+    for (const auto& [key, value] : map) EXPECT_EQ(key, value) << ends_at;
   }
 }
 

@@ -4,7 +4,7 @@
 #include <thread>
 #include <utility>
 
-#include "net/private_line.hpp"
+#include "isolated/answer_line.hpp"
 #include "rsm/services.hpp"
 #include "sys/clock.hpp"
 #include "wire/program_messages.hpp"
@@ -72,16 +72,8 @@ Status answer_beside(std::shared_ptr<rsm::Beside> beside, const std::string& add
   RCS_ASSIGN(line, net::PrivateLine::connect(address));
   RCS_TRY(line.send(wire::encode_program(wire::ProgramStatus{})));  // it is there
   // This process ends by force, and nobody waits for its threads.
-  std::thread([beside = std::move(beside),
-               own = std::make_unique<net::PrivateLine>(std::move(line))] {
-    for (net::Poller poller;;) {
-      Bytes frame;
-      while (!own->receive(&frame)) {
-        poller.clear();
-        poller.add(own->event_fd());
-        poller.wait(Mono::never());
-      }
-      if (!own->send(answer(*beside, frame)).is_ok()) return;
+  std::thread([beside = std::move(beside), own = std::make_shared<AnswerLine>(std::move(line))] {
+    while (own->answer(answer(*beside, own->wait_for_query()))) {
     }
   }).detach();
   return Status::ok();

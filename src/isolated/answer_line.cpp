@@ -1,0 +1,72 @@
+// answer_line.cpp: see answer_line.hpp.
+#include "isolated/answer_line.hpp"
+
+#include <chrono>
+#include <string>
+#include <thread>
+
+#include "net/poller.hpp"
+#include "rsm/services.hpp"
+#include "sys/clock.hpp"
+
+namespace raftcs::isolated {
+
+// Nothing is held when it waits, so it has the line for itself.
+Bytes AnswerLine::wait_for_query() {
+  const std::lock_guard lock(mutex_);
+  if (next_) return *std::exchange(next_, std::nullopt);
+  Bytes frame;
+  for (net::Poller poller; !line_.receive(&frame); poller.wait(Mono::never())) {
+    poller.clear();
+    poller.add(line_.event_fd());
+  }
+  return frame;
+}
+
+bool AnswerLine::answer(Bytes frame) {
+  std::unique_lock lock(mutex_);
+  held_bytes_ += frame.size();
+  held_.push_back(std::move(frame));
+  if (Bytes query; line_.receive(&query)) next_ = std::move(query);
+  if (!next_ || held_bytes_ > kHeldBytesMax || !start_watching()) return send_held();
+  const bool goes_on = !is_over_;
+  if (held_.size() == 1) {
+    due_ = sys::mono_now() + kHeldNs;
+    lock.unlock();
+    holds_.notify_one();
+  }
+  return goes_on;
+}
+
+bool AnswerLine::send_held() {
+  is_over_ = is_over_ || !line_.send(held_).is_ok();
+  if (is_over_) holds_.notify_one();
+  held_.clear();
+  held_bytes_ = 0;
+  return !is_over_;
+}
+
+// Without a thread nothing is held.
+bool AnswerLine::start_watching() {
+  if (is_watched_) return true;
+  std::string ignored;
+  (void)rsm::guarded(&ignored, [this] {
+    std::thread([self = shared_from_this()] { self->watch(); }).detach();
+    is_watched_ = true;
+    return RAFTCS_OK;
+  });
+  return is_watched_;
+}
+
+void AnswerLine::watch() {
+  for (std::unique_lock lock(mutex_); !is_over_;) {
+    if (held_.empty())
+      holds_.wait(lock);
+    else if (const DurationNs left = due_ - sys::mono_now(); left > 0)
+      holds_.wait_for(lock, std::chrono::nanoseconds(left));
+    else
+      (void)send_held();
+  }
+}
+
+}  // namespace raftcs::isolated

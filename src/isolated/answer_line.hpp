@@ -1,0 +1,48 @@
+// answer_line.hpp: the program's end of a line for queries. Answers leave together.
+//
+// To send an answer takes half as long as a short query. So while further queries wait, answers are
+// held. The next query may be long or never end: a second thread sends what was held for kHeldNs.
+//
+// Threads: one calls. The second one shares it, so it must be made by make_shared.
+#pragma once
+
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/time.hpp"
+#include "net/private_line.hpp"
+
+namespace raftcs::isolated {
+
+class AnswerLine : public std::enable_shared_from_this<AnswerLine> {
+ public:
+  explicit AnswerLine(net::PrivateLine line) : line_(std::move(line)) {}
+
+  Bytes wait_for_query();
+  // Of the query that came last. False: nobody is at the other end.
+  bool answer(Bytes frame);
+
+ private:
+  static constexpr DurationNs kHeldNs = kNsPerMs;  // half of what the node lets a query hold up
+  static constexpr size_t kHeldBytesMax = 32 << 10;
+
+  bool send_held();
+  bool start_watching();
+  void watch();
+
+  std::mutex mutex_;  // of all that follows
+  std::condition_variable holds_;
+  net::PrivateLine line_;
+  std::optional<Bytes> next_;  // query
+  std::vector<Bytes> held_;
+  size_t held_bytes_ = 0;
+  Mono due_;
+  bool is_watched_ = false;
+  bool is_over_ = false;
+};
+
+}  // namespace raftcs::isolated

@@ -48,6 +48,18 @@ bool needs_a_nameless_witness(const Membership& current, const Membership& next)
   return stays != nullptr && stays->incarnation.is_zero() &&
          voter_sets(next).incoming != voter_sets(current).incoming;
 }
+
+// A witness that came later votes only when it has the configuration that names its disk. Without
+// a leader nobody tells it, so where no leader can be elected without it, it must know before.
+bool needs_an_untold_witness(const Leader& lead, const Membership& current, Index current_at,
+                             const Membership& next) {
+  const Member* witness = find_witness(current);
+  const Progress* progress = witness == nullptr ? nullptr : lead.find(witness->id);
+  if (progress == nullptr || progress->match >= current_at) return false;
+  const VoterSets voters = voter_sets(next);
+  return voters != voter_sets(current) &&
+         !has_quorum(voters, [&](NodeId id) { return id != witness->id; });
+}
 }  // namespace
 
 Refusal Node::Impl::propose_membership(const Membership& membership_wanted, Index* index,
@@ -59,7 +71,9 @@ Refusal Node::Impl::propose_membership(const Membership& membership_wanted, Inde
   if (!ready || membership_index() > commit_ || membership().joint)
     return Refusal::membership_pending;
   if (!is_valid_change(membership(), membership_wanted)) return Refusal::invalid;
-  if (!options_.incarnation.is_zero() && needs_a_nameless_witness(membership(), membership_wanted))
+  if (!options_.incarnation.is_zero() &&
+      (needs_a_nameless_witness(membership(), membership_wanted) ||
+       needs_an_untold_witness(*lead, membership(), membership_index(), membership_wanted)))
     return Refusal::membership_pending;
   Bytes payload = encode_membership(membership_wanted);
   if (!decode_membership(payload).is_ok()) return Refusal::invalid;

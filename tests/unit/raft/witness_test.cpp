@@ -163,11 +163,14 @@ TEST_F(WitnessTest, MB_08_OtherVotersChangeWhenItsDiskIsNamed) {
   EXPECT_EQ(propose(), Refusal::membership_pending);
   members.members[2].incarnation.bytes[0] = 3;
   ASSERT_EQ(node_->propose_membership(members, now_, nullptr, nullptr), Refusal::none);
+  flush();
   persist();
   get(2, 2, ack(3));
+  ASSERT_EQ(status().commit, Index(3));
+  next.members[1].incarnation.bytes[0] = 3;
+  EXPECT_EQ(propose(), Refusal::membership_pending) << "it votes only when it knows its name";
   get(3, 2, SnapshotChunkResponse{Index(3), true, 0});
   EXPECT_TRUE(status().minority_may_fail);
-  next.members[1].incarnation.bytes[0] = 3;
   EXPECT_EQ(propose(), Refusal::none);
 }
 

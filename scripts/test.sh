@@ -115,6 +115,10 @@ checked='unit_(base|raft|rsm|storage|sys)|paper|scenario|mutants_smoke'
 checked+='|replay_((client|server|peer)_frame|config_entry|core_step|ops|segment|session_table'
 checked+='|snapshot_file)'
 
+build_release() {
+  configure release -DRAFTCS_TESTS=ON -DRAFTCS_UNITY=ON -DRAFTCS_TESTS_BY_CLANG=ON && build release
+}
+
 build_asan() {
   configure asan -DRAFTCS_TOOLS=OFF -DRAFTCS_MUTANTS=ON && build asan "^($checked)$"
 }
@@ -132,7 +136,7 @@ build_ahead() {
 mkdir -p build
 stage "packages" scripts/deps.sh test || failed=$((failed + 1))
 
-if stage "release: build" eval 'configure release -DRAFTCS_TESTS=ON -DRAFTCS_UNITY=ON && build release'; then
+if stage "release: build" build_release; then
   [ $quick -eq 1 ] || build_ahead
   # One more than there are cores: tests of processes mostly wait.
   stage "release: all tests" run_tests release release -j $((jobs + 1))
@@ -141,7 +145,9 @@ else
 fi
 
 if [ $quick -eq 0 ]; then
-  export ASAN_OPTIONS=detect_leaks=1:abort_on_error=1:${ASAN_OPTIONS:-}
+  # Short stacks of allocations, and memory that is used again after 64 MiB, save a sixth of the time.
+  export ASAN_OPTIONS=malloc_context_size=6:quarantine_size_mb=64:${ASAN_OPTIONS:-}
+  export ASAN_OPTIONS=detect_leaks=1:abort_on_error=1:$ASAN_OPTIONS
   export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1:${UBSAN_OPTIONS:-}
   export TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=$PWD/tests/support/tsan.supp:ignore_noninstrumented_modules=1:${TSAN_OPTIONS:-}
   stage "sanitizers: the rest of the build" wait

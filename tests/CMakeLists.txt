@@ -12,6 +12,20 @@ endif()
 # An environment in which compilers and clang-tidy take up to a tenth less time.
 set(RAFTCS_HUGE_PAGES GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216)
 
+# rcs_compile_quickly(TARGET): what is tested is compiled as it ships; the tests themselves compile
+# in half the time without optimisation, and in half of that again with clang.
+option(RAFTCS_TESTS_BY_CLANG "With ccache and RAFTCS_UNITY: clang compiles the tests' own sources" OFF)
+function(rcs_compile_quickly target)
+  target_compile_options(${target} PRIVATE -O0 -g1)
+  if(RAFTCS_TESTS_BY_CLANG AND CCACHE AND RAFTCS_UNITY)
+    set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER
+      ${CMAKE_COMMAND} -E env CCACHE_COMPILER=clang++ ${CCACHE})
+    # It gets the options that are meant for g++.
+    target_compile_options(${target} PRIVATE
+      $<$<COMPILE_LANGUAGE:CXX>:-Qunused-arguments -Wno-unknown-warning-option>)
+  endif()
+endfunction()
+
 function(rcs_gtest name)
   cmake_parse_arguments(ARG "" "DIR" "DEPS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_DIR}/*.cpp)
@@ -28,8 +42,7 @@ function(rcs_gtest name)
   set_source_files_properties(${shared} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name} PRIVATE rcs_flags GTest::gtest_main)
-  # What is tested is compiled as it ships; the tests themselves compile in half the time like this.
-  target_compile_options(${name} PRIVATE -O0 -g1)
+  rcs_compile_quickly(${name})
   if(RAFTCS_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # Fixtures in anonymous namespaces: the compiler takes the sources for headers.
     target_compile_options(${name} PRIVATE $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)

@@ -22,7 +22,7 @@ function(rcs_fuzz name)
     set(program replay_${name})
     add_executable(${program} ${name}_fuzz.cpp ${ARG_SOURCES})
     target_link_libraries(${program} PRIVATE rcs_replay_main)
-    target_compile_options(${program} PRIVATE -O0 -g1)  # compiles in half the time
+    rcs_compile_quickly(${program})
     add_test(NAME fuzz_${name} COMMAND ${program} --mutations ${ARG_MUTATIONS}
       ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
     set_tests_properties(fuzz_${name} PROPERTIES TIMEOUT 300 LABELS "fuzz;${program}")

@@ -8,5 +8,5 @@ add_executable(raftcs-check-history check_history_main.cpp)
 target_link_libraries(raftcs-check-history PRIVATE rcs_history)
 add_executable(history_test linearizability_test.cpp known_histories_test.cpp checks_test.cpp)
 target_link_libraries(history_test PRIVATE rcs_history GTest::gtest_main)
-target_compile_options(history_test PRIVATE -O0 -g1)  # compiles in half the time
+rcs_compile_quickly(history_test)
 gtest_discover_tests(history_test DISCOVERY_MODE PRE_TEST PROPERTIES TIMEOUT 300 LABELS history)

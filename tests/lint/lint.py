@@ -26,6 +26,8 @@ ALONE = ('plugins/sql/moving.cpp', 'plugins/sql/regexp.cpp')  # use names of oth
 # These look only at the file that is named to them, not at those that it includes.
 OF_MAIN_FILE = ('clang-analyzer-*', '-clang-analyzer-security.insecureAPI.Deprecated*',
                 'misc-unused-using-decls', 'misc-unused-alias-decls')
+# Steps for each function, as in clang's shallow mode: a third of the usual, in half the time.
+ANALYZER_BUDGET = ('-Xclang', '-analyzer-config', '-Xclang', 'max-nodes=75000')
 INCLUDES = ('src', 'include', '.', 'tests', 'src/tools', 'plugins', 'bindings/cpp')
 TYPED = ('bindings/python/raftcs',)
 # Macros of GoogleTest; headers that come with Node.js, and with a JDK.
@@ -80,7 +82,7 @@ def tidy(paths, folder, *options):
     language = ['-std=c++20'] if path.endswith(('.cpp', '.hpp')) else ['-std=c11']
     return ['clang-tidy', '--quiet', '--warnings-as-errors=*', '--config-file=.clang-tidy',
             '--header-filter=' + shown, *options, path, '--', *language, '-Wreserved-identifier',
-            '-DSQLITE_ENABLE_PREUPDATE_HOOK',
+            *ANALYZER_BUDGET, '-DSQLITE_ENABLE_PREUPDATE_HOOK',
             '-DMSGPACK_NO_BOOST', '-DRAFTCS_SOURCE_DIR=""', '-DRAFTCS_BINARY_DIR=""',
             '-DRAFTCS_SQLITE_NEXT_FROM=5', *('-I' + folder for folder in INCLUDES)]
 

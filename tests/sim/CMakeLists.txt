@@ -27,7 +27,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   add_executable(sim_session_time session_time_test.cpp session_ids_test.cpp ledger_bytes_test.cpp
     scenario.cpp shrink_test.cpp)
   target_link_libraries(sim_session_time PRIVATE rcs_sim GTest::gtest_main)
-  target_compile_options(sim_session_time PRIVATE -O0 -g1)  # compiles in half the time
+  rcs_compile_quickly(sim_session_time)
   gtest_discover_tests(sim_session_time DISCOVERY_MODE PRE_TEST
     PROPERTIES TIMEOUT 300 LABELS sim_session_time)
   set(seeds 600)

@@ -219,10 +219,10 @@ class Machine {
       to.bytes.assign(static_cast<const char*>(data), size);
       return RAFTCS_OK;
     };
-    sink.push = [](const raftcs_sink_t* s, uint64_t session, const void* data,
+    sink.push = [](const raftcs_sink_t* s, uint64_t to, const void* data,
                    size_t size) -> raftcs_status_t {
       static_cast<Answer*>(s->ctx)->pushed.emplace_back(
-          session, std::string(static_cast<const char*>(data), size));
+          to, std::string(static_cast<const char*>(data), size));
       return RAFTCS_OK;
     };
     return sink;

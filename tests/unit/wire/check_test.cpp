@@ -28,7 +28,6 @@ TEST(Check, RoundTripForEveryKind) {
 
 // The fields as version 6d39920 reads and writes them: seven, and what comes behind is skipped.
 PeerCheck as_first_release(const Bytes& frame) {
-  PeerEnvelope from;
   PeerCheck c;
   MsgpackIn in(frame);
   PeerFrameIn read;

@@ -8,7 +8,7 @@ namespace tools {
 
 namespace {
 
-using Json = nlohmann::ordered_json;
+using nlohmann::ordered_json;
 
 constexpr const char* kStart = "systemctl start raftcs-server";
 constexpr const char* kRestart = "systemctl restart raftcs-server";
@@ -67,7 +67,7 @@ std::vector<NodeTrouble> troubles_of(const NodeAnswer& node) {
   std::vector<NodeTrouble> troubles;
   const auto list = node.status.find("troubles");
   if (list != node.status.end() && list->is_array()) {
-    for (const Json& each : *list)
+    for (const ordered_json& each : *list)
       troubles.push_back({field_or<std::string>(each, "kind", ""), field_or(each, "level", 1),
                           field_or<std::string>(each, "text", "")});
     std::reverse(troubles.begin(), troubles.end());

@@ -41,6 +41,7 @@ void read_limits(const config::Config& v, server::Options* o) {
   o->batch_commands_max = u32(v, "batch.commands");
   o->uncommitted_bytes_max = u64(v, "limits.uncommitted_bytes");
   o->segment_bytes = u64(v, "log.segment_bytes");
+  o->direct_io = v.boolean("log.direct_io");
   o->disk_reserve_bytes = u64(v, "log.disk_reserve_bytes");
   o->heal_damage = v.text("storage.on_damage") == "heal";
   o->scrub_bytes_per_second = u64(v, "storage.scrub_mib_per_s") << 20;

@@ -188,6 +188,10 @@ constexpr Setting kSettings[] = {
      "Most commands gathered into one log entry.", nullptr},
     {"log.segment_bytes", Type::bytes, "67108864", "65536..4294967296", "bytes",
      "Size of one file of the log.", nullptr},
+    {"log.direct_io", Type::boolean, "true", "", "",
+     "On ext4 and XFS the log is written past the kernel's cache, which saves memory and processor "
+     "time. It is synced either way.",
+     nullptr},
     {"log.disk_reserve_bytes", Type::bytes, "33554432", "0..1099511627776", "bytes",
      "Below this much free disk space commands are refused until there is more; queries are "
      "answered.",

@@ -78,7 +78,7 @@ bool Node::Impl::contradicts_commit(const AppendRequest& request) const {
   };
   // Terms begin anew with a cluster, so two histories may have other entries of one index and term.
   const auto is_another = [&](const Entry& e) {
-    return log_.holds(e.index) && log_.at(e.index).term == e.term && !(log_.at(e.index) == e);
+    return log_.holds(e.index) && log_.at(e.index).term == e.term && !log_.has(e);
   };
   if (differs(request.prev_index, request.prev_term)) return true;
   return std::any_of(request.entries.begin(), request.entries.end(),

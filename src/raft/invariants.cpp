@@ -47,10 +47,11 @@ void check_log(const Node::Impl& n) {
     RCS_CHECK(e.term >= at.term && e.term <= n.hard_.term);
     RCS_CHECK(e.time >= at.time);
     at = {e.index, e.term, e.time};
-    bytes += e.payload.size();
+    if (i > n.log_.released()) bytes += e.payload.size();
     if (i > n.commit_) uncommitted += e.payload.size();
   }
-  RCS_CHECK(bytes == n.log_.bytes());
+  RCS_CHECK(bytes == n.log_.memory_bytes());
+  RCS_CHECK(n.log_.released() <= std::max(n.log_.base().index, std::min(n.applied_, n.durable_)));
   if (const Leader* lead = n.leading()) RCS_CHECK(lead->uncommitted_bytes == uncommitted);
 }
 

@@ -32,14 +32,16 @@ LogPosition LogView::last_at_or_below(Index index, Term term) const {
 void LogView::append(Entry entry) {
   RCS_CHECK(entry.index == last().next());
   RCS_CHECK(entry.term >= last_term());
-  bytes_ += entry.payload.size();
+  sums_.push_back((sums_.empty() ? base_sum_ : sums_.back()) + entry.payload.size());
+  memory_bytes_ += entry.payload.size();
   entries_.push_back(std::move(entry));
 }
 
 void LogView::truncate_from(Index from) {
-  RCS_CHECK(from > base_.index);
+  RCS_CHECK(from > released_);
   while (!entries_.empty() && last() >= from) {
-    bytes_ -= entries_.back().payload.size();
+    memory_bytes_ -= entries_.back().payload.size();
+    sums_.pop_back();
     entries_.pop_back();
   }
 }
@@ -48,21 +50,49 @@ void LogView::compact_to(Index to) {
   RCS_CHECK(to >= base_.index && to <= last());
   while (!entries_.empty() && base_.index < to) {
     const Entry& e = entries_.front();
-    bytes_ -= e.payload.size();
+    if (e.index > released_) memory_bytes_ -= e.payload.size();
     base_ = {e.index, e.term, e.time};
+    base_sum_ = sums_.front();
+    sums_.pop_front();
     entries_.pop_front();
   }
+  released_ = std::max(released_, base_.index);
 }
 
 void LogView::reset(const LogPosition& base) {
   entries_.clear();
-  bytes_ = 0;
+  sums_.clear();
   base_ = base;
+  released_ = base.index;
+  memory_bytes_ = 0;
+}
+
+void LogView::release(Index to, uint64_t kept_bytes) {
+  while (released_ < to && memory_bytes_ > kept_bytes) {
+    Entry& e = entries_[static_cast<size_t>(released_ - base_.index)];
+    memory_bytes_ -= e.payload.size();
+    if (e.type != EntryType::config) e.payload = Bytes();
+    ++released_;
+  }
+}
+
+uint64_t LogView::sum_to(Index index) const {
+  index = std::min(index, last());
+  return index <= base_.index ? base_sum_ : sums_[static_cast<size_t>(index - base_.index - 1)];
+}
+
+bool LogView::has(const Entry& entry) const {
+  const Entry& ours = at(entry.index);
+  if (entry.index > released_ || ours.type == EntryType::config) return ours == entry;
+  return ours.term == entry.term && ours.type == entry.type && ours.time == entry.time &&
+         bytes_of(entry.index) == entry.payload.size();
 }
 
 std::vector<Entry> LogView::slice(Index from, Index to) const {
   to = std::min(to, last());
   if (from <= base_.index || from > to) return {};
+  RCS_CHECK(from > released_);
+  if (from <= released_) return {};
   const auto begin = entries_.begin() + static_cast<std::ptrdiff_t>(from - base_.index - 1);
   return {begin, begin + static_cast<std::ptrdiff_t>(to - from + 1)};
 }
@@ -71,14 +101,19 @@ std::vector<Entry> LogView::slice_for_message(Index from, Index to, uint64_t byt
                                               uint32_t entries_max) const {
   to = std::min(to, last());
   if (from <= base_.index || from > to) return {};
+  return slice(from, last_that_fits(from, to, bytes_max, entries_max));
+}
+
+Index LogView::last_that_fits(Index from, Index to, uint64_t bytes_max,
+                              uint32_t entries_max) const {
   Index end = from;
-  uint64_t bytes = at(from).payload.size();
+  uint64_t bytes = bytes_of(from);
   while (end < to && end - from + 1 < entries_max) {
-    bytes += at(end.next()).payload.size();
+    bytes += bytes_of(end.next());
     if (bytes > bytes_max) break;
     ++end;
   }
-  return slice(from, end);
+  return end;
 }
 
 }  // namespace raftcs::raft

@@ -1,14 +1,15 @@
 // log_view.hpp: the log as consensus sees it: a base and the entries after it.
 //
 // The base is the last compacted position (index 0, term 0 in a virgin log). Everything
-// after it is in memory; payloads are shared, so an entry costs a few dozen bytes here.
+// after it is in memory, but for the payloads that were released (released.cpp). Payloads are
+// shared, so an entry costs a few dozen bytes here.
 //
 // A term lookup has three answers (LR-06): a term, compacted, or unavailable (beyond the
 // end). There is no "0 means something". Terms never decrease along the log, so searches
 // by term are binary.
 //
 // What must hold: entries_[k].index == base.index + 1 + k; terms and times never decrease;
-// bytes_ is the sum of the payload sizes. Threads: none.
+// base <= released <= last. Threads: none.
 #pragma once
 
 #include <deque>
@@ -47,7 +48,13 @@ class LogView {
     return entries_.back().term;
   }
   LogTime last_time() const { return entries_.empty() ? base_.time : entries_.back().time; }
-  uint64_t bytes() const { return bytes_; }
+  // Of payloads, released or not.
+  uint64_t bytes() const { return bytes_from(first()); }
+  uint64_t bytes_from(Index index) const { return sum_to(last()) - sum_to(index.prev()); }
+  uint64_t bytes_of(Index index) const { return sum_to(index) - sum_to(index.prev()); }
+  uint64_t memory_bytes() const { return memory_bytes_; }
+  // Up to here only configurations have their payload.
+  Index released() const { return released_; }
 
   TermAt term(Index index) const;
   bool holds(Index index) const { return index > base_.index && index <= last(); }
@@ -55,6 +62,8 @@ class LogView {
   const Entry& at(Index index) const {
     return entries_[static_cast<size_t>(index - base_.index - 1)];
   }
+  // Of a payload that was released only the size is compared. Requires: holds(entry.index).
+  bool has(const Entry& entry) const;
 
   // The largest index <= `index` whose term is <= `term`, with its term. Never below the base.
   LogPosition last_at_or_below(Index index, Term term) const;
@@ -66,17 +75,27 @@ class LogView {
   // Requires: base().index <= to <= last(). Forgets the entries at and below `to`.
   void compact_to(Index to);
   void reset(const LogPosition& base);
+  // The oldest payloads go, at most up to `to`, while more than so many bytes are in memory.
+  void release(Index to, uint64_t kept_bytes);
 
-  // All entries of [from, to] that are here.
+  // All entries of [from, to] that are here. Requires: none of them is released.
   std::vector<Entry> slice(Index from, Index to) const;
   // The first of them that fit into one message: at least one, however large.
   std::vector<Entry> slice_for_message(Index from, Index to, uint64_t bytes_max,
                                        uint32_t entries_max) const;
+  // The last of those. Requires: holds(from), from <= to <= last().
+  Index last_that_fits(Index from, Index to, uint64_t bytes_max, uint32_t entries_max) const;
 
  private:
+  uint64_t sum_to(Index index) const;
+
   LogPosition base_;
   std::deque<Entry> entries_;
-  uint64_t bytes_ = 0;
+  // Running sums of the payload sizes: up to the base, and up to each entry.
+  uint64_t base_sum_ = 0;
+  std::deque<uint64_t> sums_;
+  Index released_;
+  uint64_t memory_bytes_ = 0;  // of those behind it
 };
 
 }  // namespace raftcs::raft

@@ -27,8 +27,8 @@ namespace raftcs::raft {
 
 bool Effects::empty() const {
   return write_seq == 0 && messages.empty() && !restore && apply.empty() && reads_ready.empty() &&
-         reads_failed.empty() && read_chunks.empty() && write_chunks.empty() && !compact_to &&
-         !status_changed;
+         reads_failed.empty() && read_chunks.empty() && write_chunks.empty() &&
+         read_entries.empty() && !compact_to && !status_changed;
 }
 
 Progress* Leader::find(NodeId id) {
@@ -214,6 +214,7 @@ void Node::Impl::take_write(Effects* out) {
 Effects Node::Impl::take_effects() {
   if (compaction_goal_ > log_.base().index) cut_log(true);
   if (leading()) replicate();
+  release_payloads();
   Effects out = std::exchange(out_, Effects());
   take_write(&out);
   out.restore = std::exchange(restore_, std::nullopt);
@@ -363,6 +364,18 @@ void Node::snapshot_taken(const SnapshotMeta& meta, Mono now) {
   impl_->snapshot_taken(meta);
 }
 
+void Node::entries_read(const Effects::ReadEntries& asked, std::vector<Entry> entries, Mono now) {
+  InvariantGuard guard(*impl_);
+  impl_->see(now);
+  impl_->entries_read(asked, std::move(entries));
+}
+
+void Node::entries_failed(const Effects::ReadEntries& asked, bool are_lost, Mono now) {
+  InvariantGuard guard(*impl_);
+  impl_->see(now);
+  impl_->entries_failed(asked, are_lost);
+}
+
 void Node::snapshot_chunk_read(NodeId peer, Index index, uint64_t offset, Bytes data, bool last,
                                Mono now) {
   InvariantGuard guard(*impl_);
@@ -409,6 +422,16 @@ Index Node::commit_index() const { return impl_->commit_; }
 NodeId Node::contradicted_by() const { return impl_->contradicted_by_; }
 Index Node::last_index() const { return impl_->log_.last(); }
 uint64_t Node::log_bytes() const { return impl_->log_.bytes(); }
+uint64_t Node::log_memory_bytes() const { return impl_->log_.memory_bytes(); }
+Index Node::last_released(Index from, uint64_t bytes_max) const {
+  const LogView& log = impl_->log_;
+  if (!log.holds(from) || from > log.released()) return {};
+  return log.last_that_fits(from, log.released(), bytes_max, impl_->options_.append_entries_max);
+}
+bool Node::wants_snapshot() const {
+  const Index cut = impl_->options_.cut_through;
+  return impl_->snapshot_.index < cut && cut <= impl_->applied_;
+}
 const Membership& Node::membership() const { return impl_->membership(); }
 uint64_t Node::membership_changes() const { return impl_->membership_changes_; }
 bool Node::disk_is_named() const {

@@ -48,6 +48,9 @@ struct Options {
   uint64_t trailing_bytes = 16 << 20;
   uint64_t reader_bytes = 64 << 20;  // likewise, for who reads the log: keep_behind()
   uint64_t held_bytes = 512 << 20;   // likewise, for who gets a snapshot; or twice its size
+  // Of payloads that stay in memory when they are applied and durable. Older ones are asked of the
+  // driver (Effects::read_entries). Up to reader_bytes stay for who is about to get them.
+  uint64_t memory_bytes = UINT64_MAX;
   Index cut_through{};  // a snapshot keeps none of the entries up to here, for whoever it may be
   // How long a leader with nothing to append waits before it tells followers of a higher commit
   // index by an empty append: a next entry soon carries it for nothing.
@@ -128,6 +131,14 @@ struct Effects {
   };
   std::vector<ReadChunk> read_chunks;
   std::vector<WriteChunk> write_chunks;
+
+  //    Likewise entries of the log, all of them durable: call entries_read or entries_failed.
+  struct ReadEntries {
+    NodeId peer;
+    Index from;
+    Index to;
+  };
+  std::vector<ReadEntries> read_entries;
 
   // 6. Log records at or below this index may be deleted (a durable snapshot covers them).
   std::optional<Index> compact_to;
@@ -228,6 +239,9 @@ class Node {
   // Somebody outside of the cluster reads the log and has it up to here: what is behind stays at
   // the next snapshot, within bounds. Index(): nobody does.
   void keep_behind(Index index);
+  void entries_read(const Effects::ReadEntries& asked, std::vector<Entry> entries, Mono now);
+  // `are_lost`: no other try will succeed. A snapshot takes their place: see wants_snapshot().
+  void entries_failed(const Effects::ReadEntries& asked, bool are_lost, Mono now);
   void snapshot_chunk_read(NodeId peer, Index index, uint64_t offset, Bytes data, bool last,
                            Mono now);
   void snapshot_chunk_failed(NodeId peer, Index index, Mono now);  // could not be read
@@ -251,7 +265,12 @@ class Node {
   Index commit_index() const;
   NodeId contradicted_by() const;  // as in status()
   Index last_index() const;
-  uint64_t log_bytes() const;      // payload bytes held in memory since the first entry
+  uint64_t log_bytes() const;      // of the payloads since the first entry
+  uint64_t log_memory_bytes() const;  // of those that are in memory
+  // Of the released entries from `from` on, the last that fits into so many bytes; one always does.
+  // Index(): `from` is not among them.
+  Index last_released(Index from, uint64_t bytes_max) const;
+  bool wants_snapshot() const;  // entries that are applied must not be sent, or cannot be
   const Membership& membership() const;  // in force: the last in the log, else the snapshot's
   uint64_t membership_changes() const;   // another number whenever that may be another one
   // Whether the last configuration that has this node knows it by its disk. A configuration without
@@ -268,7 +287,7 @@ class Node {
   // scan_every: the log is scanned after one input of so many only (what such a scan finds stays
   // broken, so it is found later), and whenever another configuration is in force.
   void set_invariant_checks(bool full, uint32_t scan_every = 1);
-  // The entry at `index`, or nullptr if it is compacted or not there.
+  // The entry at `index`, or nullptr if it is compacted or not there. It may be released.
   const Entry* entry(Index index) const;
 
   struct Impl;  // defined inside src/raft only

@@ -8,6 +8,7 @@
 //   follower.cpp     follower side of the log: matching, truncation, answers (3.5)
 //   membership_change.cpp  configurations in the log (4)
 //   snapshot.cpp     compaction and the transfer of snapshots (5)
+//   released.cpp     payloads that are on the disk only
 //   read_index.cpp   linearizable reads and quorum contact (6.4, 6.2)
 //   transfer.cpp     handing leadership over (3.10)
 //   witness.cpp      a voter whose log is one position
@@ -277,6 +278,14 @@ struct Node::Impl {
   void chunk_lost(const SnapshotMeta& meta);
   void on_chunk_response(const Message& message, const SnapshotChunkResponse& response);
   void install(const SnapshotMeta& meta);
+
+  // --- released.cpp -----------------------------------------------------------------------
+  void release_payloads();
+  std::vector<Entry> entries_for(Progress& peer);
+  void ask_for_entries(Progress& peer);
+  LogRead* end_read(const Effects::ReadEntries& asked);
+  void entries_read(const Effects::ReadEntries& asked, std::vector<Entry> entries);
+  void entries_failed(const Effects::ReadEntries& asked, bool are_lost);
 
   // --- read_index.cpp ---------------------------------------------------------------------
   void read_index(uint64_t token, bool may_wait);

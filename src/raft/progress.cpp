@@ -33,6 +33,7 @@ void Progress::to_replicate() {
 void Progress::to_snapshot(const SnapshotMeta& meta, Mono now) {
   ++snapshots_begun;
   mode = Mode::snapshot;
+  read.entries.clear();
   inflights.clear();
   probe_sent = false;
   notice_sent = false;

@@ -17,6 +17,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <vector>
 
 #include "raft/types.hpp"
 
@@ -66,6 +67,14 @@ struct SnapshotSend {
   uint32_t unanswered = 0;  // tries since the last answer, while there is a newer snapshot
 };
 
+// Of released entries, from the disk (released.cpp).
+struct LogRead {
+  Index from;                  // the driver was asked for those from here; 0: for none
+  Index last_of_log;           // when it was asked last
+  Mono not_before;             // after a failure
+  std::vector<Entry> entries;  // read and not yet sent
+};
+
 struct Progress {
   enum class Mode : uint8_t { probe, replicate, snapshot };
 
@@ -84,6 +93,7 @@ struct Progress {
   Mono last_contact;
   bool spare = false;  // a voter that the last commit did not need (spares.cpp)
   Mono gather_until;   // while it is spare, its entries wait until then
+  LogRead read;
   SnapshotSend snapshot;         // only in mode snapshot
   // A witness has no mode: it gets positions (witness.cpp).
   bool witness = false;

@@ -72,9 +72,9 @@ void Node::Impl::replicate_to(Leader& lead, Progress& peer) {
     case Progress::Mode::probe:
       if (!peer.probe_sent) {
         peer.probe_sent = send_append(lead, peer, true);
-      } else if (peer.poke) {
-        send_append(lead, peer, false);
+        if (peer.probe_sent || peer.mode != Progress::Mode::probe) break;
       }
+      if (peer.poke) send_append(lead, peer, false);
       break;
     case Progress::Mode::replicate: {
       if (gathers_for(peer)) {
@@ -98,7 +98,8 @@ void Node::Impl::replicate_to(Leader& lead, Progress& peer) {
   peer.poke = false;
 }
 
-// False: the term before `next` is compacted (LR-06); the peer then gets a snapshot.
+// False: the term before `next` is compacted (LR-06); the peer then gets a snapshot. Or the
+// entries must be read from the disk first.
 bool Node::Impl::send_append(Leader& lead, Progress& peer, bool with_entries) {
   const Index prev = peer.next.prev();
   TermAt prev_term = log_.term(prev);
@@ -115,9 +116,10 @@ bool Node::Impl::send_append(Leader& lead, Progress& peer, bool with_entries) {
   request.prev_term = prev_term.term;
   request.commit = commit_;
   request.round = lead.round;
-  if (with_entries)
-    request.entries = log_.slice_for_message(peer.next, log_.last(), options_.append_bytes_max,
-                                             options_.append_entries_max);
+  if (with_entries && peer.next <= log_.last()) {
+    request.entries = entries_for(peer);
+    if (request.entries.empty()) return false;
+  }
   peer.commit_sent = commit_;
   if (!request.entries.empty() && peer.mode == Progress::Mode::replicate) {
     uint64_t bytes = 0;

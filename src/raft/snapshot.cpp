@@ -54,7 +54,7 @@ void Node::Impl::compact() {
   while (to > std::max(log_.base().index, options_.cut_through)) {
     const bool is_read = read_up_to_ && to > read_up_to_;
     if (!is_read && kept >= options_.trailing_entries) break;
-    bytes += log_.at(to).payload.size();
+    bytes += log_.bytes_of(to);
     if (bytes > (is_read ? options_.reader_bytes : options_.trailing_bytes)) break;
     ++kept;
     to = to.prev();
@@ -67,7 +67,7 @@ void Node::Impl::compact() {
 // snapshot it is receiving. The rest goes as soon as nobody needs it, `later` and in one piece: a
 // peer has the entries behind its snapshot then, or is silent, or the next snapshot asks anew.
 //
-// The log is in memory, and state files may take hours to come. So a peer gets another snapshot
+// The log takes space, and state files may take hours to come. So a peer gets another snapshot
 // where too much would have to be held for it. A snapshot that is slower than twice its size of
 // log is on a line that could not carry the log either.
 void Node::Impl::cut_log(bool later) {

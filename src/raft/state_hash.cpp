@@ -93,6 +93,12 @@ void hash_peer(const Node::Impl& n, const Progress& p, Hasher* h) {
     h->add(p.departing_at);
     h->add(left(n.now_, p.departing_until));
   }
+  if (p.read.last_of_log) {
+    h->add(p.read.from);
+    h->add(p.read.last_of_log);
+    h->add(left(n.now_, p.read.not_before));
+    for (const Entry& e : p.read.entries) h->add(e.index);
+  }
   if (p.mode != Progress::Mode::snapshot) return;
   h->add(p.snapshot.meta);
   h->add(p.snapshot.offset);
@@ -148,6 +154,8 @@ void hash_log(const Node::Impl& n, Hasher* h) {
   h->add(n.log_.base().term);
   h->add(static_cast<uint64_t>(n.log_.base().time.ns));
   h->add(n.log_.last());
+  if (n.log_.released() > n.log_.base().index) h->add(n.log_.released());
+  if (n.options_.cut_through) h->add(n.options_.cut_through);
   for (Index i = n.log_.first(); i <= n.log_.last(); ++i) h->add(n.log_.at(i));
 }
 

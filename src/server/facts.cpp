@@ -42,7 +42,7 @@ Facts Node::Impl::facts(Mono now) {
     if (const auto found = files.find(service.num); found != files.end() && found->second.is_any())
       f.service_files[name] = std::move(found->second);
   }
-  f.log_bytes = node_.raft.log_bytes();
+  f.log_memory_bytes = node_.raft.log_memory_bytes();
   f.log_file_bytes = log_file_bytes_;
   f.snapshot_bytes = snapshot_bytes_;
   f.counters = node_.counters;

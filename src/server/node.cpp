@@ -138,8 +138,22 @@ void Node::Impl::peer_contact(const wire::PeerEnvelope& e, const wire::PeerConta
   }
 }
 
+void Node::Impl::log_was_read(const LogWasRead& done, Mono now) {
+  const storage::EntriesRead& read = done.read;
+  node_.counters.entries_read += read.entries.size();
+  if (done.asked.token != 0)
+    upkeep_.backups.log_was_read(done, now);
+  else if (read.status.is_ok())
+    node_.raft.entries_read(done.asked.entries, read.entries, now);
+  else
+    node_.raft.entries_failed(done.asked.entries, read.status.code() != RAFTCS_ERR_NO_SPACE, now);
+  if (read.found) upkeep_.scrubbing.found(*read.found, now);
+  if (!read.status.is_ok()) maybe_snapshot(now);
+}
+
 void Node::Impl::log_done(const LogDone& done, Mono now) {
   if (!node_.can_take_part()) return;
+  if (done.read) return log_was_read(*done.read, now);
   if (done.log_file_bytes != 0) log_file_bytes_ = done.log_file_bytes;
   if (done.took_ns > 0) {
     node_.timings.log_writes.add(done.took_ns);

@@ -42,6 +42,7 @@ struct Node::Impl {
   // node.cpp
   void peer_frame(const Bytes& frame, Mono now);
   void peer_contact(const wire::PeerEnvelope& e, const wire::PeerContact& contact, Mono now);
+  void log_was_read(const LogWasRead& done, Mono now);
   void log_done(const LogDone& done, Mono now);
   void apply_done(ApplyDone&& done, Mono now);
   void read_beside(std::vector<QueryDone>&& done, Mono now);

@@ -9,6 +9,7 @@ namespace {
 
 constexpr int kWorkerRetryMs = 500;            // a full disk, a missing plugin
 constexpr int kApartRetryMs = 2000;            // each try starts a process
+constexpr int kApplyEveryMs = 10;              // where nobody waits for it
 constexpr DurationNs kTellNs = 50 * kNsPerMs;  // results of state machines are told so often
 
 }  // namespace
@@ -28,7 +29,8 @@ void RealServer::start_service_lanes() {
       [this] {
         outbox_.tell_applied();
         return false;
-      });
+      },
+      kApplyEveryMs);
   snapshot_worker_ = std::make_unique<Worker<SnapshotJob>>(
       "rcs-snap", kWorkerRetryMs, false, [this](std::vector<SnapshotJob>* jobs) {
         for (SnapshotJob& job : *jobs) {
@@ -49,6 +51,12 @@ void RealServer::start_lanes() {
   log_lane_ = std::make_unique<LogLane>(*dir_, options_.lane_bounds);
   log_lane_->set_clock(sys::mono_now);
   auto run_log = [this](std::vector<LogJob>* jobs) {
+    // Apart from the writes, whose time tells of a slow disk.
+    if (std::vector<LogDone> read = log_lane_->run_reads(jobs); !read.empty()) {
+      outbox_.post(
+          [&](Handed& o) { std::move(read.begin(), read.end(), std::back_inserter(o.log)); });
+      if (jobs->empty()) return;
+    }
     const Mono begun = sys::mono_now();
     std::vector<LogDone> done = log_lane_->run(jobs);
     if (!done.empty() && done.back().write_seq != 0 && done.back().status.is_ok())

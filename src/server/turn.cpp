@@ -74,12 +74,12 @@ void Node::Impl::begin_read_round(Mono now) {
 }
 
 void Node::Impl::maybe_snapshot(Mono now) {
-  // Who joins later must not get the log with an entry that only the members know to skip.
-  const Index skipped = node_.environment.last_skipped;
-  const bool hides_skip = node_.snapshot_index < skipped && skipped <= node_.applied;
+  // Who joins later must not get the log with an entry that only the members know to skip, and
+  // cannot get one that the disk has lost.
+  const bool hides_entries = node_.raft.wants_snapshot();
   const bool is_wanted = upkeep_.scrubbing.wants_snapshot() || aparts_.wants_snapshot() ||
                          node_.replay.is_above(node_.options.snapshot_work_ns);
-  upkeep_.snapshots.take_if_due(is_wanted || hides_skip, now);
+  upkeep_.snapshots.take_if_due(is_wanted || hides_entries, now);
 }
 
 // --- consensus ----------------------------------------------------------------------------------
@@ -122,6 +122,7 @@ void Node::Impl::carry_out(raft::Effects&& e) {
     sessions_.round_failed(token);
     read_indexes_.round_failed(token);
   }
+  for (const auto& read : e.read_entries) out.log.emplace_back().read = ReadLog{read};
   for (auto& read : e.read_chunks) out.snapshot.push_back(SnapshotReadChunk{read});
   for (auto& write : e.write_chunks) out.snapshot.push_back(SnapshotWriteChunk{std::move(write)});
 }

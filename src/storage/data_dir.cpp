@@ -63,6 +63,7 @@ class DataDirFiles final : public DataDir {
   Status compact(Index up_to) override {
     return log_.compact(std::min(up_to, snapshots_.published()));
   }
+  EntriesRead read(Index from, Index to) override { return log_.read(from, to); }
   Status stopped() const override { return poison_.get(); }
   std::vector<ScrubTarget> segments() const override { return log_.segments(); }
   uint64_t first_segment() const override { return log_.first_segment(); }

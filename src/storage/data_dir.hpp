@@ -12,8 +12,8 @@
 // "Disk full" is told apart (RAFTCS_ERR_NO_SPACE): it is found before a byte is written
 // (space is reserved ahead), does not poison, and heals by itself.
 //
-// Threads: write/compact on the log lane; the snapshot functions on the snapshot lane, but for
-// open_snapshot and latest_snapshot, which the apply lane calls.
+// Threads: write, read and compact on the log lane; the snapshot functions on the snapshot lane,
+// but for open_snapshot and latest_snapshot, which the apply lane calls.
 // The two groups may run at the same time; inside a group calls are serial.
 #pragma once
 
@@ -35,6 +35,7 @@ struct Options {
   uint64_t segment_bytes = 64 << 20;  // prepared (zero-filled) ahead and recycled
   uint64_t reserve_bytes = 0;         // below this much free space space() says NO_SPACE
   uint32_t spare_segments = 1;        // segments prepared ahead
+  bool direct_io = true;              // the log is written past the kernel's cache
   // Opens a log whose files have lost their end, but are good as far as they go: see shortened().
   bool accept_shortened = false;
   Bounds bounds;  // no settings
@@ -73,6 +74,13 @@ struct ScrubSlice {
   uint64_t bytes = 0;  // read
   bool done = false;   // with the target, also after a finding
   std::optional<ScrubFinding> found;
+};
+
+struct EntriesRead {
+  // COMPACTED: they are gone. CORRUPT: see `found`. NO_SPACE: it may succeed the next time.
+  Status status;
+  std::vector<raft::Entry> entries{};
+  std::optional<ScrubFinding> found{};
 };
 
 // One atomic step of the log lane; see raft::Effects for the order.
@@ -126,6 +134,10 @@ class DataDir {
   // [log lane]
   virtual Status write(const WriteBatch& batch) = 0;
   virtual Status compact(Index up_to) = 0;  // deletes whole segments at or below; may keep more
+  // Entries that were written, from the disk.
+  virtual EntriesRead read(Index /*from*/, Index /*to*/) {
+    return {{RAFTCS_ERR_COMPACTED, "this directory has no log"}};
+  }
   // The segments of the log in order, as far as they are durable; the last one is open.
   virtual std::vector<ScrubTarget> segments() const { return {}; }
   // The oldest of them. What has a lower number is not needed any more.

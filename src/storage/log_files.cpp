@@ -13,7 +13,20 @@ constexpr uint32_t kIdleSkipsMax = 255;
 constexpr uint32_t kRecycledMax = 8;  // segments; at default settings a snapshot frees four
 alignas(4096) constexpr uint8_t kZeros[256 << 10] = {};
 
-Status write_zeros(sys::File& file, uint64_t from, uint64_t to) {
+Status write_pieces(sys::File& file, bool is_direct, uint64_t offset,
+                    const std::vector<sys::File::Piece>& pieces) {
+  if (is_direct) {
+    RCS_ASSIGN(is_written, file.write_direct_at(offset, pieces));
+    if (is_written) return Status::ok();
+  }
+  return file.write_pieces_at(offset, pieces);
+}
+
+Status write_zeros(sys::File& file, bool is_direct, uint64_t from, uint64_t to) {
+  if (is_direct && from < to) {
+    RCS_ASSIGN(is_written, file.write_zeros_direct_at(from, to - from));
+    if (is_written) from = to;
+  }
   while (from < to) {
     const uint64_t size = std::min<uint64_t>(to - from, sizeof kZeros);
     RCS_TRY(file.write_at(from, kZeros, static_cast<size_t>(size)));
@@ -62,7 +75,7 @@ Status LogFiles::create_first(sys::FileSystem& fs, const std::string& path,
   const WriteEncoder encoder(buffer, seed, {0, 1, true, 0, 0, &start, {2 * kSectorBytes, 1}, {}},
                              WriteBatch());
   RCS_TRY(file->write_pieces_at(0, encoder.pieces()));
-  return write_zeros(*file, kSectorBytes, 2 * kSectorBytes);
+  return write_zeros(*file, false, kSectorBytes, 2 * kSectorBytes);
 }
 
 Status LogFiles::absorb(Status status) {
@@ -159,8 +172,11 @@ Status LogFiles::make_room_in_next(const WriteBatch& batch, uint64_t reserve) {
 
 // Writes zeros behind *prepared, at least to `up_to`, and makes them durable.
 Status LogFiles::prepare(sys::File& file, uint64_t* prepared, uint64_t up_to) {
-  const uint64_t step = std::min(*prepared + options_.bounds.prepare_bytes, options_.segment_bytes);
-  return extend(file, prepared, std::max(up_to, step));
+  // Only whole blocks go past the cache.
+  const uint64_t unit = std::min(sys::kBlockBytes, options_.bounds.prepare_bytes);
+  const uint64_t step = (*prepared + options_.bounds.prepare_bytes) / unit * unit;
+  const uint64_t wanted = std::min(std::max(align_up(up_to, unit), step), options_.segment_bytes);
+  return extend(file, prepared, std::max(up_to, wanted));
 }
 
 // As prepare(), or only what is needed now: a vote takes little, and a disk may have no more.
@@ -171,7 +187,7 @@ Status LogFiles::prepare_for_write(sys::File& file, uint64_t* prepared, uint64_t
 
 Status LogFiles::extend(sys::File& file, uint64_t* prepared, uint64_t up_to) {
   const uint64_t target = align_up(up_to, kSectorBytes);
-  RCS_TRY(write_zeros(file, *prepared, target));
+  RCS_TRY(write_zeros(file, options_.direct_io, *prepared, target));
   *prepared = target;
   count_bytes();
   return Status::ok();
@@ -228,7 +244,7 @@ Status LogFiles::commit(const WriteBatch& batch, bool begins_session, bool roll)
                                   hard_state_};
   const WriteEncoder encoder(buffer_, seed, place, batch);
   sys::File& file = roll ? *spares_.front().file : *active_;
-  Status status = file.write_pieces_at(place.offset, encoder.pieces());
+  Status status = write_pieces(file, options_.direct_io, place.offset, encoder.pieces());
   if (status.is_ok()) status = file.sync_data();
   if (RCS_MUTANT("PS-02") && !status.is_ok()) status = file.sync_data();
   // Even "no space": parts of the write may be there, so nothing may follow it.
@@ -245,19 +261,21 @@ Status LogFiles::commit(const WriteBatch& batch, bool begins_session, bool roll)
   told_segment_ = roll ? start.number : place.extent.last_segment;
   end_ = encoder.end();
   end_checksum_ = encoder.end_checksum();
-  account(batch);
+  account(batch, encoder.entries_at());
   return Status::ok();
 }
 
-void LogFiles::account(const WriteBatch& batch) {
+void LogFiles::account(const WriteBatch& batch, uint64_t entries_at) {
   if (batch.hard_state) hard_state_ = *batch.hard_state;
   if (batch.reset_log) {
     last_ = batch.reset_log->index;
     last_term_ = batch.reset_log->term;
+    places_.clear();
     for (SegmentInfo& s : segments_) s.live_last = Index(0);
   }
   if (batch.truncate_from && *batch.truncate_from <= last_) {
     last_ = batch.truncate_from->prev();
+    places_.forget_from(*batch.truncate_from);
     last_term_ = Term(0);  // unknown here; told to a new segment as such
     for (SegmentInfo& s : segments_) s.live_last = std::min(s.live_last, last_);
   }
@@ -265,6 +283,11 @@ void LogFiles::account(const WriteBatch& batch) {
     last_ = batch.append.back().index;
     last_term_ = batch.append.back().term;
     segments_.back().live_last = last_;
+  }
+  for (const raft::Entry& e : batch.append) {
+    const uint64_t end = entries_at + record_bytes(e.payload.size());
+    places_.add(e.index, {segments_.back().number, entries_at, end});
+    entries_at = end;
   }
 }
 
@@ -278,6 +301,7 @@ Status LogFiles::compact(Index up_to) {
     RCS_TRY(gone);
     std::erase(damaged_, oldest.number);
     segments_.erase(segments_.begin());
+    places_.forget_before(segments_.front().number);
     removed = true;
   }
   count_bytes();

@@ -1,6 +1,6 @@
 // log_files.hpp: the segmented log as the log lane writes it.
 //
-// One write() is one contiguous system call and one fdatasync, whatever is in it: hard
+// One write() is one contiguous range of bytes and one fdatasync, whatever is in it: hard
 // state, reset, truncation, entries (group commit). It lies within one segment, begins at
 // a sector of its own and goes only where zeros (or an older life of a recycled file) have
 // been made durable before: overwriting costs half of what growing does, and a full disk
@@ -53,6 +53,9 @@ class LogFiles {
               std::vector<std::string>* notes, raft::BootImage* image);
   const Status& shortened() const { return shortened_; }  // see DataDir::shortened
   Status write(const WriteBatch& batch);
+  EntriesRead read(Index from, Index to) const {
+    return places_.read(fs_, directory_, incarnation_, from, to);
+  }
   Status compact(Index up_to);
   bool prepare_ahead();
   std::vector<ScrubTarget> segments() const;
@@ -80,7 +83,7 @@ class LogFiles {
   // Begins the first spare, which has room, after a write that names it.
   Status begin_next(const WriteBatch& batch);
   Extent extent() const;
-  void account(const WriteBatch& batch);
+  void account(const WriteBatch& batch, uint64_t entries_at);
   // Makes room for the batch; *roll says whether it begins the next segment. NO_SPACE
   // leaves everything as it was.
   Status make_room(const WriteBatch& batch, bool* roll);
@@ -103,6 +106,7 @@ class LogFiles {
   const bool overwrites_in_place_;
 
   std::vector<SegmentInfo> segments_;  // file_bytes of the last one: its prepared length
+  EntryPlaces places_;
   std::unique_ptr<sys::File> active_;
   std::deque<Spare> spares_;
   uint32_t filled_ = 0;  // segments since some were retired: as many will be needed until the next

@@ -77,6 +77,7 @@ Status LogFiles::reread_segments() {
 
 Status LogFiles::adopt(LogState& state, std::vector<std::string>* notes) {
   segments_ = std::move(state.segments);
+  places_ = std::move(state.places);
   end_ = state.end;
   end_checksum_ = state.end_checksum;
   session_ = state.session;

@@ -60,6 +60,7 @@ Status LogReplay::begin_segment(const SegmentScan& scan) {
     for (const SegmentInfo& left : state_.segments) state_.obsolete.push_back(left.number);
     state_.segments.clear();
     state_.entries.clear();
+    state_.places.clear();
     state_.base = scan.start.last;
     state_.base_term = scan.start.last_term;
     state_.hard_state = scan.start.hard_state;
@@ -110,12 +111,15 @@ Status LogReplay::apply_entry(const SegmentScan& scan, const ScannedRecord& reco
   entry.type = static_cast<raft::EntryType>(h.detail);
   entry.payload = Bytes::copy(record.payload.data(), record.payload.size());
   state_.entries.push_back(std::move(entry));
+  state_.places.add(Index(h.a),
+                    {scan.number, record.offset, record.offset + record_bytes(h.length)});
   state_.segments.back().live_last = Index(h.a);
   return Status::ok();
 }
 
 void LogReplay::truncate(Index from) {
   if (from > state_.last()) return;
+  state_.places.forget_from(from);
   if (from > state_.base) {
     state_.entries.resize(static_cast<size_t>(from - state_.base.next()));
   } else {
@@ -129,6 +133,7 @@ void LogReplay::truncate(Index from) {
 
 void LogReplay::reset(Index index, Term term) {
   state_.entries.clear();
+  state_.places.clear();
   state_.base = index;
   state_.base_term = term;
   state_.commit = index;

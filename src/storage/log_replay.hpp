@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/entry_places.hpp"
 #include "storage/segment_scan.hpp"
 
 namespace raftcs::storage {
@@ -44,6 +45,7 @@ struct LogState {
   Index base;      // the index before the first entry
   Term base_term;  // 0: unknown
   std::vector<raft::Entry> entries;
+  EntryPlaces places;  // of these, and perhaps of earlier ones
   uint64_t end = 0;  // of the last begun segment
   uint32_t end_checksum = 0;
   uint32_t session = 0;

@@ -53,6 +53,7 @@ WriteEncoder::WriteEncoder(std::vector<uint8_t>& buffer, const RecordSeed& seed,
     add(RecordKind::reset, 0, batch.reset_log->index.value, batch.reset_log->term.value,
         static_cast<uint64_t>(batch.reset_log->time.ns), {});
   if (batch.truncate_from) add(RecordKind::truncate, 0, batch.truncate_from->value, 0, 0, {});
+  entries_at_ = end_;
   for (const raft::Entry& e : batch.append)
     add(RecordKind::entry, static_cast<uint8_t>(e.type), e.index.value, e.term.value,
         static_cast<uint64_t>(e.time.ns), e.payload);

@@ -33,6 +33,7 @@ class WriteEncoder {
                const WriteBatch& batch);
 
   const std::vector<sys::File::Piece>& pieces() const { return pieces_; }
+  uint64_t entries_at() const { return entries_at_; }  // their records follow each other
   uint64_t end() const { return end_; }  // without padding
   uint32_t end_checksum() const { return checksum_; }
 
@@ -48,6 +49,7 @@ class WriteEncoder {
   const uint64_t start_;
   const uint32_t session_;
   std::vector<sys::File::Piece> pieces_;
+  uint64_t entries_at_ = 0;
   uint64_t end_;
   uint32_t checksum_ = 0;
 };

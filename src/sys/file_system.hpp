@@ -18,6 +18,8 @@
 
 namespace raftcs::sys {
 
+constexpr uint64_t kBlockBytes = 4096;  // what disks take without reading first
+
 class File {
  public:
   virtual ~File() = default;  // closes; a close error after a successful sync is of no interest
@@ -32,6 +34,14 @@ class File {
     size_t size;
   };
   virtual Status write_pieces_at(uint64_t offset, const std::vector<Piece>& pieces) = 0;
+  // Past the kernel's cache, for a file that is written from its front to its end and seldom read.
+  // The rest of the last block becomes zeros. False: it cannot be, write it as usual.
+  virtual Result<bool> write_direct_at(uint64_t /*offset*/, const std::vector<Piece>&) {
+    return false;
+  }
+  virtual Result<bool> write_zeros_direct_at(uint64_t /*offset*/, uint64_t /*size*/) {
+    return false;
+  }
   virtual Status sync_data() = 0;  // fdatasync: contents and size are durable on return
   // Advice to send what was written there to the disk now, so that a later sync has little to do.
   // It does not wait, and makes nothing durable. The sync tells of errors.

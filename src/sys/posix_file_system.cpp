@@ -27,6 +27,7 @@
 #include <utility>
 
 #include "sys/descriptors.hpp"
+#include "sys/direct_writer.hpp"
 #include "sys/file_system.hpp"
 
 namespace raftcs::sys {
@@ -58,9 +59,10 @@ Status failed_read(int error, const std::string& path) {
 
 class PosixFile final : public File {
  public:
-  PosixFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
+  PosixFile(int fd, std::string path) : fd_(fd), path_(std::move(path)), direct_(fd) {}
 
   Result<size_t> read_at(uint64_t offset, void* out, size_t size) override {
+    direct_.pause();
     auto* at = static_cast<uint8_t*>(out);
     size_t done = 0;
     while (done < size) {
@@ -75,6 +77,7 @@ class PosixFile final : public File {
   }
 
   Status write_at(uint64_t offset, const void* data, size_t size) override {
+    direct_.pause();
     const auto* at = static_cast<const uint8_t*>(data);
     size_t done = 0;
     while (done < size) {
@@ -89,6 +92,7 @@ class PosixFile final : public File {
   }
 
   Status write_pieces_at(uint64_t offset, const std::vector<Piece>& pieces) override {
+    direct_.pause();
     iovec io[kPiecesMax];
     size_t piece = 0, within = 0;  // the first byte not yet written
     while (piece < pieces.size()) {
@@ -118,6 +122,13 @@ class PosixFile final : public File {
     return Status::ok();
   }
 
+  Result<bool> write_direct_at(uint64_t offset, const std::vector<Piece>& pieces) override {
+    return was_written(direct_.write(offset, pieces));
+  }
+  Result<bool> write_zeros_direct_at(uint64_t offset, uint64_t size) override {
+    return was_written(direct_.write_zeros(offset, size));
+  }
+
   Status sync_data() override {
     for (;;) {
       if (::fdatasync(fd_.get()) == 0) return Status::ok();
@@ -137,6 +148,7 @@ class PosixFile final : public File {
   bool lock_alone() override { return ::flock(fd_.get(), LOCK_EX | LOCK_NB) == 0; }
 
   Status truncate(uint64_t size) override {
+    direct_.pause();
     for (;;) {
       if (::ftruncate(fd_.get(), static_cast<off_t>(size)) == 0) return Status::ok();
       if (errno != EINTR) return failure(errno, "resizing", path_);
@@ -157,8 +169,14 @@ class PosixFile final : public File {
   }
 
  private:
+  Result<bool> was_written(int error) const {
+    if (error == 0 || error == EINVAL) return error == 0;
+    return failure(error, "writing", path_);
+  }
+
   Descriptor fd_;
   std::string path_;
+  DirectWriter direct_;
 };
 
 class DirectoryLock final : public FileSystem::Lock {

@@ -4,7 +4,8 @@
 The log's space is prepared, so a full disk alone never fails its sync. Here the pages under the
 prepared space are taken away (they are zeros, so nothing changes) and the tmpfs is filled: then the
 next write finds no page, and fdatasync fails. The kernel marks what did not arrive as clean: it can
-be read until the file system is mounted again, and a second fdatasync succeeds (PS-02).
+be read until the file system is mounted again, and a second fdatasync succeeds (PS-02). A write
+past the kernel's cache fails by itself, before the sync.
 
 Commands here are small on purpose, less than a sector: the loop driver takes a write of several
 pages for done when only the first of them found room, and then no program could know better.
@@ -106,6 +107,8 @@ def fails_as_it_should(disk):
 
 
 class FsyncFailure(unittest.TestCase):
+    DIRECT_IO, FAILS_IN = 'false', 'storage has stopped|syncing .*log-'
+
     def setUp(self):
         self.disk = Disk()
         self.disk.__enter__()
@@ -115,6 +118,7 @@ class FsyncFailure(unittest.TestCase):
         plugins = support.plugins_only(os.path.join(self.disk.base, 'plugins'))
         self.data = os.path.join(self.disk.path, 'node')
         self.server = support.Server(os.path.join(self.disk.base, 'log'), [
+            '--set', f'log.direct_io={self.DIRECT_IO}',
             '--id', 1, '--data', self.data, '--client-listen', f'tcp://127.0.0.1:{client}',
             '--peer-listen', f'tcp://127.0.0.1:{peer}', '--plugins', plugins,
             '--set', f'log.segment_bytes={SEGMENT_BYTES}', '--set', 'log.disk_reserve_bytes=0'])
@@ -145,7 +149,7 @@ class FsyncFailure(unittest.TestCase):
         self.assertTrue(failed, 'the fault was not there: INVALID\n' + self.server.text())
         self.assertEqual(claimed_after, [], 'success after a failed sync')
         self.server.says('this node takes no part')
-        self.assertRegex(self.server.text(), 'storage has stopped|syncing .*log-')
+        self.assertRegex(self.server.text(), self.FAILS_IN)
         # The space is there again, and a retried sync would lie: the node must not be tempted.
         self.disk.give_back()
         for i in range(3):
@@ -160,6 +164,10 @@ class FsyncFailure(unittest.TestCase):
             self.assertEqual(got.stdout, f'v-{key}\n', f'{key} was acknowledged and is gone')
         self.assertEqual(self.put('again', 30000), 0)
         print(f'{len(acknowledged)} acknowledged commands, all there', file=sys.stderr)
+
+
+class DirectWriteFailure(FsyncFailure):
+    DIRECT_IO, FAILS_IN = 'true', 'writing .*log-'
 
 
 def skip(why):

@@ -38,6 +38,27 @@ class Restart(unittest.TestCase):
             self.assertEqual(json.loads(verify.stdout)['checked'], 2000)
             cluster.converged()
 
+    def test_a_member_that_was_away_gets_the_log_from_the_leaders_disk(self):
+        with support.Cluster(3, ('snapshot.work_ms=86400000',)) as cluster:
+            away = cluster.servers[cluster.leader() % 3 + 1]
+            away.kill()
+            lines = ''.join(f'key-{i}\t{"x" * 20000}\n' for i in range(400))
+
+            def statuses():
+                asked = cluster.cli('-o', 'json', 'status', timeout_ms=2000)
+                nodes = json.loads(asked.stdout or '{}').get('nodes', [])
+                return [each for each in nodes if 'log_bytes' in each]
+
+            cluster.must('kv', 'load', '--verify-none', stdin=lines, timeout_ms=60000)
+            support.wait_until(
+                lambda: [s['log_memory_bytes'] <= 1 << 20 < 8e6 < s['log_bytes']
+                         for s in statuses()] == [True, True], 'the log has left memory')
+            away.start()
+            cluster.converged()
+            after = statuses()
+            self.assertGreater(sum(s['counters']['entries_read'] for s in after), 0)
+            self.assertEqual([s['snapshot_index'] for s in after], [0, 0, 0])
+
     def test_snapshots_are_taken_and_survive(self):
         settings = ('snapshot.entries=50', 'snapshot.trailing_entries=10')
         with support.Cluster(1, settings) as cluster:

@@ -147,6 +147,8 @@ void Cluster::check_log(SimNode& n, const raft::NodeStatus& s) {
     seen = e->term;
     n.configs.erase(i);
     if (e->type == raft::EntryType::config) n.configs.insert(i), n.seen_config = Index();
+    // Of a node that was not looked at while it healed. What it has applied is compared anyway.
+    if (e->type == raft::EntryType::ops && n.node->raft().last_released(i, 0)) continue;
     uint64_t hash = crc32c(static_cast<uint32_t>(e->time.ns), e->payload.data(), e->payload.size());
     auto [it, fresh] =
         entries_.emplace(std::pair(i.value, e->term.value), Seen{hash, e->time, now_});

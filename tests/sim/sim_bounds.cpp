@@ -68,6 +68,7 @@ const std::vector<BoundField>& bound_fields() {
       node<&Bounds::replied_wait_ns>("replied_wait_ns", 0, 400 * kNsPerMs),
       node<&Bounds::held_bytes>("held_bytes", 1, 2'000),
       node<&Bounds::waiting_work_bytes>("waiting_work", 1, 2'000),
+      node<&Bounds::log_memory_bytes>("log_memory_bytes", 0, 2'000),
   };
   return fields;
 }

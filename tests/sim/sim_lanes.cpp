@@ -105,6 +105,7 @@ void Cluster::quiet_moment(SimNode& n, uint64_t life) {
 void Cluster::log_lane_done(SimNode& n, const std::vector<server::LogDone>& done) {
   for (const server::LogDone& d : done) {
     n.node->log_done(d, n.clock.local(now_));
+    if (d.read && d.read->read.status.is_ok()) hit("entries were read from the disk");
     if (d.status.is_ok()) continue;
     if (d.status.code() == RAFTCS_ERR_NO_SPACE) {
       hit("no space for a write");
@@ -171,6 +172,7 @@ void Cluster::run_apart(SimNode& n, ServiceNum service) {
   if (faulty_ && faults_.chance(0.01)) {
     time += static_cast<DurationNs>(faults_.between(100, service ? 15'000 : 5'000)) * kNsPerMs;
     hit("a service apart was slow");
+    n.aparts[service].slow_until = now_ + time;
     refuse_later(service, time);
   }
   after(time, [this, &n, life, service] {

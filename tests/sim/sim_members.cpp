@@ -138,6 +138,19 @@ void Cluster::operation_ended(uint64_t token, const server::AdminResult& result)
   asked_.erase(it);
 }
 
+// Then a member cannot take the leader's snapshot yet, and a majority may need it.
+bool Cluster::files_wait_for_a_slow_call() const {
+  for (const auto& n : nodes_) {
+    for (const auto& [service, apart] : n->aparts) {
+      const bool has_files = std::ranges::any_of(apart.jobs, [](const server::ApplyJob& job) {
+        return std::holds_alternative<server::ApplyFiles>(job);
+      });
+      if (n->up && has_files && now_ < apart.slow_until) return true;
+    }
+  }
+  return false;
+}
+
 // L4, L6: what was asked for ends, done or not, where it was asked; and a joint configuration does
 // not outlast a healthy leader. (Operations end at most 10 s of the node's clock after they were
 // asked; nobody is asked while it pauses, but it may pause then.)
@@ -147,7 +160,10 @@ void Cluster::check_operations() {
     if (n.frozen != Frozen::no) continue;
     // A majority has to be awake, too.
     const Mono since = std::max({asked.at, heal_at_, awake_at_, n.paused_until, n.stalled_until});
-    if (n.up && n.life == asked.life && now_ > since + kOperationBoundNs)
+    if (!n.up || n.life != asked.life || now_ <= since + kOperationBoundNs) continue;
+    if (files_wait_for_a_slow_call())
+      awake_at_ = now_;
+    else
       fail("a " + asked.verb + " at node " + to_string(n.id) + " does not end");
   }
   if (!p_.churn || now_ <= awake_at_ + leader_bound()) return;

@@ -360,6 +360,7 @@ class Cluster {
   void ask(SimNode& n, const char* verb, const std::string& args);
   void operation_ended(uint64_t token, const server::AdminResult& result);
   void check_operations();
+  bool files_wait_for_a_slow_call() const;
   bool operations_done();
   void note_membership(SimNode& n);
   bool counts(SimNode& n);

@@ -51,7 +51,7 @@ struct NodeProcess {
     std::vector<server::ApplyJob> jobs;
     // For who lets it run.
     bool busy = false;
-    Mono told, retry_at, fails_until;
+    Mono told, retry_at, fails_until, slow_until;
   };
   std::map<ServiceNum, Apart> aparts;
   std::unique_ptr<server::Node> node;

@@ -18,6 +18,7 @@ struct Bounds {
   uint32_t append_entries_max = 16'384;    // in one append
   uint64_t trailing_bytes = 16 << 20;      // kept behind a snapshot
   uint64_t held_bytes = 512 << 20;         // of log, for a member that gets a snapshot
+  uint64_t log_memory_bytes = 1 << 20;     // of applied entries; older ones are on the disk only
   uint64_t snapshot_chunk_bytes = 256 << 10;
   // While so many of our entries are not committed, further commands gather in the batch (unless it
   // is full): under load entries grow instead of multiplying.

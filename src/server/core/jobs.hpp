@@ -29,7 +29,16 @@
 namespace raftcs::server {
 
 // --- log lane -------------------------------------------------------------------------
+struct ReadLog {
+  raft::Effects::ReadEntries entries;
+  uint64_t token = 0;  // not 0: for a backup, and for no peer
+};
+struct LogWasRead {
+  ReadLog asked;
+  storage::EntriesRead read;
+};
 struct LogJob {
+  std::optional<ReadLog> read;  // then it has nothing else, and waits for no other job
   uint64_t write_seq = 0;  // 0: nothing to write
   storage::WriteBatch batch;
   std::optional<Index> compact_to;
@@ -38,6 +47,7 @@ struct LogJob {
   bool leave = false;                 // ... then nothing more is written to it
 };
 struct LogDone {
+  std::optional<LogWasRead> read;  // then it has nothing else
   uint64_t write_seq = 0;  // this and all before are durable
   Status status;           // NO_SPACE: nothing was written, the job is tried again; else: final
   uint64_t hard_seq = 0;   // with NO_SPACE: yet the hard state of the writes up to here is durable

@@ -29,6 +29,7 @@ raft::Options raft_options(const Options& o, const storage::Identity& identity,
   r.trailing_entries = o.trailing_entries;
   r.trailing_bytes = o.bounds.trailing_bytes;
   r.held_bytes = o.bounds.held_bytes;
+  r.memory_bytes = o.bounds.log_memory_bytes;
   r.inflight_appends_max = o.bounds.inflight_appends_max;
   r.inflight_bytes_max = o.bounds.inflight_bytes_max;
   r.snapshot_chunk_bytes = o.bounds.snapshot_chunk_bytes;

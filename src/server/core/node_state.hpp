@@ -58,7 +58,7 @@ struct Counters {
   uint64_t malformed_client = 0, malformed_peer = 0, foreign_peer = 0;
   uint64_t too_large = 0, no_space = 0, sessions_limit = 0, admin_busy = 0, connections_refused = 0;
   uint64_t keys_refused = 0;  // at the door; what a key may not do is counted by Access
-  uint64_t sessions_expired = 0, entries_applied = 0, dropped_frames = 0;
+  uint64_t sessions_expired = 0, entries_applied = 0, entries_read = 0, dropped_frames = 0;
   uint64_t pushes_dropped = 0, push_resets = 0, ticks = 0;
   uint64_t relayed_bytes = 0;   // between clients here and the leader
   uint64_t leader_changes = 0;  // another one than before, also when there was none between

@@ -70,6 +70,7 @@ struct Options {
   uint32_t batch_commands_max = 4096;
   uint64_t uncommitted_bytes_max = 64 << 20;
   uint64_t segment_bytes = 64 << 20;
+  bool direct_io = true;
   uint64_t disk_reserve_bytes = 32 << 20;  // below this much free space commands are refused
   bool heal_damage = true;  // damaged data: begin anew, from the others; false: refuse to start
   uint64_t scrub_bytes_per_second = 1 << 20;         // files are read again so fast; 0: never

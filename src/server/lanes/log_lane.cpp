@@ -32,8 +32,18 @@ void join(storage::WriteBatch* into, storage::WriteBatch&& next) {
 
 }  // namespace
 
-std::vector<LogDone> LogLane::run(std::vector<LogJob>* jobs) {
+std::vector<LogDone> LogLane::run_reads(std::vector<LogJob>* jobs) {
   std::vector<LogDone> done;
+  for (const LogJob& job : *jobs) {
+    if (!job.read) continue;
+    done.emplace_back().read = {*job.read, dir_.read(job.read->entries.from, job.read->entries.to)};
+  }
+  std::erase_if(*jobs, [](const LogJob& job) { return job.read.has_value(); });
+  return done;
+}
+
+std::vector<LogDone> LogLane::run(std::vector<LogJob>* jobs) {
+  std::vector<LogDone> done = run_reads(jobs);
   size_t at = 0;
   while (at < jobs->size()) {
     LogJob job = (*jobs)[at];  // entries share their payloads: a retry needs the originals

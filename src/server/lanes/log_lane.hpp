@@ -22,6 +22,8 @@ class LogLane {
   // Runs the jobs in order. On an error the rest is not run: with NO_SPACE the jobs that did
   // not run stay in *jobs for another try; any other error is final for the node (D7).
   std::vector<LogDone> run(std::vector<LogJob>* jobs);
+  // Only those that read, which run() does first.
+  std::vector<LogDone> run_reads(std::vector<LogJob>* jobs);
 
  private:
   static void drop_replaced(std::vector<LogJob>* jobs);

@@ -36,16 +36,19 @@ class Worker {
   // Work for quiet moments, in small steps; true while there is more of it.
   using Idle = std::function<bool()>;
 
-  Worker(const char* name, int retry_ms, bool retry_early, Run run, Idle idle = nullptr)
+  // A quiet moment is one without a job for `quiet_ms`.
+  Worker(const char* name, int retry_ms, bool retry_early, Run run, Idle idle = nullptr,
+         int quiet_ms = kQuietMs)
       : name_(name),
         retry_ms_(retry_ms),
         retry_early_(retry_early),
+        quiet_ms_(quiet_ms),
         run_(std::move(run)),
         idle_(std::move(idle)),
         thread_([this] { loop(); }) {}
   ~Worker() { stop(); }
 
-  // `may_wait`: a thread that was busy a moment ago finds them by itself, within kQuietMs.
+  // `may_wait`: a thread that was busy a moment ago finds them by itself, within `quiet_ms`.
   void post(std::vector<Job>&& jobs, bool may_wait = false) {
     if (jobs.empty()) return;
     std::unique_lock lock(mutex_);
@@ -100,7 +103,7 @@ class Worker {
         auto wanted = [&] { return stopping_ || !queue_.empty(); };
         if (jobs.empty() && idle_work) {
           naps_ = true;
-          const bool is_wanted = wait(lock, sys::mono_in_ms(kQuietMs), wanted);
+          const bool is_wanted = wait(lock, sys::mono_in_ms(quiet_ms_), wanted);
           naps_ = false;
           if (!is_wanted) {
             lock.unlock();
@@ -130,6 +133,7 @@ class Worker {
   const char* name_;
   const int retry_ms_;
   const bool retry_early_;
+  const int quiet_ms_;
   Run run_;
   Idle idle_;
   std::mutex mutex_;
@@ -137,7 +141,7 @@ class Worker {
   std::vector<Job> queue_;
   bool stopping_ = false;
   bool sleeps_ = false;  // and nobody has woken it yet
-  bool naps_ = false;    // it waits for kQuietMs at most
+  bool naps_ = false;    // it waits for quiet_ms_ at most
   std::thread thread_;  // last: starts when everything is there
 };
 

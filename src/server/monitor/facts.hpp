@@ -50,7 +50,7 @@ struct Facts : MembersFacts, SessionFacts {
   std::vector<std::pair<std::string, std::string>> services;  // name and type
   std::map<std::string, DurationNs> service_times;            // in calls, since the start
   std::map<std::string, FilesFacts> service_files;            // of those that have any
-  uint64_t log_bytes = 0, log_file_bytes = 0, snapshot_bytes = 0;
+  uint64_t log_memory_bytes = 0, log_file_bytes = 0, snapshot_bytes = 0;
 
   Counters counters;
   uint64_t permission_refused = 0;  // to keys without the right

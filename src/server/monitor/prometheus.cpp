@@ -122,13 +122,15 @@ void write_log(Writer& w, const Facts& f, const Surroundings& around) {
   w.gauge("raftcs_log_last_index", "The last entry in the log.", f.last.value);
   w.gauge("raftcs_log_durable_index", "The last entry that is safe on the disk.", f.durable.value);
   w.gauge("raftcs_snapshot_index", "The last entry in the newest snapshot.", f.snapshot.value);
-  w.gauge("raftcs_log_memory_bytes", "Size of the log in memory.", f.log_bytes);
+  w.gauge("raftcs_log_memory_bytes", "Size of the log in memory.", f.log_memory_bytes);
   w.gauge("raftcs_log_disk_bytes", "Size of the log's files.", f.log_file_bytes);
   w.gauge("raftcs_snapshot_disk_bytes", "Size of the newest snapshot.", f.snapshot_bytes);
   w.gauge("raftcs_disk_free_bytes", "Free space where the data directory is.",
           around.disk_free_bytes);
   w.counter("raftcs_entries_applied_total", "Log entries run by the state machines.",
             f.counters.entries_applied);
+  w.counter("raftcs_entries_read_total", "Log entries read from the disk for members and backups.",
+            f.counters.entries_read);
   w.counter("raftcs_timer_entries_total", "Log entries made because of timers.", f.counters.ticks);
   w.histogram("raftcs_log_write_duration_seconds",
               "To write and sync all that waited for the log at once.", f.timings.log_writes);

@@ -44,7 +44,7 @@ void Proposals::count() {
     seal();
 }
 
-// The log keeps it until a snapshot: most of what a node takes is this.
+// A copy of its own size: the log may have to keep many of them.
 void Proposals::seal() {
   const bool is_large = batch_.size() > 2 * node_.options.batch_bytes_max;
   sealed_.push_back(

@@ -159,6 +159,7 @@ Result<std::unique_ptr<storage::DataDir>> make_and_open(sys::FileSystem& fs, con
   if (!made) RCS_TRY(make(fs, options, random).with_context("making the data directory"));
   storage::Options storage_options;
   storage_options.segment_bytes = options.segment_bytes;
+  storage_options.direct_io = options.direct_io;
   storage_options.reserve_bytes = options.disk_reserve_bytes;
   storage_options.accept_shortened = accept_shortened;
   storage_options.bounds = options.storage_bounds;

@@ -7,7 +7,6 @@
 #include "base/base64.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/services/services.hpp"
-#include "storage/archive_format.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -28,7 +27,8 @@ int64_t wall_ms_arg(const json& args) {
 Backups::Backups(NodeState& node, Clients& clients)
     : node_(node),
       clients_(clients),
-      reads_(clients, AnsweredBy::node, kPartsWaitingMax, "too many backups are read at once") {}
+      reads_(clients, AnsweredBy::node, kPartsWaitingMax, "too many backups are read at once"),
+      log_reads_(clients, AnsweredBy::node, kPartsWaitingMax, "too many read the log at once") {}
 
 void Backups::begin(const AdminOrigin& origin, const json& args) {
   BackupRead job;
@@ -56,15 +56,44 @@ void Backups::read_log(const AdminOrigin& origin, const json& args, Mono now) {
   if (after < commit && node_.raft.entry(after.next()) == nullptr)
     return clients_.answer(origin, {RAFTCS_ERR_COMPACTED, "entry " + to_string(after.next()) +
                                                               " is in a snapshot by now"});
+  const uint64_t bytes_max = node_.options.bounds.snapshot_chunk_bytes;
+  if (const Index to = node_.raft.last_released(after.next(), bytes_max)) {
+    if (const uint64_t token = log_reads_.add(origin, wall_ms_arg(args)))
+      node_.out.log.emplace_back().read = ReadLog{{NodeId(), after.next(), to}, token};
+    return;
+  }
   storage::ArchivePart part;
   part.wall_ms = wall_ms_arg(args);
   uint64_t bytes = 0;
   Index last = after;
-  while (last < commit && bytes < node_.options.bounds.snapshot_chunk_bytes) {
+  while (last < commit && bytes < bytes_max) {
     last = last.next();
     part.entries.push_back(*node_.raft.entry(last));
     bytes += part.entries.back().payload.size();
   }
+  give_log(origin, after, part, now);
+}
+
+// What the disk has lost is in the snapshot that mends it.
+void Backups::log_was_read(const LogWasRead& done, Mono now) {
+  const auto asked = log_reads_.take(done.asked.token);
+  if (!asked) return;
+  const Status& status = done.read.status;
+  if (!status.is_ok()) {
+    const bool may_succeed = status.code() == RAFTCS_ERR_NO_SPACE;
+    return clients_.answer(asked->origin,
+                           {may_succeed ? RAFTCS_ERR_BUSY : RAFTCS_ERR_COMPACTED, status.text()});
+  }
+  storage::ArchivePart part;
+  part.wall_ms = asked->about;
+  part.entries = done.read.entries;
+  give_log(asked->origin, done.asked.entries.from.prev(), part, now);
+}
+
+void Backups::give_log(const AdminOrigin& origin, Index after, const storage::ArchivePart& part,
+                       Mono now) {
+  const Index last = after + part.entries.size();
+  const Index commit = node_.raft.commit_index();
   node_.raft.keep_behind(last);
   log_read_at_ = now;
   const std::string data =

@@ -20,6 +20,7 @@
 
 #include "server/core/waiting_calls.hpp"
 #include "server/services/aparts.hpp"
+#include "storage/archive_format.hpp"
 
 namespace raftcs::server {
 
@@ -34,13 +35,16 @@ class Backups {
   void read_files(const AdminOrigin& origin, const nlohmann::json& args);
   void forget_silent_reader(Mono now);  // before the log is cut
   void was_read(BackupPart&& part);
+  void log_was_read(const LogWasRead& done, Mono now);
 
  private:
   void ask(const AdminOrigin& origin, BackupRead job);
+  void give_log(const AdminOrigin& origin, Index after, const storage::ArchivePart& part, Mono now);
 
   NodeState& node_;
   Clients& clients_;
   WaitingCalls<> reads_;
+  WaitingCalls<int64_t> log_reads_;  // each with its time of day
   Mono log_read_at_ = Mono::never();
 };
 

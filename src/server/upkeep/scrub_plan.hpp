@@ -3,8 +3,8 @@
 // ScrubPlan paces: a pass over all files begins once in a period; within it slices of bounded size
 // follow one another no faster than the rate.
 //
-// MendPlan is about the findings. All that is on the disk of a running node is in its memory too:
-// the state, and the log since the last compaction. So damage is made good by writing it again
+// MendPlan is about the findings. All that a running node needs of its disk is in its memory too:
+// the state, and the entries that are not applied. So damage is made good by writing it again
 // somewhere else, whoever else there is:
 //
 //   snapshot: another one is made                      of the same index, if nothing came since

@@ -38,13 +38,17 @@ Mono Scrubbing::next() const {
 
 bool Scrubbing::scrubbed(const Scrubbed& done, Mono now) {
   scrub_.slice_read(done.slice, now);
-  if (!done.slice.found || !mend_.found(*done.slice.found)) return false;
-  if (done.slice.found->segment == 0) {
-    if (done.slice.found->snapshot < node_.snapshot_index) {
+  return done.slice.found && found(*done.slice.found, now);
+}
+
+bool Scrubbing::found(const storage::ScrubFinding& finding, Mono now) {
+  if (!mend_.found(finding)) return false;
+  if (finding.segment == 0) {
+    if (finding.snapshot < node_.snapshot_index) {
       mend_.snapshot_published(node_.snapshot_index, false);  // another one has come meanwhile
       return false;
     }
-    damage_is_known(*done.slice.found);
+    damage_is_known(finding);
   }
   return mend(now);
 }

@@ -19,6 +19,7 @@ class Scrubbing {
   bool wants_snapshot() const;
   bool tick(Mono now);
   bool scrubbed(const Scrubbed& done, Mono now);
+  bool found(const storage::ScrubFinding& finding, Mono now);  // by whoever read the file
   bool log_done(const LogDone& done, Mono now);
   bool snapshot_published(Index index, bool written, Mono now);
 

@@ -71,6 +71,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unsafe"
 )
@@ -111,6 +112,8 @@ type Client struct {
 	room    chan struct{} // one for each operation that is under way
 	closed  chan struct{}
 	inbox   inbox
+
+	closedFirst atomic.Bool // of a companion: its context has ended because a client was closed
 
 	mu     sync.RWMutex // held to write by who destroys the handle
 	handle *C.raftcs_client_t
@@ -193,7 +196,7 @@ func Open(options Options) (*Client, error) {
 
 // Companion opens a client with the same settings and a session of its own, for what is not to share
 // this one's. It is no worker. It ends with ctx and with this client at the latest; the context that
-// comes with it ends with any of the three.
+// comes with it ends with any of the three, and a call with that context says which it was.
 func (c *Client) Companion(ctx context.Context) (*Client, context.Context, error) {
 	select {
 	case <-c.closed:
@@ -212,7 +215,9 @@ func (c *Client) Companion(ctx context.Context) (*Client, context.Context, error
 		case <-c.closed:
 		case <-made.closed:
 		case <-ctx.Done():
+			return
 		}
+		made.closedFirst.Store(true)
 	}()
 	return made, ctx, nil
 }
@@ -351,13 +356,14 @@ func WithBounds(ctx context.Context, bounds Bounds) context.Context {
 }
 
 func (c *Client) call(ctx context.Context, service string, payload []byte, known identity,
-	isQuery, consistency C.int) (Reply, error) {
+	isQuery, consistency C.int) (reply Reply, err error) {
+	defer func() { c.nameCause(ctx, err) }()
 	select {
 	case c.room <- struct{}{}:
 	case <-c.closed:
 		return Reply{}, refusal(C.RAFTCS_ERR_CLOSED, "")
 	case <-ctx.Done():
-		return Reply{}, refusal(statusOf(ctx), "")
+		return Reply{}, refusal(C.RAFTCS_ERR_CANCELLED, "")
 	}
 	defer func() { <-c.room }()
 	ended := make(chan result, 1)
@@ -378,11 +384,23 @@ func (c *Client) call(ctx context.Context, service string, payload []byte, known
 		C.raftcs_client_cancel(c.handle, opID)
 	}
 	c.mu.RUnlock()
-	found := <-ended
-	if err, ok := found.err.(*Error); ok && err.Status == Cancelled {
-		err.Status = Status(statusOf(ctx))
+	return (<-ended).given()
+}
+
+// nameCause corrects the error of a call whose context has ended. A companion and its context end
+// each other, and the call may notice the consequence before the cause.
+func (c *Client) nameCause(ctx context.Context, err error) {
+	failure, ok := err.(*Error)
+	if !ok || ctx.Err() == nil || failure.Status != Cancelled && failure.Status != Closed {
+		return
 	}
-	return found.given()
+	cause := statusOf(ctx)
+	if c.closedFirst.Load() {
+		cause = C.RAFTCS_ERR_CLOSED
+	}
+	if failure.Status != Status(cause) {
+		failure.Status, failure.Text = Status(cause), C.GoString(C.raftcs_status_text(cause))
+	}
 }
 
 func statusOf(ctx context.Context) C.raftcs_status_t {

@@ -99,6 +99,40 @@ func TestCloseEndsWhatIsUnderWay(t *testing.T) {
 	}
 }
 
+// The end of the context also closes the companion, and the end of the client also ends the context.
+// Which of the two a call notices first is a race, so each is tried many times.
+func TestACallOfACompanionSaysWhatEndedIt(t *testing.T) {
+	for _, cause := range []Status{TimedOut, Cancelled, Closed} {
+		client := open(t, nil)
+		life := time.Hour
+		if cause == TimedOut {
+			life = 10 * time.Millisecond
+		}
+		outer, cancel := context.WithTimeout(context.Background(), life)
+		defer cancel()
+		companion, ctx, err := client.Companion(outer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		switch cause {
+		case Cancelled:
+			time.AfterFunc(10*time.Millisecond, cancel)
+		case Closed:
+			time.AfterFunc(10*time.Millisecond, client.Close)
+		}
+		for i := 0; i < 100; i++ {
+			if _, err := companion.Submit(ctx, "any", []byte("never")); !errors.Is(err, cause) {
+				t.Error("call ", i, " says ", err, " instead of ", cause)
+				break
+			}
+			<-companion.closed
+		}
+		if _, err := companion.Query(context.Background(), "any", nil); !errors.Is(err, Closed) {
+			t.Error("with a context that goes on: ", err)
+		}
+	}
+}
+
 func TestRequestsComeInOrderThroughSeveralChannels(t *testing.T) {
 	client := open(t, nil)
 	submit(t, client, "push 200")

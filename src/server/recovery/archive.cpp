@@ -158,16 +158,16 @@ Result<std::string> Archive::verify() const {
   }
   Index last = backups_.back().index;
   int64_t wall_ms = backups.back()["wall_time_ms"];
-  Index before;  // of the log
+  Index before = backups_.front().index;  // up to here each moment is there, or in a gap
   for (const File& each : logs_) {
     RCS_ASSIGN(file, storage::ArchiveFile::open(fs_, each.path));
     for (;;) {
       RCS_ASSIGN(part, file.next());
       if (!part) break;
-      if (before && part->entries.front().index > before.next())
+      if (part->entries.front().index > before.next())
         gaps.push_back({{"first_index", before.next().value},
                         {"last_index", part->entries.front().index.prev().value}});
-      before = part->entries.back().index;
+      before = std::max(before, part->entries.back().index);
       if (before > last) last = before, wall_ms = part->wall_ms;
     }
   }

@@ -201,6 +201,18 @@ TEST_F(ArchiveTest, MissingEntriesAreTold) {
   EXPECT_TRUE(restore(disk, {}).is_ok());
 }
 
+TEST_F(ArchiveTest, EntriesThatAreMissingBehindTheFirstBackupAreTold) {
+  SimDisk disk;
+  const uint64_t begin = back_up(disk);
+  write(5);
+  log_.clear();
+  read_log();
+  write(5);
+  test::put(disk, named("log", first_), log_);
+  const json gap{{"first_index", begin + 1}, {"last_index", first_ - 1}};
+  EXPECT_EQ(json::parse(*Archive::open(disk, kArchive)->verify())["gaps"], json::array({gap}));
+}
+
 TEST_F(ArchiveTest, AnOlderBackupLeadsPastADamagedOne) {
   SimDisk disk;
   back_up(disk);

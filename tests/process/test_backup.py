@@ -2,8 +2,10 @@
 """A backup of a cluster under load becomes a new cluster, which old members do not get into."""
 import datetime
 import fcntl
+import glob
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import tempfile
@@ -108,6 +110,55 @@ class Backup(unittest.TestCase):
                 os.close(held)
                 self.assertEqual(refused.returncode, 1, refused.stderr)
                 self.assertIn('is being written by ' + who, refused.stderr)
+
+    def follow_past_damage(self, count, is_damaged, backups):
+        """An entry rots while the archiver is away. What that says, the gaps, and the findings."""
+        with members.Members(count) as c:
+            c.found(tuple(range(1, count + 1)))
+            archive = os.path.join(c.folder, 'archive')
+
+            def has_log_behind_last_backup(index):
+                c.must('kv', 'put', 'more', 'log')
+                told = json.loads(verify(archive).stdout or 'null')
+                return told and told['last_index'] > max(index, told['backups'][-1]['index'])
+
+            def follow(backups):
+                index = c.status(c.leader())['commit']
+                process = subprocess.Popen(
+                    [support.CLI, '-e', c.endpoints(), 'backup', '--follow', archive],
+                    stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+                self.addCleanup(process.kill)
+                c.wait('the backups', lambda: len(glob.glob(archive + '/backup-*')) == backups)
+                c.wait('the log', lambda: has_log_behind_last_backup(index))
+                process.terminate()
+                return process.communicate(timeout=30)[1]
+
+            follow(1)
+            for server in c.servers.values():  # else one keeps in memory what its reader lacks
+                server.stop()
+                server.start()
+            c.must('kv', 'put', 'key', 'this value rots', timeout_ms=60000)
+            # Enough for it to leave the members' memory.
+            c.must('kv', 'load', stdin=''.join(f'big-{i}\t{"x" * 1000000}\n' for i in range(8)))
+            c.must('status', '--converged', timeout_ms=60000)
+            for node in [n for n in c.servers if is_damaged(n == c.leader())]:
+                for path in glob.glob(c.data(node) + '/log-*'):
+                    at = pathlib.Path(path).read_bytes().find(b'this value rots')
+                    if at >= 0:
+                        support.flip_byte(path, at)
+            said = follow(backups)
+            found = sum(c.status(node)['scrub']['found'] for node in c.servers)
+            return said, json.loads(verify(archive).stdout)['gaps'], found
+
+    def test_an_entry_that_is_damaged_comes_from_another_member(self):
+        said, gaps, found = self.follow_past_damage(3, lambda leads: not leads, backups=1)
+        self.assertEqual((said, gaps), ('', []))
+        self.assertGreater(found, 0)
+
+    def test_an_entry_that_no_member_gives_is_a_gap_with_its_reason(self):
+        said, gaps, _ = self.follow_past_damage(1, lambda leads: True, backups=2)
+        self.assertRegex(said, r'no member gives what follows entry \d+, .*/log-\w+ at offset \d+')
+        self.assertEqual(len(gaps), 1)
 
     def test_any_moment_can_be_restored(self):
         """The archiver and a member are killed; 64 MiB of log (kLogBytesMin) bring a backup."""

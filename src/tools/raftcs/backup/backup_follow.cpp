@@ -16,7 +16,9 @@
 #include <chrono>
 #include <cstring>
 #include <filesystem>
+#include <map>
 #include <thread>
+#include <utility>
 
 #include "common/text.hpp"
 #include "raftcs/backup/backup_fetch.hpp"
@@ -177,9 +179,9 @@ class Follower {
   void choose_source() {
     const Context now = context_;  // its timeout begins now
     const Json leader = leader_status(now);
-    const std::vector<std::string> sources = sources_of(leader);
+    sources_ = sources_of(leader);
     if (news_ms_ != 0 && leader.value("commit", uint64_t{0}) > last_) ++turn_;
-    source_ = sources[turn_ % sources.size()];
+    source_ = sources_[turn_ % sources_.size()];
     session_ = std::make_unique<Session>(now.endpoint_list(), now.timeout_ms);
     news_ms_ = mono_ms();
   }
@@ -203,12 +205,7 @@ class Follower {
     if (reply.status() == RAFTCS_ERR_PERMISSION_DENIED)
       throw Final("log_read: " + describe(reply.status(), reply.text()));
     if (reply.status() == RAFTCS_ERR_COMPACTED || reply.status() == RAFTCS_ERR_TOO_LARGE) {
-      say((reply.status() == RAFTCS_ERR_COMPACTED
-               ? "the cluster has forgotten what follows entry "
-               : "an answer has no room for what follows entry ") +
-          std::to_string(last_) + ": no moment from there to the next backup can be restored");
-      last_ = 0;
-      backup_due_ = true;
+      lacks_next(std::string(reply.text()));
       return false;
     }
     const Json part = parse_reply(reply, "log_read");
@@ -224,10 +221,30 @@ class Follower {
       append(data);
       news_ms_ = mono_ms();
       said_.clear();
+      asked_.clear();
     }
     begins_anew_ = begins_anew_ || last_ == 0;
     last_ = part.value("last_index", uint64_t{0});
     return last_ >= part.value("commit", uint64_t{0});
+  }
+
+  // This member cannot give the next entry. Another may: it has its own snapshots, and its own
+  // disk.
+  void lacks_next(const std::string& why) {
+    asked_[source_] = why;
+    // One that does not answer is not asked again, or it would hold up all further backups.
+    for (const std::string& other : sources_)
+      if (asked_.emplace(other, "it has not given it").second) {
+        source_ = other;
+        return;
+      }
+    std::string reasons;
+    for (const auto& [member, reason] : std::exchange(asked_, {}))
+      reasons.append("; ").append(member).append(": ").append(reason);
+    say("no member gives what follows entry " + std::to_string(last_) +
+        ", so no moment from there to the next backup can be restored" + reasons);
+    last_ = 0;
+    backup_due_ = true;
   }
 
   void begin_log(uint64_t first, const std::string& head) {
@@ -305,7 +322,9 @@ class Follower {
   const FollowOptions options_;
   int directory_fd_ = -1, lock_fd_ = -1;
   size_t turn_ = 0;  // of the members
+  std::vector<std::string> sources_;
   std::string source_, cluster_, said_;
+  std::map<std::string, std::string> asked_;  // who was asked for the next entry in vain, and why
   std::unique_ptr<Session> session_;
   uint64_t last_ = 0;  // entry that is stored; 0: it begins with what comes next
   int64_t news_ms_ = 0;

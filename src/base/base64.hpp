@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <string>
 
+#include "base/bytes.hpp"
+
 namespace raftcs {
 
 inline std::string to_base64(const uint8_t* data, size_t size) {
@@ -22,5 +24,7 @@ inline std::string to_base64(const uint8_t* data, size_t size) {
   }
   return out;
 }
+
+inline std::string to_base64(const Bytes& bytes) { return to_base64(bytes.data(), bytes.size()); }
 
 }  // namespace raftcs

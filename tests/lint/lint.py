@@ -20,7 +20,7 @@ import tempfile
 FROZEN = ('tests/abi/frozen/', 'tests/released/')
 SKIPPED = ('.git', 'build', 'node_modules', '__pycache__')
 CPP = ('.c', '.h', '.cpp', '.hpp')
-TOGETHER_MAX = 60
+TOGETHER_MAX = 200
 APART = {'tools': 3, 'net': 2}  # programs; <linux/tcp.h> and <netinet/tcp.h> exclude each other
 ALONE = ('plugins/sql/moving.cpp', 'plugins/sql/regexp.cpp')  # use names of others
 # These look only at the file that is named to them, not at those that it includes.
@@ -100,7 +100,8 @@ def main(stack):
                   if path.endswith(('.c', '.cpp')) and not path.startswith(UNTIDIED)]
         folder = stack.enter_context(tempfile.TemporaryDirectory())
         groups = sorted(together(tidied), key=len, reverse=True)
-        commands += [tidy(paths, folder) for paths in groups]
+        no_main_file = '--checks=' + ','.join('-' + name for name in OF_MAIN_FILE if name[0] != '-')
+        commands += [tidy(paths, folder, *[no_main_file] * (len(paths) > 1)) for paths in groups]
         commands += [tidy([path], folder, '--checks=-*,' + ','.join(OF_MAIN_FILE))
                      for paths in groups if len(paths) > 1 and paths[0].startswith('plugins/')
                      for path in paths]

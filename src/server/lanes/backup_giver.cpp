@@ -12,11 +12,9 @@ namespace {
 
 constexpr size_t kOpenedMax = 16;  // snapshots of which backups may be read at once
 
-std::string base64_of(const Bytes& bytes) { return to_base64(bytes.data(), bytes.size()); }
-
 // Not by the JSON library, which would look at each byte again.
 std::string part_json(const Bytes& data, bool is_last) {
-  return "{\"last\":" + std::string(is_last ? "true" : "false") + ",\"data\":\"" + base64_of(data) +
+  return "{\"last\":" + std::string(is_last ? "true" : "false") + ",\"data\":\"" + to_base64(data) +
          "\"}";
 }
 
@@ -74,7 +72,7 @@ Status BackupGiver::begin(const BackupRead& job, BackupPart* out) {
                      {"term", latest->term.value},
                      {"cluster", job.origin.cluster.hex()},
                      {"size", latest->size + files.bytes},
-                     {"head", base64_of(storage::encode_backup_head(job.origin, *latest, files))}});
+                     {"head", to_base64(storage::encode_backup_head(job.origin, *latest, files))}});
   return Status::ok();
 }
 

@@ -16,7 +16,7 @@ namespace {
 constexpr char kName[] = "addresses";
 constexpr char kEnd[] = "end";
 constexpr size_t kFileBytesMax = 64 << 10;
-constexpr size_t kToldMax = 8;
+constexpr size_t kLeftAddressesMax = 8;
 
 Place configured_place(const raft::BootImage& image, NodeId self) {
   raft::Membership last;
@@ -105,7 +105,7 @@ std::string choose_address(const Listening& now, const std::string& configured, 
     habit->told = {configured};
   std::erase(habit->told, address);
   habit->told.insert(habit->told.begin(), address);
-  if (habit->told.size() > kToldMax) habit->told.resize(kToldMax);
+  if (habit->told.size() > kLeftAddressesMax) habit->told.resize(kLeftAddressesMax);
   return address;
 }
 

@@ -16,8 +16,6 @@ using nlohmann::json;
 constexpr size_t kPartsWaitingMax = 16;  // each is bounded by Bounds::snapshot_chunk_bytes
 constexpr DurationNs kReaderSilentNs = 10 * kNsPerSecond;
 
-std::string base64_of(const Bytes& bytes) { return to_base64(bytes.data(), bytes.size()); }
-
 int64_t wall_ms_arg(const json& args) {
   return static_cast<int64_t>(std::min<uint64_t>(number_arg(args, "wall_time_ms"), INT64_MAX));
 }
@@ -97,12 +95,12 @@ void Backups::give_log(const AdminOrigin& origin, Index after, const storage::Ar
   node_.raft.keep_behind(last);
   log_read_at_ = now;
   const std::string data =
-      part.entries.empty() ? "" : base64_of(storage::encode_archive_part(part));
+      part.entries.empty() ? "" : to_base64(storage::encode_archive_part(part));
   clients_.answer(origin, Status::ok(),
                   "{\"cluster\":\"" + node_.identity.cluster.hex() +
                       "\",\"last_index\":" + to_string(last) + ",\"commit\":" + to_string(commit) +
                       ",\"data\":\"" + data + "\",\"head\":\"" +
-                      base64_of(storage::encode_archive_head(node_.identity.cluster)) + "\"}");
+                      to_base64(storage::encode_archive_head(node_.identity.cluster)) + "\"}");
 }
 
 // Whoever asks again names the entry, or a service that goes on would never have a state that is

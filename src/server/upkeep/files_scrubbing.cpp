@@ -7,7 +7,8 @@ namespace raftcs::server {
 namespace {
 
 constexpr uint64_t kSliceBytes = 1 << 20;
-constexpr DurationNs kLaterNs = kNsPerSecond;  // the state has just been merged, or cannot be read
+constexpr DurationNs kScrubLaterNs =
+    kNsPerSecond;  // the state has just been merged, or cannot be read
 
 }  // namespace
 
@@ -37,7 +38,7 @@ void FilesScrubbing::tick(Mono now) {
 std::optional<ServiceNum> FilesScrubbing::scrubbed(const FilesScrubbed& done, Mono now) {
   const auto seconds =
       static_cast<double>(done.bytes) / static_cast<double>(node_.options.scrub_bytes_per_second);
-  at_ = now + std::max(done.status.is_ok() ? kNsPerMs : kLaterNs,
+  at_ = now + std::max(done.status.is_ok() ? kNsPerMs : kScrubLaterNs,
                        static_cast<DurationNs>(seconds * kNsPerSecond));
   place_ = done.next;
   const bool is_damaged = done.status.code() == RAFTCS_ERR_CORRUPT;

@@ -21,9 +21,9 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kStallNs = 10 * kNsPerSecond;  // of one entry, query or snapshot's beginning
-constexpr DurationNs kSlowNs = kNsPerSecond / 2;    // likewise, to be named
-constexpr uint64_t kLogsOfBacklog = 4;              // each as long as one between two snapshots
+constexpr DurationNs kStallNs = 10 * kNsPerSecond;    // of one entry, query or snapshot's beginning
+constexpr DurationNs kSlowCallNs = kNsPerSecond / 2;  // likewise, to be named
+constexpr uint64_t kLogsOfBacklog = 4;                // each as long as one between two snapshots
 
 }  // namespace
 
@@ -38,7 +38,7 @@ void StallDetector::restoring(const raft::SnapshotMeta& snapshot, Mono now) {
 void StallDetector::handed(Index last, Mono now) {
   if (handed_ <= node_.applied) progressed_at_ = now;
   handed_ = std::max(handed_, last);
-  look_at_ = std::min(look_at_, now + (node_.environment.calls ? kSlowNs : bound()));
+  look_at_ = std::min(look_at_, now + (node_.environment.calls ? kSlowCallNs : bound()));
 }
 
 DurationNs StallDetector::bound() const {
@@ -55,9 +55,9 @@ std::string StallDetector::way_past() const {
 // One call holds up all services of the lane. Gives when to look again.
 Mono StallDetector::name_slow(Mono since, Mono now) {
   if (node_.environment.calls == nullptr || !slow_.empty()) return since + bound();
-  if (now < since + kSlowNs) return since + kSlowNs;
+  if (now < since + kSlowCallNs) return since + kSlowCallNs;
   const std::optional<RunningCall> call = node_.environment.calls->running();
-  if (!call || call->took < kSlowNs) return now + kSlowNs;
+  if (!call || call->took < kSlowCallNs) return now + kSlowCallNs;
   slow_ = call->text;
   node_.set(Trouble::slow_service,
             {RAFTCS_ERR_BUSY, slow_ + " and has not come back for " +

@@ -429,7 +429,11 @@ void run_model(uint64_t seed, unsigned entries, Tally* tally) {
 
 TEST(Model, T_M25_RandomLogsAgree) {
   Tally tally;
+#ifdef __SANITIZE_ADDRESS__  // a share: each takes several times as long
+  for (uint64_t seed = 1; seed <= 25; ++seed) run_model(seed, 480, &tally);
+#else
   ASSERT_TRUE(rc::check([&](uint64_t seed) { run_model(seed, 480, &tally); }));
+#endif
   for (int kind = 1; kind <= 7; ++kind)
     EXPECT_GT(tally.replies[static_cast<ReplyKind>(kind)], 20u) << "replies of kind " << kind;
   for (const char* event :

@@ -189,7 +189,7 @@ class SlowCall : public StandstillTest, public server::CallWatch {
   bool runs = false;
 };
 
-TEST_F(SlowCall, IsNamedWhileOthersWait) {  // kSlowNs
+TEST_F(SlowCall, IsNamedWhileOthersWait) {  // kSlowCallNs
   const uint64_t slow = other_than({lead_});
   c_.kill(slow);
   c_.calls = this;

@@ -60,7 +60,7 @@ TEST(Whereabouts, WhatAnOperatorHasGivenItIsNoAddressThatItLeft) {
   EXPECT_FALSE(node.has_left(kName));
 }
 
-TEST(Whereabouts, SomeOfTheAddressesThatItLeftAreKept) {  // kToldMax
+TEST(Whereabouts, SomeOfTheAddressesThatItLeftAreKept) {  // kLeftAddressesMax
   Starts node;
   for (int port = 1; port <= 8; ++port) node.start("tcp://h:" + std::to_string(port));
   EXPECT_TRUE(node.has_left("tcp://h:1"));

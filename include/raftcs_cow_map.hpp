@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <cstring>
 #include <iterator>
+#include <numeric>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -41,6 +42,12 @@ void prefetch(const T& all) {
   prefetch_bytes<sizeof all>(&all);
 }
 
+// Among the first `count` of all.
+template <class Array>
+void open_gap(Array& all, size_t count, size_t at) {
+  std::move_backward(all.begin() + at, all.begin() + count, all.begin() + count + 1);
+}
+
 // Other types have an order of their own, also where they can become texts.
 template <class T>
 constexpr bool is_text = std::is_same_v<T, std::string> || std::is_same_v<T, std::string_view>;
@@ -48,7 +55,7 @@ constexpr bool is_text = std::is_same_v<T, std::string> || std::is_same_v<T, std
 // Where a key is among others, or where it would be.
 struct Place {
   size_t at;
-  bool is_there;
+  size_t is_there;  // 1 or 0: a number is quicker to add
 };
 
 // Searches the sorted keys of a node, which are key_at(0) to key_at(count - 1). The node tells it
@@ -75,6 +82,34 @@ class Finder {
   void erased(size_t /*at*/) {}
 };
 
+// The first eight bytes as a number that is as large as they sort, with zeros behind the end.
+inline uint64_t first_word(std::string_view text) {
+  const auto four_at = [&text](size_t at) -> uint64_t {
+    uint32_t number = 0;
+    std::memcpy(&number, text.data() + at, sizeof number);
+    return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? __builtin_bswap32(number) : number;
+  };
+  const size_t size = text.size();
+  if (size >= 8) return four_at(0) << 32 | four_at(4);
+  if (size >= 4) return four_at(0) << 32 | four_at(size - 4) << (64 - 8 * size);
+  uint64_t word = 0;
+  for (size_t i = 0; i < size; ++i) word |= uint64_t{static_cast<uint8_t>(text[i])} << (56 - 8 * i);
+  return word;
+}
+
+// A text that is looked for in one node after the other. Those near the root need its first word.
+struct SoughtText {
+  std::string_view text;
+  uint64_t word = 0;
+};
+template <class Key, class K>
+decltype(auto) sought(const K& key) {
+  if constexpr (is_text<Key> && is_text<K>)
+    return SoughtText{key, first_word(key)};
+  else
+    return key;
+}
+
 // To compare texts takes long, and long ones are elsewhere in memory. So it keeps a number for
 // each: its word of eight bytes at the first place where those of the node are not all equal. Only
 // texts that have the same word there are compared.
@@ -85,22 +120,25 @@ class Finder<Key, kMax, true> {
 
   template <class K, class KeyAt>
   Place find(const K& key, size_t count, KeyAt key_at) const {
-    if constexpr (is_text<K>)
-      return find_text(key, count, key_at);
+    if constexpr (std::is_same_v<K, SoughtText>)
+      return find_text(key.text, key.word, count, key_at);
+    else if constexpr (is_text<K>)
+      return find_text(key, first_word(key), count, key_at);
     else
       return Finder<Key, kMax, false>().find(key, count, key_at);
   }
   template <class KeyAt>
   void changed(size_t count, KeyAt key_at) {
-    equal_ = count == 0 ? 0 : equal_bytes(key_at(0), key_at(count - 1));
+    const std::string_view first = count == 0 ? std::string_view() : key_at(0);
+    equal_ = first.substr(0, count == 0 ? 0 : equal_bytes(first, key_at(count - 1)));
     for (size_t i = 0; i < words_.size(); ++i) words_[i] = i < count ? word_of(key_at(i)) : kNone;
     for (size_t i = 0; i < count; ++i) rests_[i] = rest_of(key_at(i));
   }
   template <class KeyAt>
   void inserted(size_t at, size_t count, KeyAt key_at) {
-    if (equal_bytes(key_at(0), key_at(count - 1)) != equal_) return changed(count, key_at);
-    std::copy_backward(words_.begin() + at, words_.end() - 1, words_.end());
-    std::copy_backward(rests_.begin() + at, rests_.end() - 1, rests_.end());
+    if (count == 1 || !begins_alike(key_at(at))) return changed(count, key_at);
+    open_gap(words_, count - 1, at);
+    open_gap(rests_, count - 1, at);
     words_[at] = word_of(key_at(at));
     rests_[at] = rest_of(key_at(at));
   }
@@ -114,15 +152,15 @@ class Finder<Key, kMax, true> {
   static constexpr uint64_t kNone = UINT64_MAX;  // behind the last one
 
   template <class KeyAt>
-  Place find_text(std::string_view key, size_t count, KeyAt key_at) const {
-    if (equal_ != 0) {
-      if (count == 0) return {0, false};
-      if (equal_bytes(key, key_at(0)) < equal_) return {key < key_at(0) ? 0 : count, false};
+  Place find_text(std::string_view key, uint64_t word, size_t count, KeyAt key_at) const {
+    if (!equal_.empty()) {
+      if (!begins_alike(key)) return {key < equal_ ? 0 : count, false};
+      word = word_of(key);
     }
-    const uint64_t word = word_of(key);
     const size_t at = first_not_below<kMax>(word, 0);
-    if (at == count || words_[at] != word) return {at, false};
-    if (key.size() <= equal_ + 8 && key.size() == equal_ + rests_[at]) return {at, true};
+    if (words_[at] != word || at == count) return {at, false};
+    if (const size_t rest = key.size() - equal_.size(); rest <= 8 && rest == rests_[at])
+      return {at, true};
     return compare_texts(key, at, count, key_at);
   }
   // Among so many from `at` on. The steps are the same for each word: there is no jump to guess.
@@ -160,29 +198,20 @@ class Finder<Key, kMax, true> {
     while (at + 8 <= both && std::memcmp(a.data() + at, b.data() + at, 8) == 0) at += 8;
     return at;
   }
-  // With zeros behind the end. Requires: the text has equal_ bytes at least.
+  bool begins_alike(std::string_view text) const {
+    return equal_bytes(text, equal_) == equal_.size();
+  }
+  // Requires: begins_alike(text).
   uint64_t word_of(std::string_view text) const {
-    const char* from = text.data() + equal_;
-    const size_t size = text.size() - equal_;
-    if (size >= 8) return sortable(from) << 32 | sortable(from + 4);
-    if (size >= 4) return sortable(from) << 32 | sortable(from + size - 4) << (64 - 8 * size);
-    uint64_t word = 0;
-    for (size_t i = 0; i < size; ++i)
-      word |= uint64_t{static_cast<uint8_t>(from[i])} << (56 - 8 * i);
-    return word;
+    text.remove_prefix(equal_.size());
+    return first_word(text);
   }
   uint8_t rest_of(std::string_view text) const {
-    return static_cast<uint8_t>(std::min<size_t>(text.size() - equal_, 9));
-  }
-  // Four bytes as a number that is as large as they sort.
-  static uint64_t sortable(const char* bytes) {
-    uint32_t number = 0;
-    std::memcpy(&number, bytes, sizeof number);
-    return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? __builtin_bswap32(number) : number;
+    return static_cast<uint8_t>(std::min<size_t>(text.size() - equal_.size(), 9));
   }
 
-  size_t equal_ = 0;  // bytes that all begin with
-  std::array<uint64_t, kMax> words_;
+  std::string equal_;  // whole words that all begin with
+  std::array<uint64_t, kMax + 1> words_;
   std::array<uint8_t, kMax> rests_{};  // bytes of each behind those; 9: more than its word
 };
 
@@ -216,7 +245,7 @@ class CowMap {
     while (!node->is_leaf) node = as_inner(*node).children[child_of(as_inner(*node), key)].get();
     const Leaf& leaf = as_leaf(*node);
     const auto [at, is_there] = place_of(leaf, key);
-    return is_there ? &leaf.entries[at].value : nullptr;
+    return is_there ? &leaf.entry(at).value : nullptr;
   }
   template <class K>
   const Value& at(const K& key) const {
@@ -257,12 +286,8 @@ class CowMap {
       if (node.is_leaf) {
         Leaf& leaf = as_leaf(node);
         const auto [at, is_there] = place_of(leaf, key);
-        if (is_there) return leaf.entries[at].value;
-        if (leaf.count < kLeafMax) {
-          insert(leaf, at, Key(key));
-          ++size_;
-          return leaf.entries[at].value;
-        }
+        if (is_there) return leaf.entry(at).value;
+        if (leaf.count < kLeafMax) return insert(leaf, at, key);
       } else if (node.count < kWidth) {
         above = &as_inner(node);
         continue;
@@ -287,7 +312,8 @@ class CowMap {
       const size_t some = std::min(count - from, kAtOnceMax);
       const size_t height = count_inner_levels();
       std::array<Found, kAtOnceMax> all;
-      for (size_t i = 0; i < some; ++i) all[i].leaf = fetch_leaf(key_at(from + i), height);
+      for (size_t i = 0; i < some; ++i)
+        all[i].leaf = fetch_leaf(detail::sought<Key>(key_at(from + i)), height);
       bool are_ours = true;
       for (size_t i = 0; i < some && are_ours; ++i)
         are_ours = look_in_leaf(key_at(from + i), &all[i]);
@@ -313,7 +339,8 @@ class CowMap {
   }
 
  private:
-  static constexpr size_t kLeafMax = std::min(kWidth, std::max<size_t>(8, 1024 / sizeof(Entry)));
+  static constexpr size_t kLeafMax =
+      std::min(kWidth, std::clamp<size_t>(1024 / sizeof(Entry), 8, UINT8_MAX));
   static constexpr size_t kHeightMax = 16;  // each level takes many splits of the one below
   static constexpr size_t kAtOnceMax = 16;  // about as many reads as a processor has under way
 
@@ -355,22 +382,53 @@ class CowMap {
     Node* node_ = nullptr;
   };
 
+  // An entry stays in its slot when others come and go, as keys and values may be slow to move.
   struct Leaf : Node {
-    Leaf() : Node(true) {}
+    Leaf() : Node(true) { std::iota(order.begin(), order.end(), uint8_t{0}); }
+    Entry& entry(size_t at) { return slots[order[at]]; }
+    const Entry& entry(size_t at) const { return slots[order[at]]; }
     auto keys() const {
-      return [this](size_t at) -> const Key& { return entries[at].key; };
+      return [this](size_t at) -> const Key& { return entry(at).key; };
     }
+    Entry& insert(size_t at, Key key) {
+      const uint8_t slot = order[this->count];
+      slots[slot] = {std::move(key), Value()};
+      detail::open_gap(order, this->count++, at);
+      order[at] = slot;
+      finder.inserted(at, this->count, keys());
+      return slots[slot];
+    }
+    void erase(size_t at) {
+      const uint8_t slot = order[at];
+      slots[slot] = Entry();
+      close_gap(order, this->count--, at);
+      order[this->count] = slot;
+      finder.erased(at);
+    }
+    // Puts those from `begin` on behind the entries of `to`. Counts and finders are left as they
+    // are.
+    void move_tail(size_t begin, Leaf& to) {
+      for (size_t at = begin; at < this->count; ++at)
+        to.entry(to.count + at - begin) = std::move(entry(at));
+    }
+
     detail::Finder<Key, kLeafMax> finder;
-    std::array<Entry, kLeafMax> entries;
+    std::array<uint8_t, kLeafMax> order;  // all slots: first those in use, by their keys
+    std::array<Entry, kLeafMax> slots;
   };
-  // What a search reads: the finder and the first key, or else all keys.
+  // What a search reads: texts are found without their slots.
   static constexpr size_t kLeafHeadBytes =
-      sizeof(Leaf) - (detail::is_text<Key> ? (kLeafMax - 1) * sizeof(Entry) : 0);
+      sizeof(Leaf) - (detail::is_text<Key> ? kLeafMax * sizeof(Entry) : 0);
   // Child n has the keys from `from[n]` on; the first one also all below, so from[0] is not read.
   struct Inner : Node {
     Inner() : Node(false) {}
     auto keys() const {
       return [this](size_t at) -> const Key& { return from[at + 1]; };
+    }
+    template <class K>
+    size_t child_of(const K& key) const {
+      const detail::Place place = finder.find(key, this->count - 1, keys());
+      return place.at + place.is_there;
     }
     detail::Finder<Key, kWidth - 1> finder;
     std::array<Ref, kWidth> children;
@@ -395,8 +453,7 @@ class CowMap {
     } else {
       detail::prefetch(inner);
     }
-    const auto [at, is_there] = inner.finder.find(key, inner.count - 1, inner.keys());
-    return is_there ? at + 1 : at;
+    return inner.child_of(key);
   }
   static void keys_changed(Node& node) {
     if (node.is_leaf)
@@ -424,8 +481,7 @@ class CowMap {
     for (; height > 0; --height) {
       if (ref->is_shared()) return nullptr;
       const Inner& inner = as_inner(*ref->get());
-      const auto [at, is_there] = inner.finder.find(key, inner.count - 1, inner.keys());
-      ref = &inner.children[is_there ? at + 1 : at];
+      ref = &inner.children[inner.child_of(key)];
     }
     auto* leaf = static_cast<Leaf*>(ref->get());
     if (leaf != nullptr) detail::prefetch_bytes<kLeafHeadBytes>(leaf);
@@ -438,11 +494,11 @@ class CowMap {
     if (leaf == nullptr || leaf->owners.load(std::memory_order_acquire) != 1) return false;
     const auto [at, is_there] = leaf->finder.find(key, leaf->count, leaf->keys());
     found->at = at;
-    found->value = is_there ? &leaf->entries[at].value : nullptr;
+    found->value = is_there ? &leaf->entry(at).value : nullptr;
     __builtin_prefetch(found->value);
     return true;
   }
-  // For the first of them. What was found for the others in its leaf moves, and is forgotten.
+  // For the first of them. What was found for the others in its leaf may move, and is forgotten.
   template <class K>
   [[gnu::noinline]] Value& make_place(const K& key, std::span<Found> all) {
     const Found first = all[0];
@@ -450,9 +506,7 @@ class CowMap {
     for (Found& other : all)
       if (other.leaf == first.leaf) other = {};
     if (first.leaf->count == kLeafMax) return (*this)[key];
-    insert(*first.leaf, first.at, Key(key));
-    ++size_;
-    return first.leaf->entries[first.at].value;
+    return insert(*first.leaf, first.at, key);
   }
 
   // The node as one that only this map refers to. Requires: what holds `ref` is so.
@@ -467,10 +521,6 @@ class CowMap {
   }
 
   template <class Array>
-  static void open_gap(Array& all, size_t count, size_t at) {
-    std::move_backward(all.begin() + at, all.begin() + count, all.begin() + count + 1);
-  }
-  template <class Array>
   static void close_gap(Array& all, size_t count, size_t at) {
     std::move(all.begin() + at + 1, all.begin() + count, all.begin() + at);
     all[count - 1] = typename Array::value_type();
@@ -480,22 +530,23 @@ class CowMap {
     std::move(from.begin() + begin, from.begin() + end, to.begin() + at);
   }
 
-  [[gnu::noinline]] static void insert(Leaf& leaf, size_t at, Key key) {
-    open_gap(leaf.entries, leaf.count++, at);
-    leaf.entries[at] = {std::move(key), Value()};
-    leaf.finder.inserted(at, leaf.count, leaf.keys());
+  template <class K>
+  [[gnu::noinline]] Value& insert(Leaf& leaf, size_t at, const K& key) {
+    Entry& made = leaf.insert(at, Key(key));
+    ++size_;
+    return made.value;
   }
   // Moves all but the first `kept` elements of a child into a new one behind it.
   [[gnu::noinline]] static void split(Inner& above, size_t child, uint32_t kept) {
     Node& low = *above.children[child].get();
-    open_gap(above.from, above.count, child + 1);
-    open_gap(above.children, above.count, child + 1);
+    detail::open_gap(above.from, above.count, child + 1);
+    detail::open_gap(above.children, above.count, child + 1);
     ++above.count;
     Node* high = nullptr;
     if (low.is_leaf) {
       high = new Leaf;
-      move_tail(as_leaf(low).entries, kept, low.count, as_leaf(*high).entries, 0);
-      above.from[child + 1] = as_leaf(*high).entries[0].key;
+      as_leaf(low).move_tail(kept, as_leaf(*high));
+      above.from[child + 1] = as_leaf(*high).entry(0).key;
     } else {
       high = new Inner;
       move_tail(as_inner(low).from, kept, low.count, as_inner(*high).from, 0);
@@ -514,13 +565,7 @@ class CowMap {
   template <class K>
   static void erase_below(Ref& ref, const K& key) {
     Node& node = own(ref);
-    if (node.is_leaf) {
-      Leaf& leaf = as_leaf(node);
-      const size_t at = place_of(leaf, key).at;
-      close_gap(leaf.entries, leaf.count--, at);
-      leaf.finder.erased(at);
-      return;
-    }
+    if (node.is_leaf) return as_leaf(node).erase(place_of(as_leaf(node), key).at);
     Inner& inner = as_inner(node);
     const size_t child = child_of(inner, key);
     erase_below(inner.children[child], key);
@@ -545,7 +590,7 @@ class CowMap {
     Node& low = own(above.children[child]);
     Node& high = own(above.children[child + 1]);
     if (low.is_leaf) {
-      move_tail(as_leaf(high).entries, 0, high.count, as_leaf(low).entries, low.count);
+      as_leaf(high).move_tail(0, as_leaf(low));
     } else {
       as_inner(high).from[0] = above.from[child + 1];
       move_tail(as_inner(high).from, 0, high.count, as_inner(low).from, low.count);
@@ -570,8 +615,8 @@ class CowMap<Key, Value, kWidth>::Iterator {
   using pointer = const Entry*;
   using reference = const Entry&;
 
-  const Entry& operator*() const { return leaf_->entries[at_]; }
-  const Entry* operator->() const { return &leaf_->entries[at_]; }
+  const Entry& operator*() const { return leaf_->entry(at_); }
+  const Entry* operator->() const { return &leaf_->entry(at_); }
   Iterator& operator++() {
     if (++at_ == leaf_->count) next_leaf();
     return *this;

@@ -30,9 +30,11 @@ class Reader {
   }
   std::string_view bytes() {
     const uint8_t t = byte();
+    if (t == 0xc4) return take(big(1));
+    if (t == 0xc5) return take(big(2));
     if ((t & 0xe0) == 0xa0) return take(t & 0x1f);
-    if (t == 0xc4 || t == 0xd9) return take(big(1));
-    if (t == 0xc5 || t == 0xda) return take(big(2));
+    if (t == 0xd9) return take(big(1));
+    if (t == 0xda) return take(big(2));
     if (t == 0xc6 || t == 0xdb) return take(big(4));
     fail();
     return {};

@@ -139,8 +139,7 @@ class Kv : public raftcs_sm::StateMachine {
       .host_minor_required = 1,
       .leaps = true};
 
-  // Most commands are puts, and those that follow each other are stored together. In one piece,
-  // without calls for each step.
+  // Most commands are puts, and those that follow each other are stored together.
   [[gnu::flatten]] void apply_batch(const raftcs_sm::CommandBatch& batch) override {
     for (size_t at = 0; at < batch.size();) {
       const size_t most = std::min(puts_.size(), batch.size() - at);
@@ -151,14 +150,8 @@ class Kv : public raftcs_sm::StateMachine {
         apply(batch.command(at++), answer);
         continue;
       }
-      store_.set_all({puts_.data(), count}, [&](size_t i, const kv::ValuePtr& value) {
-        Answer answer = batch.answer(at + i);
-        before_each(batch.command(at + i), answer);
-        watches_.tell_put(puts_[i].key, value, answer);
-      });
-      // Last, as the host's locks would wait for each new value to reach memory.
-      for (const kv::Put& put : std::span(puts_).first(count))
-        batch.answer(at++).reply(kOk, changed_at(put.version));
+      store_puts(batch, at, std::span(puts_).first(count));
+      at += count;
     }
   }
 
@@ -248,6 +241,29 @@ class Kv : public raftcs_sm::StateMachine {
     if (watches_.owes_word_of_loss()) watches_.tell_next_lost(answer);
     if (command.apply_version >= 2) since_2_.last_index = command.index;
     if (command.apply_version >= 3) watches_.remember(command.index);
+  }
+
+  // Those of the batch from `first` on. In one piece, without calls for each step.
+  [[gnu::flatten, gnu::noinline]] void store_puts(const raftcs_sm::CommandBatch& batch,
+                                                  size_t first, std::span<const kv::Put> puts) {
+    // With nobody to tell, before_each() leaves nothing but what the first and the last one do.
+    const bool is_quiet = watches_.is_quiet();
+    if (is_quiet) {
+      before(batch, first);
+      if (puts.back().version != puts.front().version) before(batch, first + puts.size() - 1);
+    }
+    store_.set_all(puts, [&](size_t i, const kv::ValuePtr& value) {
+      if (is_quiet) return watches_.remember_put(puts[i].key, value);
+      Answer answer = before(batch, first + i);
+      watches_.tell_put(puts[i].key, value, answer);
+    });
+    // Last, as the host's locks would wait for each new value to reach memory.
+    for (const kv::Put& put : puts) batch.answer(first++).reply(kOk, changed_at(put.version));
+  }
+  [[gnu::noinline]] Answer before(const raftcs_sm::CommandBatch& batch, size_t at) {
+    Answer answer = batch.answer(at);
+    before_each(batch.command(at), answer);
+    return answer;
   }
 
   // True for a put that succeeds and begins as the bindings write it. put() takes any other.

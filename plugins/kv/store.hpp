@@ -74,11 +74,12 @@ class Store {
     const auto key_at = [puts](size_t i) { return puts[i].key; };
     values_.change_each(puts.size(), key_at, [&](size_t i, ValuePtr& present) {
       const Put& put = puts[i];
+      __builtin_prefetch(present.get());
       replaced_[i] = std::exchange(present, make(put.key, put.value, put.version, {}, {}));
       was_set(i, present);
     });
-    for (size_t i = 0; i < puts.size(); ++i) __builtin_prefetch(replaced_[i].get());
-    for (size_t i = 0; i < puts.size(); ++i) retire(puts[i].key, std::move(replaced_[i]));
+    ValuePtr* replaced = replaced_.data();
+    for (const Put& put : puts) retire(put.key, std::move(*replaced++));
   }
   void erase(std::string_view key) {
     const Value& present = *find(key);
@@ -95,7 +96,7 @@ class Store {
     digest_ ^= fresh->hash;
     return fresh;
   }
-  void retire(std::string_view key, ValuePtr replaced) {
+  void retire(const std::string_view& key, ValuePtr replaced) {
     if (!replaced) return;
     digest_ ^= replaced->hash;
     if (replaced->binding != Binding{}) bindings_.remove(key, replaced->binding);

@@ -82,8 +82,13 @@ class Watches {
   void session_ended(uint64_t session);
 
   void tell_put(std::string_view key, const ValuePtr& value, Answer& answer) {
-    if (state_.history.has_begun()) state_.history.add(key, value, value->version);
+    remember_put(key, value);
     if (!watchers_.empty()) tell_watchers(key, *value, answer);
+  }
+  // Nobody watches, or is owed a word. Then remember_put() is all that tell_put() does.
+  bool is_quiet() const { return watchers_.empty() && !owes_word_of_loss(); }
+  void remember_put(std::string_view key, const ValuePtr& value) {
+    if (state_.history.has_begun()) state_.history.add(key, value, value->version);
   }
   void tell_deleted(std::string_view key, uint64_t version, Answer& answer);
   // From this version on changes are remembered, if they are not yet.

@@ -64,10 +64,13 @@ constexpr size_t kShortVarintBytesMax = 9;
 inline bool read_short_varint(const uint8_t** at, uint64_t* number) {
   const uint8_t* p = *at;
   uint64_t v = *p++;
-  // Each byte takes away the mark of the one before.
-  for (unsigned shift = 7; p[-1] >= 0x80; shift += 7) {
-    if (shift == 7 * kShortVarintBytesMax) return false;
-    v += (uint64_t{*p++} - 1) << shift;
+  // Each byte takes away the mark of the one before. The second needs no loop.
+  if (v >= 0x80) {
+    v += (uint64_t{*p++} - 1) << 7;
+    for (unsigned shift = 14; p[-1] >= 0x80; shift += 7) {
+      if (shift == 7 * kShortVarintBytesMax) return false;
+      v += (uint64_t{*p++} - 1) << shift;
+    }
   }
   *at = p;
   *number = v;
@@ -103,12 +106,9 @@ class ByteReader {
     at_ += n;
     return bytes_.slice(at_ - n, n);
   }
-  // For who checks the bounds itself: what remains, and [from, to) of it. Reading goes on at `to`.
+  // For who checks the bounds itself: what remains, and how much of it was read.
   const uint8_t* peek() const { return bytes_.data() + at_; }
-  void take_slice(Bytes* out, size_t from, size_t to) {
-    out->assign_slice(bytes_, at_ + from, to - from);
-    at_ += to;
-  }
+  void skip(size_t n) { at_ += n; }
   Bytes blob() {
     uint64_t n = varint();
     return raw(n > remaining() ? (failed_ = true, 0) : static_cast<size_t>(n));

@@ -60,12 +60,6 @@ class Bytes {
 
   // Requires: offset + size <= this->size().
   Bytes slice(size_t offset, size_t size) const { return Bytes(owner_, data_ + offset, size); }
-  // Becomes such a slice. Where both have one owner, its count is not touched.
-  void assign_slice(const Bytes& of, size_t offset, size_t size) {
-    owner_ = of.owner_;
-    data_ = of.data_ + offset;
-    size_ = size;
-  }
 
   bool operator==(const Bytes& o) const {
     return size_ == o.size_ && (size_ == 0 || std::memcmp(data_, o.data_, size_) == 0);

@@ -28,14 +28,38 @@ class SmallCopies {
       block_ = std::make_shared<Block>();
       left_ = kBlockBytes;
     }
+    return copy_into_room(data, size);
+  }
+  // For who must not throw or call: the usual case by itself.
+  bool has_room_for(size_t size) const { return size - 1 < kSmallBytesMax && size <= left_; }
+  Bytes copy_into_room(const void* data, size_t size) {
     left_ -= size;
-    return {block_, std::memcpy(block_->data() + left_, data, size), size};
+    uint8_t* to = block_->data() + left_;
+    const auto* from = static_cast<const uint8_t*>(data);
+    if (size >= 16)
+      copy_both_ends<16>(to, from, size);
+    else if (size >= 8)
+      copy_both_ends<8>(to, from, size);
+    else if (size >= 4)
+      copy_both_ends<4>(to, from, size);
+    else if (size >= 2)
+      copy_both_ends<2>(to, from, size);
+    else
+      *to = *from;
+    return {block_, to, size};
   }
 
  private:
   static constexpr size_t kSmallBytesMax = 32;
   static constexpr size_t kBlockBytes = 128;
   using Block = std::array<uint8_t, kBlockBytes>;
+
+  // Requires: kBytes <= size <= 2 * kBytes.
+  template <size_t kBytes>
+  static void copy_both_ends(uint8_t* to, const uint8_t* from, size_t size) {
+    std::memcpy(to, from, kBytes);
+    std::memcpy(to + size - kBytes, from + size - kBytes, kBytes);
+  }
 
   std::shared_ptr<Block> block_;
   size_t left_ = 0;  // at its beginning

@@ -57,15 +57,15 @@ MeetSessions Applier::all_sessions(const Service& service) const {
   return all;
 }
 
-void Applier::give_command(const Command& op, Session* session, Service& service, uint64_t digest,
+void Applier::give_command(const CommandView& op, Session* session, Service& service,
                            uint64_t name) {
   Apart& apart = *service.apart;
   CachedReply* place = session->replies.reserve(op.id);
-  place->digest = digest;
+  place->digest = op.digest;
   place->index = index_;
   if (apart.stands) {
     place->state = CachedReply::State::unknown_service;
-    return add_reply(op, digest, ReplyKind::service_stands, 0, {}, index_);
+    return add_reply(op, ReplyKind::service_stands, 0, {}, index_);
   }
   place->state = CachedReply::State::waiting;
   session->highest_request = std::max(session->highest_request, op.id);
@@ -74,9 +74,9 @@ void Applier::give_command(const Command& op, Session* session, Service& service
                          op.payload.size());
   if (apart.open.empty() || apart.open.back().entry != index_)
     apart.open.push_back({index_, now_, {}});
-  apart.open.back().commands.push_back({op.session, op.id, digest, name});
+  apart.open.back().commands.push_back({op.session, op.id, op.digest, name});
   if (name != 0) s_.names.wait(name, index_);
-  if (s_.replays) add_reply(op, digest, ReplyKind::in_doubt, 0, {}, index_);
+  if (s_.replays) add_reply(op, ReplyKind::in_doubt, 0, {}, index_);
 }
 
 // So many of each service's pushes are acknowledged.
@@ -109,8 +109,7 @@ void Applier::hand_out_work(const raft::Entry& entry) {
 
 void Applier::tell_in_doubt(const Apart& apart) {
   const auto tell_one = [this](const Apart::Command& c, Index entry) {
-    out_->replies.push_back({c.session, c.id, ReplyKind::in_doubt, 0, {}, entry});
-    reply_digests_.push_back(c.digest);
+    out_->replies.push_back({c.session, c.id, ReplyKind::in_doubt, 0, {}, entry, {}, c.digest});
   };
   for (const Apart::Open& open : apart.open)
     for (const Apart::Command& c : open.commands) {
@@ -141,8 +140,8 @@ void Applier::answer_one(const Apart::Command& command, Index entry, ReplyKind k
   session->replies.enter(index_);
   s_.reply_bytes +=
       session->replies.settle(command.id, {state, app_code, command.digest, entry, data});
-  out_->replies.push_back({command.session, command.id, kind, app_code, data, entry});
-  reply_digests_.push_back(command.digest);
+  out_->replies.push_back(
+      {command.session, command.id, kind, app_code, data, entry, {}, command.digest});
 }
 
 // Several leaders may have answered, and the first one counts. One that does not fit was made by a

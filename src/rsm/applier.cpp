@@ -52,27 +52,29 @@ Status Applier::apply(const raft::Entry& entry, ApplyOutput* out) {
 
 Status Applier::apply_ops(const raft::Entry& entry) {
   replies_hashed_ = out_->replies.size();
-  reply_digests_.clear();
   OpsReader reader(entry.payload, resume_at_);
   Op op;
-  size_t at = resume_at_;
   for (;;) {
-    if (Status status = plain_commands(reader); !status.is_ok()) {
-      if (!std::exchange(gave_back_, false)) resume_at_ = op_at_;
-      return status;
+    if (const std::span<CommandView> plain = reader.next_plain(read_ahead_); !plain.empty()) {
+      RCS_TRY(commands(plain));
+      continue;
     }
-    at = reader.position();
+    const size_t at = reader.position();
     if (!reader.next(&op)) break;
-    const size_t end = reader.position();
-    op_at_ = at;
-    const auto* c = std::get_if<Command>(&op);
-    Status status = c != nullptr ? command(*c) : apply_op(op, entry.payload.data() + at, end - at);
-    if (!status.is_ok()) {
-      if (!std::exchange(gave_back_, false)) resume_at_ = at;
-      return status;
+    if (const auto* c = std::get_if<Command>(&op)) {
+      CommandView one{c->session,
+                      c->id,
+                      c->lowest_pending,
+                      c->service,
+                      {c->payload.data(), c->payload.size()},
+                      c->name.get(),
+                      at};
+      RCS_TRY(commands({&one, 1}));
+    } else if (Status status = apply_op(op, entry.payload.data() + at, reader.position() - at);
+               !status.is_ok()) {
+      return stop_at(at, std::move(status));
     }
   }
-  op_at_ = at;
   if (Status status = flush(); !status.is_ok()) {
     gave_back_ = false;
     return status;
@@ -89,6 +91,12 @@ Status Applier::apply_ops(const raft::Entry& entry) {
   return Status::ok();
 }
 
+// The entry goes on with the operation that failed, or with the batch that was given back.
+Status Applier::stop_at(size_t at, Status why) {
+  if (!std::exchange(gave_back_, false)) resume_at_ = at;
+  return why;
+}
+
 Status Applier::apply_op(const Op& op, const uint8_t* bytes, size_t size) {
   RCS_TRY(flush());
   uint64_t outcome = 0;
@@ -102,16 +110,16 @@ void Applier::hash_op(const uint8_t* bytes, size_t size, uint64_t outcome) {
 }
 
 void Applier::hash_replies() {
-  for (size_t i = 0; i < reply_digests_.size(); ++i) {
-    const Reply& r = out_->replies[replies_hashed_ + i];
-    uint64_t h = mix(s_.ops_hash, reply_digests_[i]);
+  uint64_t h = s_.ops_hash;
+  for (const Reply& r : std::span(out_->replies).subspan(replies_hashed_)) {
+    h = mix(h, r.digest);
     h = mix(h, r.session.value);
     h = mix(h, r.id.value);
     h = mix(h, (static_cast<uint64_t>(r.kind) << 32) | static_cast<uint32_t>(r.app_code));
-    s_.ops_hash = hash64(h, r.data.data(), r.data.size());
+    h = hash64(h, r.data.data(), r.data.size());
   }
+  s_.ops_hash = h;
   replies_hashed_ = out_->replies.size();
-  reply_digests_.clear();
 }
 
 }  // namespace raftcs::rsm

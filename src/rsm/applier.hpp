@@ -15,6 +15,8 @@
 // failed: there each halt can be resumed.
 #pragma once
 
+#include <array>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -36,51 +38,54 @@ class Applier {
   void reset();  // after restore
 
  private:
+  static constexpr size_t kReadAheadMax = 32;  // commands that are read and hashed together
+
   struct Waiting {  // a command of the batch
+    Waiting(Session* of, uint64_t named, size_t at) : session(of), name(named), reply_at(at) {}
     Session* session;
-    RequestId id;
-    uint64_t digest;
-    size_t reply_at;  // its place in out_->replies
     uint64_t name;    // its number, or 0
+    size_t reply_at;  // its place in out_->replies
     bool replied = false;
   };
   struct Call;  // what the sink of one call into a plugin needs
 
   // applier.cpp
   Status apply_ops(const raft::Entry& entry);
+  Status stop_at(size_t at, Status why);
   Status apply_op(const Op& op, const uint8_t* bytes, size_t size);
-  void hash_replies();
+  [[gnu::flatten]] void hash_replies();
   void hash_op(const uint8_t* bytes, size_t size, uint64_t outcome);
 
   // commands.cpp
   // In one piece, since calls would be a fifth of its cost; what is seldom needed is noinline.
-  [[gnu::flatten]] Status plain_commands(OpsReader& reader);
-  Status command(const Command& op);
-  [[gnu::noinline]] void answer_again(const CachedReply& cached, const Command& op,
-                                      uint64_t digest);
+  [[gnu::flatten]] Status commands(std::span<CommandView> all);
+  Session* heard_from(SessionNum num);
+  Status command(const CommandView& op, Session* session);
+  [[gnu::noinline]] void answer_again(const CachedReply& cached, const CommandView& op);
+  bool has_room(const ReplyCache& replies, RequestId id) const;
   Status count(ReplyCache& replies);
-  bool is_copy(const CachedReply& cached, const Command& op, uint64_t digest) const;
-  void add_reply(const Command& op, uint64_t digest, ReplyKind kind, int32_t app_code, Bytes data,
-                 Index index);
-  Status enqueue(const Command& op, Session* session, Service* service, uint64_t digest,
-                 uint64_t name);
+  bool is_copy(const CachedReply& cached, const CommandView& op) const;
+  [[gnu::noinline]] void add_reply(const CommandView& op, ReplyKind kind, int32_t app_code,
+                                   Bytes data, Index index);
+  Status enqueue(const CommandView& op, Session* session, Service* service, uint64_t name);
   [[gnu::noinline]] Status flush();
   Status give_back_batch(Status why);
   void publish_batch();
   void publish_skipped();
 
   // named_commands.cpp
-  [[gnu::noinline]] Result<bool> knows(const Command& op, Session* session, uint64_t digest,
-                                       uint64_t* name);
-  void give(const NamedReply& known, const Command& op, Session* session, uint64_t digest);
-  void refuse_for_ever(const Command& op, Session* session, uint64_t digest, ReplyKind kind);
-  void wait_for(uint64_t name, const Command& op, Session* session, uint64_t digest);
+  [[gnu::noinline]] Result<bool> knows(const CommandView& op, Session* session, uint64_t* name);
+  void give(const NamedReply& known, const CommandView& op, Session* session);
+  void refuse_for_ever(const CommandView& op, Session* session, ReplyKind kind);
+  void wait_for(uint64_t name, const CommandView& op, Session* session);
   std::vector<Apart::Command> settle_name(uint64_t name, Index entry, ReplyKind kind,
                                           int32_t app_code, const Bytes& data);
 
   // hooks.cpp
-  static raftcs_status_t sink_reply(const raftcs_sink_t* sink, uint32_t entry, int32_t app_code,
-                                    const void* data, size_t len);
+  [[gnu::flatten]] static raftcs_status_t sink_reply(const raftcs_sink_t* sink, uint32_t entry,
+                                                     int32_t app_code, const void* data,
+                                                     size_t len);
+  void take_reply(Waiting* waiting, int32_t app_code, Bytes&& data);
   static raftcs_status_t sink_push(const raftcs_sink_t* sink, uint64_t session, const void* data,
                                    size_t len);
   static raftcs_status_t sink_next_session(const raftcs_sink_t* sink, uint64_t after,
@@ -109,7 +114,7 @@ class Applier {
   Status on(const Presence& op, uint64_t* outcome);
   Status set_connected(SessionNum num, bool connected, uint64_t* outcome);
   Status on(const TakeOver& op, uint64_t* outcome);
-  Status on(const Command&, uint64_t*) { return Status::ok(); }  // goes to command()
+  Status on(const Command&, uint64_t*) { return Status::ok(); }  // goes to commands()
   Status end_session(SessionNum num, int32_t reason);
 
   // service_ops.cpp
@@ -128,8 +133,8 @@ class Applier {
   MeetSessions all_sessions(const Service& service) const;
   Status meet(const MeetSessions::Met& met);
   Status part(SessionNum num, int32_t reason);
-  [[gnu::noinline]] void give_command(const Command& op, Session* session, Service& service,
-                                      uint64_t digest, uint64_t name);
+  [[gnu::noinline]] void give_command(const CommandView& op, Session* session, Service& service,
+                                      uint64_t name);
   void tell_in_doubt(const Apart& apart);
   void tell_taken(const Session& session, PushId up_to);
   void hand_out_work(const raft::Entry& entry);
@@ -149,7 +154,6 @@ class Applier {
   State& s_;
   Status failed_;
   size_t resume_at_ = 0;
-  size_t op_at_ = 0;     // of the operation at hand
   size_t batch_at_ = 0;  // of the first command of the batch
   bool gave_back_ = false;
 
@@ -159,8 +163,8 @@ class Applier {
   const Bytes* payload_ = nullptr;
   uint64_t reply_bytes_before_ = 0;  // in all caches when it began
   ApplyOutput* out_ = nullptr;
-  size_t replies_hashed_ = 0;            // places of out_->replies that are in the hash
-  std::vector<uint64_t> reply_digests_;  // of the places after them
+  size_t replies_hashed_ = 0;  // places of out_->replies that are in the hash
+  std::array<CommandView, kReadAheadMax> read_ahead_;
   // The batch.
   Service* batch_service_ = nullptr;
   size_t batch_reply_first_ = 0;
@@ -173,6 +177,9 @@ class Applier {
 // What a sink points at during one call into a plugin.
 struct Applier::Call {
   Call(Applier* owner, Service* from, bool replies);
+  // A reply that needs an allocation.
+  [[gnu::noinline]] raftcs_status_t reply_anew(Waiting* waiting, int32_t app_code, const void* data,
+                                               size_t len);
   raftcs_sink_t sink{};
   Applier* applier;
   Service* service;

@@ -28,30 +28,44 @@ std::optional<ReplyKind> refusal_in(CachedReply::State state) {
   return std::nullopt;
 }
 
+// A loop of its own: the processor then works on several at once.
+[[gnu::noinline, gnu::flatten]] void add_digests(std::span<CommandView> all) {
+  for (CommandView& op : all)
+    op.digest = hash64(op.service.value, op.payload.data(), op.payload.size());
+}
+
 }  // namespace
 
-// Those that come next. On an error op_at_ is where the one that failed begins.
-Status Applier::plain_commands(OpsReader& reader) {
-  Command op;
-  for (op_at_ = reader.position(); reader.next_plain(&op); op_at_ = reader.position())
-    RCS_TRY(command(op));
+Status Applier::commands(std::span<CommandView> all) {
+  add_digests(all);
+  Session* session = nullptr;  // no command ends one
+  for (const CommandView& op : all) {
+    if (session == nullptr || session->num != op.session) session = heard_from(op.session);
+    if (Status status = command(op, session); !status.is_ok())
+      return stop_at(op.at, std::move(status));
+  }
   return Status::ok();
 }
 
-Status Applier::command(const Command& op) {
-  const uint64_t digest = hash64(op.service.value, op.payload.data(), op.payload.size());
-  Session* session = s_.sessions.find(op.session);
+// Null: there is no such session.
+Session* Applier::heard_from(SessionNum num) {
+  Session* session = s_.sessions.find(num);
+  if (session == nullptr) return nullptr;
+  session->last_active = now_;
+  session->replies.enter(index_);
+  return session;
+}
+
+Status Applier::command(const CommandView& op, Session* session) {
   if (session == nullptr) {
-    add_reply(op, digest, ReplyKind::unknown_session, 0, {}, index_);
+    add_reply(op, ReplyKind::unknown_session, 0, {}, index_);
     return Status::ok();
   }
-  session->last_active = now_;
   ReplyCache& replies = session->replies;
-  replies.enter(index_);
   s_.reply_bytes -=
       replies.raise_floor(RCS_MUTANT("SE-07") ? op.id : std::min(op.lowest_pending, op.id));
   if (op.id < replies.floor()) {
-    add_reply(op, digest, ReplyKind::evicted, 0, {}, index_);
+    add_reply(op, ReplyKind::evicted, 0, {}, index_);
     return Status::ok();
   }
   const CachedReply* cached = RCS_MUTANT("SE-05") ? nullptr : replies.find(op.id);
@@ -60,54 +74,61 @@ Status Applier::command(const Command& op) {
     cached = replies.find(op.id);
   }
   if (cached != nullptr) {
-    answer_again(*cached, op, digest);
+    answer_again(*cached, op);
     return Status::ok();
   }
   // A machine of one keeps no replies, so its batches have no bound by session.
-  if (!s_.alone) RCS_TRY(count(replies));
-  const bool all_are_full = reply_bytes_before_ >= s_.limits.all_reply_bytes_max &&
-                            s_.level >= kLevelServices && op.id != replies.floor();
-  if (!s_.alone && (op.id - replies.floor() >= s_.limits.replies_max || all_are_full ||
-                    !replies.has_room(op.id, s_.limits.reply_bytes_max))) {
-    add_reply(op, digest, ReplyKind::too_many_replies, 0, {}, index_);
-    return Status::ok();
+  if (!s_.alone) {
+    RCS_TRY(count(replies));
+    if (!has_room(replies, op.id)) {
+      add_reply(op, ReplyKind::too_many_replies, 0, {}, index_);
+      return Status::ok();
+    }
   }
-  Service* service = s_.service(op.service);
+  const bool is_of_batch = batch_service_ != nullptr && batch_service_->num == op.service;
+  Service* service = is_of_batch ? batch_service_ : s_.service(op.service);
   if (service == nullptr) {
     CachedReply* place = replies.reserve(op.id);
     place->state = CachedReply::State::unknown_service;
-    place->digest = digest;
+    place->digest = op.digest;
     place->index = index_;
-    add_reply(op, digest, ReplyKind::unknown_service, 0, {}, index_);
+    add_reply(op, ReplyKind::unknown_service, 0, {}, index_);
     return Status::ok();
   }
   uint64_t name = 0;
   if (op.name != nullptr && s_.level >= kLevelNames) {
-    RCS_ASSIGN(is_known, knows(op, session, digest, &name));
+    RCS_ASSIGN(is_known, knows(op, session, &name));
     if (is_known) return Status::ok();
   }
-  if (service->apart == nullptr) return enqueue(op, session, service, digest, name);
-  give_command(op, session, *service, digest, name);
+  if (service->apart == nullptr) return enqueue(op, session, service, name);
+  give_command(op, session, *service, name);
   return Status::ok();
 }
 
-void Applier::answer_again(const CachedReply& cached, const Command& op, uint64_t digest) {
-  if (!is_copy(cached, op, digest))
-    add_reply(op, digest, ReplyKind::misuse, 0, {}, index_);
+bool Applier::has_room(const ReplyCache& replies, RequestId id) const {
+  const bool all_are_full = reply_bytes_before_ >= s_.limits.all_reply_bytes_max &&
+                            s_.level >= kLevelServices && id != replies.floor();
+  return !all_are_full && id - replies.floor() < s_.limits.replies_max &&
+         replies.has_room(id, s_.limits.reply_bytes_max);
+}
+
+void Applier::answer_again(const CachedReply& cached, const CommandView& op) {
+  if (!is_copy(cached, op))
+    add_reply(op, ReplyKind::misuse, 0, {}, index_);
   else if (cached.state == CachedReply::State::waiting) {
     const Service* asked = s_.service(op.service);  // else its answer comes
     if (s_.replays || (asked != nullptr && asked->apart != nullptr && asked->apart->stands))
-      add_reply(op, digest, ReplyKind::in_doubt, 0, {}, cached.index);
+      add_reply(op, ReplyKind::in_doubt, 0, {}, cached.index);
   } else if (const auto refusal = refusal_in(cached.state))
-    add_reply(op, digest, *refusal, 0, {}, cached.index);
+    add_reply(op, *refusal, 0, {}, cached.index);
   else
-    add_reply(op, digest, ReplyKind::duplicate, cached.app_code, cached.data, cached.index);
+    add_reply(op, ReplyKind::duplicate, cached.app_code, cached.data, cached.index);
 }
 
 // Clients name a service, and the leader finds its number. So where services were dropped or
 // renamed, a copy of a command may come with another number than it had, or with none.
-bool Applier::is_copy(const CachedReply& cached, const Command& op, uint64_t digest) const {
-  if (cached.digest == digest) return true;
+bool Applier::is_copy(const CachedReply& cached, const CommandView& op) const {
+  if (cached.digest == op.digest) return true;
   if (s_.service_changes == 0) return false;
   for (uint64_t num = 0; num <= s_.services_made; ++num)
     if (cached.digest == hash64(num, op.payload.data(), op.payload.size())) return true;
@@ -122,26 +143,29 @@ Status Applier::count(ReplyCache& replies) {
   return Status::ok();
 }
 
-void Applier::add_reply(const Command& op, uint64_t digest, ReplyKind kind, int32_t app_code,
-                        Bytes data, Index index) {
-  out_->replies.push_back({op.session, op.id, kind, app_code, std::move(data), index});
-  reply_digests_.push_back(digest);
+void Applier::add_reply(const CommandView& op, ReplyKind kind, int32_t app_code, Bytes data,
+                        Index index) {
+  out_->replies.push_back(
+      {op.session, op.id, kind, app_code, std::move(data), index, {}, op.digest});
 }
 
-Status Applier::enqueue(const Command& op, Session* session, Service* service, uint64_t digest,
-                        uint64_t name) {
+Status Applier::enqueue(const CommandView& op, Session* session, Service* service, uint64_t name) {
   if (batch_service_ != service) RCS_TRY(flush());
   if (batch_service_ == nullptr) {
     batch_service_ = service;
-    batch_at_ = op_at_;
+    batch_at_ = op.at;
     batch_reply_first_ = out_->replies.size();
   }
   session->highest_request = std::max(session->highest_request, op.id);
   session->replies.begin(op.id);
-  waiting_.push_back({session, op.id, digest, out_->replies.size(), name});
+  waiting_.emplace_back(session, name, out_->replies.size());
   // The payload's bytes belong to the entry, which lives until apply returns.
   commands_.push_back({index_.value, op.session.value, op.payload.data(), op.payload.size()});
-  add_reply(op, digest, ReplyKind::applied, 0, {}, index_);
+  Reply& reply = out_->replies.emplace_back();
+  reply.session = op.session;
+  reply.id = op.id;
+  reply.index = index_;
+  reply.digest = op.digest;
   return Status::ok();
 }
 
@@ -175,7 +199,6 @@ Status Applier::flush() {
     failed_ = service->failure("apply", index_, status, what);
     out_->replies.resize(batch_reply_first_);  // nothing of a failing batch leaves
     drop_pushes_from(batch_push_first_);
-    reply_digests_.clear();
   } else {
     publish_batch();
   }
@@ -191,11 +214,10 @@ Status Applier::give_back_batch(Status why) {
        i-- > 0;) {  // nobody asks for replies here: the lowest id counts
     ReplyCache& replies = waiting_[i].session->replies;
     replies = ReplyCache();
-    replies.set_floor(waiting_[i].id);
+    replies.set_floor(out_->replies[waiting_[i].reply_at].id);
   }
   out_->replies.resize(batch_reply_first_);
   drop_pushes_from(batch_push_first_);
-  reply_digests_.clear();
   batch_service_ = nullptr;
   waiting_.clear();
   commands_.clear();
@@ -207,9 +229,10 @@ Status Applier::give_back_batch(Status why) {
 // Answered as if the service were not there: refused for ever.
 void Applier::publish_skipped() {
   for (const Waiting& w : waiting_) {
-    out_->replies[w.reply_at].kind = ReplyKind::unknown_service;
-    w.session->replies.end(w.id,
-                           {CachedReply::State::unknown_service, 0, w.digest, index_, Bytes()});
+    Reply& reply = out_->replies[w.reply_at];
+    reply.kind = ReplyKind::unknown_service;
+    w.session->replies.end(reply.id,
+                           {CachedReply::State::unknown_service, 0, reply.digest, index_, Bytes()});
     if (w.name != 0) s_.names.forget(w.name);
   }
   hash_replies();
@@ -218,8 +241,8 @@ void Applier::publish_skipped() {
 void Applier::publish_batch() {
   for (const Waiting& w : waiting_) {
     const Reply& reply = out_->replies[w.reply_at];
-    s_.reply_bytes += w.session->replies.end(
-        w.id, {CachedReply::State::applied, reply.app_code, w.digest, index_, reply.data});
+    s_.reply_bytes +=
+        w.session->replies.end_applied(reply.id, reply.app_code, reply.digest, reply.data);
     if (w.name != 0) s_.names.answer(w.name, reply.app_code, index_, reply.data);
   }
   hash_pushes_from(batch_push_first_);

@@ -14,12 +14,17 @@ namespace raftcs::rsm {
 __extension__ typedef unsigned __int128 Wide;
 
 inline uint64_t fold(uint64_t a, uint64_t b) {
+#ifdef __x86_64__  // g++ moves numbers of 128 bits through memory
+  asm("mulq %1\n\txorq %0, %1" : "+a"(a), "+d"(b) : : "cc");
+  return b;
+#else
   const Wide product = static_cast<Wide>(a) * b;
   return static_cast<uint64_t>(product) ^ static_cast<uint64_t>(product >> 64);
+#endif
 }
 
 inline uint64_t mix(uint64_t h, uint64_t v) {
-  return fold(h ^ 0x9E3779B97F4A7C15ull, v ^ 0xD1B54A32D192ED03ull) + 0x8CB92BA72F3D8DD7ull;
+  return fold(v ^ 0xD1B54A32D192ED03ull, h ^ 0x9E3779B97F4A7C15ull) + 0x8CB92BA72F3D8DD7ull;
 }
 
 template <class T>
@@ -42,13 +47,18 @@ inline uint64_t hash64(uint64_t seed, const void* data, size_t size) {
   const auto add = [&h](uint64_t a, uint64_t b) {
     h = fold(a ^ 0xA0761D6478BD642Full, b ^ h) + 0xE7037ED1A0B428DBull;
   };
-  const uint8_t* const last = p + size / 16 * 16;
-#pragma GCC unroll 4
-  for (; p != last; p += 16) add(number_at<uint64_t>(p), number_at<uint64_t>(p + 8));
-  if (const size_t n = size % 16; n > 8)
-    add(number_at<uint64_t>(p), few_bytes_at(p + 8, n - 8));
-  else if (n > 0)
-    add(few_bytes_at(p, n), 0);
+  const auto add_at = [&](auto... at) {
+    (add(number_at<uint64_t>(p + at), number_at<uint64_t>(p + at + 8)), ...);
+  };
+  if (size >= 16) {
+    for (size_t n = size / 128; n > 0; --n, p += 128) add_at(0, 16, 32, 48, 64, 80, 96, 112);
+    for (size_t n = size % 128 / 16; n > 0; --n, p += 16) add_at(0);
+    size %= 16;
+  }
+  if (size > 8)
+    add(number_at<uint64_t>(p), few_bytes_at(p + 8, size - 8));
+  else if (size > 0)
+    add(few_bytes_at(p, size), 0);
   return mix(h, 0x589965CC75374CC3ull);
 }
 

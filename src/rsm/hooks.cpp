@@ -42,17 +42,29 @@ raftcs_status_t Applier::sink_reply(const raftcs_sink_t* sink, uint32_t entry, i
     return RAFTCS_ERR_INVALID_ARGUMENT;
   Waiting& waiting = a.waiting_[entry];
   if (waiting.replied) return RAFTCS_ERR_BAD_STATE;
-  if (len > std::min(kAnswerBytesMax, a.s_.limits.reply_bytes_max)) return RAFTCS_ERR_TOO_LARGE;
-  Reply& reply = a.out_->replies[waiting.reply_at];
+  if (len > a.s_.limits.reply_bytes_max) return RAFTCS_ERR_TOO_LARGE;
+  if (!a.reply_copies_.has_room_for(len)) return call->reply_anew(&waiting, app_code, data, len);
+  a.take_reply(&waiting, app_code, a.reply_copies_.copy_into_room(data, len));
+  return RAFTCS_OK;
+}
+
+raftcs_status_t Applier::Call::reply_anew(Waiting* waiting, int32_t app_code, const void* data,
+                                          size_t len) {
+  if (len > kAnswerBytesMax) return RAFTCS_ERR_TOO_LARGE;
   try {
-    reply.data = a.reply_copies_.copy(data, len);
+    applier->take_reply(waiting, app_code, applier->reply_copies_.copy(data, len));
   } catch (const std::bad_alloc&) {
-    call->out_of_memory = true;
+    out_of_memory = true;
     return RAFTCS_ERR_NO_MEMORY;
   }
-  reply.app_code = app_code;
-  waiting.replied = true;
   return RAFTCS_OK;
+}
+
+void Applier::take_reply(Waiting* waiting, int32_t app_code, Bytes&& data) {
+  Reply& reply = out_->replies[waiting->reply_at];
+  reply.app_code = app_code;
+  std::construct_at(&reply.data, std::move(data));  // it is empty: there is nothing to release
+  waiting->replied = true;
 }
 
 raftcs_status_t Applier::sink_push(const raftcs_sink_t* sink, uint64_t session, const void* data,

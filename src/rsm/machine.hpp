@@ -126,6 +126,7 @@ struct Reply {
   Bytes data;
   Index index;         // of the entry that applied it (for a duplicate: the first time)
   ServiceNum apart{};  // the service apart that was given this very command
+  uint64_t digest = 0;  // of the command
 };
 
 struct SessionStarted {

@@ -425,25 +425,30 @@ OpsReader::OpsReader(Bytes payload, size_t offset)
       failed_(offset > payload.size()) {}
 
 // Five numbers follow the kind. Where each may take nine bytes, none needs a bound of its own.
-bool OpsReader::next_plain(Command* command) {
-  constexpr size_t kHeadBytesMax = 1 + 5 * kShortVarintBytesMax;
-  const size_t remaining = in_.remaining();
-  const uint8_t* const begin = in_.peek();
-  if (remaining < kHeadBytesMax || failed_ || *begin != static_cast<uint8_t>(Kind::command))
-    return false;
-  const uint8_t* at = begin + 1;
-  uint64_t size = 0;
-  if (!read_short_varint(&at, &size)) return false;
-  const size_t end = static_cast<size_t>(at - begin) + size;
-  if (!read_short_varint(&at, &command->session.value) ||
-      !read_short_varint(&at, &command->id.value) ||
-      !read_short_varint(&at, &command->lowest_pending.value) ||
-      !read_short_varint(&at, &command->service.value))
-    return false;
-  const auto head = static_cast<size_t>(at - begin);
-  if (end > remaining || head > end) return false;
-  in_.take_slice(&command->payload, head, end);
-  return true;
+std::span<CommandView> OpsReader::next_plain(std::span<CommandView> room) {
+  constexpr ptrdiff_t kHeadBytesMax = 1 + 5 * kShortVarintBytesMax;
+  if (failed_) return {};
+  const uint8_t* const first = in_.peek();
+  const uint8_t* const end = first + in_.remaining();
+  const size_t offset = position();
+  const uint8_t* begin = first;
+  auto next = room.begin();
+  for (; next != room.end(); ++next) {
+    if (end - begin < kHeadBytesMax || *begin != static_cast<uint8_t>(Kind::command)) break;
+    const uint8_t* body = begin + 1;
+    uint64_t size = 0;
+    if (!read_short_varint(&body, &size) || size > static_cast<size_t>(end - body)) break;
+    const uint8_t* at = body;
+    if (!read_short_varint(&at, &next->session.value) || !read_short_varint(&at, &next->id.value) ||
+        !read_short_varint(&at, &next->lowest_pending.value) ||
+        !read_short_varint(&at, &next->service.value) || at > body + size)
+      break;
+    next->payload = {at, body + size};
+    next->at = offset + static_cast<size_t>(begin - first);
+    begin = body + size;
+  }
+  in_.skip(static_cast<size_t>(begin - first));
+  return {room.begin(), next};
 }
 
 bool OpsReader::next(Op* op) {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
@@ -49,6 +50,17 @@ struct Command {
   ServiceNum service;
   Bytes payload;
   std::shared_ptr<const CommandName> name{};  // null: it has none
+};
+// A command while it is applied. It owns nothing.
+struct CommandView {
+  SessionNum session;
+  RequestId id;
+  RequestId lowest_pending;
+  ServiceNum service;
+  std::span<const uint8_t> payload;
+  const CommandName* name = nullptr;
+  size_t at = 0;        // in its entry
+  uint64_t digest = 0;  // of service and payload (SE-12)
 };
 struct Acknowledge {  // cumulative: server-started requests up to here are done
   SessionNum session;
@@ -193,9 +205,10 @@ class OpsReader {
  public:
   explicit OpsReader(Bytes payload, size_t offset = 0);
   bool next(Op* op);
-  // As next(), but quicker, for a command without a name: nearly all operations are. It leaves the
-  // name alone. False: nothing was read, and next() must be asked.
-  bool next_plain(Command* command);
+  // As next(), but quicker, for commands without a name: nearly all operations are. Gives those
+  // that it has put into `room`, where it leaves names and digests alone. None: next() must be
+  // asked.
+  std::span<CommandView> next_plain(std::span<CommandView> room);
   bool failed() const { return failed_; }
   // Offset of the next operation; after a failure, of the one that failed.
   size_t position() const { return base_ + (failed_ ? failed_at_ : in_.position()); }

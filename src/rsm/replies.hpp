@@ -14,6 +14,9 @@
 // what must be known by when is a place in the entry.
 #pragma once
 
+#include <algorithm>
+#include <new>
+
 #include "base/bytes.hpp"
 #include "base/check.hpp"
 #include "base/strong_id.hpp"
@@ -65,6 +68,8 @@ class ReplyCache {
   // bytes that are cached more.
   void begin(RequestId id);
   uint64_t end(RequestId id, CachedReply&& reply);
+  // The same for one that was applied in the entry at hand. Its data is shared only if it is kept.
+  uint64_t end_applied(RequestId id, int32_t app_code, uint64_t digest, const Bytes& data);
   uint32_t running() const { return running_; }
   // The answer to an earlier entry's command, likewise. Requires: enter().
   uint64_t settle(RequestId id, CachedReply&& reply);
@@ -110,19 +115,19 @@ inline void ReplyCache::enter(Index now) {
 
 inline uint64_t ReplyCache::raise_floor(RequestId lowest) {
   if (lowest <= floor_) return 0;
-  const uint64_t before = bytes_;
-  while (floor_ < lowest && !ring_.empty()) {
-    const CachedReply& gone = ring_[0];
+  uint64_t freed = 0;
+  for (uint64_t n = std::min<uint64_t>(lowest - floor_, ring_.size()); n > 0; --n) {
+    const CachedReply& gone = ring_.front();
     if (gone.state != CachedReply::State::empty) --count_;
     if (gone.state == CachedReply::State::applied) {
-      bytes_ -= gone.data.size();
+      freed += gone.data.size();
       if (gone.index < entry_) old_bytes_ -= gone.data.size();
     }
     ring_.pop_front();
-    ++floor_;
   }
   floor_ = lowest;
-  return before - bytes_;
+  bytes_ -= freed;
+  return freed;
 }
 
 inline CachedReply* ReplyCache::find(RequestId id) {
@@ -134,7 +139,7 @@ inline CachedReply* ReplyCache::find(RequestId id) {
 inline CachedReply* ReplyCache::reserve(RequestId id) {
   RCS_CHECK(id >= floor_);
   const uint64_t at = id - floor_;
-  while (ring_.size() <= at) ring_.extend();
+  ring_.extend_to(at + 1);
   ++count_;
   return &ring_[at];
 }
@@ -157,6 +162,18 @@ inline uint64_t ReplyCache::end(RequestId id, CachedReply&& reply) {
   --running_;
   made_ += bytes;
   return store(id, std::move(reply)) ? bytes : 0;
+}
+
+inline uint64_t ReplyCache::end_applied(RequestId id, int32_t app_code, uint64_t digest,
+                                        const Bytes& data) {
+  --running_;
+  made_ += data.size();
+  if (id < floor_) return 0;
+  bytes_ += data.size();
+  // The place holds nothing to release.
+  new (&ring_[id - floor_])
+      CachedReply{CachedReply::State::applied, app_code, digest, entry_, data};
+  return data.size();
 }
 
 inline bool ReplyCache::has_room(RequestId id, uint64_t bytes_max) const {

@@ -6,13 +6,13 @@ namespace raftcs::plugin::TEST_FILE {
 namespace {
 
 // `name_as_text`: as the bindings write it. A put with its name as bytes is run alone.
-std::string draw_command(Prng& random, bool name_as_text) {
+std::string draw_command(Prng& random, bool name_as_text, bool may_watch) {
   const std::string key = "key " + std::to_string(random.between(0, 300));
   const size_t sizes[] = {0, 40, 40, 40, 4096, 4097, 60'000};
   const std::string value(sizes[random.between(0, 6)], static_cast<char>(random.between(65, 90)));
   const uint64_t what = random.between(0, 99);
   if (what < 3) return Node::op("del", key, 2).str();
-  if (what < 5) return Node::op("watch", key.substr(0, 5), 3).boolean(true).str();
+  if (what < 5 && may_watch) return Node::op("watch", key.substr(0, 5), 3).boolean(true).str();
   if (what < 8) return Node::op("put", key, 5).bytes(value).boolean(true).integer(500).str();
   if (what < 9) return Node::op("campaign", key, 4).bytes("me").boolean(false).str();
   Writer put;
@@ -21,13 +21,16 @@ std::string draw_command(Prng& random, bool name_as_text) {
   return what == 10 ? put.str() + "x" : put.str();
 }
 
+constexpr uint64_t kQuietEntries = 50;  // at first nobody watches
+
 void apply_entry(Node* node, uint64_t seed, bool name_as_text) {
   Prng random(seed);
   std::vector<rsm::Op> ops;
   for (uint64_t n = random.between(1, 40); n > 0; --n) {
     const RequestId id(++node->next_id);
-    ops.emplace_back(rsm::Command{SessionNum(1 + n % 3), id, id, ServiceNum(1),
-                                  Bytes::copy(draw_command(random, name_as_text))});
+    ops.emplace_back(
+        rsm::Command{SessionNum(1 + n % 3), id, id, ServiceNum(1),
+                     Bytes::copy(draw_command(random, name_as_text, seed > kQuietEntries))});
   }
   node->time_ns += 1'000'000;
   node->apply(ops);

@@ -241,7 +241,7 @@ std::vector<uint32_t> batches_of(uint64_t sessions, uint64_t each, bool in_turn)
 }  // namespace
 
 // A batch is cut for a count only while it holds commands of the session that is counted.
-TEST(Commands, CountingRepliesLeavesBatchesLarge) {
+TEST(Commands, CountingRepliesLeavesBatchesLarge) {  // kReadAheadMax
   EXPECT_EQ(batches_of(128, 8, false), std::vector<uint32_t>{1024});
   EXPECT_EQ(batches_of(128, 8, true), std::vector<uint32_t>{1024});
   EXPECT_EQ(batches_of(16, 64, true), std::vector<uint32_t>(8, 16 * kUncountedMax));

@@ -56,8 +56,8 @@ TEST(Ops, PlainCommandsReadAlikeOnTheQuickWay) {  // kHeadBytesMax
   size_t quick_ones = 0;
   const auto compare = [&](const std::string& bytes) {
     OpsReader quick(Bytes::copy(bytes)), usual(Bytes::copy(bytes));
-    Command plain;
-    if (!quick.next_plain(&plain)) {
+    CommandView plain;
+    if (quick.next_plain({&plain, 1}).empty()) {
       ASSERT_TRUE(quick.position() == 0 && !quick.failed());
       return;
     }
@@ -66,7 +66,8 @@ TEST(Ops, PlainCommandsReadAlikeOnTheQuickWay) {  // kHeadBytesMax
     ASSERT_TRUE(usual.next(&op));
     const Command& c = std::get<Command>(op);
     ASSERT_TRUE(c.session == plain.session && c.id == plain.id && c.service == plain.service &&
-                c.lowest_pending == plain.lowest_pending && c.payload == plain.payload && !c.name);
+                c.lowest_pending == plain.lowest_pending && !c.name);
+    ASSERT_TRUE(std::ranges::equal(c.payload, plain.payload));
     ASSERT_EQ(quick.position(), usual.position());
   };
   for (const uint64_t n : {uint64_t{1}, uint64_t{300}, UINT64_MAX >> 1, UINT64_MAX}) {
@@ -81,6 +82,31 @@ TEST(Ops, PlainCommandsReadAlikeOnTheQuickWay) {  // kHeadBytesMax
     }
   }
   EXPECT_GT(quick_ones, 2000u);
+}
+
+// An entry that has stopped goes on at such a place.
+TEST(Ops, PlainCommandsKnowWhereTheyBegin) {
+  OpsWriter writer;
+  std::vector<size_t> places;
+  for (uint64_t n = 1; n <= 6; ++n) {
+    places.push_back(writer.size());
+    writer.add(Command{SessionNum(1), RequestId(n), RequestId(1), ServiceNum(1),
+                       Bytes::copy(std::string(50 * n, 'x'))});
+  }
+  const size_t end = writer.size();
+  writer.add(Touch{std::vector<SessionNum>(100, SessionNum(1))});
+  OpsReader reader(writer.take(), places[1]);
+  CommandView room[3];
+  size_t next = 1;
+  for (const size_t count : {3, 2, 0}) {
+    const std::span<CommandView> read = reader.next_plain(room);
+    ASSERT_EQ(read.size(), count);
+    for (const CommandView& each : read) {
+      EXPECT_EQ(each.at, places[next]);
+      EXPECT_EQ(each.id, RequestId(++next));
+    }
+  }
+  EXPECT_EQ(reader.position(), end);
 }
 
 }  // namespace

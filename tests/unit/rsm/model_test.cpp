@@ -429,8 +429,8 @@ void run_model(uint64_t seed, unsigned entries, Tally* tally) {
 
 TEST(Model, T_M25_RandomLogsAgree) {
   Tally tally;
-#ifdef __SANITIZE_ADDRESS__  // a share: each takes several times as long
-  for (uint64_t seed = 1; seed <= 25; ++seed) run_model(seed, 480, &tally);
+#ifdef __SANITIZE_ADDRESS__  // half as many: each takes several times as long
+  for (uint64_t seed = 1; seed <= 50; ++seed) run_model(seed, 480, &tally);
 #else
   ASSERT_TRUE(rc::check([&](uint64_t seed) { run_model(seed, 480, &tally); }));
 #endif

@@ -175,7 +175,7 @@ constexpr Setting kSettings[] = {
      "Silence after which a follower seeks election; the real value is drawn between it and its "
      "double.",
      nullptr},
-    {"raft.spare_interval_ms", Type::duration_ms, "5", "0..1000", "ms",
+    {"raft.spare_interval_ms", Type::duration_ms, "10", "0..1000", "ms",
      "A voter that the last commit did not need gets the entries of this time in one batch, which "
      "saves processor time and syncs. When another member stalls, a write or read waits at most so "
      "much longer. 0: all members get each message at once.",

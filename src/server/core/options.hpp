@@ -64,7 +64,7 @@ struct Options {
 
   DurationNs heartbeat_ns = 50 * kNsPerMs;
   DurationNs election_timeout_ns = 500 * kNsPerMs;
-  DurationNs spare_interval_ns = 5 * kNsPerMs;
+  DurationNs spare_interval_ns = 10 * kNsPerMs;
   uint64_t append_bytes_max = 1 << 20;
   uint64_t batch_bytes_max = 1 << 20;  // commands gathered into one entry
   uint32_t batch_commands_max = 4096;

@@ -99,7 +99,7 @@ TEST_F(Released, WhoWasAwayGetsThemFromTheDisk) {
 
 TEST_F(Released, TheyStayForAMemberThatIsSlow) {
   c_.hold_log(late_);
-  write(200);  // more appends than may be unanswered
+  write(400);  // more appends than may be unanswered, one in each interval of a spare
   EXPECT_GT(memory_bytes(lead_), 20 * kCommandBytes);
   c_.hold_log(late_, false);
   expect_caught_up();

@@ -30,6 +30,7 @@ struct QueuedCall {
   uint32_t life = 0;  // ack: these two
   PushId up_to;
 
+  bool is_command() const { return kind == Kind::call && call.kind == Engine::Call::Kind::submit; }
   EventKind end_kind() const {
     using Operation = Engine::Call::Kind;
     return call.kind == Operation::submit  ? EventKind::reply

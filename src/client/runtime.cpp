@@ -11,6 +11,7 @@
 #include <pthread.h>
 #include <signal.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <chrono>
@@ -20,6 +21,7 @@
 #include <utility>
 
 #include "client/call_runner.hpp"
+#include "client/returns.hpp"
 #include "net/client_links.hpp"
 #include "net/poller.hpp"
 #include "sys/clock.hpp"
@@ -72,7 +74,8 @@ class Loop : public std::enable_shared_from_this<Loop> {
   void post(QueuedCall&& call) {
     std::lock_guard hold(inbox_lock_);
     inbox_.push_back(std::move(call));
-    wake_locked();
+    if (!inbox_.back().is_command()) returns_.hurry();
+    if (returns_.are_enough(inbox_.size())) wake_locked();
   }
 
   SessionHandle add(const SessionOptions& options, std::shared_ptr<Receiver> receiver) {
@@ -182,7 +185,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
   }
 
   // Requires: inbox_lock_.
-  bool has_work() const { return !inbox_.empty() || has_effects_ || stopping_; }
+  bool has_work() const { return returns_.are_enough(inbox_.size()) || has_effects_ || stopping_; }
 
   // False: there is something to do already.
   bool falling_asleep() {
@@ -198,6 +201,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
     }
     std::lock_guard hold(inbox_lock_);
     if (has_work()) return false;
+    deadline_ = std::min(deadline_, returns_.due());
     sleeping_ = true;
     return true;
   }
@@ -220,12 +224,19 @@ class Loop : public std::enable_shared_from_this<Loop> {
         calls_.engine().tick(now);
       }
       effects = calls_.engine().take_effects(now);
+      expect_returns(effects.events, now);
       calls_.collect(&effects.events);
       calls_.address(&deliveries_);
     }
     carry_out(effects);
     std::lock_guard hold(engine_lock_);
     return calls_.engine().next_deadline();
+  }
+
+  void expect_returns(const std::vector<Event>& events, Mono now) {
+    const auto replies = std::ranges::count(events, EventKind::reply, &Event::kind);
+    std::lock_guard hold(inbox_lock_);
+    returns_.answered(static_cast<size_t>(replies), now);
   }
 
   void carry_out(const Effects& effects) {
@@ -246,6 +257,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
     calls_.run(now);
     {
       std::lock_guard hold(inbox_lock_);
+      returns_.taken(inbox_.size(), now);
       calls_.take(&inbox_);
       taken_.swap(taken_now_);
       has_effects_ = false;
@@ -273,6 +285,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
   CallRunner calls_;
   std::mutex inbox_lock_;
   std::vector<QueuedCall> inbox_;
+  Returns returns_;
   std::vector<Taken> taken_;
   std::vector<Taken> taken_now_;  // engine_lock_'s; empty outside of drain_inbox
   bool sleeping_ = false;

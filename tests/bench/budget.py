@@ -80,13 +80,16 @@ def measure(cluster: support.Cluster, workload: str, seconds: float, counts_call
     commands = result['per_second'] * seconds
     print(f"\n{workload}: {result['per_second']:,.0f}/s\n\n| on | thread | us a command | "
           'of them in the kernel |\n|---|---|---|---|')
+    servers_us = 0.0
     for who in processes:
         for name, (total, kernel) in sorted(spent(begin[who], end[who]).items(),
                                             key=lambda each: -each[1][0]):
+            servers_us += total / commands if who in nodes else 0
             if total / commands >= 0.05:
                 print(f'| {who} | {name} | {total / commands:.2f} | {kernel / commands:.2f} |')
+    print(f'\nmicroseconds of the three servers for a command: {servers_us:.2f}')
     if counts_calls:
-        print(f'\nsystem calls of the three servers for a command: {calls / commands:.1f}')
+        print(f'system calls of the three servers for a command: {calls / commands:.1f}')
     sys.stdout.flush()
 
 

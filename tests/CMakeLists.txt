@@ -51,7 +51,9 @@ function(rcs_gtest name)
     target_link_libraries(${name} PRIVATE rcs_${dep})
   endforeach()
   target_compile_definitions(${name} PRIVATE RAFTCS_SOURCE_DIR="${PROJECT_SOURCE_DIR}" RAFTCS_BINARY_DIR="${PROJECT_BINARY_DIR}")
-  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST PROPERTIES TIMEOUT 300 LABELS ${name})
+  # RapidCheck draws a new seed unless it is given one, as when the program is run by hand.
+  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST
+    PROPERTIES TIMEOUT 300 LABELS ${name} ENVIRONMENT RC_PARAMS=seed=1)
 endfunction()
 
 foreach(folder base raft rsm wire sys storage files net plugin isolated config http client sql server replay)

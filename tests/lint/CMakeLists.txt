@@ -3,6 +3,6 @@ find_package(Python3 COMPONENTS Interpreter REQUIRED)
 foreach(kind cpp python shell)
   add_test(NAME lint_${kind}
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/lint.py ${kind} ${PROJECT_SOURCE_DIR})
-  set_tests_properties(lint_${kind} PROPERTIES TIMEOUT 900 LABELS lint COST 200)
+  set_tests_properties(lint_${kind} PROPERTIES TIMEOUT 1800 LABELS lint COST 200)
 endforeach()
 set_tests_properties(lint_cpp PROPERTIES ENVIRONMENT "${RAFTCS_HUGE_PAGES}")

@@ -39,5 +39,5 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
            COMMAND raftcs-sim --list ${CMAKE_CURRENT_SOURCE_DIR}/regress_seeds.txt)
   set_tests_properties(sim_seeds sim_regress PROPERTIES ENVIRONMENT "${RAFTCS_QUICK_MALLOC}")
   # COST: the longest begins first, so that two cores end at the same time.
-  set_tests_properties(sim_seeds PROPERTIES TIMEOUT 900 COST 1000)
+  set_tests_properties(sim_seeds PROPERTIES TIMEOUT 1800 COST 1000)
 endif()

@@ -10,9 +10,10 @@ set_target_properties(nemesis_shim PROPERTIES PREFIX "" C_STANDARD 11 C_EXTENSIO
 target_link_libraries(nemesis_shim PRIVATE ${CMAKE_DL_LIBS})
 
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
-set(workloads register,append)
+# All but the counter: with many unknown outcomes, as on a busy machine, its search is very long.
+set(workloads register,append,bank,watch)
 if(TARGET sql)
-  string(APPEND workloads ,sqlbank)
+  string(APPEND workloads ,sqlappend,sqlbank)
 endif()
 # A sanitized library cannot be loaded into Python.
 if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANITIZE)

@@ -14,6 +14,7 @@ What failed is kept in DIR (or a new folder): histories, the servers' output and
 """
 import argparse
 import collections
+import contextlib
 import os
 import random
 import re
@@ -94,7 +95,8 @@ class Client:
         if self.process.poll() is None:
             self.process.kill()
         self.process.wait()
-        self.process.stdin.close()
+        with contextlib.suppress(BrokenPipeError):  # it died before it read the last word
+            self.process.stdin.close()
         self.process.stdout.close()
 
 

@@ -370,7 +370,7 @@ def main():
     watchers = []
     if arguments.kind == 'watch':
         threads = [Writer(process, i) for i in range(arguments.threads)]
-        watchers = [Watcher(process, f'w{i}') for i in range(2)]
+        watchers = [Watcher(process, arguments.threads + i) for i in range(2)]
     else:
         threads = [KINDS[arguments.kind](process, i) for i in range(arguments.threads)]
     for thread in threads + watchers:

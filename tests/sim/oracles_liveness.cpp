@@ -293,14 +293,15 @@ void Cluster::stay_calm() {
   Term term = leader->node->raft().term();
   Mono end = now_ + kCalmNs;
   uint64_t frames = peer_frames_, before = report_.events;
-  while (now_ < end && step()) {
-  }
+  double touched = 0;  // sessions of frail clients come and go in a calm, too
+  for (Mono from = now_; now_ < end && step() && leader->node; from = now_)
+    touched += touches_per_second(*leader) * static_cast<double>(now_ - from) / 1e9;
   if (!report_.ok) return;
   double seconds = static_cast<double>(kCalmNs) / 1e9;
   double beats = seconds * 1e9 / static_cast<double>(leader->options.heartbeat_ns);
   const size_t members = leader->node->raft().membership().members.size();
   double most = beats * static_cast<double>(members - 1) * 2 * 1.3;
-  double touches = touches_per_second(*leader) * seconds * 4 * static_cast<double>(members);
+  double touches = touched * 4 * static_cast<double>(members);
   // Who is no member asks all it knows of twice a second, also others that are none, and is told.
   // It seeks election too, if its removal may still be cut from its log (seed 1467021).
   const size_t outside = nodes_.size() - members;

@@ -79,8 +79,8 @@ commit=$(git -C "$root" rev-parse --short HEAD 2>/dev/null || echo unknown)
   commit="$commit with changes"
 if [ ! -f "$state/commit" ]; then
   # A simulator that is older than the sources is not of this commit.
-  newest=$(cd "$root" && find src include tests/sim tests/support -type f -newer "$simulator" |
-    head -1)
+  newest=$(cd "$root" && find src include tests/sim tests/support -type f \
+    \( -name '*.[ch]' -o -name '*.[ch]pp' \) -newer "$simulator" | head -1)
   [ -z "$newest" ] || {
     echo "soak.sh: $newest is newer than the simulator; build raftcs-sim first" >&2
     exit 2

@@ -1,7 +1,7 @@
 // returns.hpp: how many commands the client's thread waits for before it sends any.
 //
 // Callers that get their replies together mostly send their next commands at once. The first of
-// these would wake the thread and leave alone, and each frame wakes two threads of the leader.
+// these would be sent in a frame of its own, and each frame wakes two threads of the leader.
 // The leader waits for the others anyway (decision 0055), so they wait here and share a frame.
 // If they do not all come in time, nothing waits for a while.
 //

@@ -102,7 +102,7 @@ class Store {
 
   // BAD_STATE: there is a later state. The last one's label again: nothing has changed since.
   Status freeze(const Label& label);
-  // As an earlier state, which another member had. Requires: it is not here.
+  // As an earlier state, which another member had. Labels behind it may then be given again.
   Status freeze_earlier(const Label& label);
   Status save();                       // all that was frozen
   Status merge(const Label& durable);  // what was saved, up to there
@@ -139,16 +139,13 @@ class Store {
         bounds_(bounds),
         main_(fs, where, mutex_),
         views_(bounds.pages_for_views) {}
-  struct State {
-    uint64_t number = 0;  // of its layer
-    Label parent;
-  };
-  using States = std::map<Label, State>;
+  using State = std::pair<Label, uint64_t>;  // and the number of its layer
+  using States = std::map<State, Label>;     // with the state that each follows
   Status load(const Label& at, bool to_read);
   Label newest(const States& states) const;
   Result<States> find_states();
   Status end_layer(const Label& label);
-  std::optional<std::vector<std::string>> way_to(const Label& at, const States& states) const;
+  std::optional<std::vector<State>> way_to(const Label& at, const States& states) const;
   Status load_layers(const Label& at);
   Status remove_strays();
   void begin_layer();

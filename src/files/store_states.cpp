@@ -19,7 +19,6 @@ void Store::begin_layer() {
   layers_.push_back(std::move(layer));
 }
 
-// Each names the state that it follows, so there is one way from main to each state.
 Result<Store::States> Store::find_states() {
   RCS_ASSIGN(names, where_.list(fs_));
   States states;
@@ -30,30 +29,30 @@ Result<Store::States> Store::find_states() {
     layer_number_ = std::max(layer_number_, number);
     const auto head = Layer::read_head(fs_, where_.path(name));
     if (!head && head.status().code() != RAFTCS_ERR_CORRUPT) return head.status();
-    if (!head) continue;
-    State& known = states[head->label];  // a stray may have the same label
-    if (number >= known.number) known = {number, head->parent};
+    if (head) states[{head->label, number}] = head->parent;
   }
   return states;
 }
 
-// The names of the layers, the newest first.
-std::optional<std::vector<std::string>> Store::way_to(const Label& at, const States& states) const {
-  std::vector<std::string> way;
-  uint64_t later = UINT64_MAX;  // each was made after the one that it follows
-  for (Label label = at; label != main_.label();) {
-    const auto state = states.find(label);
-    if (state == states.end() || state->second.number >= later) return std::nullopt;
-    later = state->second.number;
-    way.push_back(kLayerName + std::to_string(state->second.number));
-    label = state->second.parent;
+// The layers from there to main, the newest first. A label may occur twice: in a stray, or behind
+// freeze_earlier(). So a layer follows the last one with that label that was made before it. The
+// longest way is taken, because its oldest layer may be merged in part.
+std::optional<std::vector<Store::State>> Store::way_to(const Label& at,
+                                                       const States& states) const {
+  std::optional<std::vector<State>> longest;
+  std::vector<State> way;
+  for (State below{at, UINT64_MAX};;) {
+    if (below.first == main_.label()) longest = way;
+    auto state = states.lower_bound(below);
+    if (state == states.begin() || (--state)->first.first != below.first) return longest;
+    way.push_back(state->first);
+    below = {state->second, state->first.second};
   }
-  return way;
 }
 
 Label Store::newest(const States& states) const {
   for (auto state = states.rbegin(); state != states.rend(); ++state)
-    if (way_to(state->first, states)) return state->first;
+    if (way_to(state->first.first, states)) return state->first.first;
   return main_.label();
 }
 
@@ -64,11 +63,12 @@ Result<std::unique_ptr<Store>> Store::open_beside(sys::FileSystem& fs, const Whe
   RCS_TRY(here.main_.open(true));
   RCS_ASSIGN(states, here.find_states());
   Label best = keep;
-  for (const auto& [label, state] : states) {
-    if (label >= before || !here.way_to(label, states)) continue;
-    Label from = label;  // does it follow from the one that stays?
-    while (from > keep && from != here.main_.label()) from = states.at(from).parent;
-    if (from == keep) best = std::max(best, label);
+  for (const auto& [state, parent] : states) {
+    const auto way = here.way_to(state.first, states);
+    if (state.first >= before || !way) continue;
+    const auto is_kept = [&](const State& each) { return each.first == keep; };
+    if (keep == here.main_.label() || std::any_of(way->begin(), way->end(), is_kept))
+      best = std::max(best, state.first);
   }
   return open(fs, where, best, bounds);
 }
@@ -103,7 +103,8 @@ Status Store::load_layers(const Label& at) {
   if (!found)
     return {RAFTCS_ERR_NOT_FOUND, "the files " + where_.path("*") + " are not those of entry " +
                                       std::to_string(at.index)};
-  const std::vector<std::string>& way = *found;
+  std::vector<std::string> way;
+  for (const auto& [label, number] : *found) way.push_back(kLayerName + std::to_string(number));
   std::erase_if(strays_, [&](const std::string& name) {
     return std::find(way.begin(), way.end(), name) != way.end();
   });

@@ -154,7 +154,8 @@ void Cluster::check_line(SimNode& n, const std::string& line) {
   rot_line(n, line);
   if (line.find("it was not finished when") != std::string::npos)
     hit("a torn write was cut at a start");
-  if (line.find("the state of node") != std::string::npos)
+  if (line.find("the state of node") != std::string::npos ||
+      line.find("otherwise than the leader's copy") != std::string::npos)
     fail("node " + to_string(n.id) + " believes that replicas differ: " + line);
 }
 

@@ -6,7 +6,8 @@
 // says nothing to anybody, also if its node leads.
 //
 // What must hold: a base has nothing that the log has no answer for. Else a command that is refused
-// later would have run in it.
+// later would have run in it. And no state gets a name while a beginning or files are on their way:
+// these start from the state that was named before, and remove later ones.
 #include "server/services/aparts.hpp"
 
 #include <algorithm>
@@ -67,6 +68,7 @@ void Aparts::begin(const rsm::Beginning& from, Mono now) {
   copy.epoch = ++epoch_;
   copy.throttle = copy.for_followers = Throttle(node_.options.bounds.changed_bytes);
   node_.differing.erase(from.service);
+  copy.begins_again = beginnings_asked_.contains(from.service);
   copy.answered = from.answered;
   copy.given = copy.applied = from.at;
   copy.named = {from.at, from.base};
@@ -91,6 +93,7 @@ void Aparts::end(ServiceNum service) {
   node_.differing.erase(service);
   node_.catching_up.erase(service);
   node_.throttled.erase(service);
+  beginnings_asked_.erase(service);
   lags_.forget(service);
   early.forget(service);
   node_.out.apart.push_back({service, ApplyBase{}});
@@ -145,8 +148,12 @@ void Aparts::applied(const ApplyDone& done, Mono now) {
   for (const ServiceNum service : done.output.refusals_in_vain) refused_in_vain(service);
   for (const rsm::ServiceDropped& dropped : done.output.services_dropped)
     if (copies_.erase(dropped.num) != 0) end(dropped.num);
-  for (const rsm::Beginning& each : done.beginnings)
-    if (copies_.contains(each.service)) begin(each, now);
+  for (const rsm::Beginning& each : done.beginnings) {
+    const auto asked = beginnings_asked_.find(each.service);
+    if (asked == beginnings_asked_.end() || --asked->second > 0) continue;  // the last one counts
+    beginnings_asked_.erase(asked);
+    if (!copies_.at(each.service).takes_files) begin(each, now);
+  }
   ask(done.apart_queries);
   look(now);
 }
@@ -268,7 +275,7 @@ void Aparts::took(ServiceNum service, const rsm::AnswersTaken& taken) {
 
 void Aparts::compare(ServiceNum service, Copy& copy, const rsm::Answers& made,
                      const rsm::AnswersTaken& taken) {
-  if (taken.refused) return;
+  if (copy.begins_again) return;  // it may have run a command that was refused
   if (digest_of(made) == taken.digest) {
     if (copy.plugin_mark != 0) node_.environment.calls->agreed(copy.plugin_mark);
     copy.plugin_mark = 0;
@@ -386,6 +393,7 @@ void Aparts::not_saved(ServiceNum service, Copy& copy, const Status& why) {
 }
 
 void Aparts::save_if_due(ServiceNum service, Copy& copy) {
+  if (copy.begins_again || node_.differing.contains(service)) return;
   if (copy.base && (copy.made.empty() || copy.made.front().entry > copy.base->job.at)) {
     copy.named = {copy.base->job.at, std::move(copy.base->bytes)};
     copy.is_asked = false;
@@ -449,16 +457,23 @@ Index Aparts::begins_at(ServiceNum service) const {
   return copy == copies_.end() ? Index() : copy->second.named.at;
 }
 
-Index Aparts::durable(ServiceNum service) const {
-  const auto copy = copies_.find(service);
-  return copy == copies_.end() ? Index() : copy->second.durable;
-}
-
 void Aparts::begin_again(ServiceNum service) {
   const auto copy = copies_.find(service);
-  if (copy == copies_.end()) return;
+  if (copy == copies_.end() || copy->second.takes_files) return;
   copy->second.begins_again = true;
+  ++beginnings_asked_[service];
   node_.out.apply.push_back(ApplyBeginnings{service});
+}
+
+void Aparts::files_come(ServiceNum service) {
+  if (const auto copy = copies_.find(service); copy != copies_.end())
+    copy->second.takes_files = copy->second.begins_again = true;
+}
+
+void Aparts::files_are_over(ServiceNum service) {
+  if (const auto copy = copies_.find(service); copy != copies_.end())
+    copy->second.takes_files = false;
+  begin_again(service);
 }
 
 std::optional<Aparts::State> Aparts::named_state(ServiceNum service, Index at) {
@@ -478,7 +493,7 @@ bool Aparts::may_be_merged(ServiceNum service, Index at) const {
 
 void Aparts::took_files(ServiceNum service, Index at, Bytes base) {
   node_.out.apply.push_back(ApplyAdvance{service, at, std::move(base)});
-  begin_again(service);
+  files_are_over(service);
 }
 
 bool Aparts::has_much_waiting(ServiceNum service) const {

@@ -52,8 +52,10 @@ class Aparts {
   // For state files on their way to other members (file_copies.hpp) and to clients.
   Result<Index> given(ServiceNum service) const;  // the last entry with work for it
   Index begins_at(ServiceNum service) const;
-  Index durable(ServiceNum service) const;  // where it would begin after a restart
-  void begin_again(ServiceNum service);     // from there
+  // From its last state with a name. While files come, that is left to files_are_over().
+  void begin_again(ServiceNum service);
+  void files_come(ServiceNum service);      // its lane takes them from now on, and does no more
+  void files_are_over(ServiceNum service);  // they are here, or will not come
   struct State {
     Index at;
     Bytes base;
@@ -101,7 +103,8 @@ class Aparts {
     Status trouble;
     bool lacks_files = false;   // that is the trouble
     bool is_silent = false;     // or that a call has not come back
-    bool begins_again = false;  // soon: what it has done counts no more
+    bool begins_again = false;  // soon: what it has done counts no more, and is not named
+    bool takes_files = false;   // until then
     uint64_t refusals = 0;      // proposed and not applied: it may have to forget commands
     bool has_unsaid = false;    // some of `made` is not proposed
     bool is_own_type = false;   // one that comes with a release
@@ -142,6 +145,7 @@ class Aparts {
   SaveLags lags_;
   std::map<ServiceNum, Copy> copies_;
   std::map<ServiceNum, Index> in_snapshot_, kept_;
+  std::map<ServiceNum, uint64_t> beginnings_asked_;  // that the apply lane has not answered
   std::map<std::string, plugin::Edition> leaders_;  // by type
   bool holds_saves_ = false;
   uint64_t epoch_ = 0;

@@ -55,10 +55,12 @@ void FileCopies::worked(ServiceNum service, const ApplyDone& done, Mono now) {
     wanted.bytes_done = taken.bytes_done;
     wanted.bytes_all = taken.bytes_all;
     if (taken.status.code() == RAFTCS_ERR_CANCELLED) {  // the service has begun anew
-      if (wanted.is_exact)
+      if (wanted.is_exact) {
         wanted.again_at = now + kLaterNs;
-      else
+      } else {
         wanted_.erase(it);
+        aparts_.files_are_over(service);
+      }
     } else if (!taken.status.is_ok()) {
       node_.log_line(RAFTCS_LOG_WARNING, "state files of service " + to_string(service) +
                                              " are asked for again: " + taken.status.text());
@@ -167,12 +169,9 @@ void FileCopies::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   first.at = wanted.at;
   first.begins = true;
   first.doubts = wanted.doubts;
-  if (wanted.is_exact) {
-    // States that follow from the durable one stay with it. Without one, the next snapshot of this
-    // node may still name what the service has saved.
-    const Index durable = aparts_.durable(service);
-    first.keep = durable ? durable : aparts_.begins_at(service);
-  }
+  // The next snapshot of this node may name it. What the last one names lies on the way to it.
+  if (wanted.is_exact) first.keep = aparts_.begins_at(service);
+  aparts_.files_come(service);
   first.data = wanted.list;
   node_.out.apart.push_back({service, std::move(first)});
 }
@@ -209,7 +208,7 @@ void FileCopies::end_install() {
     if (const auto wanted = wanted_.find(service);
         wanted != wanted_.end() && wanted->second.is_exact)
       wanted_.erase(wanted);
-    aparts_.begin_again(service);
+    aparts_.files_are_over(service);
   }
   install_.reset();
 }

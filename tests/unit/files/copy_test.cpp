@@ -206,6 +206,29 @@ TEST(Copy, IsMadeBesideWhatIsHere) {
   }
 }
 
+// The service goes on from the earlier state, and saves at the same entry as once before.
+TEST(Copy, MayLeadToAStateThatWasHereBefore) {
+  sim::SimDisk disk;
+  Prng prng(1);
+  auto theirs = opened(disk, kFrom, {}), mine = opened(disk, kTo, {});
+  write_some(*theirs, prng, 30);
+  name(*theirs, {5});
+  write_some(*mine, prng, 30);
+  name(*mine, {7});
+  mine.reset();
+  auto copy = Copy::begin_beside(disk, kTo, {7}, {5}, {}, list_of(*theirs));
+  ASSERT_TRUE(copy && carry(*theirs, **copy) && (*copy)->finish({5}).is_ok());
+  copy->reset();
+  mine = opened(disk, kTo, {5});
+  write_some(*mine, prng, 30);
+  name(*mine, {7});
+  for (const auto& [at, digest] : {std::pair{5u, theirs->digest()}, {7u, mine->digest()}}) {
+    const auto store = Store::open_to_read(disk, kTo, {at});
+    ASSERT_TRUE(store) << store.status().text();
+    EXPECT_EQ((*store)->digest(), digest);
+  }
+}
+
 TEST(Copy, MendsADamagedPage) {
   sim::SimDisk disk;
   Prng prng(1);

@@ -304,7 +304,7 @@ void Core::bind(Session& s, uint64_t timeout_ms, Mono now) {
   s.attempt_until = Mono::never();
   s.bound_since = now;
   s.progressed = false;
-  s.search.found();
+  s.search.found(link.is_relayed());
   s.contact.heard(now);
   if (timeout_ms != 0) s.set_timeout(timeout_ms);
   s.commands.bound();

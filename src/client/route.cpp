@@ -21,6 +21,7 @@ Way Route::choose(const Addresses& all, const Way& leader) {
   };
   if (!target.empty()) return go(std::exchange(target, {}));
   leader_next_ = !leader_next_;
+  if (!leader_next_ && !detour_.empty()) return go(detour_);
   if (!leader_next_ && !leader.empty() && leader != before) return go(leader);
   // Each gets its turn before one gets a second: what one server says may change the list, and
   // between two lists a turn alone can pass over an address for ever (simulator seed 434221).

@@ -1,9 +1,10 @@
 // route.hpp: which address of a cluster is tried next.
 //
-// In this order: a hint of the last answer; the leader that other sessions of the cluster have
-// found (every other time); all known addresses in turn (CLI-12, D3). A session has a route for its
-// attempts and each admin call one of its own: what a call tries says nothing about where the
-// session goes next, and calls that take turns would starve one another.
+// In this order: a hint of the last answer; every other time, the member through which the session
+// was served last, or else the leader that other sessions of the cluster have found; all known
+// addresses in turn (CLI-12, D3). A session has a route for its attempts and each admin call one of
+// its own: what a call tries says nothing about where the session goes next, and calls that take
+// turns would starve one another.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +29,11 @@ class Route {
 
   // Requires: `all` is not empty. `leader`: the way to who is said to lead; empty: nobody.
   Way choose(const Addresses& all, const Way& leader);
-  void prefer_leader() { leader_next_ = true; }  // at the next choice but one
+  // The last way has led to the leader; `is_detour`: through another member.
+  void arrived(bool is_detour) {
+    leader_next_ = true;
+    detour_ = is_detour ? Way{last, true} : Way();
+  }
   std::string why_no_answer() const {
     return last + (trouble.empty() ? " does not answer" : " cannot be reached: " + trouble);
   }
@@ -43,6 +48,7 @@ class Route {
   uint64_t turn_;                   // round robin
   std::vector<std::string> tried_;  // addresses that had their turn in this round
   bool leader_next_ = true;         // the next choice prefers who is said to lead
+  Way detour_;                      // it may be the only member that is reached from here
 };
 
 }  // namespace raftcs::client

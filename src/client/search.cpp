@@ -48,11 +48,11 @@ bool Search::is_refused_by_all(const Addresses& all, DurationNs patience, Mono n
   return std::all_of(all.begin(), all.end(), has_refused) || now - foreign_since_ >= patience;
 }
 
-void Search::found() {
+void Search::found(bool is_relayed) {
   attempt_ = unanswered_ = 0;
   note(RAFTCS_OK, {});
   has_credit_ = may_end_pause_ = true;
-  route.prefer_leader();
+  route.arrived(is_relayed);
   route.target = {};
   refused_.clear();
   foreign_since_ = Mono::never();

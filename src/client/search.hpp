@@ -44,7 +44,7 @@ class Search {
   uint32_t unanswered() { return ++unanswered_; }
   void answered() { unanswered_ = 0; }
 
-  void found();  // the session is bound
+  void found(bool is_relayed);  // the session is bound
   // The binding ended after `lasted`; `was_useful`: something came during it.
   void left(DurationNs lasted, bool was_useful);
   void over();                                  // the session is lost

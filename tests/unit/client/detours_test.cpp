@@ -90,6 +90,23 @@ TEST(Detours, AMemberThatLosesTheLeaderSaysSo) {
   EXPECT_EQ(w.engine.info(w.s).outstanding, 1u);
 }
 
+// It may be the only one of many that this client reaches, and each of the others costs seconds.
+TEST(Detours, TheMemberIsTriedEveryOtherTimeAfterItsConnectionIsLost) {
+  BehindWall w;
+  for (uint64_t id = 3; id <= 7; ++id)
+    w.members.push_back({NodeId(id), "tcp://silent:" + std::to_string(id), true});
+  w.go_through_b();
+  w.engine.link_down(w.straight_to_b, w.now);
+  for (int lost = 0; lost < 3; ++lost) {
+    w.engine.link_down(w.relay, w.now);
+    const uint64_t before = w.engine.info(w.s).attempts;
+    while (w.link_to(kB) == w.relay) w.run(10 * kMs);
+    EXPECT_EQ(w.engine.info(w.s).attempts - before, lost == 0 ? 1u : 2u);
+    w.relay = w.link_to(kB);
+    EXPECT_TRUE(w.get<wire::Hello>(w.relay)->for_leader);
+  }
+}
+
 // `raftcs status` asks the servers one by one, and then whoever leads.
 TEST(Detours, ThroughAMemberThatWasOnlyAskedByName) {
   World w;

@@ -124,7 +124,7 @@ void Node::Impl::carry_out(raft::Effects&& e) {
   }
   for (const auto& read : e.read_entries) out.log.emplace_back().read = ReadLog{read};
   for (auto& read : e.read_chunks) out.snapshot.push_back(SnapshotReadChunk{read});
-  for (auto& write : e.write_chunks) out.snapshot.push_back(SnapshotWriteChunk{std::move(write)});
+  for (auto& write : e.write_chunks) file_copies_.write_chunk(std::move(write));
 }
 
 // Requires: all that is to be applied before was handed to the lane.

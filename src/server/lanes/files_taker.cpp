@@ -4,6 +4,15 @@
 #include <utility>
 
 namespace raftcs::server {
+namespace {
+
+// Then it was only in danger from saves of the service, and those have ended.
+bool is_here(const files::Home& home, Index at, const files::CopyList& list) {
+  const auto store = files::Store::open_to_read(*home.fs, home.where, {at.value, 0});
+  return store && files::list_of(**store).digest == list.digest;
+}
+
+}  // namespace
 
 Result<std::unique_ptr<files::Copy>> FilesTaker::begin(const ApplyFiles& job,
                                                        files::CopyList list) {
@@ -30,6 +39,7 @@ Result<Bytes> FilesTaker::go_on(const ApplyFiles& job) {
     round_ = job.round;
     at_ = job.at;
     RCS_ASSIGN(list, files::decode_list(job.data));
+    if (job.keep && !job.doubts && is_here(home_, at_, list)) return Bytes();
     RCS_ASSIGN(copy, begin(job, std::move(list)));
     copy_ = std::move(copy);
   } else {

@@ -40,7 +40,7 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
   SnapshotChunkWritten done;
   done.from = chunk_job.write.from;
   done.meta = chunk.meta;
-  if (chunk.last && !RCS_MUTANT("SN-13")) done.lacks = lacking(chunk);
+  if (chunk.last && !RCS_MUTANT("SN-13")) done.lacks = lacking(chunk_job);
   if (!done.lacks.empty()) {
     done.later = std::move(chunk_job);
     return done;
@@ -52,9 +52,10 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
   return done;
 }
 
-// SN-13: a snapshot is complete when the state files that it names are here too. Until then this
-// member has what it had before.
-std::map<ServiceNum, Index> SnapshotLane::lacking(const raft::SnapshotChunk& last) {
+// SN-13: a snapshot is complete when the state files that it names are here too, and stay. Until
+// then this member has what it had before.
+std::map<ServiceNum, Index> SnapshotLane::lacking(const SnapshotWriteChunk& job) {
+  const raft::SnapshotChunk& last = job.write.chunk;
   const auto contents = rsm::contents_of_snapshot(
       [&, at = uint64_t{0}](void* out, size_t size) mutable -> Result<size_t> {
         size_t n = 0;
@@ -71,8 +72,11 @@ std::map<ServiceNum, Index> SnapshotLane::lacking(const raft::SnapshotChunk& las
   std::map<ServiceNum, Index> lacks;
   if (!contents) return lacks;  // who writes it will find what is wrong
   for (const ServiceFiles& each : files_named_in(*contents)) {
+    const auto staying = job.staying.find(each.service);
+    const bool may_go = staying != job.staying.end() && staying->second != each.at;
     const auto store = files_.open_anew(each.service, each.at);
-    if (!store || files::list_of(**store).digest != each.list.digest) lacks[each.service] = each.at;
+    if (may_go || !store || files::list_of(**store).digest != each.list.digest)
+      lacks[each.service] = each.at;
   }
   return lacks;
 }

@@ -125,12 +125,13 @@ void Aparts::applied(const ApplyDone& done, Mono now) {
     for (const auto& [service, copy] : copies_)
       if (!there.contains(service)) end(service);
     copies_.clear();
+    in_last_snapshot_.clear();
     early.forget();
     node_.out.snapshot.push_back(FilesSweep{there});
     for (const rsm::Beginning& each : done.restored->beginnings) {
       begin(each, now);
       Copy& copy = copies_.at(each.service);
-      copy.durable = each.at;
+      copy.durable = in_last_snapshot_[each.service] = each.at;
       for (const raft::Entry& entry : each.work)
         if (copy.is_own_type && entry.index > each.answered) early.given(each.service, entry, {});
     }
@@ -413,7 +414,9 @@ void Aparts::save_if_due(ServiceNum service, Copy& copy) {
                       copy.entries >= node_.options.snapshot_entries ||
                       copy.unsaved.is_above(node_.options.snapshot_work_ns) ||
                       (copy.is_asked && copy.applied > copy.named.at);
-  if (copy.saving || holds_saves_ || !copy.trouble.is_ok() || !is_due) return;
+  // A save may remove files that a snapshot needs, which is on the disk and not restored yet.
+  const bool is_held = holds_saves_ || node_.is_restoring();
+  if (copy.saving || is_held || !copy.trouble.is_ok() || !is_due) return;
   copy.saving = true;
   copy.saving_bytes += copy.changed_bytes;
   copy.saving_work_ns += copy.unsaved.take();
@@ -430,12 +433,15 @@ void Aparts::snapshot_written() {
   for (const auto& [service, at] : in_snapshot_)
     if (const auto copy = copies_.find(service); copy != copies_.end())
       copy->second.durable = std::max(copy->second.durable, at);
-  in_snapshot_.clear();
+  in_last_snapshot_ = std::exchange(in_snapshot_, {});
   for (auto& [service, copy] : copies_)
     if (copy.durable >= copy.named.at) copy.unnamed_bytes = 0;
 }
 
 bool Aparts::wants_snapshot() const {
+  // Files go with their service, and no other member can take a snapshot without them.
+  for (const auto& [service, at] : in_last_snapshot_)
+    if (at && !copies_.contains(service)) return true;
   return std::any_of(copies_.begin(), copies_.end(), [this](const auto& each) {
     return each.second.unnamed_bytes > node_.options.bounds.changed_bytes &&
            each.second.named.at > each.second.durable;
@@ -455,6 +461,13 @@ Result<Index> Aparts::given(ServiceNum service) const {
 Index Aparts::begins_at(ServiceNum service) const {
   const auto copy = copies_.find(service);
   return copy == copies_.end() ? Index() : copy->second.named.at;
+}
+
+std::map<ServiceNum, Index> Aparts::staying() const {
+  std::map<ServiceNum, Index> states;
+  for (const auto& [service, copy] : copies_)
+    if (!copy.takes_files) states[service] = copy.named.at;
+  return states;
 }
 
 void Aparts::begin_again(ServiceNum service) {

@@ -31,7 +31,8 @@ class Aparts {
   // A snapshot of the node names the states of the copies in it; from now on, durably.
   void snapshot_begins(const std::map<ServiceNum, Index>& bases) { in_snapshot_ = bases; }
   void snapshot_written();
-  bool wants_snapshot() const;  // much of state files waits to be merged
+  // Much of state files waits to be merged, or the last one names those of a service that is gone.
+  bool wants_snapshot() const;
   void began_serving();
   void turn();  // proposes the answers that had to wait
   // Queries go through the apply lane because their service may be given work there that they must
@@ -52,6 +53,8 @@ class Aparts {
   // For state files on their way to other members (file_copies.hpp) and to clients.
   Result<Index> given(ServiceNum service) const;  // the last entry with work for it
   Index begins_at(ServiceNum service) const;
+  // Of each copy that may save: the one state of its files that no save removes or merges over.
+  std::map<ServiceNum, Index> staying() const;
   // From its last state with a name. While files come, that is left to files_are_over().
   void begin_again(ServiceNum service);
   void files_come(ServiceNum service);      // its lane takes them from now on, and does no more
@@ -144,9 +147,9 @@ class Aparts {
   Proposals& proposals_;
   SaveLags lags_;
   std::map<ServiceNum, Copy> copies_;
-  std::map<ServiceNum, Index> in_snapshot_, kept_;
+  std::map<ServiceNum, Index> in_snapshot_, in_last_snapshot_, kept_;
   std::map<ServiceNum, uint64_t> beginnings_asked_;  // that the apply lane has not answered
-  std::map<std::string, plugin::Edition> leaders_;  // by type
+  std::map<std::string, plugin::Edition> leaders_;   // by type
   bool holds_saves_ = false;
   uint64_t epoch_ = 0;
   Mono look_at_ = Mono::never();

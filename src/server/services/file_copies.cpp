@@ -80,7 +80,7 @@ void FileCopies::worked(ServiceNum service, const ApplyDone& done, Mono now) {
 void FileCopies::took(ServiceNum service, Wanted&& wanted) {
   if (!wanted.is_exact)
     return aparts_.took_files(service, wanted.at, Bytes::adopt(std::move(wanted.rest)));
-  if (install_ && --install_->lacking == 0) node_.out.snapshot.push_back(install_->last);
+  if (install_ && --install_->lacking == 0) write_chunk(SnapshotWriteChunk(install_->last).write);
 }
 
 // Only where the lane has begun to take pages: until then the service may go on with its own.
@@ -178,10 +178,22 @@ void FileCopies::go_on(ServiceNum service, Wanted& wanted, Mono now) {
 
 // --- a snapshot that needs them -----------------------------------------------------------------
 
+void FileCopies::write_chunk(raft::Effects::WriteChunk&& write) {
+  SnapshotWriteChunk job{std::move(write), {}};
+  if (job.write.chunk.last) job.staying = aparts_.staying();
+  node_.out.snapshot.push_back(std::move(job));
+}
+
 void FileCopies::install(SnapshotWriteChunk&& last, const std::map<ServiceNum, Index>& lacks,
                          Mono now) {
-  end_install();
-  install_ = Install{std::move(last), lacks, lacks.size()};
+  // Services that have the files of this snapshot wait on: else two could lack them by turns.
+  std::map<ServiceNum, Index> states = lacks;
+  if (install_ && install_->is_of(last.write.chunk.meta))
+    states.merge(install_->states);
+  else
+    end_install();
+  std::erase_if(wanted_, [](const auto& each) { return each.second.is_exact; });
+  install_ = Install{std::move(last), std::move(states), lacks.size()};
   node_.log_line(RAFTCS_LOG_INFO, "the snapshot at entry " +
                                       to_string(install_->last.write.chunk.meta.index) +
                                       " is here, and the state files that it needs come now");

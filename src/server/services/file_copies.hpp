@@ -36,7 +36,8 @@ class FileCopies {
   void lost(ServiceNum service, bool is_damaged, Mono now);
   // Requires: the frames of who sent it are taken.
   void take(const wire::PeerEnvelope& envelope, wire::PeerFiles&& files, Mono now);
-  void read(FilesWereRead&& done);  // by the snapshot lane
+  void read(FilesWereRead&& done);                      // by the snapshot lane
+  void write_chunk(raft::Effects::WriteChunk&& write);  // of the leader's snapshot
   // A snapshot that lacks files, and what became of it when its last chunk was written: with
   // `is_restored` all services begin anew from it.
   void install(SnapshotWriteChunk&& last, const std::map<ServiceNum, Index>& lacks, Mono now);

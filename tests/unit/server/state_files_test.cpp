@@ -198,6 +198,43 @@ TEST_F(StateFilesTest, StayUntilThoseOfASnapshotAreHere) {
   expect_all_the_same();
 }
 
+// The leader's snapshot names a state that is still here, and a save of this member is on its way
+// that would merge a later one over it.
+TEST_F(StateFilesTest, ThatASnapshotFindsHereStayHere) {
+  note(30);
+  snapshots();
+  const uint64_t away = follower();
+  for (uint64_t id = 1; id <= 3; ++id) {
+    if (id == away) continue;
+    c().kill(id);
+    c().options(id).bounds.apart_work_bytes = 1 << 20;  // they save no more
+    c().start(id);
+    c().run(3 * kNsPerSecond);
+  }
+  if (leader() == away) c().admin(away, "transfer", json{{"to", away % 3 + 1}}.dump());
+  const Uuid session = client_->session(1);
+  connect(leader());
+  ASSERT_TRUE(client_->resume(1, session, 7));
+  note(1, 50 * kMs, 300);
+  ASSERT_TRUE(c().admin(away, "snapshot").status.is_ok());
+  c().slow_aparts(away, 5 * kNsPerSecond);
+  note(1, 50 * kMs, 300);
+  c().isolate(away);
+  note(20);
+  ASSERT_TRUE(c().admin(leader(), "snapshot").status.is_ok());
+  c().hold_apply(away);
+  c().isolate(away, false);
+  c().run(8 * kNsPerSecond);
+  ASSERT_EQ(status(away)["snapshot_index"], status(leader())["snapshot_index"]);
+  c().kill(away);
+  c().hold_apply(away, false);
+  c().slow_aparts(away, 0);
+  c().isolate(away);
+  c().start(away);
+  c().run(kNsPerSecond);
+  EXPECT_EQ(notes(away), notes(leader())) << status(away)["health"];
+}
+
 // PS-16. Later states were saved since, and nobody is there to give what is missing.
 TEST_F(StateFilesTest, AreThereAsTheLastSnapshotNamesThem) {
   for (int i = 0; i < 2; ++i) {
@@ -286,6 +323,18 @@ TEST_F(StateFilesTest, GoWithTheirService) {
   ASSERT_TRUE(dropped.status.is_ok()) << dropped.status.text();
   c().run(kNsPerSecond);
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_TRUE(file_names(id).empty());
+}
+
+// The last snapshot names them, and so is of no use to a member that needs one.
+TEST_F(StateFilesTest, OfADroppedServiceAreNotWaitedFor) {
+  const uint64_t away = follower();
+  c().kill(away);
+  note(30);
+  snapshots();
+  ASSERT_TRUE(c().admin(leader(), "service_drop", R"({"name":"apart"})").status.is_ok());
+  c().start(away);
+  c().run(5 * kNsPerSecond);
+  EXPECT_EQ(status(away).at("applied"), status(leader()).at("applied"));
 }
 
 TEST_F(StateFilesTest, OfADroppedServiceGoAtTheNextStart) {  // the process had ended too early

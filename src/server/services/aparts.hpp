@@ -1,5 +1,5 @@
 // aparts.hpp: this member's copies of the services that run apart (rsm/apart.hpp): their work goes
-// from the apply lane to their lanes, and their answers into the log (aparts.cpp).
+// from the apply lane to their lanes, and their answers into the log.
 #pragma once
 
 #include <deque>
@@ -31,7 +31,7 @@ class Aparts {
   // A snapshot of the node names the states of the copies in it; from now on, durably.
   void snapshot_begins(const std::map<ServiceNum, Index>& bases) { in_snapshot_ = bases; }
   void snapshot_written();
-  // Much of state files waits to be merged, or the last one names those of a service that is gone.
+  // Much of state files waits to be merged, or the last one names files that are gone.
   bool wants_snapshot() const;
   void began_serving();
   void turn();  // proposes the answers that had to wait
@@ -92,11 +92,12 @@ class Aparts {
     uint64_t kept_saving_bytes = 0;       // ... and of that before the save under way
     State named;                          // where it would begin
     Index durable;                        // a snapshot on the disk has this state's name
-    uint64_t changed_bytes = 0;           // of its files ...
-    uint64_t unnamed_bytes = 0;           // ... and what has changed from `durable` to `named`
-    uint64_t saving_bytes = 0;            // from `named` to what is being saved
-    ReplayTime unsaved;                   // of its work since the last save began
-    DurationNs saving_work_ns = 0;        // that the save under way spares
+    Index oldest;                   // its files came at this state, in the place of all before
+    uint64_t changed_bytes = 0;     // of its files ...
+    uint64_t unnamed_bytes = 0;     // ... and what has changed from `durable` to `named`
+    uint64_t saving_bytes = 0;      // from `named` to what is being saved
+    ReplayTime unsaved;             // of its work since the last save began
+    DurationNs saving_work_ns = 0;  // that the save under way spares
     bool is_restored = false;
     bool is_asked = false;  // for a later one than `named`
     bool saving = false;

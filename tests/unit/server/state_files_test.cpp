@@ -325,6 +325,23 @@ TEST_F(StateFilesTest, GoWithTheirService) {
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_TRUE(file_names(id).empty());
 }
 
+// They are of a later state than the member's last snapshot names.
+TEST_F(StateFilesTest, ThatHaveComeCanBeGivenOnWithASnapshot) {
+  const uint64_t mended = follower(), away = 6 - leader() - mended;
+  c().kill(away);
+  note(30);
+  snapshots();
+  note(30);
+  c().kill(mended);
+  for (const std::string& name : file_names(mended))
+    ASSERT_TRUE(c().disk(mended).remove("/data/" + name).is_ok());
+  c().start(mended);
+  ASSERT_TRUE(c().run_until([&] { return notes(mended) == "60: " + all_; }, 30 * kNsPerSecond));
+  c().kill(6 - away - mended);
+  c().start(away);
+  EXPECT_TRUE(c().run_until([&] { return notes(away) == "60: " + all_; }, 30 * kNsPerSecond));
+}
+
 // The last snapshot names them, and so is of no use to a member that needs one.
 TEST_F(StateFilesTest, OfADroppedServiceAreNotWaitedFor) {
   const uint64_t away = follower();

@@ -294,6 +294,12 @@ void draw_services(Profile* p) {
   p->services = r.chance(0.3);
 }
 
+// Likewise. Saves of state files then meet refusals, copies and snapshots of the leader.
+void draw_frequent_saves(Profile* p) {
+  Prng r(p->seed * 7213 + 29);
+  if (p->services && r.chance(0.5)) p->bounds.changed_bytes = r.between(1, 4'000);
+}
+
 // Of numbers of their own too. Few entries in a message, but more than come while it is on its way:
 // what is written or applied at once is more then.
 void draw_message_sizes(Profile* p) {
@@ -424,6 +430,7 @@ Profile profile_of(uint64_t seed) {
   draw_early_wipe(&p);
   draw_witness(&p, calm);
   draw_bounds(&p);
+  draw_frequent_saves(&p);
   draw_spare_interval(&p);
   // Whom a client reaches must be there in the end, and what it passes on stay in order.
   p.walls = seed % 4 == 1 && p.nodes > 1 && !p.churn && !p.wipes && !p.early_wipe && !p.reorder;

@@ -40,7 +40,12 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
   SnapshotChunkWritten done;
   done.from = chunk_job.write.from;
   done.meta = chunk.meta;
-  if (chunk.last && !RCS_MUTANT("SN-13")) done.lacks = lacking(chunk_job);
+  if (chunk.last && !RCS_MUTANT("SN-13")) {
+    auto lacks = lacking(chunk_job);
+    done.status = lacks.status();
+    if (!lacks) return done;
+    done.lacks = std::move(*lacks);
+  }
   if (!done.lacks.empty()) {
     done.later = std::move(chunk_job);
     return done;
@@ -54,14 +59,16 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
 
 // SN-13: a snapshot is complete when the state files that it names are here too, and stay. Until
 // then this member has what it had before.
-std::map<ServiceNum, Index> SnapshotLane::lacking(const SnapshotWriteChunk& job) {
+Result<std::map<ServiceNum, Index>> SnapshotLane::lacking(const SnapshotWriteChunk& job) {
   const raft::SnapshotChunk& last = job.write.chunk;
+  Status read;
   const auto contents = rsm::contents_of_snapshot(
       [&, at = uint64_t{0}](void* out, size_t size) mutable -> Result<size_t> {
         size_t n = 0;
         if (at < last.offset) {
-          RCS_ASSIGN(got, dir_.read_received(at, out, std::min(size, last.offset - at)));
-          n = got;
+          const auto got = dir_.read_received(at, out, std::min(size, last.offset - at));
+          if (!got) return read = got.status();
+          n = *got;
         } else {
           n = std::min(size, last.data.size() - static_cast<size_t>(at - last.offset));
           if (n > 0) std::memcpy(out, last.data.data() + (at - last.offset), n);
@@ -69,6 +76,7 @@ std::map<ServiceNum, Index> SnapshotLane::lacking(const SnapshotWriteChunk& job)
         at += n;
         return n;
       });
+  RCS_TRY(read);
   std::map<ServiceNum, Index> lacks;
   if (!contents) return lacks;  // who writes it will find what is wrong
   for (const ServiceFiles& each : files_named_in(*contents)) {

@@ -198,6 +198,30 @@ TEST_F(StateFilesTest, StayUntilThoseOfASnapshotAreHere) {
   expect_all_the_same();
 }
 
+// Which ones it needs is read from the chunks that have come.
+TEST_F(StateFilesTest, ComeBeforeASnapshotAlsoIfThatCannotBeReadOnce) {
+  const uint64_t away = follower(), first = leader();
+  c().kill(first);
+  c().options(first).bounds.snapshot_chunk_bytes = 100;
+  c().start(first);
+  c().run(3 * kNsPerSecond);
+  if (leader() != first) c().admin(leader(), "transfer", json{{"to", first}}.dump());
+  const Uuid session = client_->session(1);
+  connect(leader());
+  ASSERT_TRUE(client_->resume(1, session, 7));
+  c().isolate(away);
+  note(30);
+  ASSERT_TRUE(c().admin(first, "snapshot").status.is_ok());
+  c().disk(away).fail_nth(sim::Call::read, 1);
+  c().isolate(away, false);
+  const json index = status(first).at("snapshot_index");
+  ASSERT_TRUE(
+      c().run_until([&] { return status(away).at("snapshot_index") == index; }, 10 * kNsPerSecond));
+  c().isolate(away);
+  c().run(kNsPerSecond);
+  EXPECT_EQ(notes(away), notes(first));
+}
+
 // The leader's snapshot names a state that is still here, and a save of this member is on its way
 // that would merge a later one over it.
 TEST_F(StateFilesTest, ThatASnapshotFindsHereStayHere) {

@@ -1,0 +1,150 @@
+// When the state of a service apart is saved, and when a saved one is named for a restart.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "part_fixture.hpp"
+#include "server/services/aparts.hpp"
+
+namespace raftcs::test::TEST_FILE {
+namespace {
+
+// Aparts alone, with one service. The test stands in for the lanes.
+class ApartStates : public testing::Test {
+ protected:
+  static constexpr ServiceNum kApart{2};
+  // One command at this entry, which changes so much that a save is due.
+  void work(uint64_t index) {
+    server::ApplyDone given, done;
+    given.output.work.push_back({kApart, {}});
+    given.output.work.back().entry.index = done.applied = Index(index);
+    aparts_.applied(given, part_.now);
+    done.epoch = epoch();
+    done.files.changed_bytes = part_.node.options.bounds.changed_bytes + 1;
+    done.answers.push_back(answers(index));
+    aparts_.worked(kApart, done, part_.now);
+  }
+  static rsm::Answers answers(uint64_t index) {
+    rsm::Answers made;
+    made.entry = Index(index);
+    return made;
+  }
+  void saved(uint64_t index) {
+    server::ServiceSaved done;
+    done.job.service = kApart;
+    done.job.epoch = epoch();
+    done.job.at = Index(index);
+    aparts_.saved(std::move(done));
+  }
+  enum class Log { agrees, differs, refuses };
+  void taken(uint64_t index, Log log) {
+    server::ApplyDone done;
+    const uint64_t digest = log == Log::agrees ? rsm::digest_of(answers(index)) : 0;
+    done.output.answers_taken.push_back(
+        {kApart, Index(index), 0, true, log == Log::refuses, digest});
+    aparts_.applied(done, part_.now);
+  }
+  void beginning() {
+    server::ApplyDone done;
+    done.beginnings.push_back({kApart, {}, {}, {}, {}});
+    aparts_.applied(done, part_.now);
+  }
+  uint64_t epoch() const {
+    uint64_t last = 0;
+    for (const auto& [service, job] : part_.node.out.apart)
+      if (const auto* base = std::get_if<server::ApplyBase>(&job)) last = base->epoch;
+    return last;
+  }
+  uint64_t named() const { return aparts_.begins_at(kApart).value; }
+
+  server::Part part_;
+  server::Admission admission_{{}};
+  server::Proposals proposals_{part_.node, admission_};
+  server::Aparts aparts_{part_.node, proposals_};
+};
+
+TEST_F(ApartStates, AStateIsNamedWhenTheLogHasAllItsAnswers) {
+  work(2);
+  work(3);
+  saved(3);
+  taken(2, Log::agrees);
+  EXPECT_EQ(named(), 0u);
+  taken(3, Log::agrees);
+  EXPECT_EQ(named(), 3u);
+}
+
+// A follower, or a member that replays its log, runs a command before it learns of the refusal.
+TEST_F(ApartStates, AStateWithARefusedCommandIsNeverNamed) {
+  work(2);
+  work(3);
+  saved(3);
+  taken(2, Log::refuses);
+  taken(3, Log::agrees);
+  EXPECT_EQ(named(), 0u);
+}
+
+TEST_F(ApartStates, WhatFollowsARefusedCommandIsNotBlamedOnThePlugin) {
+  work(2);
+  work(3);
+  taken(2, Log::refuses);
+  taken(3, Log::differs);
+  EXPECT_TRUE(part_.node.differing.empty());
+}
+
+// After a restart it would begin there, and nothing would show that it differs.
+TEST_F(ApartStates, AStateThatDiffersIsNeverNamed) {
+  work(2);
+  saved(2);
+  taken(2, Log::differs);
+  EXPECT_EQ(named(), 0u);
+}
+
+// The second beginning may be older than what it has saved since the first, and then removes that.
+TEST_F(ApartStates, NoStateIsNamedBetweenTwoBeginnings) {
+  work(2);
+  aparts_.begin_again(kApart);
+  aparts_.begin_again(kApart);
+  beginning();
+  work(3);
+  saved(3);
+  taken(3, Log::agrees);
+  EXPECT_EQ(named(), 0u);
+  beginning();
+  work(4);
+  saved(4);
+  taken(4, Log::agrees);
+  EXPECT_EQ(named(), 4u);
+}
+
+// A save was on its way. The files are made beside the state that had a name before.
+TEST_F(ApartStates, NoStateIsNamedAndNothingBeginsWhileFilesCome) {
+  work(2);
+  taken(2, Log::agrees);
+  aparts_.begin_again(kApart);
+  aparts_.files_come(kApart);
+  beginning();
+  saved(2);
+  EXPECT_EQ(named(), 0u);
+  EXPECT_EQ(epoch(), 1u);
+  aparts_.files_are_over(kApart);
+  beginning();
+  EXPECT_EQ(epoch(), 2u);
+}
+
+// The snapshot is on the disk already, and a save could remove files that it names.
+TEST_F(ApartStates, NoSaveBeginsWhileASnapshotIsRestored) {
+  const auto saves = [this] {
+    return std::count_if(
+        part_.node.out.apart.begin(), part_.node.out.apart.end(),
+        [](const auto& each) { return std::holds_alternative<server::ApplySave>(each.job); });
+  };
+  part_.node.restoring_to = part_.node.applied.next();
+  work(2);
+  EXPECT_EQ(saves(), 0);
+  part_.node.applied = part_.node.restoring_to;
+  work(3);
+  EXPECT_EQ(saves(), 1);
+}
+
+}  // namespace
+}  // namespace raftcs::test::TEST_FILE

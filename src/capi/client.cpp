@@ -53,7 +53,7 @@ uint64_t hash_of_same(const raftcs_call_options_t& o, const Bytes& payload) {
 }
 
 // Everything but the ids: checked, and the payload copied once.
-raftcs_status_t make_call(const ClientCore& core, Call::Kind kind, const char* name, uint64_t tag,
+raftcs_status_t make_call(ClientCore& core, Call::Kind kind, const char* name, uint64_t tag,
                           const void* data, size_t len, const raftcs_call_options_t* options,
                           Call* out) {
   raftcs_call_options_t o;
@@ -63,7 +63,7 @@ raftcs_status_t make_call(const ClientCore& core, Call::Kind kind, const char* n
   out->kind = kind;
   out->tag = tag;
   out->service = name;
-  out->payload = Bytes::copy(data, len);
+  out->payload = core.copy(data, len);
   if (o.name != nullptr) {
     if (kind != Call::Kind::submit || !is_command_name(o)) return RAFTCS_ERR_INVALID_ARGUMENT;
     out->service = wire::join_name(name, hash_of_same(o, out->payload), o.name);

@@ -24,6 +24,7 @@
 
 #include "capi/event.hpp"
 #include "capi/queue.hpp"
+#include "client/payload_copies.hpp"
 #include "client/runtime.hpp"
 #include "config/settings.hpp"
 
@@ -37,6 +38,7 @@ class Account final : public Origin {
   explicit Account(bool acks_when_taken) : acks_when_taken_(acks_when_taken) {}
   void bind(std::weak_ptr<client::Runtime> runtime, client::SessionHandle session);
   bool reserve(uint64_t limit);  // one more operation, unless there are `limit` already
+  uint64_t untaken() const { return untaken_.load(std::memory_order_relaxed); }
   void release(uint64_t operations = 1) {
     untaken_.fetch_sub(operations, std::memory_order_relaxed);
   }
@@ -72,6 +74,9 @@ class ClientCore final : public client::Receiver {
   const ClientLimits& limits() const { return limits_; }
   bool has_queue() const { return queue_ != nullptr; }
   void bind(const std::shared_ptr<client::Runtime>& runtime, client::SessionHandle session);
+  Bytes copy(const void* data, size_t size) {
+    return payloads_.copy(data, size, account_->untaken());
+  }
 
   raftcs_status_t open(client::Runtime& runtime);
   raftcs_status_t resume(client::Runtime& runtime, const Bytes& token);
@@ -109,6 +114,7 @@ class ClientCore final : public client::Receiver {
   const ClientLimits limits_;
   const std::shared_ptr<Account> account_;
   client::SessionHandle session_ = 0;
+  client::PayloadCopies payloads_;
 
   std::mutex gate_;  // orders open, resume, submit and close
   bool opened_ = false;

@@ -11,11 +11,11 @@ constexpr uint64_t kFreshGapMin = 16'384;           // behind ids that a stale t
 
 void Commands::add(Command&& command, Mono now) {
   if (reserved_ == 0) {
-    pending_.queue.push(std::move(command));
+    pending_.queue.push_back(std::move(command));
     return;
   }
   const bool is_claimed = claim(command);
-  if (!is_claimed) pending_.queue.push(std::move(command));
+  if (!is_claimed) pending_.queue.push_back(std::move(command));
   if (is_claimed || claimed_at_ == Mono::never()) note_claim(now);
 }
 
@@ -88,16 +88,15 @@ void Commands::begin_behind(uint64_t highest_request) {
 }
 
 Status Commands::number_waiting() {
-  CommandRing& queue = pending_.queue;
+  const std::deque<Command>& queue = pending_.queue;
   if (queue.empty()) return Status::ok();
   if (awaits_first_id_)
     return Status(RAFTCS_ERR_BUSY,
                   "commands wait for a resumed session that is not connected yet; export it then");
-  const uint64_t waiting = queue.end() - queue.base();
-  if (pending_.sent.end() + waiting - pending_.base() > kTokenSpanMax)
+  if (pending_.sent.end() + queue.size() - pending_.base() > kTokenSpanMax)
     return Status(RAFTCS_ERR_RESOURCE_LIMIT,
                   "more commands are unanswered than a token can tell; wait for their answers");
-  while (!queue.empty()) pending_.number(queue.take(queue.base()));
+  while (!queue.empty()) pending_.number();
   return Status::ok();
 }
 

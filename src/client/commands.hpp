@@ -20,6 +20,8 @@
 #pragma once
 
 #include <algorithm>
+#include <deque>
+#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -61,9 +63,10 @@ class Commands {
   }
 
   // --- out. `Out` has: bool takes(const Bytes& payload), send(uint64_t id, RequestId lowest,
-  // const Command&), and refuse(Command&&) of one that it does not take.
+  // const Command&), and refuse(Command&&) of one that it does not take. `on_link`: answers that
+  // the link waits for, those of this session too.
   template <class Out>
-  void flush(uint64_t server_window, Mono now, Out&& out);
+  void flush(uint64_t server_window, uint32_t on_link, Mono now, Out&& out);
   bool has_more() const { return !pending_.queue.empty() || cursor_ < pending_.sent.end(); }
 
   // --- answers
@@ -81,7 +84,7 @@ class Commands {
     if (is_claimed(id)) note_claim(now);
     end(pending_.ring_of(id), id, true);
     answered_at_ = now;
-    window_.widen();
+    window_.answered();
   }
   // It was refused and is sent again. `is_settled`: that sending has surely had no effect.
   void send_again(uint64_t id, bool is_settled);
@@ -106,7 +109,7 @@ class Commands {
     awaits_first_id_ = false;
   }
   void clear() {
-    pending_ = Pending{};
+    pending_.clear();
     claim_until_ = Mono::never();
   }
 
@@ -128,6 +131,8 @@ class Commands {
   void line_moves(Mono now) { answered_at_ = now; }  // an answer may be on its way
   Mono claim_until() const { return claim_until_; }
   void look_at_claims(Mono now);
+  Mono widen_at() const { return window_.widen_at(); }
+  void widen() { window_.widen(); }
 
  private:
   bool is_claimed(uint64_t id) { return &pending_.ring_of(id) == &pending_.old; }
@@ -142,7 +147,6 @@ class Commands {
     return pending_.is_open(id);
   }
   void waits_no_more(const CommandRing& ring, uint64_t id) {
-    if (&ring == &pending_.queue) return;
     if (timed_id_ == id) timed_id_ = 0;
     const Command& c = ring.slot(id);
     if (is_bound_ && c.epoch != 0 && c.epoch == epoch_) --inflight_;
@@ -151,13 +155,16 @@ class Commands {
   // program that ends before asks for it again. True: so it is.
   bool end(CommandRing& ring, uint64_t id, bool may_be_applied) {
     waits_no_more(ring, id);
-    const bool stays = may_be_applied && &ring != &pending_.queue;
-    if (stays)
+    if (may_be_applied)
       ring.slot(id).slot = Command::Slot::answered;
     else
       ring.take(id);
-    return stays;
+    return may_be_applied;
   }
+  template <class IsIt, class End>
+  void end_waiting(IsIt&& is_it, End&& end);
+  template <class Out>
+  void flush_all(uint32_t window, uint64_t span, Mono now, Out& out);
   template <class Out>
   bool flush_ring(CommandRing& ring, uint32_t window, uint64_t span, Mono now, Out& out);
   template <class Out>
@@ -182,24 +189,28 @@ class Commands {
 };
 
 template <class Out>
-void Commands::flush(uint64_t server_window, Mono now, Out&& out) {
+void Commands::flush(uint64_t server_window, uint32_t on_link, Mono now, Out&& out) {
   uint64_t wide = std::max<uint64_t>(window_.most(), 1);
   if (server_window != 0) wide = std::min(wide, server_window);
-  const auto window = static_cast<uint32_t>(std::min<uint64_t>(wide, window_.allowed()));
-  const uint64_t span = wide * kSpanFactor;
+  const uint32_t allowed = window_.allowed(on_link - std::min(on_link, inflight_));
+  flush_all(static_cast<uint32_t>(std::min<uint64_t>(wide, allowed)), wide * kSpanFactor, now, out);
+  window_.flushed(inflight_, allowed < wide && inflight_ >= allowed && has_more(), now);
+}
+
+template <class Out>
+void Commands::flush_all(uint32_t window, uint64_t span, Mono now, Out& out) {
   if (!flush_ring(pending_.old, window, span, now, out) ||
       !flush_ring(pending_.sent, window, span, now, out))
     return;
-  CommandRing& queue = pending_.queue;
+  std::deque<Command>& queue = pending_.queue;
   CommandRing& sent = pending_.sent;
   while (!queue.empty() && inflight_ < window && sent.end() - sent.unanswered() < span &&
          has_room(sent.end(), now)) {
-    Command c = queue.take(queue.base());
-    if (!out.takes(c.payload)) {
-      out.refuse(std::move(c));
+    if (!out.takes(queue.front().payload)) {
+      out.refuse(pending_.take_first());
       continue;
     }
-    const uint64_t id = pending_.number(std::move(c));
+    const uint64_t id = pending_.number();
     send(id, sent.slot(id), now, out);
     cursor_ = id + 1;
   }
@@ -243,7 +254,7 @@ void Commands::send(uint64_t id, Command& c, Mono now, Out& out) {
 
 template <class IsIt, class End>
 void Commands::end_those(IsIt&& is_it, End&& end_one) {
-  for (CommandRing* ring : {&pending_.old, &pending_.sent, &pending_.queue}) {
+  for (CommandRing* ring : {&pending_.old, &pending_.sent}) {
     for (uint64_t id = ring->base(); id < ring->end(); ++id) {
       const Command* c = ring->find(id);
       if (c == nullptr || !is_it(*c)) continue;
@@ -253,12 +264,33 @@ void Commands::end_those(IsIt&& is_it, End&& end_one) {
       end_one(op_id, tag, outcome, stays ? id : 0);
     }
   }
+  end_waiting(is_it, [&](const Command& c) { end_one(c.op_id, c.tag, kNotApplied, 0); });
+}
+
+// Also when memory runs out in the middle, none that has ended stays.
+template <class IsIt, class End>
+void Commands::end_waiting(IsIt&& is_it, End&& end_one) {
+  struct Sweep {
+    std::deque<Command>& queue;
+    size_t ended = 0;
+    static bool has_ended(const Command& c) { return c.slot == Command::Slot::empty; }
+    ~Sweep() {
+      for (; ended > 0 && has_ended(queue.front()); --ended) queue.pop_front();  // as deadlines go
+      if (ended > 0) std::erase_if(queue, has_ended);
+    }
+  } sweep{pending_.queue};
+  for (Command& c : pending_.queue) {
+    if (!is_it(c)) continue;
+    c.slot = Command::Slot::empty;
+    ++sweep.ended;
+    end_one(c);
+  }
 }
 
 template <class End>
 void Commands::end_all(bool keep_unapplied, End&& end_one) {
-  CommandRing kept{1};
-  for (CommandRing* ring : {&pending_.old, &pending_.sent, &pending_.queue}) {
+  std::vector<Command> kept;
+  for (CommandRing* ring : {&pending_.old, &pending_.sent}) {
     while (!ring->empty()) {
       const uint64_t id = ring->base();
       if (ring->slot(id).slot == Command::Slot::live) waits_no_more(*ring, id);
@@ -267,13 +299,15 @@ void Commands::end_all(bool keep_unapplied, End&& end_one) {
       if (keep_unapplied && c.unsettled == 0) {
         c.resend = false;
         c.epoch = 0;
-        kept.push(std::move(c));
+        kept.push_back(std::move(c));
       } else {
         end_one(c.op_id, c.tag, outcome_of(c));
       }
     }
   }
-  pending_.queue = std::move(kept);
+  end_waiting([&](const Command&) { return !keep_unapplied; },
+              [&](const Command& c) { end_one(c.op_id, c.tag, kNotApplied); });
+  std::move(kept.rbegin(), kept.rend(), std::front_inserter(pending_.queue));
   reserved_ = 0;
   claim_until_ = Mono::never();
 }

@@ -64,6 +64,10 @@ void Core::on_session_timer(Session& s, Mono now) {
     s.commands.look_at_claims(now);
     mark(s);  // what waits for room may have it now
   }
+  if (s.commands.widen_at() <= now) {
+    s.commands.widen();
+    mark(s);
+  }
   for (Mono* held_until : {&s.commands_held_until, &s.queries.held_until}) {
     if (*held_until > now) continue;
     *held_until = Mono::never();

@@ -3,11 +3,12 @@
 //
 // Ids are given when a command first leaves, so a command that never left (cancelled, timed
 // out, window full) leaves no hole; or when the session is exported, for a token must name all
-// that may still leave. Numbered commands live in a ring indexed by id, waiting ones in a ring
-// of the same make. What decides between NOT_APPLIED and UNKNOWN is `unsettled`, not the id. A
-// session resumed from a token also has old ids: reserved until the caller submits the same
-// command again (then it collects the original reply), in a ring of their own because the fresh
-// ids start far behind them.
+// that may still leave. Numbered commands live in a ring indexed by id, waiting ones in a queue
+// that grows without moving them.
+//
+// What decides between NOT_APPLIED and UNKNOWN is `unsettled`, not the id. A session resumed from
+// a token also has old ids: reserved until the caller submits the same command again (then it
+// collects the original reply), in a ring of their own because the fresh ids start far behind them.
 //
 // The servers keep the replies from the lowest pending id on that a frame tells them. Whoever
 // resumes this session may still ask for some that nobody waits for here: the `wanted` ones.
@@ -22,6 +23,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <string>
 #include <utility>
 #include <vector>
@@ -147,9 +149,9 @@ class Pending {
   // The events of up to `untaken_max` ids may wait to be taken; 0: of any number.
   explicit Pending(uint64_t untaken_max = 0) : untaken_max_(untaken_max) {}
 
-  CommandRing queue{1};  // without an id yet; its ids are places in the queue
-  CommandRing old{1};    // ids from a token
-  CommandRing sent{1};   // with an id; all have left but those numbered for a token
+  std::deque<Command> queue;  // without an id yet
+  CommandRing old{1};         // ids from a token
+  CommandRing sent{1};        // with an id; all have left but those numbered for a token
 
   uint64_t base() const { return old.empty() ? sent.base() : old.base(); }
   uint64_t unanswered() {
@@ -164,9 +166,16 @@ class Pending {
   CommandRing& ring_of(uint64_t id) { return id < old.end() && !old.empty() ? old : sent; }
   Command* find(uint64_t id) { return ring_of(id).find(id); }
 
-  // Gives the command its id. One whose event was left behind by so many others is never taken.
-  uint64_t number(Command&& command) {
-    const uint64_t id = sent.push(std::move(command));
+  Command take_first() {
+    Command first = std::move(queue.front());
+    queue.pop_front();
+    return first;
+  }
+  // Gives the first of the queue its id. One whose event was left behind by so many others is never
+  // taken.
+  uint64_t number() {
+    const uint64_t id = sent.push(std::move(queue.front()));
+    queue.pop_front();
     while (untaken_max_ != 0 && id - sent.base() > untaken_max_ &&
            sent.slot(sent.base()).slot == Command::Slot::answered)
       sent.take(sent.base());
@@ -191,6 +200,13 @@ class Pending {
     old.restart(1);
     let_go_ = 0;
     begin(1, 0);
+  }
+  // Needs no memory.
+  void clear() {
+    queue.clear();
+    old = CommandRing();
+    sent = CommandRing();
+    begin_anew();
   }
 
  private:

@@ -104,7 +104,7 @@ struct Core::CommandsOut {
 
 void Core::flush_commands(Session& s, Mono now) {
   if (s.commands_held_until != Mono::never()) return;
-  s.commands.flush(s.link->welcome.requests_max, now, CommandsOut{*this, s, now});
+  s.commands.flush(s.link->welcome.requests_max, s.link->expected, now, CommandsOut{*this, s, now});
 }
 
 bool Core::too_large(const Link& link, const Bytes& payload) const {

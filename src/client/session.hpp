@@ -146,7 +146,7 @@ struct Session {
     if (phase == Phase::waiting) at = std::min(at, search.wake_at());
     if (phase == Phase::linking || phase == Phase::asking) at = std::min(at, attempt_until);
     if (!bound()) return at;
-    return earliest(at, fetch_dropped_at(), stalled_at(),
+    return earliest(at, fetch_dropped_at(), stalled_at(), commands.widen_at(),
                     contact.keep_alive_at(commands.answered_at()));
   }
 };

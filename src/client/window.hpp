@@ -2,10 +2,17 @@
 //
 // A refused command costs the cluster almost as much as an applied one. So a session halves its
 // window when it is told BUSY, and widens it again as answers arrive (as TCP does, RFC 5681).
+//
+// Until its first refusal a session sends all that it may, so a burst takes one round trip. But if
+// a thousand sessions did so at once, the leader would do nothing but refuse for a second. So on a
+// crowded link a session starts slowly: with a few commands, and one more for each answer. That
+// grows only while it is used (RFC 7661), else old sessions would burst as before.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+
+#include "base/time.hpp"
 
 namespace raftcs::client {
 
@@ -14,26 +21,52 @@ class Window {
   explicit Window(uint32_t most) : most_(most) {}
 
   uint64_t most() const { return most_; }
-  uint32_t allowed() const { return allowed_; }
-  void narrow(uint32_t inflight) {
-    allowed_ = std::max(kAllowedMin, std::min(allowed_, inflight + 1) / 2);
-    quickly_ = allowed_;
-    answers_ = 0;
+  // `others`: answers that the other users of the link wait for.
+  uint32_t allowed(uint32_t others) const {
+    return is_refused_ || others >= kCrowdedFrom ? allowed_ : UINT32_MAX;
   }
-  void widen() {
-    if (allowed_ >= most_) return;
-    if (allowed_ >= quickly_ && ++answers_ < allowed_) return;
+
+  // All has gone that may. `is_full`: more would, but for allowed().
+  void flushed(uint32_t inflight, bool is_full, Mono now) {
+    used_ = std::max(used_, inflight);
+    widen_at_ = is_full && !is_refused_ ? std::min(widen_at_, now + kWidenAfterNs) : Mono::never();
+  }
+  void answered() {
+    widen_at_ = Mono::never();
+    if (allowed_ >= most_ || allowed_ / 2 >= used_) return;
+    if (is_refused_ && ++answers_ < allowed_) return;
     answers_ = 0;
     ++allowed_;
+  }
+  // `inflight`: besides the one that was refused.
+  void narrow(uint32_t inflight) {
+    const uint32_t sent = is_refused_ ? std::min(allowed_, inflight + 1) : inflight + 1;
+    allowed_ = std::max(kAllowedMin, sent / 2);
+    is_refused_ = true;
+    answers_ = used_ = 0;
+    widen_at_ = Mono::never();
+  }
+
+  // Commands of a service that stands must not hold up those of others: a slow start goes on
+  // without answers, too.
+  Mono widen_at() const { return widen_at_; }
+  void widen() {
+    allowed_ += std::min(allowed_, most_);
+    widen_at_ = Mono::never();
   }
 
  private:
   static constexpr uint32_t kAllowedMin = 4;  // after any number of BUSY
+  static constexpr uint32_t kAllowedAtFirst = 16;
+  static constexpr uint32_t kCrowdedFrom = 4'096;  // small commands: a quarter of a first budget
+  static constexpr DurationNs kWidenAfterNs = kNsPerSecond;
 
   uint32_t most_;
-  uint32_t allowed_ = UINT32_MAX;
-  uint32_t quickly_ = 0;  // below it every answer counts; above, a window of them
-  uint32_t answers_ = 0;  // counted towards the next one
+  uint32_t allowed_ = kAllowedAtFirst;
+  uint32_t used_ = 0;     // the most in flight since the last refusal
+  uint32_t answers_ = 0;  // counted towards the next place
+  bool is_refused_ = false;
+  Mono widen_at_ = Mono::never();
 };
 
 }  // namespace raftcs::client

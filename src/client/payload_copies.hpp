@@ -1,0 +1,50 @@
+// payload_copies.hpp: the copies of a client's payloads, side by side while many wait.
+//
+// Under overload millions may wait in a process, and memory that is new costs more than all else
+// that is done with them. An allocation for each would add a quarter to a short one. A copy keeps
+// its whole block alive, but the operations of a client end about in their order.
+//
+// Threads: any.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <memory>
+#include <mutex>
+
+#include "base/bytes.hpp"
+
+namespace raftcs::client {
+
+class PayloadCopies {
+ public:
+  // As Bytes::copy. `outstanding`: operations of the client.
+  Bytes copy(const void* data, size_t size, uint64_t outstanding) {
+    if (size == 0 || size > kSharingBytesMax || outstanding < kBlockPayloads)
+      return Bytes::copy(data, size);
+    const std::lock_guard hold(lock_);
+    std::shared_ptr<uint8_t[]> block = block_.lock();
+    if (block == nullptr || size > capacity_ - used_) {
+      // Not by make_shared, whose memory would stay for as long as block_ does.
+      block.reset(new uint8_t[kBlockPayloads * size]);
+      block_ = block;
+      capacity_ = kBlockPayloads * size;
+      used_ = 0;
+    }
+    uint8_t* const to = block.get() + used_;
+    std::memcpy(to, data, size);
+    used_ += size;
+    return {std::move(block), to, size};
+  }
+
+ private:
+  static constexpr size_t kSharingBytesMax = 1'024;
+  static constexpr size_t kBlockPayloads = 32;  // of the size of its first one
+
+  std::mutex lock_;
+  std::weak_ptr<uint8_t[]> block_;  // an idle client has none
+  size_t capacity_ = 0, used_ = 0;
+};
+
+}  // namespace raftcs::client

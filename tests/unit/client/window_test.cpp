@@ -1,0 +1,147 @@
+// window_test.cpp: many sessions on one link do not send more at once than a leader can take, and
+// commands that wait for their turn end as all others do.
+#include <vector>
+
+#include "tests/unit/client/fake_server.hpp"
+
+namespace raftcs::client::testing::TEST_FILE {
+namespace {
+
+using Requests = std::vector<wire::Request>;
+
+// A session, and others on its link.
+struct Crowd : Bound {
+  // Gives how many commands the new sessions have sent.
+  size_t add(size_t sessions, uint64_t commands_of_each) {
+    for (size_t i = 0; i < sessions; ++i) {
+      const SessionHandle other = engine.add(options_for({kA}));
+      engine.open(other, now);
+      serve(link, ++last_id);
+      for (uint64_t op = 1; op <= commands_of_each; ++op) submit(other, op);
+      for (const wire::Request& r : sent()) of_others.push_back(r);
+    }
+    return of_others.size();
+  }
+  void crowd() { ASSERT_EQ(add(8, 512), 4'096u); }
+  Requests burst(uint64_t commands) {
+    for (uint64_t i = 0; i < commands; ++i) submit(s, ++last_op);
+    return sent();
+  }
+  Requests sent() {
+    Requests all;
+    while (auto request = get<wire::Request>(link)) all.push_back(*request);
+    return all;
+  }
+  // In one frame. Gives what is sent then.
+  Requests answer(const Requests& all) {
+    wire::FrameBuilder frames;
+    for (const wire::Request& r : all)
+      frames.add_response(r.channel, r.id, 0, nullptr, 0, Index(1));
+    for (const Bytes& frame : frames.take()) engine.receive(link, frame, now);
+    return sent();
+  }
+  // With a leader that lives and answers no command.
+  Requests wait(DurationNs ns) {
+    for (; ns > 0; ns -= 100 * kMs) {
+      run(100 * kMs);
+      answer_probes(link);
+    }
+    return sent();
+  }
+
+  Requests of_others;
+  uint8_t last_id = 7;
+  uint64_t last_op = 0;
+};
+
+TEST(ClientWindow, ABurstWaitsOnlyOnACrowdedLink) {  // kAllowedAtFirst, kCrowdedFrom
+  for (const size_t others : {0, 4'095, 4'096}) {
+    Crowd w;
+    w.add(others / 1'000, 1'000);
+    ASSERT_EQ(w.add(1, others % 1'000), others);
+    EXPECT_EQ(w.burst(900).size(), others < 4'096 ? 900u : 16u) << others;
+  }
+}
+
+TEST(ClientWindow, ManySessionsThatBurstAtOnceSendLittleEach) {
+  Crowd w;
+  EXPECT_EQ(w.add(200, 300), 14 * 300 + 186 * 16u);
+}
+
+TEST(ClientWindow, ASlowStartDoublesWithEachRoundTripAndKeepsTheOrder) {
+  Crowd w;
+  w.crowd();
+  std::vector<size_t> rounds;
+  uint64_t next_id = 1;
+  for (Requests round = w.burst(3'000); !round.empty(); round = w.answer(round)) {
+    rounds.push_back(round.size());
+    for (const wire::Request& r : round) ASSERT_EQ(r.id, RequestId(next_id++));
+  }
+  EXPECT_EQ(rounds, (std::vector<size_t>{16, 32, 64, 128, 256, 512, 1'000, 992}));
+}
+
+TEST(ClientWindow, GrowsOnlyWhileItIsUsed) {
+  Crowd w;
+  w.crowd();
+  for (int round = 0; round < 200; ++round) w.answer(w.burst(12));
+  EXPECT_EQ(w.burst(900).size(), 24u);
+}
+
+TEST(ClientWindow, IsWideAgainWhenTheCrowdIsGone) {
+  Crowd w;
+  w.crowd();
+  const Requests first = w.burst(900);
+  w.answer(w.of_others);
+  EXPECT_EQ(w.answer(first).size(), 900 - first.size());
+}
+
+TEST(ClientWindow, CommandsThatStandHoldUpOthersOnlyForAWhile) {  // kWidenAfterNs
+  Crowd w;
+  w.crowd();
+  ASSERT_EQ(w.burst(900).size(), 16u);
+  EXPECT_EQ(w.wait(900 * kMs).size(), 0u);
+  EXPECT_EQ(w.wait(100 * kMs).size(), 16u);
+  EXPECT_EQ(w.wait(1'000 * kMs).size(), 32u);
+  w.answer(w.of_others);
+  EXPECT_EQ(w.wait(1'000 * kMs).size(), 900 - 64u);
+}
+
+TEST(ClientWindow, ARefusalEndsTheSlowStart) {
+  Crowd w;
+  w.crowd();
+  const Requests second = w.answer(w.burst(900));
+  ASSERT_EQ(second.size(), 32u);
+  for (const wire::Request& r : second)
+    w.give(w.link, wire::RequestError{r.channel, r.id, RAFTCS_ERR_BUSY, 20, ""});
+  w.answer(w.of_others);
+  const Requests third = w.wait(3'000 * kMs);
+  EXPECT_EQ(third.size(), 16u);
+  EXPECT_EQ(w.answer(third).size(), 17u);
+}
+
+TEST(ClientWindow, ThoseThatWaitEndOnceAndTheOthersKeepTheirOrder) {
+  SessionOptions options = options_for({kA});
+  options.window_max = 1;
+  Bound w(options);
+  const auto is_late = [](uint64_t op) { return op > 1 && (op < 20 || op % 3 == 0); };
+  for (uint64_t op = 1; op <= 100; ++op)
+    w.submit(w.s, op, std::to_string(op), is_late(op) ? w.now + 100 * kMs : Mono::never());
+  ASSERT_TRUE(w.engine.cancel(w.s, 50, w.now));
+  EXPECT_ENDED(w, 50, RAFTCS_ERR_CANCELLED, RAFTCS_OUTCOME_NOT_APPLIED);
+  EXPECT_FALSE(w.engine.cancel(w.s, 50, w.now));
+  w.run(100 * kMs);
+  for (uint64_t op = 1; op <= 100; ++op)
+    if (is_late(op)) EXPECT_ENDED(w, op, RAFTCS_ERR_TIMED_OUT, RAFTCS_OUTCOME_NOT_APPLIED);
+  for (uint64_t op = 1; op <= 100; ++op) {
+    if (is_late(op) || op == 50) continue;
+    const auto request = w.get<wire::Request>(w.link);
+    ASSERT_TRUE(request);
+    EXPECT_EQ(request->payload.str(), std::to_string(op));
+    w.give(w.link, wire::Response{w.ch, request->id, 0, {}, Index(1)});
+    EXPECT_ENDED(w, op, RAFTCS_OK, RAFTCS_OUTCOME_APPLIED);
+  }
+  EXPECT_EQ(w.engine.info(w.s).outstanding, 0u);
+}
+
+}  // namespace
+}  // namespace raftcs::client::testing::TEST_FILE

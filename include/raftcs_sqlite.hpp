@@ -122,6 +122,16 @@ class Sqlite {
     set_time_and_seed(command);
     forget_changes();
   }
+  // The same, and quicker, but changes() may be that of the command before. Call zero_old_changes()
+  // before a statement that may ask for it.
+  void next_with_old_changes(const Command& command) {
+    set_time_and_seed(command);
+    begin_counts();
+  }
+  void zero_old_changes() {
+    const bool is_old = sqlite3_total_changes64(db_) == changes_before_;
+    if (is_old && sqlite3_changes64(db_) != 0) control(no_changes_);
+  }
 
   // One transaction for several queries, which ends with this object. It holds while the files are
   // as they were at the first query, and while the changes are in memory: see has_written().
@@ -343,8 +353,11 @@ class Sqlite {
     forget_changes();
   }
   void forget_changes() {
+    begin_counts();
+    zero_old_changes();
+  }
+  void begin_counts() {
     sqlite3_set_last_insert_rowid(db_, 0);
-    if (sqlite3_changes64(db_) != 0) control(no_changes_);
     changes_before_ = sqlite3_total_changes64(db_);
     changed_rows_ = 0;
   }

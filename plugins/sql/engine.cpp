@@ -46,6 +46,12 @@ bool begins_with(std::string_view sql, std::string_view word) {
          sqlite3_strnicmp(sql.data(), word.data(), static_cast<int>(word.size())) == 0;
 }
 
+bool contains(std::string_view sql, std::string_view word) {
+  for (; !sql.empty(); sql.remove_prefix(1))
+    if ((sql[0] | 0x20) == word[0] && begins_with(sql, word)) return true;
+  return false;
+}
+
 // Not CREATE and others, which write rows of SQLite's own.
 bool changes_rows(std::string_view sql) {
   for (const std::string_view word : {"insert", "replace", "update", "delete", "with"})
@@ -111,6 +117,7 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
     one.reads = sqlite3_stmt_readonly(one.made) != 0;
     one.counts = !one.reads && changes_rows(begin_of(sql));
     one.is_recursive = db_.is_recursive();
+    one.may_ask_changes = contains(sql.substr(0, size), "changes");
     one.columns = packed_columns(one.made, one.width);
   }
   const bool alters = db_.alterations() != alterations_;
@@ -269,10 +276,12 @@ void Engine::follow() {
 
 // Virtual tables write at a commit, and deferred foreign keys are checked there.
 bool Engine::has_plain_tables() {
-  if (!has_plain_tables_)
-    has_plain_tables_ = !has_row(
-        "select 1 from sqlite_schema where type = 'table' and "
-        "(rootpage = 0 or instr(lower(sql), 'deferred'))");
+  if (has_plain_tables_) return *has_plain_tables_;
+  schema_may_ask_changes_ =
+      has_row("select 1 from sqlite_schema where instr(lower(sql), 'changes')");
+  has_plain_tables_ = !has_row(
+      "select 1 from sqlite_schema where type = 'table' and "
+      "(rootpage = 0 or instr(lower(sql), 'deferred'))");
   return *has_plain_tables_;
 }
 

@@ -46,7 +46,8 @@ struct Prepared {
   bool reads = false;   // and changes nothing
   bool counts = false;  // the rows that it changes
   bool is_recursive = false;
-  bool is_plain = false;  // reads or changes rows, and nothing else
+  bool is_plain = false;         // reads or changes rows, and nothing else
+  bool may_ask_changes = false;  // its text has the name of that function
 };
 
 class Engine {
@@ -88,7 +89,7 @@ class Engine {
   void next(const raftcs_sm::Command& command, int steps_max) {
     steps_left_ = steps_max;
     row_number_.reset();
-    db_.next(command);
+    db_.next_with_old_changes(command);
   }
 
   // One transaction for several queries (raftcs_sm::Sqlite::hold).
@@ -124,6 +125,7 @@ class Engine {
       const Use use{this, &one, sqlite3_total_changes64(db_.c())};
       if (!is_last && in != nullptr) refuse_parameters();
       if (is_shared_ && !one.is_plain) throw NotPlain();
+      if (is_shared_ && (one.may_ask_changes || schema_may_ask_changes_)) db_.zero_old_changes();
       if (one.made != nullptr) {
         bind(one, in);
         begin(one);
@@ -177,7 +179,8 @@ class Engine {
   std::optional<int64_t> row_number_;
   bool is_command_ = false, is_shared_ = false;
   std::optional<bool> has_plain_tables_;
-  bool has_others_ = true;  // statements of virtual tables, perhaps
+  bool schema_may_ask_changes_ = true;  // in a view, trigger or default; known with the one above
+  bool has_others_ = true;              // statements of virtual tables, perhaps
   int64_t changes_ = 0;
   Clock::time_point begin_;  // of a query
   int steps_left_ = 0;

@@ -109,11 +109,13 @@ class Unpacker {
   std::string_view rest() const { return in_; }
 
  private:
+  // Apart, so that what calls it is small enough to be inlined.
+  [[noreturn, gnu::noinline]] static void ends_early() { throw Malformed("it ends too early"); }
   static Item whole(int64_t n) { return {.kind = Kind::integer, .integer = n}; }
   static Item real(double n) { return {.kind = Kind::real, .real = n}; }
   // Each element has a byte at least, so a count above that is no reason to reserve memory.
   Item many(Kind kind, uint64_t n) const {
-    if (n > in_.size()) throw Malformed("it ends too early");
+    if (n > in_.size()) ends_early();
     return {.kind = kind, .count = static_cast<uint32_t>(n)};
   }
   Item bytes(Kind kind, uint64_t size) { return {.kind = kind, .bytes = take(size)}; }
@@ -123,8 +125,8 @@ class Unpacker {
     return n;
   }
   std::string_view take(uint64_t size) {
-    if (size > in_.size()) throw Malformed("it ends too early");
-    const std::string_view taken = in_.substr(0, size);
+    if (size > in_.size()) ends_early();
+    const std::string_view taken(in_.data(), size);
     in_.remove_prefix(size);
     return taken;
   }
@@ -186,6 +188,7 @@ class Packer {
 
  private:
   void put(uint64_t type, uint64_t v, unsigned n) {
+    if (n == 0) return out_.push_back(static_cast<char>(type));
     char bytes[9] = {static_cast<char>(type)};
     for (unsigned i = 0; i < n; ++i) bytes[1 + i] = static_cast<char>(v >> (8 * (n - 1 - i)));
     out_.append(bytes, n + 1);

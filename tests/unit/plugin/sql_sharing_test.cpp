@@ -68,6 +68,31 @@ TEST(SqlSharing, ATryThatFailsHasDrawnNoRandomNumbers) {
   EXPECT_EQ(db.refused, 1u);
 }
 
+// A shared transaction sets it to 0 only where it may be asked for.
+TEST(SqlSharing, NoCommandSeesTheChangesOfAnother) {
+  const std::string add = "insert into t values (1), (2)";
+  const std::pair<const char*, Statements> askers[] = {
+      {"", {"select ChAnGeS()"}},
+      {"", {"select 1", "select [changes]()", add, "select changes()"}},
+      {"", {"select 1; insert into t values (changes()) returning n"}},
+      {"", {"delete from t where 0", "select changes()"}},
+      {"create view v as select CHANGES()", {"select * from v"}},
+      {"create table d (n default (changes()))", {"insert into d default values returning n"}},
+      {"create table e (n); create trigger r after insert on e begin "
+       "insert into t values (changes()); end",
+       {"insert into e values (1), (2), (3)"}}};
+  for (const auto& [schema, statements] : askers) {
+    SCOPED_TRACE(statements.back());
+    Twins db;
+    db.repeat(1, "create table t (n)");
+    db.repeat(2, add);
+    db.repeat(1, schema);
+    const std::string adds = command("run", {add}), asks = command("run", statements);
+    EXPECT_LE(db.apply({adds, asks, adds, asks, asks}), 3u) << "they share";
+    EXPECT_EQ(db.refused, 0u);
+  }
+}
+
 // kSharingCommandBytesMax, kSharingStepsMax, kHeldBytesEnough, kHeldBytesMax
 TEST(SqlSharing, LargeWorkIsDoneAlone) {
   Twins db;
@@ -183,7 +208,7 @@ Commands drawn(std::mt19937& draw, bool has_rare) {
 }
 
 TEST(SqlSharing, RandomCommandsLeaveTheSameBytes) {
-  for (unsigned seed = 1; seed <= 8 && !HasFailure(); ++seed) {
+  for (unsigned seed = 1; seed <= 12 && !HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
     std::mt19937 draw(seed);
     Twins db;
@@ -193,7 +218,8 @@ TEST(SqlSharing, RandomCommandsLeaveTheSameBytes) {
               "create table counted (k integer primary key autoincrement, n unique);"
               "create table child (k references t on delete cascade); create table told (k);"
               "create trigger tell after delete on u begin replace into told (rowid, k) "
-              "values (old.k, changes()); end");
+              "values (old.k, " +
+                  std::string(seed % 2 == 0 ? "changes()" : "0") + "); end");
     int shared = 0;
     for (int round = 0; round < 40 && !HasFailure(); ++round) {
       const bool has_rare = draw() % 3 == 0;

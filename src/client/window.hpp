@@ -7,6 +7,8 @@
 // a thousand sessions did so at once, the leader would do nothing but refuse for a second. So on a
 // crowded link a session starts slowly: with a few commands, and one more for each answer. That
 // grows only while it is used (RFC 7661), else old sessions would burst as before.
+//
+// A refusal is forgotten when the window has become twice as wide as the session needs it.
 #pragma once
 
 #include <algorithm>
@@ -33,17 +35,20 @@ class Window {
   }
   void answered() {
     widen_at_ = Mono::never();
-    if (allowed_ >= most_ || allowed_ / 2 >= used_) return;
     if (is_refused_ && ++answers_ < allowed_) return;
     answers_ = 0;
-    ++allowed_;
+    if (allowed_ / 2 >= used_)
+      is_refused_ = false;
+    else if (allowed_ < most_)
+      ++allowed_;
   }
   // `inflight`: besides the one that was refused.
   void narrow(uint32_t inflight) {
     const uint32_t sent = is_refused_ ? std::min(allowed_, inflight + 1) : inflight + 1;
     allowed_ = std::max(kAllowedMin, sent / 2);
     is_refused_ = true;
-    answers_ = used_ = 0;
+    used_ = allowed_;
+    answers_ = 0;
     widen_at_ = Mono::never();
   }
 

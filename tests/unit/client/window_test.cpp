@@ -119,6 +119,26 @@ TEST(ClientWindow, ARefusalEndsTheSlowStart) {
   EXPECT_EQ(w.answer(third).size(), 17u);
 }
 
+// As the first command to a new cluster may be.
+TEST(ClientWindow, ARefusalIsForgottenWhenLittleIsSent) {
+  Crowd w;
+  const wire::Request first = w.burst(1).at(0);
+  w.give(w.link, wire::RequestError{first.channel, first.id, RAFTCS_ERR_BUSY, 20, ""});
+  w.answer(w.wait(100 * kMs));
+  for (int i = 0; i < 30; ++i) w.answer(w.burst(1));
+  EXPECT_EQ(w.burst(900).size(), 900u);
+}
+
+TEST(ClientWindow, AnswersToWhatWentBeforeARefusalDoNotUndoIt) {
+  Crowd w;
+  Requests accepted = w.burst(3'000);
+  const wire::Request last = accepted.back();
+  accepted.pop_back();
+  w.give(w.link, wire::RequestError{last.channel, last.id, RAFTCS_ERR_BUSY, 20, ""});
+  EXPECT_EQ(w.answer(accepted).size(), 0u);
+  EXPECT_EQ(w.wait(100 * kMs).size(), 501u);
+}
+
 TEST(ClientWindow, ThoseThatWaitEndOnceAndTheOthersKeepTheirOrder) {
   SessionOptions options = options_for({kA});
   options.window_max = 1;

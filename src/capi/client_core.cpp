@@ -114,6 +114,13 @@ void ClientCore::bind(const std::shared_ptr<client::Runtime>& runtime,
   account_->bind(runtime, session);
 }
 
+Bytes ClientCore::copy(const void* data, size_t size) {
+  if (!client::PayloadCopies::are_worth_it(size, account_->untaken()))
+    return Bytes::copy(data, size);
+  std::lock_guard hold(payloads_lock_);
+  return payloads_.copy(data, size);
+}
+
 raftcs_status_t ClientCore::open(client::Runtime& runtime) {
   std::lock_guard hold(gate_);
   if (closing_) return RAFTCS_ERR_CLOSED;

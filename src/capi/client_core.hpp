@@ -74,9 +74,7 @@ class ClientCore final : public client::Receiver {
   const ClientLimits& limits() const { return limits_; }
   bool has_queue() const { return queue_ != nullptr; }
   void bind(const std::shared_ptr<client::Runtime>& runtime, client::SessionHandle session);
-  Bytes copy(const void* data, size_t size) {
-    return payloads_.copy(data, size, account_->untaken());
-  }
+  Bytes copy(const void* data, size_t size);  // a caller's payload
 
   raftcs_status_t open(client::Runtime& runtime);
   raftcs_status_t resume(client::Runtime& runtime, const Bytes& token);
@@ -114,6 +112,8 @@ class ClientCore final : public client::Receiver {
   const ClientLimits limits_;
   const std::shared_ptr<Account> account_;
   client::SessionHandle session_ = 0;
+
+  std::mutex payloads_lock_;
   client::PayloadCopies payloads_;
 
   std::mutex gate_;  // orders open, resume, submit and close

@@ -4,14 +4,13 @@
 // that is done with them. An allocation for each would add a quarter to a short one. A copy keeps
 // its whole block alive, but the operations of a client end about in their order.
 //
-// Threads: any.
+// Threads: [none].
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <memory>
-#include <mutex>
 
 #include "base/bytes.hpp"
 
@@ -19,11 +18,13 @@ namespace raftcs::client {
 
 class PayloadCopies {
  public:
-  // As Bytes::copy. `outstanding`: operations of the client.
-  Bytes copy(const void* data, size_t size, uint64_t outstanding) {
-    if (size == 0 || size > kSharingBytesMax || outstanding < kBlockPayloads)
-      return Bytes::copy(data, size);
-    const std::lock_guard hold(lock_);
+  // `outstanding`: operations of the client.
+  static bool are_worth_it(size_t size, uint64_t outstanding) {
+    return size > 0 && size <= kSharingBytesMax && outstanding >= kBlockPayloads;
+  }
+
+  // As Bytes::copy. Requires: are_worth_it().
+  Bytes copy(const void* data, size_t size) {
     std::shared_ptr<uint8_t[]> block = block_.lock();
     if (block == nullptr || size > capacity_ - used_) {
       // Not by make_shared, whose memory would stay for as long as block_ does.
@@ -42,7 +43,6 @@ class PayloadCopies {
   static constexpr size_t kSharingBytesMax = 1'024;
   static constexpr size_t kBlockPayloads = 32;  // of the size of its first one
 
-  std::mutex lock_;
   std::weak_ptr<uint8_t[]> block_;  // an idle client has none
   size_t capacity_ = 0, used_ = 0;
 };

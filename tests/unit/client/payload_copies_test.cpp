@@ -4,27 +4,24 @@
 #include <gtest/gtest.h>
 
 #include <string>
-#include <thread>
 #include <vector>
 
 namespace raftcs::client::TEST_FILE {
 namespace {
 
-Bytes copy_of(PayloadCopies& copies, const std::string& text, uint64_t outstanding = 1'000) {
-  return copies.copy(text.data(), text.size(), outstanding);
+Bytes copy_of(PayloadCopies& copies, const std::string& text) {
+  return copies.copy(text.data(), text.size());
 }
 
 TEST(PayloadCopies, ShareABlockIfManyShortOnesWait) {  // kBlockPayloads, kSharingBytesMax
-  const auto sharing = [](size_t size, uint64_t outstanding) {
-    PayloadCopies copies;
-    std::vector<Bytes> all;
-    for (int i = 0; i < 100; ++i)
-      all.push_back(copy_of(copies, std::string(size, 'x'), outstanding));
-    return all[0].owner().use_count();
-  };
-  EXPECT_EQ(sharing(1'024, 32), 32);
-  EXPECT_EQ(sharing(1'025, 32), 1);
-  EXPECT_EQ(sharing(1'024, 31), 1);
+  EXPECT_TRUE(PayloadCopies::are_worth_it(1'024, 32));
+  EXPECT_FALSE(PayloadCopies::are_worth_it(1'025, 32));
+  EXPECT_FALSE(PayloadCopies::are_worth_it(1'024, 31));
+  EXPECT_FALSE(PayloadCopies::are_worth_it(0, 32));
+  PayloadCopies copies;
+  std::vector<Bytes> all(100);
+  for (Bytes& one : all) one = copy_of(copies, std::string(1'024, 'x'));
+  EXPECT_EQ(all[0].owner().use_count(), 32);
 }
 
 TEST(PayloadCopies, KeepNoBlockThemselves) {
@@ -34,16 +31,14 @@ TEST(PayloadCopies, KeepNoBlockThemselves) {
   EXPECT_EQ(copy_of(copies, "two").str(), "two");
 }
 
-TEST(PayloadCopies, OfAllSizesAndThreadsStayAsTheyWere) {
-  PayloadCopies copies;
-  const auto copy_many = [&](char letter) {
-    const auto text = [&](size_t i) { return std::string(i * 37 % 1'100, letter); };
-    std::vector<Bytes> all;
-    for (size_t i = 0; i < 5'000; ++i) all.push_back(copy_of(copies, text(i)));
-    for (size_t i = 0; i < all.size(); ++i) ASSERT_EQ(all[i].str(), text(i));
+TEST(PayloadCopies, OfAllSizesStayAsTheyWere) {
+  const auto text = [](size_t i) {
+    return std::string(1 + i * 37 % 1'024, static_cast<char>('a' + i % 26));
   };
-  const std::jthread other(copy_many, 'a');
-  copy_many('b');
+  PayloadCopies copies;
+  std::vector<Bytes> all(5'000);
+  for (size_t i = 0; i < all.size(); ++i) all[i] = copy_of(copies, text(i));
+  for (size_t i = 0; i < all.size(); ++i) ASSERT_EQ(all[i].str(), text(i));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@ import json
 import unittest
 
 import support
+from suite import msgpack, raftcs
 
 
 class Overload(unittest.TestCase):
@@ -22,6 +23,23 @@ class Overload(unittest.TestCase):
             refused = sum(sum(n['counters']['refused']['commands'].values()) for n in nodes)
             self.assertGreater(refused, 100, 'nothing was refused: this was no overload')
             self.assertEqual([n['counters']['sessions_expired'] for n in nodes], [0, 0, 0])
+
+    def test_many_sessions_burst_at_a_new_leader_and_keep_their_order(self):
+        # 16,000 commands wait for one connection, so most of the sessions start slowly.
+        with support.Cluster(3, ['limits.inflight_bytes=1048576']) as cluster:
+            config = {'client.endpoints': cluster.endpoints, 'client.session_timeout_ms': 60000}
+            clients = [self.enterContext(raftcs.Client(config)) for _ in range(40)]
+            for client in clients:
+                client.wait_connected(60)
+            leader = cluster.servers[cluster.leader()]
+            leader.pause()
+            begun = [[client.start_submit('kv', msgpack.pack(['incr', b'n%d' % i, 1]), timeout=120)
+                      for _ in range(400)] for i, client in enumerate(clients)]
+            leader.kill()
+            for client, commands in zip(clients, begun):
+                numbers = [msgpack.unpack(one.result().data)[0] for one in commands]
+                self.assertEqual(numbers, list(range(1, 401)))
+                client.close()
 
     def test_each_limit_has_its_answer(self):
         settings = ('limits.sessions=1', 'limits.payload_bytes=1000')

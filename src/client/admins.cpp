@@ -25,7 +25,9 @@ void Core::admin(Session& s, Engine::Call&& call, Mono now) {
   c.payload = std::move(call.payload);
   c.endpoint = std::move(call.endpoint);
   c.route = std::make_unique<Route>(s.admin_turn++);
-  start_admin(calls_.add(&s.calls, std::move(c)), now);
+  const uint32_t slot = calls_.add(&s.calls, std::move(c));
+  count_in(s, call.deadline);
+  start_admin(slot, now);
   arm(s);
 }
 

@@ -168,6 +168,7 @@ class Core {
   // --- requests.cpp
   struct CommandsOut;
   bool admit(Session& s, EventKind kind, const Engine::Call& call);
+  static void count_in(Session& s, Mono deadline);
   void flush_commands(Session& s, Mono now);
   bool too_large(const Link& link, const Bytes& payload) const;
   std::string too_large_text(const Link& link, const Bytes& payload) const;

@@ -26,7 +26,9 @@ void Core::query(Session& s, Engine::Call&& call) {
   c.min_index = call.min_index;
   c.service = std::move(call.service);
   c.payload = std::move(call.payload);
-  s.queries.ready.push_back(calls_.correlation(calls_.add(&s.calls, std::move(c))));
+  const uint32_t slot = calls_.add(&s.calls, std::move(c));
+  count_in(s, call.deadline);
+  s.queries.ready.push_back(calls_.correlation(slot));
   mark(s);
 }
 

@@ -35,9 +35,8 @@ bool is_of_old_server(const wire::RequestError& m, const Command& c) {
 
 // --- in -----------------------------------------------------------------------------------
 
-// True: the call is let in, and counted. Else it has ended, with an event of this kind.
+// True: the call is let in. Else it has ended, with an event of this kind.
 bool Core::admit(Session& s, EventKind kind, const Engine::Call& call) {
-  ++s.counters.submitted;
   raftcs_status_t status = RAFTCS_OK;
   const char* text = "";
   if (s.closing || s.phase == Phase::closed) {
@@ -50,11 +49,8 @@ bool Core::admit(Session& s, EventKind kind, const Engine::Call& call) {
     status = s.lost_status;
     text = "the session is lost";
   }
-  if (status == RAFTCS_OK) {
-    ++s.counters.outstanding;
-    s.deadline_at = std::min(s.deadline_at, call.deadline);
-    return true;
-  }
+  if (status == RAFTCS_OK) return true;
+  ++s.counters.submitted;
   ++s.counters.completed;
   Event& e = emit(s, kind);
   e.status = status;
@@ -64,6 +60,13 @@ bool Core::admit(Session& s, EventKind kind, const Engine::Call& call) {
   e.text = text;
   if (status == RAFTCS_ERR_BUSY) e.retry_after_ms = 10;
   return false;
+}
+
+// Once it has its place: one that there was no memory for would be outstanding for ever.
+void Core::count_in(Session& s, Mono deadline) {
+  ++s.counters.submitted;
+  ++s.counters.outstanding;
+  s.deadline_at = std::min(s.deadline_at, deadline);
 }
 
 void Core::submit(Session& s, Engine::Call&& call, Mono now) {
@@ -76,6 +79,7 @@ void Core::submit(Session& s, Engine::Call&& call, Mono now) {
   c.service = std::move(call.service);
   c.payload = std::move(call.payload);
   s.commands.add(std::move(c), now);
+  count_in(s, call.deadline);
   mark(s);
 }
 

@@ -233,29 +233,43 @@ Ends take_until_closed(raftcs_queue_t* queue) {
   return ends;
 }
 
-void info_of(raftcs_client_t* client) {  // runs what was posted, on this thread
+raftcs_client_info_t info_of(raftcs_client_t* client) {  // runs what was posted, on this thread
   raftcs_client_info_t info{};
   info.struct_size = sizeof info;
-  raftcs_client_info(client, &info);
+  EXPECT_EQ(raftcs_client_info(client, &info), RAFTCS_OK);
+  return info;
 }
 
-TEST_F(Shortage, EachOfManyCallsEndsOnceWhenThereIsNoRoomForOne) {  // kMemoryWaitNs
-  raftcs_client_t* client = client_on(queue);
+// Commands wait in small pieces. Only the index of those becomes a large one, so it takes many.
+void overfill(raftcs_queue_t* queue, decltype(&raftcs_client_submit) call) {
+  constexpr uint64_t kCallsMax = 500'000;
+  raftcs_client_t* client =
+      client_on(queue, {{"client.request.outstanding_max", std::to_string(kCallsMax)}});
   ASSERT_EQ(raftcs_client_open(client), RAFTCS_OK);
+  const raftcs_call_options_t never_late = within_ms(600'000);
   large_fails_at = 1;
-  uint64_t op_id = 0;
-  for (int i = 1; i <= 5'000; ++i) {
-    ASSERT_EQ(raftcs_client_submit(client, "s", 0, "command", 7, nullptr, &op_id), RAFTCS_OK);
-    if (i % 100 == 0) info_of(client);
+  uint64_t calls = 0;
+  while (calls < 5'000 || (large_fails_at != 0 && calls < kCallsMax)) {
+    ASSERT_EQ(call(client, "s", 0, "payload", 7, &never_late, nullptr), RAFTCS_OK);
+    if (++calls % 100 == 0) info_of(client);
   }
   EXPECT_EQ(large_fails_at, 0);
   large_fails_at = 0;
+  EXPECT_EQ(info_of(client).outstanding, calls - 1);
   EXPECT_EQ(raftcs_client_close(client, 1), RAFTCS_OK);
   const Ends ends = take_until_closed(queue);
-  EXPECT_EQ(ends.count.size(), 5'000u);
+  EXPECT_EQ(ends.count.size(), calls);
   for (const auto& [op, count] : ends.count) EXPECT_EQ(count, 1) << "operation " << op;
   EXPECT_EQ(ends.without_memory, 1);
   raftcs_client_destroy(client);
+}
+
+TEST_F(Shortage, EachOfManyCallsEndsOnceWhenThereIsNoRoomForOne) {  // kMemoryWaitNs
+  overfill(queue, raftcs_client_submit);
+}
+
+TEST_F(Shortage, EachOfManyQueriesEndsOnceWhenThereIsNoRoomForOne) {
+  overfill(queue, raftcs_client_query);
 }
 
 // Of the thread that waits.

@@ -97,6 +97,30 @@ class Reads(suite.Suite):
         self.servers[near].go_on()
         wait_for(is_asked, 'another one')
 
+    def test_a_learner_answers_who_is_nearest_to_it(self):
+        learner, voter = self.followers()
+        demoted = self.cluster.cli('member', 'demote', str(learner))
+        self.assertEqual(demoted.returncode, 0, demoted.stderr)
+        self.addCleanup(lambda: self.assertEqual(
+            self.cluster.cli('member', 'promote', str(learner)).returncode, 0))
+        wait_for(lambda: (self.status(learner) or {}).get('standing') == 'learner', 'a learner')
+        store = kv.Kv(self.connected())
+        raw = self.raw(learner)
+        raw.hello()
+        for i in range(20):
+            store.put('learned', str(i))
+            status, result, _ = self.ask(raw, 'learned')
+            self.assertEqual((status, msgpack.unpack(result)[0]), (OK_STATUS, str(i).encode()))
+        for node in (voter, self.leader()):
+            self.network.client[node].delay_s = 0.05
+        reader = kv.Kv(self.connected(reads='nearest'))
+
+        def is_asked():
+            before = self.network.client[learner].count('passed', QUERY)
+            self.assertEqual(reader.get('learned'), b'19')
+            return self.network.client[learner].count('passed', QUERY) > before
+        wait_for(is_asked, 'a query to the learner')
+
     def test_the_command_line_has_bounds(self):
         version = kv.Kv(self.connected()).put('shown', 'a')
         for bounds in (['--max-age', '60000'], ['--min-index', str(version)], ['--stale']):

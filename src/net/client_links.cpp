@@ -43,6 +43,8 @@ struct Link {
   bool sought = false;                  // by the connector: there is no socket yet, and
   std::vector<Bytes> waiting;           // these wait for it
   std::optional<Socket::Traffic> seen;  // since the last frame
+  bool sent_long = false;               // likewise; `seen` may be of before that
+  bool was_taking = false;              // the line, at `seen`
 };
 
 class ZmqClientLinks final : public ClientLinks {
@@ -95,6 +97,7 @@ class ZmqClientLinks final : public ClientLinks {
       return it->second.waiting.size() <= kWaitingFramesMax;
     }
     it->second.is_dirty = true;
+    if (frame.size() >= kMovingBytes) it->second.sent_long = true;
     return send_part(it->second.socket.handle(), frame, false) == Sent::ok;
   }
 
@@ -147,10 +150,13 @@ class ZmqClientLinks final : public ClientLinks {
       const Socket::Traffic now = link.socket.traffic();
       if (!link.seen) link.seen = now;
       const bool brings = now.received >= link.seen->received + kMovingBytes;
-      const bool takes = link.seen->has_more && now.has_more &&
+      const bool takes = (link.seen->has_more || link.sent_long) && now.has_more &&
                          now.delivered >= link.seen->delivered + kMovingBytes;
-      if (!brings && !takes) continue;
+      // The wait for an answer begins when the last byte has left, not at the look before.
+      const bool has_taken = link.was_taking && !now.has_more;
+      if (!brings && !takes && !has_taken) continue;
       link.seen = now;
+      link.was_taking = takes;
       out->push_back(id);
     }
   }
@@ -201,6 +207,7 @@ class ZmqClientLinks final : public ClientLinks {
       bool more = false;
       if (receive_part(link.socket.handle(), &frame, &more) != Received::frame) return true;
       link.seen.reset();
+      link.sent_long = link.was_taking = false;
       // One part per message; what claims more is foreign and its parts are dropped by the codec.
       out->push_back({id, false, std::move(frame), {}});
     }

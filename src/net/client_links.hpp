@@ -58,8 +58,8 @@ class ClientLinks {
   // When to collect at the latest, though no descriptor is readable.
   virtual Mono due() const = 0;
   // Appends the links on which a long frame is under way: since the last whole one, and since it
-  // was asked before, much has moved. A server that is stuck does not look like that: its machine
-  // takes all at once, or nothing.
+  // was asked before, much has moved, or the rest has left. A server that is stuck does not look
+  // like that: its machine takes all at once, or nothing.
   virtual void find_moving(std::vector<uint32_t>* out) = 0;
   virtual void wake() = 0;
 };

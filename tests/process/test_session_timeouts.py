@@ -43,6 +43,18 @@ class SessionTimeouts(suite.Suite):
         self.assertGreater(time.monotonic() - begun, 2, 'the line is too quick')
         self.assertIn(session, self.sessions())
 
+    def test_a_long_frame_is_sent_once_after_a_look_at_the_idle_line(self):
+        for node in self.servers:
+            self.network.slow(node, 50_000)
+        worker = self.worker(session_timeout_ms=4500)
+        worker.open()
+        worker.call('put', key='short', size=1)
+        before = worker.call('reconnects')
+        worker.call('put', key='short', size=1, timeout=0.5)
+        time.sleep(0.7)  # that deadline has woken the client; a keep-alive is not due yet
+        self.assertIn('version', worker.call('put', key='long', size=250_000))
+        self.assertEqual(worker.call('reconnects'), before)
+
     def test_KAL11_elections_every_half_timeout_end_no_living_session(self):
         client = self.connected(session_timeout_ms=4000)
         session, store = self.session_id(client), kv.Kv(client)

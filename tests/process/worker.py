@@ -31,6 +31,9 @@ class Program:
         """A value of so many bytes."""
         return {'version': kv.Kv(self.client).put(key, b'x' * size, timeout=timeout)}
 
+    def reconnects(self):
+        return {'count': self.client.info().reconnects}
+
     def start(self, key, times, timeout=60):
         """Begins to add 1 so many times and does not wait."""
         for _ in range(times):

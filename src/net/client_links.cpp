@@ -43,8 +43,8 @@ struct Link {
   bool sought = false;                  // by the connector: there is no socket yet, and
   std::vector<Bytes> waiting;           // these wait for it
   std::optional<Socket::Traffic> seen;  // since the last frame
-  bool sent_long = false;               // likewise; `seen` may be of before that
-  bool was_taking = false;              // the line, at `seen`
+  bool sent_long = false;               // a long frame was sent since then
+  bool was_taking = false;              // a frame was leaving when `seen` was taken
 };
 
 class ZmqClientLinks final : public ClientLinks {

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """sql.py: SQL on three nodes, raftcs beside PostgreSQL and dqlite, by turns; prints a table.
 
-    scripts/bench.sh sql DIR [--rounds N] [--seconds S] [--sessions N,N,...]
+    scripts/bench.sh sql DIR [--rounds N] [--seconds S] [--sessions N,N,...] [--kinds K,K,...]
 
 DIR is on a real disk. A row is inserted, read by its key, or both with an UPDATE, as pgbench does
 it; each session has one statement or transaction at a time. All is durable: PostgreSQL answers when
-one of two standbys has it, too. The medians of the rounds are compared.
+one of two standbys has it, too. All systems talk TCP, as they must between machines. PostgreSQL is
+also measured over Unix sockets, which are faster. The medians of the rounds are compared.
 """
 from __future__ import annotations
 
@@ -22,7 +23,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 BUILD = os.path.join(ROOT, 'build', 'release')
 KINDS = {'sqlinsert': 'insert', 'sqlselect': 'read', 'sqlupdate': 'update, read, insert'}
-SYSTEMS = ('raftcs', 'raftcs in the node', 'PostgreSQL', 'dqlite')
+SYSTEMS = ('raftcs', 'raftcs in the node', 'PostgreSQL', 'PostgreSQL, Unix sockets', 'dqlite')
 Result = tuple[float, float]  # a second, and the median in ms
 
 
@@ -37,11 +38,11 @@ def raftcs(folder: str, seconds: float, loads: list[str], settings: list[str]) -
     return [(one['per_second'], one['p50_ms']) for one in json.loads(said)['results']]
 
 
-def peer(name: str, folder: str, seconds: float, loads: list[str]) -> list[Result]:
+def peer(name: str, folder: str, seconds: float, arguments: list[str]) -> list[Result]:
     """By the script of this name."""
     said = subprocess.run(
         [os.path.join(HERE, 'peers', f'{name}.sh'), '-d', folder, '-s', str(round(seconds)),
-         *loads],
+         *arguments],
         stdout=subprocess.PIPE, text=True, check=True).stdout
     results = []
     for line in said.splitlines():
@@ -58,6 +59,8 @@ def measure(system: str, folder: str, seconds: float, loads: list[str]) -> list[
         if system.startswith('raftcs'):
             in_node = ['--server-set', 'plugins.in_node=*'] if 'node' in system else []
             return raftcs(data, seconds, loads, in_node)
+        if 'Unix' in system:
+            return peer('postgresql', data, seconds, ['-u', *loads])
         return peer(system.lower(), data, seconds, loads)
     finally:
         shutil.rmtree(data, ignore_errors=True)
@@ -70,21 +73,28 @@ def main() -> None:
     parser.add_argument('--rounds', type=int, default=3)
     parser.add_argument('--seconds', type=float, default=4)
     parser.add_argument('--sessions', default='1,64,1000')
+    parser.add_argument('--kinds', default=','.join(KINDS))
     wanted = parser.parse_args()
-    loads = [f'{kind}:{sessions}' for sessions in wanted.sessions.split(',') for kind in KINDS]
+    kinds = wanted.kinds.split(',')
+    if not set(kinds) <= set(KINDS):
+        parser.error('--kinds takes some of ' + ','.join(KINDS))
+    loads = [f'{kind}:{sessions}' for sessions in wanted.sessions.split(',') for kind in kinds]
     rounds: dict[str, list[list[Result]]] = {system: [] for system in SYSTEMS}
     for _ in range(wanted.rounds):
         for system in SYSTEMS:
             rounds[system].append(measure(system, wanted.folder, wanted.seconds, loads))
-    print('| transaction, sessions | ' + ' | '.join(SYSTEMS) + ' | to PostgreSQL |')
+    print('| transaction, sessions | ' + ' | '.join(SYSTEMS) + ' | to PostgreSQL (rounds) |')
     print('|---' * (len(SYSTEMS) + 2) + '|')
     for i, load in enumerate(loads):
         kind, sessions = load.split(':')
         middle = {system: [statistics.median(each[i][part] for each in results) for part in (0, 1)]
                   for system, results in rounds.items()}
         cells = [f'{rate:,.0f}/s, {p50:.1f} ms' for rate, p50 in middle.values()]
+        ratios = [ours[i][0] / theirs[i][0]
+                  for ours, theirs in zip(rounds['raftcs'], rounds['PostgreSQL'])]
         print(f'| {KINDS[kind]}, {sessions} | ' + ' | '.join(cells) +
-              f" | {middle['raftcs'][0] / middle['PostgreSQL'][0]:.1f} x |")
+              f" | {middle['raftcs'][0] / middle['PostgreSQL'][0]:.2f} x"
+              f' ({min(ratios):.2f} to {max(ratios):.2f}) |')
 
 
 if __name__ == '__main__':

@@ -2,22 +2,27 @@
 # Starts PostgreSQL on loopback: a primary and two standbys, of which one must have each commit on its
 # disk; runs pgbench against it, prints one line per run, and stops the servers it started.
 #
-# usage: postgresql.sh [-d WORKDIR] [-s SECONDS] WORKLOAD...
+# usage: postgresql.sh [-d WORKDIR] [-s SECONDS] [-u] WORKLOAD...
 #   -d DIR   data and logs (default ./postgresql-work; must be on a real disk)
 #   -s S     measured seconds per run (default 8)
+#   -u       pgbench and the standbys use Unix sockets. Default: TCP, as the other systems do
 # workloads: sqlinsert:C, sqlselect:C, sqlupdate:C with C connections: a row into pgbench_history, a row
 # of pgbench_accounts by its key, and pgbench's "simple update", which is both and an UPDATE.
 set -euo pipefail
-work=$PWD/postgresql-work secs=8
-while getopts d:s: o; do case $o in d) work=$OPTARG;; s) secs=$OPTARG;; *) exit 2;; esac; done
+work=$PWD/postgresql-work secs=8 unix=no
+while getopts d:s:u o; do
+  case $o in d) work=$OPTARG;; s) secs=$OPTARG;; u) unix=yes;; *) exit 2;; esac
+done
 shift $((OPTIND - 1))
-[ $# -gt 0 ] || { sed -n 2,11p "$0"; exit 2; }
+[ $# -gt 0 ] || { sed -n 2,10p "$0"; exit 2; }
 bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -1)
 base=${PORT:-25430}
 rm -rf "$work"
 ulimit -n 8192  # a thousand connections
 mkdir -p "$work"
 work=$(cd "$work" && pwd)
+host=127.0.0.1
+[ $unix = no ] || host=$work
 as=()
 if [ "$(id -u)" -eq 0 ]; then  # its servers refuse to run as root
   as=(setpriv --reuid postgres --regid postgres --clear-groups env HOME="$work")
@@ -46,7 +51,7 @@ C
 start 0
 for i in 1 2; do
   "${as[@]}" "$bin/pg_basebackup" -h "$work" -p "$base" -D "$work/node$i" -R --checkpoint=fast
-  echo "primary_conninfo = 'host=$work port=$base application_name=s$i'" >>"$work/node$i/postgresql.auto.conf"
+  echo "primary_conninfo = 'host=$host port=$base application_name=s$i'" >>"$work/node$i/postgresql.auto.conf"
   start $i
 done
 sql() { "${as[@]}" "$bin/psql" -qAt -h "$work" -p "$base" -c "$1" postgres; }
@@ -57,7 +62,7 @@ for ((t = 0; t < 100; t++)); do
   sleep 0.1
 done
 [ "$t" -lt 100 ] || { echo "the standbys did not follow, see $work/*.log" >&2; exit 1; }
-load() { "${as[@]}" "$bin/pgbench" -h "$work" -p "$base" "$@" postgres; }
+load() { "${as[@]}" "$bin/pgbench" -h "$host" -p "$base" "$@" postgres; }
 load -i -q -s 1 >/dev/null 2>&1
 cat >"$work/sqlinsert" <<C
 \set aid random(1, 100000)

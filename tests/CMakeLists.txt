@@ -59,6 +59,10 @@ endfunction()
 foreach(folder base raft rsm wire sys storage files net plugin isolated config http client sql server replay)
   rcs_gtest(unit_${folder} DIR unit/${folder} DEPS ${folder})
 endforeach()
+# A program of its own for its operator new, which a sanitizer has too.
+if(NOT RAFTCS_SANITIZE)
+  rcs_gtest(unit_client_shortage DIR unit/client_shortage DEPS client)
+endif()
 # These run without free descriptors, and the check of an object's type needs a pipe. Without one it
 # calls every object invalid.
 if(RAFTCS_SANITIZE MATCHES undefined)

@@ -56,7 +56,7 @@ void Core::send_admin(uint32_t slot, Mono now) {
   if (!link.usable || foreign) {
     cannot_ask(c, now);
     if (c.endpoint.empty()) {
-      release_admin(c, now);
+      release_admin(slot, now);
       retry_admin(slot, {}, now);
     } else {
       end_call(s, slot, foreign ? RAFTCS_ERR_WRONG_CLUSTER : RAFTCS_ERR_VERSION_MISMATCH,
@@ -69,7 +69,7 @@ void Core::send_admin(uint32_t slot, Mono now) {
   const bool serves = s.bound() && s.link == &link;  // so it knows better than others
   if (c.endpoint.empty() && c.hint_credit && !serves) {
     if (const Way to = redirect_of(link, now); !to.empty()) {
-      release_admin(c, now);
+      release_admin(slot, now);
       retry_admin(slot, to, now);
       return;
     }
@@ -83,16 +83,18 @@ void Core::send_admin(uint32_t slot, Mono now) {
   expect(link, now);
 }
 
-void Core::release_admin(PendingCall& c, Mono now) {
-  if (c.stage != Stage::linking && c.stage != Stage::sent) return;
-  Link* link = links_.find(c.link);
-  if (link != nullptr) {
-    if (c.stage == Stage::sent) answered(*link);
-    const uint64_t correlation = calls_.correlation(static_cast<uint32_t>(&c - &calls_.at(0)));
-    std::erase(link->admins, correlation);
-    unuse(*link, std::max(now, link->heard));
-  }
+void Core::release_admin(uint32_t slot, Mono now) {
+  PendingCall& c = calls_.at(slot);
+  leave_link(c, calls_.correlation(slot), now);
   c.stage = Stage::waiting;
+}
+
+void Core::leave_link(const PendingCall& c, uint64_t correlation, Mono now) {
+  Link* link = c.stage == Stage::linking || c.stage == Stage::sent ? links_.find(c.link) : nullptr;
+  if (link == nullptr) return;
+  if (c.stage == Stage::sent) answered(*link);
+  std::erase(link->admins, correlation);
+  unuse(*link, std::max(now, link->heard));
 }
 
 // Requires: released.
@@ -126,7 +128,7 @@ void Core::look_at_admins(Session& s, Mono now) {
     } else if (c.admin && c.stage == Stage::linking) {
       if (c.attempt_until <= now) {
         const Way detour = cannot_ask(c, now);
-        release_admin(c, now);
+        release_admin(slot, now);
         retry_admin(slot, detour, now);
       } else {
         s.admins_at = std::min(s.admins_at, c.attempt_until);
@@ -138,15 +140,11 @@ void Core::look_at_admins(Session& s, Mono now) {
 
 void Core::admin_link_lost(uint32_t slot, Mono now) {
   PendingCall& c = calls_.at(slot);
-  const bool sent = c.stage == Stage::sent;
+  if (c.stage == Stage::sent)
+    return end_call(session(c.session), slot, RAFTCS_ERR_UNREACHABLE, kUnknown, kLostBeforeAnswer);
   c.stage = Stage::waiting;
-  if (sent) {
-    end_call(session(c.session), slot, RAFTCS_ERR_UNREACHABLE, kUnknown,
-             kLostBeforeAnswer);
-  } else {
-    const Way detour = cannot_ask(c, now);
-    retry_admin(slot, detour, now);
-  }
+  const Way detour = cannot_ask(c, now);
+  retry_admin(slot, detour, now);
 }
 
 // Nobody is there who takes the call. If that one was said to lead, others are asked again, as
@@ -192,12 +190,12 @@ void Core::on_admin_reply(Link& link, wire::AdminReply& m, Mono now) {
   if (elsewhere && c.endpoint.empty()) {
     link.cluster->advise(m.leader);
     const Way hint = way_to(*link.cluster, m.leader, link.credentials, now);
-    release_admin(c, now);
+    release_admin(slot, now);
     retry_admin(slot, hint == link.way() && !link.leads_nowhere() ? Way() : hint, now);
     return;
   }
-  end_call(s, slot, m.status, outcome_of(m.status), std::move(m.text));
-  effects_.events.back().data = Bytes::adopt(std::move(m.json));
+  end_call(s, slot, m.status, outcome_of(m.status), std::move(m.text),
+           Bytes::adopt(std::move(m.json)));
 }
 
 // It names a type of message. Nothing in frames of that type counted, whichever of them it answers.

@@ -6,26 +6,29 @@ namespace raftcs::client {
 
 void Core::on_push(Session& s, wire::Push& m) {
   if (!s.bound() || s.closing) return;
-  const bool is_next = s.pushes.take(m.id.value);
+  Event& e = emit(s, EventKind::push);  // before it counts as received
+  if (s.pushes.take(m.id.value)) {
+    s.progressed = true;
+    ++s.counters.pushes;
+    e.op_id = m.id.value;
+    e.life = s.who.life;
+    e.data = std::move(m.payload);
+  } else {
+    effects_.events.pop_back();
+  }
   if (s.pushes.is_due()) mark(s);
-  if (!is_next) return;
-  s.progressed = true;
-  ++s.counters.pushes;
-  Event& e = emit(s, EventKind::push);
-  e.op_id = m.id.value;
-  e.life = s.who.life;
-  e.data = std::move(m.payload);
 }
 
 // Another holder of the session acknowledged what this one never had: said, not skipped.
 void Core::on_push_reset(Session& s, const wire::PushReset& m) {
   const uint64_t first = s.pushes.received() + 1;
   if (!s.bound() || s.closing || m.last.value < first) return;
+  Bytes data =
+      Bytes::copy("{\"first\":" + std::to_string(first) + ",\"last\":" + to_string(m.last) + "}");
   Event& e = emit(s, EventKind::pushes_gone);
   e.op_id = first;
   e.index = m.last.value;
-  e.data =
-      Bytes::copy("{\"first\":" + std::to_string(first) + ",\"last\":" + to_string(m.last) + "}");
+  e.data = std::move(data);
   s.pushes.skip_to(m.last.value);
 }
 

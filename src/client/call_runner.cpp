@@ -1,21 +1,12 @@
 // call_runner.cpp: see call_runner.hpp.
 #include "client/call_runner.hpp"
 
-#include <algorithm>
 #include <new>
 #include <utility>
 
 #include "client/core.hpp"
 
 namespace raftcs::client {
-namespace {
-
-bool ends_operation(EventKind kind) {
-  return kind == EventKind::reply || kind == EventKind::query_reply ||
-         kind == EventKind::admin_reply;
-}
-
-}  // namespace
 
 SessionHandle CallRunner::add(const SessionOptions& options, std::shared_ptr<Receiver> receiver) {
   SessionHandle session = engine_.add(options);
@@ -50,10 +41,6 @@ void CallRunner::run_operation(QueuedCall& c, Mono now) {
     run_one(c, now);
   } catch (const std::bad_alloc&) {
     failed_.push_back(op);
-    try {  // it may be under way all the same
-      engine_.cancel(op.session, op.op_id, now);
-    } catch (const std::bad_alloc&) {  // it was, and is no more
-    }
   }
 }
 
@@ -74,33 +61,9 @@ void CallRunner::run_one(QueuedCall& c, Mono now) {
   }
 }
 
-void CallRunner::collect(std::vector<Event>* events) {
-  events_.swap(*events);
-  settle_failed();
-}
-
-// An operation that failed in the engine may have got as far as having an event.
-void CallRunner::settle_failed() {
-  const auto settled = [this](const Failed& op) {
-    if (op.alone) return false;
-    const auto event = std::find_if(events_.begin(), events_.end(), [&](const Event& e) {
-      return e.session == op.session && e.op_id == op.op_id && ends_operation(e.kind);
-    });
-    if (event == events_.end()) return false;
-    if (event->status == RAFTCS_ERR_CANCELLED) {  // by run_operation
-      event->status = RAFTCS_ERR_NO_MEMORY;
-      event->text.clear();
-    }
-    return true;
-  };
-  failed_.erase(std::remove_if(failed_.begin(), failed_.end(), settled), failed_.end());
-  for (Failed& op : failed_) op.alone = true;
-}
-
 void CallRunner::address(std::vector<Delivery>* deliveries) {
   deliveries->reserve(deliveries->size() + failed_.size() + events_.size());
   for (const Failed& op : failed_) {
-    if (!op.alone) continue;
     Event event;
     event.session = op.session;
     event.kind = op.kind;
@@ -110,9 +73,7 @@ void CallRunner::address(std::vector<Delivery>* deliveries) {
     event.op_id = op.op_id;
     address_one(std::move(event), deliveries);
   }
-  failed_.erase(
-      std::remove_if(failed_.begin(), failed_.end(), [](const Failed& op) { return op.alone; }),
-      failed_.end());
+  failed_.clear();
   for (Event& event : events_) address_one(std::move(event), deliveries);
   events_.clear();
 }

@@ -3,8 +3,7 @@
 // What must hold, also when memory runs out in the middle: each call runs once, and each event is
 // addressed once. So a call or an event leaves its list only when there is nothing more about it
 // that could fail, and whoever catches std::bad_alloc here does the same again. An operation that
-// the engine has no memory for ends with NO_MEMORY. (Not so inside the engine: an operation that it
-// is about to end has no event when there is no memory for that.)
+// the engine has no memory for ends with NO_MEMORY.
 //
 // Threads: [none]; the runtime's engine lock guards all.
 #pragma once
@@ -53,23 +52,21 @@ class CallRunner {
   // Out of turn. Throws when the engine does.
   void run_one(QueuedCall& call, Mono now);
 
-  // Takes the events of a turn, and makes those of operations that failed.
-  void collect(std::vector<Event>* events);
-  // Puts what was collected behind `deliveries`, all or none.
+  // Takes the events of a turn. Requires: those before are addressed.
+  void collect(std::vector<Event>* events) { events_.swap(*events); }
+  // Puts them behind `deliveries`, with those of operations that failed: all or none.
   void address(std::vector<Delivery>* deliveries);
 
  private:
-  // An operation that there was no memory for; `alone`: the engine has no event for it either.
+  // An operation that there was no memory for.
   struct Failed {
     SessionHandle session = 0;
     EventKind kind = EventKind::reply;
     uint64_t op_id = 0, tag = 0;
-    bool alone = false;
   };
 
   void make_room_to_fail();
   void run_operation(QueuedCall& call, Mono now);
-  void settle_failed();
   void address_one(Event&& event, std::vector<Delivery>* deliveries);
 
   Engine engine_;

@@ -9,6 +9,7 @@ uint32_t Calls::add(CallList* list, PendingCall&& call) {
     slot = free_.back();
     free_.pop_back();
   } else {
+    if (free_.capacity() < slots_.size()) free_.reserve(2 * slots_.size());  // for take()
     slot = static_cast<uint32_t>(slots_.size());
     slots_.emplace_back();
   }

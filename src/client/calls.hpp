@@ -66,7 +66,7 @@ class Calls {
 
   // The slot of a new call at the end of the list. References do not survive add().
   uint32_t add(CallList* list, PendingCall&& call);
-  PendingCall take(CallList* list, uint32_t slot);
+  PendingCall take(CallList* list, uint32_t slot);  // needs no memory
   PendingCall& at(uint32_t slot) { return slots_[slot]; }
   uint64_t correlation(uint32_t slot) const {
     return static_cast<uint64_t>(slots_[slot].generation) << 32 | slot;

@@ -57,14 +57,27 @@ void Commands::make_room(Mono now) {
   }
 }
 
+// The session is over. Commands that still have no end wait again, in order.
+void Commands::give_up_ids() {
+  for (CommandRing* ring : {&pending_.sent, &pending_.old}) {
+    for (uint64_t id = ring->end(); id-- > ring->base();) {
+      if (Command* c = ring->find(id)) {
+        waits_no_more(*ring, id);
+        pending_.queue.push_front(std::move(*c));
+        pending_.queue.front().resend = false;
+        pending_.queue.front().epoch = 0;
+      }
+      ring->take(id);
+    }
+  }
+  reserved_ = 0;
+  claim_until_ = Mono::never();
+}
+
 // --- tokens ---------------------------------------------------------------------------------
 
 void Commands::resume(const Token& token) {
-  pending_.begin(token.next_id, 0);
-  awaits_first_id_ = true;
-  if (token.unanswered.empty()) return;
-  CommandRing& old = pending_.old;
-  old.restart(token.unanswered.front().id);
+  CommandRing old(token.unanswered.empty() ? 1 : token.unanswered.front().id);
   for (const Token::Entry& e : token.unanswered) {
     while (old.end() < e.id) old.push(Command{});
     Command c;
@@ -72,8 +85,11 @@ void Commands::resume(const Token& token) {
     c.tag = e.digest;
     old.push(std::move(c));
   }
-  reserved_ = static_cast<uint32_t>(token.unanswered.size());
   claim_from_ = old.base();
+  pending_.old = std::move(old);  // only now: without memory nothing has changed
+  pending_.begin(token.next_id, 0);
+  awaits_first_id_ = true;
+  reserved_ = static_cast<uint32_t>(token.unanswered.size());
 }
 
 // The process that wrote the token may have sent more after it: its ids are never ours. The gap

@@ -14,6 +14,8 @@
 //  1 A command is on the wire only if its epoch is that of the binding, and an answer counts only
 //    then (W-C9).
 //  2 inflight() is the number of such commands.
+//  3 A command leaves only after the callback that tells its end has returned: that may run out of
+//    memory.
 //
 // Whoever resumes a session from a token may submit the commands again that it names: they go under
 // their old ids and collect the original answers. Until then these ids are reserved.
@@ -21,9 +23,7 @@
 
 #include <algorithm>
 #include <deque>
-#include <iterator>
 #include <utility>
-#include <vector>
 
 #include "client/engine.hpp"
 #include "client/pending.hpp"
@@ -63,8 +63,8 @@ class Commands {
   }
 
   // --- out. `Out` has: bool takes(const Bytes& payload), send(uint64_t id, RequestId lowest,
-  // const Command&), and refuse(Command&&) of one that it does not take. `on_link`: answers that
-  // the link waits for, those of this session too.
+  // const Command&), and refuse(const Command&) of one that it does not take. `on_link`: answers
+  // that the link waits for, those of this session too.
   template <class Out>
   void flush(uint64_t server_window, uint32_t on_link, Mono now, Out&& out);
   bool has_more() const { return !pending_.queue.empty() || cursor_ < pending_.sent.end(); }
@@ -142,6 +142,7 @@ class Commands {
     claim_until_ = now + patience_ns_;
   }
   void give_up_claims();
+  void give_up_ids();
   bool has_room(uint64_t id, Mono now) {
     if (!pending_.is_open(id)) make_room(now);
     return pending_.is_open(id);
@@ -152,14 +153,13 @@ class Commands {
     if (is_bound_ && c.epoch != 0 && c.epoch == epoch_) --inflight_;
   }
   // Requires: live. What may have been applied is named in tokens until its event is taken: a
-  // program that ends before asks for it again. True: so it is.
-  bool end(CommandRing& ring, uint64_t id, bool may_be_applied) {
+  // program that ends before asks for it again.
+  void end(CommandRing& ring, uint64_t id, bool may_be_applied) {
     waits_no_more(ring, id);
     if (may_be_applied)
       ring.slot(id).slot = Command::Slot::answered;
     else
       ring.take(id);
-    return may_be_applied;
   }
   template <class IsIt, class End>
   void end_waiting(IsIt&& is_it, End&& end);
@@ -207,7 +207,8 @@ void Commands::flush_all(uint32_t window, uint64_t span, Mono now, Out& out) {
   while (!queue.empty() && inflight_ < window && sent.end() - sent.unanswered() < span &&
          has_room(sent.end(), now)) {
     if (!out.takes(queue.front().payload)) {
-      out.refuse(pending_.take_first());
+      out.refuse(queue.front());
+      queue.pop_front();
       continue;
     }
     const uint64_t id = pending_.number();
@@ -225,7 +226,8 @@ bool Commands::flush_ring(CommandRing& ring, uint32_t window, uint64_t span, Mon
     if (c == nullptr || c->epoch == epoch_) continue;
     const bool never_left = c->unsettled == 0 && !c->resend;
     if (never_left && !out.takes(c->payload)) {
-      out.refuse(ring.take(id));
+      out.refuse(*c);
+      ring.take(id);
       continue;
     }
     if (inflight_ >= window || (never_left && id - ring.unanswered() >= span) ||
@@ -259,9 +261,9 @@ void Commands::end_those(IsIt&& is_it, End&& end_one) {
       const Command* c = ring->find(id);
       if (c == nullptr || !is_it(*c)) continue;
       const int32_t outcome = outcome_of(*c);
-      const uint64_t op_id = c->op_id, tag = c->tag;
-      const bool stays = end(*ring, id, outcome != kNotApplied);
-      end_one(op_id, tag, outcome, stays ? id : 0);
+      const bool stays = outcome != kNotApplied;
+      end_one(c->op_id, c->tag, outcome, stays ? id : 0);
+      end(*ring, id, stays);
     }
   }
   end_waiting(is_it, [&](const Command& c) { end_one(c.op_id, c.tag, kNotApplied, 0); });
@@ -281,35 +283,19 @@ void Commands::end_waiting(IsIt&& is_it, End&& end_one) {
   } sweep{pending_.queue};
   for (Command& c : pending_.queue) {
     if (!is_it(c)) continue;
+    end_one(c);
     c.slot = Command::Slot::empty;
     ++sweep.ended;
-    end_one(c);
   }
 }
 
 template <class End>
 void Commands::end_all(bool keep_unapplied, End&& end_one) {
-  std::vector<Command> kept;
-  for (CommandRing* ring : {&pending_.old, &pending_.sent}) {
-    while (!ring->empty()) {
-      const uint64_t id = ring->base();
-      if (ring->slot(id).slot == Command::Slot::live) waits_no_more(*ring, id);
-      Command c = ring->take(id);
-      if (c.slot != Command::Slot::live) continue;  // answered, or never claimed
-      if (keep_unapplied && c.unsettled == 0) {
-        c.resend = false;
-        c.epoch = 0;
-        kept.push_back(std::move(c));
-      } else {
-        end_one(c.op_id, c.tag, outcome_of(c));
-      }
-    }
-  }
-  end_waiting([&](const Command&) { return !keep_unapplied; },
-              [&](const Command& c) { end_one(c.op_id, c.tag, kNotApplied); });
-  std::move(kept.rbegin(), kept.rend(), std::front_inserter(pending_.queue));
-  reserved_ = 0;
-  claim_until_ = Mono::never();
+  end_those([&](const Command& c) { return !keep_unapplied || c.unsettled != 0; },
+            [&](uint64_t op_id, uint64_t tag, int32_t outcome, uint64_t) {
+              end_one(op_id, tag, outcome);
+            });
+  give_up_ids();
 }
 
 }  // namespace raftcs::client

@@ -45,13 +45,13 @@ Status Core::resume(Session& s, const Bytes& bytes, Mono now) {
       s.options.cluster != token.cluster) {
     return Status(RAFTCS_ERR_WRONG_CLUSTER, "the token belongs to another cluster");
   }
+  s.commands.resume(token);
   s.who.id = token.session;
   s.who.proof = token.proof;
   s.who.holder = successor_of(token.holder, random_.next());
   if (!token.cluster.is_zero()) s.who.cluster = token.cluster;
   if (token.timeout_ms != 0) s.set_timeout(token.timeout_ms);
   s.pushes.begin(token.received_push);
-  s.commands.resume(token);
   open(s, now);
   return Status::ok();
 }
@@ -155,11 +155,7 @@ void Core::begin_attempt(Session& s, Mono now) {
   ++s.counters.attempts;
   const SessionState state = s.who.is_created() ? SessionState::connecting_existing
                                                 : SessionState::connecting_new;
-  if (s.shown != state) {
-    set_state(s, state);
-  } else if (s.search.is_worth_telling()) {
-    tell_state(s);
-  }
+  if (s.shown != state || s.search.is_worth_telling()) tell_state(s, state);
   attach(s, acquire(way, s, now), now);
   s.link->is_own_way = true;
   s.phase = Phase::linking;

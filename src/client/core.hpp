@@ -4,13 +4,17 @@
 // links, timers and events, in files by topic: connect.cpp (to a server and away from it),
 // detours.cpp (to the leader through another member), links_io.cpp (frames in, links up and down),
 // requests.cpp (commands), lookups.cpp (queries), nearby.cpp (members that answer them),
-// admins.cpp, binding.cpp (pushes, signs of life), telling.cpp (states, topology) and ending.cpp
-// (loss and close); engine.cpp is the dispatcher and the clockwork.
+// admins.cpp, binding.cpp (pushes, signs of life), telling.cpp (states, topology), ending.cpp (loss
+// and close) and shortage.cpp (when memory has run out); engine.cpp is the dispatcher and the
+// clockwork.
 //
 // What must hold after every input
 //  - a session with something to send is in dirty_, once; take_effects empties it;
 //  - every session and link is armed for its due();
 //  - no function here loops over all sessions except where a link or a cluster changed.
+//
+// Any input may end with std::bad_alloc. So an event is made first, with all that it carries, and
+// what it tells of changes after that, without memory. All else is repaired by recover().
 #pragma once
 
 #include "client/engine.hpp"
@@ -79,7 +83,11 @@ class Core {
   void link_moves(LinkId link, Mono now);
   void link_trouble(LinkId link, const std::string& text);
 
+  // shortage.cpp
+  void recover(Mono now);
+
   uint64_t malformed = 0;
+  bool was_interrupted = false;  // by std::bad_alloc: nothing may run before recover()
 
  private:
   // --- engine.cpp
@@ -112,8 +120,9 @@ class Core {
 
   // --- telling.cpp
   Event& emit(const Session& s, EventKind kind);
+  Event& emit(const Session& s, EventKind kind, raftcs_status_t status, std::string text);
   void set_state(Session& s, SessionState state);
-  Event& tell_state(Session& s);
+  Event& tell_state(Session& s, SessionState state);
   void warn(Session& s);
   void tell_topology();
   std::string late_text(const Session& s) const;
@@ -176,6 +185,8 @@ class Core {
   void on_request_error(Session& s, const wire::RequestError& m, Mono now);
   void hold(Session& s, Mono* until, uint64_t retry_after_ms, Mono now);
   Event& end_command(Session& s, uint64_t op_id, uint64_t tag, int32_t outcome, uint64_t request);
+  Event& fail_command(Session& s, uint64_t op_id, uint64_t tag, int32_t outcome, uint64_t request,
+                      raftcs_status_t status, std::string text);
   template <class IsIt>
   size_t end_commands(Session& s, IsIt&& is_it, raftcs_status_t status, const std::string& text);
   void expire_commands(Session& s, Mono now, Mono* earliest);
@@ -185,7 +196,7 @@ class Core {
   void ready_queries(Session& s);    // all waiting ones, in order
   void requeue_queries(Session& s);  // those sent on the link being left
   void end_call(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome,
-                std::string text);
+                std::string text, Bytes data = {});
   void end_calls(Session& s, raftcs_status_t status, const char* text, bool admins_too);
   void expire_calls(Session& s, Mono now, Mono* earliest);
   void on_query_response(Link& link, wire::QueryResponse& m, Mono now);
@@ -211,7 +222,8 @@ class Core {
   // --- admins.cpp
   void start_admin(uint32_t slot, Mono now);
   void send_admin(uint32_t slot, Mono now);
-  void release_admin(PendingCall& c, Mono now);
+  void release_admin(uint32_t slot, Mono now);
+  void leave_link(const PendingCall& c, uint64_t correlation, Mono now);
   void retry_admin(uint32_t slot, const Way& hint, Mono now);
   void look_at_admins(Session& s, Mono now);
   void admin_link_lost(uint32_t slot, Mono now);
@@ -232,7 +244,12 @@ class Core {
   void expired(Session& s, Fate fate, Mono now);
   void end_all_commands(Session& s, raftcs_status_t status, const std::string& text,
                         bool keep_unapplied);
+  void end_for_close(Session& s);
   void finish_close(Session& s, Fate fate, Mono now);
+
+  // --- shortage.cpp
+  void forget_links(Mono now);
+  void recover(Session& s, Mono now);
 
   // --- links_io.cpp
   void dispatch(Link& link, wire::ServerMessage& message, Mono now);

@@ -12,9 +12,7 @@ void Core::end_all_commands(Session& s, raftcs_status_t status, const std::strin
                             bool keep_unapplied) {
   const uint32_t inflight = s.commands.inflight();
   s.commands.end_all(keep_unapplied, [&](uint64_t op_id, uint64_t tag, int32_t outcome) {
-    Event& e = end_command(s, op_id, tag, outcome, 0);
-    e.status = status;
-    e.text = text;
+    fail_command(s, op_id, tag, outcome, 0, status, text);
   });
   for (uint32_t n = inflight - s.commands.inflight(); n > 0; --n) answered(*s.link);
 }
@@ -23,6 +21,7 @@ void Core::expired(Session& s, Fate fate, Mono now) {
   lose(s, RAFTCS_ERR_SESSION_EXPIRED, "the session has expired or was closed", fate, now);
 }
 
+// If memory runs out before the event, the session searches again, and is told the same.
 void Core::lose(Session& s, raftcs_status_t status, const std::string& text, Fate fate, Mono now) {
   if (s.closing) {  // it is gone, which is what closing wants
     finish_close(s, fate, now);
@@ -30,18 +29,16 @@ void Core::lose(Session& s, raftcs_status_t status, const std::string& text, Fat
   }
   const bool renew = s.options.renew_on_expiry && status == RAFTCS_ERR_SESSION_EXPIRED;
   detach(s, fate, now);
-  s.phase = Phase::lost;
-  s.lost_status = status;
-  s.attempt_until = s.commands_held_until = s.queries.held_until = Mono::never();
   end_all_commands(s, status, text, renew);
   if (!renew) end_calls(s, status, text.c_str(), false);
   if (!renew) leave_nearby(s, now);
+  emit(s, EventKind::session_lost, status, text);
+  s.phase = renew ? Phase::waiting : Phase::lost;
+  s.lost_status = status;
+  s.attempt_until = s.commands_held_until = s.queries.held_until = Mono::never();
   s.commands.begin_anew();
   s.search.over();
   ++s.counters.sessions_lost;
-  Event& e = emit(s, EventKind::session_lost);
-  e.status = status;
-  e.text = text;
   if (!renew) {
     set_state(s, SessionState::disconnected);
     return;
@@ -56,21 +53,27 @@ void Core::lose(Session& s, raftcs_status_t status, const std::string& text, Fat
 void Core::close(Session& s, bool keep, Mono now) {
   if (s.closing || s.phase == Phase::closed) return;
   if (s.bound()) flush_ack(s, now);
+  const bool tells = !keep && s.who.may_exist() && s.phase != Phase::idle && s.phase != Phase::lost;
   s.closing = true;
-  end_all_commands(s, RAFTCS_ERR_CLOSED, "the client was closed", false);
-  end_calls(s, RAFTCS_ERR_CLOSED, "the client was closed", true);
-  if (keep || !s.who.may_exist() || s.phase == Phase::idle || s.phase == Phase::lost) {
-    finish_close(s, s.phase == Phase::linking ? Fate::released : Fate::abandoned, now);
-    return;
-  }
-  s.close_until = now + s.options.close_timeout_ns;
+  s.close_until = tells ? now + s.options.close_timeout_ns : now;
+  end_for_close(s);
+  if (!tells)
+    return finish_close(s, s.phase == Phase::linking ? Fate::released : Fate::abandoned, now);
   if (s.bound()) send(*s.link, wire::CloseSession{s.channel});
   mark(s);
 }
 
+void Core::end_for_close(Session& s) {
+  end_all_commands(s, RAFTCS_ERR_CLOSED, "the client was closed", false);
+  end_calls(s, RAFTCS_ERR_CLOSED, "the client was closed", true);
+}
+
 void Core::finish_close(Session& s, Fate fate, Mono now) {
+  s.close_until = now;  // for recover()
   detach(s, fate, now);
   leave_nearby(s, now);
+  set_state(s, SessionState::disconnected);
+  emit(s, EventKind::closed);
   s.phase = Phase::closed;
   s.closing = true;
   s.attempt_until = s.deadline_at = s.commands_held_until = s.queries.held_until = Mono::never();
@@ -79,8 +82,6 @@ void Core::finish_close(Session& s, Fate fate, Mono now) {
   s.commands.clear();
   s.queries.ready = {};
   s.options.capabilities.clear();
-  set_state(s, SessionState::disconnected);
-  emit(s, EventKind::closed);
 }
 
 }  // namespace raftcs::client

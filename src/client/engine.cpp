@@ -2,6 +2,8 @@
 // that core.hpp names.
 #include "client/engine.hpp"
 
+#include <new>
+
 #include "client/core.hpp"
 
 namespace raftcs::client {
@@ -153,6 +155,28 @@ Effects Core::take_effects(Mono now) {
 
 struct Engine::Impl : Core {
   using Core::Core;
+
+  template <class Input>
+  auto run(Mono now, Input&& input) {
+    if (was_interrupted) recover(now);
+    try {
+      return input();
+    } catch (const std::bad_alloc&) {
+      was_interrupted = true;
+      throw;
+    }
+  }
+  // For an input that changes nothing before has_begun(), and that recover() continues after that.
+  template <class Input, class HasBegun>
+  void run_all_or_nothing(Mono now, Input&& input, HasBegun&& has_begun) {
+    if (was_interrupted) recover(now);
+    try {
+      input();
+    } catch (const std::bad_alloc&) {
+      if (!has_begun()) throw;
+      was_interrupted = true;
+    }
+  }
 };
 
 Engine::Engine(const std::array<uint64_t, 4>& seed) : impl_(std::make_unique<Impl>(seed)) {}
@@ -161,41 +185,51 @@ Engine::~Engine() = default;
 SessionHandle Engine::add(const SessionOptions& options) { return impl_->add(options); }
 
 void Engine::open(SessionHandle h, Mono now) {
-  if (impl_->has(h)) impl_->open(impl_->session(h), now);
+  if (impl_->has(h)) impl_->run(now, [&] { impl_->open(impl_->session(h), now); });
 }
 
 Status Engine::resume(SessionHandle h, const Bytes& token, Mono now) {
   if (!impl_->has(h)) return Status(RAFTCS_ERR_BAD_HANDLE, "no such session");
-  return impl_->resume(impl_->session(h), token, now);
+  Session& s = impl_->session(h);
+  const bool was_idle = s.phase == Phase::idle;
+  Status status;
+  impl_->run_all_or_nothing(
+      now, [&] { status = impl_->resume(s, token, now); },
+      [&] { return was_idle && s.searching(); });
+  return status;
 }
 
 void Engine::call(Call call, Mono now) {
   if (!impl_->has(call.session)) return;
   Session& s = impl_->session(call.session);
-  switch (call.kind) {
-    case Call::Kind::submit:
-      return impl_->submit(s, std::move(call), now);
-    case Call::Kind::query:
-      return impl_->query(s, std::move(call));
-    case Call::Kind::admin:
-      return impl_->admin(s, std::move(call), now);
-  }
+  const uint64_t submitted = s.counters.submitted;
+  const auto let_in = [&] {
+    switch (call.kind) {
+      case Call::Kind::submit:
+        return impl_->submit(s, std::move(call), now);
+      case Call::Kind::query:
+        return impl_->query(s, std::move(call));
+      case Call::Kind::admin:
+        return impl_->admin(s, std::move(call), now);
+    }
+  };
+  impl_->run_all_or_nothing(now, let_in, [&] { return s.counters.submitted != submitted; });
 }
 
-bool Engine::cancel(SessionHandle h, uint64_t op_id, Mono) {
-  return impl_->has(h) && impl_->cancel(impl_->session(h), op_id);
+bool Engine::cancel(SessionHandle h, uint64_t op_id, Mono now) {
+  return impl_->has(h) && impl_->run(now, [&] { return impl_->cancel(impl_->session(h), op_id); });
 }
 
 void Engine::taken(SessionHandle h, uint32_t life, uint64_t request) {
   if (impl_->has(h)) impl_->taken(impl_->session(h), life, request);
 }
 
-void Engine::ack(SessionHandle h, uint32_t life, PushId up_to, Mono) {
-  if (impl_->has(h)) impl_->ack(impl_->session(h), life, up_to);
+void Engine::ack(SessionHandle h, uint32_t life, PushId up_to, Mono now) {
+  if (impl_->has(h)) impl_->run(now, [&] { impl_->ack(impl_->session(h), life, up_to); });
 }
 
 void Engine::close(SessionHandle h, bool keep, Mono now) {
-  if (impl_->has(h)) impl_->close(impl_->session(h), keep, now);
+  if (impl_->has(h)) impl_->run(now, [&] { impl_->close(impl_->session(h), keep, now); });
 }
 
 void Engine::forget(SessionHandle h) {
@@ -221,14 +255,24 @@ Result<Bytes> Engine::export_session(SessionHandle h) {
 }
 
 void Engine::receive(LinkId link, const Bytes& frame, Mono now) {
-  impl_->receive(link, frame, now);
+  impl_->run(now, [&] { impl_->receive(link, frame, now); });
 }
-void Engine::link_down(LinkId link, Mono now) { impl_->drop_link(link, false, now); }
-void Engine::link_moves(LinkId link, Mono now) { impl_->link_moves(link, now); }
-void Engine::link_trouble(LinkId link, const std::string& text) { impl_->link_trouble(link, text); }
-void Engine::tick(Mono now) { impl_->tick(now); }
+void Engine::link_down(LinkId link, Mono now) {
+  impl_->run(now, [&] { impl_->drop_link(link, false, now); });
+}
+void Engine::link_moves(LinkId link, Mono now) {
+  impl_->run(now, [&] { impl_->link_moves(link, now); });
+}
+void Engine::link_trouble(LinkId link, const std::string& text) {
+  if (!impl_->was_interrupted) impl_->link_trouble(link, text);  // else the link is given up
+}
+void Engine::tick(Mono now) {
+  impl_->run(now, [&] { impl_->tick(now); });
+}
 Mono Engine::next_deadline() const { return impl_->next_deadline(); }
-Effects Engine::take_effects(Mono now) { return impl_->take_effects(now); }
+Effects Engine::take_effects(Mono now) {
+  return impl_->run(now, [&] { return impl_->take_effects(now); });
+}
 uint64_t Engine::malformed_frames() const { return impl_->malformed; }
 
 }  // namespace raftcs::client

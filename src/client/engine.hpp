@@ -21,6 +21,9 @@
 //  - Nothing is retried in a tight loop, whatever hints servers give: attempts are spaced by
 //    backoff with jitter; a usable hint is followed at once, but not twice in a row without a
 //    welcome or an answer in between.
+//  - All of this holds when memory runs out. An input then throws std::bad_alloc, and the engine
+//    gives up its links at the next one. open, ack, close and cancel are to be repeated. If call or
+//    resume throws, nothing has changed, and there is no event.
 //
 // Threads: none; the caller serialises.
 #pragma once

@@ -95,6 +95,7 @@ class Links {
   Link* find(const Way& way, const net::CredentialsPtr& credentials);
   Link* add(const Way& way, const net::CredentialsPtr& credentials);
   std::unique_ptr<Link> remove(LinkId id);
+  void clear() { links_.clear(); }
   const std::vector<std::unique_ptr<Link>>& all() const { return links_; }
 
  private:

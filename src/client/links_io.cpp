@@ -135,7 +135,7 @@ void Core::link_trouble(LinkId id, const std::string& text) {
     s->search.route.trouble = text;
     if (s->search.trouble() != RAFTCS_OK) continue;
     s->search.note(RAFTCS_ERR_UNREACHABLE, why_no_answer(*s));
-    tell_state(*s);
+    tell_state(*s, s->shown);
   }
   for (uint64_t correlation : link->admins)
     if (const uint32_t slot = calls_.find(correlation); slot != 0 && calls_.at(slot).link == id)
@@ -144,12 +144,11 @@ void Core::link_trouble(LinkId id, const std::string& text) {
 
 // The link is gone: by the transport's word, or because we declare it dead or unused.
 void Core::drop_link(LinkId id, bool tell_transport, Mono now) {
+  if (links_.find(id) == nullptr) return;
+  if (tell_transport) effects_.close.push_back(id);
   const std::unique_ptr<Link> link = links_.remove(id);
-  if (link == nullptr) return;
-  if (tell_transport) {
+  if (tell_transport)
     for (Bytes& frame : link->frames.take()) effects_.send.push_back({id, std::move(frame)});
-    effects_.close.push_back(id);
-  }
   if (link->cluster != nullptr && link->users > 0) link->cluster->doubt(link->welcome.node);
   ask_others(*link, now);
   nearby_lost(id, now);

@@ -123,22 +123,22 @@ void Core::outside_stalled(Session& s, Mono now) {
 }
 
 void Core::end_call(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome,
-                    std::string text) {
-  PendingCall& open = calls_.at(slot);
-  if (open.admin) {
-    release_admin(open, {});
-  } else if (open.stage == Stage::sent) {
-    no_longer_sent(s, open);
-  }
+                    std::string text, Bytes data) {
+  const EventKind kind = calls_.at(slot).admin ? EventKind::admin_reply : EventKind::query_reply;
+  Event& e = emit(s, kind, status, std::move(text));
+  const uint64_t correlation = calls_.correlation(slot);
   const PendingCall c = calls_.take(&s.calls, slot);
   --s.counters.outstanding;
   ++s.counters.completed;
-  Event& e = emit(s, c.admin ? EventKind::admin_reply : EventKind::query_reply);
-  e.status = status;
   e.outcome = outcome;
   e.tag = c.tag;
   e.op_id = c.op_id;
-  e.text = std::move(text);
+  e.data = std::move(data);
+  if (c.admin) {
+    leave_link(c, correlation, {});
+  } else if (c.stage == Stage::sent) {
+    no_longer_sent(s, c);
+  }
 }
 
 void Core::end_calls(Session& s, raftcs_status_t status, const char* text, bool admins_too) {
@@ -207,11 +207,10 @@ void Core::on_query_response(Link& link, wire::QueryResponse& m, Mono now) {
   std::string why;  // a server says it in the place of the result
   if (!ok) why = m.result.size() <= kReasonBytesMax ? m.result.str() : std::string();
   if (!ok && why.empty()) why = "the query was refused";
-  end_call(s, slot, m.status, ok ? kApplied : kNotApplied, std::move(why));
+  end_call(s, slot, m.status, ok ? kApplied : kNotApplied, std::move(why), std::move(m.result));
   Event& e = effects_.events.back();
   e.app_code = m.app_code;
   e.index = m.index.value;
-  e.data = std::move(m.result);
   if (is_served) {
     s.progressed = true;
     s.contact.heard(now);

@@ -166,11 +166,6 @@ class Pending {
   CommandRing& ring_of(uint64_t id) { return id < old.end() && !old.empty() ? old : sent; }
   Command* find(uint64_t id) { return ring_of(id).find(id); }
 
-  Command take_first() {
-    Command first = std::move(queue.front());
-    queue.pop_front();
-    return first;
-  }
   // Gives the first of the queue its id. One whose event was left behind by so many others is never
   // taken.
   uint64_t number() {

@@ -50,14 +50,12 @@ bool Core::admit(Session& s, EventKind kind, const Engine::Call& call) {
     text = "the session is lost";
   }
   if (status == RAFTCS_OK) return true;
+  Event& e = emit(s, kind, status, text);
   ++s.counters.submitted;
   ++s.counters.completed;
-  Event& e = emit(s, kind);
-  e.status = status;
   e.outcome = kNotApplied;
   e.tag = call.tag;
   e.op_id = call.op_id;
-  e.text = text;
   if (status == RAFTCS_ERR_BUSY) e.retry_after_ms = 10;
   return false;
 }
@@ -99,10 +97,9 @@ struct Core::CommandsOut {
     if (c.resend) ++s.counters.resent;
     s.contact.sent(now);
   }
-  void refuse(Command&& c) const {
-    Event& e = core.end_command(s, c.op_id, c.tag, kNotApplied, 0);
-    e.status = RAFTCS_ERR_TOO_LARGE;
-    e.text = core.too_large_text(*s.link, c.payload);
+  void refuse(const Command& c) const {
+    core.fail_command(s, c.op_id, c.tag, kNotApplied, 0, RAFTCS_ERR_TOO_LARGE,
+                      core.too_large_text(*s.link, c.payload));
   }
 };
 
@@ -167,13 +164,13 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
     return;
   }
   const bool is_unaware = m.status == RAFTCS_ERR_NOT_FOUND && is_of_old_server(m, *c);
-  Event& e = end_command(s, c->op_id, c->tag, kNone, id);
+  Event& e =
+      fail_command(s, c->op_id, c->tag, kNone, id, is_unaware ? RAFTCS_ERR_UNSUPPORTED : m.status,
+                   is_unaware ? kNoNamesText : m.text);
   const bool is_gone = m.status == RAFTCS_ERR_EVICTED;  // the reply to it (CMD-10)
   e.outcome = s.commands.refused(id, is_gone, now);
   if (e.outcome == kNotApplied) e.life = 0, e.request = 0;
   answered(*s.link);
-  e.status = is_unaware ? RAFTCS_ERR_UNSUPPORTED : m.status;
-  e.text = is_unaware ? kNoNamesText : m.text;
   if (s.commands.has_more()) mark(s);
 }
 
@@ -194,9 +191,9 @@ void Core::hold(Session& s, Mono* until, uint64_t retry_after_ms, Mono now) {
 // `request`: not 0 when the command is named in tokens until the program has this event.
 Event& Core::end_command(Session& s, uint64_t op_id, uint64_t tag, int32_t outcome,
                          uint64_t request) {
+  Event& e = emit(s, EventKind::reply);
   --s.counters.outstanding;
   ++s.counters.completed;
-  Event& e = emit(s, EventKind::reply);
   e.tag = tag;
   e.op_id = op_id;
   e.outcome = outcome;
@@ -207,6 +204,14 @@ Event& Core::end_command(Session& s, uint64_t op_id, uint64_t tag, int32_t outco
   return e;
 }
 
+Event& Core::fail_command(Session& s, uint64_t op_id, uint64_t tag, int32_t outcome,
+                          uint64_t request, raftcs_status_t status, std::string text) {
+  Event& e = end_command(s, op_id, tag, outcome, request);
+  e.status = status;
+  e.text = std::move(text);
+  return e;
+}
+
 // Ends those for which is_it(command) is true, and gives how many that were.
 template <class IsIt>
 size_t Core::end_commands(Session& s, IsIt&& is_it, raftcs_status_t status,
@@ -214,9 +219,7 @@ size_t Core::end_commands(Session& s, IsIt&& is_it, raftcs_status_t status,
   size_t count = 0;
   const uint32_t inflight = s.commands.inflight();
   s.commands.end_those(is_it, [&](uint64_t op_id, uint64_t tag, int32_t outcome, uint64_t id) {
-    Event& e = end_command(s, op_id, tag, outcome, id);
-    e.status = status;
-    e.text = text;
+    fail_command(s, op_id, tag, outcome, id, status, text);
     ++count;
   });
   for (uint32_t n = inflight - s.commands.inflight(); n > 0; --n) answered(*s.link);

@@ -34,16 +34,21 @@ Event& Core::emit(const Session& s, EventKind kind) {
   return e;
 }
 
-void Core::set_state(Session& s, SessionState state) {
-  if (s.shown == state) return;
-  s.shown = state;
-  tell_state(s);
+Event& Core::emit(const Session& s, EventKind kind, raftcs_status_t status, std::string text) {
+  Event& e = emit(s, kind);
+  e.status = status;
+  e.text = std::move(text);
+  return e;
 }
 
-Event& Core::tell_state(Session& s) {
-  const bool connected = s.shown == SessionState::connected;
-  const bool none = s.shown == SessionState::disconnected;
-  std::string json = "{\"state\":\"" + std::string(name_of(s.shown)) + "\",\"endpoint\":";
+void Core::set_state(Session& s, SessionState state) {
+  if (s.shown != state) tell_state(s, state);
+}
+
+Event& Core::tell_state(Session& s, SessionState state) {
+  const bool connected = state == SessionState::connected;
+  const bool none = state == SessionState::disconnected;
+  std::string json = "{\"state\":\"" + std::string(name_of(state)) + "\",\"endpoint\":";
   append_json_text(&json, none ? std::string() : s.search.route.last);
   json += ",\"attempt\":" + std::to_string(s.search.attempt());
   json += ",\"session\":\"" + (s.who.is_created() ? s.who.id.hex() : std::string()) + "\"";
@@ -51,20 +56,20 @@ Event& Core::tell_state(Session& s) {
   if (connected && s.link->is_relayed())
     json += ",\"relayed_by\":" + to_string(s.link->welcome.relayed_by);
   json += s.contact.has_warned() ? ",\"at_risk\":true}" : ",\"at_risk\":false}";
-  Event& e = emit(s, EventKind::state);
-  e.app_code = static_cast<int32_t>(s.shown);
-  if (!connected && !none) {
-    e.status = s.search.trouble();
-    e.text = s.search.trouble_text();
-  }
-  e.data = Bytes::adopt(std::move(json));
+  Bytes data = Bytes::adopt(std::move(json));
+  Event& e = connected || none
+                 ? emit(s, EventKind::state)
+                 : emit(s, EventKind::state, s.search.trouble(), s.search.trouble_text());
+  e.app_code = static_cast<int32_t>(state);
+  e.data = std::move(data);
+  s.shown = state;
   return e;
 }
 
 // Most of the session's time is over since the cluster was last heard of (KAL-08).
 void Core::warn(Session& s) {
   s.contact.warn();
-  Event& e = tell_state(s);
+  Event& e = tell_state(s, s.shown);
   if (e.status != RAFTCS_OK) return;
   e.status = RAFTCS_ERR_UNREACHABLE;
   e.text = s.search.route.last + " has not answered for most of the session's timeout";
@@ -75,8 +80,9 @@ void Core::tell_topology() {
   for (auto& s : sessions_) {
     if (!s || !s->bound() || s->cluster == nullptr) continue;
     if (s->topology_told == s->cluster->version) continue;
+    Bytes data = s->cluster->json();
+    emit(*s, EventKind::topology).data = std::move(data);
     s->topology_told = s->cluster->version;
-    emit(*s, EventKind::topology).data = s->cluster->json();
   }
 }
 

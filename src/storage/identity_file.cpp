@@ -78,4 +78,12 @@ Status write_new_file(sys::FileSystem& fs, const std::string& path, const Bytes&
   return file->sync_data();
 }
 
+Status replace_file(sys::FileSystem& fs, const std::string& path, const Bytes& bytes) {
+  const std::string temporary = path + kTemporarySuffix;
+  RCS_ASSIGN(is_left, fs.exists(temporary));
+  if (is_left) RCS_TRY(fs.remove(temporary));
+  RCS_TRY(write_new_file(fs, temporary, bytes));
+  return fs.rename(temporary, path);
+}
+
 }  // namespace raftcs::storage

@@ -26,5 +26,7 @@ Status rewrite_identity(sys::FileSystem& fs, const std::string& directory,
 Result<Bytes> read_small_file(sys::FileSystem& fs, const std::string& path, size_t bytes_max);
 // Creates `path` with these bytes, durable; its directory entry is not.
 Status write_new_file(sys::FileSystem& fs, const std::string& path, const Bytes& bytes);
+// Likewise, in the place of what is there. After a crash the file has the old bytes or the new.
+Status replace_file(sys::FileSystem& fs, const std::string& path, const Bytes& bytes);
 
 }  // namespace raftcs::storage

@@ -37,12 +37,7 @@ Result<Skips> read_skips(sys::FileSystem& fs, const std::string& directory) {
 Status write_skips(sys::FileSystem& fs, const std::string& directory, const Skips& skips) {
   std::string text;
   for (const auto& [index, service] : skips) text += to_string(index) + " " + service + "\n";
-  const std::string path = join_path(directory, kSkipsName);
-  const std::string temporary = path + kTemporarySuffix;
-  RCS_ASSIGN(left, fs.exists(temporary));
-  if (left) RCS_TRY(fs.remove(temporary));
-  RCS_TRY(write_new_file(fs, temporary, Bytes::copy(text)));
-  RCS_TRY(fs.rename(temporary, path));
+  RCS_TRY(replace_file(fs, join_path(directory, kSkipsName), Bytes::copy(text)));
   return fs.sync_directory(directory);
 }
 

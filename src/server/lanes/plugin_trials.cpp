@@ -73,11 +73,7 @@ void PluginTrials::save() {
     char digits[16];
     text.append(digits, std::to_chars(digits, digits + sizeof digits, mark, 16).ptr) += '\n';
   }
-  const std::string temporary = path_ + storage::kTemporarySuffix;
-  if (const auto left = fs_.exists(temporary); left && *left && !fs_.remove(temporary).is_ok())
-    return;
-  if (storage::write_new_file(fs_, temporary, Bytes::copy(text)).is_ok())
-    (void)fs_.rename(temporary, path_);
+  (void)storage::replace_file(fs_, path_, Bytes::copy(text));
 }
 
 }  // namespace raftcs::server

@@ -37,13 +37,8 @@ Status ServiceHome::note_library() {
   const bool known =
       noted_.version == runs_.version && noted_.apply_version_max == runs_.apply_version_max;
   if (known || library_of(runs_, runs_.apply_version_max).empty()) return Status::ok();
-  const std::string path = home_.where.path(kNoteName);
-  const std::string temporary = path + storage::kTemporarySuffix;
-  RCS_ASSIGN(left, home_.fs->exists(temporary));
-  if (left) RCS_TRY(home_.fs->remove(temporary));
   const std::string text = std::to_string(runs_.apply_version_max) + " " + runs_.version;
-  RCS_TRY(storage::write_new_file(*home_.fs, temporary, Bytes::copy(text)));
-  RCS_TRY(home_.fs->rename(temporary, path));
+  RCS_TRY(storage::replace_file(*home_.fs, home_.where.path(kNoteName), Bytes::copy(text)));
   noted_ = runs_;
   return Status::ok();
 }

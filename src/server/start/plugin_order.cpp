@@ -35,12 +35,7 @@ Status write_plugin_order(sys::FileSystem& fs, const std::string& directory,
                           const std::vector<std::string>& files) {
   std::string text;
   for (const std::string& file : files) text += file + "\n";
-  const std::string path = storage::join_path(directory, kOrderName);
-  const std::string temporary = path + storage::kTemporarySuffix;
-  RCS_ASSIGN(left, fs.exists(temporary));
-  if (left) RCS_TRY(fs.remove(temporary));
-  RCS_TRY(storage::write_new_file(fs, temporary, Bytes::copy(text)));
-  return fs.rename(temporary, path);
+  return storage::replace_file(fs, storage::join_path(directory, kOrderName), Bytes::copy(text));
 }
 
 }  // namespace raftcs::server

@@ -76,16 +76,11 @@ Result<Habits> read_habits(sys::FileSystem& fs, const std::string& directory) {
 }
 
 Status write_habits(sys::FileSystem& fs, const std::string& directory, const Habits& habits) {
-  const std::string path = storage::join_path(directory, kName);
-  const std::string temporary = path + storage::kTemporarySuffix;
-  RCS_ASSIGN(left_over, fs.exists(temporary));
-  if (left_over) RCS_TRY(fs.remove(temporary));
   std::string text;
   append("clients", habits.clients, &text);
   append("peers", habits.peers, &text);
   text += std::string(kEnd) + '\n';
-  RCS_TRY(storage::write_new_file(fs, temporary, Bytes::copy(text)));
-  RCS_TRY(fs.rename(temporary, path));
+  RCS_TRY(storage::replace_file(fs, storage::join_path(directory, kName), Bytes::copy(text)));
   return fs.sync_directory(directory);
 }
 

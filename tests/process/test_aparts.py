@@ -166,6 +166,20 @@ class Aparts(suite.Suite):
         def found_out():
             return [n for n in self.servers if 'not deterministic' in self.status(n)['health']]
         wait_for(lambda: len(found_out()) == 2, 'the others to find out')
+        one = found_out()[0]
+        server = self.servers[one]
+        # Behind a snapshot the answer is in the log no more.
+        self.assertEqual(support.cli('-e', server.fields['client'], 'snapshot').returncode, 0)
+        server.kill()
+        server.start()
+        wait_for(lambda: one in found_out(), 'it to find out again')
+        server.stop()
+        number = self.services()['sum']['number']
+        os.unlink(os.path.join(self.cluster.folder, f'node-{one}', f'files-{number}-differs'))
+        server.start()
+        query = ('-e', server.fields['client'], 'call', '--query', '--stale', 'sum', '')
+        wait_for(lambda: support.cli(*query).stdout.strip() == '5', 'its result to stand')
+        self.assertEqual(self.status(one)['health'], 'ok')
         self.finish()
 
     def test_one_whose_plugin_is_gone(self):

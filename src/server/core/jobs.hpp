@@ -39,7 +39,7 @@ struct LogWasRead {
 };
 struct LogJob {
   std::optional<ReadLog> read;  // then it has nothing else, and waits for no other job
-  uint64_t write_seq = 0;  // 0: nothing to write
+  uint64_t write_seq = 0;       // 0: nothing to write
   storage::WriteBatch batch;
   std::optional<Index> compact_to;
   bool list_segments = false;         // for scrubbing (scrub_plan.hpp)
@@ -48,10 +48,10 @@ struct LogJob {
 };
 struct LogDone {
   std::optional<LogWasRead> read;  // then it has nothing else
-  uint64_t write_seq = 0;  // this and all before are durable
-  Status status;           // NO_SPACE: nothing was written, the job is tried again; else: final
-  uint64_t hard_seq = 0;   // with NO_SPACE: yet the hard state of the writes up to here is durable
-  Status space;            // NO_SPACE: little is left (disk_space.cpp)
+  uint64_t write_seq = 0;          // this and all before are durable
+  Status status;          // NO_SPACE: nothing was written, the job is tried again; else: final
+  uint64_t hard_seq = 0;  // with NO_SPACE: yet the hard state of the writes up to here is durable
+  Status space;           // NO_SPACE: little is left (disk_space.cpp)
   uint64_t log_file_bytes = 0;
   uint64_t first_segment = 0;  // older ones are gone
   uint64_t open_segment = 0;   // with asked_about: is written to
@@ -133,6 +133,9 @@ struct ApplyFiles {  // its state files, which come from another member (lanes/f
   Index keep;           // with begins: the state that stays; none: all may go
   Bytes data;
 };
+struct ApplyDiffers {  // from these answers (lanes/difference_note.hpp). Runs ahead of all others
+  rsm::AnswersTaken logs;
+};
 // ... and the apply lane these.
 struct ApplyBeginnings {
   ServiceNum service;
@@ -146,10 +149,10 @@ struct ApplyFindOffers {  // of plugins: which versions are here? Likewise
   uint64_t token = 0;
   std::vector<std::string> types;
 };
-using ApplyJob =
-    std::variant<ApplyEntries, ApplyRestore, ApplyQueries, ApplyFetchPushes, ApplyBeginSnapshot,
-                 ApplyFindSilent, ApplyList, ApplyHash, ApplyTryServices, ApplyMeasure,
-                 ApplyFindOffers, ApplyBase, ApplySave, ApplyFiles, ApplyBeginnings, ApplyAdvance>;
+using ApplyJob = std::variant<ApplyEntries, ApplyRestore, ApplyQueries, ApplyFetchPushes,
+                              ApplyBeginSnapshot, ApplyFindSilent, ApplyList, ApplyHash,
+                              ApplyTryServices, ApplyMeasure, ApplyFindOffers, ApplyBase, ApplySave,
+                              ApplyFiles, ApplyDiffers, ApplyBeginnings, ApplyAdvance>;
 
 struct HashFound {
   NodeId asker;
@@ -251,6 +254,7 @@ struct ApplyDone {
   std::vector<QueryItem> apart_queries;  // for their lanes
   uint64_t epoch = 0;                    // from here on by the lane of one: of its last ApplyBase
   std::vector<rsm::Answers> answers;
+  std::optional<rsm::AnswersTaken> differed;  // with a beginning: the last ApplyDiffers
   std::optional<SaveService> save;
   Status save_failed;                        // not OK: it could not be begun, and why
   files::Lost files_lost = files::Lost::no;  // its state files; the lane waits for others
@@ -316,9 +320,9 @@ struct FilesScrub {  // state files are read again, from a page on
 struct FilesSweep {  // of services that are not there any more
   std::set<ServiceNum> there;
 };
-using SnapshotJob = std::variant<SnapshotWrite, SnapshotReadChunk, SnapshotWriteChunk, ScrubRead,
-                                 MarkReseed, BackupRead, SaveService, FilesRead, FilesScrub,
-                                 FilesSweep>;
+using SnapshotJob =
+    std::variant<SnapshotWrite, SnapshotReadChunk, SnapshotWriteChunk, ScrubRead, MarkReseed,
+                 BackupRead, SaveService, FilesRead, FilesScrub, FilesSweep>;
 
 struct SnapshotWritten {
   Status status;

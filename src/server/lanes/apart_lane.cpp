@@ -49,6 +49,15 @@ std::shared_ptr<rsm::Snapshot> with_home(std::shared_ptr<rsm::Snapshot> snapshot
 
 }  // namespace
 
+void ApplyLane::note_differences(std::vector<ApplyJob>* jobs) {
+  std::erase_if(*jobs, [this](const ApplyJob& job) {
+    const auto* differs = std::get_if<ApplyDiffers>(&job);
+    if (differs != nullptr) home_->difference().note(differs->logs);
+    return differs != nullptr;
+  });
+  home_->difference().write();
+}
+
 // What waited before the last beginning is of an earlier one.
 void ApplyLane::begin_anew(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   const auto last = std::find_if(jobs->rbegin(), jobs->rend(), [](const ApplyJob& job) {
@@ -70,12 +79,19 @@ void ApplyLane::begin_anew(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   home.lost = files::Lost::no;
   if (begin.epoch == 0) (void)home.where.remove_all(*home.fs);  // the service has ended
   home_->begins(begin.leaders, !begin.base.empty());
-  if (begin.base.empty()) return;
-  begun_ = begin.at.value;
-  const Status restored = machine_.restore(reader_of(begin.base));
-  if (restored.is_ok()) return;
-  out->halted = restored;
+  if (begin.epoch == 0) return;
+  const Status begun = begin_at(begin, out);
+  if (begun.is_ok()) return;
+  out->halted = begun;
   jobs->insert(jobs->begin(), begin);  // tried again
+}
+
+Status ApplyLane::begin_at(const ApplyBase& begin, ApplyDone* out) {
+  RCS_ASSIGN(differed, home_->difference().recall(begin.at));
+  out->differed = differed;
+  if (begin.base.empty()) return Status::ok();
+  begun_ = begin.at.value;
+  return machine_.restore(reader_of(begin.base));
 }
 
 Status ApplyLane::work(ApplyEntries& job, ApplyDone* out) {

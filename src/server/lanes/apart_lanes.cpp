@@ -55,10 +55,12 @@ void ApartLanes::run(ServiceNum service, Apart& apart, std::vector<ApplyJob>* jo
     apart.tell_at = begun + around_.tell_ns;
     apart.lane->run(jobs, &done);
     done.took_ns = sys::mono_now() - begun;
-    if (!done.reads_beside.empty()) apart.queries->post(std::exchange(done.reads_beside, {}));
+    std::vector<ReadBeside> reads = std::exchange(done.reads_beside, {});
     halted = !done.halted.is_ok();
     if (halted) around_.plugins.look_again();
     around_.outbox.leave([&](Handed& o) { o.apart.emplace_back(service, std::move(done)); });
+    // Only now: the core must know of a wrong answer before it has results of the state behind it.
+    if (!reads.empty()) apart.queries->post(std::move(reads));
     around_.hand_over(!jobs->empty() || apart.worker->has_jobs());
   }
 }

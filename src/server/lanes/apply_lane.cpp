@@ -97,6 +97,7 @@ void ApplyLane::find_offers(std::vector<ApplyJob>* jobs, ApplyDone* out) {
 }
 
 void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
+  if (alone_) note_differences(jobs);
   if (alone_ && take_files(jobs, out)) return;
   if (alone_) begin_anew(jobs, out);
   if (alone_ && stands_) machine_.renew();

@@ -78,6 +78,8 @@ class ApplyLane {
   Result<std::shared_ptr<rsm::Snapshot>> take_snapshot();
 
   // apart_lane.cpp
+  void note_differences(std::vector<ApplyJob>* jobs);
+  Status begin_at(const ApplyBase& begin, ApplyDone* out);
   void begin_anew(std::vector<ApplyJob>* jobs, ApplyDone* out);
   Status work(ApplyEntries& job, ApplyDone* out);
   void save(const ApplySave& job, ApplyDone* out);
@@ -88,16 +90,16 @@ class ApplyLane {
   std::optional<wire::ReplicaHash> hash_at(Index index) const;
 
   storage::DataDir& dir_;
-  ApplyWatch* const watch_;  // null: nobody looks
-  const ServiceNum alone_;   // the lane is of this service apart; 0: of all others
+  ApplyWatch* const watch_;                  // null: nobody looks
+  const ServiceNum alone_;                   // the lane is of this service apart; 0: of all others
   const std::shared_ptr<ServiceHome> home_;  // null: it is of no service
   std::optional<FilesTaker> files_;          // while they come
   uint64_t epoch_ = 0;
-  bool stands_ = false;  // could not go on the last time
+  bool stands_ = false;          // could not go on the last time
   rsm::ApplyOutput unfinished_;  // of work that could not be done to its end yet
   rsm::Machine machine_;
   std::atomic<uint64_t> begun_{0};  // the last entry that it was given
-  Status other_past_;  // not OK: why nothing may be made of the state
+  Status other_past_;               // not OK: why nothing may be made of the state
   const LaneBounds bounds_;
   struct Past {
     Index index;

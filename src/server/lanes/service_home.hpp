@@ -14,6 +14,7 @@
 #include "plugin/library.hpp"
 #include "rsm/machine.hpp"
 #include "server/core/state_files.hpp"
+#include "server/lanes/difference_note.hpp"
 
 namespace raftcs::server {
 
@@ -21,12 +22,15 @@ class ServiceHome final : public rsm::TypeSource {
  public:
   ServiceHome(rsm::TypeSource& types, sys::FileSystem& fs, const std::string& directory,
               ServiceNum service, const files::Bounds& bounds)
-      : types_(types), host_(types.host(), files::kHomeExtension, &home_) {
+      : types_(types),
+        host_(types.host(), files::kHomeExtension, &home_),
+        difference_(fs, files_of(directory, service)) {
     home_.fs = &fs;
     home_.where = files_of(directory, service);
     home_.bounds = bounds;
   }
   files::Home& home() { return home_; }
+  DifferenceNote& difference() { return difference_; }
   // The service begins, with a state that was saved here, or with none. `leaders`: its plugin.
   void begins(plugin::Edition leaders, bool has_state);
   // Its state is about to be saved.
@@ -48,6 +52,7 @@ class ServiceHome final : public rsm::TypeSource {
   rsm::TypeSource& types_;
   files::Home home_;
   const plugin::HostWith host_;
+  DifferenceNote difference_;
   plugin::Edition runs_;             // as it was found last
   plugin::Edition leaders_, noted_;  // no version: not known
   std::string other_library_;        // why what was found last may not run; empty: it may

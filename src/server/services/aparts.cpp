@@ -3,7 +3,8 @@
 // Every member runs the service, and the leader's copy speaks for all: its answers are proposed,
 // and the first that the log has for an entry counts. The others compare theirs with it, so a state
 // machine that is not deterministic is found out at its first wrong answer. From then on that copy
-// says nothing to anybody, also if its node leads.
+// says nothing to anybody, also if its node leads. When it begins again it has to get that answer
+// right (lanes/difference_note.hpp).
 #include "server/services/aparts.hpp"
 
 #include <algorithm>
@@ -198,8 +199,9 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
   copy.is_restored = copy.is_restored || done.halted.is_ok();
   copy.next_timer = done.next_timer;
   copy.wants_presence = done.wants_presence;
+  if (done.differed) copy.differed = done.differed;
   for (rsm::Answers& answers : done.answers) made(service, copy, std::move(answers));
-  if (copy.trouble.code() != RAFTCS_ERR_VERSION_MISMATCH) copy.trouble = done.halted;
+  if (!node_.differing.contains(service)) copy.trouble = done.halted;
   copy.is_silent = false;
   copy.lacks_files = done.files_lost != files::Lost::no;
   copy.changed_bytes = done.files.changed_bytes;
@@ -218,6 +220,8 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
 }
 
 void Aparts::made(ServiceNum service, Copy& copy, rsm::Answers&& answers) {
+  if (copy.differed && place_of(*copy.differed) == place_of(answers))
+    compare(service, copy, answers, *copy.differed);
   while (!copy.taken.empty() && place_of(copy.taken.front()) < place_of(answers))
     copy.taken.pop_front();
   if (!copy.taken.empty() && place_of(copy.taken.front()) == place_of(answers)) {
@@ -278,7 +282,8 @@ void Aparts::compare(ServiceNum service, Copy& copy, const rsm::Answers& made,
     copy.plugin_mark = 0;
     return;
   }
-  node_.differing.insert(service);
+  if (!node_.differing.insert(service).second) return;  // the rest follows from the first
+  node_.out.apart.push_back({service, ApplyDiffers{taken}});
   copy.trouble = {RAFTCS_ERR_VERSION_MISMATCH,
                   "it answers entry " + to_string(made.entry) +
                       " otherwise than the leader's copy did: its plugin is another one, or is not "
@@ -405,7 +410,13 @@ void Aparts::look(Mono now) {
 
 std::string Aparts::advice(ServiceNum service, const Copy& copy) const {
   if (copy.trouble.code() == RAFTCS_ERR_BUSY) return {};  // its files come: there is nothing to do
+  if (node_.differing.contains(service))  // its state is wrong, so no other file can go on with it
+    return node_.is_alone()
+               ? ". Install the plugin file that ran before, and restart this member"
+               : ". Install the plugin file that the other members have, and restart this member";
   if (!copy.lacks_files) {
+    if (copy.trouble.code() == RAFTCS_ERR_IO || copy.trouble.code() == RAFTCS_ERR_CORRUPT)
+      return {};  // the disk is at fault, not the plugin
     std::string mend = ". Rename a file of its plugin that can over the old one; it is tried again";
     // Where the log has an answer, another member has run the command.
     const Index at = copy.to_do.empty() ? Index() : copy.to_do.front().first;

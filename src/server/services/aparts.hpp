@@ -82,16 +82,17 @@ class Aparts {
  private:
   struct Copy {
     uint64_t epoch = 0;
-    Index given, applied;                 // the last entry with work for it
-    Index answered;                       // up to here the log has what was said
-    std::deque<rsm::Answers> made;        // that the log has not taken
-    std::deque<rsm::AnswersTaken> taken;  // that are not made here yet
-    uint64_t work_bytes = 0;              // since its base
-    uint64_t entries = 0;                 // likewise
-    uint64_t kept_bytes = 0;              // of all work that the node keeps for it ...
-    uint64_t kept_saving_bytes = 0;       // ... and of that before the save under way
-    State named;                          // where it would begin
-    Index durable;                        // a snapshot on the disk has this state's name
+    Index given, applied;                       // the last entry with work for it
+    Index answered;                             // up to here the log has what was said
+    std::deque<rsm::Answers> made;              // that the log has not taken
+    std::deque<rsm::AnswersTaken> taken;        // that are not made here yet
+    std::optional<rsm::AnswersTaken> differed;  // in an earlier run of its work
+    uint64_t work_bytes = 0;                    // since its base
+    uint64_t entries = 0;                       // likewise
+    uint64_t kept_bytes = 0;                    // of all work that the node keeps for it ...
+    uint64_t kept_saving_bytes = 0;             // ... and of that before the save under way
+    State named;                                // where it would begin
+    Index durable;                              // a snapshot on the disk has this state's name
     Index oldest;                   // its files came at this state, in the place of all before
     uint64_t changed_bytes = 0;     // of its files ...
     uint64_t unnamed_bytes = 0;     // ... and what has changed from `durable` to `named`

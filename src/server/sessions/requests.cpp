@@ -364,6 +364,10 @@ void Requests::answer_queries(std::vector<QueryDone>& queries) {
       refuse_accepted(q.item, RAFTCS_ERR_NO_LEADER);
       continue;
     }
+    if (node_.differing.contains(q.item.service)) {  // found out by the work before it
+      refuse_accepted(q.item, who_may_answer_instead());
+      continue;
+    }
     const raftcs_status_t code = q.result.status.code();
     if (q.item.elsewhere && (code == RAFTCS_ERR_PLUGIN_FAILED || code == RAFTCS_ERR_BUSY)) {
       refuse_accepted(q.item, RAFTCS_ERR_NOT_LEADER);

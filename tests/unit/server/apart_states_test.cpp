@@ -99,6 +99,19 @@ TEST_F(ApartStates, AStateThatDiffersIsNeverNamed) {
   EXPECT_EQ(named(), 0u);
 }
 
+// Its plugin was too old for the leader's state. A copy that differs has the same code, and keeps
+// it.
+TEST_F(ApartStates, OneThatCouldNotReadItsStateIsWellAgainWhenItGoesOn) {
+  work(2);
+  server::ApplyDone done;
+  done.epoch = epoch();
+  done.halted = {RAFTCS_ERR_VERSION_MISMATCH, "it was saved in format 2"};
+  aparts_.worked(kApart, done, part_.now);
+  EXPECT_TRUE(part_.node.has(server::Trouble::service));
+  work(3);
+  EXPECT_FALSE(part_.node.has(server::Trouble::service));
+}
+
 // The second beginning may be older than what it has saved since the first, and then removes that.
 TEST_F(ApartStates, NoStateIsNamedBetweenTwoBeginnings) {
   work(2);

@@ -36,7 +36,7 @@ void Cluster::expect_an_end() {
   if (founds && (anybody_frozen() ||
                  std::any_of(nodes_.begin(), nodes_.end(), [](const auto& n) { return n->wiped; })))
     awake_at_ = std::max(awake_at_, now_ + kFounderNs);
-  catching_up_ns_ = catching_up();
+  catching_up_ns_ = catching_up() + sending_snapshots();
   leader_at_ = Mono::never();
   settled_term_ = Term();
 }
@@ -62,6 +62,17 @@ DurationNs Cluster::catching_up() const {
     oldest = std::min(oldest, last);
   }
   const auto rounds = static_cast<DurationNs>((newest - oldest) / (p_.appends_max * per_append));
+  return rounds * (2 * p_.delay_mean_ns + p_.disk_mean_ns);
+}
+
+// Likewise where chunks are small. Who was not heard finishes the snapshot that it has begun, and
+// then needs the newest one too (seed 7102563).
+DurationNs Cluster::sending_snapshots() const {
+  uint64_t bytes = 0;
+  for (const auto& n : nodes_)
+    if (const auto meta = n->up ? n->dir->latest_snapshot() : std::nullopt)
+      bytes = std::max(bytes, meta->size);
+  const auto rounds = static_cast<DurationNs>(2 * (bytes / p_.chunk_bytes));
   return rounds * (2 * p_.delay_mean_ns + p_.disk_mean_ns);
 }
 

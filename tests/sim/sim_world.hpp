@@ -449,6 +449,7 @@ class Cluster {
   DurationNs election_max() const;
   DurationNs leader_bound() const;
   DurationNs catching_up() const;
+  DurationNs sending_snapshots() const;
   DurationNs end_bound() const;
   void look_for_leader();
   std::string whom_they_follow();

@@ -8,8 +8,25 @@ namespace raftcs::wire {
 namespace {
 
 constexpr uint32_t kFieldsMin = 7;
-constexpr uint32_t kFields = 10;
+constexpr uint32_t kFieldsWithKind = 10;
+constexpr uint32_t kFields = 12;
+constexpr uint32_t kDigestFields = 4;
 constexpr size_t kBytesAbout = 256;
+
+void read_aparts(MsgpackIn& in, std::vector<ServiceDigest>* aparts) {
+  const uint32_t count = in.read_array("aparts");
+  if (count > kServiceDigestsMax) in.fail("aparts", "has more elements than there can be");
+  for (uint32_t i = 0; i < count && !in.failed(); ++i) {
+    const uint32_t fields = in.read_array("apart");
+    if (fields < kDigestFields) in.fail("apart", "lacks fields");
+    ServiceDigest& digest = aparts->emplace_back();
+    digest.service = ServiceNum(in.read_uint("service", UINT64_MAX));
+    digest.index = Index(in.read_uint("index", UINT64_MAX));
+    digest.kind = in.read_uint("kind", UINT64_MAX);
+    digest.value = in.read_uint("digest", UINT64_MAX);
+    for (uint32_t more = kDigestFields; more < fields && !in.failed(); ++more) in.skip("apart");
+  }
+}
 
 void read_body(MsgpackIn& in, PeerCheck* c) {
   const uint32_t fields = in.read_array("check");
@@ -27,13 +44,18 @@ void read_body(MsgpackIn& in, PeerCheck* c) {
   for (uint32_t i = 0; i < count && !in.failed(); ++i)
     c->wrong.push_back(NodeId(in.read_uint("node", UINT64_MAX)));
   uint32_t taken = kFieldsMin;
-  if (fields >= kFields) {
-    taken = kFields;
+  if (fields >= kFieldsWithKind) {
+    taken = kFieldsWithKind;
     const uint64_t digest_kind = in.read_uint("digest_kind", UINT64_MAX);
     const Index index(in.read_uint("digest_index", UINT64_MAX));
     const uint64_t digest = in.read_uint("digest", UINT64_MAX);
     if (digest_kind != 0)
       c->replica = {c->replica.index, c->replica.hash, index, digest, digest_kind};
+  }
+  if (fields >= kFields) {
+    taken = kFields;
+    read_aparts(in, &c->replica.aparts);
+    c->service = ServiceNum(in.read_uint("service", UINT64_MAX));
   }
   for (uint32_t i = taken; i < fields && !in.failed(); ++i) in.skip("check");
 }
@@ -60,6 +82,13 @@ Bytes encode_peer_check(const PeerEnvelope& envelope, const PeerCheck& check) {
   for (NodeId id : check.wrong) out.pack_uint64(id.value);
   out.pack_uint64(replica.digest_kind);
   pack_digest(replica.digest_kind == 0 ? none : replica);
+  out.pack_array(static_cast<uint32_t>(replica.aparts.size()));
+  for (const ServiceDigest& digest : replica.aparts) {
+    out.pack_array(kDigestFields);
+    for (uint64_t v : {digest.service.value, digest.index.value, digest.kind, digest.value})
+      out.pack_uint64(v);
+  }
+  out.pack_uint64(check.service.value);
   fill_crc(buffer, at);
   return buffer.take(0);
 }

@@ -155,6 +155,7 @@ void Cluster::check_line(SimNode& n, const std::string& line) {
   if (line.find("it was not finished when") != std::string::npos)
     hit("a torn write was cut at a start");
   if (line.find("the state of node") != std::string::npos ||
+      line.find("the states of nodes") != std::string::npos ||
       line.find("otherwise than the leader's copy") != std::string::npos)
     fail("node " + to_string(n.id) + " believes that replicas differ: " + line);
 }

@@ -254,6 +254,7 @@ struct ApplyDone {
   std::vector<QueryItem> apart_queries;  // for their lanes
   uint64_t epoch = 0;                    // from here on by the lane of one: of its last ApplyBase
   std::vector<rsm::Answers> answers;
+  std::vector<wire::ServiceDigest> digests;   // at its marks
   std::optional<rsm::AnswersTaken> differed;  // with a beginning: the last ApplyDiffers
   std::optional<SaveService> save;
   Status save_failed;                        // not OK: it could not be begun, and why

@@ -116,6 +116,10 @@ struct NodeState {
   const Status& standstill() const;
   // It drains, its state is wrong or its apply lane stands or restores a snapshot.
   bool should_not_lead() const;
+  // Its state of that service is known to differ from the cluster's.
+  bool is_wrong(ServiceNum service) const {
+    return has(Trouble::quarantined) || differing.contains(service);
+  }
 
   const raft::Member* self() const;
   // This node, and the peers that answer it.
@@ -145,7 +149,8 @@ struct NodeState {
   View view;
   Place own;  // what others are told
   std::map<std::string, rsm::ServiceInfo, std::less<>> services;
-  std::map<ServiceNum, FilesState> state_files;       // of this member's copies
+  std::map<ServiceNum, FilesState> state_files;                    // of this member's copies
+  std::map<ServiceNum, std::vector<wire::ServiceDigest>> digests;  // their last ones, to compare
   std::set<ServiceNum> differing;                     // copies that answered otherwise than the log
   std::set<ServiceNum> catching_up;                   // copies that get on, with old work to do
   std::set<ServiceNum> throttled;                     // copies whose saves lag behind

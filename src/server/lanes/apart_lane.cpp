@@ -13,6 +13,9 @@
 namespace raftcs::server {
 namespace {
 
+// A service with little work is compared so often. Equal on all members.
+constexpr DurationNs kMarkNs = 60 * kNsPerSecond;
+
 rsm::ReadFn reader_of(const Bytes& base) {
   return [&base, at = size_t{0}](void* to, size_t size) mutable -> Result<size_t> {
     const size_t n = std::min(size, base.size() - at);
@@ -94,6 +97,13 @@ Status ApplyLane::begin_at(const ApplyBase& begin, ApplyDone* out) {
   return machine_.restore(reader_of(begin.base));
 }
 
+// A service has work at some entries only. Its marks are the first ones behind a multiple of the
+// index or of the time, which all members find alike.
+bool ApplyLane::is_mark(const raft::Entry& work) const {
+  return work.index.value / bounds_.mark_every != machine_.applied().value / bounds_.mark_every ||
+         work.time.ns / kMarkNs != machine_.time().ns / kMarkNs;
+}
+
 Status ApplyLane::work(ApplyEntries& job, ApplyDone* out) {
   size_t n = 0;
   Status status;
@@ -101,8 +111,11 @@ Status ApplyLane::work(ApplyEntries& job, ApplyDone* out) {
     const raft::Entry& entry = job.entries[n];
     if (entry.index <= machine_.applied()) continue;
     begun_ = entry.index.value;
+    const bool takes_digest = is_mark(entry);
     status = machine_.apply(entry, &unfinished_);
     if (!status.is_ok()) break;
+    if (const auto digest = takes_digest ? machine_.digest() : std::nullopt)
+      out->digests.push_back({alone_, entry.index, digest->kind, digest->value});
     for (const rsm::Reply& reply : unfinished_.replies) out->result_bytes += reply.data.size();
     for (const rsm::Push& push : unfinished_.pushes) out->result_bytes += push.payload.size();
     for (rsm::Answers& part : rsm::answers_of(unfinished_, alone_, entry.index))

@@ -81,6 +81,7 @@ class ApplyLane {
   void note_differences(std::vector<ApplyJob>* jobs);
   Status begin_at(const ApplyBase& begin, ApplyDone* out);
   void begin_anew(std::vector<ApplyJob>* jobs, ApplyDone* out);
+  bool is_mark(const raft::Entry& work) const;
   Status work(ApplyEntries& job, ApplyDone* out);
   void save(const ApplySave& job, ApplyDone* out);
   bool take_files(std::vector<ApplyJob>* jobs, ApplyDone* out);

@@ -12,7 +12,26 @@
 
 namespace raftcs::server {
 
+namespace {
+
+constexpr size_t kDigestsKept = 2;  // members that are one mark apart still have one in common
+static_assert(kDigestsKept * rsm::kServicesMax <= wire::kServiceDigestsMax);
+
+}  // namespace
+
 // --- its state ----------------------------------------------------------------------------------
+
+// For the comparison of members (upkeep/comparison.cpp). A copy that has answered wrongly is out of
+// service already, and its node goes on with the others.
+void Aparts::offer_digests(ServiceNum service, Copy& copy) {
+  if (copy.begins_again || node_.differing.contains(service)) copy.digests.clear();
+  for (; !copy.digests.empty() && copy.is_settled(copy.digests.front().index);
+       copy.digests.pop_front()) {
+    std::vector<wire::ServiceDigest>& offered = node_.digests[service];
+    if (offered.size() == kDigestsKept) offered.erase(offered.begin());
+    offered.push_back(copy.digests.front());
+  }
+}
 
 void Aparts::saved(ServiceSaved&& saved) {
   const auto it = copies_.find(saved.job.service);
@@ -42,7 +61,7 @@ void Aparts::not_saved(ServiceNum service, Copy& copy, const Status& why) {
 
 void Aparts::save_if_due(ServiceNum service, Copy& copy) {
   if (copy.begins_again || node_.differing.contains(service)) return;
-  if (copy.base && (copy.made.empty() || copy.made.front().entry > copy.base->job.at)) {
+  if (copy.base && copy.is_settled(copy.base->job.at)) {
     copy.named = {copy.base->job.at, std::move(copy.base->bytes)};
     copy.is_asked = false;
     copy.unnamed_bytes += std::exchange(copy.saving_bytes, 0);

@@ -64,6 +64,7 @@ void Aparts::begin(const rsm::Beginning& from, Mono now) {
   copy.epoch = ++epoch_;
   copy.throttle = copy.for_followers = Throttle(node_.options.bounds.changed_bytes);
   node_.differing.erase(from.service);
+  node_.digests.erase(from.service);
   copy.begins_again = beginnings_asked_.contains(from.service);
   copy.answered = from.answered;
   copy.given = copy.applied = from.at;
@@ -88,6 +89,7 @@ void Aparts::begin(const rsm::Beginning& from, Mono now) {
 void Aparts::end(ServiceNum service) {
   node_.state_files.erase(service);
   node_.differing.erase(service);
+  node_.digests.erase(service);
   node_.catching_up.erase(service);
   node_.throttled.erase(service);
   beginnings_asked_.erase(service);
@@ -215,6 +217,8 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
     node_.out.snapshot.push_back(std::move(*done.save));
   }
   if (!done.save_failed.is_ok()) not_saved(service, copy, done.save_failed);
+  copy.digests.insert(copy.digests.end(), done.digests.begin(), done.digests.end());
+  offer_digests(service, copy);
   save_if_due(service, copy);
   look(now);
 }
@@ -271,6 +275,7 @@ void Aparts::took(ServiceNum service, const rsm::AnswersTaken& taken) {
     copy.taken.push_back(taken);
     if (copy.taken.size() > kTakenMax) copy.taken.pop_front();
   }
+  offer_digests(service, copy);
   save_if_due(service, copy);
 }
 

@@ -119,8 +119,11 @@ class Aparts {
     DurationNs pause_ns = 0;  // of its commands, when its last save began
     bool has_files = false;
     Throttle throttle, for_followers;
-    uint64_t plugin_mark = 0;  // 0: its answers were compared, or it has none
+    std::deque<wire::ServiceDigest> digests;  // of states that are not settled yet
+    uint64_t plugin_mark = 0;                 // 0: its answers were compared, or it has none
     bool is_idle() const { return applied >= given; }
+    // The log has all that it answered up to there, so none of that can be refused any more.
+    bool is_settled(Index at) const { return made.empty() || made.front().entry > at; }
     uint64_t lag_bytes() const {  // that wait for a save of its files, if they are many
       const bool lags = saving && has_files && trouble.is_ok();
       return lags && kept_bytes > throttle.free_bytes() ? kept_bytes : 0;
@@ -136,6 +139,7 @@ class Aparts {
   void refused_in_vain(ServiceNum service);
   void compare(ServiceNum service, Copy& copy, const rsm::Answers& made,
                const rsm::AnswersTaken& taken);
+  void offer_digests(ServiceNum service, Copy& copy);
   void save_if_due(ServiceNum service, Copy& copy);
   void not_saved(ServiceNum service, Copy& copy, const Status& why);
   void look(Mono now);

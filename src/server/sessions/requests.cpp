@@ -135,7 +135,7 @@ void Requests::query(Connection& c, const wire::Query& m, Mono now) {
   const bool is_there = service != node_.services.end() || asks_leader;  // it may come until then
   if (!is_there && !knows_services()) return refuse(item, RAFTCS_ERR_NO_LEADER);
   if (!is_there) return refuse(item, RAFTCS_ERR_NOT_FOUND, 0, no_service(m.service));
-  if (service != node_.services.end() && node_.differing.contains(service->second.num))
+  if (service != node_.services.end() && node_.is_wrong(service->second.num))
     return refuse(item, who_may_answer_instead());
   if (m.payload.size() > node_.options.payload_bytes_max) {
     ++node_.counters.too_large;
@@ -155,8 +155,7 @@ void Requests::query(Connection& c, const wire::Query& m, Mono now) {
 bool Requests::sees_enough(const wire::Query& m) const {
   if (!m.has_bounds()) return m.consistency == wire::Consistency::stale;
   const auto age_ms = static_cast<DurationNs>(std::min<uint64_t>(m.max_age_ms, UINT32_MAX));
-  return !node_.has(Trouble::quarantined) &&
-         freshness.holds({age_ms * kNsPerMs, m.min_index}, freshness.clock(node_.now));
+  return freshness.holds({age_ms * kNsPerMs, m.min_index}, freshness.clock(node_.now));
 }
 
 std::string Requests::too_large(size_t bytes) const {
@@ -262,7 +261,7 @@ void Requests::answer_here(std::vector<WaitingRead>&& reads) {
       refuse_accepted(read.item, RAFTCS_ERR_NOT_FOUND, no_service(read.service));
       continue;
     }
-    if (node_.differing.contains(service->second.num)) {  // found out while it waited
+    if (node_.is_wrong(service->second.num)) {  // found out while it waited
       refuse_accepted(read.item, RAFTCS_ERR_NOT_LEADER);
       continue;
     }
@@ -364,7 +363,7 @@ void Requests::answer_queries(std::vector<QueryDone>& queries) {
       refuse_accepted(q.item, RAFTCS_ERR_NO_LEADER);
       continue;
     }
-    if (node_.differing.contains(q.item.service)) {  // found out by the work before it
+    if (node_.is_wrong(q.item.service)) {  // found out while it ran
       refuse_accepted(q.item, who_may_answer_instead());
       continue;
     }

@@ -3,10 +3,10 @@
 // Every state machine keeps a hash over all that it applied and answered. Once a second, if
 // anything was applied, the leader names the index it stands at; every member answers with its
 // hash there (ApplyHash: the apply lane keeps those of the last entries) and the digests of its
-// services at the last mark (bounds.hpp). An answer may come later than the next question. Who
-// differs from the majority of the voters is named everywhere and quarantined: it serves nobody,
-// and hands over where it must lead. Where no majority agrees nobody is known to be right, and all
-// that differ are named.
+// services at the last mark (bounds.hpp); services apart have marks of their own. An answer may
+// come later than the next question. Who differs from the majority of the voters is named
+// everywhere and quarantined: it serves nobody, and hands over where it must lead. Where no
+// majority agrees nobody is known to be right, and all that differ are named.
 //
 // What must hold
 //  - Only states are doubted, never logs: who is quarantined stores, acknowledges and votes as
@@ -99,7 +99,7 @@ void Comparison::take(const wire::PeerEnvelope& e, const wire::PeerCheck& c, Mon
     case wire::CheckKind::verdict:
       if (e.from != node_.view.leader) return;
       if (c.replica.hash != 0) are_equal(c.replica);
-      return take_verdict({c.replica.index, c.decided, c.wrong}, now);
+      return take_verdict({c.replica.index, c.decided, c.wrong, c.service}, now);
   }
 }
 
@@ -115,10 +115,12 @@ void Comparison::hash_found(const HashFound& found, Mono now) {
   if (!node_.can_take_part()) return;
   if (found.asker != node_.identity.node && node_.has(Trouble::contradicted)) return;
   answered_ = found.replica;
-  if (found.asker == node_.identity.node) return answered(found.asker, found.replica, now);
   wire::PeerCheck answer;
   answer.kind = wire::CheckKind::answer;
   answer.replica = found.replica;
+  for (const auto& [service, digests] : node_.digests)
+    answer.replica.aparts.insert(answer.replica.aparts.end(), digests.begin(), digests.end());
+  if (found.asker == node_.identity.node) return answered(found.asker, answer.replica, now);
   send(found.asker, answer);
 }
 
@@ -163,20 +165,23 @@ void Comparison::conclude(CheckVerdict verdict, Mono now) {
     if (check_) equal_ = check_->majority();
     return tell_equal();
   }
+  equal_.reset();
   wire::PeerCheck told;
   told.kind = wire::CheckKind::verdict;
   told.replica.index = verdict.index;
   told.decided = verdict.decided;
   told.wrong = verdict.wrong;
+  told.service = verdict.service;
   for (const raft::Member& m : node_.raft.membership().members)
     if (m.id != node_.identity.node) send(m.id, told);
   take_verdict(verdict, now);
 }
 
-// Somebody wants to be compared, also where nothing happens.
+// Somebody wants to be compared, also where nothing happens. A copy of a service apart may come to
+// its mark at any time.
 bool Comparison::is_awaited() const {
   const CallWatch* calls = node_.environment.calls;
-  return (calls != nullptr && calls->any_on_trial()) ||
+  return !node_.digests.empty() || (calls != nullptr && calls->any_on_trial()) ||
          std::any_of(
              node_.second_choices.begin(), node_.second_choices.end(),
              [this](const auto& each) { return node_.is_second_choice(each.first, node_.now); });
@@ -200,12 +205,18 @@ void Comparison::are_equal(const wire::ReplicaHash& states) {
     calls->agreed_at(states.index);
 }
 
+std::string Comparison::in_service(const CheckVerdict& verdict) const {
+  for (const auto& [name, info] : node_.services)
+    if (info.num == verdict.service) return " in service '" + name + "'";
+  return {};
+}
+
 void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
   const bool news = verdict.wrong != verdict_.wrong || verdict.decided != verdict_.decided;
   verdict_ = verdict;
   node_.out_of_service.clear();
   if (verdict.decided) node_.out_of_service.insert(verdict.wrong.begin(), verdict.wrong.end());
-  const std::string at = " at index " + to_string(verdict.index);
+  const std::string at = " at index " + to_string(verdict.index) + in_service(verdict);
   if (news && verdict.wrong.empty())
     node_.log_line(RAFTCS_LOG_INFO, "the states of the replicas agree again" + at);
   else if (news && verdict.decided)
@@ -249,8 +260,8 @@ void Comparison::tell_whole_cluster(const CheckVerdict& verdict) {
   if (differ)
     node_.set(Trouble::diverged,
               {RAFTCS_ERR_CORRUPT,
-               "the states of members " + names_of(verdict.wrong) + " differ at entry " +
-                   to_string(verdict.index) +
+               "the states of members " + names_of(verdict.wrong) + " differ" +
+                   in_service(verdict) + " at entry " + to_string(verdict.index) +
                    " or before, and no majority agrees: nobody knows who is right, and answers "
                    "depend on who gives them. A plugin is not deterministic, or its files differ. "
                    "Stop what writes; compare 'raftcs plugin list --here' of all members; "

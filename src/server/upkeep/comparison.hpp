@@ -40,6 +40,7 @@ class Comparison {
   bool is_awaited() const;
   void tell_equal();
   void are_equal(const wire::ReplicaHash& states);
+  std::string in_service(const CheckVerdict& verdict) const;
   void take_verdict(const CheckVerdict& verdict, Mono now);
   void tell_whole_cluster(const CheckVerdict& verdict);
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 
 namespace raftcs::server {
 
@@ -34,64 +35,71 @@ std::optional<wire::ReplicaHash> ReplicaCheck::majority() const {
   return std::nullopt;
 }
 
-// Sorts `among` by key: right are those with the key of a majority.
-template <class Key>
-void ReplicaCheck::part(const std::vector<NodeId>& among, const Key& key, const CheckVerdict& known,
-                        std::vector<NodeId>* right, CheckVerdict* verdict) const {
+// Right are those with the value of a majority.
+CheckVerdict ReplicaCheck::compare(const Values& values, const CheckVerdict& known) const {
+  CheckVerdict verdict;
+  verdict.index = index_;
   std::map<uint64_t, size_t> votes;
-  for (NodeId id : among) votes[key(answers_.at(id))] += asked_.at(id) ? 1 : 0;
+  for (const auto& [id, value] : values) votes[value] += asked_.at(id) ? 1 : 0;
   auto best = std::max_element(votes.begin(), votes.end(),
                                [](auto& a, auto& b) { return a.second < b.second; });
   if (votes.size() > 1 && best->second < needed_) {
     std::set<uint64_t> trusted;
-    for (NodeId id : among)
-      if (!known.condemns(id)) trusted.insert(key(answers_.at(id)));
-    if (known.wrong.empty() || trusted.size() != 1) {
-      verdict->decided = false;
-      verdict->wrong = among;
-      return;
-    }
-    best = votes.find(*trusted.begin());
+    for (const auto& [id, value] : values)
+      if (!known.condemns(id)) trusted.insert(value);
+    verdict.decided = !known.wrong.empty() && trusted.size() == 1;
+    if (verdict.decided) best = votes.find(*trusted.begin());
   }
-  for (NodeId id : among) {
-    const bool agrees = key(answers_.at(id)) == best->first;
-    (agrees ? *right : verdict->wrong).push_back(id);
+  for (const auto& [id, value] : values)
+    if (!verdict.decided || value != best->first) verdict.wrong.push_back(id);
+  return verdict;
+}
+
+// Those of the same place and kind belong together: there is more than one kind while the members'
+// plugins are of different versions.
+std::vector<ReplicaCheck::Digests> ReplicaCheck::digests_of(
+    const std::vector<NodeId>& members) const {
+  Index latest;
+  for (NodeId id : members) latest = std::max(latest, answers_.at(id).digest_index);
+  std::map<std::tuple<ServiceNum, Index, uint64_t>, Values> by_place;
+  for (NodeId id : members) {
+    const wire::ReplicaHash& told = answers_.at(id);
+    if (latest && told.digest_index == latest)
+      by_place[{ServiceNum(), latest, told.digest_kind}][id] = told.digest;
+    for (const wire::ServiceDigest& digest : told.aparts)
+      by_place[{digest.service, digest.index, digest.kind}][id] = digest.value;
   }
+  std::vector<Digests> all;
+  all.reserve(by_place.size());
+  for (auto& [place, values] : by_place) all.push_back({std::get<0>(place), std::move(values)});
+  return all;
 }
 
 std::optional<CheckVerdict> ReplicaCheck::judge(bool final, const CheckVerdict& known) const {
-  CheckVerdict verdict;
-  verdict.index = index_;
-  std::vector<NodeId> all, equal, unused;
-  for (const auto& [id, hash] : answers_) all.push_back(id);
-  if (all.empty()) return std::nullopt;
-  part(
-      all, [](const wire::ReplicaHash& h) { return h.hash; }, known, &equal, &verdict);
-  // Digests are compared among those that agree otherwise, and have one of the same place and kind:
-  // there is more than one kind while the members' plugins are of different versions.
-  Index latest;
-  for (NodeId id : equal) latest = std::max(latest, answers_.at(id).digest_index);
-  std::map<uint64_t, std::vector<NodeId>> with_digest;
-  for (NodeId id : equal)
-    if (verdict.decided && latest && answers_.at(id).digest_index == latest)
-      with_digest[answers_.at(id).digest_kind].push_back(id);
-  const auto digest_of = [](const wire::ReplicaHash& h) { return h.digest; };
-  CheckVerdict split;
-  for (const auto& [kind, ids] : with_digest) {
-    CheckVerdict one;
-    part(ids, digest_of, known, &unused, &one);
-    if (one.decided)
-      verdict.wrong.insert(verdict.wrong.end(), one.wrong.begin(), one.wrong.end());
-    else
+  if (answers_.empty()) return std::nullopt;
+  Values hashes;
+  for (const auto& [id, told] : answers_) hashes[id] = told.hash;
+  CheckVerdict verdict = compare(hashes, known);
+  // Digests are compared among those that agree otherwise.
+  std::set<NodeId> wrong(verdict.wrong.begin(), verdict.wrong.end());
+  std::vector<NodeId> equal;
+  for (const auto& [id, told] : answers_)
+    if (!wrong.contains(id)) equal.push_back(id);
+  std::optional<CheckVerdict> split;
+  for (const Digests& digests : digests_of(equal)) {
+    CheckVerdict one = compare(digests.values, known);
+    one.service = digests.service;
+    if (!one.decided) {
       split = one;
+    } else if (!one.wrong.empty()) {
+      if (wrong.empty()) verdict.service = one.service;
+      wrong.insert(one.wrong.begin(), one.wrong.end());
+    }
   }
-  if (!split.decided && verdict.wrong.empty()) {
-    verdict.decided = false;
-    verdict.wrong = split.wrong;
-  }
+  verdict.wrong.assign(wrong.begin(), wrong.end());
+  if (split && wrong.empty()) verdict = *split;
   const bool differ = !verdict.wrong.empty();
   if (!complete() && !final && (!differ || !verdict.decided)) return std::nullopt;
-  std::sort(verdict.wrong.begin(), verdict.wrong.end());
   return verdict;
 }
 

@@ -1,7 +1,7 @@
 // replica_check.hpp: one comparison of the replicas' states, and what follows from it.
 //
 // All answer for one index of the log what the running hash of their state machine was there,
-// and the digests of its services where they offer any. The states must be equal: they follow
+// and the last digests of its services where they offer any. The states must be equal: they follow
 // from the log alone. Where they are not, the majority of all voters is believed; where there is
 // none, nobody is, and all that differ are named. But who was found wrong by a majority before is
 // no argument: when all the others that answer agree, it is wrong still.
@@ -22,6 +22,7 @@ struct CheckVerdict {
   Index index;
   bool decided = true;        // else there is no majority, and `wrong` are all that answered
   std::vector<NodeId> wrong;  // ordered; none: all that answered are equal
+  ServiceNum service{};       // the one apart in which they differ, if it is that
   // Was it found wrong by a majority?
   bool condemns(NodeId id) const;
   bool operator==(const CheckVerdict&) const = default;
@@ -44,9 +45,13 @@ class ReplicaCheck {
   std::optional<CheckVerdict> judge(bool final, const CheckVerdict& known = {}) const;
 
  private:
-  template <class Key>
-  void part(const std::vector<NodeId>& among, const Key& key, const CheckVerdict& known,
-            std::vector<NodeId>* right, CheckVerdict* verdict) const;
+  using Values = std::map<NodeId, uint64_t>;  // of one thing, by who has told it
+  struct Digests {
+    ServiceNum service;  // 0: of all that run in the node
+    Values values;
+  };
+  std::vector<Digests> digests_of(const std::vector<NodeId>& members) const;
+  CheckVerdict compare(const Values& values, const CheckVerdict& known) const;
 
   Index index_;
   std::map<NodeId, bool> asked_;  // is it a voter?

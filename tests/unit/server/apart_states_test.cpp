@@ -22,6 +22,7 @@ class ApartStates : public testing::Test {
     done.epoch = epoch();
     done.files.changed_bytes = part_.node.options.bounds.changed_bytes + 1;
     done.answers.push_back(answers(index));
+    done.digests.push_back({kApart, Index(index), 0, 0});
     aparts_.worked(kApart, done, part_.now);
   }
   static rsm::Answers answers(uint64_t index) {
@@ -55,6 +56,11 @@ class ApartStates : public testing::Test {
       if (const auto* base = std::get_if<server::ApplyBase>(&job)) last = base->epoch;
     return last;
   }
+  // The last entry whose digest other members are told.
+  uint64_t offered() const {
+    const auto digests = part_.node.digests.find(kApart);
+    return digests == part_.node.digests.end() ? 0 : digests->second.back().index.value;
+  }
   uint64_t named() const { return aparts_.begins_at(kApart).value; }
 
   server::Part part_;
@@ -81,6 +87,26 @@ TEST_F(ApartStates, AStateWithARefusedCommandIsNeverNamed) {
   taken(2, Log::refuses);
   taken(3, Log::agrees);
   EXPECT_EQ(named(), 0u);
+}
+
+// Other members have not run that command, and would seem to differ.
+TEST_F(ApartStates, AStateWithARefusedCommandIsNeverCompared) {
+  work(2);
+  work(3);
+  work(4);
+  EXPECT_EQ(offered(), 0u);
+  taken(2, Log::agrees);
+  EXPECT_EQ(offered(), 2u);
+  taken(3, Log::refuses);
+  taken(4, Log::agrees);
+  EXPECT_EQ(offered(), 2u);
+}
+
+// Only its service is out of service then, and not the whole node.
+TEST_F(ApartStates, AStateBehindAWrongAnswerIsNeverCompared) {
+  work(2);
+  taken(2, Log::differs);
+  EXPECT_EQ(offered(), 0u);
 }
 
 TEST_F(ApartStates, WhatFollowsARefusedCommandIsNotBlamedOnThePlugin) {

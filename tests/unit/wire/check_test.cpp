@@ -26,6 +26,16 @@ TEST(Check, RoundTripForEveryKind) {
   }
 }
 
+TEST(Check, HasDigestsOfServicesApartUpToALimit) {  // kServiceDigestsMax
+  PeerCheck c = verdict(), read;
+  c.service = ServiceNum(3);
+  c.replica.aparts.assign(kServiceDigestsMax, {ServiceNum(3), Index(70'000), 5, UINT64_MAX});
+  ASSERT_TRUE(read_frame(&decode_peer_check, encode_peer_check(some_envelope(), c), &read));
+  EXPECT_EQ(read, c);
+  c.replica.aparts.emplace_back();
+  EXPECT_FALSE(read_frame(&decode_peer_check, encode_peer_check(some_envelope(), c), &read));
+}
+
 // The fields as version 6d39920 reads and writes them: seven, and what comes behind is skipped.
 PeerCheck as_first_release(const Bytes& frame) {
   PeerCheck c;

@@ -226,6 +226,7 @@ std::string Node::Impl::status_json() const {
   for (const auto& [name, service] : node_.services) {
     services.push_back(
         {{"name", name}, {"type", service.type}, {"version", service.apply_version}});
+    if (aparts_.is_behind(service.num)) services.back()["behind"] = true;
     if (const auto found = files.find(service.num); found != files.end() && found->second.is_any())
       services.back()["files"] = files_json(found->second);
   }

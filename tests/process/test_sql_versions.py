@@ -70,6 +70,12 @@ class Versions(unittest.TestCase):
             return check.returncode == 1 and OTHER in check.stdout
         self.cluster.wait('a warning', is_warned_of)
 
+        def is_named_at_the_gate():  # on a busy machine a member may not answer in that time
+            gate = self.cluster.cli('status', '--converged', timeout_ms=1000)
+            self.assertNotEqual(gate.returncode, 0, 'a rolling upgrade would go on')
+            return f"in time; member {node}: service 'sql' cannot go on here" in gate.stderr
+        self.cluster.wait('--converged to name it', is_named_at_the_gate)
+
     def goes_on(self, node):
         install(self.plugins(node))
         self.cluster.wait('the member to go on', lambda: self.health(node) == 'ok')

@@ -386,6 +386,12 @@ void Aparts::add_times(std::map<std::string, DurationNs>* times) const {
   for (const auto& [service, copy] : copies_) (*times)[name_of(service)] += copy.spent;
 }
 
+bool Aparts::is_behind(ServiceNum service) const {
+  const auto copy = copies_.find(service);
+  if (copy == copies_.end()) return false;
+  return !copy->second.is_restored || copy->second.begins_again || !copy->second.is_idle();
+}
+
 void Aparts::tick(Mono now) {
   for (auto& [service, copy] : copies_)
     if (!copy.to_do.empty() && copy.trouble.is_ok() && now - copy.worked_at >= kNoSignNs) {

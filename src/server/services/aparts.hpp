@@ -45,6 +45,7 @@ class Aparts {
   // What others are told of this member's plugin; empty: it names no library, or stands itself.
   std::string plugin_of(const std::string& type) const;
 
+  bool is_behind(ServiceNum service) const;  // its copy has yet to begin, or has work left
   // What a copy that cannot go on has to do waits in memory. Not OK: too much.
   Status check_backlog() const;
   void tick(Mono now);

@@ -227,6 +227,18 @@ TEST_F(ApartsTest, OneThatFailsStandsAloneAndGoesOnWhenItCan) {
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(notes(id), "a;bad;b;");
 }
 
+TEST_F(ApartsTest, TheStatusTellsOfOneThatIsLate) {
+  const uint64_t other = leader_ % 3 + 1;
+  const auto is_behind = [&] { return status(other)["services"][0].contains("behind"); };
+  EXPECT_FALSE(is_behind());
+  c_.slow_aparts(other, kNsPerSecond);
+  ask(1, "a");
+  ask(2, "b");
+  EXPECT_TRUE(is_behind());
+  c_.run(3 * kNsPerSecond);
+  EXPECT_FALSE(is_behind());
+}
+
 TEST_F(ApartsTest, OneThatStandsForLongSaysSoToItsClients) {  // kStandsAfterNs
   broken = true;
   ask(1, "bad");

@@ -169,6 +169,11 @@ TEST(Converged, UnderOneLeaderThatServes) {
   EXPECT_TRUE(breaks(2, "leader", 0));
   EXPECT_TRUE(breaks(2, "applied", 8));
   EXPECT_TRUE(breaks(1, "state_hash", {{"index", 9}, {"hash", "abd"}}));
+  for (const char* kind : {"service", "quarantined", "diverged"})
+    EXPECT_TRUE(breaks(1, "troubles", Json::array({{{"kind", kind}, {"text", "why"}}}))) << kind;
+  EXPECT_FALSE(breaks(1, "troubles", Json::array({{{"kind", "slow_disk"}, {"text", "why"}}})));
+  EXPECT_TRUE(breaks(2, "services", Json::array({{{"name", "sql"}, {"behind", true}}})));
+  EXPECT_FALSE(breaks(2, "services", Json::array({{{"name", "sql"}}})));
   auto silent = good;
   lose(silent, 3, 0);
   EXPECT_FALSE(converged(silent));

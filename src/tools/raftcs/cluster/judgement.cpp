@@ -278,9 +278,26 @@ std::string endurance_of(const std::vector<NodeAnswer>& nodes, const Json& leade
 
 Judgement judge(const std::vector<NodeAnswer>& nodes) { return Judge(nodes).judge(); }
 
+std::string unlike_service(const std::vector<NodeAnswer>& nodes) {
+  static const std::set<std::string> kinds{"service", "quarantined", "diverged"};
+  for (const NodeAnswer& node : nodes) {
+    if (!node.reachable) continue;
+    const std::string member = "member " + std::to_string(id_of(node.status)) + ": ";
+    for (const Json& trouble : node.status.value("troubles", Json::array()))
+      if (kinds.contains(field_or<std::string>(trouble, "kind", "")))
+        return member + field_or<std::string>(trouble, "text", "");
+    for (const Json& service : node.status.value("services", Json::array()))
+      if (field_or(service, "behind", false))
+        return member + "service '" + field_or<std::string>(service, "name", "") +
+               "' has not run all of its commands yet";
+  }
+  return {};
+}
+
 bool converged(const std::vector<NodeAnswer>& nodes) {
   if (std::any_of(nodes.begin(), nodes.end(), [](const auto& node) { return !node.reachable; }))
     return false;
+  if (!unlike_service(nodes).empty()) return false;
   const ClusterView view(nodes);
   if (view.leader == nullptr || !view.strange.empty()) return false;
   const Json& leader = view.leader->status;

@@ -41,7 +41,11 @@ std::string endurance_of(const std::vector<NodeAnswer>& nodes,
 
 Judgement judge(const std::vector<NodeAnswer>& nodes);
 
-// Every member answers and follows one leader, which serves, and all have the same state hash at
+// The state hash says nothing of services apart. A member on which one of them is late, stands or
+// differs, and why; empty: there is none.
+std::string unlike_service(const std::vector<NodeAnswer>& nodes);
+
+// Every member answers and follows one leader, which serves, and all have the same state at
 // the same index: the proof that replicas agree, and that the next one may be restarted.
 bool converged(const std::vector<NodeAnswer>& nodes);
 

@@ -125,7 +125,9 @@ int run_status(const Context& context, bool wait_converged) {
                                     "; start one, or give other addresses with -e");
   }
   if (wait_converged && !converged(nodes)) {
-    throw Failure(kFailed, "the members did not reach one state under one leader in time");
+    const std::string why = unlike_service(nodes);
+    throw Failure(kFailed, "the members did not reach one state under one leader in time" +
+                               (why.empty() ? "" : "; " + why));
   }
   return kDone;
 }
@@ -210,7 +212,7 @@ void add_status_command(CLI::App& app, Context& context) {
   auto wait = std::make_shared<bool>(false);
   command->add_flag("--converged", *wait,
                     "wait (up to --timeout) until a leader serves that all members follow, and all "
-                    "have one state hash at one index");
+                    "have one state at one index, in every service");
   auto check = std::make_shared<bool>(false);
   command
       ->add_flag("--check", *check,

@@ -25,6 +25,18 @@ constexpr char kNotTheSame[] =
 
 uint64_t hash_of(const Bytes& frame) { return rsm::hash64(0, frame.data(), frame.size()); }
 
+// Of what a call must say each time it runs. Not how many pages have changed: that depends on saves
+// and queries, which are not repeated.
+uint64_t hash_of(const wire::ProgramDone& done) {
+  uint64_t hash =
+      rsm::mix(static_cast<uint64_t>(done.next_timer_ns), static_cast<uint64_t>(done.value_status));
+  for (const wire::ProgramReply& reply : done.replies) {
+    hash = rsm::mix(rsm::mix(hash, reply.entry), static_cast<uint64_t>(reply.app_code));
+    hash = rsm::hash64(hash, reply.data.data(), reply.data.size());
+  }
+  return rsm::mix(hash, done.files_bytes);
+}
+
 // RESOURCE_LIMIT: there is no process or no descriptor for it at the moment.
 bool may_be_tried_again(raftcs_status_t status) {
   return status == kEndedItself || status == kEndedByOthers || status == RAFTCS_ERR_RESOURCE_LIMIT;
@@ -43,6 +55,12 @@ const wire::ProgramDone& done_of(const Word& word) {
 std::string reason_of(const wire::ProgramDone& done) {
   if (done.status < 0 || !done.reason.empty()) return std::string(done.reason);
   return "which stops the service; a command is refused by the app_code of its reply";
+}
+
+Status failure_of(const wire::ProgramDone& done, const std::string& when) {
+  return {RAFTCS_ERR_PLUGIN_FAILED, "it gave status " + std::to_string(done.status) + " " + when +
+                                        (done.reason.empty() ? "" : ": ") +
+                                        std::string(done.reason)};
 }
 
 }  // namespace
@@ -120,7 +138,7 @@ Result<Word> Instance::talk(const Bytes& frame, const Answerer& answer, Duration
   }
 }
 
-// What was answered before is answered alike. Without a sink there is nothing more to ask.
+// What was answered before is answered alike. A call that was done has nothing more to ask.
 Result<Word> Instance::run(Call* call, const raftcs_sink_t* sink) {
   size_t at = 0;
   const auto answer = [&](const Word& word) -> Result<Bytes> {
@@ -130,6 +148,7 @@ Result<Word> Instance::run(Call* call, const raftcs_sink_t* sink) {
       if (before.question == question) return before.frame;
       return Status(RAFTCS_ERR_PLUGIN_FAILED, kNotTheSame);
     }
+    if (call->done) return Status(RAFTCS_ERR_PLUGIN_FAILED, kNotTheSame);
     RCS_ASSIGN(reply, ask_sink(sink, word.message));
     call->answers.push_back({question, reply});
     ++at;
@@ -140,11 +159,12 @@ Result<Word> Instance::run(Call* call, const raftcs_sink_t* sink) {
 }
 
 Status Instance::repeat(Call* call) {
-  const size_t answers = call->answers.size();
   RCS_ASSIGN(word, run(call, nullptr));
-  if (hash_of(word.frame) != call->done || call->answers.size() != answers)
-    return {RAFTCS_ERR_PLUGIN_FAILED, kNotTheSame};
-  take_timer(done_of(word));
+  const wire::ProgramDone& done = done_of(word);
+  if (done.status != RAFTCS_OK)
+    return failure_of(done, "when a new process ran an earlier call again");
+  if (hash_of(done) != call->done) return {RAFTCS_ERR_PLUGIN_FAILED, kNotTheSame};
+  take_timer(done);
   return Status::ok();
 }
 
@@ -186,10 +206,7 @@ Status Instance::bring_up() {
   }
   const wire::ProgramDone& done = done_of(last);
   if (done.status != RAFTCS_OK)
-    return {RAFTCS_ERR_PLUGIN_FAILED,
-            "it gave status " + std::to_string(done.status) +
-                (image_ == nullptr ? " when it was made" : " for its own snapshot") +
-                (done.reason.empty() ? "" : ": ") + std::string(done.reason)};
+    return failure_of(done, image_ == nullptr ? "when it was made" : "for its own snapshot");
   take_timer(done);
   for (Call& call : calls_) RCS_TRY(repeat(&call));
   return Status::ok();
@@ -240,7 +257,7 @@ raftcs_status_t Instance::call(Call* call, const raftcs_sink_t* sink) {
     return done.status;
   }
   if (const Status passed = pass_replies(sink, done); !passed.is_ok()) return fail(passed);
-  call->done = hash_of(word->frame);
+  call->done = hash_of(done);
   take_timer(done);
   return RAFTCS_OK;
 }
@@ -251,7 +268,7 @@ raftcs_status_t Instance::create() {
 }
 
 raftcs_status_t Instance::change(const wire::ProgramMessage& message, const raftcs_sink_t* sink) {
-  Call call{wire::encode_program(message), {}, 0};
+  Call call{wire::encode_program(message), {}, {}};
   const raftcs_status_t status = this->call(&call, sink);
   if (status != RAFTCS_OK) return status;
   const auto* commands = std::get_if<wire::ProgramApply>(&message);
@@ -265,7 +282,7 @@ raftcs_status_t Instance::change(const wire::ProgramMessage& message, const raft
 }
 
 raftcs_status_t Instance::query(const wire::ProgramMessage& message, const raftcs_sink_t* sink) {
-  Call call{wire::encode_program(message), {}, 0};
+  Call call{wire::encode_program(message), {}, {}};
   const int64_t next_timer_ns = next_timer_ns_;
   const raftcs_status_t next_timer_status = next_timer_status_;
   const raftcs_status_t status = this->call(&call, sink);

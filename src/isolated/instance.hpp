@@ -71,8 +71,8 @@ class Instance {
   };
   struct Call {
     Bytes frame;
-    std::vector<Answer> answers;  // to what the program asked
-    uint64_t done = 0;            // a hash of its last word
+    std::vector<Answer> answers;   // to what the program asked
+    std::optional<uint64_t> done;  // a hash of its result; none: it is under way
     // In the place of the frame: commands that point into bytes which the node keeps anyway.
     std::optional<wire::ProgramApply> commands = {};
     Bytes source = {};

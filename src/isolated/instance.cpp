@@ -231,10 +231,13 @@ Result<Word> Instance::complete(const Try& attempt) {
     const Status up = bring_up();
     Result<Word> word = up.is_ok() ? attempt() : Result<Word>(up);
     std::string why = word.status().text();
-    if (word && done_of(*word).status == RAFTCS_ERR_NO_MEMORY)  // a new one has what this one lost
-      why = "its process had no memory left";
-    else if (word || !may_be_tried_again(word.status().code()))
+    if (word) {
+      if (done_of(*word).status != RAFTCS_ERR_NO_MEMORY) return word;
+      why = "its process had no memory left";  // a new one has what this one lost
+    } else if (!may_be_tried_again(word.status().code())) {
+      if (!up.is_ok()) end_program();  // it lacks calls, so nobody may go on with it
       return word;
+    }
     // If it was writing a snapshot besides, that may have been too much.
     const bool is_own =
         (word || word.status().code() == kEndedItself) && (saving_ == nullptr || saving_->image());

@@ -2,6 +2,7 @@
 #include "isolated/instance.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "isolated/sink.hpp"
@@ -99,7 +100,7 @@ std::vector<wire::ProgramState> Instance::named(const files::Label& files) const
 void Instance::start_over(std::shared_ptr<const Image> image) {
   create_ = creation(image == nullptr ? files_at_first_ : image->files);
   image_ = std::move(image);
-  saving_.reset();
+  saves_.clear();
   calls_.clear();
   calls_weigh_ = 0;
   kept_max_ = std::max(bounds_.kept_bytes, image_ == nullptr ? 0 : image_->bytes);
@@ -109,10 +110,8 @@ void Instance::start_over(std::shared_ptr<const Image> image) {
 void Instance::end_program() {
   program_.reset();
   beside_ = lines_ = nullptr;
-  if (saving_ == nullptr || saving_->image() != nullptr) return;
-  saving_->give_up();
-  saving_.reset();
-  save_failed_ = true;
+  for (const Save& save : saves_) save.saving->give_up();
+  take_saved();
 }
 
 raftcs_status_t Instance::fail(const Status& status) {
@@ -239,8 +238,8 @@ Result<Word> Instance::complete(const Try& attempt) {
       return word;
     }
     // If it was writing a snapshot besides, that may have been too much.
-    const bool is_own =
-        (word || word.status().code() == kEndedItself) && (saving_ == nullptr || saving_->image());
+    const bool is_own = (word || word.status().code() == kEndedItself) &&
+                        std::ranges::all_of(saves_, &Save::is_complete);
     end_program();
     ++(is_own ? own : foreign);
     if (own >= kOwnEndsMax || foreign >= kForeignEndsMax)
@@ -299,7 +298,7 @@ void Instance::keep(Call call) {
   calls_weigh_ += weight_of(call);
   calls_.push_back(std::move(call));
   // What could not be written beside the calls is written between two.
-  if (!save_failed_ && (calls_weigh_ <= kept_max_ || saving_ != nullptr)) return;
+  if (!save_failed_ && (calls_weigh_ <= kept_max_ || !saves_.empty())) return;
   kept_max_ = std::max(kept_max_, 2 * calls_weigh_);  // if it cannot be taken
   Taken taken;
   (void)snapshot(&taken);
@@ -319,7 +318,6 @@ raftcs_status_t Instance::snapshot(Taken* out) {
   return may_save && save(files, &out->saving) ? RAFTCS_OK : write_now(files, &out->image);
 }
 
-// Where one is being written already, the later one counts for this instance.
 bool Instance::save(const files::Label& files, std::shared_ptr<const Saving>* out) {
   std::shared_ptr<Saving> saving;
   const Result<Word> word = complete([&]() -> Result<Word> {
@@ -334,26 +332,27 @@ bool Instance::save(const files::Label& files, std::shared_ptr<const Saving>* ou
                 [](const Word& question) { return ask_sink(nullptr, question.message); });
   });
   if (!word || done_of(*word).status != RAFTCS_OK) return false;
-  saving_ = std::move(saving);
-  saved_calls_ = calls_.size();
-  saved_create_ = creation(files);
-  *out = saving_;
+  if (home_ == nullptr) saves_.clear();  // without files, an earlier one would only take memory
+  saves_.push_back({saving, calls_.size(), creation(files)});
+  *out = std::move(saving);
   return true;
 }
 
+// The latest that is complete takes the place of the image, and of the saves before it.
 void Instance::take_saved() {
-  if (saving_ == nullptr || !saving_->is_over()) return;
-  if (std::shared_ptr<const Image> image = saving_->image()) {
-    image_ = std::move(image);
-    create_ = saved_create_;
-    calls_.erase(calls_.begin(), calls_.begin() + static_cast<ptrdiff_t>(saved_calls_));
+  const auto latest = std::find_if(saves_.rbegin(), saves_.rend(), std::mem_fn(&Save::is_complete));
+  if (latest != saves_.rend()) {
+    const Save saved = std::move(*latest);
+    saves_.erase(saves_.begin(), latest.base());
+    for (Save& later : saves_) later.calls -= saved.calls;
+    image_ = saved.saving->image();
+    create_ = saved.create;
+    calls_.erase(calls_.begin(), calls_.begin() + static_cast<ptrdiff_t>(saved.calls));
     calls_weigh_ = 0;
     for (const Call& call : calls_) calls_weigh_ += weight_of(call);
     kept_max_ = std::max(bounds_.kept_bytes, image_->bytes);
-  } else {
-    save_failed_ = true;
   }
-  saving_.reset();
+  if (std::erase_if(saves_, std::mem_fn(&Save::is_lost)) > 0) save_failed_ = true;
 }
 
 raftcs_status_t Instance::write_now(const files::Label& files, std::shared_ptr<const Image>* out) {

@@ -8,6 +8,9 @@
 // memory, the rest by the node. A program that says something else than the first time is not
 // deterministic, and its state not to be trusted: the call fails.
 //
+// A new process begins at the latest snapshot that is complete, never an earlier one. The node may
+// have named that state of the files, and a process removes the states that it does not build on.
+//
 // Calls are kept until the node takes a snapshot, or until running them again would take about as
 // long as a snapshot does: then one is taken for this purpose.
 //
@@ -78,6 +81,13 @@ class Instance {
     Bytes source = {};
     size_t bytes = frame.size();
   };
+  struct Save {
+    std::shared_ptr<Saving> saving;  // which will take the place of the image ...
+    size_t calls = 0;                // ... and of so many calls
+    Bytes create;
+    bool is_complete() const { return saving->image() != nullptr; }
+    bool is_lost() const { return saving->is_over() && !is_complete(); }
+  };
   using Answerer = std::function<Result<Bytes>(const Word&)>;
   using Try = std::function<Result<Word>()>;
 
@@ -120,9 +130,7 @@ class Instance {
   std::vector<Call> calls_;
   uint64_t calls_weigh_ = 0;
   uint64_t kept_max_;
-  std::shared_ptr<Saving> saving_;  // the latest, which will take the place of the image ...
-  size_t saved_calls_ = 0;          // ... and of so many calls
-  Bytes saved_create_;
+  std::vector<Save> saves_;  // begun since the image, the oldest first
 
   int64_t next_timer_ns_ = INT64_MAX;
   raftcs_status_t next_timer_status_ = RAFTCS_OK;

@@ -40,7 +40,7 @@ Saving::~Saving() {
 }
 
 void Saving::give_up() {
-  given_up_ = true;
+  end(false);
   waker_.wake();
 }
 
@@ -51,7 +51,7 @@ void Saving::run() {
   pthread_setname_np(pthread_self(), "rcs-saving");
   net::Poller poller;
   Mono until = sys::mono_now() + timeout_ns_;
-  for (bool has_ended = false; !given_up_ && sys::mono_now() < until;) {
+  for (bool has_ended = false; !is_over() && sys::mono_now() < until;) {
     Bytes frame;
     while (line_.receive(&frame)) {
       line_.take_away();
@@ -91,6 +91,7 @@ bool Saving::take(const Bytes& frame) {
 void Saving::end(bool complete) {
   {
     const std::lock_guard lock(mutex_);
+    if (over_) return;  // the first outcome stands: somebody may have acted on it
     over_ = true;
     complete_ = complete;
   }

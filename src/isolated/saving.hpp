@@ -3,7 +3,6 @@
 // Threads: any; one of its own takes the parts as they come.
 #pragma once
 
-#include <atomic>
 #include <condition_variable>
 #include <memory>
 #include <mutex>
@@ -38,7 +37,8 @@ class Saving {
   ~Saving();
 
   const std::string& address() const { return address_; }  // where the program is to write it
-  void give_up();                                          // the program has ended
+  // The program has ended. If the snapshot is not complete by now, it never will be.
+  void give_up();
   bool is_over() const;
   std::shared_ptr<const Image> image() const;  // null: it is not complete, or never will be
   // Waits for all parts.
@@ -54,7 +54,6 @@ class Saving {
   const DurationNs timeout_ns_;
   net::PrivateLine line_;
   const sys::Descriptor end_;
-  std::atomic<bool> given_up_{false};
   net::Waker waker_;
   mutable std::mutex mutex_;  // of what follows
   mutable std::condition_variable news_;

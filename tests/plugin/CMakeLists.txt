@@ -57,6 +57,7 @@ rcs_hostile(sum_leaks SOURCE sum.cpp DEFINES SUM_VERSION=1 SUM_LEAKS SUM_DIES SU
 rcs_hostile(sum_hurries SOURCE sum.cpp DEFINES SUM_VERSION=1 SUM_HANGS SUM_TIMEOUT_MS=2000)
 rcs_hostile(journal SOURCE journal.cpp)
 rcs_hostile(queries SOURCE queries.cpp)
+rcs_hostile(steered SOURCE steered.cpp)
 find_library(RAFTCS_SQLITE sqlite3)
 if(RAFTCS_SQLITE)
   rcs_hostile(tables SOURCE tables.cpp)
@@ -90,7 +91,7 @@ endif()
 if(TARGET unit_isolated AND TARGET raftcs-plugin-host)
   add_dependencies(unit_isolated raftcs-plugin-host kv counter queue hostile_sum_1 hostile_sum_dies
     hostile_sum_2 hostile_sum_hurries hostile_sum_2_hangs hostile_sum_leaks hostile_wrong_magic
-    hostile_needs_beside hostile_queries)
+    hostile_needs_beside hostile_queries hostile_steered)
 endif()
 
 if(TARGET unit_plugin)

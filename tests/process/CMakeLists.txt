@@ -88,6 +88,9 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AN
     rcs_process_suite(process_service_changes ${CMAKE_CURRENT_SOURCE_DIR}/test_service_changes.py)
     rcs_process_suite(process_plugin_trouble ${CMAKE_CURRENT_SOURCE_DIR}/test_plugin_trouble.py)
   endif()
+  if(TARGET sql)
+    rcs_process_suite(process_sql_kills ${CMAKE_CURRENT_SOURCE_DIR}/test_sql_kills.py)
+  endif()
   if(TARGET queue AND TARGET counter)
     rcs_process_suite(process_released ${CMAKE_CURRENT_SOURCE_DIR}/test_released.py)
     # The short form; scripts/volume.sh runs the long one.

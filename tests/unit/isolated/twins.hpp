@@ -9,9 +9,12 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "files/home.hpp"
 #include "isolated/loader.hpp"
+#include "plugin/host_with.hpp"
 #include "plugin/registry.hpp"
 #include "rsm/machine.hpp"
 
@@ -39,11 +42,22 @@ inline void kill_children() {
   for (const pid_t child : children()) kill(child, SIGKILL);
 }
 
+// Without a home, state files are in memory.
+class RegistryWithHome final : public plugin::Registry {
+ public:
+  RegistryWithHome(LogFn log, files::Home* home)
+      : Registry(std::move(log)), with_home_(Registry::host(), files::kHomeExtension, home) {}
+  const raftcs_host_t* host() override { return with_home_.get(); }
+
+ private:
+  const plugin::HostWith with_home_;
+};
+
 struct Node {
   explicit Node(const std::string& file, Options options = {}, bool apart = true,
-                bool alone = false)
+                bool alone = false, files::Home* home = nullptr)
       : loader(std::move(options)),
-        registry([this](int, std::string_view line) { log += std::string(line) + "\n"; }),
+        registry([this](int, std::string_view line) { log += std::string(line) + "\n"; }, home),
         machine(registry, {}, alone) {
     // raftcs-plugin-host is found there.
     setenv("PATH", (built("bin") + ":/usr/bin:/bin").c_str(), 1);
@@ -107,7 +121,7 @@ struct Node {
 
   std::string log;
   Loader loader;
-  plugin::Registry registry;
+  RegistryWithHome registry;
   rsm::Machine machine;
   rsm::ApplyOutput out;
   int64_t time_ns = 0;

@@ -1,0 +1,196 @@
+// A state machine with state files goes on when its process ends, at whichever point of a save, and
+// keeps each state that the node was told of.
+#include <memory>
+#include <optional>
+#include <random>
+
+#include "tests/unit/storage/storage_fixture.hpp"
+#include "twins.hpp"
+
+namespace raftcs::isolated::TEST_FILE {
+namespace {
+
+class FilesOfAProcess : public testing::Test {
+ protected:
+  struct Save {
+    std::shared_ptr<rsm::Snapshot> snapshot;
+    files::Label label;
+    int count = 0;
+    std::string bytes = {};
+  };
+
+  void SetUp() override {
+    setenv("RAFTCS_TEST_STEERING", steering_.path().c_str(), 1);
+    home_.where = files::of_service(data_.path(), 1);
+    home_.bounds.pages_in_memory = 8;
+    start();
+    node_->begin("org.test.steered");
+    add();
+  }
+  void start() {
+    Options options;
+    options.files = {"*"};
+    node_.emplace(built("plugins-hostile/steered.so"), options, true, false, &home_);
+  }
+  void restart_at(const Save& save) {
+    const uint64_t next_id = node_->next_id;
+    const int64_t time_ns = node_->time_ns;
+    home_.at = save.label;
+    start();
+    node_->next_id = next_id;
+    node_->time_ns = time_ns;
+    count_ = save.count;
+    const Status restored = node_->restore(save.bytes);
+    ASSERT_TRUE(restored.is_ok()) << restored.text();
+    add();
+  }
+
+  void tell(const std::string& order) { std::ofstream(steering_.path() + "/" + order).flush(); }
+  void revoke(const std::string& order) { std::filesystem::remove(steering_.path() + "/" + order); }
+  void add() { EXPECT_EQ(node_->call("add"), std::to_string(++count_)); }
+  void ask() {
+    const rsm::QueryResult result = node_->machine.query(ServiceNum(1), SessionNum(), {});
+    EXPECT_EQ(result.data.str(), std::to_string(count_)) << result.status.text();
+  }
+
+  // It stays under way until release().
+  Save begin_save() {
+    tell("hold-" + std::to_string(count_));
+    const files::Label label = home_.next = {node_->machine.applied().value, 0};
+    auto snapshot = node_->machine.begin_snapshot();
+    EXPECT_TRUE(snapshot.is_ok()) << snapshot.status().text();
+    return {snapshot ? std::move(*snapshot) : nullptr, label, count_};
+  }
+  void release(const Save& save) { revoke("hold-" + std::to_string(save.count)); }
+  bool completes(Save* save) {
+    release(*save);
+    const auto snapshot = std::move(save->snapshot);
+    return snapshot != nullptr && Node::write(*snapshot, &save->bytes).is_ok();
+  }
+  Save save() {
+    Save whole = begin_save();
+    EXPECT_TRUE(completes(&whole));
+    return whole;
+  }
+
+  storage::TemporaryDirectory data_, steering_;
+  files::Home home_;
+  std::optional<Node> node_;
+  int count_ = 0;
+};
+
+// A new process has more changed pages than the one that had begun to save them.
+TEST_F(FilesOfAProcess, GoOnWhenItEndsDuringASave) {
+  Save lost = begin_save();
+  add();
+  kill_children();
+  add();
+  EXPECT_FALSE(completes(&lost));
+  restart_at(save());
+}
+
+// A new process runs no query again, and so has put no pages aside for one.
+TEST_F(FilesOfAProcess, GoOnWhenItEndsAfterAQueryThatWrote) {
+  ask();
+  add();
+  kill_children();
+  add();
+}
+
+TEST_F(FilesOfAProcess, KeepAStateThatWasSavedJustBeforeItEnded) {
+  const Save named = save();
+  kill_children();
+  add();
+  save();
+  restart_at(named);
+}
+
+// As when an upgrade takes a snapshot while a save is under way.
+TEST_F(FilesOfAProcess, KeepAStateWhenALaterSaveIsLost) {
+  Save named = begin_save();
+  add();
+  Save lost = begin_save();
+  ASSERT_TRUE(completes(&named));
+  kill_children();
+  add();
+  EXPECT_FALSE(completes(&lost));
+  save();
+  restart_at(named);
+}
+
+TEST_F(FilesOfAProcess, GoOnWhenSavesCompleteOutOfOrder) {
+  Save first = begin_save();
+  add();
+  Save second = begin_save();
+  add();
+  Save lost = begin_save();
+  ASSERT_TRUE(completes(&second));
+  add();
+  ASSERT_TRUE(completes(&first));
+  kill_children();
+  add();
+  EXPECT_FALSE(completes(&lost));
+  restart_at(second);
+}
+
+// The end races with the save: either outcome is right, if the node and the files agree on it.
+TEST_F(FilesOfAProcess, KeepTheNamedStateWheneverItEnds) {
+  std::mt19937 random(3);
+  Save named = save();
+  for (int round = 0; round < 30 && !HasFailure(); ++round) {
+    SCOPED_TRACE(round);
+    add();
+    home_.durable = named.label;
+    Save next = begin_save();
+    for (auto n = random() % 3; n > 0; --n) add();
+    release(next);
+    usleep(1U << random() % 16);
+    kill_children();
+    if (random() % 2 == 0) ask();
+    add();
+    if (completes(&next)) named = next;
+    save();
+    if (random() % 2 == 0) restart_at(named);
+  }
+}
+
+TEST_F(FilesOfAProcess, AFailureOfARepeatedCallIsToldAsItIs) {
+  tell("fail");
+  kill_children();
+  const rsm::QueryResult result = node_->machine.query(ServiceNum(1), SessionNum(), {});
+  const std::string said = result.status.text();
+  EXPECT_NE(said.find("the disk is away"), std::string::npos) << said;
+  EXPECT_EQ(said.find("not deterministic"), std::string::npos) << said;
+  revoke("fail");
+  add();
+}
+
+TEST_F(FilesOfAProcess, AreNotSavedByOneThatLacksCalls) {
+  tell("fail");
+  kill_children();
+  EXPECT_FALSE(node_->machine.begin_snapshot().is_ok());
+  revoke("fail");
+  add();
+}
+
+TEST_F(FilesOfAProcess, AreNotReadByOneThatLacksCalls) {
+  tell("fail");
+  kill_children();
+  EXPECT_FALSE(node_->machine.query_beside(ServiceNum(1), SessionNum(1), {}));
+  revoke("fail");
+  ask();
+  add();
+}
+
+class RepeatedCall : public FilesOfAProcess, public testing::WithParamInterface<std::string> {};
+
+TEST_P(RepeatedCall, ThatDiffersStopsTheService) {
+  tell(GetParam());
+  kill_children();
+  const std::string said = node_->call("add");
+  EXPECT_NE(said.find("it is not deterministic"), std::string::npos) << said;
+}
+INSTANTIATE_TEST_SUITE_P(Ways, RepeatedCall, testing::Values("other-reply", "other-code", "push"));
+
+}  // namespace
+}  // namespace raftcs::isolated::TEST_FILE

@@ -272,7 +272,10 @@ raftcs_status_t Instance::create() {
 raftcs_status_t Instance::change(const wire::ProgramMessage& message, const raftcs_sink_t* sink) {
   Call call{wire::encode_program(message), {}, {}};
   const raftcs_status_t status = this->call(&call, sink);
-  if (status != RAFTCS_OK) return status;
+  if (status != RAFTCS_OK) {
+    end_program();  // the call may have modified the state before it failed
+    return status;
+  }
   const auto* commands = std::get_if<wire::ProgramApply>(&message);
   if (const Bytes* source = rsm::source_of_commands(); commands != nullptr && source != nullptr) {
     call.frame = {};

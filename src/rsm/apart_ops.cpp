@@ -249,7 +249,6 @@ uint64_t digest_of(const Answers& answers) {
 }
 
 // --- a machine of one ---------------------------------------------------------------------------
-// A call that fails there is tried again, so it must leave nothing behind.
 
 Status Applier::on(const MeetSessions& op, uint64_t*) {
   std::set<SessionNum> there;
@@ -285,26 +284,18 @@ Status Applier::meet(const MeetSessions::Met& met) {
   const Session* session = fresh.get();
   s_.sessions.insert(std::move(fresh));
   s_.sessions.set_next_num(std::max(s_.sessions.next_num(), met.session.next()));
-  for (const auto& service : s_.services) {
-    Status told =
-        session_hook(service.get(), "session_started", service->type->session_started, *session, 0);
-    if (told.is_ok()) continue;
-    (void)s_.sessions.remove(met.session);
-    return told;
-  }
+  for (const auto& service : s_.services)
+    RCS_TRY(session_hook(service.get(), "session_started", service->type->session_started, *session,
+                         0));
   return Status::ok();
 }
 
 Status Applier::part(SessionNum num, int32_t reason) {
   std::unique_ptr<Session> session = s_.sessions.remove(num);
   if (session == nullptr) return Status::ok();
-  for (const auto& service : s_.services) {
-    Status told = session_hook(service.get(), "session_ended", service->type->session_ended,
-                               *session, reason);
-    if (told.is_ok()) continue;
-    s_.sessions.insert(std::move(session));
-    return told;
-  }
+  for (const auto& service : s_.services)
+    RCS_TRY(session_hook(service.get(), "session_ended", service->type->session_ended, *session,
+                         reason));
   forget_pushes(*session, session->last_push());
   return Status::ok();
 }

@@ -75,10 +75,7 @@ Status Applier::apply_ops(const raft::Entry& entry) {
       return stop_at(at, std::move(status));
     }
   }
-  if (Status status = flush(); !status.is_ok()) {
-    gave_back_ = false;
-    return status;
-  }
+  RCS_TRY(flush());
   if (reader.failed()) {  // RC-08: never guess
     resume_at_ = reader.position();
     return Status(RAFTCS_ERR_VERSION_MISMATCH,
@@ -91,9 +88,10 @@ Status Applier::apply_ops(const raft::Entry& entry) {
   return Status::ok();
 }
 
-// The entry goes on with the operation that failed, or with the batch that was given back.
+// The entry resumes at the operation that failed, unless the halt is final.
 Status Applier::stop_at(size_t at, Status why) {
-  if (!std::exchange(gave_back_, false)) resume_at_ = at;
+  resume_at_ = at;
+  if (s_.alone && why.code() == RAFTCS_ERR_PLUGIN_FAILED) failed_ = why;
   return why;
 }
 

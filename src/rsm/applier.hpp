@@ -11,8 +11,8 @@
 // Two kinds of halt. Resumable: the failing operation changed nothing (a type is missing, an
 // operation is not understood); the same entry goes on from there. Final: a state machine
 // failed in apply or in a hook, so its state is in doubt; nothing more is applied, asked or
-// saved until restore (RC-05). A service apart is in a process that keeps nothing of a call that
-// failed: there each halt can be resumed.
+// saved until restore (RC-05). For a decoupled service every failed call is final: the server
+// discards the instance, restores its checkpoint and replays the backlog.
 #pragma once
 
 #include <array>
@@ -69,7 +69,6 @@ class Applier {
                                    Bytes data, Index index);
   Status enqueue(const CommandView& op, Session* session, Service* service, uint64_t name);
   [[gnu::noinline]] Status flush();
-  Status give_back_batch(Status why);
   void publish_batch();
   void publish_skipped();
 
@@ -154,8 +153,6 @@ class Applier {
   State& s_;
   Status failed_;
   size_t resume_at_ = 0;
-  size_t batch_at_ = 0;  // of the first command of the batch
-  bool gave_back_ = false;
 
   // Of the entry at hand.
   Index index_;

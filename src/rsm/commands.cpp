@@ -41,8 +41,7 @@ Status Applier::commands(std::span<CommandView> all) {
   Session* session = nullptr;  // no command ends one
   for (const CommandView& op : all) {
     if (session == nullptr || session->num != op.session) session = heard_from(op.session);
-    if (Status status = command(op, session); !status.is_ok())
-      return stop_at(op.at, std::move(status));
+    RCS_TRY(command(op, session));
   }
   return Status::ok();
 }
@@ -153,7 +152,6 @@ Status Applier::enqueue(const CommandView& op, Session* session, Service* servic
   if (batch_service_ != service) RCS_TRY(flush());
   if (batch_service_ == nullptr) {
     batch_service_ = service;
-    batch_at_ = op.at;
     batch_reply_first_ = out_->replies.size();
   }
   session->highest_request = std::max(session->highest_request, op.id);
@@ -193,8 +191,6 @@ Status Applier::flush() {
   if (call.out_of_memory) status = RAFTCS_ERR_NO_MEMORY;
   if (status == kCallSkipped) {
     publish_skipped();
-  } else if (status != RAFTCS_OK && s_.alone) {
-    return give_back_batch(service->failure("apply", index_, status, what));
   } else if (status != RAFTCS_OK) {
     failed_ = service->failure("apply", index_, status, what);
     out_->replies.resize(batch_reply_first_);  // nothing of a failing batch leaves
@@ -206,24 +202,6 @@ Status Applier::flush() {
   waiting_.clear();
   commands_.clear();
   return failed_;
-}
-
-// As if its commands had not been looked at yet.
-Status Applier::give_back_batch(Status why) {
-  for (size_t i = waiting_.size();
-       i-- > 0;) {  // nobody asks for replies here: the lowest id counts
-    ReplyCache& replies = waiting_[i].session->replies;
-    replies = ReplyCache();
-    replies.set_floor(out_->replies[waiting_[i].reply_at].id);
-  }
-  out_->replies.resize(batch_reply_first_);
-  drop_pushes_from(batch_push_first_);
-  batch_service_ = nullptr;
-  waiting_.clear();
-  commands_.clear();
-  resume_at_ = batch_at_;
-  gave_back_ = true;
-  return why;
 }
 
 // Answered as if the service were not there: refused for ever.

@@ -167,9 +167,7 @@ Status Applier::hook_call(Service* service, const char* function, F&& run) {
   if (status == kCallSkipped) return Status::ok();
   if (status != RAFTCS_OK) {
     drop_pushes_from(first_push);
-    Status why = service->failure(function, index_, status, what);
-    if (!s_.alone) failed_ = why;
-    return why;
+    return failed_ = service->failure(function, index_, status, what);
   }
   hash_pushes_from(first_push);
   return Status::ok();
@@ -210,9 +208,7 @@ Result<bool> Applier::timer_is_due(const Service& service) {
   std::string what;
   const raftcs_status_t status = service.next_timer(&at, &what);
   if (status == RAFTCS_OK) return at <= now_;
-  Status why = service.failure("next_timer_ns", index_, status, what);
-  if (!s_.alone) failed_ = why;
-  return why;
+  return failed_ = service.failure("next_timer_ns", index_, status, what);
 }
 
 Status Applier::run_timer(Service* service) {

@@ -302,17 +302,6 @@ bool Machine::is_apart(ServiceNum num) const {
   return service != nullptr && service->apart != nullptr;
 }
 
-void Machine::renew() {
-  State& state = impl_->state;
-  if (state.services.empty()) return;
-  std::shared_ptr<Service>& service = state.services.front();
-  const raftcs_sm_type_t* newer =
-      impl_->types.find_for(service->type_id, {service->apply_version, 0, service->type});
-  if (newer == nullptr || newer == service->type) return;
-  if (auto moved = carry_over(impl_->types, *service, service->name, state.applied))
-    service = std::move(*moved);
-}
-
 void Machine::clear() {
   State fresh;
   fresh.alone = impl_->state.alone;

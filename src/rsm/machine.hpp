@@ -382,9 +382,6 @@ class Machine {
   // `in_doubt` at its place, and what the log says of them is passed over.
   void replay();
   bool is_apart(ServiceNum service) const;
-  // Of a machine of one that cannot go on: it takes the file that was put in the place of its
-  // plugin's, if there is one.
-  void renew();
   // Back to how it was made.
   void clear();
   // Of the services apart: all, or one.

@@ -144,10 +144,7 @@ Status Applier::set_connected(SessionNum num, bool connected, uint64_t* outcome)
       continue;
     }
     const auto hook = function_of(*service->type, &raftcs_sm_type_t::session_presence);
-    Status told = session_hook(service.get(), "session_presence", hook, *session, 0);
-    if (told.is_ok()) continue;
-    if (s_.alone) session->connected = !connected;  // it is told again
-    return told;
+    RCS_TRY(session_hook(service.get(), "session_presence", hook, *session, 0));
   }
   out_->presence.push_back({num, connected});
   return Status::ok();

@@ -63,6 +63,8 @@ if(RAFTCS_SQLITE)
   rcs_hostile(tables SOURCE tables.cpp)
   target_link_libraries(hostile_tables PRIVATE ${RAFTCS_SQLITE})
 endif()
+rcs_hostile(faulty SOURCE faulty.cpp)
+rcs_hostile(faulty_fixed SOURCE faulty.cpp DEFINES FAULTY_FIXED)
 rcs_hostile(trouble SOURCE trouble.cpp)
 rcs_hostile(trouble_mended SOURCE trouble.cpp DEFINES TROUBLE_MENDED)
 foreach(wrong unguarded dies hangs drifts pushes wakes digests)  # the second one, with a mistake

@@ -121,6 +121,7 @@ struct ApplyBase {  // its machine begins anew
   Bytes base;
   Index at;
   plugin::Edition leaders;  // plugin; no version: it has not told
+  std::string type;
 };
 struct ApplySave {  // gives a base
   Index durable;    // of its state files the node needs no older state than this one
@@ -253,6 +254,7 @@ struct ApplyDone {
   std::vector<rsm::Beginning> beginnings;
   std::vector<QueryItem> apart_queries;  // for their lanes
   uint64_t epoch = 0;                    // from here on by the lane of one: of its last ApplyBase
+  Index failed_at;                       // a call failed in this entry: the instance is unusable
   std::vector<rsm::Answers> answers;
   std::vector<wire::ServiceDigest> digests;   // at its marks
   std::optional<rsm::AnswersTaken> differed;  // with a beginning: the last ApplyDiffers

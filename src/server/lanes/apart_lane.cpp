@@ -1,7 +1,8 @@
 // apart_lane.cpp: the apply lane as that of one service apart (rsm/apart.hpp).
 //
-// It stands where the service cannot go on, and tries again. Queries that wait behind that get an
-// answer: nobody knows when it goes on.
+// After a failed call the instance is never used again: the core restarts the replica from its
+// checkpoint. Other halts, such as a missing plugin, modify nothing and are retried in place.
+// Queries that wait behind a halt are refused.
 #include <algorithm>
 #include <cstring>
 #include <iterator>
@@ -83,6 +84,9 @@ void ApplyLane::begin_anew(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   if (begin.epoch == 0) (void)home.where.remove_all(*home.fs);  // the service has ended
   home_->begins(begin.leaders, !begin.base.empty());
   if (begin.epoch == 0) return;
+  // After a halt, load the plugin file that has replaced the running one, if there is one.
+  if (const raftcs_sm_type_t* halted = stands_ ? home_->find(begin.type) : nullptr)
+    (void)home_->find_for(begin.type, {halted->apply_version_max, 0, halted});
   const Status begun = begin_at(begin, out);
   if (begun.is_ok()) return;
   out->halted = begun;
@@ -113,6 +117,7 @@ Status ApplyLane::work(ApplyEntries& job, ApplyDone* out) {
     begun_ = entry.index.value;
     const bool takes_digest = is_mark(entry);
     status = machine_.apply(entry, &unfinished_);
+    if (status.code() == RAFTCS_ERR_PLUGIN_FAILED) out->failed_at = entry.index;
     if (!status.is_ok()) break;
     if (const auto digest = takes_digest ? machine_.digest() : std::nullopt)
       out->digests.push_back({alone_, entry.index, digest->kind, digest->value});

@@ -100,7 +100,6 @@ void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   if (alone_) note_differences(jobs);
   if (alone_ && take_files(jobs, out)) return;
   if (alone_) begin_anew(jobs, out);
-  if (alone_ && stands_) machine_.renew();
   try_services(jobs, out);
   find_offers(jobs, out);
   drop_replaced(jobs, out);

@@ -74,13 +74,16 @@ void Aparts::begin(const rsm::Beginning& from, Mono now) {
     copy.durable = before->second.durable;
     copy.oldest = before->second.oldest;
     copy.refusals = before->second.refusals;
+    copy.taken = std::move(before->second.taken);
+    copy.failed_at = before->second.failed_at;
+    if (copy.failed_at) copy.trouble = before->second.trouble;
   }
   const std::string type = type_of(from.service);
   copy.is_own_type = plugin::is_own_type(type);
   copy.plugin_mark = node_.environment.calls == nullptr ? 0 : file_of(type).mark;
   if (copy.plugin_mark != 0) node_.environment.calls->has_state(copy.plugin_mark);
   node_.out.apart.push_back(
-      {from.service, ApplyBase{copy.epoch, from.base, from.at, leaders_[type]}});
+      {from.service, ApplyBase{copy.epoch, from.base, from.at, leaders_[type], type}});
   Copy& there = copies_[from.service] = std::move(copy);
   give(from.service, there, from.work, now);
 }
@@ -203,7 +206,10 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
   copy.wants_presence = done.wants_presence;
   if (done.differed) copy.differed = done.differed;
   for (rsm::Answers& answers : done.answers) made(service, copy, std::move(answers));
-  if (!node_.differing.contains(service)) copy.trouble = done.halted;
+  if (!done.halted.is_ok() || copy.applied >= copy.failed_at) {
+    copy.failed_at = done.failed_at;
+    if (!node_.differing.contains(service)) copy.trouble = done.halted;
+  }
   copy.is_silent = false;
   copy.lacks_files = done.files_lost != files::Lost::no;
   copy.changed_bytes = done.files.changed_bytes;
@@ -220,10 +226,15 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
   copy.digests.insert(copy.digests.end(), done.digests.begin(), done.digests.end());
   offer_digests(service, copy);
   save_if_due(service, copy);
+  // The worker thread paces these attempts. A replica with lost files restarts after their repair.
+  if (done.failed_at && !copy.begins_again && !copy.lacks_files &&
+      !node_.differing.contains(service))
+    begin_again(service);
   look(now);
 }
 
 void Aparts::made(ServiceNum service, Copy& copy, rsm::Answers&& answers) {
+  if (copy.begins_again) return;  // it may have run a command that was skipped
   if (copy.differed && place_of(*copy.differed) == place_of(answers))
     compare(service, copy, answers, *copy.differed);
   while (!copy.taken.empty() && place_of(copy.taken.front()) < place_of(answers))
@@ -264,14 +275,17 @@ void Aparts::took(ServiceNum service, const rsm::AnswersTaken& taken) {
   Copy& copy = it->second;
   if (taken.last) copy.answered = taken.entry;
   early.taken(taken);
-  if (taken.refused && copy.refusals > 0) --copy.refusals;
-  // It may have run them: it begins again without.
-  if (taken.refused) return begin_again(service);
+  if (taken.refused) {  // the replica may have run these commands, so it replays without them
+    if (copy.refusals > 0) --copy.refusals;
+    copy.failed_at = {};
+    return begin_again(service);
+  }
+  if (copy.begins_again) copy.made.clear();
   while (!copy.made.empty() && place_of(copy.made.front()) < place_of(taken)) copy.made.pop_front();
   if (!copy.made.empty() && place_of(copy.made.front()) == place_of(taken)) {
     compare(service, copy, copy.made.front(), taken);
     copy.made.pop_front();
-  } else if (copy.applied < taken.entry) {
+  } else if (copy.begins_again || copy.applied < taken.entry) {
     copy.taken.push_back(taken);
     if (copy.taken.size() > kTakenMax) copy.taken.pop_front();
   }
@@ -281,7 +295,6 @@ void Aparts::took(ServiceNum service, const rsm::AnswersTaken& taken) {
 
 void Aparts::compare(ServiceNum service, Copy& copy, const rsm::Answers& made,
                      const rsm::AnswersTaken& taken) {
-  if (copy.begins_again) return;  // it may have run a command that was refused
   if (digest_of(made) == taken.digest) {
     if (copy.plugin_mark != 0) node_.environment.calls->agreed(copy.plugin_mark);
     copy.plugin_mark = 0;
@@ -430,7 +443,8 @@ std::string Aparts::advice(ServiceNum service, const Copy& copy) const {
       return {};  // the disk is at fault, not the plugin
     std::string mend = ". Rename a file of its plugin that can over the old one; it is tried again";
     // Where the log has an answer, another member has run the command.
-    const Index at = copy.to_do.empty() ? Index() : copy.to_do.front().first;
+    const Index at =
+        copy.failed_at || copy.to_do.empty() ? copy.failed_at : copy.to_do.front().first;
     if (at <= copy.answered || copy.trouble.code() != RAFTCS_ERR_PLUGIN_FAILED) return mend;
     const std::string skip = "raftcs service skip " + name_of(service) + " " + to_string(at);
     if (copy.is_silent) return ". If its command never ends, refuse that: " + skip;

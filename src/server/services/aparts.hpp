@@ -107,6 +107,7 @@ class Aparts {
     LogTime next_timer = LogTime::never();
     bool wants_presence = false;
     Status trouble;
+    Index failed_at;            // a call failed here: `trouble` stays until a replay passes it
     bool lacks_files = false;   // that is the trouble
     bool is_silent = false;     // or that a call has not come back
     bool begins_again = false;  // soon: what it has done counts no more, and is not named

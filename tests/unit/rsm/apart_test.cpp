@@ -10,9 +10,11 @@
 namespace raftcs::rsm::testing::TEST_FILE {
 namespace {
 
-int fails_in = 0;  // the so-many-th call from now on, before it changes anything
+int fails_in = 0;  // the so-many-th call from now on, after it has modified the state
 
-bool fails() { return fails_in > 0 && --fails_in == 0; }
+raftcs_status_t or_failure(raftcs_status_t status) {
+  return fails_in > 0 && --fails_in == 0 ? RAFTCS_ERR_PLUGIN_FAILED : status;
+}
 
 const raftcs_sm_type_t* clock_type() { return raftcs_sm::type_of<Alarm>(); }
 
@@ -21,19 +23,19 @@ const raftcs_sm_type_t* frail_clock() {
   static const raftcs_sm_type_t type = [] {
     raftcs_sm_type_t t = *clock_type();
     t.apply = [](void* sm, const raftcs_apply_batch_t* batch, const raftcs_sink_t* sink) {
-      return fails() ? RAFTCS_ERR_PLUGIN_FAILED : clock_type()->apply(sm, batch, sink);
+      return or_failure(clock_type()->apply(sm, batch, sink));
     };
     t.session_started = [](void* sm, const raftcs_session_event_t* e, const raftcs_sink_t* sink) {
-      return fails() ? RAFTCS_ERR_PLUGIN_FAILED : clock_type()->session_started(sm, e, sink);
+      return or_failure(clock_type()->session_started(sm, e, sink));
     };
     t.session_ended = [](void* sm, const raftcs_session_event_t* e, const raftcs_sink_t* sink) {
-      return fails() ? RAFTCS_ERR_PLUGIN_FAILED : clock_type()->session_ended(sm, e, sink);
+      return or_failure(clock_type()->session_ended(sm, e, sink));
     };
     t.session_presence = [](void* sm, const raftcs_session_event_t* e, const raftcs_sink_t* sink) {
-      return fails() ? RAFTCS_ERR_PLUGIN_FAILED : clock_type()->session_presence(sm, e, sink);
+      return or_failure(clock_type()->session_presence(sm, e, sink));
     };
     t.timer = [](void* sm, const raftcs_timer_t* timer, const raftcs_sink_t* sink) {
-      return fails() ? RAFTCS_ERR_PLUGIN_FAILED : clock_type()->timer(sm, timer, sink);
+      return or_failure(clock_type()->timer(sm, timer, sink));
     };
     return t;
   }();
@@ -44,6 +46,12 @@ const raftcs_sm_type_t* frail_clock() {
 struct Copy {
   explicit Copy(const Beginning& from) : machine(types, {}, true), service(from.service) {
     types.add(frail_clock());
+    restart(from);
+  }
+  void restart(const Beginning& from) {
+    machine.clear();
+    todo.clear();
+    out.clear();
     if (!from.base.empty()) {
       const std::string base = from.base.str();
       EXPECT_TRUE(machine.restore(reader_of(base)).is_ok());
@@ -131,10 +139,17 @@ RC_GTEST_PROP(Apart, AnswersAsItWouldWithTheOthers, (uint64_t seed)) {
       for (const Work& work : log.out.work) copy->todo.push_back(work.entry);
   };
   const auto answer = [&](Copy& copy) {
+    const bool may_fail = fails_in > 0;
     for (const Answers& part : copy.step()) {
       log.apply({part});
       take();
     }
+    if (!may_fail || fails_in > 0) return;
+    RC_ASSERT(!copy.machine.apply(copy.todo.front(), &copy.out).is_ok());
+    RC_ASSERT(!copy.machine.begin_snapshot().is_ok());
+    const Index reached = copy.machine.applied();
+    copy.restart(log.machine.beginnings()[0]);
+    while (copy.machine.applied() < reached) (void)copy.step();
   };
   for (int i = 0; i < 120; ++i) {
     log.now_ms = together.now_ms = together.now_ms + static_cast<int64_t>(random.below(20));

@@ -1,0 +1,40 @@
+// Frames about the replicas of a decoupled service: round trips, limits and corruption.
+#include <gtest/gtest.h>
+
+#include "tests/unit/wire/peer_frames.hpp"
+#include "wire/replica_codec.hpp"
+
+namespace raftcs::wire::TEST_FILE {
+namespace {
+
+const ReplyDigest kLargest{Term(UINT64_MAX), Index(UINT64_MAX - 1), UINT32_MAX, UINT64_MAX - 2};
+
+TEST(ReplicaFrames, Dissent) {
+  for (const PeerDissent& sent : {PeerDissent{}, PeerDissent{ServiceNum(2), kLargest, {{}, kLargest}}}) {
+    const Bytes frame = encode_peer_dissent(some_envelope(), sent);
+    PeerDissent received;
+    ASSERT_TRUE(read_frame(&decode_peer_dissent, frame, &received));
+    EXPECT_EQ(received, sent);
+    expect_damage_is_refused(frame, &decode_peer_dissent);
+  }
+}
+
+TEST(ReplicaFrames, VerdictsAreBounded) {
+  for (const size_t count : {kOverruledMax, kOverruledMax + 1}) {
+    PeerDissent dissent{ServiceNum(2), {}, std::vector(count, kLargest)};
+    const Bytes frame = encode_peer_dissent(some_envelope(), dissent);
+    EXPECT_EQ(read_frame(&decode_peer_dissent, frame, &dissent), count == kOverruledMax);
+  }
+}
+
+TEST(ReplicaFrames, Skip) {
+  const PeerSkip sent{PeerSkip::Kind::restarted, UINT64_MAX, ServiceNum(2), Index(3)};
+  const Bytes frame = encode_peer_skip(some_envelope(), sent);
+  PeerSkip received;
+  ASSERT_TRUE(read_frame(&decode_peer_skip, frame, &received));
+  EXPECT_EQ(received, sent);
+  expect_damage_is_refused(frame, &decode_peer_skip);
+}
+
+}  // namespace
+}  // namespace raftcs::wire::TEST_FILE

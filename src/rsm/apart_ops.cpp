@@ -194,7 +194,7 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
   if (apart.open.empty() && std::exchange(apart.stands, false))
     give(*service, all_sessions(*service));
   out_->answers_taken.push_back(
-      {op.service, op.entry, op.part, op.last, op.refused, digest_of(op)});
+      {op.service, op.entry, op.part, op.last, op.refused, digest_of(op), index_, term_});
   return Status::ok();
 }
 

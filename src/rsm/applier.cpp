@@ -27,6 +27,7 @@ Status Applier::apply(const raft::Entry& entry, ApplyOutput* out) {
                   "entry " + to_string(entry.index) + " came after entry " + to_string(s_.applied));
   }
   index_ = entry.index;
+  term_ = entry.term;
   payload_ = &entry.payload;
   now_ = std::max(s_.time, entry.time);  // a fault of a leader must not turn time back
   out_ = out;

@@ -156,6 +156,7 @@ class Applier {
 
   // Of the entry at hand.
   Index index_;
+  Term term_;
   LogTime now_;
   const Bytes* payload_ = nullptr;
   uint64_t reply_bytes_before_ = 0;  // in all caches when it began

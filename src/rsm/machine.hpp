@@ -200,6 +200,8 @@ struct AnswersTaken {
   bool last = true;
   bool refused = false;
   uint64_t digest = 0;
+  Index logged_at{};  // the entry that holds them, and its term
+  Term term{};
 };
 
 // What one or more entries brought about, in order within each list.

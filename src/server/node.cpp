@@ -104,6 +104,13 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
       if (members_.takes(envelope, now)) relays_.take(envelope, relay, now);
       return;
     }
+    wire::PeerDissent dissent;
+    if (other && error.type == wire::kPeerDissentType &&
+        wire::decode_peer_dissent(frame, node_.wire_limits, &envelope, &dissent, &error)) {
+      node_.now = now;
+      if (members_.takes(envelope, now)) aparts_.dissent_received(envelope.from, dissent, now);
+      return members_.second_choice.look(now);
+    }
     ++node_.counters.malformed_peer;
     return;
   }

@@ -156,7 +156,7 @@ void Cluster::check_line(SimNode& n, const std::string& line) {
     hit("a torn write was cut at a start");
   if (line.find("the state of node") != std::string::npos ||
       line.find("the states of nodes") != std::string::npos ||
-      line.find("otherwise than the leader's copy") != std::string::npos)
+      line.find("replica diverged") != std::string::npos)
     fail("node " + to_string(n.id) + " believes that replicas differ: " + line);
 }
 

@@ -19,6 +19,7 @@
 #include "plugin/library.hpp"
 #include "raft/node.hpp"
 #include "rsm/machine.hpp"
+#include "server/core/audit_record.hpp"
 #include "rsm/ops.hpp"
 #include "storage/backup_format.hpp"
 #include "storage/data_dir.hpp"
@@ -134,8 +135,8 @@ struct ApplyFiles {  // its state files, which come from another member (lanes/f
   Index keep;           // with begins: the state that stays; none: all may go
   Bytes data;
 };
-struct ApplyDiffers {  // from these answers (lanes/difference_note.hpp). Runs ahead of all others
-  rsm::AnswersTaken logs;
+struct ApplyDiffers {  // stores it (lanes/difference_note.hpp). Runs ahead of all others
+  AuditRecord record;
 };
 // ... and the apply lane these.
 struct ApplyBeginnings {
@@ -257,7 +258,7 @@ struct ApplyDone {
   Index failed_at;                       // a call failed in this entry: the instance is unusable
   std::vector<rsm::Answers> answers;
   std::vector<wire::ServiceDigest> digests;   // at its marks
-  std::optional<rsm::AnswersTaken> differed;  // with a beginning: the last ApplyDiffers
+  std::optional<AuditRecord> differed;        // with a beginning: the last ApplyDiffers
   std::optional<SaveService> save;
   Status save_failed;                        // not OK: it could not be begun, and why
   files::Lost files_lost = files::Lost::no;  // its state files; the lane waits for others

@@ -109,6 +109,13 @@ void NodeState::log_line(int level, std::string text) {
   out.lines.push_back({level, std::move(text)});
 }
 
+std::vector<NodeId> NodeState::peers_with_state() const {
+  std::vector<NodeId> peers;
+  for (const raft::Member& m : raft.membership().members)
+    if (m.id != identity.node && !m.witness) peers.push_back(m.id);
+  return peers;
+}
+
 void NodeState::send_contact(NodeId link, NodeId to, const wire::PeerContact& contact) {
   const wire::PeerEnvelope envelope{identity.cluster, identity.node, to, identity.incarnation};
   out.peer_frames.push_back({link, wire::encode_peer_contact(envelope, contact)});

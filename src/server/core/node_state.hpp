@@ -126,6 +126,10 @@ struct NodeState {
   std::set<NodeId> members_up() const;
   wire::LeaderHint leader_hint() const;
   std::vector<wire::MemberInfo> member_infos() const;
+  std::vector<NodeId> peers_with_state() const;  // the other members, except witnesses
+  wire::PeerEnvelope envelope(NodeId to) const {
+    return {identity.cluster, identity.node, to, identity.incarnation};
+  }
   void send_contact(NodeId link, NodeId to, const wire::PeerContact& contact);
 
   // Does the member have disk space, as far as is known?

@@ -56,7 +56,7 @@ std::shared_ptr<rsm::Snapshot> with_home(std::shared_ptr<rsm::Snapshot> snapshot
 void ApplyLane::note_differences(std::vector<ApplyJob>* jobs) {
   std::erase_if(*jobs, [this](const ApplyJob& job) {
     const auto* differs = std::get_if<ApplyDiffers>(&job);
-    if (differs != nullptr) home_->difference().note(differs->logs);
+    if (differs != nullptr) home_->difference().note(differs->record);
     return differs != nullptr;
   });
   home_->difference().write();
@@ -94,7 +94,7 @@ void ApplyLane::begin_anew(std::vector<ApplyJob>* jobs, ApplyDone* out) {
 }
 
 Status ApplyLane::begin_at(const ApplyBase& begin, ApplyDone* out) {
-  RCS_ASSIGN(differed, home_->difference().recall(begin.at));
+  RCS_ASSIGN(differed, home_->difference().recall());
   out->differed = differed;
   if (begin.base.empty()) return Status::ok();
   begun_ = begin.at.value;

@@ -1,16 +1,15 @@
-// difference_note.hpp: the answer at which this member's copy of a service was found to differ.
+// difference_note.hpp: stores a replica's AuditRecord among the files of its service.
 //
-// A copy that begins again runs its work since its last save. Snapshots have that work, but not its
-// answers, so without this note a wrong copy would look sound after a restart. The note stays for
-// as long as that entry is run again.
+// Without the record, a restart would make a diverged replica look healthy, and a healthy one that
+// replays overruled replies look diverged.
 //
-// Threads: the service's lane.
+// Threads: the service's worker thread.
 #pragma once
 
 #include <optional>
 
 #include "files/where.hpp"
-#include "rsm/machine.hpp"
+#include "server/core/audit_record.hpp"
 
 namespace raftcs::server {
 
@@ -18,18 +17,18 @@ class DifferenceNote {
  public:
   DifferenceNote(sys::FileSystem& fs, files::Where where) : fs_(fs), where_(std::move(where)) {}
 
-  void note(const rsm::AnswersTaken& logs) { unwritten_ = logs; }
-  // What the disk does not take is written at a later call.
+  void note(const AuditRecord& record) { unwritten_ = record; }
+  // If the disk fails, a later call writes the record.
   void write();
-  // What a copy that begins at this entry must answer. A note that its state covers is removed.
-  Result<std::optional<rsm::AnswersTaken>> recall(Index begins_at);
+  Result<AuditRecord> recall() const;
 
  private:
-  Result<std::optional<rsm::AnswersTaken>> read() const;
+  Status store(const char* name, const std::string& text);
+  Result<std::optional<std::string>> load(const char* name) const;
 
   sys::FileSystem& fs_;
   const files::Where where_;
-  std::optional<rsm::AnswersTaken> unwritten_;
+  std::optional<AuditRecord> unwritten_;
 };
 
 }  // namespace raftcs::server

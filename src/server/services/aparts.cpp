@@ -1,10 +1,8 @@
 // aparts.cpp: see aparts.hpp. What becomes of their states is apart_states.cpp.
 //
 // Every member runs the service, and the leader's copy speaks for all: its answers are proposed,
-// and the first that the log has for an entry counts. The others compare theirs with it, so a state
-// machine that is not deterministic is found out at its first wrong answer. From then on that copy
-// says nothing to anybody, also if its node leads. When it begins again it has to get that answer
-// right (lanes/difference_note.hpp).
+// and the first that the log has for an entry counts. The others compare theirs with it
+// (reply_audit.hpp). A diverged replica proposes no replies and answers no queries.
 #include "server/services/aparts.hpp"
 
 #include <algorithm>
@@ -204,8 +202,9 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
   copy.is_restored = copy.is_restored || done.halted.is_ok();
   copy.next_timer = done.next_timer;
   copy.wants_presence = done.wants_presence;
-  if (done.differed) copy.differed = done.differed;
-  for (rsm::Answers& answers : done.answers) made(service, copy, std::move(answers));
+  if (done.differed) copy.audit.recall(*done.differed, copy.named.at);
+  for (rsm::Answers& answers : done.answers) made(copy, std::move(answers));
+  judge(service, copy);
   if (!done.halted.is_ok() || copy.applied >= copy.failed_at) {
     copy.failed_at = done.failed_at;
     if (!node_.differing.contains(service)) copy.trouble = done.halted;
@@ -233,32 +232,31 @@ void Aparts::worked(ServiceNum service, ApplyDone& done, Mono now) {
   look(now);
 }
 
-void Aparts::made(ServiceNum service, Copy& copy, rsm::Answers&& answers) {
+void Aparts::made(Copy& copy, rsm::Answers&& answers) {
   if (copy.begins_again) return;  // it may have run a command that was skipped
-  if (copy.differed && place_of(*copy.differed) == place_of(answers))
-    compare(service, copy, answers, *copy.differed);
+  copy.audit.executed(answers);
   while (!copy.taken.empty() && place_of(copy.taken.front()) < place_of(answers))
     copy.taken.pop_front();
   if (!copy.taken.empty() && place_of(copy.taken.front()) == place_of(answers)) {
-    compare(service, copy, answers, copy.taken.front());
+    compare(copy, answers, copy.taken.front());
     return copy.taken.pop_front();
   }
-  if (answers.entry <= copy.answered) return;  // before this copy began
-  copy.has_unsaid = copy.has_unsaid || !speaks(service, copy);
+  if (answers.entry <= copy.answered) return copy.audit.not_compared(answers.entry);
+  copy.has_unsaid = copy.has_unsaid || !speaks(copy);
   if (!copy.has_unsaid) early.propose(answers);
   copy.made.push_back(std::move(answers));
 }
 
 // Not while what it says may rest on commands that the log refuses.
-bool Aparts::speaks(ServiceNum service, const Copy& copy) const {
-  return node_.serving() && !node_.differing.contains(service) && !copy.begins_again &&
+bool Aparts::speaks(const Copy& copy) const {
+  return node_.serving() && copy.audit.divergence() == nullptr && !copy.begins_again &&
          copy.refusals == 0;
 }
 
 // A leader may stop serving for a while, as when it waits for a plugin.
 void Aparts::turn() {
   for (auto& [service, copy] : copies_)
-    if (copy.has_unsaid && speaks(service, copy)) {
+    if (copy.has_unsaid && speaks(copy)) {
       for (const rsm::Answers& answers : copy.made) proposals_.add(answers);
       copy.has_unsaid = false;
     }
@@ -283,7 +281,8 @@ void Aparts::took(ServiceNum service, const rsm::AnswersTaken& taken) {
   if (copy.begins_again) copy.made.clear();
   while (!copy.made.empty() && place_of(copy.made.front()) < place_of(taken)) copy.made.pop_front();
   if (!copy.made.empty() && place_of(copy.made.front()) == place_of(taken)) {
-    compare(service, copy, copy.made.front(), taken);
+    compare(copy, copy.made.front(), taken);
+    judge(service, copy);
     copy.made.pop_front();
   } else if (copy.begins_again || copy.applied < taken.entry) {
     copy.taken.push_back(taken);
@@ -291,22 +290,6 @@ void Aparts::took(ServiceNum service, const rsm::AnswersTaken& taken) {
   }
   offer_digests(service, copy);
   save_if_due(service, copy);
-}
-
-void Aparts::compare(ServiceNum service, Copy& copy, const rsm::Answers& made,
-                     const rsm::AnswersTaken& taken) {
-  if (digest_of(made) == taken.digest) {
-    if (copy.plugin_mark != 0) node_.environment.calls->agreed(copy.plugin_mark);
-    copy.plugin_mark = 0;
-    return;
-  }
-  if (!node_.differing.insert(service).second) return;  // the rest follows from the first
-  node_.out.apart.push_back({service, ApplyDiffers{taken}});
-  copy.trouble = {RAFTCS_ERR_VERSION_MISMATCH,
-                  "it answers entry " + to_string(made.entry) +
-                      " otherwise than the leader's copy did: its plugin is another one, or is not "
-                      "deterministic"};
-  node_.log_line(RAFTCS_LOG_ERROR, "service '" + name_of(service) + "': " + copy.trouble.text());
 }
 
 Status Aparts::check_backlog() const {
@@ -337,7 +320,7 @@ Status Aparts::refuse(const std::string& name, Index entry, bool force) {
     return {RAFTCS_ERR_NOT_FOUND, "no service '" + name + "' runs apart"};
   const ServiceNum num = service->second.num;
   Copy& copy = copies_.at(num);
-  const bool is_proposed = entry <= copy.applied && speaks(num, copy);
+  const bool is_proposed = entry <= copy.applied && speaks(copy);
   if (copy.is_idle() || entry <= copy.answered || entry > copy.given || is_proposed)
     return {RAFTCS_ERR_BAD_STATE,
             "service '" + name + "' does not stand at entry " + to_string(entry)};
@@ -406,6 +389,7 @@ bool Aparts::is_behind(ServiceNum service) const {
 }
 
 void Aparts::tick(Mono now) {
+  if (now >= dissent_at_) send_dissent(now);
   for (auto& [service, copy] : copies_)
     if (!copy.to_do.empty() && copy.trouble.is_ok() && now - copy.worked_at >= kNoSignNs) {
       copy.is_silent = true;
@@ -434,10 +418,7 @@ void Aparts::look(Mono now) {
 
 std::string Aparts::advice(ServiceNum service, const Copy& copy) const {
   if (copy.trouble.code() == RAFTCS_ERR_BUSY) return {};  // its files come: there is nothing to do
-  if (node_.differing.contains(service))  // its state is wrong, so no other file can go on with it
-    return node_.is_alone()
-               ? ". Install the plugin file that ran before, and restart this member"
-               : ". Install the plugin file that the other members have, and restart this member";
+  if (node_.differing.contains(service)) return divergence_advice(copy);
   if (!copy.lacks_files) {
     if (copy.trouble.code() == RAFTCS_ERR_IO || copy.trouble.code() == RAFTCS_ERR_CORRUPT)
       return {};  // the disk is at fault, not the plugin

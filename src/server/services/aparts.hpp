@@ -9,6 +9,7 @@
 
 #include "server/core/node_state.hpp"
 #include "server/services/early_replies.hpp"
+#include "server/services/reply_audit.hpp"
 #include "server/services/save_lags.hpp"
 #include "server/services/throttle.hpp"
 #include "server/sessions/proposals.hpp"
@@ -18,7 +19,11 @@ namespace raftcs::server {
 class Aparts {
  public:
   Aparts(NodeState& node, Proposals& proposals)
-      : early(node, proposals), node_(node), proposals_(proposals), lags_(node) {}
+      : early(node, proposals),
+        node_(node),
+        proposals_(proposals),
+        lags_(node),
+        log_at_start_(node.raft.last_index()) {}
 
   EarlyReplies early;
 
@@ -26,6 +31,7 @@ class Aparts {
   void applied(const ApplyDone& done, Mono now);
   // What the lane of one has done; its queries are for who called.
   void worked(ServiceNum service, ApplyDone& done, Mono now);
+  void dissent_received(NodeId from, const wire::PeerDissent& dissent, Mono now);
   void saved(ServiceSaved&& saved);
   void save_lags_at(NodeId follower, const wire::PeerContact& contact, Mono now);
   // A snapshot of the node names the states of the copies in it; from now on, durably.
@@ -49,7 +55,7 @@ class Aparts {
   // What a copy that cannot go on has to do waits in memory. Not OK: too much.
   Status check_backlog() const;
   void tick(Mono now);
-  Mono next() const { return look_at_; }
+  Mono next() const { return std::min(look_at_, dissent_at_); }
 
   // For state files on their way to other members (file_copies.hpp) and to clients.
   Result<Index> given(ServiceNum service) const;  // the last entry with work for it
@@ -83,23 +89,23 @@ class Aparts {
  private:
   struct Copy {
     uint64_t epoch = 0;
-    Index given, applied;                       // the last entry with work for it
-    Index answered;                             // up to here the log has what was said
-    std::deque<rsm::Answers> made;              // that the log has not taken
-    std::deque<rsm::AnswersTaken> taken;        // that are not made here yet
-    std::optional<rsm::AnswersTaken> differed;  // in an earlier run of its work
-    uint64_t work_bytes = 0;                    // since its base
-    uint64_t entries = 0;                       // likewise
-    uint64_t kept_bytes = 0;                    // of all work that the node keeps for it ...
-    uint64_t kept_saving_bytes = 0;             // ... and of that before the save under way
-    State named;                                // where it would begin
-    Index durable;                              // a snapshot on the disk has this state's name
-    Index oldest;                   // its files came at this state, in the place of all before
-    uint64_t changed_bytes = 0;     // of its files ...
-    uint64_t unnamed_bytes = 0;     // ... and what has changed from `durable` to `named`
-    uint64_t saving_bytes = 0;      // from `named` to what is being saved
-    ReplayTime unsaved;             // of its work since the last save began
-    DurationNs saving_work_ns = 0;  // that the save under way spares
+    Index given, applied;                 // the last entry with work for it
+    Index answered;                       // up to here the log has what was said
+    std::deque<rsm::Answers> made;        // that the log has not taken
+    std::deque<rsm::AnswersTaken> taken;  // that are not made here yet
+    ReplyAudit audit;
+    uint64_t work_bytes = 0;         // since its base
+    uint64_t entries = 0;            // likewise
+    uint64_t kept_bytes = 0;         // of all work that the node keeps for it ...
+    uint64_t kept_saving_bytes = 0;  // ... and of that before the save under way
+    State named;                     // where it would begin
+    Index durable;                   // a snapshot on the disk has this state's name
+    Index oldest;                    // its files came at this state, in the place of all before
+    uint64_t changed_bytes = 0;      // of its files ...
+    uint64_t unnamed_bytes = 0;      // ... and what has changed from `durable` to `named`
+    uint64_t saving_bytes = 0;       // from `named` to what is being saved
+    ReplayTime unsaved;              // of its work since the last save began
+    DurationNs saving_work_ns = 0;   // that the save under way spares
     bool is_restored = false;
     bool is_asked = false;  // for a later one than `named`
     bool saving = false;
@@ -136,11 +142,14 @@ class Aparts {
   void ask(const std::vector<QueryItem>& items);
   void give(ServiceNum service, Copy& copy, std::vector<raft::Entry> work, Mono now);
   void took(ServiceNum service, const rsm::AnswersTaken& taken);
-  void made(ServiceNum service, Copy& copy, rsm::Answers&& answers);
-  bool speaks(ServiceNum service, const Copy& copy) const;
+  void made(Copy& copy, rsm::Answers&& answers);
+  bool speaks(const Copy& copy) const;
   void refused_in_vain(ServiceNum service);
-  void compare(ServiceNum service, Copy& copy, const rsm::Answers& made,
-               const rsm::AnswersTaken& taken);
+  void compare(Copy& copy, const rsm::Answers& made, const rsm::AnswersTaken& taken);
+  void pass_trial(Copy& copy) const;
+  void judge(ServiceNum service, Copy& copy);
+  void send_dissent(Mono now);
+  std::string divergence_advice(const Copy& copy) const;
   void offer_digests(ServiceNum service, Copy& copy);
   void save_if_due(ServiceNum service, Copy& copy);
   void not_saved(ServiceNum service, Copy& copy, const Status& why);
@@ -154,13 +163,14 @@ class Aparts {
   NodeState& node_;
   Proposals& proposals_;
   SaveLags lags_;
+  const Index log_at_start_;  // an earlier process may have executed the entries up to here
   std::map<ServiceNum, Copy> copies_;
   std::map<ServiceNum, Index> in_snapshot_, in_last_snapshot_, kept_;
   std::map<ServiceNum, uint64_t> beginnings_asked_;  // that the apply lane has not answered
   std::map<std::string, plugin::Edition> leaders_;   // by type
   bool holds_saves_ = false;
   uint64_t epoch_ = 0;
-  Mono look_at_ = Mono::never();
+  Mono look_at_ = Mono::never(), dissent_at_ = Mono::never();
 };
 
 }  // namespace raftcs::server

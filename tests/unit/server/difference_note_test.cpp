@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "storage/identity_file.hpp"
 #include "support/sim_disk.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -13,13 +14,16 @@ class DifferenceNote : public testing::Test {
   void SetUp() override {
     ASSERT_TRUE(disk_.make_directories(where_.directory).is_ok());
     ASSERT_TRUE(disk_.sync_directory("/").is_ok());
-    note_.note({ServiceNum(2), Index(UINT64_MAX), UINT32_MAX, true, false, UINT64_MAX});
+    note_.note(record_);
   }
-  Result<std::optional<rsm::AnswersTaken>> after_a_power_cut() {
+  Result<server::AuditRecord> after_a_power_cut() {
     disk_.crash({});
-    return server::DifferenceNote(disk_, where_).recall(Index(5));
+    return server::DifferenceNote(disk_, where_).recall();
   }
 
+  const wire::ReplyDigest largest_{Term(UINT64_MAX), Index(UINT64_MAX), UINT32_MAX, UINT64_MAX};
+  const server::AuditRecord record_{{{largest_, UINT64_MAX, Index(UINT64_MAX)}},
+                                    std::vector(wire::kOverruledMax, largest_)};
   sim::SimDisk disk_;
   const files::Where where_ = files::of_service("/data", 2);
   server::DifferenceNote note_{disk_, where_};
@@ -27,20 +31,28 @@ class DifferenceNote : public testing::Test {
 
 TEST_F(DifferenceNote, SurvivesAPowerCut) {
   note_.write();
-  const auto recalled = after_a_power_cut();
-  ASSERT_TRUE(recalled && *recalled);
-  EXPECT_EQ((*recalled)->entry, Index(UINT64_MAX));
-  EXPECT_EQ((*recalled)->part, UINT32_MAX);
-  EXPECT_EQ((*recalled)->digest, UINT64_MAX);
+  EXPECT_EQ(after_a_power_cut().value(), record_);
+}
+
+// Samples of the stored formats: release 64bdd57 wrote only the first file.
+TEST_F(DifferenceNote, ReadsStoredFiles) {
+  const auto with_file = [this](const char* name, const std::string& text) {
+    EXPECT_TRUE(storage::replace_file(disk_, where_.path(name), Bytes::copy(text)).is_ok());
+    return server::DifferenceNote(disk_, where_).recall().value();
+  };
+  server::AuditRecord expected{{{{Term(), Index(1042), 1, 77}, 0, Index()}}, {}};
+  EXPECT_EQ(with_file("differs", "1042 1 77\n"), expected);
+  expected = {{{{Term(3), Index(1042), 1, 77}, 88, Index(1050)}}, {{Term(2), Index(900), 0, 66}}};
+  EXPECT_EQ(with_file("votes", "own 1042 1 77 3 88 1050\nmajority 900 0 66 2\n"), expected);
 }
 
 TEST_F(DifferenceNote, CountsWhileTheDiskIsFullAndIsWrittenAfterwards) {
   disk_.set_capacity(0);
   note_.write();
-  EXPECT_TRUE(note_.recall(Index(5)).value());
+  EXPECT_EQ(note_.recall().value(), record_);
   disk_.set_capacity(std::nullopt);
   note_.write();
-  EXPECT_TRUE(after_a_power_cut().value());
+  EXPECT_EQ(after_a_power_cut().value(), record_);
 }
 
 TEST_F(DifferenceNote, ADamagedOneIsNotTakenForNone) {

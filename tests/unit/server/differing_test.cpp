@@ -106,7 +106,7 @@ TEST_F(Differing, ARestartDoesNotMakeItLookSound) {
   for (int i = 0; i < 2; ++i) {
     restart_behind_a_snapshot();
     EXPECT_EQ(words(one_), kRefused);
-    EXPECT_NE(health().find("otherwise than the leader's copy"), std::string::npos) << health();
+    EXPECT_NE(health().find("its reply differs from the leader's"), std::string::npos) << health();
   }
   EXPECT_EQ(words(leader_), "a;odd;b;");
 }

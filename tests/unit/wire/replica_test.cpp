@@ -10,7 +10,8 @@ namespace {
 const ReplyDigest kLargest{Term(UINT64_MAX), Index(UINT64_MAX - 1), UINT32_MAX, UINT64_MAX - 2};
 
 TEST(ReplicaFrames, Dissent) {
-  for (const PeerDissent& sent : {PeerDissent{}, PeerDissent{ServiceNum(2), kLargest, {{}, kLargest}}}) {
+  for (const PeerDissent& sent :
+       {PeerDissent{}, PeerDissent{ServiceNum(2), kLargest, {{}, kLargest}}}) {
     const Bytes frame = encode_peer_dissent(some_envelope(), sent);
     PeerDissent received;
     ASSERT_TRUE(read_frame(&decode_peer_dissent, frame, &received));

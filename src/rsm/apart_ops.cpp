@@ -166,6 +166,7 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
   }
   *outcome = mix(op.entry.value, op.part);
   const size_t answered = op.refused ? commands.size() : op.replies.size();
+  const size_t first_reply = out_->replies.size();
   for (size_t i = 0; i < answered; ++i) {
     if (op.refused)
       answer(*service, commands[i], op.entry, ReplyKind::unknown_service, 0, {});
@@ -180,7 +181,11 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
     apart.answered = op.entry;
     if (is_open) apart.open.pop_front();
   }
-  if (op.refused) forget_commands(apart, op.entry);
+  if (op.refused) {
+    forget_commands(apart, op.entry);
+    for (Reply& reply : std::span(out_->replies).subspan(first_reply))
+      reply.cause = RefusalCause::skipped;
+  }
   const size_t first_push = out_->pushes.size();
   for (const Answers::Push& push : op.pushes) {
     Session* session = s_.sessions.find(push.session);

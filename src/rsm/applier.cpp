@@ -68,8 +68,7 @@ Status Applier::apply_ops(const raft::Entry& entry) {
                       c->lowest_pending,
                       c->service,
                       {c->payload.data(), c->payload.size()},
-                      c->name.get(),
-                      at};
+                      c->name.get()};
       RCS_TRY(commands({&one, 1}));
     } else if (Status status = apply_op(op, entry.payload.data() + at, reader.position() - at);
                !status.is_ok()) {

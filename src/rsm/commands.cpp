@@ -118,9 +118,10 @@ void Applier::answer_again(const CachedReply& cached, const CommandView& op) {
     const Service* asked = s_.service(op.service);  // else its answer comes
     if (s_.replays || (asked != nullptr && asked->apart != nullptr && asked->apart->stands))
       add_reply(op, ReplyKind::in_doubt, 0, {}, cached.index);
-  } else if (const auto refusal = refusal_in(cached.state))
+  } else if (const auto refusal = refusal_in(cached.state)) {
     add_reply(op, *refusal, 0, {}, cached.index);
-  else
+    if (s_.service(op.service) != nullptr) out_->replies.back().cause = RefusalCause::forgotten;
+  } else
     add_reply(op, ReplyKind::duplicate, cached.app_code, cached.data, cached.index);
 }
 
@@ -209,6 +210,7 @@ void Applier::publish_skipped() {
   for (const Waiting& w : waiting_) {
     Reply& reply = out_->replies[w.reply_at];
     reply.kind = ReplyKind::unknown_service;
+    reply.cause = RefusalCause::skipped;
     w.session->replies.end(reply.id,
                            {CachedReply::State::unknown_service, 0, reply.digest, index_, Bytes()});
     if (w.name != 0) s_.names.forget(w.name);

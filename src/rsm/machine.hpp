@@ -118,6 +118,13 @@ enum class ReplyKind : uint8_t {
   too_many_names = 11,  // ... no further name can be known at the moment
 };
 
+// Why a reply is `unknown_service`. Only for the client's message: it is neither hashed nor stored.
+enum class RefusalCause : uint8_t {
+  no_service,
+  skipped,
+  forgotten,  // a retry, which the reply cache answers
+};
+
 struct Reply {
   SessionNum session;
   RequestId id;
@@ -127,6 +134,7 @@ struct Reply {
   Index index;         // of the entry that applied it (for a duplicate: the first time)
   ServiceNum apart{};  // the service apart that was given this very command
   uint64_t digest = 0;  // of the command
+  RefusalCause cause = RefusalCause::no_service;
 };
 
 struct SessionStarted {

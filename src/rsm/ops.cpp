@@ -430,7 +430,6 @@ std::span<CommandView> OpsReader::next_plain(std::span<CommandView> room) {
   if (failed_) return {};
   const uint8_t* const first = in_.peek();
   const uint8_t* const end = first + in_.remaining();
-  const size_t offset = position();
   const uint8_t* begin = first;
   auto next = room.begin();
   for (; next != room.end(); ++next) {
@@ -444,7 +443,6 @@ std::span<CommandView> OpsReader::next_plain(std::span<CommandView> room) {
         !read_short_varint(&at, &next->service.value) || at > body + size)
       break;
     next->payload = {at, body + size};
-    next->at = offset + static_cast<size_t>(begin - first);
     begin = body + size;
   }
   in_.skip(static_cast<size_t>(begin - first));

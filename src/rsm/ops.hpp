@@ -59,7 +59,6 @@ struct CommandView {
   ServiceNum service;
   std::span<const uint8_t> payload;
   const CommandName* name = nullptr;
-  size_t at = 0;        // in its entry
   uint64_t digest = 0;  // of service and payload (SE-12)
 };
 struct Acknowledge {  // cumulative: server-started requests up to here are done

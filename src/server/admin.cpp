@@ -156,11 +156,7 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
       {"service_skip", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.skip(from, with); }},
       {"service_refuse", Needs::leader, false,
-       [](Impl& n, auto& from, auto& with, Mono) {
-         const Status refused = n.aparts_.refuse(
-             text_arg(with, "name"), Index(number_arg(with, "index")), flag_arg(with, "force"));
-         n.clients_.answer(from, refused, "{}");
-       }},
+       [](Impl& n, auto& from, auto& with, Mono) { n.skips_.request(from, with); }},
       {"service_drop", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.changes_.drop(from, with); }},
       {"service_rename", Needs::leader, false,

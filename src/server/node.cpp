@@ -32,6 +32,7 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
       levels_(node_, clients_, sessions_.proposals, offers_),
       changes_(node_, clients_, sessions_.proposals),
       aparts_(node_, sessions_.proposals),
+      skips_(node_, clients_, aparts_),
       file_copies_(node_, aparts_),
       files_scrubbing_(node_, aparts_, now),
       lists_(node_, clients_, sessions_.table, offers_),
@@ -110,6 +111,13 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
       node_.now = now;
       if (members_.takes(envelope, now)) aparts_.dissent_received(envelope.from, dissent, now);
       return members_.second_choice.look(now);
+    }
+    wire::PeerSkip skip;
+    if (other && error.type == wire::kPeerSkipType &&
+        wire::decode_peer_skip(frame, node_.wire_limits, &envelope, &skip, &error)) {
+      node_.now = now;
+      if (members_.takes(envelope, now)) skips_.receive(envelope.from, skip);
+      return;
     }
     ++node_.counters.malformed_peer;
     return;
@@ -247,6 +255,7 @@ void Node::Impl::send_early_replies() {
 void Node::Impl::read_beside(std::vector<QueryDone>&& done, Mono now) {
   if (node_.finished) return;
   node_.now = now;
+  aparts_.screen(done);
   sessions_.requests.answer_queries(done);
 }
 
@@ -254,6 +263,7 @@ void Node::Impl::apart_done(ServiceNum service, ApplyDone&& done, Mono now) {
   if (node_.finished) return;
   node_.now = now;
   aparts_.worked(service, done, now);
+  aparts_.screen(done.queries);
   send_early_replies();
   file_copies_.worked(service, done, now);
   for (ServicesTried& tried : done.services_tried) services_.tried(std::move(tried));
@@ -357,6 +367,7 @@ void Node::Impl::tick(Mono now) {
   if (now >= levels_.next()) levels_.tick();
   if (now >= services_.next()) services_.tick();
   if (now >= aparts_.next()) aparts_.tick(now);
+  if (now >= skips_.next()) skips_.tick(now);
   if (now >= leaders_plugins_.next()) leaders_plugins_.tick();
   if (now >= file_copies_.next()) file_copies_.tick(now);
   files_scrubbing_.tick(now);
@@ -375,7 +386,8 @@ Mono Node::Impl::next_deadline() const {
   const Mono at = earliest(idle_sweep_at_, operations_at_, sessions_.next(), members_.next(),
                            offers_.next(), levels_.next(), services_.next(), aparts_.next(),
                            file_copies_.next(), files_scrubbing_.next(), relays_.next(),
-                           upkeep_.next(), read_indexes_.next(), leaders_plugins_.next());
+                           upkeep_.next(), read_indexes_.next(), leaders_plugins_.next(),
+                           skips_.next());
   return node_.can_take_part() ? std::min(at, node_.raft.next_deadline()) : at;
 }
 

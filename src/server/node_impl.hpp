@@ -28,6 +28,7 @@
 #include "server/services/lists.hpp"
 #include "server/services/offers.hpp"
 #include "server/services/services.hpp"
+#include "server/services/skips.hpp"
 #include "server/services/upgrades.hpp"
 #include "server/sessions/sessions.hpp"
 #include "server/upkeep/files_scrubbing.hpp"
@@ -91,6 +92,7 @@ struct Node::Impl {
   Levels levels_;
   ServiceChanges changes_;
   Aparts aparts_;
+  Skips skips_;
   FileCopies file_copies_;
   FilesScrubbing files_scrubbing_;
   Lists lists_;

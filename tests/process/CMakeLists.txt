@@ -90,6 +90,7 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AN
     rcs_process_suite(process_plugin_trouble ${CMAKE_CURRENT_SOURCE_DIR}/test_plugin_trouble.py)
   endif()
   if(TARGET sql)
+    rcs_process_suite(process_replicas ${CMAKE_CURRENT_SOURCE_DIR}/test_replicas.py)
     rcs_process_suite(process_sql_kills ${CMAKE_CURRENT_SOURCE_DIR}/test_sql_kills.py)
   endif()
   if(TARGET queue AND TARGET counter)

@@ -11,6 +11,7 @@
 #include "wire/files_codec.hpp"
 #include "wire/reads_codec.hpp"
 #include "wire/relay_codec.hpp"
+#include "wire/replica_codec.hpp"
 
 namespace raftcs::sim {
 
@@ -265,8 +266,10 @@ void Cluster::check_frame(SimNode& n, const Bytes& frame) {
     wire::PeerFiles files;
     wire::PeerRead read;
     wire::PeerRelay relay;
+    wire::PeerSkip skip;
     if (!wire::decode_peer_contact(frame, {}, &envelope, &contact, &error) &&
         !wire::decode_peer_check(frame, {}, &envelope, &check, &error) &&
+        !wire::decode_peer_skip(frame, {}, &envelope, &skip, &error) &&
         !wire::decode_peer_read(frame, {}, &envelope, &read, &error) &&
         !wire::decode_peer_offers(frame, {}, &envelope, &offers, &error) &&
         !wire::decode_peer_files(frame, {}, &envelope, &files, &error) &&

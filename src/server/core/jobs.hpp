@@ -72,6 +72,7 @@ struct QueryItem {
   Mono since;              // accepted
   Index min_index;         // that it is to see
   bool elsewhere = false;  // the leader answers it, if this member cannot
+  uint64_t epoch = 0;      // of the decoupled replica that ran it (ApplyBase)
 };
 struct ApplyEntries {
   std::vector<raft::Entry> entries;

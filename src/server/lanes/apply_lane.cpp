@@ -166,6 +166,7 @@ void ApplyLane::run_queries(ApplyQueries& job, ApplyDone* out) {
   size_t n = 0;
   for (; n < job.items.size() && !is_full(*out); ++n) {
     QueryItem& item = job.items[n];
+    item.epoch = epoch_;
     if (machine_.is_apart(item.service)) {
       out->apart_queries.push_back(std::move(item));
       continue;

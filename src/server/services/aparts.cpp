@@ -94,6 +94,7 @@ void Aparts::end(ServiceNum service) {
   node_.catching_up.erase(service);
   node_.throttled.erase(service);
   beginnings_asked_.erase(service);
+  reads_.erase(service);
   lags_.forget(service);
   early.forget(service);
   node_.out.apart.push_back({service, ApplyBase{}});
@@ -314,29 +315,48 @@ void Aparts::began_serving() {
   turn();
 }
 
-Status Aparts::refuse(const std::string& name, Index entry, bool force) {
-  const auto service = node_.services.find(name);
-  if (service == node_.services.end() || !copies_.contains(service->second.num))
-    return {RAFTCS_ERR_NOT_FOUND, "no service '" + name + "' runs apart"};
-  const ServiceNum num = service->second.num;
-  Copy& copy = copies_.at(num);
+// --- skipping commands --------------------------------------------------------------------------
+
+Status Aparts::check_skip(ServiceNum service, Index entry) const {
+  const std::string name = "service '" + name_of(service) + "'";
+  if (!copies_.contains(service)) return {RAFTCS_ERR_NOT_FOUND, "there is no decoupled " + name};
+  const Copy& copy = copies_.at(service);
   const bool is_proposed = entry <= copy.applied && speaks(copy);
   if (copy.is_idle() || entry <= copy.answered || entry > copy.given || is_proposed)
-    return {RAFTCS_ERR_BAD_STATE,
-            "service '" + name + "' does not stand at entry " + to_string(entry)};
-  if (!force && early.may_have_left(num, entry))
-    return {RAFTCS_ERR_BAD_STATE,
-            "an earlier leader may have run entry " + to_string(entry) +
-                " and told its clients so. Let a member lead on which service '" + name +
-                "' goes on. If there is none: raftcs service skip --force " + name + " " +
-                to_string(entry)};
-  ++copy.refusals;
+    return {RAFTCS_ERR_BAD_STATE, name + " does not stand at entry " + to_string(entry)};
+  return Status::ok();
+}
+
+void Aparts::propose_skip(ServiceNum service, Index entry) {
+  ++copies_.at(service).refusals;
   rsm::Answers refused;
-  refused.service = num;
+  refused.service = service;
   refused.entry = entry;
   refused.refused = true;
   proposals_.add(refused);
-  return Status::ok();
+}
+
+wire::PeerSkip::Kind Aparts::fence_reads(ServiceNum service, Index entry) {
+  Reads& reads = reads_[service];
+  if (reads.seen >= entry) return wire::PeerSkip::Kind::read;
+  if (log_at_start_ >= entry) return wire::PeerSkip::Kind::restarted;
+  reads.fence = std::max(reads.fence, entry);
+  return wire::PeerSkip::Kind::unread;
+}
+
+void Aparts::screen(std::vector<QueryDone>& queries) {
+  for (QueryDone& query : queries) {
+    const auto found = copies_.find(query.item.service);
+    if (found == copies_.end() || !query.result.status.is_ok()) continue;
+    const Copy& copy = found->second;
+    Reads& reads = reads_[found->first];
+    const bool is_discarded = copy.begins_again || query.item.epoch != copy.epoch;
+    const bool is_settled = query.applied <= copy.applied && copy.is_settled(query.applied);
+    if (is_discarded || (reads.fence > copy.answered && !is_settled))
+      query.result.status = {RAFTCS_ERR_BUSY, "the service is recovering; retry the query"};
+    else
+      reads.seen = std::max(reads.seen, query.applied);
+  }
 }
 
 // --- libraries of plugins ---------------------------------------------------------------------

@@ -82,9 +82,13 @@ class Aparts {
 
   Wishes with(Wishes others) const;                                // and those of the copies
   void add_times(std::map<std::string, DurationNs>* times) const;  // that their calls took
-  // Refuses the commands at which the service stands, for administration. Requires: serving.
-  // `force`: also if a client may have their replies.
-  Status refuse(const std::string& name, Index entry, bool force);
+
+  // For skips.hpp.
+  Status check_skip(ServiceNum service, Index entry) const;
+  void propose_skip(ServiceNum service, Index entry);  // requires: serving, and check_skip()
+  wire::PeerSkip::Kind fence_reads(ServiceNum service, Index entry);
+  // Before query results leave: withholds those that may show a skipped command.
+  void screen(std::vector<QueryDone>& queries);
 
  private:
   struct Copy {
@@ -165,6 +169,11 @@ class Aparts {
   SaveLags lags_;
   const Index log_at_start_;  // an earlier process may have executed the entries up to here
   std::map<ServiceNum, Copy> copies_;
+  struct Reads {  // these outlive the restarts of a replica
+    Index seen;   // the last entry whose effects a query may have returned
+    Index fence;  // until the log has its outcome, queries see only commands with logged replies
+  };
+  std::map<ServiceNum, Reads> reads_;
   std::map<ServiceNum, Index> in_snapshot_, in_last_snapshot_, kept_;
   std::map<ServiceNum, uint64_t> beginnings_asked_;  // that the apply lane has not answered
   std::map<std::string, plugin::Edition> leaders_;   // by type

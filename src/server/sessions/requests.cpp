@@ -39,6 +39,20 @@ const char* busy_text(Verdict verdict) {
   return "the cluster is overloaded: it has as much accepted work as it gets done in time";
 }
 
+const char* refusal_text(rsm::RefusalCause cause) {
+  switch (cause) {
+    case rsm::RefusalCause::skipped:
+      return "the command was not applied: an operator skipped its log entry ('raftcs service "
+             "skip'). Submit it again, unless it is the command that halted the service";
+    case rsm::RefusalCause::forgotten:
+      return "the command was not applied: an operator skipped it, or the service was halted or "
+             "did not exist at that time. Submit it again as a new command";
+    case rsm::RefusalCause::no_service:
+      break;
+  }
+  return "there is no such service; see: raftcs service list";
+}
+
 Admission::Asker asker_of(const QueryItem& item) {
   return item.session ? Admission::asker(item.session) : Admission::asker_of_connection(item.conn);
 }
@@ -315,7 +329,7 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
         break;
       case rsm::ReplyKind::unknown_service:
         error.status = RAFTCS_ERR_NOT_FOUND;
-        error.text = "there is no such service; see: raftcs service list";
+        error.text = refusal_text(r.cause);
         break;
       case rsm::ReplyKind::service_stands:
         error.status = RAFTCS_ERR_PLUGIN_FAILED;

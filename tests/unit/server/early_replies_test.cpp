@@ -82,6 +82,9 @@ class EarlyReplies : public testing::Test {
   Index committed() { return c_.node(leader_).raft().commit_index(); }
   void lose_leader() {
     c_.kill(leader_);
+    follow_leader();
+  }
+  void follow_leader() {
     ASSERT_NE(leader_ = c_.wait_for_leader(), 0u);
     client_ = std::make_unique<TestClient>(c_, leader_);
     ASSERT_TRUE(client_->resume(1, session_, 7));
@@ -163,7 +166,9 @@ TEST_F(EarlyReplies, WhatStoodUnderItsOwnLeaderIsRefusedByAnyOther) {
   c_.run(10 * kMs);
   const Index entry = committed();
   others_go_on_for(server::kEarlyNs);
-  lose_leader();
+  // The former leader stays up: a skip asks every member about its queries.
+  ASSERT_TRUE(c_.admin(leader_, "transfer", json{{"to", leader_ % 3 + 1}}.dump()).status.is_ok());
+  follow_leader();
   send(1, "bad");
   c_.run(10 * kMs);  // a copy behind the refusal would have an answer of its own
   EXPECT_TRUE(refuse(entry).is_ok());

@@ -62,7 +62,6 @@ void Aparts::begin(const rsm::Beginning& from, Mono now) {
   copy.epoch = ++epoch_;
   copy.throttle = copy.for_followers = Throttle(node_.options.bounds.changed_bytes);
   node_.differing.erase(from.service);
-  node_.digests.erase(from.service);
   copy.begins_again = beginnings_asked_.contains(from.service);
   copy.answered = from.answered;
   copy.given = copy.applied = from.at;
@@ -76,6 +75,7 @@ void Aparts::begin(const rsm::Beginning& from, Mono now) {
     copy.failed_at = before->second.failed_at;
     if (copy.failed_at) copy.trouble = before->second.trouble;
   }
+  if (!copy.failed_at) node_.digests.erase(from.service);  // a halted replica is still compared
   const std::string type = type_of(from.service);
   copy.is_own_type = plugin::is_own_type(type);
   copy.plugin_mark = node_.environment.calls == nullptr ? 0 : file_of(type).mark;

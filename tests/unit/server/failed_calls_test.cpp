@@ -11,10 +11,10 @@ class FailedCalls : public FaultyCluster {
     static constexpr raftcs_sm::Type kType{
         .id = "org.test.apart", .flags = RAFTCS_SM_ON_DISK, .timers = true};
   };
-  void fail_each_kind_of_call() {
-    uint64_t expected = 0;
+  void fail_each_kind_of_call(const raftcs_sm_type_t* type) {
     for (const std::string call : {"apply", "timer", "session_started", "session_ended"}) {
       SCOPED_TRACE(call);
+      start(3, type);
       submit_and_checkpoint();
       submit();
       buggy_ = {1, 2, 3};
@@ -28,19 +28,15 @@ class FailedCalls : public FaultyCluster {
       EXPECT_EQ(total(second_), "refused");
       buggy_.clear();
       c().run(3 * kNsPerSecond);
-      expect_healthy({1, 2, 3}, std::to_string(expected += 1005));
+      expect_healthy({1, 2, 3}, "1005");
     }
   }
 };
 
-TEST_F(FailedCalls, InMemory) {
-  start();
-  fail_each_kind_of_call();
-}
+TEST_F(FailedCalls, InMemory) { fail_each_kind_of_call(raftcs_sm::type_of<Counter>()); }
 
 TEST_F(FailedCalls, WithStateFiles) {
-  start(3, *plugin::with_files(raftcs_sm::type_of<WithFiles>()));
-  fail_each_kind_of_call();
+  fail_each_kind_of_call(*plugin::with_files(raftcs_sm::type_of<WithFiles>()));
 }
 
 TEST_F(FailedCalls, HealthDoesNotChangeWhileTheBacklogIsReplayed) {

@@ -33,7 +33,7 @@ std::vector<Voters> voter_sets_of(const raft::Membership& members) {
 bool majorities_meet(const Voters& a, const Voters& b) {
   size_t shared = 0;
   for (const auto& [id, disk] : a)
-    shared += std::any_of(b.begin(), b.end(), [&](const auto& other) {
+    shared += std::any_of(b.begin(), b.end(), [id = id, disk = disk](const auto& other) {
       return other.first == id &&
              (other.second == disk || disk.is_zero() || other.second.is_zero());
     });

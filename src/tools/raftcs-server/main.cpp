@@ -39,7 +39,7 @@ constexpr int64_t kOneSignalMs = 200;
 // SIGHUP never ends this program, so it waits from the first moment: this is called before main()
 // and all constructors, also those that start threads. Nothing else is ready then, not even a
 // sanitizer.
-[[gnu::no_sanitize("address"), gnu::no_sanitize("thread"), gnu::no_sanitize("undefined")]]
+__attribute__((no_sanitize("address", "thread", "undefined")))
 void hold_back_hangup(int, char**, char**) {
   const uint64_t hangup = 1U << (SIGHUP - 1);
   syscall(SYS_rt_sigprocmask, SIG_BLOCK, &hangup, nullptr, sizeof hangup);

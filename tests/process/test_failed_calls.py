@@ -51,7 +51,7 @@ def install(folder, name, has_bug):
 
 class FailedCalls(unittest.TestCase):
     def check(self, *settings, call='apply', kind='org.test.faulty', file='faulty.so', nodes=1,
-              decoupled=True):
+              decoupled=True, isolated_later=False):
         cluster = self.enterContext(support.Cluster(nodes, settings))
         wait_for(lambda: 'kv' in cluster.cli('service', 'list').stdout, 'the first services')
         install(cluster.plugins, file, has_bug=True)
@@ -59,6 +59,14 @@ class FailedCalls(unittest.TestCase):
         services = {s['name']: s for s in json.loads(cluster.must('-o', 'json', 'service', 'list'))}
         self.assertEqual(services['sum'].get('apart', False), decoupled)
 
+        def restart():
+            for server in cluster.servers.values():
+                server.kill()
+                server.start()
+
+        if isolated_later:  # from the start, the setting would make the service a decoupled one
+            cluster.servers[1].arguments += ['--set', 'plugins.isolated=*']
+            restart()
         client = self.enterContext(raftcs.Client(cluster.endpoints))
         for command in [b''] * INCREMENTS + [call.encode()]:
             last = client.start_submit('sum', command, timeout=120)
@@ -67,11 +75,6 @@ class FailedCalls(unittest.TestCase):
             cluster.must('kv', 'put', 'opens and closes', 'a session')
         for server in cluster.servers.values():
             server.says(f'failed in {call}')
-
-        def restart():
-            for server in cluster.servers.values():
-                server.kill()
-                server.start()
 
         def total():
             query = ('call', '--query', 'sum', '')
@@ -107,7 +110,7 @@ class FailedCalls(unittest.TestCase):
         self.check('plugins.in_node=*', decoupled=False)
 
     def test_inline_and_isolated(self):
-        self.check('plugins.in_node=*', 'plugins.isolated=faulty.so', decoupled=False)
+        self.check('plugins.in_node=*', decoupled=False, isolated_later=True)
 
 
 if __name__ == '__main__':

@@ -8,8 +8,7 @@ import unittest
 
 import suite
 import support
-from raftcs import sql
-from suite import raftcs, wait_for
+from suite import msgpack, raftcs, wait_for
 from test_failed_calls import install
 
 
@@ -58,16 +57,20 @@ class Replicas(unittest.TestCase):
         cluster.converged()
         leader = cluster.leader()
         follower = leader % 3 + 1
-        reader = self.enterContext(raftcs.Client(
-            {'client.endpoints': cluster.addresses[follower], 'client.reads': 'nearest'},
-            open=False))
-        database = self.enterContext(contextlib.closing(sql.connect(reader)))
+        reader = self.enterContext(contextlib.closing(suite.Raw(cluster.client_ports[follower])))
+
+        def rows():
+            """A linearizable read at the follower; a library would choose the member itself."""
+            reader.send(6, 0, 1, 'sql', msgpack.pack(['run', [['select n from t']]]), 0)
+            _, _, _, code, _, result, *_ = reader.receive(71)
+            return code == 0 and msgpack.unpack(result)[0][1]
+
         before = status(cluster, leader)['commit']
         [process] = support.processes_of(cluster.servers[leader].process.pid)
         os.kill(process, signal.SIGSTOP)
         try:
             writer = self.enterContext(cluster.start_cli('sql', 'insert into t values (7)'))
-            wait_for(lambda: database.execute('select n from t').fetchall(), 'the row')
+            wait_for(rows, 'the row')
             skips = [cluster.cli('service', 'skip', 'sql', entry)
                      for entry in range(before + 1, status(cluster, leader)['commit'] + 1)]
         finally:
@@ -75,7 +78,7 @@ class Replicas(unittest.TestCase):
         self.assertNotIn(0, [each.returncode for each in skips])
         self.assertIn('has answered a query', ''.join(each.stderr for each in skips))
         self.assertEqual(writer.wait(suite.WAIT_S), 0)
-        self.assertEqual(database.execute('select n from t').fetchall(), [(7,)])
+        self.assertEqual(wait_for(rows, 'the row'), [[7]])
 
 
 if __name__ == '__main__':

@@ -174,7 +174,7 @@ void add_service_skip_command(CLI::App& service, Context& context) {
   add_number(command, "INDEX", *index, "the entry, as the health of the nodes names it")
       ->required();
   auto force = std::make_shared<bool>(false);
-  command->add_flag("--force", *force, "also if an earlier leader may have told clients a result");
+  command->add_flag("--force", *force, "skip the commands even if a client may have seen them");
   command->callback([&context, name, index, force] {
     context.action = [&context, name, index, force] {
       return skip_entry(context, *name, *index, *force);

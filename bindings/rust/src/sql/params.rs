@@ -62,8 +62,9 @@ impl Params for () {
     }
 }
 
-/// `[]`, whose type has to be clear.
-impl Params for [&dyn ToSql; 0] {
+/// `[]`, whose type has to be clear. `Sync` makes the array `Send`, which Rust 1.63 requires of the
+/// arguments of an awaited call.
+impl Params for [&(dyn ToSql + Sync); 0] {
     fn pack(&self, out: &mut Vec<u8>) -> Result<()> {
         ().pack(out)
     }

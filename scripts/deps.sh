@@ -15,7 +15,9 @@ run_packages=(
 test_packages=(
   ccache clang libgtest-dev libcmocka-dev librapidcheck-dev
   libclang-rt-14-dev python3-pip binutils iproute2 iptables nftables
-  systemd-container
+  systemd-container adduser  # the Debian packages are installed in a container
+  git  # the library and the bindings are installed from a repository
+  perl e2fsprogs tzdata  # an HTTP client, disks that fail, Django's time zone
   clang-format clang-tidy flake8 mypy shellcheck valgrind
   python3-zmq python3-msgpack  # the state machine in Python
   python3-yaml curl openssl  # the gateway's description, its page and TLS

@@ -13,6 +13,7 @@ import raftcs
 from raftcs import kv, queue
 
 def fork():
+    sys.stdout.flush()  # or the child prints the buffered lines again when it exits
     pid = os.fork()
     if pid == 0:
         signal.alarm(30)
@@ -42,10 +43,12 @@ with raftcs.Client() as client:
     threads = [threading.Thread(target=lambda: list(client.server_requests(2))) for _ in range(3)]
     for thread in threads:
         thread.start()
-    signal.signal(signal.SIGUSR1, lambda *_: fork())
-    for _ in range(10):  # at any point of what waits
+    handled = []
+    signal.signal(signal.SIGUSR1, lambda *_: handled.append(fork()))
+    for sent in range(1, 11):  # at any point of what waits
         threading.Timer(0.05, os.kill, (os.getpid(), signal.SIGUSR1)).start()
-        list(client.server_requests(0.1))
+        while len(handled) < sent:  # two pending signals would be delivered as one
+            list(client.server_requests(0.1))
     print("counted", kv.Kv(client).incr("forks"))
 """
 ASYNCIO = PROGRAM + """
@@ -75,7 +78,8 @@ class ForkedChild(OneCluster, unittest.TestCase):
     def run_program(self, text, *arguments):
         done = subprocess.run([sys.executable, "-c", text, *arguments], capture_output=True,
                               text=True, timeout=60, check=False,
-                              env={**os.environ, "RAFTCS_ENDPOINTS": self.cluster.endpoints})
+                              env={**os.environ, "RAFTCS_ENDPOINTS": self.cluster.endpoints,
+                                   "PYTHONUNBUFFERED": ""})
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         return done.stdout
 

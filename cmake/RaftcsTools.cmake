@@ -85,7 +85,7 @@ if(OPENSSL_FOUND)
   configure_file(${PROJECT_SOURCE_DIR}/src/tools/raftcs-gateway/description.cpp.in
     ${PROJECT_BINARY_DIR}/raftcs-gateway/description.cpp @ONLY)
   target_sources(raftcs-gateway PRIVATE ${PROJECT_BINARY_DIR}/raftcs-gateway/description.cpp)
-  target_link_libraries(raftcs-gateway PRIVATE OpenSSL::SSL OpenSSL::Crypto)
+  target_link_libraries(raftcs-gateway PRIVATE OpenSSL::SSL OpenSSL::Crypto PkgConfig::TOML)
   # What does without sockets; unit tests have it too.
   set(RAFTCS_GATEWAY_VALUES change_stream crowd digest idempotency json_values kv_requests message
     origin outcome routing sql_exchange tokens)

@@ -15,7 +15,7 @@
 #include <cstdlib>
 #include <exception>
 #include <fstream>
-#include <iterator>
+#include <string>
 
 #include "common/api.hpp"
 #include "common/notify.hpp"
@@ -55,8 +55,9 @@ size_t take_all_descriptors() {
 gateway::Tokens read_tokens(const std::string& path) {
   if (path.empty()) return {};
   std::ifstream file(path, std::ios::binary);
-  const std::string text{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
-  if (!file) throw Failure(tools::kUsage, "cannot read the tokens in " + path);
+  std::string text;
+  for (std::string line; std::getline(file, line);) text += line + '\n';
+  if (!file.eof()) throw Failure(tools::kUsage, "cannot read the tokens in " + path);
   auto tokens = gateway::Tokens::parse(text);
   if (const auto* wrong = std::get_if<std::string>(&tokens))
     throw Failure(tools::kUsage, path + ": " + *wrong);
@@ -89,6 +90,8 @@ class Program {
   }
 
   void run() {
+    if (options_.tokens.empty())
+      say("authentication is off: any local program may read and write. --tokens turns it on");
     std::printf("ready listen=%s\n", listener_.address().c_str());
     std::fflush(stdout);
     (void)tools::notify_service_manager("READY=1");

@@ -7,6 +7,7 @@
 #include <cstdio>
 
 #include "common/api.hpp"
+#include "raftcs-gateway/settings_file.hpp"
 
 namespace gateway {
 
@@ -15,6 +16,7 @@ namespace {
 using tools::Failure;
 
 void add_options(CLI::App& app, Options& options) {
+  app.config_formatter(std::make_shared<SettingsFile>(app));
   app.set_config("--config", "", "a file with these options (TOML): listen = \"127.0.0.1:7080\"")
       ->type_name("FILE");
   app.add_option("-e,--endpoints", options.endpoints,
@@ -28,6 +30,7 @@ void add_options(CLI::App& app, Options& options) {
   app.add_option("--host", options.names,
                  "a name under which the gateway is reached, besides addresses and localhost; may "
                  "be repeated")
+      ->delimiter(',')
       ->type_name("NAME");
   app.add_option("--certificate", options.certificate, "for TLS: the chain of certificates, PEM")
       ->type_name("FILE");
@@ -72,6 +75,11 @@ bool parse_command_line(int argc, char** argv, Options& options, int& exit_code)
     exit_code = app.exit(error);
     return false;
   }
+  // Usually an unset variable in a script or template. It must not turn authentication off.
+  for (const std::string name : {"--config", "--tokens"})
+    if (app.count(name) != 0 && app[name]->as<std::string>().empty())
+      throw Failure(tools::kUsage,
+                    name + ": the file name is empty; name a file or omit the option");
   if (options.certificate.empty() != options.certificate_key.empty())
     throw Failure(tools::kUsage, "TLS needs both --certificate and --certificate-key");
   if (!version) return true;

@@ -23,7 +23,9 @@ std::string_view take_word(std::string_view& rest, std::string_view ends) {
 
 bool add_role(std::string_view word, Grant& grant) {
   const size_t colon = word.find(':');
-  const std::string_view name = word.substr(0, colon);
+  std::string name(word.substr(0, colon));
+  for (char& c : name)
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
   if (name != "read" && name != "write") return false;
   const auto bit = static_cast<uint8_t>(name == "read" ? Role::read : Role::write);
   if (colon == std::string_view::npos) {
@@ -65,6 +67,8 @@ std::optional<std::string> Tokens::add(std::string_view line) {
 }
 
 std::variant<Tokens, std::string> Tokens::parse(std::string_view text) {
+  if (text.find('\0') != std::string_view::npos)
+    return "the file is not UTF-8 text; save it as UTF-8";
   Tokens tokens;
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
   for (int number = 1; !text.empty(); ++number) {

@@ -1,0 +1,104 @@
+// settings_file.cpp: see settings_file.hpp.
+#include "raftcs-gateway/settings_file.hpp"
+
+#include <toml++/toml.h>
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <sstream>
+
+namespace gateway {
+
+namespace {
+
+// Returns false for a type that no option takes.
+bool append_values(const toml::node& node, std::vector<std::string>& values) {
+  if (const auto* list = node.as_array())
+    return std::all_of(list->begin(), list->end(),
+                       [&values](const toml::node& item) { return append_values(item, values); });
+  if (const auto* text = node.as_string()) values.push_back(text->get());
+  if (const auto* number = node.as_integer()) values.push_back(std::to_string(number->get()));
+  return node.is_string() || node.is_integer();
+}
+
+// A value of the wrong type becomes an item without inputs.
+void flatten_table(const toml::table& table, const std::string& prefix,
+                   std::vector<CLI::ConfigItem>& items) {
+  for (const auto& [key, node] : table) {
+    const std::string name = prefix + std::string(key.str());
+    if (node.is_table() && (name == "gateway" || !node.as_table()->empty())) {
+      flatten_table(*node.as_table(), name + ".", items);
+      continue;
+    }
+    CLI::ConfigItem& item = items.emplace_back();
+    item.name = name;
+    if (!append_values(node, item.inputs))
+      item.inputs.clear();
+    else if (item.inputs.empty())
+      item.inputs.emplace_back();
+  }
+}
+
+// Earlier releases also read INI syntax, such as unquoted values. That is safe as long as no
+// setting can hide inside another value or a comment.
+bool has_one_setting_per_line(const std::string& text) {
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    if (line.ends_with('\r')) line.pop_back();
+    if (line.find('\r') != std::string::npos) return false;
+    const size_t first = line.find_first_not_of(" \t");
+    if (first == std::string::npos || line[first] == ';') continue;
+    line = line.substr(0, line.find('#'));
+    const auto count = [&line](char c) { return std::count(line.begin(), line.end(), c); };
+    if (count('=') > (line.find('[') == first ? 0 : 1)) return false;
+    if (count('"') % 2 != 0 || count('\'') % 2 != 0) return false;
+    if (count('[') != 0 && line[line.find_last_not_of(" \t")] != ']') return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+void SettingsFile::fail(const std::string& reason) const {
+  throw CLI::ConfigError(app_.get_config_ptr()->as<std::string>() + ": " + reason);
+}
+
+std::vector<CLI::ConfigItem> SettingsFile::parse(std::string text) const {
+  if (text.find('\0') != std::string::npos) fail("the file is not UTF-8 text; save it as UTF-8");
+  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
+  std::vector<CLI::ConfigItem> items;
+  try {
+    flatten_table(toml::parse(text), "", items);
+  } catch (const toml::parse_error& error) {
+    if (!has_one_setting_per_line(text))
+      fail("line " + std::to_string(error.source().begin.line) + ": " +
+           std::string(error.description()));
+    std::istringstream lines(text);
+    items = ConfigBase::from_config(lines);
+    // CLI11 marks the start and end of a section with these names.
+    std::erase_if(items, [](const auto& item) { return item.name == "++" || item.name == "--"; });
+  }
+  return items;
+}
+
+std::vector<CLI::ConfigItem> SettingsFile::from_config(std::istream& input) const {
+  std::vector<CLI::ConfigItem> items = parse({std::istreambuf_iterator<char>(input), {}});
+  std::set<const CLI::Option*> seen;
+  for (CLI::ConfigItem& item : items) {
+    const std::string key = item.fullname();
+    const bool is_in_table = key.starts_with("gateway.") || key.starts_with("default.");
+    item.name = is_in_table ? key.substr(key.find('.') + 1) : key;
+    item.parents.clear();
+    const auto* option = app_.get_option_no_throw((item.name.size() == 1 ? "-" : "--") + item.name);
+    if (option == nullptr)
+      fail("unknown setting '" + key + "'; use the name of a command-line option without '--'");
+    if (!seen.insert(option).second) fail("'" + item.name + "' is set twice; remove one of them");
+    if (item.inputs.empty()) fail("'" + key + "' must be a string, an integer or a list of them");
+    // As in the server's file, an array stands for a comma-separated list.
+    item.inputs = {CLI::detail::join(item.inputs, ",")};
+  }
+  return items;
+}
+
+}  // namespace gateway

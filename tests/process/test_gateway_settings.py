@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+"""No mistake in the gateway's settings or token file leaves it running without authentication."""
+import pathlib
+import signal
+import subprocess
+import unittest
+
+import support
+from gateway import GATEWAY, Gateway
+
+TOKEN = 'reader-0123456789'
+
+
+class SettingsTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = support.Cluster(1, plugins=('kv.so',))
+        self.addCleanup(self.cluster.__exit__)
+        self.cluster.__enter__()
+        self.settings = pathlib.Path(self.cluster.folder, 'gateway.toml')
+        self.tokens = pathlib.Path(self.cluster.folder, 'tokens')
+        self.tokens.write_text(f'{TOKEN} reader read\n', 'utf-8')
+
+    def config(self, text: str, encoding: str = 'utf-8') -> tuple[str, str]:
+        self.settings.write_bytes(text.replace('FILE', str(self.tokens)).encode(encoding))
+        return '--config', str(self.settings)
+
+    def assert_needs_token(self, *arguments: str, host: str = 'localhost') -> None:
+        with Gateway(self.cluster.endpoints, *arguments) as gateway:
+            self.assertEqual(gateway.ask('GET', '/v1/kv/', Host=host).status, 401)
+            answer = gateway.ask('GET', '/v1/kv/', Host=host, Authorization=f'Bearer {TOKEN}')
+            self.assertEqual(answer.status, 200)
+
+    def assert_does_not_start(self, reason: str, *arguments: str) -> None:
+        command = [GATEWAY, '-e', self.cluster.endpoints, '--listen', '127.0.0.1:0', *arguments]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                              text=True) as process:
+            if process.stdout.readline():
+                process.kill()
+                self.fail('the gateway started')
+            self.assertIn(reason, process.stderr.read())
+        self.assertEqual(process.returncode, 2)
+
+    def test_toml_is_read_like_the_servers(self) -> None:
+        for text in ('\ufefftokens = "FILE"\r\n', '[gateway]\ntokens = "FILE"',
+                     '[ gateway ]  # HTTP\n"tokens" = \'FILE\'', 'gateway.tokens = "FILE"',
+                     'gateway = {tokens = "FILE", timeout = 10_000}',
+                     'host = []\ntokens = """FILE"""'):
+            with self.subTest(text):
+                self.assert_needs_token(*self.config(text))
+        self.assert_needs_token(*self.config('host = [\n"a",\n"b",\n] # names\ntokens = "FILE"'),
+                                host='b')
+
+    def test_ini_syntax_of_earlier_releases_is_still_read(self) -> None:
+        for text in ('; it\'s INI\nhost = a\nhost = b\ntokens = FILE\n',
+                     '[default]\nhost = "b"\ntokens = "FILE"'):
+            with self.subTest(text):
+                self.assert_needs_token(*self.config(text), host='b')
+
+    def test_mistakes_prevent_the_start(self) -> None:
+        for text, reason in (('token = "FILE"', "gateway.toml: unknown setting 'token'"),
+                             ('token = FILE', "unknown setting 'token'"),
+                             ('Tokens = "FILE"', "unknown setting 'Tokens'"),
+                             ('tokens: "FILE"', "unknown setting 'tokens:"),
+                             ('[server]\ntokens = "FILE"', "unknown setting 'server.tokens'"),
+                             ('host = ["a"\ntokens = "FILE"', 'line 2'),
+                             ('host = ["a"],\ntokens = "FILE"', 'line 1'),
+                             ('host = "a" tokens = "FILE"', 'line 1'),
+                             ('# settings\rtokens = "FILE"\r', 'line 1'),
+                             ('tokens = "FILE"\n[gateway]\ntokens = "b"', 'set twice'),
+                             ('tokens = {}', 'must be a string'),
+                             ('tokens = []', 'empty'), ('tokens = ""', 'empty'),
+                             ('tokens =', 'empty')):
+            with self.subTest(text):
+                self.assert_does_not_start(reason, *self.config(text))
+        self.assert_does_not_start('UTF-8', *self.config('tokens = "FILE"', 'utf-16'))
+
+    def test_an_unset_shell_variable_prevents_the_start(self) -> None:
+        for option in ('--tokens', '--config'):
+            with self.subTest(option):
+                self.assert_does_not_start('empty', option, '')
+
+    def test_the_token_file_is_read_like_the_servers_allow_list(self) -> None:
+        self.tokens.write_text(f'\ufeff{TOKEN}\treader\tRead, WRITE:kv\r\n', 'utf-8')
+        self.assert_needs_token('--tokens', str(self.tokens))
+        self.tokens.write_text(f'{TOKEN} reader read\n', 'utf-16')
+        self.assert_does_not_start('UTF-8', '--tokens', str(self.tokens))
+
+    def test_signals_work_after_a_failed_reload(self) -> None:
+        with Gateway(self.cluster.endpoints, '--tokens', self.tokens) as gateway:
+            self.addCleanup(gateway.process.kill)
+            self.tokens.unlink()
+            self.tokens.mkdir()
+            gateway.process.send_signal(signal.SIGHUP)
+            self.assertEqual(gateway.ask('GET', '/v1/kv/').status, 401)
+        self.assertEqual(gateway.process.returncode, 0)
+
+
+if __name__ == '__main__':
+    unittest.main()

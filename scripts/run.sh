@@ -7,8 +7,11 @@
 # processes that takes at least 20,000 keys (names, versions and identifiers found on this
 # machine) through one client session while its leader is killed with SIGKILL; every value
 # read back through another node; a watch that goes on across the change of leader; and the killed
-# node, restarted, in the same state as the others. Touches only its own processes and its own
-# temporary directory. RAFTCS_BUILD names another build directory (default build/release).
+# node, restarted, in the same state as the others. Finally it compiles examples/word_count.cpp,
+# adds that plugin to the running cluster, counts the words of the documentation and headers through
+# another leader kill, and compares the result with that of standard tools. Touches only its own
+# processes and its own temporary directory. RAFTCS_BUILD names another build directory (default
+# build/release).
 set -uo pipefail
 cd "$(dirname "$0")/.."
 
@@ -23,7 +26,7 @@ keys_min=20000
 work=""
 declare -A pid_of=()  # name of a process -> pid
 step_number=0
-steps=9
+steps=12
 
 say() { printf '%s\n' "$*"; }
 step() {
@@ -107,15 +110,18 @@ if [ ! -f "$build/CMakeCache.txt" ]; then
     -DRAFTCS_UNITY=ON \
     >"$build/configure.log" 2>&1 || { cat "$build/configure.log" >&2; fail "configuring"; }
 fi
+targets=(raftcs-server raftcs-plugin-host raftcs-cli kv)
 if [ -t 1 ]; then  # ninja draws its own progress
-  cmake --build "$build" --target raftcs-server raftcs-cli kv || fail "the build"
+  cmake --build "$build" --target "${targets[@]}" || fail "the build"
 else
-  cmake --build "$build" --target raftcs-server raftcs-cli kv >"$build/build.log" 2>&1 ||
+  cmake --build "$build" --target "${targets[@]}" >"$build/build.log" 2>&1 ||
     { tail -n 40 "$build/build.log" >&2; fail "the build"; }
 fi
-bin=$(cd "$build" && pwd)/bin
-plugins=$(cd "$build" && pwd)/plugins-out
+build=$(cd "$build" && pwd)
+bin=$build/bin
 work=$(mktemp -d "${TMPDIR:-/tmp}/raftcs-run.XXXXXX")
+plugins=$work/plugins
+install -D -m 755 "$build/plugins-out/kv.so" "$plugins/kv.so" || fail "copying the kv plugin"
 say "binaries in $bin, data in $work"
 
 step "a cluster of one, from an empty directory"
@@ -227,18 +233,57 @@ start_node "$leader"
 raftcs status --converged || fail "the nodes did not reach one state"
 say "equal state hash at equal index on all three"
 
+step "building a plugin, examples/word_count.cpp, and adding it to the running cluster"
+c++ -std=c++20 -O2 -Iinclude -shared -fPIC -fvisibility=hidden -Wl,-z,defs \
+  -o "$work/word_count.so" examples/word_count.cpp || fail "compiling the plugin"
+chmod 755 "$work/word_count.so"  # servers refuse a world-writable plugin
+mv "$work/word_count.so" "$plugins/" || fail "installing the plugin"
+raftcs service create words org.example.wordcount || fail "service create"
+raftcs service list || fail "service list"
+
+step "counting the words of the documentation and headers; the leader is killed half-way"
+cat README.md docs/*/*.md include/*.h* >"$work/text" || fail "reading the input"
+lines=$(wc -l <"$work/text")
+leader=$(raftcs leader show | cut -f1)
+case "$leader" in 1|2|3) ;; *) fail "no leader (\"$leader\")" ;; esac
+disown "${pid_of[node-$leader]}"
+# The pipe holds far less than half of the text, so the client is busy when the leader dies.
+{
+  head -n $((lines / 2)) "$work/text" &&
+    kill -KILL "${pid_of[node-$leader]}" &&
+    wc -l <"$work/replies" >"$work/replies_at_kill" &&
+    tail -n +$((lines / 2 + 1)) "$work/text"
+} | RAFTCS_ENDPOINTS=$all RAFTCS_LIBRARY=$build/libraftcs.so PYTHONPATH=bindings/python \
+  python3 -B examples/python/submit_lines.py words >"$work/replies" || fail "submitting the lines"
+unset "pid_of[node-$leader]"
+say "$lines lines, one command each; node $leader was killed after $(<"$work/replies_at_kill") replies"
+
+step "comparing the plugin's results with awk, sort and uniq"
+awk '{ total += gsub(/[A-Za-z]+/, ""); print total }' "$work/text" | cmp - "$work/replies" ||
+  fail "a running total is wrong: a command was lost, repeated or reordered"
+grep -aoE '[A-Za-z]+' "$work/text" | sort | uniq -c | awk '{ print $2, $1 }' >"$work/counts"
+start_node "$leader"
+raftcs status --converged >"$work/status.log" || fail "the nodes did not reach one state"
+counts=$(raftcs call words '' --query) || fail "querying the word counts"
+[ "$counts" = "$(<"$work/counts")" ] || fail "the word counts are wrong"
+words=$(tail -n 1 "$work/replies")
+say "all $lines replies are exact, and so are the counts of $(wc -l <"$work/counts") distinct words"
+say "most frequent: $(sort -k2,2nr <<<"$counts" | awk 'NR <= 5 { printf "%s%s", sep, $0; sep = ", " }')"
+
 say ""
 say "Every step held: $keys keys through one session, unavailable for $stall ms at most."
+say "The example plugin counted $words words exactly once through a leader kill."
 say ""
 if [ $keep -eq 1 ]; then
   say "The cluster stays. Its data and logs are in $work; to use it:"
   say "  export RAFTCS_ENDPOINTS=$all"
   say "  $bin/raftcs status"
   say "  $bin/raftcs kv get started"
+  say "  $bin/raftcs call words leader --query"
   say "To end it: kill ${pid_of[node-1]} ${pid_of[node-2]} ${pid_of[node-3]}; then remove $work"
 else
   say "To start one that stays: scripts/run.sh --keep, or a cluster of one:"
-  say "  $bin/raftcs-server --id 1 --data ./data --plugins $plugins &"
+  say "  $bin/raftcs-server --id 1 --data ./data --plugins $build/plugins-out &"
   say "  export RAFTCS_ENDPOINTS=tcp://127.0.0.1:7001"
   say "  $bin/raftcs kv put colour blue; $bin/raftcs kv get colour; $bin/raftcs status"
 fi

@@ -6,10 +6,14 @@
 DIR is on a real disk, with 10 GiB free. In each round every system runs the same list, on a fresh
 cluster of three servers with its default durability; the medians of the rounds are compared, since
 the machine wanders by more than 20 % within minutes. Nothing else should run beside it.
+
+Every system gets the same number of client processes, connections and requests in flight. All
+sessions of a raftcs process share one connection, so the peers use one connection per process too.
 """
 import argparse
 import json
 import os
+import pathlib
 import re
 import shutil
 import statistics
@@ -17,16 +21,25 @@ import subprocess
 import sys
 import threading
 import time
+from typing import NamedTuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 BIN = os.path.join(ROOT, 'build', 'release', 'bin')
-SERVERS = ('raftcs-server', 'etcd', 'java')
+PLUGINS = os.path.join(ROOT, 'build', 'release', 'plugins-out')
+SERVERS = ('raftcs-server', 'raftcs-plugin-h', 'etcd', 'java')  # the kernel keeps 15 characters
 
-# Sessions, and commands outstanding in each.
-LOADS = [('put', 1, 1), ('put', 8, 1), ('put', 64, 1), ('put', 256, 1), ('put', 1000, 1),
-         ('put', 16, 64), ('get', 64, 1), ('get', 16, 64)]
-SYSTEMS = ('raftcs', 'etcd', 'zookeeper')
+
+class Load(NamedTuple):
+    kind: str
+    processes: int  # with one connection each
+    in_flight: int  # per process
+
+
+LOADS = [Load('put', 1, 1), Load('put', 1, 8), Load('put', 1, 64), Load('put', 1, 256),
+         Load('put', 1, 1024), Load('get', 1, 64), Load('get', 1, 1024), Load('put', 64, 1)]
+OURS = ('built-in kv', 'user plugin')
+SYSTEMS = (*OURS, 'etcd', 'zookeeper')
 
 
 class Memory(threading.Thread):
@@ -78,24 +91,38 @@ def run(command: list[str]) -> str:
     return done.stdout
 
 
-def raftcs(folder: str, seconds: float, loads: list[tuple[str, int, int]]) -> list[dict]:
+def as_user_plugin(folder: str) -> str:
+    """Returns a plugins directory in which kv has a third party's type id, and so no privileges."""
+    plugins = pathlib.Path(folder, 'user-plugins')
+    plugins.mkdir(parents=True, exist_ok=True)
+    built_in = pathlib.Path(PLUGINS, 'kv.so').read_bytes()
+    (plugins / 'kv.so').write_bytes(built_in.replace(b'org.raftcs.kv', b'com.exampl.kv'))
+    return str(plugins)
+
+
+def raftcs(plugins: str, folder: str, seconds: float, loads: list[Load]) -> list[dict]:
     data = os.path.join(folder, 'raftcs')
     shutil.rmtree(data, ignore_errors=True)  # of the round before
     command = [os.path.join(BIN, 'raftcs-bench'), '--start', '3', '--dir', data, '--plugins',
-               os.path.join(ROOT, 'build', 'release', 'plugins-out'), '--seconds', str(seconds),
-               '--repeat', '1', '-o', 'json', *(f'{w}:{s}:{n}' for w, s, n in loads)]
+               plugins, '--seconds', str(seconds), '--repeat', '1', '-o', 'json',
+               *(f'{kind}:{count}:{window}:procs={count}' for kind, count, window in loads)]
     results = json.loads(run(command))
     if results['failover']:
         return [{'gap_ms': each['away_ms']} for each in results['failover']]
     return [{'per_second': r['per_second'], 'p50_ms': r['p50_ms']} for r in results['results']]
 
 
-def peer(system: str, folder: str, seconds: float, loads: list[tuple[str, int, int]]) -> list[dict]:
-    words = {'put': 'put', 'get': 'get', 'failover': 'failover'}
-    if system == 'zookeeper':
-        words['put'] = 'set'
-    texts = ['failover:64' + (':200ms' if system == 'etcd' else '') if w == 'failover'
-             else f'{words[w]}:{s}:{n}' for w, s, n in loads]
+def peer_workload(system: str, load: Load) -> str:
+    if load.kind == 'failover':
+        return 'failover:1' + (':200ms' if system == 'etcd' else '')
+    kind = 'set' if (system, load.kind) == ('zookeeper', 'put') else load.kind
+    if load.processes > 1:
+        return f'{kind}procs:{load.processes}:{load.in_flight}'
+    return f'{kind}:1:{load.in_flight}'
+
+
+def peer(system: str, folder: str, seconds: float, loads: list[Load]) -> list[dict]:
+    texts = [peer_workload(system, load) for load in loads]
     warm = ['warm'] if system == 'zookeeper' and texts[0][0] != 'f' else []
     said = run([os.path.join(HERE, 'peers', system + '.sh'), '-d', os.path.join(folder, system),
                 '-r', '1', '-s', str(max(1, round(seconds))), *warm, *texts])
@@ -112,11 +139,11 @@ def peer(system: str, folder: str, seconds: float, loads: list[tuple[str, int, i
     return results
 
 
-def measure(system: str, folder: str, seconds: float,
-            loads: list[tuple[str, int, int]]) -> list[dict]:
+def measure(system: str, folder: str, seconds: float, loads: list[Load]) -> list[dict]:
     print(f'{system}: {len(loads)} workloads', file=sys.stderr, flush=True)
-    if system == 'raftcs':
-        return raftcs(folder, seconds, loads)
+    if system in OURS:
+        plugins = as_user_plugin(folder) if system == 'user plugin' else PLUGINS
+        return raftcs(plugins, folder, seconds, loads)
     return peer(system, folder, seconds, loads)
 
 
@@ -125,16 +152,17 @@ def median(rounds: list[list[dict]], i: int, key: str) -> float:
 
 
 def table(results: dict[str, list[list[dict]]]) -> str:
-    peers = [s for s in results if s != 'raftcs']
-    lines = ['| workload | ' + ' | '.join(f'{s}, p50' for s in results) + ' | '
-             + ' | '.join(f'to {s}' for s in peers) + ' |',
-             '|---' * (1 + len(results) + len(peers)) + '|']
-    for i, (what, sessions, window) in enumerate(LOADS):
-        row = [f'{what}, {sessions} x {window}']
+    pairs = [(ours, other) for other in results if other not in OURS
+             for ours in results if ours in OURS]
+    head = ['workload', 'processes = connections', 'in flight in each',
+            *(f'{s}, p50' for s in results), *(f'{ours} / {other}' for ours, other in pairs)]
+    lines = ['| ' + ' | '.join(head) + ' |', '|---' * len(head) + '|']
+    for i, load in enumerate(LOADS):
+        row = [str(part) for part in load]
         rate = {s: median(rounds, i, 'per_second') for s, rounds in results.items()}
         for system, rounds in results.items():
             row.append(f"{rate[system]:,.0f}/s, {median(rounds, i, 'p50_ms'):.2f} ms")
-        row += [f"{rate['raftcs'] / rate[s]:.1f} x" for s in peers]
+        row += [f'{rate[ours] / rate[other]:.1f} x' for ours, other in pairs]
         lines.append('| ' + ' | '.join(row) + ' |')
     return '\n'.join(lines)
 
@@ -156,12 +184,12 @@ def plot(folder: str, results: dict, gaps: dict, memory: dict) -> None:
                        bbox_inches='tight')
         pyplot.close()
 
-    rising = [i for i, (what, _, window) in enumerate(LOADS) if (what, window) == ('put', 1)]
+    rising = [i for i, load in enumerate(LOADS) if (load.kind, load.processes) == ('put', 1)]
     pyplot.figure(figsize=(6, 3.5))
     for system, rounds in results.items():
         pyplot.loglog([median(rounds, i, 'per_second') for i in rising],
                       [median(rounds, i, 'p50_ms') for i in rising], marker='o', label=system)
-    save('load', 'durable writes a second, 1 to 1,000 sessions', 'median latency, ms')
+    save('load', 'durable writes a second, 1 to 1,024 in flight', 'median latency, ms')
     pyplot.figure(figsize=(6, 1.8))
     for system, values in gaps.items():
         pyplot.scatter(values, [system] * len(values), label=system)
@@ -193,12 +221,12 @@ def main() -> None:
     gaps: dict[str, list[float]] = {s: [] for s in systems}
     for _ in range(options.failovers):
         for system in systems:
-            gaps[system].append(measure(system, folder, 4, [('failover', 64, 1)])[0]['gap_ms'])
+            gaps[system].append(measure(system, folder, 4, [Load('failover', 1, 1)])[0]['gap_ms'])
     memory = {}
     for system in systems if options.memory else []:
         watch = Memory()
         watch.start()
-        measure(system, folder, options.memory, [('put', 16, 64)])
+        measure(system, folder, options.memory, [Load('put', 1, 1024)])
         memory[system] = watch.finish()
     for system in systems:
         text = ', '.join(f'{gap:.0f}' for gap in sorted(gaps[system]))

@@ -43,7 +43,8 @@ def main() -> None:
     parser.add_argument('--rounds', type=int, default=3)
     parser.add_argument('--seconds', type=int, default=3)
     options = parser.parse_args()
-    print('| servers | library | gateway | with Idempotency-Key |\n|---|---|---|---|')
+    print('| servers | library, 1 connection | gateway, 64 connections | with Idempotency-Key |')
+    print('|---' * 4 + '|')
     with tempfile.TemporaryDirectory(dir=os.path.abspath(options.dir)) as out:
         tempfile.tempdir = out  # the servers' data too
         load = os.path.join(out, 'load')
@@ -59,8 +60,7 @@ def main() -> None:
                                   gateway_rate(load, gateway.port, options.seconds),
                                   gateway_rate(load, gateway.port, options.seconds, 'named')))
             medians = [statistics.median(each) for each in zip(*rates)]
-            cells = [f'{medians[0]:,.0f}/s'] + [f'{rate:,.0f}/s ({rate / medians[0]:.2f})'
-                                                for rate in medians[1:]]
+            cells = [f'{rate:,.0f}/s' for rate in medians]
             print(f'| {size} | ' + ' | '.join(cells) + ' |', flush=True)
 
 

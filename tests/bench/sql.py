@@ -7,6 +7,9 @@ DIR is on a real disk. A row is inserted, read by its key, or both with an UPDAT
 it; each session has one statement or transaction at a time. All is durable: PostgreSQL answers when
 one of two standbys has it, too. All systems talk TCP, as they must between machines. PostgreSQL is
 also measured over Unix sockets, which are faster. The medians of the rounds are compared.
+
+Each session is a client process with one connection, in every system. dqlite's load
+generator is a single process, so dqlite appears only in the rows with one session.
 """
 from __future__ import annotations
 
@@ -30,10 +33,11 @@ Result = tuple[float, float]  # a second, and the median in ms
 def raftcs(folder: str, seconds: float, loads: list[str], settings: list[str]) -> list[Result]:
     """By raftcs-bench, which starts the servers."""
     shutil.rmtree(folder, ignore_errors=True)
+    shapes = [f"{load}:1:procs={load.split(':')[1]}" for load in loads]
     said = subprocess.run(
         [os.path.join(BUILD, 'bin', 'raftcs-bench'), '--start', '3', '--dir', folder, '--plugins',
          os.path.join(BUILD, 'plugins-out'), '--keys', '100000', '--seconds', str(seconds),
-         '--repeat', '1', '-o', 'json', *(f'{load}:1' for load in loads), *settings],
+         '--repeat', '1', '-o', 'json', *shapes, *settings],
         stdout=subprocess.PIPE, text=True, check=True).stdout
     return [(one['per_second'], one['p50_ms']) for one in json.loads(said)['results']]
 
@@ -72,25 +76,28 @@ def main() -> None:
     parser.add_argument('folder', metavar='DIR')
     parser.add_argument('--rounds', type=int, default=3)
     parser.add_argument('--seconds', type=float, default=4)
-    parser.add_argument('--sessions', default='1,64,1000')
+    parser.add_argument('--sessions', default='1,8,64')
     parser.add_argument('--kinds', default=','.join(KINDS))
     wanted = parser.parse_args()
     kinds = wanted.kinds.split(',')
     if not set(kinds) <= set(KINDS):
         parser.error('--kinds takes some of ' + ','.join(KINDS))
     loads = [f'{kind}:{sessions}' for sessions in wanted.sessions.split(',') for kind in kinds]
-    rounds: dict[str, list[list[Result]]] = {system: [] for system in SYSTEMS}
+    rounds: dict[str, list[dict[str, Result]]] = {system: [] for system in SYSTEMS}
     for _ in range(wanted.rounds):
         for system in SYSTEMS:
-            rounds[system].append(measure(system, wanted.folder, wanted.seconds, loads))
-    print('| transaction, sessions | ' + ' | '.join(SYSTEMS) + ' | to PostgreSQL (rounds) |')
+            its = [load for load in loads if system != 'dqlite' or load.endswith(':1')]
+            measured = measure(system, wanted.folder, wanted.seconds, its) if its else []
+            rounds[system].append(dict(zip(its, measured)))
+    print('| transaction, processes | ' + ' | '.join(SYSTEMS) + ' | to PostgreSQL (rounds) |')
     print('|---' * (len(SYSTEMS) + 2) + '|')
-    for i, load in enumerate(loads):
+    for load in loads:
         kind, sessions = load.split(':')
-        middle = {system: [statistics.median(each[i][part] for each in results) for part in (0, 1)]
-                  for system, results in rounds.items()}
-        cells = [f'{rate:,.0f}/s, {p50:.1f} ms' for rate, p50 in middle.values()]
-        ratios = [ours[i][0] / theirs[i][0]
+        middle = {system: [statistics.median(each[load][i] for each in results) for i in (0, 1)]
+                  for system, results in rounds.items() if load in results[0]}
+        cells = ['{:,.0f}/s, {:.1f} ms'.format(*middle[system]) if system in middle
+                 else 'not measured' for system in SYSTEMS]
+        ratios = [ours[load][0] / theirs[load][0]
                   for ours, theirs in zip(rounds['raftcs'], rounds['PostgreSQL'])]
         print(f'| {KINDS[kind]}, {sessions} | ' + ' | '.join(cells) +
               f" | {middle['raftcs'][0] / middle['PostgreSQL'][0]:.2f} x"

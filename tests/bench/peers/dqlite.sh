@@ -3,7 +3,7 @@
 # one line per run, and stops the nodes.
 #
 # usage: dqlite.sh [-d WORKDIR] [-s SECONDS] WORKLOAD...
-#   the options and workloads of postgresql.sh
+#   the options and workloads of postgresql.sh, but all connections come from one process
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 work=$PWD/dqlite-work secs=8

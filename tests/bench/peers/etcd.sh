@@ -12,6 +12,7 @@
 #   lat                 1 connection, 1 outstanding put (latency)
 #   put:C[:W[:TARGET]]  C connections, W outstanding each (default 1)
 #   get:C[:W[:TARGET]]  linearizable reads;  sget:...  serializable reads
+#   putprocs:P[:W]      P client processes with one connection and W outstanding puts each
 #   connect             new client + dial + one read, sequentially
 #   failover[:C[:T]]    C clients (64) with per-attempt timeout T (1s) and all
 #                       endpoints; kill -9 of the leader; fresh cluster each
@@ -23,7 +24,7 @@ n=3 work=$PWD/etcd-work reps=3 secs=8
 while getopts n:d:r:s: o; do case $o in
   n) n=$OPTARG;; d) work=$OPTARG;; r) reps=$OPTARG;; s) secs=$OPTARG;; *) exit 2;; esac; done
 shift $((OPTIND - 1))
-[ $# -gt 0 ] || { sed -n 2,23p "$0"; exit 2; }
+[ $# -gt 0 ] || { sed -n 2,20p "$0"; exit 2; }
 mkdir -p "$work"; work=$(cd "$work" && pwd)
 base=${PORT:-23790}
 label=${LABEL:-etcd}
@@ -78,6 +79,9 @@ one() {
   case $w in
     lat) load -workload put -conns 1 -win 1 -secs "$secs";;
     put|get|sget) load -workload "$w" -conns "${c:-64}" -win "${o:-1}" -target "${t:-leader}" -secs "$secs";;
+    putprocs)  # the long warm-up lets all processes start before any of them counts
+      (for _ in $(seq "$c"); do load -workload put -conns 1 -win "${o:-1}" -warm 5 -secs "$secs" & done; wait) |
+        awk -v label="$label" -v processes="$c" -f "$here/total.awk";;
     connect) load -workload connect -secs "$secs";;
     failover) start; sleep 2; load -workload failover -conns "${c:-64}" -attempt "${o:-1s}" -secs 16; stop; fresh=1;;
     *) echo "unknown workload $1" >&2; exit 2;;

@@ -6,15 +6,16 @@
 #   -d DIR   data and logs (default ./postgresql-work; must be on a real disk)
 #   -s S     measured seconds per run (default 8)
 #   -u       pgbench and the standbys use Unix sockets. Default: TCP, as the other systems do
-# workloads: sqlinsert:C, sqlselect:C, sqlupdate:C with C connections: a row into pgbench_history, a row
-# of pgbench_accounts by its key, and pgbench's "simple update", which is both and an UPDATE.
+# workloads: sqlinsert:C, sqlselect:C, sqlupdate:C with C client processes of one connection each: a row
+# into pgbench_history, a row of pgbench_accounts by its key, and pgbench's "simple update",
+# which is both and an UPDATE.
 set -euo pipefail
 work=$PWD/postgresql-work secs=8 unix=no
 while getopts d:s:u o; do
   case $o in d) work=$OPTARG;; s) secs=$OPTARG;; u) unix=yes;; *) exit 2;; esac
 done
 shift $((OPTIND - 1))
-[ $# -gt 0 ] || { sed -n 2,10p "$0"; exit 2; }
+[ $# -gt 0 ] || { sed -n 2,11p "$0"; exit 2; }
 bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -1)
 base=${PORT:-25430}
 rm -rf "$work"
@@ -77,16 +78,20 @@ for w in "$@"; do
     sqlupdate) kind=(-N);;
     *) echo "unknown workload $w" >&2; exit 2;;
   esac
-  threads=$((connections < 2 ? 1 : 2))
-  # pgbench's time begins before it connects, which takes seconds for a thousand. What it tells then
-  # is without that.
-  connecting=$(load -n -S -c "$connections" -j $threads -t 1 |
-    sed -n 's/^initial connection time = \([0-9]*\).*/\1/p')
   rm -f "$work"/log.*
-  said=$(load -n -M prepared -c "$connections" -j $threads -T $((secs + connecting / 500)) \
-    -l --log-prefix="$work/log" "${kind[@]}" 2>&1)
-  rate=$(sed -n 's/^tps = \([0-9.]*\).*/\1/p' <<<"$said")
-  [ -n "$rate" ] || { echo "pgbench could not: ${said##*$'\n'}" >&2; exit 1; }
-  middle=$(cat "$work"/log.* | awk '{print $3}' | sort -n | awk '{v[NR] = $1} END {print v[int((NR + 1) / 2)]}')
-  echo "postgresql $w ops/s=$rate p50us=$middle"
+  clients=()
+  for ((i = 0; i < connections; i++)); do
+    load -n -M prepared -T $((secs + 3)) -l --log-prefix="$work/log" "${kind[@]}" >>"$work/pgbench.out" 2>&1 &
+    clients+=($!)
+  done
+  for client in "${clients[@]}"; do
+    wait "$client" || { echo "pgbench failed, see $work/pgbench.out" >&2; exit 1; }
+  done
+  # Only whole seconds in which all processes ran count. Log fields: 3 latency in us, 5 Unix time.
+  from=$(head -qn 1 "$work"/log.* | awk '$5 > t {t = $5} END {print t}')
+  to=$(tail -qn 1 "$work"/log.* | awk 'NR == 1 || $5 < t {t = $5} END {print t}')
+  [ $((to - from)) -gt 1 ] || { echo "the clients hardly overlapped; raise -s" >&2; exit 1; }
+  awk -v from="$from" -v to="$to" '$5 > from && $5 < to {print $3}' "$work"/log.* | sort -n |
+    awk -v w="$w" -v secs=$((to - from - 1)) \
+      '{v[NR] = $1} END {printf "postgresql %s ops/s=%.0f p50us=%d\n", w, NR / secs, v[int((NR + 1) / 2)]}'
 done

@@ -3,6 +3,9 @@
  *
  *   zkload -h HOST:PORT,... [-L LEADER_INDEX] [-P PID,...] [-w WORKLOAD] [-S SESSIONS]
  *          [-W WINDOW] [-t SECONDS] [-u WARMUP] [-v VALUE_BYTES] [-k ZNODES] [-T leader|all|spread]
+ *          [-e]
+ *
+ * -e: one of several processes. The znodes exist, and no extra session has to wake the server.
  *
  * WORKLOAD: set (zoo_aset on existing znodes), get (zoo_aget, local read),
  * syncget (zoo_async then zoo_aget: counted once, when both are answered),
@@ -48,7 +51,7 @@ static int pids[16], npids;
 static uint32_t* lat;
 static size_t nlat, caplat = 64u << 20;
 static uint64_t errors, last_ok, cgap, cgap_at, done_ops;
-static int connected, kicks, kicking;
+static int connected, kicks, kicking, one_of_several;
 static const char* label = "zookeeper";
 
 static uint64_t now_ns(void) {
@@ -281,8 +284,11 @@ static void on_create(int rc, const char* v, const void* d) {
 
 int main(int argc, char** argv) {
   int c;
-  while ((c = getopt(argc, argv, "h:L:P:w:S:W:t:u:v:k:T:l:")) != -1) {
+  while ((c = getopt(argc, argv, "h:L:P:w:S:W:t:u:v:k:T:l:e")) != -1) {
     switch (c) {
+      case 'e':
+        one_of_several = 1;
+        break;
       case 'h': {
         allhosts = optarg;
         char *d = strdup(optarg), *sv = NULL;
@@ -389,7 +395,7 @@ int main(int argc, char** argv) {
   int sent = 1;
   while (created < 1) pump(5);
   char path[32];
-  for (int k = 0; k < K; k++) {
+  for (int k = 0; k < K && !one_of_several; k++) {
     snprintf(path, sizeof path, "/b/k%08u", (unsigned)k);
     zoo_acreate(ss[0].zh, path, value, V, &ZOO_OPEN_ACL_UNSAFE, 0, on_create, NULL);
     sent++;
@@ -407,7 +413,7 @@ int main(int argc, char** argv) {
   }
   if (create_err) die("create failed");
 
-  if (!is_fail && S * W < 64) {
+  if (!is_fail && !one_of_several && S * W < 64) {
     open_session(S, hosts[leader]);
     ss[S].nidle = 0;
     while (zoo_state(ss[S].zh) != ZOO_CONNECTED_STATE) pump(5);

@@ -12,6 +12,7 @@
 #   warm                unreported load, to warm the JVMs
 #   lat                 1 session, 1 outstanding set (latency)
 #   set:S[:W[:TARGET]]  S sessions, W outstanding each (default 1)
+#   setprocs:P[:W]      P client processes with one session and W outstanding sets each
 #   get:...             reads answered by the server connected to (may be stale)
 #   syncget:...         sync + read
 #   connect:N:P[:TARGET] N sessions, P being created at once
@@ -105,6 +106,10 @@ one() {
     warm) load -w set -S 16 -W 64 -t 8 >/dev/null;;
     lat) load -w set -S 1 -W 1 -t "$secs";;
     set|get|syncget) load -w "$w" -S "${c:-64}" -W "${o:-1}" -T "${t:-leader}" -t "$secs";;
+    setprocs)  # the long warm-up lets all processes start before any of them counts
+      load -w set -S 1 -W 1 -u 0 -t 1 >/dev/null  # creates the znodes
+      (for _ in $(seq "$c"); do load -w set -e -S 1 -W "${o:-1}" -u 5 -t "$secs" & done; wait) |
+        awk -v label="$label" -v processes="$c" -f "$here/total.awk";;
     connect) load -w connect -S "${c:-1000}" -W "${o:-1}" -T "${t:-leader}" -t "$secs";;
     failover) start; sleep 2; load -w failover -S "${c:-64}" -t 16; stop; fresh=1;;
     *) echo "unknown workload $1" >&2; exit 2;;

@@ -87,8 +87,8 @@ if(OPENSSL_FOUND)
   target_sources(raftcs-gateway PRIVATE ${PROJECT_BINARY_DIR}/raftcs-gateway/description.cpp)
   target_link_libraries(raftcs-gateway PRIVATE OpenSSL::SSL OpenSSL::Crypto PkgConfig::TOML)
   # What does without sockets; unit tests have it too.
-  set(RAFTCS_GATEWAY_VALUES change_stream crowd digest idempotency json_values kv_requests message
-    origin outcome routing sql_exchange tokens)
+  set(RAFTCS_GATEWAY_VALUES change_stream conditions crowd digest idempotency json_values
+    kv_requests message origin outcome routing sql_exchange tokens)
   list(TRANSFORM RAFTCS_GATEWAY_VALUES
     REPLACE "(.+)" "${PROJECT_SOURCE_DIR}/src/tools/raftcs-gateway/\\1.cpp")
   set_source_files_properties(${RAFTCS_GATEWAY_VALUES} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)

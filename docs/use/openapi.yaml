@@ -21,6 +21,8 @@ paths:
       parameters:
         - $ref: '#/components/parameters/maxAge'
         - $ref: '#/components/parameters/minIndex'
+        - $ref: '#/components/parameters/ifMatch'
+        - $ref: '#/components/parameters/ifNoneMatch'
       responses:
         '200':
           description: The value. Its version is the ETag.
@@ -31,24 +33,20 @@ paths:
               schema: {type: string, format: binary}
             application/json:
               schema: {$ref: '#/components/schemas/Entry'}
+        '304': {description: The key has a version that If-None-Match names.}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NotFound'}
+        '412': {$ref: '#/components/responses/ConditionFailed'}
         '503': {$ref: '#/components/responses/NotApplied'}
     put:
       operationId: putKey
       summary: Sets a key to the bytes of the body.
       parameters:
         - $ref: '#/components/parameters/idempotencyKey'
-        - name: If-Match
-          in: header
-          description: Only if the key has this version, as its ETag says.
-          schema: {type: string}
-        - name: If-None-Match
-          in: header
-          description: "`*`: only if there is no such key."
-          schema: {type: string, enum: ['*']}
+        - $ref: '#/components/parameters/ifMatch'
+        - $ref: '#/components/parameters/ifNoneMatch'
       requestBody:
         required: true
         content:
@@ -70,13 +68,12 @@ paths:
       summary: Deletes a key.
       parameters:
         - $ref: '#/components/parameters/idempotencyKey'
-        - name: If-Match
-          in: header
-          description: Only if the key has this version, as its ETag says.
-          schema: {type: string}
+        - $ref: '#/components/parameters/ifMatch'
+        - $ref: '#/components/parameters/ifNoneMatch'
       responses:
         '200': {$ref: '#/components/responses/Changed'}
         '204': {$ref: '#/components/responses/Done'}
+        '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NotFound'}
@@ -112,6 +109,7 @@ paths:
                 properties:
                   number: {type: integer, format: int64}
                   version: {type: integer, format: int64}
+        '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
         '409': {$ref: '#/components/responses/Refused'}
@@ -294,6 +292,16 @@ components:
       in: query
       description: The answer has at least this version, the ETag of a write. It may be older than now.
       schema: {type: integer, format: int64, minimum: 0}
+    ifMatch:
+      name: If-Match
+      in: header
+      description: Only if the key has one of these ETags; with `*`, only if the key exists.
+      schema: {type: string}
+    ifNoneMatch:
+      name: If-None-Match
+      in: header
+      description: Only if the key has none of these ETags; with `*`, only if there is no such key.
+      schema: {type: string}
     idempotencyKey:
       name: Idempotency-Key
       in: header

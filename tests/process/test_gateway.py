@@ -36,8 +36,10 @@ KEY = {'Idempotency-Key': 'order-4711'}  # belongs to another request, in both s
 # body and headers.
 CASES = (
     ('/v1/kv/{key}', 'get', 200, '/v1/kv/colour', None, {}),
+    ('/v1/kv/{key}', 'get', 304, '/v1/kv/colour', None, {'If-None-Match': '*'}),
     ('/v1/kv/{key}', 'get', 400, '/v1/kv/colour?max_age_ms=0', None, {}),
     ('/v1/kv/{key}', 'get', 404, '/v1/kv/none', None, {}),
+    ('/v1/kv/{key}', 'get', 412, '/v1/kv/colour', None, {'If-Match': '"1"'}),
     ('/v1/kv/{key}', 'put', 200, '/v1/kv/colour', 'blue', JSON),
     ('/v1/kv/{key}', 'put', 204, '/v1/kv/colour', 'blue', {}),
     ('/v1/kv/{key}', 'put', 400, '/v1/kv/colour', 'blue', {'If-Match': 'blue'}),
@@ -46,10 +48,12 @@ CASES = (
     ('/v1/kv/{key}', 'put', 422, '/v1/kv/colour', 'blue', KEY),
     ('/v1/kv/{key}', 'delete', 200, '/v1/kv/old', None, JSON),
     ('/v1/kv/{key}', 'delete', 204, '/v1/kv/older', None, {}),
+    ('/v1/kv/{key}', 'delete', 400, '/v1/kv/colour', None, {'If-Match': ''}),
     ('/v1/kv/{key}', 'delete', 404, '/v1/kv/none', None, {}),
     ('/v1/kv/{key}', 'delete', 412, '/v1/kv/colour', None, {'If-Match': '"1"'}),
     ('/v1/kv/{key}', 'delete', 422, '/v1/kv/colour', None, KEY),
     ('/v1/kv/{key}/incr', 'post', 200, '/v1/kv/visits/incr?by=5', None, JSON),
+    ('/v1/kv/{key}/incr', 'post', 400, '/v1/kv/visits/incr', None, {'If-Match': '*'}),
     ('/v1/kv/{key}/incr', 'post', 409, '/v1/kv/colour/incr', None, {}),
     ('/v1/kv/{key}/incr', 'post', 422, '/v1/kv/visits/incr', None, KEY),
     ('/v1/kv/{prefix}/', 'get', 200, '/v1/kv/some/', None, {}),

@@ -50,9 +50,11 @@ void Cluster::wait_for_events() {
                      });
 }
 
-void Cluster::ask(std::string service, Message message, std::string name, Done done) {
+void Cluster::ask(std::string service, Message message, std::string name, Done done,
+                  Clock::time_point deadline) {
   send(std::make_shared<Request>(Request{std::move(service), std::move(message), std::move(name),
-                                         std::move(done), Clock::now() + timeout_}));
+                                         std::move(done),
+                                         std::min(deadline, Clock::now() + timeout_)}));
 }
 
 void Cluster::send(const RequestPointer& request) {

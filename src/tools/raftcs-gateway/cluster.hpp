@@ -22,6 +22,7 @@ namespace gateway {
 
 class Cluster {
  public:
+  using Clock = std::chrono::steady_clock;
   // The reply lives as long as the call.
   using Done = std::function<void(const Reply&)>;
 
@@ -31,8 +32,9 @@ class Cluster {
           std::chrono::milliseconds timeout);
 
   // Sends a command or query, again as long as that is allowed and there is time.
-  // `name`: of a command; "": none.
-  void ask(std::string service, Message message, std::string name, Done done);
+  // `name`: of a command; "": none. `deadline` shortens the timeout.
+  void ask(std::string service, Message message, std::string name, Done done,
+           Clock::time_point deadline = Clock::time_point::max());
 
   // Ends the sessions; nothing can be asked any more.
   void close() { clients_.clear(); }
@@ -43,7 +45,6 @@ class Cluster {
   std::chrono::milliseconds timeout() const { return timeout_; }
 
  private:
-  using Clock = std::chrono::steady_clock;
   struct Request {
     std::string service;
     Message message;

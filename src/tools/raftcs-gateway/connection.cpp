@@ -45,6 +45,10 @@ Method method_of(http::verb verb) {
   }
 }
 
+void append_to_list(std::optional<std::string>& list, std::string_view value) {
+  (list ? list->append(",") : list.emplace()).append(value);
+}
+
 template <class Fields>
 Head head_of(const Fields& fields) {
   Head head;
@@ -66,10 +70,10 @@ Head head_of(const Fields& fields) {
         head.origin = value;
         break;
       case http::field::if_match:
-        head.if_match = value;
+        append_to_list(head.conditions.if_match, value);
         break;
       case http::field::if_none_match:
-        head.if_none_match = value;
+        append_to_list(head.conditions.if_none_match, value);
         break;
       case http::field::unknown:
         if (boost::beast::iequals(field.name_string(), "Idempotency-Key")) {

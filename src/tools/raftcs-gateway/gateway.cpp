@@ -6,8 +6,10 @@
 #include "raftcs-gateway/description.hpp"
 #include "raftcs-gateway/idempotency.hpp"
 #include "raftcs-gateway/json_values.hpp"
+#include "raftcs-gateway/kv_commands.hpp"
 #include "raftcs-gateway/origin.hpp"
 #include "raftcs-gateway/sql_exchange.hpp"
+#include "raftcs_kv_codes.h"
 
 namespace gateway {
 
@@ -31,6 +33,75 @@ Repetition repetition_of(const Message& message, const std::string& command_name
   return command_name.empty() ? Repetition::doubled : Repetition::named;
 }
 
+Answer precondition_failed() {
+  return refusal(412, "If-Match or If-None-Match does not hold.", RAFTCS_KV_CODE_COMPARE_FAILED);
+}
+
+// The response that replaces a successful GET or HEAD, if any.
+std::optional<Answer> check_read(const Conditions& conditions, std::optional<uint64_t> version) {
+  if (!conditions.if_match_holds(version)) return precondition_failed();
+  if (!conditions.if_none_match_holds(version)) return Answer{.status = 304, .version = version};
+  return std::nullopt;
+}
+
+// The response to conditions that can be decided without the cluster, if any.
+std::optional<Answer> check_conditions(const Head& head, const Route& route) {
+  if (!head.conditions.any() || route.action == Action::get) return std::nullopt;
+  if (head.method == Method::post)
+    return problem(400,
+                   "POST does not support If-Match or If-None-Match. To change a key "
+                   "conditionally, GET it and PUT the new value with If-Match.");
+  if (!route.writes()) return check_read(head.conditions, std::nullopt);
+  if (head.conditions.are_well_formed()) return std::nullopt;
+  return problem(400, "If-Match and If-None-Match take * or ETags in quotes, such as \"1234\".");
+}
+
+// Reads the key's version, evaluates the conditions, and writes if the version is still the same.
+// Starts over when another writer came first.
+class ConditionalWrite : public std::enable_shared_from_this<ConditionalWrite> {
+ public:
+  ConditionalWrite(Cluster& cluster, Accepted request, std::string_view body, Gateway::Done done)
+      : cluster_(cluster), request_(std::move(request)), body_(body), done_(std::move(done)) {}
+
+  void read() { send({kv::get(request_.route.key), true}, &ConditionalWrite::on_read); }
+
+ private:
+  void send(Message message, void (ConditionalWrite::*next)(const Reply&)) {
+    const Repetition repetition = repetition_of(message, "");
+    const auto on_reply = [self = shared_from_this(), next, repetition](const Reply& reply) {
+      if (reply.status != RAFTCS_OK) return self->done_(failure(reply, repetition));
+      std::invoke(next, self, reply);
+    };
+    cluster_.ask(request_.route.service, std::move(message), "", on_reply, deadline_);
+  }
+
+  void on_read(const Reply& reply) {
+    Answer current = kv_answer(Route{}, reply, false);
+    if (current.status != 200 && current.status != 404) return done_(std::move(current));
+    const uint64_t version = current.version.value_or(0);
+    const Conditions& conditions = request_.conditions;
+    if (!conditions.if_match_holds(version) || !conditions.if_none_match_holds(version))
+      return done_(precondition_failed());
+    if (version == 0 && request_.route.action == Action::erase) return done_(std::move(current));
+    send({change_if_version(request_.route, static_cast<int64_t>(version), body_)},
+         &ConditionalWrite::on_written);
+  }
+
+  void on_written(const Reply& reply) {
+    if (reply.app_code != RAFTCS_KV_CODE_COMPARE_FAILED)
+      return done_(kv_answer(request_.route, reply, request_.as_json));
+    if (Cluster::Clock::now() < deadline_) return read();
+    done_(problem(503, "Other writers kept changing the key. Send the request again.",
+                  "not_applied"));
+  }
+
+  Cluster& cluster_;
+  const Accepted request_;
+  const std::string body_;
+  const Gateway::Done done_;
+  const Cluster::Clock::time_point deadline_ = Cluster::Clock::now() + cluster_.timeout();
+};
+
 }  // namespace
 
 std::optional<Answer> Gateway::refuse(const Grant* grant, Role role, const std::string& service) {
@@ -46,8 +117,7 @@ std::variant<Accepted, Answer> Gateway::receive(const Head& head) const {
   if (auto* nowhere = std::get_if<Answer>(&routed)) return std::move(*nowhere);
   Accepted request{.route = std::get<Route>(std::move(routed))};
   const Route& route = request.route;
-  if (route.action == Action::description) return request;
-  if (!tokens_.empty()) {
+  if (!tokens_.empty() && route.action != Action::description) {
     request.grant = tokens_.find(head.authorization);
     if (request.grant == nullptr)
       return problem(401,
@@ -65,7 +135,8 @@ std::variant<Accepted, Answer> Gateway::receive(const Head& head) const {
   if (auto* wrong = std::get_if<Answer>(&key)) return std::move(*wrong);
   if (const std::string& its = std::get<std::string>(key); !its.empty())
     request.command_name = command_name(request.grant ? request.grant->name : "", its);
-  request.conditions = {std::string(head.if_match), std::string(head.if_none_match)};
+  if (auto decided = check_conditions(head, route)) return std::move(*decided);
+  request.conditions = head.conditions;
   request.last_event_id = head.last_event_id;
   request.as_json = head.wants_json();
   return request;
@@ -86,16 +157,23 @@ void Gateway::run(const Accepted& request, std::string_view body, Done done) {
 }
 
 void Gateway::run_kv(const Accepted& request, std::string_view body, Done done) {
+  // Not with an idempotency key: the cluster would store a lost race as the final reply.
+  if (request.command_name.empty() && needs_current_version(request.route, request.conditions))
+    return std::make_shared<ConditionalWrite>(cluster_, request, body, std::move(done))->read();
   auto made = kv_message(request.route, request.conditions, body);
   if (auto* wrong = std::get_if<Answer>(&made)) return done(std::move(*wrong));
   auto& message = std::get<Message>(made);
   message.bounds = request.route.bounds;
   const Repetition repetition = repetition_of(message, request.command_name);
   cluster_.ask(request.route.service, std::move(message), request.command_name,
-               [route = request.route, as_json = request.as_json, repetition,
-                done = std::move(done)](const Reply& reply) {
-                 done(reply.status == RAFTCS_OK ? kv_answer(route, reply, as_json)
-                                                : failure(reply, repetition));
+               [route = request.route, conditions = request.conditions, as_json = request.as_json,
+                repetition, done = std::move(done)](const Reply& reply) {
+                 if (reply.status != RAFTCS_OK) return done(failure(reply, repetition));
+                 Answer answer = kv_answer(route, reply, as_json);
+                 if (route.action == Action::get && answer.status == 200)
+                   if (auto instead = check_read(conditions, answer.version))
+                     return done(std::move(*instead));
+                 done(std::move(answer));
                });
 }
 

@@ -30,30 +30,16 @@ std::optional<int64_t> version_of(std::string_view tag) {
   return version;
 }
 
-std::string change_if_version(const Route& route, int64_t version, std::string_view body) {
-  const auto comparisons = std::make_tuple(std::make_tuple("version", route.key, version));
-  if (route.action == Action::erase)
-    return kv::transact(comparisons, std::make_tuple(std::make_tuple("del", route.key)));
-  return kv::transact(comparisons, std::make_tuple(std::make_tuple("put", route.key, body)));
-}
-
 std::variant<Message, Answer> change(const Route& route, const Conditions& conditions,
                                      std::string_view body) {
-  const bool erases = route.action == Action::erase;
-  if (!conditions.if_match.empty()) {
-    const auto version = version_of(conditions.if_match);
-    if (!version || !conditions.if_none_match.empty())
-      return problem(400, "If-Match takes one ETag of this key, as \"1234\", and stands alone.");
+  if (needs_current_version(route, conditions))
+    return problem(400,
+                   "With an Idempotency-Key, the condition must be either If-Match with one ETag "
+                   "of this key, or If-None-Match: * on a PUT.");
+  if (const auto version = version_of(conditions.if_match.value_or("")))
     return Message{change_if_version(route, *version, body)};
-  }
-  if (!conditions.if_none_match.empty()) {
-    if (conditions.if_none_match != "*" || erases)
-      return problem(400,
-                     "If-None-Match is for PUT and takes *: write only a key that is not "
-                     "there.");
-    return Message{kv::cas(route.key, std::nullopt, body)};
-  }
-  return Message{erases ? kv::erase(route.key) : kv::put(route.key, body)};
+  if (conditions.if_none_match) return Message{kv::cas(route.key, std::nullopt, body)};
+  return Message{route.action == Action::erase ? kv::erase(route.key) : kv::put(route.key, body)};
 }
 
 Answer json_answer(const Json& json, std::optional<uint64_t> version = std::nullopt) {
@@ -119,6 +105,19 @@ std::string first_of(const Route& route) {
 }
 
 }  // namespace
+
+bool needs_current_version(const Route& route, const Conditions& conditions) {
+  if (!route.writes() || !conditions.any()) return false;
+  if (conditions.if_match) return conditions.if_none_match || !version_of(*conditions.if_match);
+  return conditions.if_none_match != "*" || route.action == Action::erase;
+}
+
+std::string change_if_version(const Route& route, int64_t version, std::string_view body) {
+  const auto comparisons = std::make_tuple(std::make_tuple("version", route.key, version));
+  if (route.action == Action::erase)
+    return kv::transact(comparisons, std::make_tuple(std::make_tuple("del", route.key)));
+  return kv::transact(comparisons, std::make_tuple(std::make_tuple("put", route.key, body)));
+}
 
 std::optional<std::string> end_of_prefix(std::string_view prefix) {
   std::string end(prefix);

@@ -21,12 +21,12 @@ struct Message {
   ReadBounds bounds{};  // of a query
 };
 
-// The headers If-Match and If-None-Match; "": none.
-struct Conditions {
-  std::string if_match{}, if_none_match{};
-};
+// Whether this is a write whose conditions the service cannot check in a single command.
+bool needs_current_version(const Route& route, const Conditions& conditions);
+// The PUT or DELETE as a command that fails unless the key has this version; 0: no such key.
+std::string change_if_version(const Route& route, int64_t version, std::string_view body);
 
-// An answer instead of conditions that cannot be checked.
+// Returns an error response if needs_current_version().
 std::variant<Message, Answer> kv_message(const Route& route, const Conditions& conditions,
                                          std::string_view body);
 

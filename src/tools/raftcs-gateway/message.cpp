@@ -12,6 +12,8 @@ std::string_view reason_of(unsigned status) {
       return "OK";
     case 204:
       return "No Content";
+    case 304:
+      return "Not Modified";
     case 400:
       return "Bad Request";
     case 401:
@@ -58,7 +60,7 @@ std::string head_text(const Answer& answer, bool keeps) {
   text.reserve(256);
   text.append(std::to_string(answer.status)).append(" ").append(reason_of(answer.status));
   text.append("\r\n");
-  if (answer.status != 204) {
+  if (answer.status != 204 && answer.status != 304) {
     add_field(text, "Content-Type", answer.type);
     add_field(text, "Content-Length", std::to_string(answer.body.size()));
     // A value may be any page: a browser must not show it as one of ours.

@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "raftcs-gateway/conditions.hpp"
+
 namespace gateway {
 
 enum class Method : uint8_t { get, head, put, post, erase, other };
@@ -16,7 +18,8 @@ struct Head {
   Method method = Method::other;
   std::string_view target{};
   std::string_view accept{}, authorization{}, host{}, origin{}, fetch_site{};
-  std::string_view if_match{}, if_none_match{}, last_event_id{};
+  std::string_view last_event_id{};
+  Conditions conditions{};
   std::optional<std::string_view> idempotency_key{};
   bool repeats_idempotency_key = false;  // there is more than one
 

@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""raftcs-gateway and the details of HTTP: conditions, framing, retries and reconnecting streams."""
+import concurrent.futures
+import unittest
+
+import support
+from gateway import Gateway
+
+
+class ProtocolTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = support.Cluster(1, plugins=('kv.so', 'sql.so'))
+        self.addCleanup(self.cluster.__exit__)
+        self.cluster.__enter__()
+        self.gateway = Gateway(self.cluster.endpoints).__enter__()
+        self.addCleanup(self.gateway.__exit__)
+        self.ask = self.gateway.ask
+        self.tag = self.ask('PUT', '/v1/kv/a', '1').headers['ETag']
+
+    def assert_unchanged(self) -> None:
+        self.assertEqual(self.ask('GET', '/v1/kv/a').headers['ETag'], self.tag)
+
+    def exchange(self, requests: str) -> str:
+        """Sends raw requests, and reads until the gateway closes the connection."""
+        with self.gateway.connect() as connection, connection.makefile('rb') as responses:
+            connection.sendall(requests.replace('\n', '\r\n').encode())
+            return responses.read().decode().replace('\r\n', '\n')
+
+    def test_conditions_that_cannot_be_evaluated_are_refused(self) -> None:
+        for method, path, body, value in (('POST', '/v1/kv/a/incr', None, '"1"'),
+                                          ('POST', '/v1/call/kv', b'\x92\xa3del\xa1a', '*'),
+                                          ('POST', '/v1/sql/sql', '{"sql": "select 1"}', '*'),
+                                          ('PUT', '/v1/kv/a', '2', ''),
+                                          ('PUT', '/v1/kv/a', '2', '"1", "2'),
+                                          ('DELETE', '/v1/kv/a', None, '')):
+            for header in ('If-Match', 'If-None-Match'):
+                with self.subTest(f'{method} {path} {header}: {value}'):
+                    self.assertEqual(self.ask(method, path, body, **{header: value}).status, 400)
+        answer = self.ask('PUT', '/v1/kv/a', '2', If_Match='*', Idempotency_Key='k')
+        self.assertEqual(answer.status, 400)
+        self.assert_unchanged()
+
+    def test_conditional_reads(self) -> None:
+        for value in (self.tag, f'"1", W/{self.tag}', '*'):
+            answer = self.ask('GET', '/v1/kv/a', If_None_Match=value)
+            self.assertEqual((answer.status, answer.headers['ETag']), (304, self.tag))
+        self.assertEqual(self.ask('GET', '/v1/kv/a', If_None_Match='"1"').body, b'1')
+        self.assertEqual(self.ask('GET', '/v1/kv/a', If_Match=self.tag).body, b'1')
+        self.assertEqual(self.ask('HEAD', '/v1/kv/a', If_Match='W/' + self.tag).status, 412)
+        self.assertEqual(self.ask('GET', '/v1/kv/none', If_Match='*').status, 404)
+        self.assertEqual(self.ask('GET', '/v1/kv/', If_Match=self.tag).status, 412)
+
+    def test_conditional_writes(self) -> None:
+        for method in ('PUT', 'DELETE'):
+            self.assertEqual(self.ask(method, '/v1/kv/none', If_Match='*').status, 412)
+            for headers in ({'If-Match': '"0", "x"'}, {'If-Match': 'W/' + self.tag},
+                            {'If-None-Match': self.tag},
+                            {'If-Match': self.tag, 'If-None-Match': '*'}):
+                self.assertEqual(self.ask(method, '/v1/kv/a', **headers).status, 412, headers)
+        self.assertIn(' 412 ', self.exchange(
+            f'DELETE /v1/kv/a HTTP/1.1\nHost: localhost\nIf-None-Match: {self.tag}\n'
+            'If-None-Match: "1"\nConnection: close\n\n'))
+        self.assert_unchanged()
+        self.assertEqual(self.ask('DELETE', '/v1/kv/a', If_Match='*').status, 204)
+        self.assertEqual(self.ask('DELETE', '/v1/kv/a', If_None_Match='*').status, 404)
+        self.assertEqual(self.ask('PUT', '/v1/kv/a', '2', If_None_Match=self.tag).status, 204)
+        self.assertEqual(self.ask('GET', '/v1/kv/a').body, b'2')
+
+    def test_conditional_writes_are_atomic(self) -> None:
+        def put(condition: str) -> int:
+            return self.ask('PUT', '/v1/kv/a', '2', If_Match=condition).status
+
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            self.assertEqual(sorted(pool.map(put, [f'"1", {self.tag}'] * 8)), [204] + [412] * 7)
+            self.assertEqual(list(pool.map(put, ['*'] * 8)), [204] * 8)
+
+
+if __name__ == '__main__':
+    unittest.main()

@@ -74,6 +74,36 @@ class ProtocolTest(unittest.TestCase):
             self.assertEqual(sorted(pool.map(put, [f'"1", {self.tag}'] * 8)), [204] + [412] * 7)
             self.assertEqual(list(pool.map(put, ['*'] * 8)), [204] * 8)
 
+    def test_partial_encoded_and_ambiguous_requests_are_refused(self) -> None:
+        plain, chunks = '\nContent-Length: 1\n\n2', '\n\n1\n2\n0\n\n'
+        following = 'DELETE /v1/kv/a HTTP/1.1\nHost: localhost\nConnection: close\n\n'
+        for rest, status in (('Content-Range: bytes 1-1/2' + plain, 400),
+                             ('Content-Encoding: gzip' + plain, 415),
+                             ('Host: localhost' + plain, 400),
+                             ('Transfer-Encoding: gzip\n\n', 400),
+                             ('Transfer-Encoding: gzip' + plain, 400),
+                             ('Transfer-Encoding: chunked' + plain, 400),
+                             ('Transfer-Encoding: gzip, chunked' + chunks, 501),
+                             ('Transfer-Encoding: gzip\nTransfer-Encoding: chunked' + chunks, 501)):
+            with self.subTest(rest):
+                text = self.exchange(f'PUT /v1/kv/a HTTP/1.1\nHost: localhost\n{rest}{following}')
+                self.assertEqual(int(text.split()[1]), status)
+                self.assert_unchanged()
+        self.ask('PUT', '/v1/kv/a', iter([b'in ', b'chunks']))
+        self.assertEqual(self.ask('GET', '/v1/kv/a').body, b'in chunks')
+
+    def test_http_1_0(self) -> None:
+        text = self.exchange('PUT /v1/kv/a HTTP/1.0\nHost: localhost\nConnection: keep-alive\n'
+                             'Expect: 100-continue\nContent-Length: 1\n\n2'
+                             'GET /v1/kv/a HTTP/1.0\n\n')
+        self.assertRegex(text, r'(?s)^HTTP/1.1 204 .*Connection: keep-alive\n\n'
+                               r'HTTP/1.1 200 .*Connection: close\n\n2$')
+        self.assertRegex(text, r'\nDate: \w{3}, \d\d \w{3} \d{4} \d\d:\d\d:\d\d GMT\n')
+
+    def test_an_absolute_target_replaces_the_host_header(self) -> None:
+        self.assertEqual(self.ask('GET', 'HTTP://localhost:1/v1/kv/a', Host='b.example').body, b'1')
+        self.assertEqual(self.ask('GET', 'http://b.example/v1/kv/a', Host='localhost').status, 421)
+
 
 if __name__ == '__main__':
     unittest.main()

@@ -1,6 +1,7 @@
 // connection.cpp: see connection.hpp.
 #include "raftcs-gateway/connection.hpp"
 
+#include <algorithm>
 #include <array>
 #include <boost/asio/write.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
@@ -49,11 +50,46 @@ void append_to_list(std::optional<std::string>& list, std::string_view value) {
   (list ? list->append(",") : list.emplace()).append(value);
 }
 
+// In an absolute-form target, the authority replaces the Host header (RFC 9112, section 3.2.2).
+void split_absolute_target(Head& head) {
+  for (const boost::beast::string_view scheme : {"http://", "https://"}) {
+    const size_t size = std::min(scheme.size(), head.target.size());
+    if (!boost::beast::iequals({head.target.data(), size}, scheme)) continue;
+    head.target.remove_prefix(size);
+    head.host = head.target.substr(0, head.target.find_first_of("/?"));
+    head.target.remove_prefix(head.host.size());
+  }
+}
+
+// Refuses ambiguous requests, and those whose body is not the plain and complete content.
+std::optional<Answer> refuse_headers(const http::request_header<>& fields, bool is_chunked) {
+  if (fields.count(http::field::host) > 1 || fields.count(http::field::authorization) > 1)
+    return problem(400, "Host or Authorization is repeated. Send each header once.");
+  for (const auto& field : fields) {
+    if (field.name() == http::field::content_range)
+      return problem(400, "Content-Range is not supported. Send the whole value.");
+    if (field.name() == http::field::content_encoding && !field.value().empty() &&
+        !boost::beast::iequals(field.value(), "identity"))
+      return problem(415,
+                     "Content-Encoding is not supported. Send the body uncompressed, or omit the "
+                     "header to store the bytes as they are.");
+    if (field.name() != http::field::transfer_encoding) continue;
+    if (!is_chunked || fields.version() < 11)
+      return problem(400,
+                     "The length of the body is unknown. Send Content-Length or, with HTTP/1.1, "
+                     "Transfer-Encoding: chunked.");
+    if (!boost::beast::iequals(field.value(), "chunked"))
+      return problem(501, "The only supported Transfer-Encoding is chunked.");
+  }
+  return std::nullopt;
+}
+
 template <class Fields>
 Head head_of(const Fields& fields) {
   Head head;
   head.method = method_of(fields.method());
   head.target = view(fields.target());
+  if (fields.version() < 11) head.host = "localhost";  // optional there; browsers always send it
   for (const auto& field : fields) {
     const std::string_view value = view(field.value());
     switch (field.name()) {
@@ -89,6 +125,7 @@ Head head_of(const Fields& fields) {
         break;
     }
   }
+  split_absolute_target(head);
   return head;
 }
 
@@ -158,13 +195,17 @@ class Connection : public Crowd::Member, public std::enable_shared_from_this<Con
   }
 
   void receive() {
+    // Close afterwards: a body of unknown length would be read as the next request.
+    if (auto wrong = refuse_headers(parser_->get(), parser_->chunked()))
+      return write(std::move(*wrong), false);
     auto received = around_.gateway.receive(head_of(parser_->get()));
     if (auto* refusal = std::get_if<Answer>(&received)) return refuse(std::move(*refusal));
     request_ = std::get<Accepted>(std::move(received));
     if (request_.route.action == Action::watch) return subscribe();
     if (parser_->is_done()) return run();
     give_time(kTransferTime);
-    if (boost::beast::iequals(parser_->get()[http::field::expect], "100-continue"))
+    if (parser_->get().version() >= 11 &&
+        boost::beast::iequals(parser_->get()[http::field::expect], "100-continue"))
       return ask_for_body();
     read_body();
   }

@@ -57,7 +57,7 @@ class EventConnection : public Crowd::Member,
   static constexpr std::chrono::seconds kReadingTime{60};  // for one part
   static constexpr std::string_view kHead =
       "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nCache-Control: no-store\r\n"
-      "X-Accel-Buffering: no\r\nConnection: close\r\n\r\nretry: 1000\n\n";
+      "X-Accel-Buffering: no\r\nConnection: close\r\nDate: ";
 
   // A reader says nothing more: what comes is that it has left.
   void notice_end() {
@@ -71,7 +71,8 @@ class EventConnection : public Crowd::Member,
     if (is_writing_) return;
     if (subscription_->has_begun()) {
       std::string events = subscription_->take();
-      if (!std::exchange(has_head_, true)) events.insert(0, kHead);
+      if (!std::exchange(has_head_, true))
+        events.insert(0, std::string(kHead).append(http_date()).append("\r\n\r\nretry: 1000\n\n"));
       if (!events.empty()) return write(std::move(events));
     }
     const std::optional<Answer>& refusal = subscription_->refusal();

@@ -1,6 +1,9 @@
 // message.cpp: see message.hpp.
 #include "raftcs-gateway/message.hpp"
 
+#include <array>
+#include <ctime>
+
 namespace gateway {
 
 namespace {
@@ -32,6 +35,8 @@ std::string_view reason_of(unsigned status) {
       return "Precondition Failed";
     case 413:
       return "Content Too Large";
+    case 415:
+      return "Unsupported Media Type";
     case 421:
       return "Misdirected Request";
     case 422:
@@ -40,6 +45,8 @@ std::string_view reason_of(unsigned status) {
       return "Request Header Fields Too Large";
     case 500:
       return "Internal Server Error";
+    case 501:
+      return "Not Implemented";
     case 503:
       return "Service Unavailable";
     case 504:
@@ -55,6 +62,18 @@ void add_field(std::string& text, std::string_view name, std::string_view value)
 
 }  // namespace
 
+std::string_view http_date() {
+  thread_local std::time_t formatted = -1;
+  thread_local std::array<char, 32> text{};
+  if (const std::time_t now = std::time(nullptr); now != formatted) {
+    std::tm parts{};
+    // The program stays in the C locale, so the names are English.
+    (void)std::strftime(text.data(), text.size(), "%a, %d %b %Y %T GMT", gmtime_r(&now, &parts));
+    formatted = now;
+  }
+  return text.data();
+}
+
 std::string head_text(const Answer& answer, bool keeps) {
   std::string text = "HTTP/1.1 ";
   text.reserve(256);
@@ -66,13 +85,15 @@ std::string head_text(const Answer& answer, bool keeps) {
     // A value may be any page: a browser must not show it as one of ours.
     add_field(text, "X-Content-Type-Options", "nosniff");
   }
+  add_field(text, "Date", http_date());
   add_field(text, "Cache-Control", "no-store");
   if (answer.version) add_field(text, "ETag", '"' + std::to_string(*answer.version) + '"');
   if (answer.retry_after_s > 0)
     add_field(text, "Retry-After", std::to_string(answer.retry_after_s));
   if (!answer.allow.empty()) add_field(text, "Allow", answer.allow);
   if (answer.status == 401) add_field(text, "WWW-Authenticate", "Bearer");
-  if (!keeps) add_field(text, "Connection", "close");
+  // Without keep-alive, an HTTP/1.0 client waits for the connection to close.
+  add_field(text, "Connection", keeps ? "keep-alive" : "close");
   return text.append("\r\n");
 }
 

@@ -46,6 +46,9 @@ struct Answer {
   std::string_view allow{};           // with 405; static
 };
 
+// The current time for the Date header; valid until the next call.
+std::string_view http_date();
+
 // With `keeps`, further requests may come on this connection.
 std::string head_text(const Answer& answer, bool keeps);
 

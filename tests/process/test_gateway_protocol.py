@@ -104,6 +104,15 @@ class ProtocolTest(unittest.TestCase):
         self.assertEqual(self.ask('GET', 'HTTP://localhost:1/v1/kv/a', Host='b.example').body, b'1')
         self.assertEqual(self.ask('GET', 'http://b.example/v1/kv/a', Host='localhost').status, 421)
 
+    def test_a_stream_that_reconnects_during_its_listing_is_reset(self) -> None:
+        self.ask('PUT', '/v1/kv/b', '2')
+        with self.gateway.stream('/v1/kv/?watch=1') as events:
+            _, data, last_id = events.next()
+        self.assertEqual(data['key'], 'a')
+        self.ask('DELETE', '/v1/kv/a')
+        with self.gateway.stream('/v1/kv/?watch=1', Last_Event_ID=last_id or '') as events:
+            self.assertEqual(events.until('current')[0], [('reset', None, None), ('put', 'b', '2')])
+
 
 if __name__ == '__main__':
     unittest.main()

@@ -129,8 +129,10 @@ bool ChangeStream::is_new(const Change& change) {
 }
 
 void ChangeStream::tell(std::string_view event, const Json& data, bool has_place) {
-  if (has_place)
-    waiting_ += "id: " + std::to_string(place_.version) + "." + std::to_string(place_.told) + "\n";
+  // The service refuses to resume at kToCome, so a reader that reconnects with that id gets a
+  // reset.
+  const Place place = has_place ? place_ : Place{kToCome, 0};
+  waiting_ += "id: " + std::to_string(place.version) + "." + std::to_string(place.told) + "\n";
   waiting_.append("event: ").append(event).append("\ndata: ").append(text_of(data)).append("\n\n");
 }
 

@@ -10,8 +10,8 @@
 // changes of that version it has.
 //
 // What must hold: each change is told once and in order, however often the stream goes on in
-// another session. Only while what is there is read, an interruption begins that again: those
-// events have no id. A reader that is slow costs kWaitingBytesMax and no more.
+// another session. Only while what is there is read, an interruption begins that again: the id
+// of those events leads to a `reset`. A reader that is slow costs kWaitingBytesMax and no more.
 #pragma once
 
 #include <cstdint>

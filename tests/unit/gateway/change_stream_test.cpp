@@ -28,6 +28,7 @@ std::string told(ChangeStream& stream) {
     const std::string line = text.substr(at, text.find('\n', at) - at);
     at += line.size() + 1;
     if (line.starts_with("id: ")) id = " @" + line.substr(4);
+    if (id == " @9223372036854775807.0") id = " @listing";
     if (line.starts_with("event: ")) event = line.substr(7);
     if (!line.starts_with("data: ")) continue;
     const Json data = Json::parse(line.substr(6));
@@ -61,7 +62,7 @@ ChangeStream begun() {
 
 TEST(ChangeStreams, BeginWithWhatThereIs) {
   ChangeStream stream = begun();
-  EXPECT_EQ(told(stream), "put s/a=1;put s/b=2;current @7.0;");
+  EXPECT_EQ(told(stream), "put s/a=1 @listing;put s/b=2 @listing;current @7.0;");
   put(stream, "s/b", "old", 8);
   put(stream, "s/b", "2", 9);
   put(stream, "s/b", "3", 10);
@@ -88,7 +89,7 @@ TEST(ChangeStreams, SayWhatIsForgotten) {
   EXPECT_FALSE(stream.answered({.app_code = 8, .data = packed(100, 200)}));
   EXPECT_EQ(asked(stream), R"(["range","k","k\u0000",1000])");
   EXPECT_FALSE(stream.answered({.data = packed(false, std::vector<std::tuple<std::string>>{})}));
-  EXPECT_EQ(told(stream), "reset;current @200.0;");
+  EXPECT_EQ(told(stream), "reset @listing;current @200.0;");
 }
 
 TEST(ChangeStreams, ASlowReaderCostsNoMoreThanItsPlace) {

@@ -113,6 +113,20 @@ class ProtocolTest(unittest.TestCase):
         with self.gateway.stream('/v1/kv/?watch=1', Last_Event_ID=last_id or '') as events:
             self.assertEqual(events.until('current')[0], [('reset', None, None), ('put', 'b', '2')])
 
+    def test_a_retry_during_an_outage_has_an_unknown_outcome(self) -> None:
+        requests = (('/v1/kv/a/incr', None), ('/v1/sql/sql', '{"sql": "create table t(n)"}'))
+        for path, body in requests:
+            self.assertEqual(self.ask('POST', path, body, Idempotency_Key='k').status, 200)
+        self.cluster.servers[1].pause()
+        try:
+            with Gateway(self.cluster.endpoints, '--timeout', 150) as other:
+                for path, body in requests:
+                    answer = other.ask('POST', path, body, Idempotency_Key='k')
+                    self.assertEqual((answer.status, answer.json()['outcome']), (504, 'unknown'))
+                    self.assertEqual(other.ask('POST', path, body).status, 503)
+        finally:
+            self.cluster.servers[1].go_on()
+
 
 if __name__ == '__main__':
     unittest.main()

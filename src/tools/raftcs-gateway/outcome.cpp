@@ -86,7 +86,11 @@ Answer failure(const Reply& reply, Repetition repetition) {
                        reply.status == RAFTCS_ERR_SESSION_EXPIRED;
   if (!is_late && raftcs_status_is_retriable(reply.status) == 0)
     return problem(status_of_refusal(reply.status), sentence);
-  Answer answer = problem(503, sentence + ". Nothing has happened: send it again.", "not_applied");
+  // This attempt was not applied, but an earlier one with the same idempotency key may have been.
+  Answer answer =
+      repetition == Repetition::named
+          ? problem(504, sentence + "." + advice_of(repetition), "unknown")
+          : problem(503, sentence + ". Nothing has happened: send it again.", "not_applied");
   const int64_t pause_s = (reply.retry_after_ms + kMsPerSecond - 1) / kMsPerSecond;
   answer.retry_after_s = static_cast<int>(std::max<int64_t>(pause_s, 1));
   return answer;

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """raftcs-gateway and the details of HTTP: conditions, framing, retries and reconnecting streams."""
 import concurrent.futures
+import contextlib
+import http.client
 import unittest
 
 import support
-from gateway import Gateway
+from gateway import Gateway, eventually, memory_of
 
 
 class ProtocolTest(unittest.TestCase):
@@ -126,6 +128,20 @@ class ProtocolTest(unittest.TestCase):
                     self.assertEqual(other.ask('POST', path, body).status, 503)
         finally:
             self.cluster.servers[1].go_on()
+
+    def test_idle_connections_do_not_keep_their_last_response(self) -> None:
+        value = b'x' * 1_000_000
+        self.ask('PUT', '/v1/kv/a', value)
+        limit_bytes = memory_of(self.gateway.process) + 40 * len(value)
+        with contextlib.ExitStack() as idle:
+            for method, body in (('GET', value), ('HEAD', b'')) * 60:
+                client = http.client.HTTPConnection('127.0.0.1', self.gateway.port, timeout=15)
+                idle.callback(client.close)
+                client.request(method, '/v1/kv/a')
+                self.assertEqual(client.getresponse().read(), body)
+            for _ in range(60):
+                idle.enter_context(self.gateway.stream('/v1/kv/a?watch=1')).until('current')
+            eventually(lambda: memory_of(self.gateway.process) < limit_bytes, 'memory to be freed')
 
 
 if __name__ == '__main__':

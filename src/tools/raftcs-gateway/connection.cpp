@@ -257,7 +257,7 @@ class Connection : public Crowd::Member, public std::enable_shared_from_this<Con
     answer_ = std::move(answer);
     keeps = keeps && !around_.is_ending;
     head_ = head_text(answer_, keeps);
-    if (parser_->get().method() == http::verb::head) answer_.body.clear();
+    if (parser_->get().method() == http::verb::head) release_body();
     around_.crowd.set_bytes(*this, answer_.body.size());
     give_time(kTransferTime);
     const std::array parts{asio::buffer(std::as_const(head_)),
@@ -265,11 +265,15 @@ class Connection : public Crowd::Member, public std::enable_shared_from_this<Con
     asio::async_write(*stream_, parts, [self = self(), keeps](const Error& error, size_t) {
       self->end_answering();
       if (error) return;
+      self->release_body();
       self->around_.crowd.set_bytes(*self, 0);
       self->around_.crowd.served(*self);
       keeps ? self->read_head() : self->close();
     });
   }
+
+  // clear() would keep the memory, which the limit on all connections no longer counts.
+  void release_body() { std::string().swap(answer_.body); }
 
   void close() {
     give_time(kLastBytesTime);

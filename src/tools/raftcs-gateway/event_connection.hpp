@@ -91,6 +91,7 @@ class EventConnection : public Crowd::Member,
                                self->is_writing_ = false;
                                if (error || self->is_refused_) return self->end();
                                self->crowd_.set_deadline(*self, Crowd::Clock::time_point::max());
+                               std::string().swap(self->text_);  // clear() would keep the memory
                                self->crowd_.set_bytes(*self, 0);
                                self->crowd_.served(*self);
                                self->write_events();

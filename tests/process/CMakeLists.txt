@@ -22,7 +22,7 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
   if(TARGET sql)
     rcs_process_tests(sql_command sql_follow sql_files sql_versions sql_comparison released_sql)
     if(TARGET raftcs-gateway)
-      rcs_process_tests(gateway gateway_counting gateway_settings)
+      rcs_process_tests(gateway gateway_counting gateway_protocol gateway_settings)
     endif()
   endif()
   # Skipped, and counted so, where no browser or no Prometheus is installed.

@@ -38,7 +38,8 @@ FENCES = [
     (re.compile(r'^boost/dll'), ('src/plugin/',), 'Boost.DLL'),
     (re.compile(r'^boost/(asio|beast)'), ('src/http/', 'src/tools/raftcs-gateway/'), 'Boost.Beast'),
     (re.compile(r'^nlohmann/'), ('src/server/', 'src/tools/'), 'nlohmann-json'),
-    (re.compile(r'^toml\+\+|^toml'), ('src/config/',), 'toml++'),
+    (re.compile(r'^toml\+\+|^toml'), ('src/config/', 'src/tools/raftcs-gateway/settings_file.cpp'),
+     'toml++'),
     (re.compile(r'^(spdlog|fmt|CLI)/'), ('src/tools/',), 'spdlog, fmt and CLI11'),
 ]
 PURE = ('src/base/', 'src/raft/', 'src/rsm/', 'src/wire/', 'src/config/', 'src/storage/')

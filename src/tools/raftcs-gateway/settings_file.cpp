@@ -24,14 +24,14 @@ bool append_values(const toml::node& node, std::vector<std::string>& values) {
 
 // A value of the wrong type becomes an item without inputs.
 void flatten_table(const toml::table& table, const std::string& prefix,
-                   std::vector<CLI::ConfigItem>& items) {
+                   std::vector<CLI::ConfigItem>& settings) {
   for (const auto& [key, node] : table) {
     const std::string name = prefix + std::string(key.str());
     if (node.is_table() && (name == "gateway" || !node.as_table()->empty())) {
-      flatten_table(*node.as_table(), name + ".", items);
+      flatten_table(*node.as_table(), name + ".", settings);
       continue;
     }
-    CLI::ConfigItem& item = items.emplace_back();
+    CLI::ConfigItem& item = settings.emplace_back();
     item.name = name;
     if (!append_values(node, item.inputs))
       item.inputs.clear();
@@ -67,25 +67,26 @@ void SettingsFile::fail(const std::string& reason) const {
 std::vector<CLI::ConfigItem> SettingsFile::parse(std::string text) const {
   if (text.find('\0') != std::string::npos) fail("the file is not UTF-8 text; save it as UTF-8");
   if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
-  std::vector<CLI::ConfigItem> items;
+  std::vector<CLI::ConfigItem> settings;
   try {
-    flatten_table(toml::parse(text), "", items);
+    flatten_table(toml::parse(text), "", settings);
   } catch (const toml::parse_error& error) {
     if (!has_one_setting_per_line(text))
       fail("line " + std::to_string(error.source().begin.line) + ": " +
            std::string(error.description()));
     std::istringstream lines(text);
-    items = ConfigBase::from_config(lines);
+    settings = ConfigBase::from_config(lines);
     // CLI11 marks the start and end of a section with these names.
-    std::erase_if(items, [](const auto& item) { return item.name == "++" || item.name == "--"; });
+    std::erase_if(settings,
+                  [](const auto& item) { return item.name == "++" || item.name == "--"; });
   }
-  return items;
+  return settings;
 }
 
 std::vector<CLI::ConfigItem> SettingsFile::from_config(std::istream& input) const {
-  std::vector<CLI::ConfigItem> items = parse({std::istreambuf_iterator<char>(input), {}});
+  std::vector<CLI::ConfigItem> settings = parse({std::istreambuf_iterator<char>(input), {}});
   std::set<const CLI::Option*> seen;
-  for (CLI::ConfigItem& item : items) {
+  for (CLI::ConfigItem& item : settings) {
     const std::string key = item.fullname();
     const bool is_in_table = key.starts_with("gateway.") || key.starts_with("default.");
     item.name = is_in_table ? key.substr(key.find('.') + 1) : key;
@@ -98,7 +99,7 @@ std::vector<CLI::ConfigItem> SettingsFile::from_config(std::istream& input) cons
     // As in the server's file, an array stands for a comma-separated list.
     item.inputs = {CLI::detail::join(item.inputs, ",")};
   }
-  return items;
+  return settings;
 }
 
 }  // namespace gateway

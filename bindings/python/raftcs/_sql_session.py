@@ -162,12 +162,11 @@ class Session:
                     yield from self.execute(statement, [])
                 continue
             settings = {kind_of(statement).setting: statement for statement in together}
-            settings.pop("", None)
+            if settings.pop("", None):  # settings alone need no command
+                front = self._front(script)
+                own: List[Tuple[str, Plain]] = [(statement, []) for statement in together]
+                yield from self._command(Run([*front, *own]), len(front))
             self.settings.update(settings)
-            front = self._front(script)
-            rest: List[Tuple[str, Plain]] = [(statement, []) for statement in together
-                                             if not kind_of(statement).setting]
-            yield from self._command(Run([*front, *rest]), len(front))
 
     def _named(self, kind: Kind, sql: str) -> str:
         """The text of a statement that has a name."""

@@ -223,6 +223,28 @@ class Statements(OneServer, unittest.TestCase):
         copy.rollback()
         self.assertEqual(copy.execute("select count(*) from stock").fetchone(), (2,))
 
+    def test_settings_in_a_script_run_in_order(self) -> None:
+        rebuild = """create table new(id integer primary key, name);
+            insert into new(id) select id from parent;
+            drop table parent; alter table new rename to parent;"""
+        off, on = "pragma foreign_keys = off;", "pragma foreign_keys = on;"
+        for script, expected in ((off + rebuild + on, (1, 1)),
+                                 (f"{off} begin; {rebuild} commit; {on}", (1, 1)),
+                                 ("delete from parent;" + off, (0, 0))):
+            for db in (sqlite3.connect(":memory:"), self.connect()):
+                with self.subTest(script, driver=type(db)):
+                    db.executescript(on + """create table parent(id integer primary key);
+                        create table child(p references parent on delete cascade);
+                        insert into parent values (1); insert into child values (1)""")
+                    db.executescript(script)
+                    self.assertEqual(db.execute("select count(*) from child").fetchone()
+                                     + db.execute("pragma foreign_keys").fetchone(), expected)
+
+    def test_a_failed_script_changes_no_setting(self) -> None:
+        with self.assertRaises(sql.OperationalError):
+            self.db.executescript("pragma foreign_keys = off; drop table missing")
+        self.assertEqual(self.db.execute("pragma foreign_keys").fetchone(), (1,))
+
     def test_more_rows_than_a_message_takes(self):
         self.db.isolation_level = None
         self.db.execute("""

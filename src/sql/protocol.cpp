@@ -18,6 +18,15 @@ std::string set_last_id(int64_t last_id) {
   return "PRAGMA last_insert_rowid = " + std::to_string(last_id);
 }
 
+void collect_settings(const Statement& statement, std::map<std::string, std::string>& settings) {
+  if (!statement.is_several && statement.kind != Kind::kSetting) return;
+  for (std::string_view rest = statement.text; !rest.empty();) {
+    const Statement next = first_statement(rest);
+    if (next.kind == Kind::kSetting) settings[folded(next.name)] = next.text;
+    rest.remove_prefix(next.behind);
+  }
+}
+
 }  // namespace
 
 Turn Protocol::send(int32_t next, Bytes data, Then then) {
@@ -169,6 +178,7 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
     before = one.statement.text;
     if (!is_bare) out.shortest(one.parameters);
     only_reads = only_reads && one.statement.kind == Kind::kQuery;
+    collect_settings(one.statement, run_.settings);
   }
   run_.count = run_.own + static_cast<uint32_t>(asked.size());
   run_.statements = out.take();
@@ -208,6 +218,7 @@ Turn Protocol::ran(const Answer& answer) {
   Turn turn;
   Bytes more;
   if (!read_results(answer, run_.count - run_.own, turn, more)) return unreadable(answer);
+  for (const auto& [name, sql] : run_.settings) settings_[name] = sql;
   turn.result = next_result_;
   next_result_ += turn.count;
   run_.from = more;

@@ -54,6 +54,8 @@ struct PlainRun {
   uint32_t own = 0;
   Moment at;
   Bytes from;  // where the next part begins
+
+  std::map<std::string, std::string> settings;  // the connection keeps them if the run succeeds
 };
 struct Transaction {
   Steps steps;

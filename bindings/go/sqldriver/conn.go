@@ -10,10 +10,9 @@ import (
 
 // conn costs the cluster nothing: it is a state of the library, and the client is shared.
 type conn struct {
-	protocol    *protocol
-	leave       func() // the client
-	readOnly    uint64 // the transaction that only reads; 0: none
-	hasSettings bool
+	protocol *protocol
+	leave    func() // the client
+	readOnly uint64 // the transaction that only reads; 0: none
 }
 
 func newConn(client Connector, leave func()) (driver.Conn, error) {
@@ -32,7 +31,6 @@ func (c *conn) run(ctx context.Context, text string, values []driver.NamedValue)
 	}
 	isReadOnly := c.readOnly != 0 && c.readOnly == c.protocol.transaction
 	for _, one := range found {
-		c.hasSettings = c.hasSettings || one.isSetting()
 		if isReadOnly && one.writes() {
 			return answer{}, &Error{Code: readOnly,
 				Text: "this transaction was begun with ReadOnly: " + one.text}
@@ -99,14 +97,9 @@ func (c *conn) Prepare(text string) (driver.Stmt, error) { return &stmt{c, text}
 // IsValid keeps a connection out of the pool that somebody has left in a transaction.
 func (c *conn) IsValid() bool { return c.protocol.transaction == 0 }
 
-// ResetSession begins the next use of a connection. The settings of the one before are not for it,
-// and another connection costs nothing.
-func (c *conn) ResetSession(context.Context) error {
-	if c.hasSettings {
-		return driver.ErrBadConn
-	}
-	return nil
-}
+// ResetSession keeps the settings, as other SQLite drivers do. Without this method, database/sql
+// would discard the connection, and its settings, when the context of a Tx is cancelled.
+func (c *conn) ResetSession(context.Context) error { return nil }
 
 // Close forgets a transaction that is open.
 func (c *conn) Close() error {

@@ -80,21 +80,21 @@ func TestANameIsForWhatChangesSomethingOutsideOfATransaction(t *testing.T) {
 	}
 }
 
-func TestTheNextUserHasNothingOfTheOneBefore(t *testing.T) {
+func TestThePoolKeepsSettingsButNoTransaction(t *testing.T) {
 	db := open(t, "shop")
 	idle := func(*sql.Conn) {}
 	first := connection(t, db, idle)
 	if connection(t, db, idle) != first {
 		t.Error("a connection is not used again")
 	}
-	for _, text := range []string{"begin", "pragma foreign_keys = off"} {
+	for text, isKept := range map[string]bool{"begin": false, "pragma foreign_keys = off": true} {
 		before := connection(t, db, func(conn *sql.Conn) {
 			if _, err := conn.ExecContext(context.Background(), text); err != nil {
 				t.Error(text, ": ", err)
 			}
 		})
-		if connection(t, db, idle) == before {
-			t.Error("the next user has the one with ", text)
+		if (connection(t, db, idle) == before) != isKept {
+			t.Error(text, ": the connection should be kept: ", isKept)
 		}
 	}
 }

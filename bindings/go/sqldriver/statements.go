@@ -75,8 +75,7 @@ type statement struct {
 	text string
 }
 
-func (s statement) isSetting() bool { return s.kind == C.RAFTCS_SQL_KIND_SETTING }
-func (s statement) writes() bool    { return s.kind == C.RAFTCS_SQL_KIND_COMMAND }
+func (s statement) writes() bool { return s.kind == C.RAFTCS_SQL_KIND_COMMAND }
 
 func statementsOf(text string) []statement {
 	var all []statement

@@ -114,6 +114,14 @@ if(RAFTCS_GO)
   rcs_runner(go ${out}/cases-go "${bindings}/go/*.go;${CMAKE_CURRENT_SOURCE_DIR}/go/*.go"
     GOCACHE=${out}/go GOPROXY=off GOFLAGS=-mod=mod ${RAFTCS_GO} build -o ${out}/cases-go .)
   rcs_language_test(go ${bindings}/go ${RAFTCS_GO} test -count=1 ./...)
+  if(TARGET sql)
+    add_test(NAME bindings.go.sql WORKING_DIRECTORY ${bindings}/go
+      COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/../python/cluster.py 1
+        ${RAFTCS_GO} test -count=1 -tags cluster -run TestCluster ./sqldriver)
+    set(environment ${cluster_environment} PKG_CONFIG_PATH=${out}/pkgconfig
+        LD_LIBRARY_PATH=$<TARGET_FILE_DIR:raftcs> GOCACHE=${out}/go GOFLAGS=-mod=mod)
+    set_tests_properties(bindings.go.sql PROPERTIES TIMEOUT 300 ENVIRONMENT "${environment}")
+  endif()
 else()
   message(STATUS "No tests of the Go binding: they need golang-go")
 endif()

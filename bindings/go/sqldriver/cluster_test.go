@@ -5,6 +5,7 @@
 package sqldriver
 
 import (
+	"context"
 	"database/sql"
 	"testing"
 )
@@ -52,4 +53,63 @@ func TestClusterAPooledConnectionKeepsItsSettings(t *testing.T) {
 	expectRows(t, db, "child", 1)
 	mustExec(t, db, "delete from parent")
 	expectRows(t, db, "child", 0)
+}
+
+func expectRefusal(t *testing.T, on executor, code int, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if _, err := on.Exec(text); !is(err, code) {
+			t.Errorf("%s: expected code %d, got %v", text, code, err)
+		}
+	}
+}
+
+func TestClusterNothingAutocommitsAfterBeginOnAPool(t *testing.T) {
+	db := poolOfOne(t)
+	const insert = "insert into pooled values (1)"
+	mustExec(t, db, "create table pooled(n)")
+	for _, begin := range []string{"begin", "begin immediate", "savepoint s"} {
+		mustExec(t, db, begin)
+		expectRefusal(t, db, misuse, insert, insert, "commit")
+		expectRows(t, db, "pooled", 0)
+		mustExec(t, db, begin)
+		expectRefusal(t, db, misuse, insert)
+		mustExec(t, db, "rollback")
+		expectRows(t, db, "pooled", 0)
+	}
+}
+
+func TestClusterAnAbandonedTransactionDoesNotAffectTheNextUser(t *testing.T) {
+	db := poolOfOne(t)
+	mustExec(t, db, "create table abandoned(n)")
+	connection(t, db, func(conn *sql.Conn) {
+		for _, text := range []string{"begin", "insert into abandoned values (1), (2)"} {
+			if _, err := conn.ExecContext(context.Background(), text); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	mustExec(t, db, "insert into abandoned values (3)")
+	expectRows(t, poolOfOne(t), "abandoned", 1)
+}
+
+func TestClusterNothingAutocommitsInATxThatSQLiteRolledBack(t *testing.T) {
+	db := poolOfOne(t)
+	mustExec(t, db, "create table undone(n unique)")
+	for _, commits := range []bool{true, false} {
+		tx, err := db.Begin()
+		if err != nil {
+			t.Fatal(err)
+		}
+		expectRefusal(t, tx, ConstraintUnique, "insert or rollback into undone values (1), (1)")
+		expectRefusal(t, tx, misuse, "insert into undone values (2)")
+		end := tx.Rollback
+		if commits {
+			end = tx.Commit
+		}
+		if err := end(); (err != nil) != commits {
+			t.Error("only Commit should fail: ", commits, err)
+		}
+		expectRows(t, db, "undone", 0)
+	}
 }

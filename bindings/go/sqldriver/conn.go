@@ -13,7 +13,18 @@ type conn struct {
 	protocol *protocol
 	leave    func() // the client
 	readOnly uint64 // the transaction that only reads; 0: none
+	inTx     bool   // an sql.Tx owns the connection
+	hasBegun bool   // the last statement began a transaction
+	aborted  error  // why the transaction that the program takes for open was rolled back
 }
+
+var (
+	errRolledBack = &Error{Code: misuse, Text: "an earlier error rolled the transaction back: " +
+		"call Rollback and begin a new one"}
+	errPooledBegin = &Error{Code: misuse, Text: "the transaction was rolled back because its " +
+		"connection returned to the pool after BEGIN or SAVEPOINT: run ROLLBACK, and use " +
+		"DB.BeginTx or an sql.Conn for transactions"}
+)
 
 func newConn(client Connector, leave func()) (driver.Conn, error) {
 	made, err := newProtocol(client)
@@ -29,6 +40,18 @@ func (c *conn) run(ctx context.Context, text string, values []driver.NamedValue)
 	if err := checkName(ctx, found, c.protocol.transaction != 0); err != nil {
 		return answer{}, err
 	}
+	if aborted := c.aborted; aborted != nil { // else the statement would autocommit
+		if c.inTx || len(found) != 1 || !found[0].beginsOrEnds() {
+			return answer{}, aborted
+		}
+		c.aborted = nil
+		if found[0].commits() {
+			return answer{}, aborted
+		}
+		if found[0].rollsBack() {
+			text = "" // nothing is left to roll back
+		}
+	}
 	isReadOnly := c.readOnly != 0 && c.readOnly == c.protocol.transaction
 	for _, one := range found {
 		if isReadOnly && one.writes() {
@@ -40,7 +63,14 @@ func (c *conn) run(ctx context.Context, text string, values []driver.NamedValue)
 	if err != nil {
 		return answer{}, err
 	}
-	return c.protocol.run(ctx, message)
+	wasOpen := c.protocol.transaction != 0
+	results, err := c.protocol.run(ctx, message)
+	isOpen := c.protocol.transaction != 0
+	c.hasBegun = isOpen && !wasOpen
+	if err != nil && c.inTx && wasOpen && !isOpen {
+		c.aborted = errRolledBack
+	}
+	return results, err
 }
 
 // ExecContext runs the statements of a text together. Their rows are left out.
@@ -94,8 +124,20 @@ func (c *conn) PrepareContext(_ context.Context, text string) (driver.Stmt, erro
 
 func (c *conn) Prepare(text string) (driver.Stmt, error) { return &stmt{c, text}, nil }
 
-// IsValid keeps a connection out of the pool that somebody has left in a transaction.
-func (c *conn) IsValid() bool { return c.protocol.transaction == 0 }
+// IsValid is called when the connection returns to the pool. An open transaction is rolled back, or
+// it would swallow the writes of the next user. If it has only just begun, as by DB.Exec("BEGIN"),
+// its statements are still to come, and must fail.
+func (c *conn) IsValid() bool {
+	if c.protocol.transaction == 0 {
+		return true
+	}
+	hasBegun := c.hasBegun
+	err := c.Rollback()
+	if hasBegun {
+		c.aborted = errPooledBegin
+	}
+	return err == nil
+}
 
 // ResetSession keeps the settings, as other SQLite drivers do. Without this method, database/sql
 // would discard the connection, and its settings, when the context of a Tx is cancelled.
@@ -126,6 +168,7 @@ func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx
 	if options.ReadOnly {
 		c.readOnly = c.protocol.transaction
 	}
+	c.inTx = true
 	return &tx{c, ctx}, nil
 }
 
@@ -136,6 +179,7 @@ func (c *conn) Begin() (driver.Tx, error) {
 // Rollback has no context: the program's may be over. If something is to be sent, the client's own
 // time limit holds.
 func (c *conn) Rollback() error {
+	c.inTx, c.aborted = false, nil
 	if c.protocol.transaction == 0 { // SQLite has ended it, as after INSERT OR ROLLBACK
 		return nil
 	}
@@ -149,6 +193,7 @@ type tx struct {
 }
 
 func (t *tx) Commit() error {
+	t.inTx = false
 	_, err := t.run(t.ctx, "COMMIT", nil)
 	return err
 }

@@ -87,14 +87,14 @@ func TestThePoolKeepsSettingsButNoTransaction(t *testing.T) {
 	if connection(t, db, idle) != first {
 		t.Error("a connection is not used again")
 	}
-	for text, isKept := range map[string]bool{"begin": false, "pragma foreign_keys = off": true} {
+	for _, text := range []string{"pragma foreign_keys = off", "begin"} {
 		before := connection(t, db, func(conn *sql.Conn) {
 			if _, err := conn.ExecContext(context.Background(), text); err != nil {
 				t.Error(text, ": ", err)
 			}
 		})
-		if (connection(t, db, idle) == before) != isKept {
-			t.Error(text, ": the connection should be kept: ", isKept)
+		if next := connection(t, db, idle); next != before || next.(*conn).protocol.transaction != 0 {
+			t.Error("the connection was discarded, or is in a transaction, after ", text)
 		}
 	}
 }

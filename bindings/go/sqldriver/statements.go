@@ -75,7 +75,14 @@ type statement struct {
 	text string
 }
 
-func (s statement) writes() bool { return s.kind == C.RAFTCS_SQL_KIND_COMMAND }
+func (s statement) writes() bool    { return s.kind == C.RAFTCS_SQL_KIND_COMMAND }
+func (s statement) commits() bool   { return s.kind == C.RAFTCS_SQL_KIND_COMMIT }
+func (s statement) rollsBack() bool { return s.kind == C.RAFTCS_SQL_KIND_ROLLBACK }
+
+func (s statement) beginsOrEnds() bool {
+	return s.kind == C.RAFTCS_SQL_KIND_BEGIN || s.kind == C.RAFTCS_SQL_KIND_BEGIN_LOCKED ||
+		s.commits() || s.rollsBack()
+}
 
 func statementsOf(text string) []statement {
 	var all []statement

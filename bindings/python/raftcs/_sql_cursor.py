@@ -131,11 +131,18 @@ class BaseCursor(Generic[Owner]):
         self._last_id = before
         self._show(result)
         self.description = self._reader.description
+        self._register([result])
 
     def _execute_many(self, sql: str, many: Any, name: Optional[str]) -> Talk[None]:
         self._begin(sql)
         self._result = yield from self.connection._session.execute_many(
             sql, (plain(each, sql) for each in many), name)
+        self._register(self._result.parts + ([self._id_of] if self._id_of else []))
+
+    def _register(self, results: List[Result]) -> None:
+        transaction = self.connection._session.transaction
+        if transaction is not None:
+            transaction.readable[self] = results
 
     def _begin(self, sql: str) -> None:
         self._check()
@@ -148,6 +155,8 @@ class BaseCursor(Generic[Owner]):
         """How many rows the statement has changed; -1 if it is none that changes rows."""
         if self._result is None or not kind_of(self._sql).changes:
             return -1
+        if any(each.lacks_changes for each in self._result.parts or (self._result,)):
+            raise _unknown_after_commit("rowcount")
         if self._result.waits():
             self.connection._flush()
         return self._result.see_changes()
@@ -157,6 +166,8 @@ class BaseCursor(Generic[Owner]):
         """The number of the row that was inserted last."""
         if self._id_of is None:
             return None
+        if self._id_of.lacks_id:
+            raise _unknown_after_commit("lastrowid")
         if self._id_of.waits():
             self.connection._flush()
         self._id_of.saw_id = True
@@ -208,6 +219,11 @@ class BaseCursor(Generic[Owner]):
 
     def setoutputsize(self, size: Any, column: Any = None) -> None:
         """Does nothing, as PEP 249 allows."""
+
+
+def _unknown_after_commit(attribute: str) -> Exception:
+    return sqlite3.ProgrammingError("the transaction was committed, but the service did not "
+                                    f"confirm this {attribute}: read it before commit()")
 
 
 def pause_s(attempt: int) -> float:

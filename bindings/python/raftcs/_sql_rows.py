@@ -23,7 +23,7 @@ class Result:
     """What a statement gave, and what the program has looked at of that."""
 
     __slots__ = ("columns", "rows", "changes", "last_id", "more", "is_known", "fetched", "ended",
-                 "saw_id", "saw_changes", "parts", "is_utf8", "before")
+                 "saw_id", "saw_changes", "parts", "is_utf8", "before", "lacks_id", "lacks_changes")
 
     def __init__(self) -> None:
         self.columns: Sequence[Column] = ()
@@ -38,6 +38,7 @@ class Result:
         self.ended = False  # the program knows that there are no more rows
         self.saw_id = False
         self.saw_changes = False
+        self.lacks_id = self.lacks_changes = False  # the committed value is unknown
         self.parts: List[Result] = []  # whose changes these are, if of several
 
     def waits(self) -> bool:

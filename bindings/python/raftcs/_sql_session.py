@@ -9,7 +9,7 @@ sends them all as one command, which takes effect if the program would have seen
 
 What must hold
  1 Once COMMIT is sent the transaction is over here, whatever comes back. Sent again it could count
-   twice.
+   twice, unless the service has refused it.
  2 A statement that was refused stays in the transaction: the program has seen that.
  3 After a conflict nothing more is done in that transaction. Else a program that goes on would
    commit its second half alone.
@@ -20,10 +20,12 @@ import itertools
 import os
 from sqlite3 import OperationalError, ProgrammingError
 from typing import Dict, Iterable, List, Optional, Sequence, Tuple, Union
+from weakref import WeakKeyDictionary
 
 from . import _sql_lock as lock, _sql_text as text, _sql_wire as wire
 from ._base import name_of_part
 from ._events import Reply
+from ._sql_commit import commit
 from ._sql_errors import BUSY, Conflict
 from ._sql_rows import Result
 from ._sql_text import Kind, kind_of
@@ -61,6 +63,8 @@ class Transaction:
         self.turn = next(_turns)
         self.size = 0  # of the steps that were tried
         self.kept_from = wire.KEPT_FROM
+        # For each live cursor, the results behind its rowcount and lastrowid.
+        self.readable: WeakKeyDictionary[object, List[Result]] = WeakKeyDictionary()
 
 
 class Session:
@@ -356,11 +360,13 @@ class Session:
         if now.failed is not None:
             raise now.failed.with_traceback(None)
         if now.writes:
-            reply = yield Ask(True, wire.commit(now.steps, self._name))
+            readable = {result for results in now.readable.values() for result in results}
+            counted = sum(step.result.changes for step in now.steps)
             try:
-                changes, last_id = wire.committed(reply, now.steps)
+                changes, last_id = yield from commit(now.steps, readable, self._name, now.turn)
             except Refused as refused:
                 raise refused.reason from None
-            if any(step.result.waits() for step in now.steps):
-                self.changes += changes - sum(step.result.changes for step in now.steps)
+            if not any(step.result.waits() for step in now.steps):
+                changes = sum(step.result.changes for step in now.steps)
+            self.changes += changes - counted
             self.last_id = last_id or self.last_id

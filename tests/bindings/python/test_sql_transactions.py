@@ -3,6 +3,7 @@ import os
 import signal
 import threading
 import unittest
+from typing import Any
 
 import raftcs
 from cluster import Cluster
@@ -86,6 +87,77 @@ class Transactions(OneServer, unittest.TestCase):
         self.other.execute("insert into log(text) values ('new')")
         self.db.commit()
         self.assertEqual(self.stock(), {"tea": 6, "milk": 8, "rice": 2})
+
+    def test_lastrowid_after_commit_is_the_committed_one(self) -> None:
+        for insert in ("insert into log(text) values (?)", "insert into log values (null, ?)"):
+            for count in (1, 3):
+                with self.subTest(insert, count=count):
+                    self.other.execute("delete from log")
+                    cursors = [self.db.execute(insert, [i]) for i in range(count)]
+                    self.db.execute("update stock set n = n + 1")
+                    self.other.executemany(insert, [["other"]] * 20)
+                    self.db.commit()
+                    stored = dict(self.other.execute("select id, text from log"))
+                    self.assertEqual([stored.get(cursor.lastrowid) for cursor in cursors],
+                                     list(range(count)))
+                    self.assertEqual(len(stored), 20 + count)
+
+    def test_a_live_cursor_does_not_change_row_ids(self) -> None:
+        with raftcs.Client(self.cluster.endpoints) as client:  # ids are reserved among sessions
+            db = sql.connect(client, self.db.service)
+            cursors = [db.execute("insert into log(text) values ('x')") for _ in range(3)]
+            db.commit()
+        self.assertEqual([cursor.lastrowid for cursor in cursors], [1, 2, 3])
+        self.assertEqual(self.db.execute("select id from log").fetchall(), [(1,), (2,), (3,)])
+
+    def test_lastrowid_when_another_insert_precedes_every_message(self) -> None:
+        insert = "insert into log(text) values (?)"
+        other = self.other
+
+        class Disturbed(sql.Connection):
+            def _send(self, ask: Any) -> Any:
+                other.execute(insert, ["other"])
+                return super()._send(ask)
+
+        with raftcs.Client(self.cluster.endpoints) as client:
+            db = Disturbed(client, self.db.service)
+            cursors = [db.execute(insert, [i]) for i in range(3)]
+            db.commit()
+        self.assertEqual(other.execute("select text, id from log where text < 3").fetchall(),
+                         [(i, cursor.lastrowid) for i, cursor in enumerate(cursors)])
+
+    def test_rowcount_after_commit_is_the_committed_one(self) -> None:
+        self.other.execute("create trigger sold after update on stock begin "
+                           "insert into log(text) values (new.item); end")
+        buy = "update stock set n = n - 5 where item = ? and n >= 5"
+        buyers = [self.connect(self.db.service) for _ in range(3)]
+        cursors = [buyers[0].execute(buy, ["tea"]), buyers[1].execute(buy, ["tea"]),
+                   buyers[2].executemany(buy, [["tea"], ["milk"]])]
+        self.assertEqual(self.messages(buyers[0].commit), 1)
+        buyers[1].commit()
+        buyers[2].commit()
+        self.assertEqual([cursor.rowcount for cursor in cursors], [1, 0, 1])
+        self.assertEqual(self.stock(), {"tea": 0, "milk": 2})
+
+    def test_a_rowcount_that_was_read_still_conflicts(self) -> None:
+        unread = self.db.execute("update stock set n = 0")
+        self.assertEqual(self.db.execute("delete from stock").rowcount, 2)
+        self.other.execute("insert into stock values ('rice', 1)")
+        self.assertRaises(sql.Conflict, unread.connection.commit)
+        self.assertEqual(self.stock(), {"tea": 5, "milk": 7, "rice": 1})
+
+    def test_rowcount_after_a_commit_near_the_size_limit(self) -> None:
+        cursor = self.db.executemany("insert into log values (null, ?)", [["x" * 495]] * 2000)
+        self.db.commit()
+        self.assertEqual(cursor.rowcount, 2000)
+
+    def test_an_unconfirmed_value_is_an_error_after_commit(self) -> None:
+        late = self.connect(self.db.service, late_errors=True)
+        first, last = (late.execute("insert into log(text) values ('x')") for _ in range(2))
+        late.commit()
+        self.assertEqual(last.lastrowid, 2)
+        for attribute in ("rowcount", "lastrowid"):
+            self.assertRaisesRegex(sql.ProgrammingError, "before commit", getattr, first, attribute)
 
     def test_the_end_of_the_rows_is_read_too(self):
         self.db.execute("begin")

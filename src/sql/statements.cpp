@@ -63,6 +63,8 @@ class Tokens {
     while (at_ < text_.size()) {
       if (is_blank(text_[at_]))
         ++at_;
+      else if (text_.substr(at_, 3) == "\xef\xbb\xbf")  // a byte order mark, as in SQLite
+        at_ += 3;
       else if (text_.substr(at_, 2) == "--")
         at_ = behind("\n", at_);
       else if (text_.substr(at_, 2) == "/*" && text_.find("*/", at_ + 2) != text_.npos)
@@ -135,12 +137,15 @@ Kind kind_behind_with(Tokens& tokens) {
 // PRAGMA [schema .] name [= value], or the value in parentheses
 void read_pragma(Tokens& tokens, Statement& statement) {
   tokens.next();
-  const bool is_setting = tokens.is_any({"foreign_keys", "recursive_triggers", "legacy_alter_table",
-                                         "ignore_check_constraints", "case_sensitive_like"});
-  const bool only_asks = tokens.is_any({"table_info", "table_xinfo", "table_list", "index_list",
-                                        "index_info", "index_xinfo", "foreign_key_list",
-                                        "foreign_key_check", "integrity_check", "quick_check"});
   const std::string_view name = tokens.name();
+  const auto is_any = [lower = folded(name)](std::initializer_list<std::string_view> names) {
+    return std::find(names.begin(), names.end(), lower) != names.end();
+  };
+  const bool is_setting = is_any({"foreign_keys", "recursive_triggers", "legacy_alter_table",
+                                  "ignore_check_constraints", "case_sensitive_like"});
+  const bool only_asks =
+      is_any({"table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
+              "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check"});
   if (!tokens.next() || only_asks) {
     statement.kind = Kind::kQuery;
   } else if (tokens.is('.')) {

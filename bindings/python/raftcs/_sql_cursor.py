@@ -22,6 +22,7 @@ LOCK_TIMEOUT_S = 5.0  # as long as sqlite3 waits
 PAUSE_S = 0.002  # after the first of them
 PAUSE_MAX_S = 0.5
 LEVELS = ("", "DEFERRED", "IMMEDIATE", "EXCLUSIVE")
+_END = object()  # no more rows; None will not do, since a row_factory may return it
 
 
 class BaseConnection:
@@ -173,18 +174,22 @@ class BaseCursor(Generic[Owner]):
         self._id_of.saw_id = True
         return self._id_of.last_id or self._last_id
 
-    def _next(self) -> Any:
-        """A row of those that are here, or None."""
+    def _next(self, end: Any = None) -> Any:
+        """A row of those that are here, or `end`."""
         result = self._result
         if result is None:
-            return None
+            return end
         if self._at == len(result.rows):
             result.ended = result.more is None
-            return None
+            return end
         row = self._reader.row(result.rows[self._at])
         self._at += 1
         result.fetched = result.before + self._at
         return row if self.row_factory is None else self.row_factory(self, row)
+
+    def _has_ended(self) -> bool:
+        """Has a fetch gone past the last row?"""
+        return self._result is None or self._result.ended
 
     def _is_cut(self) -> bool:
         """Are there more rows, and none of them here?"""
@@ -208,8 +213,8 @@ class BaseCursor(Generic[Owner]):
         """Of the rows that are here."""
         rows: List[Any] = []
         while limit is None or len(rows) < limit:
-            row = self._next()
-            if row is None:
+            row = self._next(_END)
+            if row is _END:
                 break
             rows.append(row)
         return rows

@@ -19,18 +19,18 @@ _ASKING = frozenset(("table_info", "table_xinfo", "table_list", "index_list", "i
                      "index_xinfo", "foreign_key_list", "foreign_key_check", "integrity_check",
                      "quick_check"))
 
-_BLANK = r"(?:\s|--[^\n]*(?:\n|\Z)|/\*.*?(?:\*/|\Z))*"
+_BOM = "\ufeff"  # white space to SQLite's parser, but not to complete_statement
+_BLANK = r"(?:[\s\ufeff]|--[^\n]*(?:\n|\Z)|/\*.*?(?:\*/|\Z))*"
 _NAME = r"""("(?:[^"]|"")*"|'(?:[^']|'')*'|`(?:[^`]|``)*`|\[[^\]]*\]|\w+)"""
 _VERB = re.compile(_BLANK + r"([A-Za-z]+)", re.S)
 _TOKEN = re.compile(r"""'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--[^\n]*|/\*.*?\*/|[()]|\w+""", re.S)
-_PRAGMA = re.compile(_BLANK + r"pragma\s+(?:\w+\s*\.\s*)?(\w+)\s*(?:[=(]\s*(.*?)\s*\)?)?[\s;]*\Z",
-                     re.S | re.I)
+_WORD = re.compile(r"[\s\ufeff]+|--[^\n]*|/\*.*?(?:\*/|\Z)|" + _NAME + "|(.)", re.S)
 _SAVEPOINT = re.compile(_BLANK + r"(?:savepoint|release(?:\s+savepoint)?|"
                         r"rollback(?:\s+transaction)?\s+to(?:\s+savepoint)?)\s+" + _NAME,
                         re.S | re.I)
 _LOCKED = re.compile(_BLANK + r"begin" + _BLANK + r"(?:immediate|exclusive)\b", re.S | re.I)
-_PIECE = re.compile(r"""'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|(--[^\n]*|/\*.*?\*/|[ \t-\r;]+)|"""
-                    r"""[^-/ \t-\r;'"`\[]+|.""", re.S)
+_PIECE = re.compile(r"""'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|(--[^\n]*|/\*.*?\*/|[ \t-\r;]+|"""
+                    r"""\ufeff)|[^-/ \t-\r;'"`\[]+|.""", re.S)
 _RETURNING = re.compile(r"\breturning\b", re.I)
 
 
@@ -64,7 +64,8 @@ def kind_of(sql: str) -> Kind:
     if verb == "WITH":
         verb = _after_with(sql)
         return Kind(verb, verb in _READING, False)
-    changes = verb in CHANGING
+    # After a byte order mark, neither sqlite3 nor the service counts changes.
+    changes = verb in CHANGING and not sql.startswith(_BOM)
     return Kind(verb, verb in _READING, changes, changes and not _RETURNING.search(sql))
 
 
@@ -77,10 +78,19 @@ def _after_with(sql: str) -> str:
     return ""
 
 
+def _words(sql: str) -> List[str]:
+    """Names and punctuation in lower case, without comments and final semicolons."""
+    words = [(name or sign).lower() for name, sign in _WORD.findall(sql) if name or sign]
+    while words and words[-1] == ";":
+        words.pop()
+    return words
+
+
 def _pragma(sql: str) -> Kind:
-    found = _PRAGMA.match(sql)
-    name, value = (found[1].lower(), found[2]) if found else ("", "")
-    if value and name in SETTINGS:
+    words = _words(sql)
+    words = words[3:] if words[2:3] == ["."] else words[1:]  # without PRAGMA and the schema
+    name, value = "".join(words[:1]).strip("\"'`[]"), words[1:]
+    if name in SETTINGS and value[1:] and value[0] in ("=", "(") and ";" not in value:
         return Kind("PRAGMA", False, False, setting=name)
     return Kind("PRAGMA", not value or name in _ASKING, False)
 
@@ -99,7 +109,7 @@ def statements(script: str) -> Iterator[str]:
     """The statements of a script, one by one."""
     begin = 0
     for end in (found.end() for found in re.finditer(";", script)):
-        if complete_statement(script[begin:end]):
+        if complete_statement(script[begin:end].replace(_BOM, " ")):
             yield script[begin:end]
             begin = end
     yield script[begin:]
@@ -119,6 +129,6 @@ def runs(script: str) -> List[List[str]]:
             begun = False
             together[-1] = together[-1][1:]
             together.append([])
-        elif verb:
+        elif verb or _words(statement):
             together[-1].append(statement)
     return [each for each in together if each]

@@ -109,7 +109,7 @@ class AsyncCursor(BaseCursor["AsyncConnection"]):
 
     async def __anext__(self) -> Any:
         row = await self.fetchone()
-        if row is None:
+        if row is None and self._has_ended():
             raise StopAsyncIteration
         return row
 

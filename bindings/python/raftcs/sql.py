@@ -124,7 +124,7 @@ class Cursor(BaseCursor["Connection"]):
 
     def __next__(self) -> Any:
         row = self.fetchone()
-        if row is None:
+        if row is None and self._has_ended():
             raise StopIteration
         return row
 

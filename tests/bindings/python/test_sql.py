@@ -184,6 +184,34 @@ class Statements(OneServer, unittest.TestCase):
         self.db.row_factory = lambda cursor, row: list(row)
         self.assertEqual(self.db.execute("select 1, 2").fetchone(), [1, 2])
 
+    def test_a_row_factory_may_return_none(self) -> None:
+        for db in (sqlite3.connect(":memory:"), self.db):
+            db.row_factory = lambda cursor, row: row[0]
+            query = "values (1), (null), (3), (null)"
+            self.assertEqual(db.execute(query).fetchall(), [1, None, 3, None])
+            self.assertEqual(list(db.execute(query)), [1, None, 3, None])
+            self.assertEqual(db.execute(query).fetchmany(3), [1, None, 3])
+
+    def test_no_statement_of_a_script_is_skipped(self) -> None:
+        for db in (sqlite3.connect(":memory:"), self.db):
+            db.executescript("\ufeffcreate table a(x);\n\ufeffcreate table b(x); /* open")
+            db.executescript("\ufeffcreate trigger r after insert on a begin "
+                             "insert into b values (new.x); end;")
+            db.executescript("\ufeffbegin; insert into a values ('\ufeff'); commit;")
+            self.assertEqual(db.execute("select x from b").fetchall(), [("\ufeff",)])
+            self.assertRaises(sql.OperationalError, db.executescript, "(delete from a); select 1")
+
+    def test_every_spelling_of_a_pragma_takes_effect(self) -> None:
+        forms = ('PRAGMA "main".{}={}', "pragma [main] . `{}`({});", "pragma'{}'={}",
+                 "pragma /* a */ {} -- b\n = {}; -- c", "\ufeffpragma {} = {}")
+        for db in (sqlite3.connect(":memory:"), self.db):
+            for form in forms:
+                for name in ("user_version", "recursive_triggers"):
+                    with self.subTest(form, name=name, driver=type(db)):
+                        for value in (1, 0):
+                            db.execute(form.format(name, value))
+                            self.assertEqual(db.execute(f"pragma {name}").fetchone(), (value,))
+
     def test_errors_are_those_of_sqlite3(self):
         self.fill(("tea", 1))
         for statement, kind, name in (

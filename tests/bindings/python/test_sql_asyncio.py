@@ -33,6 +33,11 @@ class Asyncio(OneServer, unittest.IsolatedAsyncioTestCase):
         with self.assertRaises(sql.IntegrityError):
             await self.db.execute("insert into stock values ('tea', 1)")
 
+    async def test_a_row_factory_may_return_none(self) -> None:
+        self.db.row_factory = lambda cursor, row: row[0]
+        async with self.db.execute("values (1), (null), (3)") as cursor:
+            self.assertEqual([row async for row in cursor], [1, None, 3])
+
     async def test_a_statement_with_a_name_runs_once(self):
         for db in (self.db, await self.open()):
             await db.execute("insert into stock values (?, 1)", ["rice"], name="rice-1")

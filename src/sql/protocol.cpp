@@ -408,8 +408,11 @@ Turn Protocol::refused_in_transaction(Turn turn, const Answer& answer) {
     transaction_.reset();
   } else if (step < now.steps.size()) {
     now.writes = now.writes || step > asked_;
+    const bool is_in_batch = step >= asked_ && now.steps.size() > asked_ + 1;
     now.steps.cut(step + 1);
     now.steps[step].refused = turn.code;
+    // A member that kept the steps now has too few, so it asks for all of them again.
+    if (is_in_batch) now.steps.undo_from(asked_, now_);
     now.steps.know_all();  // nothing but that those before it were done
   }
   return turn;

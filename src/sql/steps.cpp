@@ -105,6 +105,13 @@ void Steps::add(std::string_view sql, std::string_view parameters, bool reads, u
   steps_.push_back(std::move(step));
 }
 
+void Steps::undo_from(size_t first, const Moment& at) {
+  add("SAVEPOINT batch", "\x90", true, 0, at);
+  std::rotate(steps_.begin() + static_cast<std::ptrdiff_t>(first), steps_.end() - 1, steps_.end());
+  add("ROLLBACK TO batch", "\x90", true, 0, at);
+  add("RELEASE batch", "\x90", true, 0, at);
+}
+
 void Steps::know_all() {
   for (; known_ < steps_.size(); ++known_) {
     steps_[known_].is_known = true;

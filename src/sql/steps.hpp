@@ -82,6 +82,9 @@ class Steps {
   void cut(size_t count) {
     steps_.erase(steps_.begin() + static_cast<std::ptrdiff_t>(count), steps_.end());
   }
+  // Rolls back the steps from `first` on, which are not known yet. They stay in the list, within a
+  // savepoint, so that COMMIT still checks an error that the program has seen.
+  void undo_from(size_t first, const Moment& at);
 
   size_t size() const { return steps_.size(); }
   // How many the service has tried: the first ones.

@@ -42,6 +42,24 @@ func expectRows(t *testing.T, db *sql.DB, table string, expected int) {
 	}
 }
 
+func TestClusterManyIsAtomicInATransaction(t *testing.T) {
+	db := poolOfOne(t)
+	mustExec(t, db, "create table many(n unique)")
+	tx, err := db.Begin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustExec(t, tx, "insert into many values (1)")
+	_, err = tx.Exec("insert into many values (?)", Many{{2}, {3}, {1}, {4}})
+	if !is(err, ConstraintUnique) || err.(*Error).Statement != 2 {
+		t.Error(err)
+	}
+	if err := tx.Commit(); err != nil {
+		t.Error(err)
+	}
+	expectRows(t, db, "many", 1)
+}
+
 func TestClusterAPooledConnectionKeepsItsSettings(t *testing.T) {
 	db := poolOfOne(t)
 	mustExec(t, db, "create table parent(id integer primary key)",

@@ -163,6 +163,29 @@ final class JdbcTest {
         }
     }
 
+    private static void failedBatchInTransaction() throws SQLException {
+        // The member keeps the steps of a long transaction, and gets those of a short one again.
+        for (int padding : new int[] {0, 5000}) {
+            try (Connection connection = connect(); PreparedStatement insert =
+                    connection.prepareStatement("insert into atomic values (?)")) {
+                run(connection, "drop table if exists atomic; create table atomic(n unique)");
+                connection.setAutoCommit(false);
+                run(connection, "insert into atomic values (1" + " ".repeat(padding) + ")");
+                for (int n : new int[] {2, 3, 1, 4}) {
+                    insert.setInt(1, n);
+                    insert.addBatch();
+                }
+                Tests.fails(BatchUpdateException.class, insert::executeBatch);
+                Tests.equal(List.of(1L), ask(connection, "select n from atomic"));
+                run(connection, "insert into atomic values (2)");
+                Tests.fails(SQLException.class,
+                        () -> run(connection, "delete from atomic; drop table missing"));
+                connection.commit();
+                Tests.equal(List.of(1L, 2L), ask(connection, "select n from atomic order by n"));
+            }
+        }
+    }
+
     private static void names() throws SQLException {
         try (Connection connection = connect()) {
             run(connection, "create table named(name text, luck int)");
@@ -312,6 +335,8 @@ final class JdbcTest {
         Tests.test("values keep what they are", JdbcTest::values);
         Tests.test("a batch takes effect together, and its keys are known",
                 JdbcTest::batchesAndKeys);
+        Tests.test("a failed batch leaves nothing in its transaction",
+                JdbcTest::failedBatchInTransaction);
         Tests.test("a name is for one run outside of a transaction", JdbcTest::names);
         Tests.test("nothing takes effect outside a transaction that is wanted",
                 JdbcTest::transactions);

@@ -290,6 +290,33 @@ class Import(SqlCommand):
         self.assertEqual(self.rows('select * from "it\'s" order by id'),
                          [(1, "x\n\x01'y\\u0041"), (2, r"unistr('\u000a')"), (10, None)])
 
+    def test_a_pipe_given_by_path_is_read_whole(self) -> None:
+        rows = [(i, f'text number {i}') for i in range(500)]
+        self.sql('import', '/dev/stdin', 't',
+                 stdin='n,text\n' + ''.join(f'{n},{text}\n' for n, text in rows))
+        self.assertEqual(self.rows('select count(*) from t'), [(500,)])
+        self.assertEqual(self.rows('select n, text from t'), rows)
+
+    def test_a_truncated_dump_is_refused(self) -> None:
+        cut = 'PRAGMA foreign_keys=OFF;\nBEGIN;\nCREATE TABLE t(a);\nINSERT INTO t VALUES(1)'
+        for end in (';\n', '', ";INSERT INTO t VALUES('a;COMMIT;", ';COMM', ';BEGIN;COMMIT;'):
+            self.assertIn('line 2: BEGIN has no COMMIT',
+                          self.refusal('import', '-', stdin=cut + end, code=2))
+        self.assertEqual(self.sql('.tables'), '')
+
+    def test_last_insert_rowid_spans_commands_and_interruptions(self) -> None:
+        child = f"INSERT INTO t VALUES(LAST_INSERT_ROWID(), '{'y' * 2000}');\n"
+        half = ('INSERT INTO p(a) VALUES(1);' + child) * 50
+        dump = ('CREATE TABLE p(id integer primary key, a); CREATE TABLE t(p, b);' + child +
+                'INSERT INTO p VALUES(5000000000, 1);' + half + 'DROP TABLE gate;' + half)
+        self.assertIn('the same command goes on', self.refusal('import', '-', stdin=dump))
+        self.sql('create table gate(a)')
+        self.sql('import', '-', stdin=dump)
+        with sqlite3.connect(':memory:') as database:
+            database.executescript('create table gate(a);' + dump)
+            self.assertEqual(self.rows('select p from t'),
+                             database.execute('select p from t').fetchall())
+
     def test_json_is_not_taken_for_csv(self):
         path = self.file('orders.json', '[{"item": "tea", "n": 1}]')
         self.assertIn('is JSON', self.refusal('import', path, code=2))

@@ -58,6 +58,16 @@ std::vector<std::string> ImportProgress::notes_for(size_t first, size_t end) {
   return notes;
 }
 
+// In row -1 rather than a new column, so that the table of an earlier release still works.
+std::string ImportProgress::save_last_id() const {
+  return pack_sql("replace into " + quoted_name(name_) + " values(-1, last_insert_rowid(), '')");
+}
+
+int64_t ImportProgress::saved_last_id(SqlService& service) const {
+  const Json rows = service.rows_of("select next from " + quoted_name(name_) + " where begin = -1");
+  return rows.empty() ? 0 : rows.at(0).at(0).get<int64_t>();
+}
+
 void ImportProgress::finish(SqlService& service) const {
   const std::string drop = pack_sql("drop table " + quoted_name(name_));
   service.run_command(&drop, 1);

@@ -24,6 +24,9 @@ class ImportProgress {
   size_t find_begin(SqlService& service);
   // What the command of these statements needs besides.
   std::vector<std::string> notes_for(size_t first, size_t end);
+  // The statement that ends a command, so that a resumed import knows last_insert_rowid().
+  std::string save_last_id() const;
+  int64_t saved_last_id(SqlService& service) const;
   void finish(SqlService& service) const;
 
  private:

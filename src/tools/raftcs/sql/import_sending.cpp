@@ -48,13 +48,23 @@ void send_import(SqlService& service, const ImportSource& source) {
   SqlBatches batches(service);
   try {
     Progress bar("importing", source.count);
-    const SqlBatches::Source all{
+    int64_t last_id = source.keeps_last_id && begin > 0 ? progress.saved_last_id(service) : 0;
+    SqlBatches::Source all{
         source.statement,
         [&](size_t first, const std::vector<SqlResult>& results) {
           if (source.on_done) source.on_done(first, first + results.size());
+          last_id = results.back().last_id;
           bar.update(first + results.size());
         },
-        [&](size_t first, size_t end) { return progress.notes_for(first, end); }, source.shorten};
+        [&](size_t first, size_t end) {
+          std::vector<std::string> notes = progress.notes_for(first, end);
+          // After the notes, because they insert a row themselves.
+          if (source.keeps_last_id)
+            notes.push_back(pack_sql("pragma last_insert_rowid = " + std::to_string(last_id)));
+          return notes;
+        },
+        source.shorten};
+    if (source.keeps_last_id) all.after = progress.save_last_id();
     batches.send(all, begin, source.count);
   } catch (const Failure& failure) {
     fail_import(failure, source, batches.begun());

@@ -21,6 +21,7 @@ struct ImportSource {
   std::function<void()> check = {};                    // before anything is sent
   std::function<bool(size_t)> shorten = {};            // see SqlBatches::Source
   std::function<std::string(size_t)> meaning = {};     // of one that may become shorter
+  bool keeps_last_id = false;                          // last_insert_rowid() spans commands
 };
 
 // A failure says what was imported, and what to do.

@@ -34,12 +34,13 @@ std::vector<std::string> SqlBatches::take(const Source& source, size_t end, bool
   return statements;
 }
 
-bool SqlBatches::make_smaller(int32_t why, const std::vector<std::string>& statements) {
+bool SqlBatches::make_smaller(int32_t why, const std::vector<std::string>& statements,
+                              size_t count) {
   // The servers' limit is a power of two as a rule. To ask costs nothing: the client knows it.
   if (why == SqlRefusal::kCommandTooLarge)
     bytes_max_ = std::bit_floor(std::min(bytes_of(statements), bytes_max_) - 1);
   else if (why == SqlRefusal::kTooMuchWork)
-    count_max_ = statements.size() / 2;
+    count_max_ = count / 2;
   else
     return false;
   return true;
@@ -56,14 +57,16 @@ void SqlBatches::send(const Source& source, size_t first, size_t end, bool toget
       std::move(statements.begin(), statements.end(), std::back_inserter(all));
       statements = std::move(all);
     }
+    if (!source.after.empty()) statements.push_back(source.after);
     try {
       auto results = service_.run_command(statements.data(), statements.size());
       results.erase(results.begin(), results.begin() + static_cast<std::ptrdiff_t>(before));
+      if (!source.after.empty()) results.pop_back();
       const size_t done = begun_;
       begun_ += count;
       source.on_done(done, results);
     } catch (const SqlRefusal& refusal) {
-      if (!together && count > 1 && make_smaller(refusal.why(), statements)) continue;
+      if (!together && count > 1 && make_smaller(refusal.why(), statements, count)) continue;
       const bool is_too_large = refusal.why() == SqlRefusal::kCommandTooLarge;
       if (count == 1 && is_too_large && source.shorten && source.shorten(begun_)) continue;
       const size_t at = refusal.statement();

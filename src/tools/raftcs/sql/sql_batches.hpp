@@ -20,6 +20,8 @@ class SqlBatches {
     std::function<std::vector<std::string>(size_t first, size_t end)> before = {};
     // A command cannot have this one: whether it is a shorter one from now on.
     std::function<bool(size_t i)> shorten = {};
+    // A packed statement that ends each command, if not empty. Its result is left out.
+    std::string after = {};
   };
 
   explicit SqlBatches(SqlService& service) : service_(service) {}
@@ -31,8 +33,8 @@ class SqlBatches {
 
  private:
   std::vector<std::string> take(const Source& source, size_t end, bool together) const;
-  // Whether fewer may do.
-  bool make_smaller(int32_t why, const std::vector<std::string>& statements);
+  // Whether fewer may do. `count` of the statements are the source's own.
+  bool make_smaller(int32_t why, const std::vector<std::string>& statements, size_t count);
 
   SqlService& service_;
   size_t bytes_max_ = 32 << 20;

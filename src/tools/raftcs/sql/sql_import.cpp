@@ -1,6 +1,8 @@
 // sql_import.cpp: see sql_import.hpp.
 #include "raftcs/sql/sql_import.hpp"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
@@ -31,6 +33,9 @@ std::string stem_of(const std::string& path) {
 constexpr std::string_view kSqliteMark{"SQLite format 3\0", 16};
 
 bool is_sqlite(const std::string& path) {
+  // Bytes read from a pipe here would be missing from the import.
+  struct stat status = {};
+  if (stat(path.c_str(), &status) != 0 || !S_ISREG(status.st_mode)) return false;
   char begin[kSqliteMark.size()];
   const std::unique_ptr<FILE, int (*)(FILE*)> file(std::fopen(path.c_str(), "rb"), std::fclose);
   const size_t size = file ? std::fread(begin, 1, sizeof begin, file.get()) : 0;
@@ -62,6 +67,17 @@ void import_dump(const Context& context, SqlService& service, const std::string&
       statements.begin(), statements.end(),
       [](const Statement& statement) { return statement.kind == StatementKind::kRollback; });
   if (is_broken) throw Failure(kUsage, "the dump ends with ROLLBACK: it is not complete");
+  const Statement* begun = nullptr;
+  for (const Statement& statement : statements) {
+    if (statement.kind == StatementKind::kCommit) begun = nullptr;
+    if (statement.kind != StatementKind::kBegin) continue;
+    if (begun != nullptr) break;  // another dump follows a truncated one
+    begun = &statement;
+  }
+  if (begun != nullptr)
+    throw Failure(kUsage, "line " + std::to_string(begun->line) +
+                              ": BEGIN has no COMMIT, so the dump is incomplete. Create or copy it "
+                              "again. Nothing was imported");
   if (has_virtual_table(statements))
     throw Failure(
         kUsage,
@@ -70,11 +86,15 @@ void import_dump(const Context& context, SqlService& service, const std::string&
             service.name() + " import FILE");
   statements = for_the_service(std::move(statements));
   if (statements.empty()) throw Failure(kUsage, "the input has no statements");
-  send_import(
-      service,
-      {"", statements.size(), 0, [&](size_t i, bool) { return pack_sql(statements[i].text); },
-       [&](size_t i) { return "line " + std::to_string(statements[i].line); },
-       [&](size_t first, size_t end) { keep_settings(service, statements, first, end); }});
+  ImportSource source{
+      "",
+      statements.size(),
+      0,
+      [&](size_t i, bool) { return pack_sql(statements[i].text); },
+      [&](size_t i) { return "line " + std::to_string(statements[i].line); },
+      [&](size_t first, size_t end) { keep_settings(service, statements, first, end); }};
+  source.keeps_last_id = strcasestr(text.c_str(), SqlService::kLastId) != nullptr;
+  send_import(service, source);
   if (context.json())
     print_json({{"statements", statements.size()}}, After::kDoing);
   else
@@ -164,7 +184,7 @@ int import_file(const Context& context, SqlService& service, const ImportOptions
       throw Failure(kUsage, options.file + " is JSON: import takes an SQLite file, a dump or CSV");
   const std::string bytes = read_file(options.file);
   if (bytes.starts_with(kSqliteMark))
-    throw Failure(kUsage, "this is an SQLite file: give its name instead of -");
+    throw Failure(kUsage, "this is an SQLite file: give its name instead of - or a pipe");
   std::string note;
   const std::string text = utf8_of(bytes, options.encoding, &note);
   tell_note(note);

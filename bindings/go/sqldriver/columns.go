@@ -54,11 +54,14 @@ func (c *column) value(found any) driver.Value {
 	return found
 }
 
-// Number of seconds after which it must be milliseconds: the year 33658.
-const secondsMax = 1e12
+// SQLite's dates span the years 0 to 9999. A number outside them must be milliseconds.
+const (
+	secondsMin = -62_167_219_200
+	secondsMax = 253_402_387_200 // with a day for time zones
+)
 
 func timeOfNumber(value int64) time.Time {
-	if value > secondsMax || value < -secondsMax {
+	if value > secondsMax || value < secondsMin {
 		return time.UnixMilli(value).UTC()
 	}
 	return time.Unix(value, 0).UTC()

@@ -13,6 +13,7 @@ import java.sql.SQLIntegrityConstraintViolationException;
 import java.sql.SQLTimeoutException;
 import java.sql.Savepoint;
 import java.sql.Statement;
+import java.sql.Time;
 import java.sql.Timestamp;
 import java.sql.Types;
 import java.time.Instant;
@@ -20,7 +21,9 @@ import java.time.LocalDate;
 import java.time.LocalDateTime;
 import java.time.LocalTime;
 import java.util.ArrayList;
+import java.util.Calendar;
 import java.util.List;
+import java.util.TimeZone;
 import java.util.stream.IntStream;
 import org.raftcs.Client;
 import org.raftcs.jdbc.OutcomeUnknownSqlException;
@@ -133,6 +136,68 @@ final class JdbcTest {
                     row.getInt(1);
                 }
             });
+        }
+    }
+
+    private static void dateOptions() throws SQLException {
+        for (String bad : List.of("class=blob", "precision=days", "string_format=q")) {
+            Tests.fails(SQLException.class,
+                    () -> DriverManager.getConnection(URL + "?date_" + bad));
+        }
+        TimeZone before = TimeZone.getDefault();
+        TimeZone.setDefault(TimeZone.getTimeZone("Europe/Berlin"));
+        try { // the expected values are those that the Xerial driver 3.40.1 stores
+            checkDates("date_class=INTEGER",
+                    486469815000L, 486424800000L, 41415000L, 486469815000L);
+            checkDates("date_precision=seconds", 486469815L, 486424800L, 41415L, 486469815L);
+            checkDates("date_class=real",
+                    2446217.937673611, 2446217.4166666665, 2440587.9793402776, 2446217.937673611);
+            checkDates("date_class=text", "1985-06-01 12:30:15.000", "1985-06-01 00:00:00.000",
+                    "1970-01-01 12:30:15.000", "1985-06-01 19:30:15.000");
+            checkDates("date_class=text&date_string_format=yyyyMMdd-HHmmss",
+                    "19850601-123015", "19850601-000000", "19700101-123015", "19850601-193015");
+        } finally {
+            TimeZone.setDefault(before);
+        }
+    }
+
+    private static void checkDates(String options, Object... stored) throws SQLException {
+        Timestamp at = Timestamp.valueOf("1985-06-01 12:30:15");
+        Calendar tokyo = Calendar.getInstance(TimeZone.getTimeZone("Asia/Tokyo"));
+        try (Connection connection = DriverManager.getConnection(URL + "?" + options)) {
+            run(connection, "drop table if exists dates;"
+                    + " create table dates(at timestamp, d date, t time, zoned timestamp)");
+            PreparedStatement insert =
+                    connection.prepareStatement("insert into dates values (?, ?, ?, ?)");
+            insert.setTimestamp(1, at);
+            insert.setDate(2, Date.valueOf("1985-06-01"));
+            insert.setTime(3, Time.valueOf("12:30:15"));
+            insert.setTimestamp(4, at, tokyo);
+            insert.execute();
+            ResultSet row = connection.createStatement().executeQuery("select * from dates");
+            row.next();
+            for (int i = 0; i < stored.length; i++) {
+                Tests.equal(stored[i], row.getObject(i + 1, Object.class));
+            }
+            Tests.equal(at, row.getObject(1));
+            Tests.equal(Date.valueOf("1985-06-01"), row.getDate(2));
+            Tests.equal(LocalDate.of(1985, 6, 1), row.getObject(2, LocalDate.class));
+            Tests.equal(Time.valueOf("12:30:15"), row.getTime(3));
+            Tests.equal(at, row.getTimestamp(4, tokyo));
+            PreparedStatement purge = connection.prepareStatement("delete from dates where at < ?");
+            purge.setTimestamp(1, at);
+            Tests.equal(0, purge.executeUpdate());
+            purge.setTimestamp(1, new Timestamp(at.getTime() + 1000));
+            Tests.equal(1, purge.executeUpdate());
+        }
+    }
+
+    private static void numbersAsDates() throws SQLException {
+        try (Connection connection = connect()) {
+            run(connection, "create table epochs(at timestamp);"
+                    + " insert into epochs values (486469815), (486469815000)");
+            Timestamp at = Timestamp.from(Instant.parse("1985-06-01T10:30:15Z"));
+            Tests.equal(List.of(at, at), ask(connection, "select at from epochs"));
         }
     }
 
@@ -332,6 +397,8 @@ final class JdbcTest {
 
     public static void main(String[] arguments) {
         Tests.test("what a URL may say", JdbcTest::addresses);
+        Tests.test("dates are stored as the URL says", JdbcTest::dateOptions);
+        Tests.test("milliseconds before 2001 are not read as seconds", JdbcTest::numbersAsDates);
         Tests.test("values keep what they are", JdbcTest::values);
         Tests.test("a batch takes effect together, and its keys are known",
                 JdbcTest::batchesAndKeys);

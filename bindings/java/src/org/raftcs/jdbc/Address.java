@@ -3,7 +3,9 @@ package org.raftcs.jdbc;
 import java.net.URLDecoder;
 import java.nio.charset.StandardCharsets;
 import java.sql.SQLNonTransientConnectionException;
+import java.text.SimpleDateFormat;
 import java.time.Duration;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Properties;
 import java.util.TreeMap;
@@ -21,7 +23,8 @@ record Address(
         String service,
         Map<String, String> settings,
         boolean isStale,
-        boolean isLocking) {
+        boolean isLocking,
+        DateStorage dates) {
     static final String PREFIX = "jdbc:raftcs:";
 
     /** {@code more} has options, too, and what others give to every driver. */
@@ -53,6 +56,7 @@ record Address(
             throws SQLNonTransientConnectionException {
         // What a client loses with its session, no connection would miss.
         Map<String, String> settings = new TreeMap<>(Map.of("client.expiry", "renew"));
+        DateStorage dates = takeDates(options);
         boolean isStale = false;
         boolean isLocking = false;
         for (Map.Entry<String, String> each : options.entrySet()) {
@@ -68,10 +72,38 @@ record Address(
                 isLocking = choice(name, value.toLowerCase(), "immediate", "deferred");
             } else {
                 throw refusal("there is no option " + name
-                        + ": there are timeout, stale, transaction_mode and client.SETTING");
+                        + ": there are timeout, stale, transaction_mode, date_class,"
+                        + " date_precision, date_string_format and client.SETTING");
             }
         }
-        return new Address(endpoints, service, settings, isStale, isLocking);
+        return new Address(endpoints, service, settings, isStale, isLocking, dates);
+    }
+
+    /** Removes the date options. If any is given, the others have the Xerial driver's defaults. */
+    private static DateStorage takeDates(Map<String, String> options)
+            throws SQLNonTransientConnectionException {
+        String kind = options.remove("date_class");
+        String unit = options.remove("date_precision");
+        String pattern = options.remove("date_string_format");
+        if (kind == null && unit == null && pattern == null) {
+            return DateStorage.DEFAULT;
+        }
+        var format = switch (kind == null ? "integer" : kind.toLowerCase(Locale.ROOT)) {
+            case "integer" -> DateStorage.Format.INTEGER;
+            case "real" -> DateStorage.Format.REAL;
+            case "text" -> DateStorage.Format.TEXT;
+            default -> throw refusal("the option date_class is integer, real or text, not " + kind);
+        };
+        boolean isSeconds = unit != null && choice(
+                "date_precision", unit.toLowerCase(Locale.ROOT), "seconds", "milliseconds");
+        try {
+            return new DateStorage(format, isSeconds ? 1000 : 1, pattern == null
+                    ? DateStorage.PATTERN
+                    : new SimpleDateFormat(pattern).toPattern());
+        } catch (IllegalArgumentException error) {
+            throw refusal("the option date_string_format is not a SimpleDateFormat pattern: "
+                    + error.getMessage());
+        }
     }
 
     private static boolean choice(String name, String value, String yes, String no)

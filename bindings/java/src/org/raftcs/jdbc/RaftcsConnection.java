@@ -29,6 +29,7 @@ final class RaftcsConnection extends PlainConnection {
     private final Protocol protocol;
     private final Lease lease; // of the client
     private final boolean isLocking;
+    private final DateStorage dates;
     private final String url;
     private boolean isManual; // the program ends its transactions
     private boolean isBegun; // the one of a program that does so
@@ -43,6 +44,7 @@ final class RaftcsConnection extends PlainConnection {
         this.protocol = new Protocol(client, address.service(), address.isStale());
         this.lease = Lease.of(this, giveBack);
         this.isLocking = address.isLocking();
+        this.dates = address.dates();
         this.url = url;
     }
 
@@ -122,6 +124,10 @@ final class RaftcsConnection extends PlainConnection {
         protocol.run(
                 RaftcsStatement.message(1, i -> new RaftcsStatement.Packed(sql, List.of())),
                 options);
+    }
+
+    DateStorage dates() {
+        return dates;
     }
 
     Protocol protocol() {

@@ -25,6 +25,8 @@ import org.raftcs.internal.Version;
  *   <li>{@code stale=true}: any member answers what only reads outside a transaction, and may be
  *       behind
  *   <li>{@code transaction_mode=immediate}: transactions wait for each other
+ *   <li>{@code date_class}, {@code date_precision}, {@code date_string_format}: store dates as the
+ *       Xerial driver does; {@code date_class=integer} matches its defaults
  *   <li>settings of the client, as {@code client.session_timeout_ms=60000}
  * </ul>
  */
@@ -68,6 +70,9 @@ public final class RaftcsDriver implements Driver {
             info("timeout", "seconds for each message"),
             info("stale", "any member answers what only reads, and may be behind", "false", "true"),
             info("transaction_mode", "do transactions wait in line?", "deferred", "immediate"),
+            info("date_class", "how dates are stored", "integer", "real", "text"),
+            info("date_precision", "unit of dates stored as integers", "milliseconds", "seconds"),
+            info("date_string_format", "SimpleDateFormat pattern of dates stored as text"),
         };
     }
 

@@ -40,13 +40,13 @@ public final class RaftcsPreparedStatement extends Parameters {
         while (values.size() < i) {
             values.add(UNSET);
         }
-        values.set(i - 1, Values.packed(value));
+        values.set(i - 1, dates().write(value, null));
     }
 
     /** Gives the parameter {@code :name}, {@code @name} or {@code $name} a value, or null. */
     public void setNamed(String name, Object value) throws SQLException {
         checkOpen();
-        named.put(name.replaceFirst("^[:@$]", ""), Values.packed(value));
+        named.put(name.replaceFirst("^[:@$]", ""), dates().write(value, null));
     }
 
     /**

@@ -21,6 +21,7 @@ import java.util.Map;
 /** The rows of a query, one after the other. */
 final class RaftcsResultSet extends PlainResultSet {
     private final RaftcsStatement statement; // null: none, as for what the driver knows by itself
+    private final DateStorage dates;
     private final Cursor rows;
     private final long most; // rows; 0: all
     private boolean wasNull;
@@ -29,6 +30,7 @@ final class RaftcsResultSet extends PlainResultSet {
 
     RaftcsResultSet(RaftcsStatement statement, Cursor rows, long most) {
         this.statement = statement;
+        this.dates = statement == null ? DateStorage.DEFAULT : statement.dates();
         this.rows = rows;
         this.most = most;
     }
@@ -124,7 +126,7 @@ final class RaftcsResultSet extends PlainResultSet {
 
     @Override
     public Object getObject(int column) throws SQLException {
-        return Values.object(value(column), rows.columns().get(column - 1).kind());
+        return Values.object(value(column), rows.columns().get(column - 1).kind(), dates);
     }
 
     @Override
@@ -134,7 +136,7 @@ final class RaftcsResultSet extends PlainResultSet {
 
     @Override
     public <T> T getObject(int column, Class<T> type) throws SQLException {
-        return Values.as(value(column), type);
+        return dates.read(value(column), type, null);
     }
 
     @Override
@@ -206,7 +208,7 @@ final class RaftcsResultSet extends PlainResultSet {
 
     @Override
     public Date getDate(int column, Calendar calendar) throws SQLException {
-        return getDate(column); // a day is the same in all zones
+        return dates.read(value(column), Date.class, calendar);
     }
 
     @Override
@@ -216,7 +218,7 @@ final class RaftcsResultSet extends PlainResultSet {
 
     @Override
     public Time getTime(int column, Calendar calendar) throws SQLException {
-        return getTime(column);
+        return dates.read(value(column), Time.class, calendar);
     }
 
     @Override
@@ -226,10 +228,7 @@ final class RaftcsResultSet extends PlainResultSet {
 
     @Override
     public Timestamp getTimestamp(int column, Calendar calendar) throws SQLException {
-        Object found = value(column);
-        return found == null
-                ? null
-                : Timestamp.from(Times.instant(found, calendar.getTimeZone().toZoneId()));
+        return dates.read(value(column), Timestamp.class, calendar);
     }
 
     @Override

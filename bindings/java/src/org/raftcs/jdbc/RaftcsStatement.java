@@ -144,6 +144,10 @@ class RaftcsStatement extends Wrapped implements Statement {
         return answer;
     }
 
+    final DateStorage dates() {
+        return connection.dates();
+    }
+
     private CallOptions options() {
         return timeoutSeconds == 0
                 ? connection.options()

@@ -21,7 +21,9 @@ import java.util.Calendar;
  * CURRENT_TIMESTAMP} is.
  */
 final class Times {
-    private static final long SECONDS_MAX = 1_000_000_000_000L; // above it: milliseconds
+    // SQLite's dates span the years 0 to 9999. A number outside them must be milliseconds.
+    private static final long SECONDS_MIN = -62_167_219_200L;
+    private static final long SECONDS_MAX = 253_402_387_200L; // with a day for time zones
 
     private static final DateTimeFormatter LOCAL =
             new DateTimeFormatterBuilder()
@@ -57,13 +59,13 @@ final class Times {
     /** What a clock on the wall says in the zone of a calendar. */
     static String at(Timestamp time, Calendar calendar) {
         ZoneId zone = calendar.getTimeZone().toZoneId();
-        return time == null ? null : text(LocalDateTime.ofInstant(time.toInstant(), zone));
+        return text(LocalDateTime.ofInstant(time.toInstant(), zone));
     }
 
     /** The instant of a value; {@code zone} is that of a text that has none. */
     static Instant instant(Object value, ZoneId zone) throws SQLDataException {
         if (value instanceof Long number) {
-            return Math.abs(number) > SECONDS_MAX
+            return number < SECONDS_MIN || number > SECONDS_MAX
                     ? Instant.ofEpochMilli(number)
                     : Instant.ofEpochSecond(number);
         }
@@ -98,6 +100,9 @@ final class Times {
     }
 
     private static TemporalAccessor parsed(Object value) throws SQLDataException {
+        if (value instanceof OffsetDateTime exact) {
+            return exact;
+        }
         try {
             return ALL.parseBest(
                     String.valueOf(value),

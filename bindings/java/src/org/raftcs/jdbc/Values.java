@@ -125,9 +125,9 @@ final class Values {
     }
 
     /** What a program gets that asks for no type. */
-    static Object object(Object value, Column.Kind kind) {
+    static Object object(Object value, Column.Kind kind, DateStorage dates) {
         try {
-            return value == null || kind == Column.Kind.ANY ? value : as(value, kind.javaClass);
+            return kind == Column.Kind.ANY ? value : dates.read(value, kind.javaClass, null);
         } catch (SQLDataException error) {
             return value; // a column of SQLite may have values of all types
         }

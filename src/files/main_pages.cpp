@@ -96,10 +96,18 @@ Status MainPages::open_file(uint32_t number, bool to_read) {
 
 Result<uint64_t*> MainPages::place_of_hash(Stored* file, uint64_t page) {
   if (uint64_t* there = file->hash.find(page)) return there;
-  uint64_t* block = &file->hash.at(page / kBlock * kBlock);
+  std::array<uint64_t, kBlock> read{};  // a failed read must not leave zeros in the cache
   if (file->hashes != nullptr)
-    RCS_TRY(read_zeros_behind(*file->hashes, page / kBlock * kPageBytes, block, kPageBytes));
+    RCS_TRY(read_zeros_behind(*file->hashes, page / kBlock * kPageBytes, read.data(), kPageBytes));
+  uint64_t* block = &file->hash.at(page / kBlock * kBlock);
+  std::copy(read.begin(), read.end(), block);
   return block + page % kBlock;
+}
+
+Result<uint64_t> MainPages::hashes_end(uint32_t number) const {
+  if (number >= files_.size() || files_[number]->hashes == nullptr) return uint64_t{0};
+  RCS_ASSIGN(bytes, files_[number]->hashes->size());
+  return bytes / sizeof(uint64_t);
 }
 
 Result<uint64_t> MainPages::hash_of(uint32_t number, uint64_t page) {

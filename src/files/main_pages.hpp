@@ -42,6 +42,7 @@ class MainPages {
 
   // Require: the mutex is locked.
   Result<uint64_t> hash_of(uint32_t file, uint64_t page);
+  Result<uint64_t> hashes_end(uint32_t file) const;  // no hash is stored from this page on
   Status set_hash(uint32_t file, uint64_t page, uint64_t hash);
 
   Status read(uint32_t file, uint64_t page, Page* out) const;

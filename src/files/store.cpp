@@ -13,19 +13,6 @@ namespace {
 constexpr size_t kFreedAtOnce = 64;  // pages
 constexpr int kTriesToRead = 10;
 
-// The path of hashes that do not reach to the end of their file; empty: all do.
-Result<std::string> find_short(sys::FileSystem& fs, const Where& where,
-                               const std::vector<MainPages::File>& files) {
-  for (size_t i = 0; i < files.size(); ++i) {
-    if (!files[i].exists) continue;
-    std::string path = where.path("hashes-" + std::to_string(i));
-    RCS_ASSIGN(hashes, fs.open(path, sys::OpenMode::read));
-    RCS_ASSIGN(bytes, hashes->size());
-    if (bytes < pages_of(files[i].size) * sizeof(uint64_t)) return path;
-  }
-  return std::string();
-}
-
 }  // namespace
 
 // --- opening ------------------------------------------------------------------------------------
@@ -59,20 +46,30 @@ Status Store::load(const Label& at, bool to_read) {
   sum_ = main_.sum();
   RCS_TRY(load_layers(at));
   for (FileId id = 0; id < files_.size(); ++id) names_[files_[id].name] = id;
-  // Pages whose hashes were cut off would be zeros. A file may end with such, so the sum decides.
-  const auto short_one = find_short(fs_, where_, main_.files());
-  if (!short_one) return short_one.status();
-  if (!short_one->empty()) {
-    uint64_t sum = 0;
-    for (FileId id = 0; id < files_.size(); ++id)
-      for (uint64_t n = 0; files_[id].exists && n < pages_of(files_[id].size); ++n) {
-        RCS_ASSIGN(hash, hash_below(id, n, layers_.size()));
-        sum += hash;
-      }
-    if (sum != sum_) return {RAFTCS_ERR_CORRUPT, *short_one + " was cut short"};
-  }
+  RCS_TRY(check_hashes());
   begin_layer();
   return Status::ok();
+}
+
+// Hash 0 means a page of zeros, so only the stored sum reveals hashes that were zeroed or cut off.
+// It is summed through the layers, which cover all that an interrupted merge may have torn. The
+// hashes then stay in memory, where later corruption of the disk cannot reach them.
+Status Store::check_hashes() {
+  uint64_t sum = 0;
+  for (FileId id = 0; id < files_.size(); ++id) {
+    if (!files_[id].exists) continue;
+    RCS_ASSIGN(end, main_.hashes_end(id));  // a file may end with a huge hole
+    for (const std::shared_ptr<Layer>& layer : layers_)
+      if (const Layer::Part* part = layer->part(id)) end = std::max(end, part->places.end());
+    end = std::min(end, pages_of(files_[id].size));
+    for (uint64_t n = 0; n < end; ++n) {
+      RCS_ASSIGN(hash, hash_below(id, n, layers_.size()));
+      sum += hash;
+    }
+  }
+  if (sum == sum_) return Status::ok();
+  return {RAFTCS_ERR_CORRUPT, "the page hashes in " + where_.path("hashes-*") +
+                                  " are corrupt: they do not match their checksum"};
 }
 
 Result<Store::FileId> Store::open_file(const std::string& name, bool create) {

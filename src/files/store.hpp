@@ -142,6 +142,7 @@ class Store {
   using State = std::pair<Label, uint64_t>;  // and the number of its layer
   using States = std::map<State, Label>;     // with the state that each follows
   Status load(const Label& at, bool to_read);
+  Status check_hashes();
   Label newest(const States& states) const;
   Result<States> find_states();
   Status end_layer(const Label& label);

@@ -186,5 +186,79 @@ class StateFiles(unittest.TestCase):
         self.assertIn('restore the backup', refused.stderr)
 
 
+class ZeroedSector(unittest.TestCase):
+    RECORD = 'x' * 100_000
+
+    def begin(self, count: int) -> None:
+        """Member 1 gets merged pages, and a layer that does not repeat all their hashes."""
+        self.cluster = self.enterContext(support.Cluster(count, (
+            'snapshot.entries=20', 'storage.scrub_period_ms=200', 'storage.scrub_mib_per_s=100')))
+        self.cluster.add_service('journal', 'org.example.journal', 'journal.so')
+        self.data = os.path.join(self.cluster.folder, 'node-1')
+        for _ in range(6):
+            self.cluster.must('call', 'journal', self.RECORD)
+
+        def is_merged() -> bool:
+            self.cluster.must('call', 'journal', 'more')
+            return self.cluster.files_of('journal', 1).get('merges', 0) >= 2
+        wait_until(is_merged, 'merges')
+        self.cluster.converged()
+
+    def zero(self, kind: str, offset: int) -> list[tuple[str, bytes]]:
+        """In all files of that kind that are long enough; returns what they held."""
+        before = []
+        for path in glob.glob(f'{self.data}/files-*-{kind}*'):
+            with open(path, 'r+b') as file:
+                data = file.read()
+                before.append((path, data))
+                file.seek(offset if offset >= 0 else max(len(data) + offset, 0))
+                file.write(bytes(len(data[offset:][:512])))
+        self.assertTrue(before, kind)
+        return before
+
+    def check_records(self) -> None:
+        self.cluster.let_lead(1)
+        for number in range(6):
+            found = self.cluster.must('call', 'journal', '--query', number).strip()
+            self.assertTrue(found == self.RECORD, f'record {number}')
+
+    def wait_for_health(self, is_healthy: bool) -> None:
+        wait_until(lambda: (self.cluster.cli('status', '--check').returncode == 0) == is_healthy,
+                   f'healthy: {is_healthy}')
+
+    def test_hashes_of_a_stopped_member(self) -> None:
+        self.begin(3)
+        self.cluster.servers[1].stop()
+        self.zero('hashes', 512)
+        verified = cli('log', 'verify', '--data', self.data)
+        self.assertEqual(verified.returncode, 1, verified.stdout + verified.stderr)
+        self.assertIn('page hashes', verified.stdout + verified.stderr)
+        self.cluster.servers[1].start()
+        self.check_records()
+        self.wait_for_health(True)
+
+    def test_a_running_member_is_repaired(self) -> None:
+        self.begin(3)
+        for repairs, (kind, offset) in enumerate((('hashes', 512), ('layer', -512)), 1):
+            self.zero(kind, offset)
+            wait_until(lambda: any(
+                node['id'] == 1 and node['scrub']['mended'] >= repairs
+                for node in self.cluster.converged()['nodes']), 'the repair of ' + kind)
+        self.check_records()
+        self.wait_for_health(True)
+
+    def test_a_single_node_reports_each_kind_of_file(self) -> None:
+        self.begin(1)
+        self.wait_for_health(True)
+        for kind, offset in (('hashes', 512), ('pages', 8192), ('meta', 0), ('layer', 0),
+                             ('layer', -512)):
+            before = self.zero(kind, offset)
+            self.wait_for_health(False)
+            for path, data in before:
+                with open(path, 'r+b') as file:
+                    file.write(data)
+            self.wait_for_health(True)
+
+
 if __name__ == '__main__':
     unittest.main()

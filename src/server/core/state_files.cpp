@@ -1,6 +1,8 @@
 // state_files.cpp: see state_files.hpp.
 #include "server/core/state_files.hpp"
 
+#include <algorithm>
+
 #include "base/byte_io.hpp"
 #include "files/stream.hpp"
 #include "plugin/files_type.hpp"
@@ -47,6 +49,19 @@ Result<std::vector<ServiceFiles>> decode_service_files(const Bytes& bytes) {
     all.push_back(std::move(each));
   }
   return all;
+}
+
+bool references_files(const Bytes& checkpoint) {
+  if (checkpoint.empty()) return false;
+  size_t at = 0;
+  const Result<Bytes> beginning =
+      rsm::first_beginning([&](void* to, size_t size) -> Result<size_t> {
+        const size_t n = std::min(size, checkpoint.size() - at);
+        std::copy_n(checkpoint.data() + at, n, static_cast<uint8_t*>(to));
+        at += n;
+        return n;
+      });
+  return !beginning || plugin::digest_of_files(*beginning);
 }
 
 }  // namespace raftcs::server

@@ -28,4 +28,7 @@ uint64_t bytes_of(const std::vector<ServiceFiles>& all);
 Bytes encode(const std::vector<ServiceFiles>& all);  // nothing for none
 Result<std::vector<ServiceFiles>> decode_service_files(const Bytes& bytes);
 
+// Whether a service's checkpoint needs state files. It does not if its type had none at the time.
+bool references_files(const Bytes& checkpoint);
+
 }  // namespace raftcs::server

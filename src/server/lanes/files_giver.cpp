@@ -80,6 +80,8 @@ Status FilesGiver::answer(const FilesRead& job, FilesWereRead* done) {
 FilesScrubbed FilesGiver::scrub(const FilesScrub& job) {
   FilesScrubbed done;
   done.next = job;
+  // Only opening reads meta, the hashes and the layers' tables, so each pass opens the files.
+  if (job.file == 0 && job.page == 0) open_.erase(job.service);
   for (bool is_new = !open_.contains(job.service) || open_.at(job.service).at != job.at;;) {
     const auto store = store_of(job.service, job.at);
     done.status = store.status();

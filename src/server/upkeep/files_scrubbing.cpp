@@ -2,6 +2,9 @@
 #include "server/upkeep/files_scrubbing.hpp"
 
 #include <algorithm>
+#include <utility>
+
+#include "server/core/state_files.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -12,8 +15,48 @@ constexpr DurationNs kScrubLaterNs =
 
 }  // namespace
 
+Mono FilesScrubbing::next() const {
+  if (!node_.can_take_part() || rechecks_ > 0 || at_ == Mono::never()) return Mono::never();
+  return corrupt_.empty() ? at_ : std::min(at_, recheck_at_);
+}
+
+void FilesScrubbing::recheck(Mono now) {
+  recheck_at_ = now + kScrubLaterNs;
+  for (auto it = corrupt_.begin(); it != corrupt_.end();) {
+    FilesScrub place = (it++)->second;
+    place.at = aparts_.begins_at(place.service);
+    place.bytes = 1;
+    if (place.at) {
+      ++rechecks_;
+      node_.out.snapshot.push_back(place);
+    } else {
+      repaired(place.service);  // it was dropped
+    }
+  }
+}
+
+void FilesScrubbing::repaired(ServiceNum service) {
+  corrupt_.erase(service);
+  findings_.files_repaired(service);
+}
+
+// A layer with a corrupt trailer looks unfinished, so its checkpoint is simply not found. That also
+// happens for a moment when a checkpoint is replaced, but not twice for the current one.
+bool FilesScrubbing::is_missing(const FilesScrubbed& done) {
+  const FilesScrub before = std::exchange(not_found_, {});
+  const FilesScrub& slice = done.next;
+  if (done.status.code() != RAFTCS_ERR_NOT_FOUND || node_.is_restoring() ||
+      !aparts_.staying().contains(slice.service))
+    return false;
+  not_found_ = slice;
+  if (before.service != slice.service || before.at != slice.at) return false;
+  const auto current = aparts_.named_state(slice.service, slice.at);
+  return current && current->at == slice.at && references_files(current->base);
+}
+
 void FilesScrubbing::tick(Mono now) {
-  if (!node_.can_take_part() || now < at_) return;
+  if (now < next()) return;
+  if (!corrupt_.empty() && now >= recheck_at_) return recheck(now);
   if (todo_.empty()) {
     pass_begun_ = now;
     for (const auto& [service, sizes] : node_.state_files)
@@ -36,20 +79,26 @@ void FilesScrubbing::tick(Mono now) {
 }
 
 std::optional<ServiceNum> FilesScrubbing::scrubbed(const FilesScrubbed& done, Mono now) {
+  if (rechecks_ > 0) {
+    --rechecks_;
+    recheck_at_ = now + kScrubLaterNs;
+    if (done.status.is_ok()) repaired(done.next.service);
+    return std::nullopt;
+  }
   const auto seconds =
       static_cast<double>(done.bytes) / static_cast<double>(node_.options.scrub_bytes_per_second);
   at_ = now + std::max(done.status.is_ok() ? kNsPerMs : kScrubLaterNs,
                        static_cast<DurationNs>(seconds * kNsPerSecond));
   place_ = done.next;
-  const bool is_damaged = done.status.code() == RAFTCS_ERR_CORRUPT;
+  const bool is_damaged = is_missing(done) || done.status.code() == RAFTCS_ERR_CORRUPT;
   if (is_damaged || done.is_over) {
     todo_.pop_back();
     place_ = {};
   }
   if (todo_.empty()) at_ = std::max(at_, pass_begun_ + node_.options.scrub_period_ns);
   if (!is_damaged) return std::nullopt;
-  node_.log_line(RAFTCS_LOG_ERROR, "damage: scrubbing found: " + done.status.text() +
-                                       "; the state files come from another member");
+  corrupt_[done.next.service] = done.next;
+  findings_.files_corrupt(done.next.service, done.status.text());
   return done.next.service;
 }
 

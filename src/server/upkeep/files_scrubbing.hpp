@@ -1,32 +1,45 @@
 // files_scrubbing.hpp: state files of services apart are read again while they are in use.
 //
 // Slice after slice, no faster than scrubbing may read. A damaged page is only found here; the
-// files then come from another member, as always (services/file_copies.hpp).
+// files then come from another member, as always (services/file_copies.hpp). The node is
+// unhealthy until the corrupt slice can be read again.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <vector>
 
 #include "server/core/node_state.hpp"
 #include "server/services/aparts.hpp"
+#include "server/upkeep/scrubbing.hpp"
 
 namespace raftcs::server {
 
 class FilesScrubbing {
  public:
-  FilesScrubbing(NodeState& node, const Aparts& aparts, Mono now)
+  FilesScrubbing(NodeState& node, Aparts& aparts, Scrubbing& findings, Mono now)
       : node_(node),
         aparts_(aparts),
+        findings_(findings),
         at_(node.options.scrub_bytes_per_second == 0 ? Mono::never()
                                                      : now + node.options.scrub_period_ns) {}
   void tick(Mono now);
-  Mono next() const { return node_.can_take_part() ? at_ : Mono::never(); }
+  Mono next() const;
   // Gives the service whose files are damaged.
   std::optional<ServiceNum> scrubbed(const FilesScrubbed& done, Mono now);
 
  private:
+  bool is_missing(const FilesScrubbed& done);
+  void recheck(Mono now);
+  void repaired(ServiceNum service);
+
   NodeState& node_;
-  const Aparts& aparts_;
+  Aparts& aparts_;
+  Scrubbing& findings_;
+  std::map<ServiceNum, FilesScrub> corrupt_;  // where each service's files failed
+  Mono recheck_at_;
+  size_t rechecks_ = 0;   // in flight; never together with a slice of the pass
+  FilesScrub not_found_;  // the previous slice, if its checkpoint was not found
   Mono at_, pass_begun_;
   std::vector<ServiceNum> todo_;  // of this pass, the next one last
   FilesScrub place_;              // in the last of them

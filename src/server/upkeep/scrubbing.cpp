@@ -15,6 +15,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "files/where.hpp"
+
 namespace raftcs::server {
 
 bool Scrubbing::tick(Mono now) {
@@ -62,8 +64,29 @@ void Scrubbing::damage_is_known(const storage::ScrubFinding& found) {
   update_health();
 }
 
+void Scrubbing::files_corrupt(ServiceNum service, const std::string& text) {
+  if (!corrupt_files_.emplace(service, text).second) return;
+  ++found_;
+  node_.log_line(RAFTCS_LOG_ERROR, "damage: scrubbing found: " + text + files_remedy());
+  update_health();
+}
+
+void Scrubbing::files_repaired(ServiceNum service) {
+  mended_ += corrupt_files_.erase(service);
+  update_health();
+}
+
+const char* Scrubbing::files_remedy() const {
+  return node_.is_alone() ? "; no other member has these state files: restore a backup"
+                          : "; the state files come from another member";
+}
+
 void Scrubbing::update_health() {
   node_.set(Trouble::damaged);
+  if (!corrupt_files_.empty())
+    node_.set(Trouble::damaged,
+              {RAFTCS_ERR_CORRUPT,
+               "damage on the disk: " + corrupt_files_.begin()->second + files_remedy()});
   if (const MendPlan::Damage* damage = mend_.first_known())
     node_.set(Trouble::damaged,
               {RAFTCS_ERR_CORRUPT,
@@ -140,6 +163,11 @@ nlohmann::json Scrubbing::to_json() const {
                       {"last_good", d.found.last_good.value},
                       {"text", d.found.text}});
   }
+  for (const auto& [service, text] : corrupt_files_)
+    damage.push_back({{"file", files::of_service({}, service.value).prefix + "*"},
+                      {"offset", 0},
+                      {"last_good", 0},
+                      {"text", text}});
   return {{"passes", scrub_.passes()},
           {"bytes", scrub_.bytes()},
           {"found", found_},

@@ -1,7 +1,9 @@
 // scrubbing.hpp: the running node reads its files again and mends what it finds (scrubbing.cpp).
 #pragma once
 
+#include <map>
 #include <nlohmann/json_fwd.hpp>
+#include <string>
 #include <vector>
 
 #include "server/core/node_state.hpp"
@@ -23,11 +25,16 @@ class Scrubbing {
   bool log_done(const LogDone& done, Mono now);
   bool snapshot_published(Index index, bool written, Mono now);
 
+  // Findings of FilesScrubbing, for health and status.
+  void files_corrupt(ServiceNum service, const std::string& text);
+  void files_repaired(ServiceNum service);
+
   Mono next() const;
   nlohmann::json to_json() const;
 
  private:
   void damage_is_known(const storage::ScrubFinding& found);
+  const char* files_remedy() const;
   void update_health();
   void mended(const std::vector<MendPlan::Damage>& gone);
   MendPlan::View view() const;
@@ -36,6 +43,7 @@ class Scrubbing {
   NodeState& node_;
   ScrubPlan scrub_;
   MendPlan mend_;
+  std::map<ServiceNum, std::string> corrupt_files_;
   uint64_t found_ = 0, mended_ = 0;
 };
 

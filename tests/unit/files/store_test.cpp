@@ -304,8 +304,55 @@ TEST(Store, MissesHashesThatWereCutOff) {
     ASSERT_TRUE(hashes && (*hashes)->truncate(0).is_ok());
     const auto opened = Store::open(machine.disk_, kWhere, {1}, {});
     EXPECT_EQ(opened.status().code(), RAFTCS_ERR_CORRUPT);
-    EXPECT_EQ(opened.status().text(), path + " was cut short");
+    EXPECT_EQ(opened.status().text(),
+              "the page hashes in /files/x-hashes-* are corrupt: they do not match their checksum");
     EXPECT_TRUE(Store::open_to_remake(machine.disk_, kWhere, {}));
+  }
+}
+
+// The file "a" at state 2: mostly merged, with its first page in a layer.
+std::string write_two_states(Store& store) {
+  std::string text((kGroupPages + 2) * kPageBytes, 't');
+  const auto file = store.open_file("a", true);
+  EXPECT_TRUE(store.write(*file, 0, text.data(), text.size()).is_ok());
+  EXPECT_TRUE(store.freeze({1}).is_ok() && store.save().is_ok() && store.merge({1}).is_ok());
+  text[0] = 'u';
+  EXPECT_TRUE(store.write(*file, 0, "u", 1).is_ok());
+  EXPECT_TRUE(store.freeze({2}).is_ok() && store.save().is_ok());
+  return text;
+}
+
+Result<std::string> read_second_state(sim::SimDisk& disk) {
+  RCS_ASSIGN(store, Store::open(disk, kWhere, {2}, {}));
+  RCS_ASSIGN(file, store->open_file("a", false));
+  std::string text(store->size(file), 'x');
+  RCS_TRY(store->read(file, 0, text.data(), text.size()).status());
+  return text;
+}
+
+TEST(Store, NoZeroedOrFlippedSectorGivesWrongData) {
+  constexpr size_t kSectorBytes = 512;
+  Machine machine(1);
+  const std::string text = write_two_states(*machine.store_);
+  machine.store_.reset();
+  ASSERT_EQ(machine.disk_.files().size(), 4u);  // meta, pages, hashes and a layer
+  for (const std::string& path : machine.disk_.files()) {
+    const std::vector<uint8_t> bytes = machine.disk_.contents(path).value();
+    size_t refused = 0;
+    for (size_t at = 0; at < std::min(bytes.size(), 2 * kPageBytes); at += kSectorBytes) {
+      for (const int mask : {0, 0xff}) {
+        std::vector<uint8_t> sector(std::min(kSectorBytes, bytes.size() - at));
+        for (size_t i = 0; i < sector.size(); ++i)
+          sector[i] = static_cast<uint8_t>(~bytes[at + i] & mask);
+        const auto disk = machine.disk_.clone();
+        const auto file = disk->open(path, sys::OpenMode::read_write);
+        ASSERT_TRUE(file && (*file)->write_at(at, sector.data(), sector.size()).is_ok());
+        const Result<std::string> found = read_second_state(*disk);
+        EXPECT_TRUE(!found || *found == text) << path << " at " << at;
+        if (!found) ++refused;
+      }
+    }
+    EXPECT_GT(refused, 0u) << path;
   }
 }
 

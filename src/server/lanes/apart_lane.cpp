@@ -9,6 +9,7 @@
 
 #include "plugin/files_type.hpp"
 #include "rsm/snapshot.hpp"
+#include "server/core/state_files.hpp"
 #include "server/lanes/apply_lane.hpp"
 
 namespace raftcs::server {
@@ -24,13 +25,6 @@ rsm::ReadFn reader_of(const Bytes& base) {
     at += n;
     return n;
   };
-}
-
-// Not if its type has had none until now: then they begin empty.
-bool names_files(const Bytes& base) {
-  if (base.empty()) return false;
-  const Result<Bytes> beginning = rsm::first_beginning(reader_of(base));
-  return !beginning || plugin::digest_of_files(*beginning);
 }
 
 FilesTaken cancelled(const ApplyFiles& part) {
@@ -78,7 +72,7 @@ void ApplyLane::begin_anew(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   unfinished_.clear();
   machine_.clear();
   files::Home& home = home_->home();
-  home.at = names_files(begin.base) ? files::Label{begin.at.value, 0} : files::Label();
+  home.at = references_files(begin.base) ? files::Label{begin.at.value, 0} : files::Label();
   home.next = home.durable = {};
   home.lost = files::Lost::no;
   if (begin.epoch == 0) (void)home.where.remove_all(*home.fs);  // the service has ended

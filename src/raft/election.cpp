@@ -234,6 +234,8 @@ void Node::Impl::become_leader() {
   // the others from disks that were wiped, from the first moment (MB-08). The voters stay the same,
   // so no majority changes before an own commit (MB-01).
   now_leading.first_own = log_.last().next();
+  // No backup precedes a cluster's first term, so that term needs no timestamp yet.
+  if (log_.last() <= Index(1)) now_leading.epoch_ns = epoch_ns();
   const Membership named = with_known_disks();
   if (named == membership())
     append_as_leader(now_leading, EntryType::noop, Bytes());

@@ -289,6 +289,14 @@ Refusal Node::propose(Bytes payload, Mono now, Index* index, Term* term) {
   return impl_->propose(EntryType::ops, std::move(payload), index, term);
 }
 
+void Node::set_wall_offset(DurationNs offset_ns) { impl_->wall_offset_ns_ = offset_ns; }
+
+Refusal Node::propose_timestamp(Mono now) {
+  InvariantGuard guard(*impl_);
+  impl_->see(now);
+  return impl_->propose(EntryType::noop, {}, nullptr, nullptr);
+}
+
 Refusal Node::propose_membership(const Membership& membership, Mono now, Index* index,
                                  Term* term) {
   InvariantGuard guard(*impl_);

@@ -203,6 +203,10 @@ class Node {
   // entry's position is in *index and *term. The caller registers its waiters first by
   // knowing that nothing happens before take_effects().
   Refusal propose(Bytes payload, Mono now, Index* index, Term* term);
+  // Wall time minus Mono. Once it is set, a leader logs timestamps (timestamp.hpp): in its first
+  // no-op, and before a proposal that the last one would misdate.
+  void set_wall_offset(DurationNs offset_ns);
+  Refusal propose_timestamp(Mono now);  // one more, for a reader that lacks the earlier log
   // Proposes a configuration (thesis 4.2/4.3: one at a time, after an own-term commit).
   Refusal propose_membership(const Membership& membership, Mono now, Index* index, Term* term);
   // Asks for a linearizable read index (thesis 6.4). Answered in reads_ready or

@@ -77,6 +77,7 @@ struct Leader {
   // LogTime: `clock` was the cluster time at `clock_at`.
   LogTime clock;
   Mono clock_at;
+  int64_t epoch_ns = 0;  // of the last timestamp in this term
   uint64_t uncommitted_bytes = 0;  // payload bytes in (commit, last] (LR-13)
   // Reads: asked before an own-term commit; asked since the last flush; in a round.
   std::vector<uint64_t> reads_early;
@@ -123,6 +124,7 @@ struct Node::Impl {
   Options options_;
   Prng prng_;
   Mono now_;
+  std::optional<DurationNs> wall_offset_ns_;
 
   HardState hard_;
   bool hard_dirty_ = false;   // differs from what was handed to the driver
@@ -234,6 +236,7 @@ struct Node::Impl {
   // --- replication.cpp -------------------------------------------------------------------
   Refusal propose(EntryType type, Bytes payload, Index* index, Term* term);
   void append_as_leader(Leader& lead, EntryType type, Bytes payload);
+  int64_t epoch_ns() const;  // wall time minus log time; 0 without a wall clock
   void replicate();
   void replicate_to(Leader& lead, Progress& peer);
   bool send_append(Leader& lead, Progress& peer, bool with_entries);

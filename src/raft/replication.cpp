@@ -15,13 +15,24 @@
 // What must hold: only entries of the own term are committed by counting (3.6.2, CM-01);
 // match only rises on answers of this term (LR-03, LR-04).
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "base/check.hpp"
 #include "base/mutant.hpp"
 #include "raft/node_impl.hpp"
+#include "raft/timestamp.hpp"
 
 namespace raftcs::raft {
+namespace {
+
+constexpr DurationNs kTimestampDriftNs = 100 * kNsPerMs;
+
+}  // namespace
+
+int64_t Node::Impl::epoch_ns() const {
+  return wall_offset_ns_ ? now_.ns + *wall_offset_ns_ - cluster_time(now_).ns : 0;
+}
 
 Refusal Node::Impl::propose(EntryType type, Bytes payload, Index* index, Term* term) {
   Leader* lead = leading();
@@ -31,6 +42,8 @@ Refusal Node::Impl::propose(EntryType type, Bytes payload, Index* index, Term* t
   const uint64_t bytes = lead->uncommitted_bytes + payload.size();
   if (lead->uncommitted_bytes > 0 && bytes > options_.uncommitted_bytes_max)
     return Refusal::too_much_uncommitted;
+  if (type == EntryType::ops && std::abs(epoch_ns() - lead->epoch_ns) > kTimestampDriftNs)
+    append_as_leader(*lead, EntryType::noop, {});
   append_as_leader(*lead, type, std::move(payload));
   if (index) *index = log_.last();
   if (term) *term = hard_.term;
@@ -44,6 +57,10 @@ void Node::Impl::append_as_leader(Leader& lead, EntryType type, Bytes payload) {
   e.type = type;
   e.time = cluster_time(now_);
   e.payload = std::move(payload);
+  if (type == EntryType::noop && wall_offset_ns_) {
+    lead.epoch_ns = epoch_ns();
+    e.payload = encode_timestamp(lead.epoch_ns);
+  }
   lead.uncommitted_bytes += e.payload.size();
   append_entry(std::move(e));
 }

@@ -133,6 +133,9 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
       {"log_read", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono at) { n.upkeep_.backups.read_log(from, with, at); },
        false},
+      {"log_timestamp", Needs::leader, false,
+       [](Impl& n, auto& from, auto&, Mono at) { n.upkeep_.backups.log_timestamp(from, at); },
+       false},
       {"drain", Needs::nothing, false,
        [](Impl& n, auto& from, auto& with, Mono at) {
          const auto on = with.find("on");

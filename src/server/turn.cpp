@@ -16,6 +16,8 @@ constexpr DurationNs kLookAgainNs = 20 * kNsPerMs;  // at operations that are un
 }  // namespace
 
 NodeEffects Node::Impl::take_effects(Mono now) {
+  if (node_.environment.wall_offset_ns)
+    node_.raft.set_wall_offset(node_.environment.wall_offset_ns());
   sessions_.liveness.turn(now);
   node_.now = now;
   if (!node_.finished) gateway_.serve_rest(now);

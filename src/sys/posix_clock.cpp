@@ -30,4 +30,13 @@ Mono boot_now() { return Mono{read_ns(CLOCK_BOOTTIME)}; }
 
 int64_t wall_now_ns() { return read_ns(CLOCK_REALTIME); }
 
+DurationNs wall_offset_ns() {
+  for (int tries = 1;; ++tries) {  // the thread may be preempted between the two clocks
+    const Mono before = mono_now();
+    const int64_t wall_ns = wall_now_ns();
+    const Mono after = mono_now();
+    if (after - before < kNsPerMs || tries == 3) return wall_ns - after.ns;
+  }
+}
+
 }  // namespace raftcs::sys

@@ -240,5 +240,87 @@ class Backup(unittest.TestCase):
             self.assertEqual(c.must('kv', 'get', 'a').stdout, 'v5\n')
 
 
+class InterruptedArchiver(unittest.TestCase):
+    def begin(self, *nodes: int) -> members.Members:
+        self.c = self.enterContext(members.Members(4, ['snapshot.trailing_entries=0']))
+        self.c.found(nodes)
+        self.c.must('kv', 'put', 'n', 'first')
+        self.archive = os.path.join(self.c.folder, 'archive')
+        self.follow()
+        return self.c
+
+    def backups(self) -> list[str]:
+        return sorted(glob.glob(self.archive + '/backup-*'))
+
+    def follow(self, backups: int = 1) -> None:
+        """Runs the archiver until it has that many backups and a write after them."""
+        c = self.c
+        with subprocess.Popen([support.CLI, '-e', c.endpoints(), 'backup', '--follow',
+                               self.archive], stdout=subprocess.DEVNULL) as process:
+            try:
+                c.wait('the backup', lambda: len(self.backups()) == backups)
+                index = json.loads(c.must('-o', 'json', 'kv', 'put', 'n', 'last').stdout)['index']
+                c.wait('the log', lambda: json.loads(
+                    verify(self.archive).stdout or '{}').get('last_index', 0) >= index)
+            finally:
+                process.terminate()
+
+    def restart(self) -> None:
+        for server in self.c.servers.values():
+            server.kill()
+        for server in self.c.servers.values():
+            server.start()
+
+    def write(self, value: str) -> tuple[str, str]:
+        """Returns the value and a time at which it was current."""
+        self.c.must('kv', 'put', 'n', value)
+        time.sleep(0.15)  # timestamps are accurate to 0.1 s
+        moment = datetime.datetime.now(datetime.timezone.utc)
+        time.sleep(0.15)
+        return value, moment.isoformat(timespec='milliseconds')
+
+    def restored(self, *arguments: str) -> str:
+        shutil.rmtree(self.c.data(4), ignore_errors=True)
+        server = self.c.server(4, '--restore', self.archive, *arguments).start()
+        try:
+            return support.cli('-e', self.c.client[4], 'kv', 'get', 'n').stdout.strip()
+        finally:
+            server.stop()
+
+    def check_moments(self, moments: list[tuple[str, str]]) -> None:
+        self.follow()
+        self.assertEqual([(self.restored('--until', at), at) for _, at in moments], moments)
+
+    def test_until_across_leader_changes_and_restarts(self) -> None:
+        c = self.begin(1, 2, 3)
+        moments = [self.write('same term'), self.write('end of the term')]
+        c.servers[c.leader()].stop()
+        moments.append(self.write('next leader'))
+        self.restart()
+        moments += [self.write('restarted'), self.write('before another restart')]
+        self.restart()
+        self.check_moments(moments)
+
+    def test_until_after_log_time_stood_still(self) -> None:
+        c = self.begin(1)
+        c.servers[1].pause()
+        time.sleep(3)  # longer than an election timeout
+        c.servers[1].go_on()
+        self.check_moments([self.write('resumed'), self.write('later')])
+
+    def test_the_backup_after_a_gap_is_taken_by_the_next_run(self) -> None:
+        c = self.begin(1)
+        self.restart()  # the server forgets its reader
+        c.must('kv', 'put', 'n', 'in the gap')
+        c.must('snapshot')
+        self.follow(backups=2)
+        os.remove(self.backups()[-1])  # as if the archiver had stopped before it was complete
+        refused = verify(self.archive)
+        self.assertEqual(refused.returncode, 1, refused.stdout)
+        self.assertIn('cannot be restored', refused.stderr)
+        self.follow(backups=2)
+        self.assertEqual(self.restored(), 'last')
+
+
 if __name__ == '__main__':
     unittest.main(verbosity=2)

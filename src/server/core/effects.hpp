@@ -36,6 +36,8 @@ struct NodeEnvironment {
   Index last_skipped;                       // the last entry that has a call that is not made
   std::optional<storage::Healing> healing;  // DataDir::healing()
   Status lost_end;                          // told_lost_end(), in damage.hpp
+  // Wall time minus Mono, for the log's timestamps. May be empty.
+  std::function<DurationNs()> wall_offset_ns;
 };
 
 struct NodeEffects {

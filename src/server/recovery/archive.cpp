@@ -5,6 +5,7 @@
 #include <charconv>
 #include <optional>
 
+#include "raft/timestamp.hpp"
 #include "server/core/admin_json.hpp"
 #include "storage/archive_format.hpp"
 #include "storage/record.hpp"
@@ -33,6 +34,37 @@ bool is_before(const Moment& until, Index index, int64_t wall_ms) {
   return (until.index != 0 && index.value > until.index) ||
          (until.wall_ms != 0 && wall_ms > until.wall_ms);
 }
+
+// Dates the entries after a backup, which it must see in order.
+class EntryClock {
+ public:
+  explicit EntryClock(int64_t backup_ms) : latest_ms_(backup_ms) {}
+
+  int64_t wall_ms_of(const raft::Entry& entry, const storage::ArchivePart& part) {
+    if (const auto epoch_ns = raft::decode_timestamp(entry)) {
+      epoch_ns_ = *epoch_ns;
+      // A clock that is far behind would pull later writes into the restore.
+      term_ = by_leader_ms(entry) + kSkewMs >= latest_ms_ ? entry.term : Term();
+    }
+    // An upper bound, since log time runs no faster than real time.
+    if (!has_timestamp(entry))
+      return part.wall_ms - (part.entries.back().time - entry.time) / kNsPerMs;
+    const int64_t wall_ms = std::min(by_leader_ms(entry), part.wall_ms);
+    latest_ms_ = std::max(latest_ms_, wall_ms);
+    return wall_ms;
+  }
+  bool has_timestamp(const raft::Entry& entry) const { return entry.term == term_; }
+
+ private:
+  static constexpr int64_t kSkewMs = 2'000;
+  int64_t by_leader_ms(const raft::Entry& entry) const {
+    return (epoch_ns_ + entry.time.ns) / kNsPerMs;
+  }
+
+  int64_t latest_ms_;
+  int64_t epoch_ns_ = 0;
+  Term term_;  // in which epoch_ns_ holds
+};
 
 }  // namespace
 
@@ -64,6 +96,7 @@ Result<Archive::Walk> Archive::walk(const CheckedBackup& from, const Moment& unt
   walk.last = from.file.snapshot.meta.index;
   walk.wall_ms = from.file.origin.wall_ms;
   Term term = from.file.snapshot.meta.term;
+  EntryClock clock(walk.wall_ms);
   for (size_t i = 0; i < logs_.size(); ++i) {
     if (i + 1 < logs_.size() && logs_[i + 1].index <= walk.last.next()) continue;
     RCS_ASSIGN(file, storage::ArchiveFile::open(fs_, logs_[i].path));
@@ -76,25 +109,42 @@ Result<Archive::Walk> Archive::walk(const CheckedBackup& from, const Moment& unt
       if (!part) break;
       std::vector<raft::Entry>& entries = part->entries;
       if (entries.back().index <= walk.last) continue;
-      if (is_before(until, walk.last.next(), part->wall_ms)) return walk;
       if (entries.front().index > walk.last.next()) {
         walk.gap_end = entries.front().index;
         walk.gap_wall_ms = part->wall_ms;
         return walk;
       }
-      std::erase_if(entries, [&](const raft::Entry& e) {
-        return e.index <= walk.last || (until.index != 0 && e.index.value > until.index);
-      });
+      std::erase_if(entries, [&](const raft::Entry& e) { return e.index <= walk.last; });
       if (entries.front().term < term)
         return {RAFTCS_ERR_CORRUPT, logs_[i].path + " does not follow from the backup at entry " +
                                         to_string(from.file.snapshot.meta.index)};
-      walk.last = entries.back().index;
-      walk.wall_ms = part->wall_ms;
-      term = entries.back().term;
-      if (take) RCS_TRY(take(std::move(entries)));
+      size_t count = 0;
+      for (const raft::Entry& entry : entries) {
+        const int64_t wall_ms = clock.wall_ms_of(entry, *part);
+        // A term may begin with a configuration, before its timestamp. That changes no data.
+        const bool is_timeless = entry.type == raft::EntryType::config;
+        if (is_before(until, entry.index, is_timeless ? 0 : wall_ms)) {
+          if (until.wall_ms != 0 && !clock.has_timestamp(entry)) walk.undated_ms = part->wall_ms;
+          break;
+        }
+        walk.last = entry.index;
+        if (!is_timeless) walk.wall_ms = wall_ms;
+        term = entry.term;
+        ++count;
+      }
+      const bool is_reached = count < entries.size();
+      entries.resize(count);
+      if (take && count > 0) RCS_TRY(take(std::move(entries)));
+      if (is_reached) return walk;
     }
   }
   walk.is_all = true;
+  // A later backup proves that there were more entries, and they may precede the time.
+  for (const File& later : backups_) {
+    if (until.wall_ms == 0 || later.index <= walk.last) continue;
+    walk.gap_end = later.index;
+    break;
+  }
   return walk;
 }
 
@@ -132,6 +182,12 @@ Result<Archive::Plan> Archive::plan(const Moment& until, std::vector<std::string
       notes->push_back(directory_ + " ends with " + moment_text(walk.last, walk.wall_ms) +
                        ": nothing that came between that and " + config::time_text(until.wall_ms) +
                        " is restored");
+    if (walk.undated_ms != 0)
+      notes->push_back("the restore stops before entry " + to_string(walk.last.next()) +
+                       ", which has no usable timestamp and was archived at " +
+                       config::time_text(walk.undated_ms) +
+                       ". If backup --follow was interrupted or lagging, writes acknowledged "
+                       "before the requested time may be missing: use --until INDEX for those");
     return Plan{std::move(*backup), until, walk.last, walk.wall_ms};
   }
   RCS_TRY(damage);
@@ -155,6 +211,15 @@ Result<std::string> Archive::verify() const {
     backups.push_back({{"index", each.index.value},
                        {"wall_time_ms", backup.file.origin.wall_ms},
                        {"bytes", backup.file.bytes()}});
+    if (&each != &backups_.back()) continue;
+    RCS_ASSIGN(end, walk(backup, {}, nullptr));
+    if (end.gap_end)
+      return {RAFTCS_ERR_NOT_FOUND,
+              "the end of " + directory_ + " cannot be restored: entries " +
+                  to_string(end.last.next()) + " to " + to_string(end.gap_end.prev()) +
+                  " are missing, and no backup follows them. Run 'raftcs backup --follow' until it "
+                  "reports a new backup, or restore with --until " +
+                  to_string(end.last)};
   }
   Index last = backups_.back().index;
   int64_t wall_ms = backups.back()["wall_time_ms"];

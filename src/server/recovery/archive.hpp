@@ -32,7 +32,7 @@ class Archive {
     CheckedBackup backup;
     config::Moment until;
     Index last;           // the last entry
-    int64_t wall_ms = 0;  // at which that was known to be committed
+    int64_t wall_ms = 0;  // its time
   };
   // All of it is read and checked. Without a moment: the last one there is. NOT_FOUND: it is not
   // in the archive; the text names those around it.
@@ -40,7 +40,8 @@ class Archive {
   using TakeFn = std::function<Status(std::vector<raft::Entry>)>;
   Status entries_of(const Plan& plan, const TakeFn& take) const;
 
-  // Every byte is checked; what there is, as one JSON object.
+  // Every byte is checked; what there is, as one JSON object. NOT_FOUND: the end of the archive
+  // cannot be restored.
   Result<std::string> verify() const;
 
  private:
@@ -53,7 +54,8 @@ class Archive {
     int64_t wall_ms = 0;
     Index gap_end;  // not 0: the entries between `last` and this one are missing ...
     int64_t gap_wall_ms = 0;
-    bool is_all = false;  // nothing follows in the archive
+    bool is_all = false;     // nothing follows in the archive
+    int64_t undated_ms = 0;  // not 0: no timestamp dates the next entry, which was archived then
   };
   explicit Archive(sys::FileSystem& fs) : fs_(fs) {}
   Result<Walk> walk(const CheckedBackup& from, const config::Moment& until,

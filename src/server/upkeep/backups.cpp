@@ -72,6 +72,12 @@ void Backups::read_log(const AdminOrigin& origin, const json& args, Mono now) {
   give_log(origin, after, part, now);
 }
 
+void Backups::log_timestamp(const AdminOrigin& origin, Mono now) {
+  if (node_.raft.propose_timestamp(now) != raft::Refusal::none)
+    return clients_.answer(origin, {RAFTCS_ERR_BUSY, "the leader accepts no entry now; try again"});
+  clients_.answer(origin, Status::ok(), "{}");
+}
+
 // What the disk has lost is in the snapshot that mends it.
 void Backups::log_was_read(const LogWasRead& done, Mono now) {
   const auto asked = log_reads_.take(done.asked.token);

@@ -4,6 +4,7 @@
 //   backup       begins: answers with the head of the backup's file, and what it is of
 //   backup_read  one part of its body
 //   log_read     committed entries that follow one, as a part of an archived log
+//   log_timestamp       the leader logs its wall clock, which dates the entries after a backup
 //   service_files       the state files of one service, with all commands until now; or the entry
 //                       of a state that is being saved: it is asked for with that
 //   service_files_read  one part of them, as they follow one another
@@ -31,6 +32,7 @@ class Backups {
   void begin(const AdminOrigin& origin, const nlohmann::json& args);
   void read(const AdminOrigin& origin, const nlohmann::json& args);
   void read_log(const AdminOrigin& origin, const nlohmann::json& args, Mono now);
+  void log_timestamp(const AdminOrigin& origin, Mono now);
   void list_files(const AdminOrigin& origin, const nlohmann::json& args, Aparts& aparts);
   void read_files(const AdminOrigin& origin, const nlohmann::json& args);
   void forget_silent_reader(Mono now);  // before the log is cut

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "backup_files.hpp"
+#include "raft/timestamp.hpp"
 #include "server/start/bootstrap.hpp"
 #include "storage/archive_format.hpp"
 
@@ -187,18 +188,23 @@ TEST_F(ArchiveTest, MissingEntriesAreTold) {
   last_ = 0;
   read_log();  // without that command
   const uint64_t after = last_;
+  const int64_t in_gap_ms = seconds_ * 1'000;
   write(5);
   test::put(disk, named("log", first_), log_);
   EXPECT_TRUE(restore(disk, {known, 0}).is_ok());
   expect_refused(restore(disk, {after, 0}),
                  "lacks the entries between entry " + std::to_string(known));
   expect_refused(restore(disk, {}), "restore_until=" + std::to_string(known));
+  expect_refused(restore(disk, {0, in_gap_ms}), "lacks the entries");
+  expect_refused(Archive::open(disk, kArchive)->verify().status(), "cannot be restored");
+  back_up(disk);
   const json told = json::parse(*Archive::open(disk, kArchive)->verify());
   ASSERT_EQ(told["gaps"].size(), 1u);
   EXPECT_EQ(told["gaps"][0]["first_index"], known + 1);
   EXPECT_EQ(told["first_index"], begin);
-  back_up(disk);
   EXPECT_TRUE(restore(disk, {}).is_ok());
+  ASSERT_TRUE(disk.remove(named("log", first_)).is_ok());  // only the backup follows the gap
+  expect_refused(restore(disk, {0, in_gap_ms}), "lacks the entries");
 }
 
 TEST_F(ArchiveTest, EntriesThatAreMissingBehindTheFirstBackupAreTold) {
@@ -209,8 +215,39 @@ TEST_F(ArchiveTest, EntriesThatAreMissingBehindTheFirstBackupAreTold) {
   read_log();
   write(5);
   test::put(disk, named("log", first_), log_);
+  back_up(disk);
   const json gap{{"first_index", begin + 1}, {"last_index", first_ - 1}};
   EXPECT_EQ(json::parse(*Archive::open(disk, kArchive)->verify())["gaps"], json::array({gap}));
+}
+
+TEST_F(ArchiveTest, TimestampsDateOnlyTheirOwnTerm) {
+  SimDisk disk;
+  const uint64_t begin = back_up(disk);
+  storage::ArchivePart part{1'000'000, {}};  // archived much later
+  const auto add = [&](uint64_t term, int64_t log_s, Bytes payload = {}) {
+    part.entries.push_back({Index(begin + 1 + part.entries.size()), Term(term),
+                            raft::EntryType::noop, LogTime{log_s * kNsPerSecond},
+                            std::move(payload)});
+  };
+  add(10, 10, Bytes::copy("\x00\xe8\x76\x48\x17\0\0\0", 8));  // 100 s, as it is stored
+  add(10, 20);
+  add(11, 20);                             // a leader of an earlier release
+  add(12, 30, raft::encode_timestamp(0));  // a leader whose clock is far behind
+  add(12, 40);
+  const Bytes bytes = storage::encode_archive_part(part);
+  test::put(disk, named("log", begin + 1),
+            log_ + std::string(bytes.data(), bytes.data() + bytes.size()));
+  const auto entries_until = [&](int64_t wall_ms) {
+    notes_.clear();
+    return Archive::open(disk, kArchive)->plan({0, wall_ms}, &notes_)->last.value - begin;
+  };
+  EXPECT_EQ(entries_until(119'999), 1u);
+  EXPECT_TRUE(notes_.empty());
+  EXPECT_EQ(entries_until(120'000), 2u);
+  EXPECT_EQ(entries_until(979'999), 2u);
+  EXPECT_TRUE(says("no usable timestamp"));
+  EXPECT_EQ(entries_until(980'000), 3u);
+  EXPECT_EQ(entries_until(990'000), 4u);
 }
 
 TEST_F(ArchiveTest, AnOlderBackupLeadsPastADamagedOne) {

@@ -144,19 +144,24 @@ class Follower {
     const std::vector<ArchivedFile> backups = files_of("backup"), logs = files_of("log");
     const uint64_t backup = backups.empty() ? 0 : backups.back().index;
     if (backup != 0) backup_bytes_ = fs::file_size(backups.back().path);
-    for (auto log = logs.rbegin(); log != logs.rend(); ++log) {
+    uint64_t first = UINT64_MAX;  // the log has no gap from this entry to its end
+    for (auto log = logs.rbegin(); log != logs.rend() && first > backup + 1; ++log) {
       if (log->index > backup) log_bytes_ += fs::file_size(log->path);
-      if (last_ != 0) continue;
       try {
         const Json told = check_backup_file(log->path);
-        last_ = told.value("last_index", uint64_t{0});
-        cluster_ = told.value("cluster", "");
+        const uint64_t last = told.value("last_index", uint64_t{0});
+        if (last_ == 0) cluster_ = told.value("cluster", "");
+        if (last == 0) continue;
+        if (last_ != 0 && last + 1 < first) break;
+        last_ = std::max(last_, last);
+        first = log->index;
       } catch (const Failure& failure) {
         say(std::string(failure.what()) + "; the archive begins anew behind it");
         break;
       }
     }
-    if (last_ == 0 || backup == 0) backup_due_ = true;
+    // An earlier run may have stopped between a gap and the backup that has to follow it.
+    backup_due_ = backup == 0 || first > backup + 1;
   }
 
   // What is older than the last backup from before that time is not needed.
@@ -292,12 +297,25 @@ class Follower {
         again_ms_ = mono_ms() + kTryAgainMs;
       }
     }
+    if (last_ == 0) return;  // the log must start first, or it could start after the backup
     const bool is_long = log_bytes_ > std::max(backup_bytes_.load(), kLogBytesMin);
     if (backup_.joinable() || !(backup_due_ || is_long) || mono_ms() < again_ms_) return;
     backup_due_ = false;
     log_bytes_ = 0;
     begins_anew_ = true;  // so that what is before it can be deleted one day
     backup_ = std::thread([this] { take_backup(); });
+  }
+
+  // A restore reads only the log after its backup, so it needs a timestamp there. The backup is
+  // worth keeping without one: the restore then warns that its times are approximate.
+  void request_timestamp() const {
+    Session session(context_.endpoint_list(), context_.timeout_ms);
+    const raftcs::Event reply = session.admin("", "log_timestamp");
+    if (reply.status() == RAFTCS_OK) return;
+    std::fprintf(stderr,
+                 "raftcs: the leader logged no timestamp (%s); --until TIME will date entries by "
+                 "when they were archived\n",
+                 describe(reply.status(), reply.text()).c_str());
   }
 
   void take_backup() {  // a thread of its own
@@ -307,6 +325,7 @@ class Follower {
       NewFile file(options_.directory + "/backup.part");
       const Json backup = fetch_backup_file(now, file);
       const uint64_t index = backup.value("index", uint64_t{0});
+      request_timestamp();
       file.publish(path_of("backup", index));
       backup_bytes_ = backup.value("bytes", uint64_t{0});
       write_out("backup at entry " + std::to_string(index) + ", " +

@@ -136,6 +136,7 @@ Status RealServer::start(const std::vector<const raftcs_sm_type_t*>& types) {
   if (dir_->healing() != nullptr) environment.healing = *dir_->healing();
   environment.lost_end = told_lost_end(*dir_);
   environment.wall_ms = [] { return sys::wall_now_ns() / kNsPerMs; };
+  environment.wall_offset_ns = sys::wall_offset_ns;
   if (runs_services_) RCS_TRY(watch_calls(&environment, &image));
   node_ = std::make_unique<Node>(options_, dir_->identity(), std::move(image), environment,
                                  sys::mono_now());

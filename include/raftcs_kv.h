@@ -113,7 +113,7 @@ static inline void raftcs_kv_array_(raftcs_kv_out_t* out, size_t count) {
     raftcs_kv_head_(out, 0xdd, count, 4);
 }
 static inline void raftcs_kv_int_(raftcs_kv_out_t* out, int64_t n) {
-  if (n >= 0 && n < 128)
+  if (n >= -32 && n < 128)
     raftcs_kv_head_(out, (unsigned)n, 0, 0);
   else
     raftcs_kv_head_(out, 0xd3, (uint64_t)n, 8);
@@ -126,7 +126,13 @@ static inline void raftcs_kv_bytes_(raftcs_kv_out_t* out, raftcs_bytes_t bytes) 
     raftcs_kv_head_(out, 0xc0, 0, 0);
     return;
   }
-  raftcs_kv_head_(out, 0xc6, bytes.len, 4);
+  /* The shortest form: each byte counts against the size limit of a command. */
+  if (bytes.len <= 0xff)
+    raftcs_kv_head_(out, 0xc4, bytes.len, 1);
+  else if (bytes.len <= 0xffff)
+    raftcs_kv_head_(out, 0xc5, bytes.len, 2);
+  else
+    raftcs_kv_head_(out, 0xc6, bytes.len, 4);
   raftcs_kv_raw_(out, bytes.data, bytes.len);
 }
 /* The command: how many values it has, its name first. */

@@ -75,7 +75,10 @@ TEST(Library, CommandsAndAnswersAsMessagePack) {
   using Bytes = std::string;
   using raftcs::pack;
   using raftcs::unpack;
-  EXPECT_EQ(pack("get", "k"), Bytes("\x92\xa3get\xc6\0\0\0\1k", 11));
+  EXPECT_EQ(pack("get", "k"), Bytes("\x92\xa3get\xc4\1k"));
+  EXPECT_EQ(pack("x", -32), Bytes("\x92\xa1x\xe0"));
+  EXPECT_EQ(pack("x", Bytes(256, 'x')).size(), 262u);
+  EXPECT_EQ(pack("put", "v00", Bytes(1'048'561, 'x')).size(), 1u << 20);  // the default limit
   const std::optional<uint64_t> none;
   EXPECT_EQ(pack("x", true, 5, std::nullopt, none, std::optional(7), Milliseconds{3}),
             Bytes("\x97\xa1x\xc3\5\xc0\xc0\7\3"));

@@ -14,23 +14,33 @@ std::string said(const std::string& command) {
   return comparable(Bytes::borrow(command.data(), command.size())).value_or("itself");
 }
 
-TEST(Comparable, IsWhatOurProgramsHaveAlwaysWritten) {
-  for (const std::string& command :
-       {raftcs::pack("incr", "visits", 1), raftcs::pack("incr", "visits", -1),
-        raftcs::pack("put", "colour", std::string(300, 'b'), true, int64_t{1} << 40),
-        raftcs::pack("cas", "key", std::nullopt, ""),
-        raftcs::pack("keys", std::vector<std::string>(20, "key"))})
-    EXPECT_EQ(said(command), command);
+// Idempotency keys are stored with a hash of these bytes, so they never change.
+TEST(Comparable, IsWhatReleasedProgramsWrote) {
+  const auto expect = [](const std::string& command, const std::string& released) {
+    EXPECT_EQ(said(command), released);
+    EXPECT_EQ(said(released), released);
+  };
+  expect(raftcs::pack("incr", "visits", 1), "\x93\xa4incr\xc6\0\0\0\6visits\1"s);
+  expect(raftcs::pack("incr", "visits", -1),
+         "\x93\xa4incr\xc6\0\0\0\6visits\xd3"s + std::string(8, '\xff'));
+  const std::string value(300, 'b');
+  expect(raftcs::pack("put", "k", value, true, int64_t{1} << 40),
+         "\x95\xa3put\xc6\0\0\0\1k\xc6\0\0\1\x2c"s + value + "\xc3\xd3\0\0\1\0\0\0\0\0"s);
+  expect(raftcs::pack("set", "key", std::nullopt, ""),
+         "\x94\xa3set\xc6\0\0\0\3key\xc0\xc6\0\0\0\0"s);
+  std::string keys = "\x92\xa4keys\xdd\0\0\0\x14"s;
+  for (int i = 0; i < 20; ++i) keys += "\xc6\0\0\0\3key"s;
+  expect(raftcs::pack("keys", std::vector<std::string>(20, "key")), keys);
 }
 
 TEST(Comparable, OtherLanguagesSayTheSame) {
-  const std::string incr = raftcs::pack("incr", "n", 200);
+  const std::string incr = "\x93\xa4incr\xc6\0\0\0\1n\xd3\0\0\0\0\0\0\0\xc8"s;
   EXPECT_EQ(said("\x93\xa4incr\xa1n\xcc\xc8"s), incr);
   EXPECT_EQ(said("\x93\xc4\x04incr\xc4\x01n\xd1\x00\xc8"s), incr);
   EXPECT_EQ(said("\xdc\x00\x03\xd9\x04incr\xc5\x00\x01n\xcf\x00\x00\x00\x00\x00\x00\x00\xc8"s),
             incr);
-  EXPECT_EQ(said("\x93\xa4incr\xa1n\xff"s), raftcs::pack("incr", "n", -1));
-  EXPECT_EQ(said("\x93\xa4incr\xa1n\xd0\x05"s), raftcs::pack("incr", "n", 5));
+  EXPECT_EQ(said("\x93\xa4incr\xa1n\xff"s), said(raftcs::pack("incr", "n", -1)));
+  EXPECT_EQ(said("\x93\xa4incr\xa1n\xd0\x05"s), said(raftcs::pack("incr", "n", 5)));
 }
 
 TEST(Comparable, OtherValuesStayApart) {

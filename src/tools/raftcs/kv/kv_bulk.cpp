@@ -138,7 +138,8 @@ class Loader {
 
   // Each part when the one before it is done, or one in the middle might be missing.
   raftcs::Event put(const std::string& key, std::string_view value) {
-    const size_t room = part_bytes_ - std::min(part_bytes_ - 1, pack("append", key, "").size());
+    const size_t overhead = pack("append", key, value).size() - value.size();
+    const size_t room = part_bytes_ - std::min(part_bytes_ - 1, overhead);
     raftcs::Event reply = session_.submit(service_, pack("put", key, value.substr(0, room)));
     while (value.size() > room && reply.ok() && reply.app_code() == 0) {
       value.remove_prefix(room);

@@ -21,6 +21,7 @@ constexpr size_t kPluginListsMax = 256;
 // In the place of a caller's token. Lists have theirs from a half of their own.
 constexpr uint64_t kAutoServices = 0;
 constexpr uint64_t kOfLists = uint64_t{1} << 63;
+constexpr uint64_t kLateServices = kOfLists - 1;
 // For members to tell what their plugins have. Those of a new cluster may still be starting.
 constexpr DurationNs kCreatePatienceNs = kNsPerSecond;
 constexpr DurationNs kFirstPatienceNs = 3 * kNsPerSecond;
@@ -61,6 +62,7 @@ void Services::try_first() {
   node_.first_services.clear();
   node_.first_apart.clear();
   held_.clear();
+  unfinished_.clear();
   if (!node_.options.auto_services || node_.services_made != 0 || !node_.environment.list_plugins)
     return;
   std::map<std::string, std::string> wanted;
@@ -83,9 +85,15 @@ void Services::try_first() {
                     std::max(node_.cluster_level, level_of_all(node_, offers.at(rsm::kLevelType)));
                 if (level > node_.cluster_level) proposals_.add_alone(rsm::RaiseLevel{level});
                 first_level_ = level;
+                const MemberOffers& members = offers.at(rsm::kLevelType);
+                has_late_members_ =
+                    std::any_of(members.begin(), members.end(),
+                                [](const MemberOffer& m) { return !m.told && !m.heard; });
                 ApplyTryServices job{kAutoServices, {}};
                 for (const auto& [name, type] : wanted) {
                   const Result<uint32_t> version = version_for(name, type, offers.at(type));
+                  if (has_late_members_ && version && *version < highest_of_any(offers.at(type)))
+                    unfinished_.emplace(name, type);
                   if (version)
                     job.wanted.push_back({name, type, *version, runs_apart(type, level)});
                   else
@@ -176,8 +184,14 @@ void Services::tried_first(ServicesTried& done) {
   ApplyTryServices apart{kAutoServices, {}, true};
   for (auto& [op, status] : done.tried) {
     if (done.in_own_process && !node_.first_apart.contains(op.name)) continue;  // of another term
-    if (status.is_ok() && op.apart && first_level_ < rsm::kLevelServices)
+    if (status.is_ok() && op.apart && first_level_ < rsm::kLevelServices) {
       status = check_level(node_, rsm::kLevelServices);
+      if (!status.is_ok() && has_late_members_) {
+        unfinished_.emplace(op.name, op.type);
+        status = {status.code(),
+                  "service '" + op.name + "' waits for all initial members to start"};
+      }
+    }
     if (!status.is_ok()) {
       not_made(op.name, status);
     } else if (op.apart && !done.in_own_process) {
@@ -188,6 +202,7 @@ void Services::tried_first(ServicesTried& done) {
       held_.push_back(op);
     }
   }
+  if (!done.in_own_process) await_late_members();
   if (apart.wanted.empty()) return propose_first();
   held_until_ = node_.now + kFirstHeldNs;
   node_.first_apart_by = node_.now + kFirstPatienceNs;
@@ -199,7 +214,54 @@ void Services::propose_first() {
     if (node_.serving()) proposals_.add(op);
 }
 
+// An initial member that has not started may run any release, so the cluster begins with what every
+// release can apply. The rest follows when all members have reported what they support.
+void Services::await_late_members() {
+  if (unfinished_.empty()) return;
+  std::vector<std::string> types{rsm::kLevelType};
+  for (const auto& [name, type] : unfinished_) types.push_back(type);
+  const auto reported = [this, term = node_.view.term](const OffersByType& offers, Mono) {
+    if (!node_.serving() || node_.view.term != term) return;
+    const MemberOffers& members = offers.at(rsm::kLevelType);
+    if (!who_was_not_asked(members).empty() || node_.makes_services()) return await_late_members();
+    late_term_ = term;
+    first_level_ = std::max(node_.cluster_level, level_of_all(node_, members));
+    if (first_level_ > node_.cluster_level) proposals_.add_alone(rsm::RaiseLevel{first_level_});
+    ApplyTryServices job{kLateServices, {}};
+    for (const auto& [name, type] : std::exchange(unfinished_, {})) {
+      if (!offers.contains(type)) continue;
+      const Result<uint32_t> version = version_for(name, type, offers.at(type));
+      if (version)
+        job.wanted.push_back({name, type, *version, runs_apart(type, first_level_)});
+      else if (!node_.services.contains(name))
+        not_made(name, version.status());
+    }
+    node_.out.apply.push_back(std::move(job));
+  };
+  offers_.ask(std::move(types), kFirstPatienceNs, Offers::Absent::wait, reported);
+}
+
+void Services::tried_late(const ServicesTried& done) {
+  if (!node_.serving() || node_.view.term != late_term_) return;
+  for (const auto& [op, status] : done.tried) {
+    if (const auto made = node_.services.find(op.name); made != node_.services.end()) {
+      const rsm::ServiceInfo& service = made->second;
+      if (status.is_ok() && service.type == op.type && service.apply_version < op.apply_version)
+        proposals_.add_alone(rsm::RaiseVersion{service.num, op.apply_version});
+    } else if (!status.is_ok()) {
+      not_made(op.name, status);
+    } else if (op.apart && first_level_ < rsm::kLevelServices) {
+      not_made(op.name, check_level(node_, rsm::kLevelServices));
+    } else if (op.apart && !done.in_own_process) {
+      node_.out.apart.push_back({ServiceNum(), ApplyTryServices{kLateServices, {op}, true}});
+    } else {
+      proposals_.add(op);
+    }
+  }
+}
+
 void Services::tried(ServicesTried&& done) {
+  if (done.token == kLateServices) return tried_late(done);
   if (done.token == kAutoServices) return tried_first(done);
   if (done.token >= kOfLists) {
     if (const auto list = lists_.take(done.token - kOfLists))

@@ -40,6 +40,8 @@ class Services {
                                const MemberOffers& offers);
   void tried_first(ServicesTried& done);
   void propose_first();
+  void await_late_members();
+  void tried_late(const ServicesTried& done);
   void not_made(const std::string& name, const Status& why);
   std::string plugins_json() const;
 
@@ -60,8 +62,11 @@ class Services {
   WaitingCalls<Creation> creations_;
   std::vector<rsm::CreateService> held_;  // first ones that are proposed with those apart
   Mono held_until_;
-  WaitingCalls<> lists_;      // of plugins
-  uint32_t first_level_ = 1;  // at which a new cluster makes its first services
+  WaitingCalls<> lists_;           // of plugins
+  uint32_t first_level_ = 1;       // at which a new cluster makes its first services
+  bool has_late_members_ = false;  // initial members that had not started by then
+  std::map<std::string, std::string> unfinished_;  // first services that await them, with types
+  Term late_term_;  // in which they arrived; another term may have lost the raised level
 };
 
 }  // namespace raftcs::server

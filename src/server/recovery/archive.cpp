@@ -90,6 +90,35 @@ Result<Uuid> Archive::cluster() const {
   return first.origin.cluster;
 }
 
+// The last entry that a timestamp dates at or before the time. All earlier entries precede it too,
+// however late they were archived. The search ends at a corrupt file: walk() reports that if it
+// needs the file.
+Index Archive::last_dated(const CheckedBackup& from, int64_t until_ms) const {
+  Index last = from.file.snapshot.meta.index, seen = last;
+  EntryClock clock(from.file.origin.wall_ms);
+  for (size_t i = 0; until_ms != 0 && i < logs_.size(); ++i) {
+    if (i + 1 < logs_.size() && logs_[i + 1].index <= last.next()) continue;
+    if (logs_[i].index > seen.next()) return last;  // the gap may have held timestamps
+    auto file = storage::ArchiveFile::open(fs_, logs_[i].path);
+    if (!file) return last;
+    for (;;) {
+      const auto read = file->next();
+      if (!read) return last;
+      const std::optional<storage::ArchivePart>& part = *read;
+      if (!part) break;
+      for (const raft::Entry& entry : part->entries) {
+        if (entry.index <= seen) continue;
+        seen = entry.index;
+        const int64_t wall_ms = clock.wall_ms_of(entry, *part);
+        if (!clock.has_timestamp(entry)) continue;
+        if (wall_ms > until_ms) return last;
+        last = entry.index;
+      }
+    }
+  }
+  return last;
+}
+
 Result<Archive::Walk> Archive::walk(const CheckedBackup& from, const Moment& until,
                                     const TakeFn& take) const {
   Walk walk;
@@ -97,6 +126,7 @@ Result<Archive::Walk> Archive::walk(const CheckedBackup& from, const Moment& unt
   walk.wall_ms = from.file.origin.wall_ms;
   Term term = from.file.snapshot.meta.term;
   EntryClock clock(walk.wall_ms);
+  const Index dated = last_dated(from, until.wall_ms);
   for (size_t i = 0; i < logs_.size(); ++i) {
     if (i + 1 < logs_.size() && logs_[i + 1].index <= walk.last.next()) continue;
     RCS_ASSIGN(file, storage::ArchiveFile::open(fs_, logs_[i].path));
@@ -123,7 +153,7 @@ Result<Archive::Walk> Archive::walk(const CheckedBackup& from, const Moment& unt
         const int64_t wall_ms = clock.wall_ms_of(entry, *part);
         // A term may begin with a configuration, before its timestamp. That changes no data.
         const bool is_timeless = entry.type == raft::EntryType::config;
-        if (is_before(until, entry.index, is_timeless ? 0 : wall_ms)) {
+        if (is_before(until, entry.index, is_timeless || entry.index <= dated ? 0 : wall_ms)) {
           if (until.wall_ms != 0 && !clock.has_timestamp(entry)) walk.undated_ms = part->wall_ms;
           break;
         }

@@ -58,6 +58,7 @@ class Archive {
     int64_t undated_ms = 0;  // not 0: no timestamp dates the next entry, which was archived then
   };
   explicit Archive(sys::FileSystem& fs) : fs_(fs) {}
+  Index last_dated(const CheckedBackup& from, int64_t until_ms) const;
   Result<Walk> walk(const CheckedBackup& from, const config::Moment& until,
                     const TakeFn& take) const;
   Status check_reached(const Walk& walk, const config::Moment& until) const;

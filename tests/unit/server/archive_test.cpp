@@ -234,6 +234,7 @@ TEST_F(ArchiveTest, TimestampsDateOnlyTheirOwnTerm) {
   add(11, 20);                             // a leader of an earlier release
   add(12, 30, raft::encode_timestamp(0));  // a leader whose clock is far behind
   add(12, 40);
+  add(13, 40, raft::encode_timestamp(955 * kNsPerSecond));
   const Bytes bytes = storage::encode_archive_part(part);
   test::put(disk, named("log", begin + 1),
             log_ + std::string(bytes.data(), bytes.data() + bytes.size()));
@@ -248,6 +249,7 @@ TEST_F(ArchiveTest, TimestampsDateOnlyTheirOwnTerm) {
   EXPECT_TRUE(says("no usable timestamp"));
   EXPECT_EQ(entries_until(980'000), 3u);
   EXPECT_EQ(entries_until(990'000), 4u);
+  EXPECT_EQ(entries_until(995'000), 6u) << "a dated entry brings all earlier ones";
 }
 
 TEST_F(ArchiveTest, AnOlderBackupLeadsPastADamagedOne) {

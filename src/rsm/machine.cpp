@@ -379,15 +379,16 @@ static raftcs_status_t leap_apart(TypeSource& types, const State& state, Service
   return RAFTCS_OK;
 }
 
-Result<std::vector<ServiceInfo>> Machine::leap(Index to) {
+Result<std::vector<ServiceInfo>> Machine::leap(Index to, const std::vector<ServiceNum>& except) {
   RCS_TRY(impl_->applier.between_entries());
   State& state = impl_->state;
   std::vector<ServiceInfo> unaware;
   for (const auto& s : state.services) {
     std::string what;
-    const raftcs_status_t status = s->apart != nullptr
-                                       ? leap_apart(impl_->types, state, *s, to)
-                                       : s->leap(state.applied, to, &what);
+    raftcs_status_t status = RAFTCS_ERR_UNSUPPORTED;
+    if (std::find(except.begin(), except.end(), s->num) == except.end())
+      status = s->apart != nullptr ? leap_apart(impl_->types, state, *s, to)
+                                   : s->leap(state.applied, to, &what);
     if (status == RAFTCS_ERR_UNSUPPORTED)
       unaware.push_back({s->num, s->name, s->type_id, s->apply_version});
     else if (status != RAFTCS_OK)

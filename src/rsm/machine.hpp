@@ -412,7 +412,8 @@ class Machine {
   // For a cluster that begins with old data: the log goes on behind this index, and so do the
   // numbers of sessions and those that services give. Gives the services whose type knows nothing
   // of that. Requires: applied() < to. On an error the machine is good for nothing but restore.
-  Result<std::vector<ServiceInfo>> leap(Index to);
+  // The services in `except` are not called, as if their type knew nothing of it.
+  Result<std::vector<ServiceInfo>> leap(Index to, const std::vector<ServiceNum>& except = {});
 
   // BAD_STATE while halted in the middle of an entry. The snapshot may outlive the machine.
   Result<std::unique_ptr<Snapshot>> begin_snapshot();

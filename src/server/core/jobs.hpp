@@ -124,6 +124,7 @@ struct ApplyBase {  // its machine begins anew
   Index at;
   plugin::Edition leaders;  // plugin; no version: it has not told
   std::string type;
+  Index stored{};           // the last log index when the node started
 };
 struct ApplySave {  // gives a base
   Index durable;    // of its state files the node needs no older state than this one
@@ -308,6 +309,8 @@ struct BackupRead {  // for a client (upkeep/backups.hpp)
   uint64_t offset = 0;
   uint64_t bytes_max = 0;
   storage::BackupOrigin origin;
+  bool with_libraries = false;  // the client reads format 3
+  std::string sql_plugin;       // its version on this node
 };
 struct FilesRead {  // state files of a service apart, for another member
   uint64_t token = 0;

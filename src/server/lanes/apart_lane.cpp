@@ -76,7 +76,7 @@ void ApplyLane::begin_anew(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   home.next = home.durable = {};
   home.lost = files::Lost::no;
   if (begin.epoch == 0) (void)home.where.remove_all(*home.fs);  // the service has ended
-  home_->begins(begin.leaders, !begin.base.empty());
+  home_->begins(begin.leaders, begin.stored);
   if (begin.epoch == 0) return;
   // After a halt, load the plugin file that has replaced the running one, if there is one.
   if (const raftcs_sm_type_t* halted = stands_ ? home_->find(begin.type) : nullptr)
@@ -92,7 +92,9 @@ Status ApplyLane::begin_at(const ApplyBase& begin, ApplyDone* out) {
   out->differed = differed;
   if (begin.base.empty()) return Status::ok();
   begun_ = begin.at.value;
-  return machine_.restore(reader_of(begin.base));
+  RCS_TRY(machine_.restore(reader_of(begin.base)));
+  home_->restored(begin.at);
+  return Status::ok();
 }
 
 // A service has work at some entries only. Its marks are the first ones behind a multiple of the
@@ -108,6 +110,8 @@ Status ApplyLane::work(ApplyEntries& job, ApplyDone* out) {
   for (; n < job.entries.size() && !is_full(*out); ++n) {
     const raft::Entry& entry = job.entries[n];
     if (entry.index <= machine_.applied()) continue;
+    status = home_->before(entry);
+    if (!status.is_ok()) break;
     begun_ = entry.index.value;
     const bool takes_digest = is_mark(entry);
     status = machine_.apply(entry, &unfinished_);

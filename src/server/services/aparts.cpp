@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "plugin/own_types.hpp"
+#include "server/core/library_record.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -80,8 +81,8 @@ void Aparts::begin(const rsm::Beginning& from, Mono now) {
   copy.is_own_type = plugin::is_own_type(type);
   copy.plugin_mark = node_.environment.calls == nullptr ? 0 : file_of(type).mark;
   if (copy.plugin_mark != 0) node_.environment.calls->has_state(copy.plugin_mark);
-  node_.out.apart.push_back(
-      {from.service, ApplyBase{copy.epoch, from.base, from.at, leaders_[type], type}});
+  node_.out.apart.push_back({from.service, ApplyBase{copy.epoch, from.base, from.at, leaders_[type],
+                                                     type, log_at_start_}});
   Copy& there = copies_[from.service] = std::move(copy);
   give(from.service, there, from.work, now);
 }
@@ -109,6 +110,7 @@ void Aparts::give(ServiceNum service, Copy& copy, std::vector<raft::Entry> work,
   for (const raft::Entry& entry : work) {
     copy.to_do.emplace_back(entry.index, now);
     bytes += entry.payload.size();
+    if (uses_library(entry)) copy.last_command = entry.index;
   }
   copy.work_bytes += bytes;
   copy.kept_bytes += bytes;
@@ -426,7 +428,8 @@ void Aparts::look(Mono now) {
   for (const auto& [service, copy] : copies_) {
     const bool works = !copy.to_do.empty() && copy.trouble.is_ok();
     const Mono behind_at = works ? copy.to_do.front().second + kBehindNs : Mono::never();
-    set_in(&node_.catching_up, service, now >= behind_at);
+    set_in(&node_.catching_up, service, now >= behind_at || now < copy.paused_until);
+    if (now < copy.paused_until) look_at_ = std::min(look_at_, copy.paused_until);
     const Mono waits_until = std::max(copy.throttle.until(), copy.for_followers.until());
     set_in(&node_.throttled, service, now < waits_until && copy.trouble.is_ok());
     for (const Mono at : {behind_at, waits_until, lags_.tell(service, copy.lag_bytes(), now)})

@@ -80,6 +80,14 @@ class Aparts {
   // Its work up to this state is forgotten. Requires: it has no files to begin with anyway.
   void begin_later(ServiceNum service, const State& state);
 
+  // For upkeep/checkpoints.hpp. These concern only services whose plugin names a library.
+  // Requests checkpoints of all commands up to `index`. Returns whether any is still to come.
+  bool checkpoint(Index index);
+  bool needs_replay(const std::map<ServiceNum, Index>& checkpoints) const;
+  bool may_need_replay() const;            // after the last snapshot
+  void pause_until(Mono until, Mono now);  // delays new commands
+  uint64_t failed_saves() const { return failed_saves_; }
+
   Wishes with(Wishes others) const;                                // and those of the copies
   void add_times(std::map<std::string, DurationNs>* times) const;  // that their calls took
 
@@ -126,6 +134,8 @@ class Aparts {
     bool has_unsaid = false;    // some of `made` is not proposed
     bool is_own_type = false;   // one that comes with a release
     Mono worked_at;
+    Index last_command;
+    Mono paused_until;
     std::deque<std::pair<Index, Mono>> to_do;  // its work: each entry, and since when
     DurationNs spent = 0;
     DurationNs pause_ns = 0;  // of its commands, when its last save began
@@ -156,6 +166,7 @@ class Aparts {
   std::string divergence_advice(const Copy& copy) const;
   void offer_digests(ServiceNum service, Copy& copy);
   void save_if_due(ServiceNum service, Copy& copy);
+  bool has_library(ServiceNum service) const;
   void not_saved(ServiceNum service, Copy& copy, const Status& why);
   void look(Mono now);
   void tell();
@@ -177,6 +188,7 @@ class Aparts {
   std::map<ServiceNum, Index> in_snapshot_, in_last_snapshot_, kept_;
   std::map<ServiceNum, uint64_t> beginnings_asked_;  // that the apply lane has not answered
   std::map<std::string, plugin::Edition> leaders_;   // by type
+  uint64_t failed_saves_ = 0;
   bool holds_saves_ = false;
   uint64_t epoch_ = 0;
   Mono look_at_ = Mono::never(), dissent_at_ = Mono::never();

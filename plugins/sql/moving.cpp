@@ -6,6 +6,7 @@
 // to end the one and to begin the other on the same files.
 #include <algorithm>
 #include <cstdio>
+#include <cstring>
 #include <memory>
 #include <new>
 #include <string>
@@ -34,6 +35,11 @@ class Service {
                        const raftcs_sink_t* sink) {
     const raftcs_status_t status = use(apply_version);
     return status == RAFTCS_OK ? (type_->*function)(sm_, call, sink) : status;
+  }
+  raftcs_status_t leap(const raftcs_leap_t* to) {
+    if (const raftcs_status_t status = use(to->apply_version); status != RAFTCS_OK) return status;
+    const void* functions = type_->extension(sm_, RAFTCS_SM_LEAP_EXTENSION);
+    return static_cast<const raftcs_leap_functions_t*>(functions)->leap(sm_, to);
   }
   raftcs_status_t use(uint32_t apply_version) {
     const auto entry = apply_version < kNextFrom ? sql_before : sql_next;
@@ -90,6 +96,12 @@ const raftcs_sm_type_t* type_at(uint32_t number) {
     };
     t.query = [](void* sm, const raftcs_query_t* query, const raftcs_sink_t* sink) {
       return of(sm).with(query->apply_version, &raftcs_sm_type_t::query, query, sink);
+    };
+    t.extension = [](void*, const char* id) -> const void* {
+      static constexpr raftcs_leap_functions_t kLeap{
+          sizeof(raftcs_leap_functions_t), 0,
+          [](void* sm, const raftcs_leap_t* to) { return of(sm).leap(to); }};
+      return std::strcmp(id, RAFTCS_SM_LEAP_EXTENSION) == 0 ? &kLeap : nullptr;
     };
     return t;
   }();

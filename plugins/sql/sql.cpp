@@ -24,6 +24,14 @@ constexpr uint32_t kStatementsMax = 65'536;
 constexpr uint32_t kFollowedMax = 100;
 constexpr size_t kReplyBytesMax = 1 << 20;  // members keep it until the client has it
 
+// The quoted names of partial indexes, and of indexes on expressions or virtual generated columns.
+constexpr std::string_view kComputedIndexes = R"(
+    select printf('"%w"', i.name) from sqlite_schema t, pragma_index_list(t.name) i
+    where t.type = 'table' and t.rootpage != 0 and (i.partial or exists (
+      select 1 from pragma_index_xinfo(i.name) c where c.cid = -2 or c.cid in (
+        select cid from pragma_table_xinfo(t.name) where hidden = 2)))
+    order by 1)";
+
 std::string words_of(const TooMuchWork& why) {
   if (why.by_recursion)
     return "a recursive query takes too many steps for values as long as these: do its rows form a "
@@ -38,7 +46,8 @@ class SqlService : public raftcs_sm::FilesMachine {
   static constexpr raftcs_sm::Type kType{
       .id = "org.raftcs.sql",
       .flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY | RAFTCS_SM_BEGIN_HIGHEST,
-      .apply_version_max = kStrictFrom};
+      .apply_version_max = kStrictFrom,
+      .leaps = true};
 
   void begin() override {
     sharing_.emplace(files());
@@ -95,6 +104,29 @@ class SqlService : public raftcs_sm::FilesMachine {
       if (what != "run") throw Malformed("there is no such query");
       engine_->transaction(query, [&] { run(in, fields, &query, out); });
     });
+  }
+  // The host calls this when a new cluster opens the data with another SQLite version, which may
+  // compute other keys. A failure halts the service: a stale index would give wrong results.
+  void leap(const raftcs_sm::Leap& to) override {
+    const Command command{to.index, 0, 0, to.apply_version, {}};
+    std::vector<std::string> names;
+    engine_->transaction(Query{0, 0, to.apply_version, {}}, [&] {
+      engine_->run(kComputedIndexes, nullptr, [&](const Prepared& row) {
+        const auto* name = reinterpret_cast<const char*>(sqlite3_column_text(row.made, 0));
+        if (name == nullptr) throw std::bad_alloc();
+        names.emplace_back(name);
+        return true;
+      });
+    });
+    for (const std::string& name : names) {
+      try {
+        engine_->transaction(command, [&] { engine_->db().exec("reindex main." + name); });
+      } catch (const raftcs_sm::Sqlite::Refused& why) {
+        throw std::runtime_error("cannot rebuild index " + name + ": " + why.what() +
+                                 ". Restore with the original SQLite version, drop the index and "
+                                 "take a new backup");
+      }
+    }
   }
 
  private:
@@ -373,7 +405,7 @@ class SqlService : public raftcs_sm::FilesMachine {
 // Members that have another SQLite are found by it.
 static const char* version() {
   static char text[40];
-  std::snprintf(text, sizeof text, "1.2.1 (SQLite %s)", sqlite3_libversion());
+  std::snprintf(text, sizeof text, "1.3.0 (SQLite %s)", sqlite3_libversion());
   return text;
 }
 

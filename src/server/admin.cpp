@@ -114,13 +114,18 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
          n.lists_.ask(from, ApplyList::What::services, with);
        }},
       {"snapshot", Needs::data, false,
-       [](Impl& n, auto& from, auto&, Mono at) {
-         n.upkeep_.snapshots.asked(from, at);
+       [](Impl& n, auto& from, auto& with, Mono at) {
+         if (flag_arg(with, "checkpoint"))
+           n.checkpoints_.asked(from, at);
+         else
+           n.upkeep_.snapshots.asked(from, at);
          n.maybe_snapshot(at);
        }},
       // A backup holds all data, and the proofs of the sessions: to look is not enough.
       {"backup", Needs::data, false,
-       [](Impl& n, auto& from, auto& with, Mono) { n.upkeep_.backups.begin(from, with); }},
+       [](Impl& n, auto& from, auto& with, Mono) {
+         n.upkeep_.backups.begin(from, with, n.aparts_);
+       }},
       {"backup_read", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.upkeep_.backups.read(from, with); }, false},
       {"service_files", Needs::data, false,

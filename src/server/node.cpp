@@ -33,6 +33,7 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
       changes_(node_, clients_, sessions_.proposals),
       aparts_(node_, sessions_.proposals),
       skips_(node_, clients_, aparts_),
+      checkpoints_(node_, clients_, aparts_, upkeep_.snapshots),
       file_copies_(node_, aparts_),
       files_scrubbing_(node_, aparts_, upkeep_.scrubbing, now),
       lists_(node_, clients_, sessions_.table, offers_),
@@ -143,7 +144,8 @@ void Node::Impl::peer_contact(const wire::PeerEnvelope& e, const wire::PeerConta
   } else if (c.reason == wire::ContactReason::time_of_day) {
     if (members_.contacts.admits(e, now)) members_.clocks.told(e.from, c);
   } else if (c.reason == wire::ContactReason::save_lags) {
-    if (members_.contacts.admits(e, now)) aparts_.save_lags_at(e.from, c, now);
+    if (members_.contacts.admits(e, now) && !checkpoints_.take(c, now))
+      aparts_.save_lags_at(e.from, c, now);
   } else if (c.reason == wire::ContactReason::heal && e.cluster == node_.identity.cluster) {
     members_.healing.asked(e, c, now);
   } else if (c.reason == wire::ContactReason::admitted) {
@@ -235,6 +237,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
     snapshot_done(std::move(none), now);
   }
   if (done.snapshot) aparts_.snapshot_begins(done.snapshot_bases);
+  if (done.snapshot) checkpoints_.snapshot_begun(done.snapshot_bases);
   upkeep_.snapshots.begun(done);
   if (upkeep_.stalls.progressed(done.halted, now))
     end_what_waits_for_lane(node_.why(Trouble::halted));
@@ -289,6 +292,7 @@ void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
   if (auto* written = std::get_if<SnapshotWritten>(&done)) {
     upkeep_.backups.forget_silent_reader(now);
     upkeep_.snapshots.written(*written, now);
+    checkpoints_.snapshot_written(*written, now);
     if (!written->storage.is_ok()) return fail(written->storage);
     if (!written->status.is_ok()) return;
     aparts_.snapshot_written();
@@ -352,7 +356,8 @@ void Node::Impl::key_refused(const net::RefusedKey& refused, Mono now) {
 }
 
 void Node::Impl::begin_stop(Mono now) {
-  if (!node_.stopping) members_.transfer.begin_stop(now);
+  checkpoints_.begin_stop(node_.leads() && members_.transfer.best_successor() == nullptr, now);
+  if (checkpoints_.may_stop() && !node_.stopping) members_.transfer.begin_stop(now);
 }
 
 // --- time ---------------------------------------------------------------------------------------
@@ -387,7 +392,7 @@ Mono Node::Impl::next_deadline() const {
                            offers_.next(), levels_.next(), services_.next(), aparts_.next(),
                            file_copies_.next(), files_scrubbing_.next(), relays_.next(),
                            upkeep_.next(), read_indexes_.next(), leaders_plugins_.next(),
-                           skips_.next());
+                           skips_.next(), checkpoints_.next());
   return node_.can_take_part() ? std::min(at, node_.raft.next_deadline()) : at;
 }
 

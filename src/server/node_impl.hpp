@@ -31,6 +31,7 @@
 #include "server/services/skips.hpp"
 #include "server/services/upgrades.hpp"
 #include "server/sessions/sessions.hpp"
+#include "server/upkeep/checkpoints.hpp"
 #include "server/upkeep/files_scrubbing.hpp"
 #include "server/upkeep/upkeep.hpp"
 
@@ -93,6 +94,7 @@ struct Node::Impl {
   ServiceChanges changes_;
   Aparts aparts_;
   Skips skips_;
+  Checkpoints checkpoints_;
   FileCopies file_copies_;
   FilesScrubbing files_scrubbing_;
   Lists lists_;

@@ -24,6 +24,8 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   if (node_.can_take_part() && check_failures() != checks_failed_)
     fail({RAFTCS_ERR_INTERNAL,
           std::string("a check of raftcs itself failed: ") + first_check_failure()});
+  checkpoints_.turn(now);
+  if (checkpoints_.may_stop() && !node_.stopping) members_.transfer.begin_stop(now);
   if (node_.can_take_part()) {
     roles_changed(now);  // before batches are proposed in a role that has ended
     sessions_.requests.tell_doubts();

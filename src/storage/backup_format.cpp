@@ -11,7 +11,7 @@ namespace raftcs::storage {
 namespace {
 
 constexpr char kBackupMagic[] = "raftcs back";  // 11 characters and the zero
-constexpr uint32_t kBackupFormat = 1, kBackupFormatWithFiles = 2;
+constexpr uint32_t kBackupFormat = 1, kBackupFormatWithFiles = 2, kBackupFormatWithLibraries = 3;
 constexpr uint32_t kBackupDescriptionBytesMax = 8 << 20;
 constexpr size_t kBackupFixedBytes = sizeof kBackupMagic + 4 + 4;
 
@@ -21,20 +21,27 @@ Status damaged_backup(const std::string& path, uint64_t offset, const std::strin
 
 }  // namespace
 
-// Without state files it is of format 1, which earlier versions read.
+// Uses the lowest format that can hold the contents, for earlier releases.
 Bytes encode_backup_head(const BackupOrigin& origin, const raft::SnapshotMeta& meta,
                          const BackedUpFiles& files) {
   ByteWriter description;
   description.raw(origin.cluster.bytes.data(), origin.cluster.bytes.size());
   description.u64(static_cast<uint64_t>(origin.wall_ms));
   raft::encode_snapshot_meta(meta, &description);
-  if (!files.list.empty()) {
+  uint32_t format = files.list.empty() ? kBackupFormat : kBackupFormatWithFiles;
+  if (!files.libraries.empty()) format = kBackupFormatWithLibraries;
+  if (format >= kBackupFormatWithFiles) {
     description.blob(files.list);
     description.varint(files.bytes);
   }
+  for (const BackedUpLibrary& library : files.libraries) {
+    description.varint(library.service);
+    description.u32(library.apply_version);
+    description.text(library.plugin_version);
+  }
   ByteWriter out(kBackupFixedBytes + description.size() + 4);
   out.raw(kBackupMagic, sizeof kBackupMagic);
-  out.u32(files.list.empty() ? kBackupFormat : kBackupFormatWithFiles);
+  out.u32(format);
   out.u32(static_cast<uint32_t>(description.size()));
   out.raw(description.data(), description.size());
   out.u32(crc32c(0, out.data(), out.size()));
@@ -72,19 +79,25 @@ Result<BackupFile> open_backup(sys::FileSystem& fs, const std::string& path) {
   std::memcpy(&checksum, head.data() + head.size() - 4, 4);
   if (crc32c(0, head.data(), head.size() - 4) != checksum)
     return damaged_backup(path, 0, "the head of the backup is damaged");
-  if (format != kBackupFormat && format != kBackupFormatWithFiles)
+  if (format < kBackupFormat || format > kBackupFormatWithLibraries)
     return {RAFTCS_ERR_VERSION_MISMATCH, path + " is a backup of format " + std::to_string(format) +
                                              ", and this version reads formats up to " +
-                                             std::to_string(kBackupFormatWithFiles) +
+                                             std::to_string(kBackupFormatWithLibraries) +
                                              ": take a newer one"};
   snapshot.body_offset = head.size();
   ByteReader in(Bytes::copy(head.data() + kBackupFixedBytes, description_bytes));
   const Bytes cluster = in.raw(out.origin.cluster.bytes.size());
   out.origin.wall_ms = static_cast<int64_t>(in.u64());
   bool fits = raft::decode_snapshot_meta(&in, &snapshot.meta);
-  if (fits && format == kBackupFormatWithFiles) {
+  if (fits && format >= kBackupFormatWithFiles) {
     out.files.list = in.blob();
     out.files.bytes = in.varint();
+  }
+  while (fits && format >= kBackupFormatWithLibraries && !in.failed() && !in.at_end()) {
+    BackedUpLibrary& library = out.files.libraries.emplace_back();
+    library.service = in.varint();
+    library.apply_version = in.u32();
+    library.plugin_version = in.text();
   }
   fits = fits && in.at_end() && out.files.bytes <= UINT64_MAX - snapshot.meta.size;
   if (!fits)

@@ -17,9 +17,15 @@ struct BackupOrigin {
 };
 
 constexpr size_t kBackedUpListBytesMax = 4 << 20;
+struct BackedUpLibrary {  // server/core/library_record.hpp
+  uint64_t service = 0;   // 0: any SQL service without a record of its own
+  uint32_t apply_version = 0;
+  std::string plugin_version;
+};
 struct BackedUpFiles {
   Bytes list;  // of whose they are (server/recovery/backup_files.hpp); empty: there are none
   uint64_t bytes = 0;
+  std::vector<BackedUpLibrary> libraries{};
 };
 
 Bytes encode_backup_head(const BackupOrigin& origin, const raft::SnapshotMeta& meta,

@@ -43,6 +43,7 @@ auto BackupGiver::open(Index snapshot) -> Result<const Opened*> {
   RCS_ASSIGN(contents, rsm::contents_of_snapshot(
                            [&](void* out, size_t size) { return reader->read(out, size); }));
   Opened opened{reader->meta().size, files_named_in(contents)};
+  for (const auto& service : contents.services) opened.services.push_back(service.num);
   for (ServiceFiles& each : opened.files) {
     RCS_ASSIGN(store, files_.store_of(each.service, each.at));
     files::CopyList list = files::list_of(*store);
@@ -56,6 +57,19 @@ auto BackupGiver::open(Index snapshot) -> Result<const Opened*> {
   return &(opened_[snapshot] = std::move(opened));
 }
 
+Status BackupGiver::add_libraries(const BackupRead& job, const Opened& opened,
+                                  storage::BackedUpFiles* files) {
+  // For SQL services whose first command is in the archived log after this backup.
+  if (plugin::names_library(job.sql_plugin))
+    files->libraries.push_back({0, UINT32_MAX, job.sql_plugin});
+  for (const ServiceNum service : opened.services) {
+    RCS_ASSIGN(record, files_.library_record(service));
+    if (record)
+      files->libraries.push_back({service.value, record->apply_version_max, record->version});
+  }
+  return Status::ok();
+}
+
 Status BackupGiver::begin(const BackupRead& job, BackupPart* out) {
   const std::optional<raft::SnapshotMeta> latest = dir_.latest_snapshot();
   if (!latest)
@@ -63,7 +77,8 @@ Status BackupGiver::begin(const BackupRead& job, BackupPart* out) {
   RCS_TRY(dir_.read_snapshot_chunk(latest->index, 0, 0).status());  // keeps it open
   opened_.erase(latest->index);                                     // it may have been made again
   RCS_ASSIGN(opened, open(latest->index));
-  const storage::BackedUpFiles files{encode(opened->files), bytes_of(opened->files)};
+  storage::BackedUpFiles files{encode(opened->files), bytes_of(opened->files)};
+  if (job.with_libraries) RCS_TRY(add_libraries(job, *opened, &files));
   if (files.list.size() > storage::kBackedUpListBytesMax)
     return {RAFTCS_ERR_RESOURCE_LIMIT, "the names of all state files are too long for a backup"};
   for (const ServiceFiles& each : opened->files) out->files[each.service] = each.at;

@@ -25,9 +25,11 @@ class BackupGiver {
   struct Opened {
     uint64_t bytes = 0;
     std::vector<ServiceFiles> files;
+    std::vector<ServiceNum> services{};
   };
   Result<const Opened*> open(Index snapshot);
   Status begin(const BackupRead& job, BackupPart* out);
+  Status add_libraries(const BackupRead& job, const Opened& opened, storage::BackedUpFiles* files);
   Status read_part(const BackupRead& job, BackupPart* out);
   Status read_service(const BackupRead& job, BackupPart* out);
   Result<Bytes> read_files(const Opened& opened, uint64_t offset, uint64_t bytes_max);

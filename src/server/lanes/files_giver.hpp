@@ -13,6 +13,7 @@
 
 #include "files/store.hpp"
 #include "server/core/jobs.hpp"
+#include "server/core/library_record.hpp"
 
 namespace raftcs::server {
 
@@ -22,6 +23,9 @@ class FilesGiver {
       : fs_(fs), directory_(std::move(directory)) {}
   FilesWereRead read(const FilesRead& job);
   FilesScrubbed scrub(const FilesScrub& job);
+  Result<std::optional<plugin::Edition>> library_record(ServiceNum service) const {
+    return read_library_record(fs_, files_of(directory_, service));
+  }
   bool has_any() const;  // of any service
   // A service was dropped, and the process ended before its files went.
   void sweep(const std::set<ServiceNum>& there) const;

@@ -1,45 +1,68 @@
 // service_home.cpp: see service_home.hpp.
 #include "server/lanes/service_home.hpp"
 
-#include <charconv>
 #include <utility>
 
-#include "storage/identity_file.hpp"
+#include "server/core/library_record.hpp"
 
 namespace raftcs::server {
-namespace {
 
-// "2 1.1.0 (SQLite 3.40.1)", among the state files: the highest behaviour version, and the version.
-constexpr char kNoteName[] = "library";
-constexpr size_t kNoteBytesMax = 4096;
-
-plugin::Edition read_note(sys::FileSystem& fs, const std::string& path) {
-  const auto there = fs.exists(path);
-  if (!there || !*there) return {};
-  const auto bytes = storage::read_small_file(fs, path, kNoteBytesMax);
-  if (!bytes) return {};
-  const std::string text = bytes->str();
-  plugin::Edition noted;
-  const char* const end = text.data() + text.size();
-  const auto number = std::from_chars(text.data(), end, noted.apply_version_max);
-  if (number.ec == std::errc() && number.ptr != end) noted.version.assign(number.ptr + 1, end);
-  return noted;
+void ServiceHome::begins(plugin::Edition leaders, Index stored) {
+  leaders_ = std::move(leaders);
+  stored_ = stored;
+  // A record that was a wrong guess would reject the right plugin for ever.
+  if (is_guess_ && recorded_ &&
+      plugin::are_unlike(library_of(*recorded_, recorded_->apply_version_max),
+                         library_of(leaders_, recorded_->apply_version_max)))
+    (void)home_.fs->remove(home_.where.path(kLibraryRecordName));
+  runs_ = {};
+  apply_version_ = 0;
 }
 
-}  // namespace
+void ServiceHome::restored(Index at) {
+  if (!recorded_) (void)record(at);  // the next command or checkpoint reports a failure
+}
 
-void ServiceHome::begins(plugin::Edition leaders, bool has_state) {
-  leaders_ = std::move(leaders);
-  noted_ = has_state ? read_note(*home_.fs, home_.where.path(kNoteName)) : plugin::Edition();
+Status ServiceHome::before(const raft::Entry& work) {
+  if (apply_version_ != 0 && !plugin::names_library(runs_.version)) return Status::ok();
+  bool has_command = false;
+  rsm::OpsReader reader(work.payload);
+  for (rsm::Op op; reader.next(&op);) {
+    has_command = has_command || std::holds_alternative<rsm::Command>(op);
+    if (const auto* create = std::get_if<rsm::CreateService>(&op)) {
+      // Without a usable plugin, applying the entry fails and says why.
+      if (find_for(create->type, {create->apply_version}) == nullptr) return Status::ok();
+    } else if (const auto* raise = std::get_if<rsm::RaiseVersion>(&op)) {
+      if (!accepts(raise->apply_version)) return {RAFTCS_ERR_PLUGIN_LOAD, other_library_};
+    }
+  }
+  if (!has_command) return Status::ok();
+  const Status recorded = record(work.index);
+  return work.index <= stored_ ? Status::ok() : recorded;  // old data opens on a full disk too
 }
 
 Status ServiceHome::note_library() {
-  const bool known =
-      noted_.version == runs_.version && noted_.apply_version_max == runs_.apply_version_max;
-  if (known || library_of(runs_, runs_.apply_version_max).empty()) return Status::ok();
-  const std::string text = std::to_string(runs_.apply_version_max) + " " + runs_.version;
-  RCS_TRY(storage::replace_file(*home_.fs, home_.where.path(kNoteName), Bytes::copy(text)));
-  noted_ = runs_;
+  RCS_TRY(record({}));
+  is_guess_ = false;
+  return Status::ok();
+}
+
+Status ServiceHome::record(Index at) {
+  const std::string_view own = library_of(runs_, apply_version_);
+  if (own.empty() || (recorded_ && !library_of(*recorded_, apply_version_).empty()))
+    return Status::ok();
+  if (!recorded_ && at && at <= stored_ && !std::exchange(has_warned_, true)) {
+    const std::string text =
+        "the data of a service has no recorded SQLite version; assuming " + std::string(own) +
+        ". If another version wrote it, rows and indexes may now be wrong: end this server with "
+        "SIGKILL, delete " +
+        home_.where.path(kLibraryRecordName) + " and start it with the original " + file_;
+    host()->log(host(), RAFTCS_LOG_WARNING, text.data(), text.size());
+  }
+  plugin::Edition edition{runs_.version, apply_version_};
+  RCS_TRY(write_library_record(*home_.fs, home_.where, edition));
+  if (!recorded_) is_guess_ = leaders_.version.empty();
+  recorded_ = std::move(edition);
   return Status::ok();
 }
 
@@ -58,15 +81,26 @@ bool ServiceHome::may_run(const std::string& type_id, const raftcs_sm_type_t* ty
   if (type == nullptr) return true;
   const rsm::TypeOrigin origin = types_.origin(type_id);
   runs_ = {origin.version, type->apply_version_max};
+  file_ = origin.file;
+  return accepts(apply_version);
+}
+
+bool ServiceHome::accepts(uint32_t apply_version) {
+  apply_version_ = apply_version;
   const std::string_view own = library_of(runs_, apply_version);
+  if (own.empty()) return true;
+  const auto read = read_library_record(*home_.fs, home_.where);
+  other_library_ = read ? std::string() : read.status().text();
+  if (!read) return false;
+  recorded_ = *read;
   const std::string_view leaders = library_of(leaders_, apply_version);
-  const std::string_view noted = library_of(noted_, apply_version);
+  const std::string_view recorded = recorded_ ? library_of(*recorded_, apply_version) : "";
   if (plugin::are_unlike(own, leaders))
     other_library_ = "the leader runs it with " + std::string(leaders);
-  else if (plugin::are_unlike(own, noted))
-    other_library_ = "its state here was made with " + std::string(noted);
+  else if (plugin::are_unlike(own, recorded))
+    other_library_ = "its state here was made with " + std::string(recorded);
   if (other_library_.empty()) return true;
-  other_library_ = origin.file + " has " + std::string(own) + ", and " + other_library_ +
+  other_library_ = file_ + " has " + std::string(own) + ", and " + other_library_ +
                    ", so the members could come to different results";
   return false;
 }

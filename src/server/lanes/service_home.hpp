@@ -7,6 +7,7 @@
 // Threads: the service's lane.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "files/home.hpp"
@@ -31,8 +32,11 @@ class ServiceHome final : public rsm::TypeSource {
   }
   files::Home& home() { return home_; }
   DifferenceNote& difference() { return difference_; }
-  // The service begins, with a state that was saved here, or with none. `leaders`: its plugin.
-  void begins(plugin::Edition leaders, bool has_state);
+  // The replica starts. `leaders`: the leader's plugin. `stored`: the last log index at startup.
+  void begins(plugin::Edition leaders, Index stored);
+  void restored(Index at);  // a checkpoint
+  // Records the library before the first command runs. On an error the entry must not be applied.
+  Status before(const raft::Entry& work);
   // Its state is about to be saved.
   Status note_library();
 
@@ -48,14 +52,22 @@ class ServiceHome final : public rsm::TypeSource {
 
  private:
   bool may_run(const std::string& type_id, const raftcs_sm_type_t* type, uint32_t apply_version);
+  bool accepts(uint32_t apply_version);
+  Status record(Index at);
 
   rsm::TypeSource& types_;
   files::Home home_;
   const plugin::HostWith host_;
   DifferenceNote difference_;
-  plugin::Edition runs_;             // as it was found last
-  plugin::Edition leaders_, noted_;  // no version: not known
-  std::string other_library_;        // why what was found last may not run; empty: it may
+  plugin::Edition runs_;        // as it was found last
+  std::string file_;            // of runs_
+  uint32_t apply_version_ = 0;  // in force; 0: no plugin was found yet
+  plugin::Edition leaders_;     // no version: not known
+  std::optional<plugin::Edition> recorded_;
+  Index stored_;
+  bool is_guess_ = false;  // recorded without knowing the leader's library, and no checkpoint since
+  bool has_warned_ = false;
+  std::string other_library_;  // why what was found last may not run; empty: it may
 };
 
 }  // namespace raftcs::server

@@ -7,6 +7,7 @@
 
 #include "base/byte_io.hpp"
 #include "base/crc32c.hpp"
+#include "server/core/library_record.hpp"
 #include "server/recovery/recovery.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"
@@ -102,6 +103,41 @@ Result<raft::SnapshotMeta> write_snapshot(storage::DataDir& dir, rsm::Machine& m
   return published;
 }
 
+// A new cluster may change the SQLite version of a service that has no commands to replay. Only
+// then is the sql plugin's leap called, which rebuilds the indexes that hold computed values.
+struct SqlServices {
+  std::vector<ServiceNum> unchanged;
+  std::map<ServiceNum, std::string> changed;  // with a line for the log
+};
+
+Result<SqlServices> sql_services(sys::FileSystem& fs, const std::string& directory,
+                                 rsm::TypeSource& types, const rsm::Machine& machine) {
+  SqlServices found;
+  for (const rsm::ServiceInfo& s : machine.services()) {
+    if (s.type != kSqlType || !s.apart) continue;
+    const std::vector<raft::Entry> work = machine.beginnings(s.num).at(0).work;
+    const bool replays = std::any_of(work.begin(), work.end(), uses_library);
+    const files::Where where = files_of(directory, s.num);
+    RCS_ASSIGN(record, read_library_record(fs, where));
+    if (replays && (!record || library_of(*record, s.apply_version).empty())) {
+      RCS_ASSIGN(of_backup, read_library_record(fs, files_of(directory, ServiceNum())));
+      if (of_backup && (!record || record->version == of_backup->version))
+        RCS_TRY(write_library_record(fs, where, {of_backup->version, s.apply_version}));
+    }
+    const raftcs_sm_type_t* type = types.find(s.type);
+    const plugin::Edition here{types.origin(s.type).version, type ? type->apply_version_max : 0};
+    const std::string_view own = library_of(here, s.apply_version);
+    const std::string_view recorded =
+        record ? library_of(*record, std::min(s.apply_version, record->apply_version_max)) : "";
+    if (replays || !plugin::are_unlike(own, recorded))
+      found.unchanged.push_back(s.num);
+    else
+      found.changed[s.num] = "service '" + s.name + "' changes from " + std::string(recorded) +
+                             " to " + std::string(own) + "; rebuilding its expression indexes";
+  }
+  return found;
+}
+
 }  // namespace
 
 Status mark_leap(sys::FileSystem& fs, const std::string& directory, const Uuid& cluster,
@@ -138,13 +174,20 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
   rsm::Machine machine(types, {});
   RCS_TRY(bring_up(dir, *image, &machine)
               .with_context("a new cluster begins with all that its services have done"));
-  const auto unaware = machine.leap(leap_from(machine.applied(), wall_ms));
+  RCS_ASSIGN(sql, sql_services(fs, directory, types, machine));
+  const auto unaware = machine.leap(leap_from(machine.applied(), wall_ms), sql.unchanged);
   if (!unaware) return {RAFTCS_ERR_PLUGIN_LOAD, unaware.status().text()};  // at no entry
   const auto snapshot = write_snapshot(dir, machine, *image);
   RCS_TRY(snapshot.status().with_context("writing the snapshot that the new cluster begins with"));
   image->snapshot = *snapshot;
   image->entries.clear();
   image->commit = {};
+  for (const rsm::ServiceInfo& s : *unaware) sql.changed.erase(s.num);  // an older plugin
+  // An empty record, so that the old version can still take over if the rebuild fails.
+  for (const auto& [service, line] : sql.changed) {
+    RCS_TRY(write_library_record(fs, files_of(directory, service), {}));
+    notes->push_back(line);
+  }
   for (const rsm::ServiceInfo& s : *unaware)
     notes->push_back("service '" + s.name + "' (" + s.type +
                      ") goes on with the numbers of its data: if it gives any, it may give some "

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "server/core/library_record.hpp"
 #include "server/recovery/archive.hpp"
 #include "server/recovery/leap.hpp"
 #include "server/recovery/recovery.hpp"
@@ -147,6 +148,9 @@ Status copy_files(sys::FileSystem& fs, const std::string& directory, CheckedBack
     }
     RCS_TRY(copy->finish({each.at.value, 0}));
   }
+  for (const storage::BackedUpLibrary& each : backup.file.files.libraries)
+    RCS_TRY(write_library_record(fs, files_of(directory, ServiceNum(each.service)),
+                                 {each.plugin_version, each.apply_version}));
   return Status::ok();
 }
 

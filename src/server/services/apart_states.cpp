@@ -54,8 +54,9 @@ void Aparts::save_lags_at(NodeId follower, const wire::PeerContact& contact, Mon
 void Aparts::not_saved(ServiceNum service, Copy& copy, const Status& why) {
   node_.log_line(RAFTCS_LOG_WARNING, "the state of service '" + name_of(service) +
                                          "' was not saved, and will be later: " + why.text());
+  ++failed_saves_;
   copy.work_bytes = copy.entries = 0;
-  copy.saving = false;
+  copy.saving = copy.is_asked = false;
   copy.throttle.saved();
 }
 
@@ -114,6 +115,49 @@ bool Aparts::wants_snapshot() const {
     return each.second.unnamed_bytes > node_.options.bounds.changed_bytes &&
            each.second.named.at > each.second.durable;
   });
+}
+
+// --- checkpoints for backups and shutdowns ------------------------------------------------------
+
+bool Aparts::has_library(ServiceNum service) const {
+  return plugin::names_library(file_of(type_of(service)).version);
+}
+
+bool Aparts::checkpoint(Index index) {
+  bool is_pending = false;
+  for (auto& [service, copy] : copies_) {
+    const Index needed = std::min(index, copy.last_command);
+    if (copy.named.at >= needed || !copy.trouble.is_ok() || !has_library(service)) continue;
+    // Only a leader can commit the replies, or confirm the library.
+    if (!node_.view.leader && (holds_saves_ || !copy.is_settled(copy.applied))) continue;
+    if (copy.applied >= needed) (void)named_state(service, needed);
+    is_pending = true;
+  }
+  return is_pending;
+}
+
+bool Aparts::needs_replay(const std::map<ServiceNum, Index>& checkpoints) const {
+  for (const auto& [service, at] : checkpoints) {
+    const auto copy = copies_.find(service);
+    if (copy != copies_.end() && copy->second.last_command > at && has_library(service))
+      return true;
+  }
+  return false;
+}
+
+bool Aparts::may_need_replay() const {
+  const bool has_unapplied = node_.applied < node_.raft.last_index();
+  for (const auto& [service, copy] : copies_) {
+    const Index last = std::max(copy.last_command, copy.named.at);
+    if (last && (last > copy.durable || has_unapplied) && has_library(service)) return true;
+  }
+  return false;
+}
+
+void Aparts::pause_until(Mono until, Mono now) {
+  for (auto& [service, copy] : copies_)
+    if (has_library(service)) copy.paused_until = until;
+  look(now);
 }
 
 // --- its files, which come from or go to another member -----------------------------------------

@@ -6,6 +6,7 @@
 
 #include "base/base64.hpp"
 #include "server/core/admin_json.hpp"
+#include "server/core/library_record.hpp"
 #include "server/services/services.hpp"
 
 namespace raftcs::server {
@@ -28,10 +29,12 @@ Backups::Backups(NodeState& node, Clients& clients)
       reads_(clients, AnsweredBy::node, kPartsWaitingMax, "too many backups are read at once"),
       log_reads_(clients, AnsweredBy::node, kPartsWaitingMax, "too many read the log at once") {}
 
-void Backups::begin(const AdminOrigin& origin, const json& args) {
+void Backups::begin(const AdminOrigin& origin, const json& args, const Aparts& aparts) {
   BackupRead job;
   job.origin.cluster = node_.identity.cluster;
   job.origin.wall_ms = wall_ms_arg(args);
+  job.with_libraries = flag_arg(args, "libraries");
+  job.sql_plugin = aparts.plugin_of(kSqlType);
   ask(origin, job);
 }
 
@@ -145,7 +148,7 @@ void Backups::forget_silent_reader(Mono now) {
 void Backups::ask(const AdminOrigin& origin, BackupRead job) {
   if (!node_.can_take_part()) return clients_.answer(origin, node_.why(Trouble::failed));
   job.token = reads_.add(origin);
-  if (job.token != 0) node_.out.snapshot.push_back(job);
+  if (job.token != 0) node_.out.snapshot.push_back(std::move(job));
 }
 
 void Backups::was_read(BackupPart&& part) {

@@ -29,7 +29,7 @@ class Backups {
  public:
   Backups(NodeState& node, Clients& clients);
 
-  void begin(const AdminOrigin& origin, const nlohmann::json& args);
+  void begin(const AdminOrigin& origin, const nlohmann::json& args, const Aparts& aparts);
   void read(const AdminOrigin& origin, const nlohmann::json& args);
   void read_log(const AdminOrigin& origin, const nlohmann::json& args, Mono now);
   void log_timestamp(const AdminOrigin& origin, Mono now);

@@ -52,6 +52,13 @@ void Snapshots::take_if_due(bool mends, Mono now) {
       ApplyBeginSnapshot{RCS_MUTANT("SN-04") ? node_.raft.membership() : membership_});
 }
 
+bool Snapshots::take_now(Mono now) {
+  if (running_) return false;
+  not_before_ = now;
+  take_if_due(true, now);
+  return running_;
+}
+
 void Snapshots::begun(ApplyDone& done) {
   if (done.snapshot)
     node_.out.snapshot.push_back(SnapshotWrite{std::move(done.snapshot), done.snapshot_meta});

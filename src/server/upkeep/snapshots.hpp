@@ -17,6 +17,8 @@ class Snapshots {
 
   // `mends`: one is needed whatever was applied since.
   void take_if_due(bool mends, Mono now);
+  bool take_now(Mono now);  // returns whether a new snapshot has begun
+  bool is_running() const { return running_; }
   void begun(ApplyDone& done);  // by the apply lane
   // A snapshot was written, or was not. The status says whether storage has stopped for good.
   void written(const SnapshotWritten& done, Mono now);

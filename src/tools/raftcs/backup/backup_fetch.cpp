@@ -42,8 +42,14 @@ Json ask_patiently(const Context& context, const std::string& member, const std:
 void take_snapshot(const Context& context, const std::string& source, uint64_t least) {
   for (int asked = 0; asked < kAskedMax; ++asked, usleep(kPauseMs * 1'000)) {
     if (status_of(context, source).value("applied", uint64_t{0}) < least) continue;
-    const Json taken = ask_patiently(context, source, "snapshot");
-    if (taken.value("index", uint64_t{0}) >= least) return;  // else one was under way already
+    const Json taken = ask_patiently(context, source, "snapshot", R"({"checkpoint":true})");
+    if (taken.value("index", uint64_t{0}) < least) continue;  // one was under way already
+    if (taken.value("needs_replay", false))
+      std::fprintf(stderr,
+                   "raftcs: warning: %s could not checkpoint all SQL commands. The backup is "
+                   "complete, but restores only with the same SQLite version\n",
+                   source.c_str());
+    return;
   }
   throw Failure(kUnavailable, source + " is behind the leader");
 }
@@ -89,8 +95,8 @@ Json fetch(const Context& context, const std::string& source, uint64_t least,
   take_snapshot(context, source, least);
   const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
   const int64_t now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(since_1970).count();
-  const Json begun =
-      ask_patiently(context, source, "backup", Json{{"wall_time_ms", now_ms}}.dump());
+  const Json args{{"wall_time_ms", now_ms}, {"libraries", true}};
+  const Json begun = ask_patiently(context, source, "backup", args.dump());
   const std::string head = from_base64(begun.value("head", "")).value_or("");
   target.write(head);
   const uint64_t size = begun.value("size", uint64_t{0});

@@ -6,7 +6,6 @@ import os
 import pathlib
 import unittest
 
-import suite
 import support
 from suite import raftcs, wait_for
 

@@ -90,7 +90,7 @@ foreach(folder base sys config wire net client sql capi)
   set_property(SOURCE ${sources} PROPERTY UNITY_GROUP ${folder})
   list(APPEND client_sources ${sources})
 endforeach()
-list(FILTER client_sources EXCLUDE REGEX "/wire/(check|files|offers|peer|program|reads|relay)_codec.cpp$")
+list(FILTER client_sources EXCLUDE REGEX "/wire/(check|files|offers|peer|program|reads|relay|replica)_codec.cpp$")
 list(FILTER client_sources EXCLUDE REGEX
   "/net/(incoming_lines|listener|peer_links|private_line|server_sockets).cpp$")
 list(FILTER client_sources EXCLUDE REGEX

@@ -19,6 +19,7 @@ constexpr char kHostName[] = "raftcs-plugin-host";
 constexpr size_t kLineBytesMax = 4096;              // of output; longer ones are told in parts
 constexpr int kReadsAtOnce = 64;                    // of one that never stops writing
 constexpr DurationNs kLookAgainNs = 20 * kNsPerMs;  // where a process has no handle
+constexpr DurationNs kCancelPollNs = 100 * kNsPerMs;
 constexpr DurationNs kEndingNs = kNsPerSecond;
 
 bool is_program(const fs::path& path) { return ::access(path.c_str(), X_OK) == 0; }
@@ -152,6 +153,8 @@ Result<Word> Program::receive(DurationNs timeout_ns) {
     if (has_waited) {  // output, or its end, would end the first wait at once
       pass_on_output();
       if (process_->has_ended()) return ended();
+      if (is_cancelled_ && is_cancelled_())
+        return Status(kEndedByOthers, end("was killed because the call was cancelled").text());
     }
     const Mono now = sys::mono_now();
     if (now >= until)
@@ -161,7 +164,7 @@ Result<Word> Program::receive(DurationNs timeout_ns) {
     poller.add(line_.event_fd());
     if (has_output_) poller.add(process_->output_fd());
     if (process_->end_fd() >= 0) poller.add(process_->end_fd());
-    poller.wait(process_->end_fd() >= 0 ? until : std::min(until, now + kLookAgainNs));
+    poller.wait(std::min(until, now + (process_->end_fd() >= 0 ? kCancelPollNs : kLookAgainNs)));
   }
 }
 

@@ -33,6 +33,8 @@ struct Launch {
   DurationNs timeout_ns = 0;       // of everything that is asked of it
   DurationNs call_timeout_ns = 0;  // of what services ask; 0: the same
   uint64_t memory_bytes = 0;       // 0: as much as there is
+  // Optional. Polled while a call waits; once it is true, the call fails with kEndedByOthers.
+  std::function<bool()> is_cancelled;
   // Nobody has written to it since it was loaded: what is run again must be the same code.
   Status check_file() const;
   // The path still leads to it: then it is run by that name, and finds what lies beside it.
@@ -69,6 +71,7 @@ class Program {
           net::PrivateLine line, std::unique_ptr<SharedActivity> activity)
       : name_(launch.name),
         timeout_ns_(launch.timeout_ns),
+        is_cancelled_(launch.is_cancelled),
         say_(std::move(say)),
         process_(std::move(process)),
         line_(std::move(line)),
@@ -80,6 +83,7 @@ class Program {
 
   const std::string name_;
   const DurationNs timeout_ns_;
+  const std::function<bool()> is_cancelled_;
   const Say say_;
   std::unique_ptr<sys::ChildProcess> process_;
   net::PrivateLine line_;

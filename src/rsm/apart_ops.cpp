@@ -205,14 +205,16 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
 
 // A copy that begins again does not run what was refused.
 void Applier::forget_commands(Apart& apart, Index entry) {
-  for (raft::Entry& work : apart.work) {
-    if (work.index != entry) continue;
-    OpsReader reader(work.payload);
-    OpsWriter rest;
-    for (Op op; reader.next(&op);)
-      if (!std::holds_alternative<Command>(op)) rest.add(op);
-    work.payload = rest.take();
-  }
+  for (raft::Entry& work : apart.work)
+    if (work.index == entry) work.payload = without_commands(work.payload);
+}
+
+Bytes without_commands(const Bytes& work) {
+  OpsReader reader(work);
+  OpsWriter rest;
+  for (Op op; reader.next(&op);)
+    if (!std::holds_alternative<Command>(op)) rest.add(op);
+  return rest.take();
 }
 
 void Applier::refuse_open(Service& service) {

@@ -234,6 +234,7 @@ struct ApplyOutput {
 
 // What a machine of one service apart has made of its work of an entry; none: it said nothing.
 std::vector<Answers> answers_of(const ApplyOutput& out, ServiceNum service, Index entry);
+Bytes without_commands(const Bytes& work);  // what remains of a skipped entry
 // Equal for answers that are equal.
 uint64_t digest_of(const Answers& answers);
 

@@ -45,9 +45,18 @@ json troubles_json(const NodeState& node) {
     const auto trouble = static_cast<Trouble>(i);
     if (!node.has(trouble)) continue;
     const TroubleKind& kind = kind_of(trouble);
-    list.push_back({{"kind", kind.name},
-                    {"level", static_cast<int>(kind.severity)},
-                    {"text", node.why(trouble).text()}});
+    const json one{{"kind", kind.name},
+                   {"level", static_cast<int>(kind.severity)},
+                   {"text", node.why(trouble).text()}};
+    if (trouble != Trouble::service) {
+      list.push_back(one);
+      continue;
+    }
+    for (const auto& [name, service] : node.services)
+      if (const auto at = node.service_faults.find(service.num); at != node.service_faults.end())
+        list.emplace_back(one).update({{"service", name},
+                                       {"code", text_of(at->second.code)},
+                                       {"text", at->second.status.text()}});
   }
   return list;
 }
@@ -104,14 +113,14 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
          n.clients_.answer(from, Status::ok(), text_of(n.members_.changes.to_json()));
        }},
       {"plugins", Needs::data, true,
-       [](Impl& n, auto& from, auto&, Mono) { n.services_.list_plugins(from); }},
+       [](Impl& n, auto& from, auto&, Mono) { n.services_.catalog.list_plugins(from); }},
       {"sessions", Needs::data, true,
        [](Impl& n, auto& from, auto& with, Mono) {
-         n.lists_.ask(from, ApplyList::What::sessions, with);
+         n.services_.lists.ask(from, ApplyList::What::sessions, with);
        }},
       {"services", Needs::data, true,
        [](Impl& n, auto& from, auto& with, Mono) {
-         n.lists_.ask(from, ApplyList::What::services, with);
+         n.services_.lists.ask(from, ApplyList::What::services, with);
        }},
       {"snapshot", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono at) {
@@ -124,13 +133,13 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
       // A backup holds all data, and the proofs of the sessions: to look is not enough.
       {"backup", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono) {
-         n.upkeep_.backups.begin(from, with, n.aparts_);
+         n.upkeep_.backups.begin(from, with, n.services_.replicas);
        }},
       {"backup_read", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.upkeep_.backups.read(from, with); }, false},
       {"service_files", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono) {
-         n.upkeep_.backups.list_files(from, with, n.aparts_);
+         n.upkeep_.backups.list_files(from, with, n.services_.replicas);
        }},
       {"service_files_read", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.upkeep_.backups.read_files(from, with); },
@@ -159,20 +168,20 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        [](Impl& n, auto& from, auto& with, Mono at) { n.members_.changes.change(from, with, at); }},
       {"service_create", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) {
-         n.services_.create(from, text_arg(with, "name"), text_arg(with, "type"));
+         n.services_.catalog.create(from, text_arg(with, "name"), text_arg(with, "type"));
        }},
       {"service_skip", Needs::data, false,
-       [](Impl& n, auto& from, auto& with, Mono) { n.services_.skip(from, with); }},
+       [](Impl& n, auto& from, auto& with, Mono) { n.services_.catalog.skip(from, with); }},
       {"service_refuse", Needs::leader, false,
-       [](Impl& n, auto& from, auto& with, Mono) { n.skips_.request(from, with); }},
+       [](Impl& n, auto& from, auto& with, Mono) { n.services_.skips.request(from, with); }},
       {"service_drop", Needs::leader, false,
-       [](Impl& n, auto& from, auto& with, Mono) { n.changes_.drop(from, with); }},
+       [](Impl& n, auto& from, auto& with, Mono) { n.services_.changes.drop(from, with); }},
       {"service_rename", Needs::leader, false,
-       [](Impl& n, auto& from, auto& with, Mono) { n.changes_.rename(from, with); }},
+       [](Impl& n, auto& from, auto& with, Mono) { n.services_.changes.rename(from, with); }},
       {"level_raise", Needs::leader, false,
-       [](Impl& n, auto& from, auto& with, Mono) { n.levels_.raise(from, with); }},
+       [](Impl& n, auto& from, auto& with, Mono) { n.services_.levels.raise(from, with); }},
       {"service_upgrade", Needs::leader, false,
-       [](Impl& n, auto& from, auto& with, Mono) { n.upgrades_.upgrade(from, with); }},
+       [](Impl& n, auto& from, auto& with, Mono) { n.services_.upgrades.upgrade(from, with); }},
   };
   node_.now = now;
   bool has_fraction = false;
@@ -226,13 +235,13 @@ std::string Node::Impl::status_json() const {
                      {"inflight", p.inflight},
                      {"store_us", members_.pace.typical_ns(p.id) / 1'000},
                      {"silent_ms", members_.absences.silent_ns(p.id, node_.now) / kNsPerMs}});
-  const std::map<ServiceNum, FilesFacts> files = file_copies_.facts(node_.now);
-  for (const auto& [name, service] : node_.services) {
-    services.push_back(
-        {{"name", name}, {"type", service.type}, {"version", service.apply_version}});
-    if (aparts_.is_behind(service.num)) services.back()["behind"] = true;
-    if (const auto found = files.find(service.num); found != files.end() && found->second.is_any())
-      services.back()["files"] = files_json(found->second);
+  for (const ServiceFacts& service : services_.facts(node_.now)) {
+    const rsm::ServiceInfo& info = node_.services.at(service.name);
+    json& one = services.emplace_back(service_json(service));
+    one["version"] = info.apply_version;
+    const bool lags = service.lag_entries > 0 || service.phase != ReplicaPhase::running;
+    if (lags && services_.replicas.find(info.num) != nullptr) one["behind"] = true;
+    if (service.files.is_any()) one["files"] = files_json(service.files);
   }
   json j{{"id", node_.identity.node.value},
          {"version", node_.options.version},

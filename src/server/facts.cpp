@@ -26,22 +26,16 @@ Facts Node::Impl::facts(Mono now) {
   f.durable = s.durable;
   f.snapshot = s.snapshot;
   for (size_t i = 0; i < kTroubles; ++i) f.troubles[i] = node_.has(static_cast<Trouble>(i));
+  for (size_t i = 0; i < kTroubles; ++i)
+    if (const auto trouble = static_cast<Trouble>(i); f.troubles[i] && trouble != Trouble::service)
+      if (kind_of(trouble).severity == Severity::critical) f.unready = node_.why(trouble).text();
   f.severity = severity_of(node_);
   f.health = node_.health.is_ok() ? std::string() : node_.health.text();
   static_cast<MembersFacts&>(f) = members_.facts(now);
   static_cast<SessionFacts&>(f) = sessions_.facts();
   f.connections = clients_.count();
   f.relayed_connections = relays_.carrier.count();
-  std::map<std::string, DurationNs> times;
-  if (node_.environment.calls != nullptr) times = node_.environment.calls->spent();
-  aparts_.add_times(&times);
-  std::map<ServiceNum, FilesFacts> files = file_copies_.facts(now);
-  for (const auto& [name, service] : node_.services) {
-    f.services.emplace_back(name, service.type);
-    f.service_times[name] = times[name];
-    if (const auto found = files.find(service.num); found != files.end() && found->second.is_any())
-      f.service_files[name] = std::move(found->second);
-  }
+  f.services = services_.facts(now);
   f.log_memory_bytes = node_.raft.log_memory_bytes();
   f.log_file_bytes = log_file_bytes_;
   f.snapshot_bytes = snapshot_bytes_;

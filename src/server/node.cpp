@@ -26,19 +26,10 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
       members_(node_, clients_, image, now),
       sessions_(node_, clients_, members_.transfer, last_entry(image), now),
       upkeep_(node_, clients_, members_, now),
-      offers_(node_),
-      services_(node_, clients_, sessions_.proposals, offers_),
-      upgrades_(node_, clients_, sessions_.proposals, offers_),
-      levels_(node_, clients_, sessions_.proposals, offers_),
-      changes_(node_, clients_, sessions_.proposals),
-      aparts_(node_, sessions_.proposals),
-      skips_(node_, clients_, aparts_),
-      checkpoints_(node_, clients_, aparts_, upkeep_.snapshots),
-      file_copies_(node_, aparts_),
-      files_scrubbing_(node_, aparts_, upkeep_.scrubbing, now),
-      lists_(node_, clients_, sessions_.table, offers_),
-      leaders_plugins_(node_, offers_, aparts_),
-      read_indexes_(node_, sessions_.requests, offers_),
+      services_(node_, clients_, sessions_),
+      checkpoints_(node_, clients_, services_.replicas, upkeep_.snapshots),
+      files_scrubbing_(node_, services_.replicas, upkeep_.scrubbing, now),
+      read_indexes_(node_, sessions_.requests, services_.offers),
       gateway_(node_, clients_, sessions_,
                [this](const AdminOrigin& origin, const std::string& verb, const std::string& args,
                       Mono at) { admin(origin, verb, args, at); }),
@@ -50,7 +41,10 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
     restore(*image.snapshot);
     snapshot_bytes_ = image.snapshot->size;
   }
-  offers_.plugin_of = [this](const std::string& type) { return aparts_.plugin_of(type); };
+  upkeep_.comparison.condemn_service = [this](ServiceNum service, Index at) {
+    services_.replicas.condemn(service, at);
+    members_.second_choice.look(node_.now);
+  };
   node_.view.term = node_.raft.term();
   members_.membership_changed(now);
   node_.update_health();
@@ -82,7 +76,7 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
         wire::decode_peer_offers(frame, node_.wire_limits, &envelope, &offers, &error)) {
       node_.now = now;
       if (members_.takes(envelope, now))
-        offers_.take(envelope, std::move(offers));
+        services_.offers.take(envelope, std::move(offers));
       return;
     }
     wire::PeerRead read;
@@ -96,7 +90,7 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
     if (other && error.type == wire::kPeerFilesType &&
         wire::decode_peer_files(frame, node_.wire_limits, &envelope, &files, &error)) {
       node_.now = now;
-      if (members_.takes(envelope, now)) file_copies_.take(envelope, std::move(files), now);
+      if (members_.takes(envelope, now)) services_.transfers.take(envelope, std::move(files), now);
       return;
     }
     wire::PeerRelay relay;
@@ -110,14 +104,15 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
     if (other && error.type == wire::kPeerDissentType &&
         wire::decode_peer_dissent(frame, node_.wire_limits, &envelope, &dissent, &error)) {
       node_.now = now;
-      if (members_.takes(envelope, now)) aparts_.dissent_received(envelope.from, dissent, now);
+      if (members_.takes(envelope, now))
+        services_.replicas.dissent_received(envelope.from, dissent);
       return members_.second_choice.look(now);
     }
     wire::PeerSkip skip;
     if (other && error.type == wire::kPeerSkipType &&
         wire::decode_peer_skip(frame, node_.wire_limits, &envelope, &skip, &error)) {
       node_.now = now;
-      if (members_.takes(envelope, now)) skips_.receive(envelope.from, skip);
+      if (members_.takes(envelope, now)) services_.skips.receive(envelope.from, skip);
       return;
     }
     ++node_.counters.malformed_peer;
@@ -140,12 +135,12 @@ void Node::Impl::peer_contact(const wire::PeerEnvelope& e, const wire::PeerConta
   if (c.reason == wire::ContactReason::little_space) {
     if (members_.contacts.admits(e, now)) node_.little_space[e.from] = now;
   } else if (c.reason == wire::ContactReason::second_choice) {
-    if (members_.contacts.admits(e, now)) node_.second_choices[e.from] = now;
+    if (members_.contacts.admits(e, now)) node_.second_choices[e.from] = {now, c.index.value};
   } else if (c.reason == wire::ContactReason::time_of_day) {
     if (members_.contacts.admits(e, now)) members_.clocks.told(e.from, c);
   } else if (c.reason == wire::ContactReason::save_lags) {
     if (members_.contacts.admits(e, now) && !checkpoints_.take(c, now))
-      aparts_.save_lags_at(e.from, c, now);
+      services_.replicas.save_lags_at(e.from, c, now);
   } else if (c.reason == wire::ContactReason::heal && e.cluster == node_.identity.cluster) {
     members_.healing.asked(e, c, now);
   } else if (c.reason == wire::ContactReason::admitted) {
@@ -179,6 +174,10 @@ void Node::Impl::log_done(const LogDone& done, Mono now) {
   const bool waits = done.status.code() == RAFTCS_ERR_NO_SPACE;
   if (!waits && !done.status.is_ok()) return fail(done.status);
   upkeep_.disk_space.told(waits ? done.status : done.space, waits, now);
+  if (node_.has(Trouble::no_space)) {  // merging state files may free some
+    services_.replicas.tick(now);
+    if (services_.replicas.wants_snapshot()) maybe_snapshot(now);
+  }
   if (waits) return sending_.hard_state_durable(done.hard_seq);
   if (upkeep_.scrubbing.log_done(done, now)) maybe_snapshot(now);
   if (done.write_seq != 0) sending_.durable(done.write_seq, now);
@@ -190,11 +189,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   node_.now = now;
   if (done.restored) {
     sessions_.restored(*done.restored);
-    node_.services.clear();
-    for (const rsm::ServiceInfo& info : done.restored->services) node_.services[info.name] = info;
-    node_.services_made = done.restored->services_made;
-    node_.services_changed = done.restored->services_changed;
-    node_.cluster_level = done.restored->level;
+    services_.restored(*done.restored);
     node_.snapshot_index = std::max(node_.snapshot_index, done.restored->meta.index);
   }
   if (done.applied > node_.applied) {
@@ -208,25 +203,9 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
     if (was_restoring && !node_.is_restoring()) members_.eligibility.update();
   }
   state_hash_ = done.state_hash;
-  aparts_.early.drop_sent(&done.output.replies);
+  services_.replicas.early().drop_sent(&done.output.replies);
   sessions_.applied(done, now);
-  for (const auto& created : done.output.services_created) services_.created(created);
-  for (const auto& raised : done.output.versions_raised) upgrades_.raised(raised);
-  if (done.restored || !done.output.services_created.empty() ||
-      !done.output.versions_raised.empty())
-    leaders_plugins_.look();
-  for (const auto& raised : done.output.levels_raised) levels_.raised(raised);
-  for (const auto& renamed : done.output.services_renamed) changes_.renamed(renamed);
-  for (const auto& dropped : done.output.services_dropped) changes_.dropped(dropped);
-  for (const auto& measured : done.measured) changes_.measured(measured);
-  aparts_.applied(done, now);
-  file_copies_.work_came(now);
-  send_early_replies();
-  if (const Status backlog = aparts_.check_backlog(); !backlog.is_ok()) return fail(backlog);
-  sessions_.requests.answer_queries(done.queries);
-  for (const auto& listed : done.listed) lists_.listed(listed);
-  for (ServicesTried& tried : done.services_tried) services_.tried(std::move(tried));
-  for (OffersFound& found : done.offers_found) offers_.found(std::move(found), now);
+  if (const Status backlog = services_.applied(done, now); !backlog.is_ok()) return fail(backlog);
   for (const HashFound& found : done.hashes) upkeep_.comparison.hash_found(found, now);
   if (done.silent_found) sessions_.liveness.found_silent(done.silent, now);
   sessions_.opening.decide(now);
@@ -236,57 +215,45 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
     none.meta.index = done.applied;
     snapshot_done(std::move(none), now);
   }
-  if (done.snapshot) aparts_.snapshot_begins(done.snapshot_bases);
   if (done.snapshot) checkpoints_.snapshot_begun(done.snapshot_bases);
   upkeep_.snapshots.begun(done);
   if (upkeep_.stalls.progressed(done.halted, now))
     end_what_waits_for_lane(node_.why(Trouble::halted));
   node_.counters.pushes_dropped = done.pushes_dropped;
   node_.names = done.names;
-  if (done.output.ticks > 0) sessions_.timers.ticked();
-  wishes_ = {done.next_timer, done.wants_presence};
-  sessions_.timers.want(aparts_.with(wishes_), now);
+  services_.want_timers(now);
   members_.second_choice.look(now);
   maybe_snapshot(now);
-}
-
-void Node::Impl::send_early_replies() {
-  std::vector<rsm::Reply> replies = aparts_.early.take_replies();
-  sessions_.requests.answer_replies(replies);
 }
 
 void Node::Impl::read_beside(std::vector<QueryDone>&& done, Mono now) {
   if (node_.finished) return;
   node_.now = now;
-  aparts_.screen(done);
+  services_.replicas.screen(done);
   sessions_.requests.answer_queries(done);
 }
 
-void Node::Impl::apart_done(ServiceNum service, ApplyDone&& done, Mono now) {
+void Node::Impl::service_done(ServiceNum service, ServiceDone&& done, Mono now) {
   if (node_.finished) return;
   node_.now = now;
-  aparts_.worked(service, done, now);
-  aparts_.screen(done.queries);
-  send_early_replies();
-  file_copies_.worked(service, done, now);
-  for (ServicesTried& tried : done.services_tried) services_.tried(std::move(tried));
-  sessions_.requests.answer_queries(done.queries);
-  sessions_.timers.want(aparts_.with(wishes_), now);
+  services_.executed(service, std::move(done), now);
   members_.second_choice.look(now);
 }
 
 void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
+  node_.now = now;
   if (auto* marked = std::get_if<ReseedMarked>(&done)) return upkeep_.reseeding.marked(*marked);
   if (auto* part = std::get_if<BackupPart>(&done)) {
-    if (const Status held = file_copies_.hold(part->files, now); !held.is_ok()) part->status = held;
+    if (const Status held = services_.transfers.hold(part->files, now); !held.is_ok())
+      part->status = held;
     return upkeep_.backups.was_read(std::move(*part));
   }
   if (!node_.can_take_part()) return;
-  if (auto* saved = std::get_if<ServiceSaved>(&done)) return aparts_.saved(std::move(*saved));
-  if (auto* read = std::get_if<FilesWereRead>(&done)) return file_copies_.read(std::move(*read));
+  if (auto* read = std::get_if<FilesWereRead>(&done))
+    return services_.transfers.read(std::move(*read));
   if (const auto* read = std::get_if<FilesScrubbed>(&done)) {
     if (const auto damaged = files_scrubbing_.scrubbed(*read, now))
-      file_copies_.lost(*damaged, true, now);
+      services_.transfers.lost(*damaged, true, now);
     return;
   }
   if (auto* written = std::get_if<SnapshotWritten>(&done)) {
@@ -295,7 +262,7 @@ void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
     checkpoints_.snapshot_written(*written, now);
     if (!written->storage.is_ok()) return fail(written->storage);
     if (!written->status.is_ok()) return;
-    aparts_.snapshot_written();
+    services_.replicas.snapshot_written();
     if (written->took_ns > 0) node_.timings.snapshots.add(written->took_ns);
     snapshot_bytes_ = written->meta.size;
     upkeep_.scrubbing.snapshot_published(written->meta.index, true, now);
@@ -311,7 +278,7 @@ void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
 
 void Node::Impl::chunk_read(SnapshotChunkRead& done, Mono now) {
   const raft::Effects::ReadChunk& asked = done.read;
-  if (!file_copies_.hold(done.files, now).is_ok())
+  if (!services_.transfers.hold(done.files, now).is_ok())
     done.status = {RAFTCS_ERR_NOT_FOUND, "its state files have changed"};
   if (done.status.is_ok())
     return node_.raft.snapshot_chunk_read(asked.peer, asked.index, asked.offset,
@@ -330,9 +297,9 @@ void Node::Impl::chunk_written(const SnapshotChunkWritten& done, Mono now) {
     return node_.raft.snapshot_chunk_lost(done.meta, now);  // the sender tries again
   }
   if (!done.lacks.empty())
-    return file_copies_.install(SnapshotWriteChunk(*done.later), done.lacks, now);
+    return services_.transfers.install(SnapshotWriteChunk(*done.later), done.lacks, now);
   const bool complete = done.written.complete;
-  file_copies_.installed(done.meta, complete && done.meta.index > node_.raft.commit_index());
+  services_.transfers.installed(done.meta, complete && done.meta.index > node_.raft.commit_index());
   if (complete) {
     upkeep_.snapshots.received(done.meta.index);
     snapshot_bytes_ = done.meta.size;
@@ -368,13 +335,8 @@ void Node::Impl::tick(Mono now) {
   if (node_.can_take_part() && now >= node_.raft.next_deadline()) node_.raft.tick(now);
   sessions_.tick(now);
   members_.tick(now);
-  if (now >= offers_.next()) offers_.tick(now);
-  if (now >= levels_.next()) levels_.tick();
-  if (now >= services_.next()) services_.tick();
-  if (now >= aparts_.next()) aparts_.tick(now);
-  if (now >= skips_.next()) skips_.tick(now);
-  if (now >= leaders_plugins_.next()) leaders_plugins_.tick();
-  if (now >= file_copies_.next()) file_copies_.tick(now);
+  services_.tick(now);
+  members_.second_choice.look(now);
   files_scrubbing_.tick(now);
   const Upkeep::Wishes wishes = upkeep_.tick(now);
   if (wishes.lane_stands) end_what_waits_for_lane(node_.why(Trouble::stalled));
@@ -389,10 +351,8 @@ void Node::Impl::tick(Mono now) {
 Mono Node::Impl::next_deadline() const {
   if (node_.finished) return Mono::never();
   const Mono at = earliest(idle_sweep_at_, operations_at_, sessions_.next(), members_.next(),
-                           offers_.next(), levels_.next(), services_.next(), aparts_.next(),
-                           file_copies_.next(), files_scrubbing_.next(), relays_.next(),
-                           upkeep_.next(), read_indexes_.next(), leaders_plugins_.next(),
-                           skips_.next(), checkpoints_.next());
+                           services_.next(), files_scrubbing_.next(), relays_.next(),
+                           upkeep_.next(), read_indexes_.next(), checkpoints_.next());
   return node_.can_take_part() ? std::min(at, node_.raft.next_deadline()) : at;
 }
 
@@ -444,8 +404,13 @@ void Node::apply_done(ApplyDone&& done, Mono now) { impl_->apply_done(std::move(
 void Node::read_beside(std::vector<QueryDone>&& done, Mono now) {
   impl_->read_beside(std::move(done), now);
 }
-void Node::apart_done(ServiceNum service, ApplyDone&& done, Mono now) {
-  impl_->apart_done(service, std::move(done), now);
+void Node::service_done(ServiceNum service, ServiceDone&& done, Mono now) {
+  impl_->service_done(service, std::move(done), now);
+}
+void Node::checkpoint_done(CheckpointWritten&& done, Mono now) {
+  if (!impl_->node_.can_take_part()) return;
+  impl_->node_.now = now;
+  impl_->services_.replicas.checkpoint_written(std::move(done));
 }
 void Node::snapshot_done(SnapshotDone&& done, Mono now) {
   impl_->snapshot_done(std::move(done), now);

@@ -20,16 +20,7 @@
 #include "server/read_indexes.hpp"
 #include "server/relay/relays.hpp"
 #include "server/sending.hpp"
-#include "server/services/aparts.hpp"
-#include "server/services/changes.hpp"
-#include "server/services/file_copies.hpp"
-#include "server/services/leaders_plugins.hpp"
-#include "server/services/levels.hpp"
-#include "server/services/lists.hpp"
-#include "server/services/offers.hpp"
-#include "server/services/services.hpp"
-#include "server/services/skips.hpp"
-#include "server/services/upgrades.hpp"
+#include "server/services/service_manager.hpp"
 #include "server/sessions/sessions.hpp"
 #include "server/upkeep/checkpoints.hpp"
 #include "server/upkeep/files_scrubbing.hpp"
@@ -48,7 +39,7 @@ struct Node::Impl {
   void log_done(const LogDone& done, Mono now);
   void apply_done(ApplyDone&& done, Mono now);
   void read_beside(std::vector<QueryDone>&& done, Mono now);
-  void apart_done(ServiceNum service, ApplyDone&& done, Mono now);
+  void service_done(ServiceNum service, ServiceDone&& done, Mono now);
   void snapshot_done(SnapshotDone&& done, Mono now);
   void chunk_read(SnapshotChunkRead& read, Mono now);
   void chunk_written(const SnapshotChunkWritten& chunk, Mono now);
@@ -64,7 +55,6 @@ struct Node::Impl {
   void restore(const raft::SnapshotMeta& snapshot);
   void begin_read_round(Mono now);
   void maybe_snapshot(Mono now);
-  void send_early_replies();
   Mono operations_deadline(Mono now) const;
   void roles_changed(Mono now);
   void lost_leadership();
@@ -87,18 +77,9 @@ struct Node::Impl {
   Members members_;
   Sessions sessions_;
   Upkeep upkeep_;
-  Offers offers_;
-  Services services_;
-  Upgrades upgrades_;
-  Levels levels_;
-  ServiceChanges changes_;
-  Aparts aparts_;
-  Skips skips_;
+  ServiceManager services_;
   Checkpoints checkpoints_;
-  FileCopies file_copies_;
   FilesScrubbing files_scrubbing_;
-  Lists lists_;
-  LeadersPlugins leaders_plugins_;
   ReadIndexes read_indexes_;
   Gateway gateway_;
   Relays relays_;
@@ -107,7 +88,6 @@ struct Node::Impl {
   bool served_ = false;  // began_serving was done for this leadership
   uint64_t read_token_ = 0;
   uint64_t state_hash_ = 0;
-  Wishes wishes_;  // of the state machines on the apply lane
   uint64_t log_file_bytes_ = 0;
   uint64_t snapshot_bytes_ = 0;  // of the newest one
   bool caught_up_ = false;       // has once applied all that it knew to be committed

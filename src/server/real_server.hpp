@@ -18,10 +18,10 @@
 
 #include "net/server_sockets.hpp"
 #include "server/core/repeats.hpp"
-#include "server/lanes/apart_lanes.hpp"
 #include "server/lanes/apply_lane.hpp"
 #include "server/lanes/log_lane.hpp"
 #include "server/lanes/outbox.hpp"
+#include "server/lanes/service_threads.hpp"
 #include "server/lanes/snapshot_lane.hpp"
 #include "server/lanes/worker.hpp"
 #include "server/monitor/monitor.hpp"
@@ -124,7 +124,7 @@ class RealServer final : public Server {
   Outbox outbox_{options_.lane_bounds.result_bytes, [this] {
                    if (sockets_) sockets_->wake();
                  }};
-  std::unique_ptr<ApartLanes> aparts_;
+  std::unique_ptr<ServiceThreads> service_threads_;
   // Of the node, the sockets and what follows. The core holds it, except while it sleeps.
   std::mutex turn_mutex_;
   std::map<uint64_t, std::function<void(AdminResult)>> admin_calls_;

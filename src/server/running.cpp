@@ -8,7 +8,6 @@ namespace raftcs::server {
 namespace {
 
 constexpr int kWorkerRetryMs = 500;            // a full disk, a missing plugin
-constexpr int kApartRetryMs = 2000;            // each try starts a process
 constexpr int kApplyEveryMs = 10;              // where nobody waits for it
 constexpr DurationNs kTellNs = 50 * kNsPerMs;  // results of state machines are told so often
 
@@ -21,9 +20,9 @@ void RealServer::start_service_lanes() {
   apply_lane_->set_pace([this] { return end_lanes_ || sys::mono_now() >= tell_at_; },
                         [this] { return end_lanes_.load(); });
   snapshot_lane_ = std::make_unique<SnapshotLane>(*dir_, *fs_, options_.data_dir);
-  aparts_ = std::make_unique<ApartLanes>(ApartLanes::Around{
-      options_, *dir_, *fs_, plugins_, outbox_, [this](bool is_busy) { hand_over(is_busy); },
-      end_lanes_, kApartRetryMs, kTellNs});
+  service_threads_ = std::make_unique<ServiceThreads>(ServiceThreads::Environment{
+      options_, *fs_, plugins_, outbox_, [this](bool is_busy) { hand_over(is_busy); }, end_lanes_,
+      kTellNs});
   apply_worker_ = std::make_unique<Worker<ApplyJob>>(
       "rcs-apply", kWorkerRetryMs, false, [this](std::vector<ApplyJob>* jobs) { run_apply(jobs); },
       [this] {
@@ -38,8 +37,6 @@ void RealServer::start_service_lanes() {
           SnapshotDone done = snapshot_lane_->run(job, [this] { return end_lanes_.load(); });
           if (auto* written = std::get_if<SnapshotWritten>(&done))
             written->took_ns = sys::mono_now() - begun;
-          if (auto* saved = std::get_if<ServiceSaved>(&done))
-            saved->took_ns = sys::mono_now() - begun;
           outbox_.post([&](Handed& o) { o.snapshot.push_back(std::move(done)); });
         }
         jobs->clear();
@@ -110,7 +107,7 @@ void RealServer::post_apply(std::vector<ApplyJob>&& jobs, bool awaits_applied) {
 
 void RealServer::read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& items, Mono now) {
   for (auto& [service, item] : items) {
-    if (aparts_->post_query(service, item)) continue;
+    if (service_threads_->post_query(service, item)) continue;
     std::vector<QueryDone> done(1);
     done[0].item = std::move(item);
     done[0].result.status = {RAFTCS_ERR_NOT_FOUND, "the service was dropped"};
@@ -125,7 +122,7 @@ void RealServer::run_core() {
     inputs.clear();
     sockets_->poll(next_deadline(), &inputs, &lock);
     if (!finished_) turn(&inputs);
-    if (aparts_) aparts_->sweep();  // it waits for threads, so no lane does it
+    if (service_threads_) service_threads_->sweep();  // it waits for threads, so no lane does it
   }
   end_core();
 }
@@ -187,11 +184,11 @@ void RealServer::take_outbox(Mono now) {
   Handed box = outbox_.take();
   for (const LogDone& done : box.log) node_->log_done(done, now);
   for (ApplyDone& done : box.apply) node_->apply_done(std::move(done), now);
-  for (auto& [service, done] : box.apart) {
-    const bool is_last = done.epoch == 0;
-    node_->apart_done(service, std::move(done), now);
-    aparts_->told(service, is_last);
+  for (auto& [service, done] : box.services) {
+    if (done.is_dropped) service_threads_->dropped(service);
+    node_->service_done(service, std::move(done), now);
   }
+  for (CheckpointWritten& done : box.checkpoints) node_->checkpoint_done(std::move(done), now);
   read_again(std::move(box.read_again), now);
   if (!box.read_beside.empty()) node_->read_beside(std::move(box.read_beside), now);
   for (SnapshotDone& done : box.snapshot) node_->snapshot_done(std::move(done), now);
@@ -217,8 +214,8 @@ void RealServer::carry_out(NodeEffects&& e) {
   if (runs_services_) {
     post_apply(std::move(e.apply), e.awaits_applied);
     snapshot_worker_->post(std::move(e.snapshot));
-    aparts_->post(std::move(e.apart));
-    for (const ServiceNum service : e.apart_ended) aparts_->end(service);
+    for (auto& [service, job] : e.apart) service_threads_->post(service, std::move(job));
+    for (WriteCheckpoint& job : e.checkpoints) service_threads_->post(std::move(job));
   }
   for (const auto& f : e.client_frames)
     if (!sockets_->send_client(f.conn, f.frame)) node_->client_gone(f.conn);
@@ -250,7 +247,7 @@ void RealServer::end_core() {
   if (runs_services_) {
     apply_worker_->stop();
     snapshot_worker_->stop();
-    aparts_->stop();
+    service_threads_->stop();
   }
   for (AdminCall& call : outbox_.end())
     call.done({{RAFTCS_ERR_CLOSED, "the server is stopped"}, {}});

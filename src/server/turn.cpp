@@ -29,7 +29,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   if (node_.can_take_part()) {
     roles_changed(now);  // before batches are proposed in a role that has ended
     sessions_.requests.tell_doubts();
-    aparts_.turn();
+    services_.replicas.turn();
     sessions_.propose(now);
     begin_read_round(now);
     run_raft(now);
@@ -39,11 +39,11 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     members_.slow_disk.turn(now);
     sessions_.opening.decide(now);
     upkeep_.comparison.ask_lane();
-    lists_.turn();
-    services_.turn();
+    services_.lists.turn();
+    services_.catalog.turn();
     read_indexes_.turn(now);
     if (operations_deadline(now) != Mono::never()) roles_changed(now);
-    aparts_.ask_at_once();
+    services_.replicas.ask_at_once();
   }
   operations_at_ = node_.can_take_part() ? operations_deadline(now) : Mono::never();
   if (node_.stopping && !node_.finished && members_.transfer.may_stop(now)) {
@@ -81,7 +81,8 @@ void Node::Impl::maybe_snapshot(Mono now) {
   // Who joins later must not get the log with an entry that only the members know to skip, and
   // cannot get one that the disk has lost.
   const bool hides_entries = node_.raft.wants_snapshot();
-  const bool is_wanted = upkeep_.scrubbing.wants_snapshot() || aparts_.wants_snapshot() ||
+  const bool is_wanted = upkeep_.scrubbing.wants_snapshot() ||
+                         services_.replicas.wants_snapshot() ||
                          node_.replay.is_above(node_.options.snapshot_work_ns);
   upkeep_.snapshots.take_if_due(is_wanted || hides_entries, now);
 }
@@ -114,7 +115,7 @@ void Node::Impl::carry_out(raft::Effects&& e) {
   }
   if (!e.apply.empty()) {
     upkeep_.handed_to_lane(e.apply, node_.now);
-    aparts_.early.committed(e.apply);
+    services_.replicas.early().committed(e.apply);
     out.apply.push_back(ApplyEntries{std::move(e.apply)});
     if (const Status backlog = upkeep_.check_backlog(); !backlog.is_ok()) fail(backlog);
   }
@@ -128,7 +129,7 @@ void Node::Impl::carry_out(raft::Effects&& e) {
   }
   for (const auto& read : e.read_entries) out.log.emplace_back().read = ReadLog{read};
   for (auto& read : e.read_chunks) out.snapshot.push_back(SnapshotReadChunk{read});
-  for (auto& write : e.write_chunks) file_copies_.write_chunk(std::move(write));
+  for (auto& write : e.write_chunks) services_.transfers.write_chunk(std::move(write));
 }
 
 // Requires: all that is to be applied before was handed to the lane.
@@ -172,7 +173,7 @@ void Node::Impl::roles_changed(Mono now) {
   if (node_.serving() && !served_) began_serving(now);
   if (changed) members_.leader_changed(now);
   if (changed) read_indexes_.leader_changed(now);
-  if (changed) leaders_plugins_.look();
+  if (changed) services_.leaders_plugins.look();
   if (changed) upkeep_.leader_changed(now);
   if (changed || new_members) {
     clients_.announce_topology();
@@ -187,9 +188,7 @@ void Node::Impl::began_serving(Mono now) {
   members_.began_serving(now);
   clients_.announce_topology();  // only now it names itself, and clients that wait come at once
   node_.publish_state();
-  levels_.began_serving();
-  aparts_.began_serving();
-  services_.try_first();
+  services_.began_serving();
 }
 
 void Node::Impl::lost_leadership() {
@@ -197,7 +196,7 @@ void Node::Impl::lost_leadership() {
   sessions_.lost_leadership();
   read_indexes_.lost_leadership();
   clients_.end_calls(AnsweredBy::leader, {RAFTCS_ERR_NOT_LEADER, "this node leads no more"});
-  levels_.lost();
+  services_.levels.lost();
   upkeep_.lost_leadership();
 }
 
@@ -227,7 +226,7 @@ void Node::Impl::history_refused(NodeId by) {
 void Node::Impl::end_what_waits_for_lane(const Status& status) {
   clients_.end_calls(AnsweredBy::apply_lane, status);
   // Where the lane only stands at an entry, new plugins are looked for: it may wait for one.
-  if (node_.has(Trouble::stalled)) services_.answer_lists();
+  if (node_.has(Trouble::stalled)) services_.catalog.answer_lists();
 }
 
 // Every accepted request, creation, query and admin call that still waits gets its end.
@@ -238,7 +237,7 @@ void Node::Impl::fail_everything(const Status& status) {
   members_.changes.stop(status);
   members_.transfer.end_transfer(status);
   clients_.end_calls(AnsweredBy::node, status);
-  offers_.stop(node_.now);
+  services_.offers.stop(node_.now);
 }
 
 void Node::Impl::fail(const Status& status) {

@@ -73,7 +73,7 @@ class Versions(unittest.TestCase):
         def is_named_at_the_gate():  # on a busy machine a member may not answer in that time
             gate = self.cluster.cli('status', '--converged', timeout_ms=1000)
             self.assertNotEqual(gate.returncode, 0, 'a rolling upgrade would go on')
-            return f"in time; member {node}: service 'sql' cannot go on here" in gate.stderr
+            return f"in time; member {node}: service 'sql' is unhealthy" in gate.stderr
         self.cluster.wait('--converged to name it', is_named_at_the_gate)
 
     def goes_on(self, node):

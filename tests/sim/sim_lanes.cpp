@@ -33,8 +33,11 @@ void Cluster::run_lanes(SimNode& n) {
   if (!n.log_busy && !n.log_jobs.empty()) run_log_lane(n);
   if (!n.apply_busy && !n.apply_jobs.empty()) run_apply_lane(n);
   if (!n.snapshot_busy && !n.snapshot_jobs.empty()) run_snapshot_lane(n);
-  for (auto& [service, apart] : n.aparts)
+  for (auto& [service, apart] : n.aparts) {
     if (!apart.busy && !apart.jobs.empty()) run_apart(n, service);
+    for (const server::WriteCheckpoint& job : std::exchange(apart.checkpoints, {}))
+      write_checkpoint(n, job);
+  }
 }
 
 // How long a lane works, `mean` on a good disk; while there are faults it sometimes stands still.
@@ -179,7 +182,7 @@ void Cluster::run_apart(SimNode& n, ServiceNum service) {
     const auto there = n.aparts.find(service);
     if (!n.up || n.life != life || there == n.aparts.end() || !there->second.lane) return;
     SimNode::Apart& apart = there->second;
-    auto done = std::make_shared<server::ApplyDone>();
+    auto done = std::make_shared<server::ServiceDone>();
     if (faulty_ && faults_.chance(0.01)) {
       apart.fails_until = now_ + static_cast<DurationNs>(faults_.between(1, 40'000)) * kNsPerMs;
       refuse_later(service, apart.fails_until - now_);
@@ -187,21 +190,30 @@ void Cluster::run_apart(SimNode& n, ServiceNum service) {
     spares_fail_ = faulty_ && now_ < apart.fails_until;
     apart.lane->run(&apart.jobs, done.get());
     spares_fail_ = false;
-    const bool stands = !done->halted.is_ok();
-    if (stands) hit("a service apart failed");
+    if (done->failure) hit("a service apart failed");
     if (done->files_lost != files::Lost::no) hit("state files were lost");
     if (!done->files_taken.empty()) hit("state files came from another member");
     for (server::ReadBeside& read : done->reads_beside) run_beside(n, service, std::move(read));
     done->reads_beside.clear();
-    after(stands ? kNsPerSecond : 0, [this, &n, life, service] {
+    after(0, [this, &n, life, service] {
       const auto it = n.aparts.find(service);
       if (!n.up || n.life != life || it == n.aparts.end()) return;
       it->second.busy = false;
       if (n.paused_until <= now_) run_lanes(n);
     });
     report(n, &apart.told, [this, &n, service, done] {
-      n.node->apart_done(service, std::move(*done), n.clock.local(now_));
+      n.node->service_done(service, std::move(*done), n.clock.local(now_));
     });
+  });
+}
+
+void Cluster::write_checkpoint(SimNode& n, const server::WriteCheckpoint& job) {
+  after(lane_time(n, p_.disk_mean_ns * 2, {0.002, 300, 300}), [this, &n, life = n.life, job] {
+    if (!n.up || n.life != life) return;
+    auto done = std::make_shared<server::CheckpointWritten>(job.run());
+    if (n.disk.powered_off()) return crash(n, true);
+    report(n, &n.snapshot_told,
+           [this, &n, done] { n.node->checkpoint_done(std::move(*done), n.clock.local(now_)); });
   });
 }
 

@@ -142,7 +142,7 @@ void Cluster::operation_ended(uint64_t token, const server::AdminResult& result)
 bool Cluster::files_wait_for_a_slow_call() const {
   for (const auto& n : nodes_) {
     for (const auto& [service, apart] : n->aparts) {
-      const bool has_files = std::ranges::any_of(apart.jobs, [](const server::ApplyJob& job) {
+      const bool has_files = std::ranges::any_of(apart.jobs, [](const server::ServiceJob& job) {
         return std::holds_alternative<server::ApplyFiles>(job);
       });
       if (n->up && has_files && now_ < apart.slow_until) return true;

@@ -195,6 +195,7 @@ class Cluster {
   void quiet_moment(SimNode& n, uint64_t life);
   void run_apply_lane(SimNode& n);
   void run_apart(SimNode& n, ServiceNum service);
+  void write_checkpoint(SimNode& n, const server::WriteCheckpoint& job);
   void run_beside(SimNode& n, ServiceNum service, server::ReadBeside&& read);
   void run_snapshot_lane(SimNode& n);
   struct Stall {

@@ -215,7 +215,6 @@ bool NodeHarness::run_lanes(Machine& m) {
     m.snapshot_jobs.pop_front();
     server::SnapshotDone done = m.snapshot_lane->run(job, [] { return false; });
     if (auto* written = std::get_if<server::SnapshotWritten>(&done)) written->took_ns = m.save_ns;
-    if (auto* saved = std::get_if<server::ServiceSaved>(&done)) saved->took_ns = m.save_ns;
     m.node->snapshot_done(std::move(done), now_);
   }
   return worked;
@@ -224,19 +223,26 @@ bool NodeHarness::run_lanes(Machine& m) {
 bool NodeHarness::run_aparts(Machine& m) {
   at_work = m.options.id.value;
   for (auto& [service, apart] : m.aparts) {
+    if (!apart.checkpoints.empty()) {
+      for (const server::WriteCheckpoint& job : std::exchange(apart.checkpoints, {})) {
+        server::CheckpointWritten written = job.run();
+        written.took_ns = m.save_ns;
+        m.node->checkpoint_done(std::move(written), now_);
+      }
+      return true;
+    }
     if (apart.jobs.empty() || now_ < apart.retry_at) continue;
-    server::ApplyDone done;
+    server::ServiceDone done;
     const Index before = apart.lane->machine().applied();
     const auto has_applied = [&, lane = apart.lane.get()] {
       return m.apart_takes > 0 && lane->machine().applied() > before;
     };
-    apart.lane->set_pace(has_applied, nullptr);
+    apart.lane->set_pace(has_applied);
     apart.lane->run(&apart.jobs, &done);
-    apart.lane->set_pace(nullptr, nullptr);
+    apart.lane->set_pace(nullptr);
     if (has_applied()) apart.retry_at = now_ + m.apart_takes;
-    if (!done.halted.is_ok()) apart.retry_at = now_ + kLaneRetryNs;
     done.took_ns = m.run_ns;
-    m.node->apart_done(service, std::move(done), now_);
+    m.node->service_done(service, std::move(done), now_);
     return true;  // what it brings about may end lanes
   }
   return false;

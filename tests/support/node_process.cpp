@@ -41,10 +41,13 @@ void NodeProcess::take_jobs(server::NodeEffects* effects) {
   for (auto& [service, job] : effects->apart) {
     Apart& apart = aparts[service];
     if (!apart.lane)
-      apart.lane = std::make_unique<server::ApplyLane>(*dir, *types, limits_, options.lane_bounds,
-                                                       service, disk, options.data_dir);
+      apart.lane = std::make_unique<server::ServiceExecutor>(
+          service, *types, limits_, options.lane_bounds, disk, options.data_dir);
+    apart.lane->expect(job);
     apart.jobs.push_back(std::move(job));
   }
+  for (server::WriteCheckpoint& job : effects->checkpoints)
+    aparts[job.service].checkpoints.push_back(std::move(job));
 }
 
 void NodeProcess::end() {

@@ -11,6 +11,7 @@
 #include "base/prng.hpp"
 #include "server/lanes/apply_lane.hpp"
 #include "server/lanes/log_lane.hpp"
+#include "server/lanes/service_executor.hpp"
 #include "server/lanes/snapshot_lane.hpp"
 #include "server/node.hpp"
 #include "sim/ledger_machine.hpp"
@@ -47,8 +48,9 @@ struct NodeProcess {
   std::unique_ptr<server::ApplyLane> apply_lane;
   std::unique_ptr<server::SnapshotLane> snapshot_lane;
   struct Apart {  // the lane of a service
-    std::unique_ptr<server::ApplyLane> lane;
-    std::vector<server::ApplyJob> jobs;
+    std::unique_ptr<server::ServiceExecutor> lane;
+    std::vector<server::ServiceJob> jobs;
+    std::vector<server::WriteCheckpoint> checkpoints;
     // For who lets it run.
     bool busy = false;
     Mono told, retry_at, fails_until, slow_until;

@@ -8,7 +8,7 @@
 
 #include "server/core/call_watch.hpp"
 #include "server/core/info.hpp"
-#include "server/core/jobs.hpp"
+#include "server/core/service_jobs.hpp"
 #include "storage/healing.hpp"
 #include "sys/random.hpp"
 
@@ -70,10 +70,10 @@ struct NodeEffects {
   bool awaits_applied = false;
   struct ApartJob {
     ServiceNum service;
-    ApplyJob job;
+    ServiceJob job;
   };
-  std::vector<ApartJob> apart;          // the first one for a service makes its lane
-  std::vector<ServiceNum> apart_ended;  // their lanes do what they have, and are of no use then
+  std::vector<ApartJob> apart;  // the first one for a service makes its lane
+  std::vector<WriteCheckpoint> checkpoints;
   std::vector<SnapshotJob> snapshot;
   std::vector<LogLine> lines;
   std::vector<std::string> states;  // JSON, for the observer

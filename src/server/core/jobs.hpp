@@ -19,7 +19,6 @@
 #include "plugin/library.hpp"
 #include "raft/node.hpp"
 #include "rsm/machine.hpp"
-#include "server/core/audit_record.hpp"
 #include "rsm/ops.hpp"
 #include "storage/backup_format.hpp"
 #include "storage/data_dir.hpp"
@@ -72,7 +71,8 @@ struct QueryItem {
   Mono since;              // accepted
   Index min_index;         // that it is to see
   bool elsewhere = false;  // the leader answers it, if this member cannot
-  uint64_t epoch = 0;      // of the decoupled replica that ran it (ApplyBase)
+  uint64_t epoch = 0;      // of the decoupled replica that ran it (service_jobs.hpp)
+  uint8_t failures = 0;    // weighs the instances that were lost while it ran
 };
 struct ApplyEntries {
   std::vector<raft::Entry> entries;
@@ -117,19 +117,7 @@ struct ApplyMeasure {  // the state of a service, for who wants to drop it
   uint64_t token = 0;
   ServiceNum service;
 };
-// Of a service apart (rsm/apart.hpp). It has a lane of its own on each member, which runs these ...
-struct ApplyBase {  // its machine begins anew
-  uint64_t epoch = 0;
-  Bytes base;
-  Index at;
-  plugin::Edition leaders;  // plugin; no version: it has not told
-  std::string type;
-  Index stored{};           // the last log index when the node started
-};
-struct ApplySave {  // gives a base
-  Index durable;    // of its state files the node needs no older state than this one
-};
-struct ApplyFiles {  // its state files, which come from another member (lanes/files_taker.hpp)
+struct ApplyFiles {  // state files that come from another member (lanes/files_taker.hpp)
   uint64_t round = 0;
   Index at;
   bool begins = false;
@@ -137,14 +125,7 @@ struct ApplyFiles {  // its state files, which come from another member (lanes/f
   Index keep;           // with begins: the state that stays; none: all may go
   Bytes data;
 };
-struct ApplyDiffers {  // stores it (lanes/difference_note.hpp). Runs ahead of all others
-  AuditRecord record;
-};
-// ... and the apply lane these.
-struct ApplyBeginnings {
-  ServiceNum service;
-};
-struct ApplyAdvance {
+struct ApplyAdvance {  // a decoupled service has a new checkpoint
   ServiceNum service;
   Index at;
   Bytes base;
@@ -155,8 +136,7 @@ struct ApplyFindOffers {  // of plugins: which versions are here? Likewise
 };
 using ApplyJob = std::variant<ApplyEntries, ApplyRestore, ApplyQueries, ApplyFetchPushes,
                               ApplyBeginSnapshot, ApplyFindSilent, ApplyList, ApplyHash,
-                              ApplyTryServices, ApplyMeasure, ApplyFindOffers, ApplyBase, ApplySave,
-                              ApplyFiles, ApplyDiffers, ApplyBeginnings, ApplyAdvance>;
+                              ApplyTryServices, ApplyMeasure, ApplyFindOffers, ApplyAdvance>;
 
 struct HashFound {
   NodeId asker;
@@ -234,17 +214,9 @@ struct Wishes {
   bool presence = false;  // to hear of sessions that come and go
 };
 // The outcome of one or more jobs, in their order; every list is in order too.
-struct SaveService {  // the state of one that runs apart, beside its further calls
-  ServiceNum service;
-  uint64_t epoch = 0;  // as in ApplyDone
-  Index at;
-  std::shared_ptr<rsm::Snapshot> snapshot;
-  size_t bytes = 0;  // about so many
-};
 struct ApplyDone {
   rsm::ApplyOutput output;
   std::vector<QueryDone> queries;
-  std::vector<ReadBeside> reads_beside;  // for whoever runs the lane
   std::vector<PushesFetched> pushes_fetched;
   std::optional<Restored> restored;
   std::vector<rsm::SilentSession> silent;
@@ -253,19 +225,7 @@ struct ApplyDone {
   std::vector<ServicesTried> services_tried;
   std::vector<Measured> measured;
   std::vector<OffersFound> offers_found;
-  // Of services apart.
-  std::vector<rsm::Beginning> beginnings;
-  std::vector<QueryItem> apart_queries;  // for their lanes
-  uint64_t epoch = 0;                    // from here on by the lane of one: of its last ApplyBase
-  Index failed_at;                       // a call failed in this entry: the instance is unusable
-  std::vector<rsm::Answers> answers;
-  std::vector<wire::ServiceDigest> digests;   // at its marks
-  std::optional<AuditRecord> differed;        // with a beginning: the last ApplyDiffers
-  std::optional<SaveService> save;
-  Status save_failed;                        // not OK: it could not be begun, and why
-  files::Lost files_lost = files::Lost::no;  // its state files; the lane waits for others
-  std::vector<FilesTaken> files_taken;
-  FilesState files;
+  std::vector<QueryItem> apart_queries;  // of decoupled services
   std::vector<HashFound> hashes;               // none for an index that is too long ago
   std::shared_ptr<rsm::Snapshot> snapshot;     // to be written by the snapshot lane ...
   raft::SnapshotMeta snapshot_meta;            // ... under this description
@@ -330,7 +290,7 @@ struct FilesSweep {  // of services that are not there any more
 };
 using SnapshotJob =
     std::variant<SnapshotWrite, SnapshotReadChunk, SnapshotWriteChunk, ScrubRead, MarkReseed,
-                 BackupRead, SaveService, FilesRead, FilesScrub, FilesSweep>;
+                 BackupRead, FilesRead, FilesScrub, FilesSweep>;
 
 struct SnapshotWritten {
   Status status;
@@ -368,12 +328,6 @@ struct BackupPart {
   std::string json;                   // the answer
   std::map<ServiceNum, Index> files;  // states that whoever reads it still needs
 };
-struct ServiceSaved {
-  SaveService job;
-  Status status;
-  Bytes bytes;
-  DurationNs took_ns = 0;
-};
 struct FilesWereRead {
   uint64_t token = 0;
   Status status;
@@ -389,6 +343,6 @@ struct FilesScrubbed {
 struct FilesSwept {};
 using SnapshotDone =
     std::variant<SnapshotWritten, SnapshotChunkRead, SnapshotChunkWritten, Scrubbed, ReseedMarked,
-                 BackupPart, ServiceSaved, FilesWereRead, FilesScrubbed, FilesSwept>;
+                 BackupPart, FilesWereRead, FilesScrubbed, FilesSwept>;
 
 }  // namespace raftcs::server

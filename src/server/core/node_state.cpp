@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "raft/quorum.hpp"
 #include "server/core/admin_json.hpp"
@@ -81,11 +82,33 @@ bool NodeState::should_not_lead() const {
   return draining || is_restoring() || !standstill().is_ok() || has(Trouble::quarantined);
 }
 
+bool NodeState::is_wrong(ServiceNum service) const {
+  const auto fault = service_faults.find(service);
+  return has(Trouble::quarantined) ||
+         (fault != service_faults.end() && fault->second.code == FaultCode::diverged);
+}
+
 const raft::Member* NodeState::self() const {
   return raft::find_member(raft.membership(), identity.node);
 }
 
 // --- what it tells ------------------------------------------------------------------------------
+
+bool NodeState::set_service_fault(ServiceNum service, const std::optional<ServiceFault>& fault) {
+  if (fault) {
+    const ServiceFault before = std::exchange(service_faults[service], *fault);
+    if (before.status.text() == fault->status.text()) return false;
+  } else if (service_faults.erase(service) == 0) {
+    return false;
+  }
+  Status first = service_faults.empty() ? Status::ok() : service_faults.begin()->second.status;
+  if (service_faults.size() > 1)
+    first = first.with_context(std::to_string(service_faults.size()) +
+                               " services are unhealthy, see 'raftcs explain'");
+  set(Trouble::service, first);
+  update_health();
+  return true;
+}
 
 void NodeState::update_health() {
   const Status* worst = &troubles.front();
@@ -156,9 +179,10 @@ bool NodeState::has_space(NodeId id, Mono at) const {
   return told == little_space.end() || at - told->second > kSaidForNs;
 }
 
-bool NodeState::is_second_choice(NodeId id, Mono at) const {
+uint64_t NodeState::faulty_services_of(NodeId id, Mono at) const {
   const auto told = second_choices.find(id);
-  return told != second_choices.end() && at - told->second <= kSaidForNs;
+  if (told == second_choices.end() || at - told->second.first > kSaidForNs) return 0;
+  return told->second.second == 0 ? UINT64_MAX : told->second.second;
 }
 
 bool NodeState::majority_has_space(Mono at) const {

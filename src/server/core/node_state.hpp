@@ -95,6 +95,8 @@ struct NodeState {
   void set(Trouble trouble, Status status = {}) {
     troubles[static_cast<size_t>(trouble)] = std::move(status);
   }
+  // Returns whether that is a change.
+  bool set_service_fault(ServiceNum service, const std::optional<ServiceFault>& fault);
   void update_health();
   void publish_state();
   void log_line(int level, std::string text);
@@ -117,9 +119,7 @@ struct NodeState {
   // It drains, its state is wrong or its apply lane stands or restores a snapshot.
   bool should_not_lead() const;
   // Its state of that service is known to differ from the cluster's.
-  bool is_wrong(ServiceNum service) const {
-    return has(Trouble::quarantined) || differing.contains(service);
-  }
+  bool is_wrong(ServiceNum service) const;
 
   const raft::Member* self() const;
   // This node, and the peers that answer it.
@@ -136,7 +136,8 @@ struct NodeState {
   bool has_space(NodeId id, Mono now) const;
   bool majority_has_space(Mono now) const;
   // Did it say so (members/second_choice.hpp)?
-  bool is_second_choice(NodeId id, Mono now) const;
+  bool is_second_choice(NodeId id, Mono at) const { return faulty_services_of(id, at) != 0; }
+  uint64_t faulty_services_of(NodeId id, Mono now) const;  // the maximum if it gave no number
   bool is_alone() const { return view.members.members.size() < 2; }
 
   const Options options;
@@ -155,7 +156,7 @@ struct NodeState {
   std::map<std::string, rsm::ServiceInfo, std::less<>> services;
   std::map<ServiceNum, FilesState> state_files;                    // of this member's copies
   std::map<ServiceNum, std::vector<wire::ServiceDigest>> digests;  // their last ones, to compare
-  std::set<ServiceNum> differing;                     // copies that answered otherwise than the log
+  std::map<ServiceNum, ServiceFault> service_faults;               // see set_service_fault()
   std::set<ServiceNum> catching_up;                   // copies that get on, with old work to do
   std::set<ServiceNum> throttled;                     // copies whose saves lag behind
   std::set<std::string, std::less<>> first_services;  // of a new cluster: this leader makes them
@@ -175,9 +176,9 @@ struct NodeState {
   Mono serving_since;    // by this node
   Mono attentive_since;  // serving, and never asleep, since then
 
-  std::map<NodeId, Mono> little_space;    // others that said so, and when
-  std::map<NodeId, Mono> second_choices;  // likewise
-  std::set<NodeId> out_of_service;        // their state is wrong, found a majority
+  std::map<NodeId, Mono> little_space;                         // others that said so, and when
+  std::map<NodeId, std::pair<Mono, uint64_t>> second_choices;  // and their faulty services
+  std::set<NodeId> out_of_service;  // their state is wrong, found a majority
 };
 
 // Why an operation of the level cannot be proposed yet; OK: it can.

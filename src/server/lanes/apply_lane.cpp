@@ -65,19 +65,23 @@ bool ApplyLane::wants_plugins(const std::vector<ApplyJob>& jobs) {
   });
 }
 
+ServicesTried try_services_in(const rsm::Machine& machine, ApplyTryServices&& job) {
+  ServicesTried done;
+  done.token = job.token;
+  done.in_own_process = job.in_own_process;
+  for (rsm::CreateService& op : job.wanted) {
+    Status status = machine.try_service(&op, job.in_own_process);
+    done.tried.push_back({std::move(op), std::move(status)});
+  }
+  return done;
+}
+
 // They depend on no entry, and are asked for where an entry waits for a plugin.
 void ApplyLane::try_services(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   std::erase_if(*jobs, [&](ApplyJob& job) {
     auto* wanted = std::get_if<ApplyTryServices>(&job);
     if (wanted == nullptr) return false;
-    ServicesTried done;
-    done.token = wanted->token;
-    done.in_own_process = wanted->in_own_process;
-    for (rsm::CreateService& op : wanted->wanted) {
-      Status status = machine_.try_service(&op, wanted->in_own_process);
-      done.tried.push_back({std::move(op), std::move(status)});
-    }
-    out->services_tried.push_back(std::move(done));
+    out->services_tried.push_back(try_services_in(machine_, std::move(*wanted)));
     return true;
   });
 }
@@ -97,32 +101,16 @@ void ApplyLane::find_offers(std::vector<ApplyJob>* jobs, ApplyDone* out) {
 }
 
 void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
-  if (alone_) note_differences(jobs);
-  if (alone_ && take_files(jobs, out)) return;
-  if (alone_) begin_anew(jobs, out);
   try_services(jobs, out);
   find_offers(jobs, out);
   drop_replaced(jobs, out);
   size_t at = 0;
   for (; at < jobs->size() && !is_full(*out) && out->halted.is_ok(); ++at) {
-    // A save has a run of its own: answers do not wait for it, and its time is known.
-    if (at > 0 && (out->save || std::holds_alternative<ApplySave>((*jobs)[at]))) break;
     out->halted = run_one((*jobs)[at], out);
     if (!out->halted.is_ok() || has_rest((*jobs)[at])) break;
   }
   erase_front(jobs, at);
-  // As they are behind all that is told with them: what work is in it goes to the copies before.
-  for (const rsm::Beginning& asked : std::exchange(out->beginnings, {}))
-    for (rsm::Beginning& each : machine_.beginnings(asked.service))
-      out->beginnings.push_back(std::move(each));
-  if (home_ != nullptr) out->files_lost = home_->home().lost;
-  if (home_ != nullptr) out->files = {home_->home().sizes, home_->home().activity};
-  if (out->files_lost != files::Lost::no && out->halted.is_ok())  // a query found it out
-    out->halted = {RAFTCS_ERR_CORRUPT, "its state files are damaged"};
-  if (alone_ && !out->halted.is_ok()) refuse_queries(jobs, out);
   if (watch_) watch_->run_ends();
-  out->epoch = epoch_;
-  stands_ = !out->halted.is_ok();
   out->applied = machine_.applied();
   out->state_hash = whole_hash_;
   out->next_timer = machine_.next_timer();
@@ -132,19 +120,14 @@ void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
 }
 
 Status ApplyLane::run_one(ApplyJob& job, ApplyDone* out) {
-  if (auto* entries = std::get_if<ApplyEntries>(&job))
-    return alone_ ? work(*entries, out) : apply_entries(*entries, out);
+  if (auto* entries = std::get_if<ApplyEntries>(&job)) return apply_entries(*entries, out);
   if (auto* restore_job = std::get_if<ApplyRestore>(&job)) return restore(*restore_job, out);
   if (auto* begin = std::get_if<ApplyBeginSnapshot>(&job)) {
     out->snapshot_failed = begin_snapshot(*begin, out);  // no reason to stop applying
     return Status::ok();
   }
-  if (const auto* wish = std::get_if<ApplySave>(&job)) {
-    save(*wish, out);
-  } else if (auto* advance = std::get_if<ApplyAdvance>(&job)) {
+  if (auto* advance = std::get_if<ApplyAdvance>(&job)) {
     machine_.advance(advance->service, advance->at, std::move(advance->base));
-  } else if (auto* which = std::get_if<ApplyBeginnings>(&job)) {
-    out->beginnings.push_back({which->service, {}, {}, {}, {}});
   } else if (auto* queries = std::get_if<ApplyQueries>(&job)) {
     run_queries(*queries, out);
   } else if (auto* fetch = std::get_if<ApplyFetchPushes>(&job)) {
@@ -166,21 +149,13 @@ void ApplyLane::run_queries(ApplyQueries& job, ApplyDone* out) {
   size_t n = 0;
   for (; n < job.items.size() && !is_full(*out); ++n) {
     QueryItem& item = job.items[n];
-    item.epoch = epoch_;
     if (machine_.is_apart(item.service)) {
       out->apart_queries.push_back(std::move(item));
       continue;
     }
-    if (alone_ && !job.as_calls) {
-      if (auto run = machine_.query_beside(ServiceNum(1), item.session, item.payload)) {
-        out->reads_beside.push_back({std::move(item), std::move(run)});
-        continue;
-      }
-    }
     rsm::QueryResult result;
     result.status = other_past_;
-    if (other_past_.is_ok())
-      result = machine_.query(alone_ ? ServiceNum(1) : item.service, item.session, item.payload);
+    if (other_past_.is_ok()) result = machine_.query(item.service, item.session, item.payload);
     out->result_bytes += result.data.size();
     out->queries.push_back({std::move(item), std::move(result), machine_.applied()});
   }
@@ -296,8 +271,7 @@ Status ApplyLane::restore(const ApplyRestore& job, ApplyDone* out) {
   return Status::ok();
 }
 
-// One that can be written beside further calls.
-Result<std::shared_ptr<rsm::Snapshot>> ApplyLane::take_snapshot() {
+Result<std::shared_ptr<rsm::Snapshot>> take_concurrent_snapshot(rsm::Machine& machine) {
   struct Buffered final : rsm::Snapshot {
     Index at;
     std::vector<uint8_t> bytes;
@@ -309,7 +283,7 @@ Result<std::shared_ptr<rsm::Snapshot>> ApplyLane::take_snapshot() {
     }
     bool concurrent() const override { return true; }
   };
-  RCS_ASSIGN(snapshot, machine_.begin_snapshot());
+  RCS_ASSIGN(snapshot, machine.begin_snapshot());
   if (snapshot->concurrent()) return std::shared_ptr<rsm::Snapshot>(std::move(snapshot));
   auto buffered = std::make_shared<Buffered>();
   buffered->at = snapshot->index();
@@ -323,7 +297,7 @@ Result<std::shared_ptr<rsm::Snapshot>> ApplyLane::take_snapshot() {
 
 Status ApplyLane::begin_snapshot(const ApplyBeginSnapshot& job, ApplyDone* out) {
   RCS_TRY(other_past_);
-  RCS_ASSIGN(snapshot, take_snapshot());
+  RCS_ASSIGN(snapshot, take_concurrent_snapshot(machine_));
   out->snapshot_meta = {};
   out->snapshot_meta.index = machine_.applied();
   out->snapshot_meta.term = machine_.applied_term();

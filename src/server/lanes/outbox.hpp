@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "server/core/info.hpp"
-#include "server/core/jobs.hpp"
+#include "server/core/service_jobs.hpp"
 #include "server/start/security.hpp"
 
 namespace raftcs::server {
@@ -29,7 +29,8 @@ struct Handed {
   std::vector<LogDone> log;
   std::vector<ApplyDone> apply;
   uint64_t result_bytes = 0;  // of `apply`
-  std::vector<std::pair<ServiceNum, ApplyDone>> apart;
+  std::vector<std::pair<ServiceNum, ServiceDone>> services;
+  std::vector<CheckpointWritten> checkpoints;
   std::vector<QueryDone> read_beside;
   std::vector<std::pair<ServiceNum, QueryItem>> read_again;  // as calls
   std::vector<SnapshotDone> snapshot;

@@ -14,6 +14,7 @@
 #include "plugin/host_with.hpp"
 #include "plugin/library.hpp"
 #include "rsm/machine.hpp"
+#include "rsm/supervision.hpp"
 #include "server/core/state_files.hpp"
 #include "server/lanes/difference_note.hpp"
 
@@ -24,13 +25,15 @@ class ServiceHome final : public rsm::TypeSource {
   ServiceHome(rsm::TypeSource& types, sys::FileSystem& fs, const std::string& directory,
               ServiceNum service, const files::Bounds& bounds)
       : types_(types),
-        host_(types.host(), files::kHomeExtension, &home_),
+        supervised_(types.host(), rsm::kSupervisionExtension, &supervision_),
+        host_(supervised_.get(), files::kHomeExtension, &home_),
         difference_(fs, files_of(directory, service)) {
     home_.fs = &fs;
     home_.where = files_of(directory, service);
     home_.bounds = bounds;
   }
   files::Home& home() { return home_; }
+  rsm::Supervision& supervision() { return supervision_; }
   DifferenceNote& difference() { return difference_; }
   // The replica starts. `leaders`: the leader's plugin. `stored`: the last log index at startup.
   void begins(plugin::Edition leaders, Index stored);
@@ -57,7 +60,8 @@ class ServiceHome final : public rsm::TypeSource {
 
   rsm::TypeSource& types_;
   files::Home home_;
-  const plugin::HostWith host_;
+  rsm::Supervision supervision_;
+  const plugin::HostWith supervised_, host_;
   DifferenceNote difference_;
   plugin::Edition runs_;        // as it was found last
   std::string file_;            // of runs_

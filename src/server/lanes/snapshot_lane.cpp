@@ -28,7 +28,6 @@ SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& ca
   if (auto* mark = std::get_if<MarkReseed>(&job))
     return ReseedMarked{dir_.mark_reseed(mark->on), *mark};
   if (auto* part = std::get_if<BackupRead>(&job)) return backups_.read(*part);
-  if (auto* service = std::get_if<SaveService>(&job)) return save(std::move(*service), cancelled);
   if (auto* files = std::get_if<FilesRead>(&job)) return files_.read(*files);
   if (auto* scrub = std::get_if<FilesScrub>(&job)) return files_.scrub(*scrub);
   if (auto* swept = std::get_if<FilesSweep>(&job)) {
@@ -87,18 +86,6 @@ Result<std::map<ServiceNum, Index>> SnapshotLane::lacking(const SnapshotWriteChu
       lacks[each.service] = each.at;
   }
   return lacks;
-}
-
-ServiceSaved SnapshotLane::save(SaveService job, const std::function<bool()>& cancelled) {
-  std::vector<uint8_t> bytes;
-  bytes.reserve(job.bytes + job.bytes / 8);  // to grow takes twice the memory, and that is dear
-  const Status status = job.snapshot->write([&](const void* data, size_t size) {
-    const auto* p = static_cast<const uint8_t*>(data);
-    bytes.insert(bytes.end(), p, p + size);
-    return !cancelled();
-  });
-  job.snapshot.reset();
-  return {std::move(job), status, Bytes::adopt(std::move(bytes))};
 }
 
 SnapshotWritten SnapshotLane::write(SnapshotWrite& job, const std::function<bool()>& cancelled) {

@@ -19,7 +19,6 @@ class SnapshotLane {
  private:
   Result<std::map<ServiceNum, Index>> lacking(const SnapshotWriteChunk& job);
   SnapshotWritten write(SnapshotWrite& job, const std::function<bool()>& cancelled);
-  static ServiceSaved save(SaveService job, const std::function<bool()>& cancelled);
   storage::DataDir& dir_;
   FilesGiver files_;
   BackupGiver backups_;

@@ -52,14 +52,14 @@ LeadershipTransfer::LeadershipTransfer(NodeState& node, Clients& clients, Eligib
 
 const raft::Member* LeadershipTransfer::best_successor() const {
   const raft::Member* best = nullptr;
-  std::tuple<bool, bool, bool, bool, bool, uint8_t, Index> best_key;
+  std::tuple<bool, bool, uint64_t, bool, bool, uint8_t, Index> best_key;
   for (const raft::PeerProgress& p : node_.raft.status().peers) {
     const raft::Member* m = raft::find_member(node_.raft.membership(), p.id);
     if (m == nullptr || m->role != raft::MemberRole::voter || !p.recently_active) continue;
     if (m->witness) continue;
     if (node_.out_of_service.contains(p.id)) continue;
     const std::tuple key(!handed_to_.contains(p.id), node_.has_space(p.id, node_.now),
-                         !node_.is_second_choice(p.id, node_.now), !pace_.is_slow(p.id),
+                         ~node_.faulty_services_of(p.id, node_.now), !pace_.is_slow(p.id),
                          p.match >= node_.raft.commit_index(), m->priority, p.match);
     if (best != nullptr && key <= best_key) continue;
     best = m;

@@ -2,6 +2,7 @@
 #include "server/members/second_choice.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace raftcs::server {
 namespace {
@@ -14,6 +15,8 @@ void SecondChoice::look(Mono now) {
   const CallWatch* calls = node_.environment.calls;
   const bool on_trial = calls != nullptr && calls->any_on_trial() && !node_.is_alone();
   const bool is = node_.can_take_part() && (on_trial || node_.has(Trouble::service));
+  if (std::exchange(faults_, node_.service_faults.size()) < node_.service_faults.size())
+    since_ = now;
   if (is == is_) return;
   is_ = is;
   since_ = now;
@@ -28,7 +31,8 @@ void SecondChoice::tick(Mono now) {
   if (node_.serving()) return hand_over_if_better(now);
   if (node_.view.leader && !node_.leads())
     node_.send_contact(node_.view.leader, node_.view.leader,
-                       {node_.own.peer_address, wire::ContactReason::second_choice, Index(), ""});
+                       {node_.own.peer_address, wire::ContactReason::second_choice,
+                        Index(node_.service_faults.size()), ""});
 }
 
 // By then all others for whom it is the same have said so.
@@ -37,7 +41,8 @@ void SecondChoice::hand_over_if_better(Mono now) {
   if (!node_.has(Trouble::service) || now < std::max(known_at, again_)) return;
   if (!transfer_.may_try(now) || node_.stopping) return;
   const raft::Member* best = transfer_.best_successor();
-  if (best == nullptr || node_.is_second_choice(best->id, now)) return;
+  if (best == nullptr || node_.faulty_services_of(best->id, now) >= node_.service_faults.size())
+    return;
   again_ = now + kHandOnAgainNs;
   node_.log_line(RAFTCS_LOG_WARNING, "member " + to_string(best->id) +
                                          " is to lead: " + node_.why(Trouble::service).text());

@@ -3,7 +3,8 @@
 //
 // Such a node seeks election later than the others. It also tells the leader, which prefers other
 // members when it hands over. A leader whose service is stuck hands over itself, if there is a
-// voter without such trouble. When that was in vain, it waits before it tries again.
+// voter with fewer faulty services; the contact's index carries that number. When that was in
+// vain, it waits before it tries again.
 //
 // Threads: none.
 #pragma once
@@ -26,7 +27,8 @@ class SecondChoice {
   NodeState& node_;
   LeadershipTransfer& transfer_;
   bool is_ = false;
-  Mono since_;
+  size_t faults_ = 0;
+  Mono since_;  // the last new fault
   Mono tell_at_ = Mono::never();
   Mono again_;  // no other attempt to hand over before
 };

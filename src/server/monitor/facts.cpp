@@ -20,6 +20,13 @@ const TroubleKind& kind_of(Trouble trouble) {
   return kKinds[static_cast<size_t>(trouble)];
 }
 
+std::map<std::string, FilesFacts> Facts::service_files() const {
+  std::map<std::string, FilesFacts> all;
+  for (const ServiceFacts& service : services)
+    if (service.files.is_any()) all[service.name] = service.files;
+  return all;
+}
+
 Severity severity_of(const NodeState& node) {
   Severity worst = Severity::good;
   for (size_t i = 0; i < kTroubles; ++i)

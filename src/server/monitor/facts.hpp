@@ -11,7 +11,7 @@
 
 #include "server/core/node_state.hpp"
 #include "server/members/member_facts.hpp"
-#include "server/services/files_facts.hpp"
+#include "server/services/service_facts.hpp"
 #include "server/sessions/session_facts.hpp"
 
 namespace raftcs::server {
@@ -43,19 +43,20 @@ struct Facts : MembersFacts, SessionFacts {
 
   std::array<bool, kTroubles> troubles{};
   Severity severity = Severity::good;
-  std::string health;  // empty: good
+  std::string health;   // empty: good
+  std::string unready;  // the worst critical condition that affects more than single services
 
   uint64_t connections = 0;
   uint64_t relayed_connections = 0;  // that this member carries to the leader
-  std::vector<std::pair<std::string, std::string>> services;  // name and type
-  std::map<std::string, DurationNs> service_times;            // in calls, since the start
-  std::map<std::string, FilesFacts> service_files;            // of those that have any
+  std::vector<ServiceFacts> services;
   uint64_t log_memory_bytes = 0, log_file_bytes = 0, snapshot_bytes = 0;
 
   Counters counters;
   uint64_t permission_refused = 0;  // to keys without the right
   rsm::NamesInfo names;             // of commands, that are known
   Timings timings;
+
+  std::map<std::string, FilesFacts> service_files() const;  // of the services that have any
 };
 
 }  // namespace raftcs::server

@@ -64,6 +64,8 @@ http::Answer Monitor::answer(std::string_view path) {
   const Mono now = sys::mono_now();
   if (path == "/healthz") return answer_of(is_live(phase, *facts, now));
   if (path == "/readyz") return answer_of(is_ready(phase, *facts, now));
+  if (constexpr std::string_view kOfService = "/readyz/"; path.starts_with(kOfService))
+    return answer_of(is_service_ready(phase, *facts, path.substr(kOfService.size()), now));
   http::Answer answer;
   if (path == "/") {
     answer.type = "text/html; charset=utf-8";
@@ -86,7 +88,7 @@ http::Answer Monitor::answer(std::string_view path) {
     answer.body = prometheus_text(*facts, around);
   } else {
     answer.status = 404;
-    answer.body = "there are /, /metrics, /healthz and /readyz\n";
+    answer.body = "there are /, /metrics, /healthz, /readyz and /readyz/SERVICE\n";
   }
   return answer;
 }

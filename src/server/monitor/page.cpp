@@ -38,7 +38,7 @@ std::string page_json(const Facts& f, const Probe& ready, const History& history
                        {"lag", m.lag},
                        {"silent_ms", m.silent_ns / kNsPerMs},
                        {"clock_ahead_ms", m.clock_ahead_ms}});
-  for (const auto& [name, type] : f.services) services.push_back({{"name", name}, {"type", type}});
+  for (const ServiceFacts& service : f.services) services.push_back(service_json(service));
   return text_of({{"id", f.id.value},
                   {"cluster", f.cluster},
                   {"role", role_text(f.role)},

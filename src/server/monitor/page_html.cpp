@@ -47,7 +47,8 @@ polyline { fill: none; stroke-width: 1.6; vector-effect: non-scaling-stroke; }
 <h2>The last five minutes</h2>
 <div class="plots" id="plots"></div>
 <h2>Services</h2>
-<table><thead><tr><th>Name<th>Type</thead><tbody id="services"></tbody></table>
+<table><thead><tr><th>Name<th>Type<th>Phase<th>Lag<th>Size<th>Transfers</thead>
+<tbody id="services"></tbody></table>
 <script>
 'use strict';
 const at = id => document.getElementById(id);
@@ -128,7 +129,12 @@ function show(s) {
     !leads ? '–' : m.silent_ms ? node('td', `not for ${Math.round(m.silent_ms / 1000)} s`, 'bad')
       : m.clock_ahead_ms ? node('td', `yes; its clock is ${apart(m.clock_ahead_ms)}`, 'warning')
       : node('td', 'yes', 'good')])));
-  at('services').replaceChildren(...s.services.map(v => row([v.name, v.type])));
+  at('services').replaceChildren(...s.services.map(v => row([v.name, v.type,
+    node('td', v.fault ? `${v.phase} (${v.fault.code})` : v.phase,
+      v.fault ? 'bad' : v.phase === 'running' ? 'good' : 'warning'),
+    `${v.lag} entries`, 'size_bytes' in v ? bytes(v.size_bytes) : '–',
+    (v.transfers || []).map(t => `${t.to ? 'to' : 'from'} member ${t.to || t.from}: `
+      + `${bytes(t.done)} of ${bytes(t.bytes)}`).join(', ') || '–'])));
   const h = s.history;
   at('plots').replaceChildren(
     plot('Throughput', '/s', [{ name: 'commands', values: h.commands_per_s, color: '--a' },

@@ -22,7 +22,7 @@ Probe is_ready(Phase phase, const Facts& f, Mono now) {
   if (const Probe live = is_live(phase, f, now); phase != Phase::running || !live.good)
     return {false, live.reason};
   if (f.is_draining) return {false, "drains or stops"};
-  if (f.severity == Severity::critical) return {false, f.health};
+  if (!f.unready.empty()) return {false, f.unready};
   const std::string progress =
       "applied " + to_string(f.applied) + " of " + to_string(f.commit) + " entries";
   if (f.role == raft::Role::leader) {
@@ -32,6 +32,16 @@ Probe is_ready(Phase phase, const Facts& f, Mono now) {
   if (!f.leader) return {false, "no leader is known"};
   if (!f.is_caught_up) return {false, "follows node " + to_string(f.leader) + ": " + progress};
   return {true, "follows node " + to_string(f.leader)};
+}
+
+Probe is_service_ready(Phase phase, const Facts& f, std::string_view name, Mono now) {
+  if (Probe node = is_ready(phase, f, now); !node.good) return node;
+  for (const ServiceFacts& service : f.services) {
+    if (service.name != name) continue;
+    if (service.fault) return {false, service.fault->status.text()};
+    return {service.phase == ReplicaPhase::running, text_of(service.phase)};
+  }
+  return {false, "this node has no service of that name"};
 }
 
 }  // namespace raftcs::server

@@ -20,5 +20,7 @@ struct Probe {
 
 Probe is_live(Phase phase, const Facts& facts, Mono now);
 Probe is_ready(Phase phase, const Facts& facts, Mono now);
+// The node is ready, and its replica of the service is running and healthy.
+Probe is_service_ready(Phase phase, const Facts& facts, std::string_view name, Mono now);
 
 }  // namespace raftcs::server

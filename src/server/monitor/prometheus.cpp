@@ -139,20 +139,31 @@ void write_log(Writer& w, const Facts& f, const Surroundings& around) {
   w.histogram("raftcs_snapshot_duration_seconds", "To write a snapshot.", f.timings.snapshots);
   w.family("raftcs_service_busy_seconds_total", "counter",
            "Time that a service's state machine has worked on this member.");
-  for (const auto& [service, time] : f.service_times)
-    w.sample(label("service", service), seconds(time));
+  for (const ServiceFacts& s : f.services) w.sample(label("service", s.name), seconds(s.busy_ns));
+  w.family("raftcs_service_phase", "gauge",
+           "1 for the phase of a service's replica on this member.");
+  for (const ServiceFacts& s : f.services)
+    w.sample(label("service", s.name) + "," + label("phase", text_of(s.phase)), uint64_t{1});
+  w.family("raftcs_service_fault", "gauge",
+           "1 for the fault of each unhealthy replica on this member.");
+  for (const ServiceFacts& s : f.services)
+    if (s.fault)
+      w.sample(label("service", s.name) + "," + label("code", text_of(s.fault->code)), uint64_t{1});
+  w.family("raftcs_service_lag_entries", "gauge",
+           "Committed entries that a service's replica on this member has yet to apply.");
+  for (const ServiceFacts& s : f.services) w.sample(label("service", s.name), s.lag_entries);
   w.family("raftcs_service_files_bytes", "gauge", "Size of a service's state files.");
-  for (const auto& [service, files] : f.service_files)
+  for (const auto& [service, files] : f.service_files())
     w.sample(label("service", service), files.bytes);
   w.family("raftcs_service_files_changed_bytes", "gauge",
            "Pages of a service's state files that changed since its state was last saved.");
-  for (const auto& [service, files] : f.service_files)
+  for (const auto& [service, files] : f.service_files())
     w.sample(label("service", service), files.changed_bytes);
 }
 
 void write_files(Writer& w, const Facts& f) {  // beside their sizes
   const auto each = [&](uint64_t FilesFacts::*value) {
-    for (const auto& [service, files] : f.service_files)
+    for (const auto& [service, files] : f.service_files())
       w.sample(label("service", service), files.*value);
   };
   w.family("raftcs_service_files_hits_total", "counter",
@@ -163,7 +174,7 @@ void write_files(Writer& w, const Facts& f) {  // beside their sizes
   each(&FilesFacts::misses);
   w.family("raftcs_service_files_pause_seconds", "gauge",
            "How long a service's commands waited when its last save began.");
-  for (const auto& [service, files] : f.service_files)
+  for (const auto& [service, files] : f.service_files())
     w.sample(label("service", service), seconds(files.pause_ns));
   w.family("raftcs_service_files_merges_total", "counter",
            "Saved states whose changed pages were brought to their places.");
@@ -171,10 +182,11 @@ void write_files(Writer& w, const Facts& f) {  // beside their sizes
   w.family("raftcs_service_files_merge_bytes", "gauge",
            "Changed pages that are being brought to their places; 0: none.");
   each(&FilesFacts::merge_bytes);
-  w.family("raftcs_service_files_merged_bytes", "gauge", "Those of them that are there.");
+  w.family("raftcs_service_files_merged_bytes", "gauge",
+           "Bytes written so far by the state-file merge in progress.");
   each(&FilesFacts::merged_bytes);
   const auto each_copy = [&](uint64_t FilesCopy::*value) {
-    for (const auto& [service, files] : f.service_files)
+    for (const auto& [service, files] : f.service_files())
       for (const FilesCopy& copy : files.copies)
         w.sample(label("service", service) + "," +
                      label(copy.is_given ? "to" : "from", to_string(copy.member)),
@@ -183,7 +195,8 @@ void write_files(Writer& w, const Facts& f) {  // beside their sizes
   w.family("raftcs_service_files_copy_bytes", "gauge",
            "Size of state files that go to another member, or come from it.");
   each_copy(&FilesCopy::bytes_all);
-  w.family("raftcs_service_files_copied_bytes", "gauge", "How much of them is there already.");
+  w.family("raftcs_service_files_copied_bytes", "gauge",
+           "Bytes completed of each state-file transfer in progress.");
   each_copy(&FilesCopy::bytes_done);
 }
 

@@ -45,7 +45,7 @@ void FileCopies::lost(ServiceNum service, bool is_damaged, Mono now) {
   begin(service, wanted, now);
 }
 
-void FileCopies::worked(ServiceNum service, const ApplyDone& done, Mono now) {
+void FileCopies::worked(ServiceNum service, const ServiceDone& done, Mono now) {
   if (done.files_lost != files::Lost::no)
     lost(service, done.files_lost == files::Lost::damaged, now);
   for (const FilesTaken& taken : done.files_taken) {
@@ -314,14 +314,11 @@ void FileCopies::keep_states(Mono now) {
   std::erase_if(given_, [&](const auto& each) { return now >= each.second.until; });
   std::erase_if(held_, [&](const auto& each) { return now >= each.second; });
   std::erase_if(giving_, [&](const auto& each) { return now >= each.second.until; });
-  std::map<ServiceNum, Index> oldest;
-  const auto keep = [&](const std::pair<ServiceNum, Index>& state) {
-    const auto there = oldest.insert(state).first;
-    there->second = std::min(there->second, state.second);
-  };
-  for (const auto& [state, given] : given_) keep(state);
-  for (const auto& [state, until] : held_) keep(state);
-  aparts_.keep(std::move(oldest));
+  std::map<ServiceNum, Index> transferred, held;  // the first of each service is its oldest
+  for (const auto& [state, given] : given_) transferred.insert(state);
+  for (const auto& [state, until] : held_) held.insert(state);
+  aparts_.pin(Pin::transfer, std::move(transferred));
+  aparts_.pin(Pin::backup, std::move(held));
 }
 
 // --- both ---------------------------------------------------------------------------------------

@@ -31,8 +31,8 @@ class FileCopies {
  public:
   FileCopies(NodeState& node, Aparts& aparts) : node_(node), aparts_(aparts) {}
 
-  void worked(ServiceNum service, const ApplyDone& done, Mono now);  // by its lane
-  void work_came(Mono now);                                          // for any service
+  void worked(ServiceNum service, const ServiceDone& done, Mono now);  // by its lane
+  void work_came(Mono now);                                            // for any service
   void lost(ServiceNum service, bool is_damaged, Mono now);
   // Requires: the frames of who sent it are taken.
   void take(const wire::PeerEnvelope& envelope, wire::PeerFiles&& files, Mono now);

@@ -63,9 +63,12 @@ void Lists::listed(const Listed& listed) {
 void Lists::services_listed(uint64_t token, const std::vector<rsm::ServiceInfo>& services,
                             const OffersByType& offers) {
   json reply = json::array();
+  std::map<std::string, json> here;
+  for (const ServiceFacts& service : service_facts()) here[service.name] = service_json(service);
   for (const rsm::ServiceInfo& s : services) {
     json one{
         {"number", s.num.value}, {"name", s.name}, {"type", s.type}, {"version", s.apply_version}};
+    if (here.contains(s.name)) one.update(here[s.name]);
     if (s.apart) one["apart"] = true;
     if (s.stands) one["stands"] = true;
     if (const auto files = node_.state_files.find(s.num);

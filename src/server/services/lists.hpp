@@ -8,6 +8,7 @@
 
 #include "server/core/waiting_calls.hpp"
 #include "server/services/offers.hpp"
+#include "server/services/service_facts.hpp"
 #include "server/sessions/session_table.hpp"
 
 namespace raftcs::server {
@@ -19,6 +20,7 @@ class Lists {
   void ask(const AdminOrigin& origin, ApplyList::What what, const nlohmann::json& args);
   void listed(const Listed& listed);
   void turn();  // asks for what had to wait
+  std::function<std::vector<ServiceFacts>()> service_facts;
 
  private:
   struct List {

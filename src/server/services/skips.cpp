@@ -29,7 +29,7 @@ Status Skips::Skip::needs_force(const std::string& reason) const {
 Status Skips::check(const Skip& skip, bool force) const {
   RCS_TRY(aparts_.check_skip(skip.service, skip.entry));
   if (force) return Status::ok();
-  if (aparts_.early.may_have_left(skip.service, skip.entry))
+  if (aparts_.early().may_have_left(skip.service, skip.entry))
     return skip.needs_force("an earlier leader may have replied to its commands");
   if (node_.raft.status().membership_index > skip.entry)
     return skip.needs_force("the membership has changed since, and former members cannot be asked");

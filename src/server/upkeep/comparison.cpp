@@ -5,7 +5,8 @@
 // hash there (ApplyHash: the apply lane keeps those of the last entries) and the digests of its
 // services at the last mark (bounds.hpp); services apart have marks of their own. An answer may
 // come later than the next question. Who differs from the majority of the voters is named
-// everywhere and quarantined: it serves nobody, and hands over where it must lead. Where no
+// everywhere and quarantined: it serves nobody, and hands over where it must lead. If only one
+// decoupled service differs, only its replica is taken out of service. Where no
 // majority agrees nobody is known to be right, and all that differ are named.
 //
 // What must hold
@@ -51,6 +52,7 @@ void Comparison::forget() {
   verdict_ = {};
   asked_ = {};
   node_.out_of_service.clear();
+  condemn_service({}, {});
   node_.set(Trouble::quarantined);
   node_.set(Trouble::diverged);
   eligibility_.update();
@@ -147,7 +149,7 @@ void Comparison::answered_late(NodeId from, const wire::ReplicaHash& hash, Mono 
   if (verdict_.decided && !verdict_.wrong.empty()) {
     if (!late->decided) return;
     late->wrong = verdict_.wrong;
-    late->wrong.push_back(from);
+    late->add(from, verdict_.service);
   }
   conclude(std::move(*late), now);
 }
@@ -157,7 +159,7 @@ void Comparison::conclude(CheckVerdict verdict, Mono now) {
   // Who was wrong and says nothing now is wrong still.
   for (NodeId id : verdict_.decided ? verdict_.wrong : std::vector<NodeId>()) {
     const bool silent = check_ && check_->asks(id) && !check_->answered(id);
-    if (silent && verdict.decided && !verdict.condemns(id)) verdict.wrong.push_back(id);
+    if (silent && verdict.decided && !verdict.condemns(id)) verdict.add(id, verdict_.service);
   }
   std::sort(verdict.wrong.begin(), verdict.wrong.end());
   if (verdict.wrong.empty() && verdict_.wrong.empty()) {
@@ -231,9 +233,16 @@ void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
                        " and no majority of the voters agrees: it is not known who is "
                        "right, so all serve on");
   tell_whole_cluster(verdict);
-  const bool me = verdict.condemns(node_.identity.node);
-  if (me == node_.has(Trouble::quarantined)) return;
-  if (!me && (answered_.index != verdict.index || !verdict.decided)) return;
+  const bool is_named = verdict.condemns(node_.identity.node);
+  const bool may_clear = answered_.index == verdict.index && verdict.decided;
+  if (is_named && verdict.service) {
+    condemn_service(verdict.service, verdict.index);
+    if (news) node_.raft.step_down(now);
+  } else if (!is_named && may_clear) {
+    condemn_service({}, {});
+  }
+  const bool me = is_named && !verdict.service;
+  if (me == node_.has(Trouble::quarantined) || (!me && !may_clear)) return;
   node_.set(Trouble::quarantined);
   if (me)
     node_.set(Trouble::quarantined,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <utility>
@@ -31,6 +32,8 @@ class Comparison {
   void ask_lane();
   void hash_found(const HashFound& found, Mono now);
   nlohmann::json to_json() const;
+  // Only this decoupled service differs on this member; 0: none does.
+  std::function<void(ServiceNum service, Index at)> condemn_service;
 
  private:
   void send(NodeId to, const wire::PeerCheck& check);

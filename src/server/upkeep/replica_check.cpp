@@ -7,6 +7,11 @@
 
 namespace raftcs::server {
 
+void CheckVerdict::add(NodeId id, ServiceNum in_service) {
+  service = wrong.empty() || service == in_service ? in_service : ServiceNum();
+  wrong.push_back(id);
+}
+
 bool CheckVerdict::condemns(NodeId id) const {
   return decided && std::find(wrong.begin(), wrong.end(), id) != wrong.end();
 }
@@ -92,7 +97,7 @@ std::optional<CheckVerdict> ReplicaCheck::judge(bool final, const CheckVerdict& 
     if (!one.decided) {
       split = one;
     } else if (!one.wrong.empty()) {
-      if (wrong.empty()) verdict.service = one.service;
+      verdict.service = wrong.empty() || verdict.service == one.service ? one.service : ServiceNum();
       wrong.insert(one.wrong.begin(), one.wrong.end());
     }
   }

@@ -22,7 +22,8 @@ struct CheckVerdict {
   Index index;
   bool decided = true;        // else there is no majority, and `wrong` are all that answered
   std::vector<NodeId> wrong;  // ordered; none: all that answered are equal
-  ServiceNum service{};       // the one apart in which they differ, if it is that
+  ServiceNum service{};       // not 0: they differ only in this decoupled service
+  void add(NodeId id, ServiceNum in_service);
   // Was it found wrong by a majority?
   bool condemns(NodeId id) const;
   bool operator==(const CheckVerdict&) const = default;

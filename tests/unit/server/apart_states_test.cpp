@@ -15,7 +15,8 @@ class ApartStates : public testing::Test {
   static constexpr ServiceNum kApart{2};
   // One command at this entry, which changes so much that a save is due.
   void work(uint64_t index) {
-    server::ApplyDone given, done;
+    server::ApplyDone given;
+    server::ServiceDone done;
     given.output.work.push_back({kApart, {}});
     given.output.work.back().entry.index = done.applied = Index(index);
     aparts_.applied(given, part_.now);
@@ -23,7 +24,7 @@ class ApartStates : public testing::Test {
     done.files.changed_bytes = part_.node.options.bounds.changed_bytes + 1;
     done.answers.push_back(answers(index));
     done.digests.push_back({kApart, Index(index), 0, 0});
-    aparts_.worked(kApart, done, part_.now);
+    aparts_.executed(kApart, done, part_.now);
   }
   static rsm::Answers answers(uint64_t index) {
     rsm::Answers made;
@@ -31,11 +32,11 @@ class ApartStates : public testing::Test {
     return made;
   }
   void saved(uint64_t index) {
-    server::ServiceSaved done;
-    done.job.service = kApart;
-    done.job.epoch = epoch();
-    done.job.at = Index(index);
-    aparts_.saved(std::move(done));
+    server::CheckpointWritten done;
+    done.service = kApart;
+    done.epoch = epoch();
+    done.checkpoint.at = Index(index);
+    aparts_.checkpoint_written(std::move(done));
   }
   enum class Log { agrees, differs, refuses };
   void taken(uint64_t index, Log log) {
@@ -45,15 +46,10 @@ class ApartStates : public testing::Test {
         {kApart, Index(index), 0, true, log == Log::refuses, digest});
     aparts_.applied(done, part_.now);
   }
-  void beginning() {
-    server::ApplyDone done;
-    done.beginnings.push_back({kApart, {}, {}, {}, {}});
-    aparts_.applied(done, part_.now);
-  }
   uint64_t epoch() const {
     uint64_t last = 0;
     for (const auto& [service, job] : part_.node.out.apart)
-      if (const auto* base = std::get_if<server::ApplyBase>(&job)) last = base->epoch;
+      if (const auto* base = std::get_if<server::RestoreInstance>(&job)) last = base->epoch;
     return last;
   }
   // The last entry whose digest other members are told.
@@ -114,7 +110,7 @@ TEST_F(ApartStates, WhatFollowsARefusedCommandIsNotBlamedOnThePlugin) {
   work(3);
   taken(2, Log::refuses);
   taken(3, Log::differs);
-  EXPECT_TRUE(part_.node.differing.empty());
+  EXPECT_TRUE(part_.node.service_faults.empty());
 }
 
 // After a restart it would begin there, and nothing would show that it differs.
@@ -129,45 +125,43 @@ TEST_F(ApartStates, AStateThatDiffersIsNeverNamed) {
 // it.
 TEST_F(ApartStates, OneThatCouldNotReadItsStateIsWellAgainWhenItGoesOn) {
   work(2);
-  server::ApplyDone done;
+  server::ServiceDone done;
   done.epoch = epoch();
-  done.halted = {RAFTCS_ERR_VERSION_MISMATCH, "it was saved in format 2"};
-  aparts_.worked(kApart, done, part_.now);
+  done.failure = {server::FaultCode::plugin_unavailable,
+                  {RAFTCS_ERR_VERSION_MISMATCH, "it was saved in format 2"}};
+  aparts_.executed(kApart, done, part_.now);
+  EXPECT_TRUE(part_.node.has(server::Trouble::service));
+  aparts_.tick(part_.now = aparts_.next());
   EXPECT_TRUE(part_.node.has(server::Trouble::service));
   work(3);
   EXPECT_FALSE(part_.node.has(server::Trouble::service));
 }
 
-// The second beginning may be older than what it has saved since the first, and then removes that.
-TEST_F(ApartStates, NoStateIsNamedBetweenTwoBeginnings) {
+// The new instance starts from an older checkpoint, and deletes this one's files.
+TEST_F(ApartStates, ACheckpointOfADiscardedInstanceIsIgnored) {
   work(2);
-  aparts_.begin_again(kApart);
-  aparts_.begin_again(kApart);
-  beginning();
+  taken(2, Log::agrees);
+  const uint64_t discarded = epoch();
+  aparts_.restart(kApart);
   work(3);
-  saved(3);
+  aparts_.checkpoint_written({kApart, discarded, {Index(2), {}}});
   taken(3, Log::agrees);
   EXPECT_EQ(named(), 0u);
-  beginning();
-  work(4);
-  saved(4);
-  taken(4, Log::agrees);
-  EXPECT_EQ(named(), 4u);
+  saved(3);
+  EXPECT_EQ(named(), 3u);
 }
 
 // A save was on its way. The files are made beside the state that had a name before.
 TEST_F(ApartStates, NoStateIsNamedAndNothingBeginsWhileFilesCome) {
   work(2);
   taken(2, Log::agrees);
-  aparts_.begin_again(kApart);
   aparts_.files_come(kApart);
-  beginning();
+  aparts_.restart(kApart);
   saved(2);
   EXPECT_EQ(named(), 0u);
   EXPECT_EQ(epoch(), 1u);
   aparts_.files_are_over(kApart);
-  beginning();
-  EXPECT_EQ(epoch(), 2u);
+  EXPECT_GT(epoch(), 1u);
 }
 
 // The snapshot is on the disk already, and a save could remove files that it names.
@@ -175,7 +169,7 @@ TEST_F(ApartStates, NoSaveBeginsWhileASnapshotIsRestored) {
   const auto saves = [this] {
     return std::count_if(
         part_.node.out.apart.begin(), part_.node.out.apart.end(),
-        [](const auto& each) { return std::holds_alternative<server::ApplySave>(each.job); });
+        [](const auto& each) { return std::holds_alternative<server::TakeCheckpoint>(each.job); });
   };
   part_.node.restoring_to = part_.node.applied.next();
   work(2);

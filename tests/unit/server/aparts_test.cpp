@@ -110,20 +110,21 @@ TEST(Aparts, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
   server::Aparts aparts(part.node, proposals);
   const ServiceNum apart(2);
   const auto work = [&](uint64_t index, uint64_t changed_bytes) {
-    server::ApplyDone given, done;
+    server::ApplyDone given;
+    server::ServiceDone done;
     given.output.work.push_back({apart, {}});
     given.output.work.back().entry.index = done.applied = Index(index);
     aparts.applied(given, part.now);
     done.epoch = 1;
     done.files.changed_bytes = changed_bytes;
-    aparts.worked(apart, done, part.now);
+    aparts.executed(apart, done, part.now);
   };
   const auto saved = [&](uint64_t index) {
-    server::ServiceSaved done;
-    done.job.service = apart;
-    done.job.epoch = 1;
-    done.job.at = Index(index);
-    aparts.saved(std::move(done));
+    server::CheckpointWritten done;
+    done.service = apart;
+    done.epoch = 1;
+    done.checkpoint.at = Index(index);
+    aparts.checkpoint_written(std::move(done));
   };
   work(2, 1);
   EXPECT_FALSE(aparts.named_state(apart, Index(2)));  // which has it saved
@@ -145,14 +146,15 @@ TEST(Aparts, WhatWasAnsweredWhileTheLeaderWaitedForAPluginIsProposedAfterwards) 
   server::Proposals proposals(part.node, admission);
   server::Aparts aparts(part.node, proposals);
   const ServiceNum apart(2);
-  server::ApplyDone given, done;
+  server::ApplyDone given;
+  server::ServiceDone done;
   given.output.work.push_back({apart, {}});
   given.output.work.back().entry.index = done.applied = Index(2);
   aparts.applied(given, part.now);
   part.node.set(server::Trouble::halted, {RAFTCS_ERR_NOT_FOUND, "no plugin"});
   done.epoch = 1;
   done.answers.emplace_back().entry = Index(2);
-  aparts.worked(apart, done, part.now);
+  aparts.executed(apart, done, part.now);
   aparts.turn();
   EXPECT_TRUE(proposals.empty());
   part.node.set(server::Trouble::halted);
@@ -197,14 +199,11 @@ TEST(Aparts, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
   EXPECT_EQ(ask(), Found(4, 0)) << "an entry may bring it work";
   part.node.applied = applied;
 
-  // What its copy has done is to be forgotten.
+  // After a skip, queries wait behind the replay in a new instance.
   done = {};
   done.output.answers_taken.push_back({apart, Index(2), 0, true, true, 0});
   aparts.applied(done, part.now);
-  EXPECT_EQ(ask(), Found(4, 0));
-  done = {};
-  done.beginnings.push_back({apart, {}, {}, {}, {}});
-  aparts.applied(done, part.now);
+  EXPECT_TRUE(std::holds_alternative<server::RestoreInstance>(part.node.out.apart.at(0).job));
   EXPECT_EQ(ask(), Found(1, 3));
 }
 
@@ -263,13 +262,13 @@ TEST_F(ApartsTest, OnlyBusySessionsWaitForASaveThatLags) {  // kSeldomNs
   uint64_t applied = 1000;
   const auto ask_while_it_lags = [&](uint64_t id, const std::string& note) {
     for (int i = 0; i < 2; ++i) {  // the first one begins the save
-      server::ApplyDone done;
+      server::ServiceDone done;
       done.epoch = 1;
       done.applied = Index(++applied);
       done.took_ns = kNsPerSecond;
       done.files.changed_bytes = UINT64_MAX / 2;
-      c_.node(leader_).apart_done(ServiceNum((*apart)["number"].get<uint32_t>()), std::move(done),
-                                  c_.now());
+      c_.node(leader_).service_done(ServiceNum((*apart)["number"].get<uint32_t>()), std::move(done),
+                                    c_.now());
     }
     client_->clear();
     ask(id, note);

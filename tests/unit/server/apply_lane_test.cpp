@@ -6,6 +6,7 @@
 #include "raftcs_plugin.hpp"
 #include "rsm/ops.hpp"
 #include "server/lanes/apply_lane.hpp"
+#include "server/lanes/service_executor.hpp"
 #include "server/lanes/snapshot_lane.hpp"
 #include "sim/ledger_machine.hpp"
 #include "support/sim_disk.hpp"
@@ -69,20 +70,20 @@ TEST_F(LaneTest, ASaveThatOutlivesItsLaneWritesNothing) {
       return find(id);
     }
   } types;
-  ApplyDone done;
+  ServiceDone done;
   {
-    ApplyLane lane(*dir_, types, {}, {}, ServiceNum(1), disk_, "/data");
+    ServiceExecutor lane(ServiceNum(1), types, {}, {}, disk_, "/data");
     rsm::OpsWriter ops;
     ops.add(rsm::CreateService{"s", "org.test.files"});
-    std::vector<ApplyJob> jobs;
+    std::vector<ServiceJob> jobs{RestoreInstance{1, {}, {}, {}, {}}};
     jobs.push_back(ApplyEntries{{{Index(1), Term(1), raft::EntryType::ops, {}, ops.take()}}});
-    jobs.push_back(ApplySave{});
+    jobs.push_back(TakeCheckpoint{});
     for (int run = 0; run < 2; ++run) lane.run(&jobs, &done);
-    ASSERT_TRUE(done.save) << done.halted.text() << done.save_failed.text();
+    ASSERT_TRUE(done.checkpoint) << done.checkpoint_failed.text();
   }
   const std::vector<std::string> before = *disk_.list("/data");
-  EXPECT_FALSE(done.save->snapshot->write([](const void*, size_t) { return true; }).is_ok());
-  done.save.reset();
+  EXPECT_FALSE(done.checkpoint->run().status.is_ok());
+  done.checkpoint.reset();
   EXPECT_EQ(*disk_.list("/data"), before);
 }
 
@@ -132,23 +133,6 @@ class ResultsInParts : public LaneTest {
   std::optional<ApplyLane> lane_;
   std::vector<ApplyJob> jobs_;
 };
-
-// A copy of a service apart that begins again gets its work from there, and nothing of it twice.
-TEST_F(ResultsInParts, ABeginningHasAllWorkThatIsToldWithIt) {
-  rsm::OpsWriter ops;
-  ops.add(rsm::RaiseLevel{rsm::kLevelServices});
-  ops.add(rsm::CreateService{"apart", Talker::kType.id, 1, true});
-  jobs_.emplace_back(ApplyEntries{{entry(2, std::move(ops))}});
-  jobs_.emplace_back(ApplyBeginnings{ServiceNum(2)});
-  rsm::OpsWriter command;
-  command.add_command(SessionNum(1), RequestId(1), RequestId(1), ServiceNum(2), "x", 1);
-  jobs_.emplace_back(ApplyEntries{{entry(3, std::move(command))}});
-  const ApplyDone done = run();
-  ASSERT_EQ(done.output.work.size(), 2u);
-  ASSERT_EQ(done.beginnings.size(), 1u);
-  ASSERT_EQ(done.beginnings[0].work.size(), 2u);
-  EXPECT_EQ(done.beginnings[0].work.back().index, Index(3));
-}
 
 TEST_F(ResultsInParts, QueriesKeepTheirOrderAndSeeWhatCameBeforeThem) {
   jobs_.emplace_back(queries(1, 10));

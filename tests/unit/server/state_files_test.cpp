@@ -299,7 +299,7 @@ TEST_F(StateFilesTest, AreToldOf) {  // in `status`, and to monitoring systems
   const auto look = [&] {
     for (uint64_t id = 1; id <= c().size(); ++id) {
       const server::Facts facts = c().node(id).facts(c().now());
-      for (const auto& [service, files] : facts.service_files)
+      for (const auto& [service, files] : facts.service_files())
         for (const server::FilesCopy& copy : files.copies) copies[copy.is_given] = copy;
       if (id == empty) metrics = prometheus_text(facts, {});
     }

@@ -64,7 +64,8 @@ class ThrottledService : public testing::Test {
   bool is_throttled() const { return part_.node.throttled.contains(service_); }
   // It gets a command, and runs it in 10 ms.
   bool is_throttled_after(size_t command_bytes, uint64_t changed_bytes) {
-    server::ApplyDone given, done;
+    server::ApplyDone given;
+    server::ServiceDone done;
     given.output.work.push_back({service_, {}});
     given.output.work.back().entry.payload = Bytes::copy(std::string(command_bytes, 'x'));
     given.output.work.back().entry.index = done.applied = Index(++index_);
@@ -72,7 +73,7 @@ class ThrottledService : public testing::Test {
     done.epoch = done.files.bytes = 1;
     done.took_ns = 10 * kNsPerMs;
     done.files.changed_bytes = changed_bytes;
-    aparts_.worked(service_, done, part_.now);
+    aparts_.executed(service_, done, part_.now);
     return is_throttled();
   }
 
@@ -89,10 +90,11 @@ TEST_F(ThrottledService, CommandsThatCameDuringASaveCountForTheNextOne) {
   EXPECT_FALSE(is_throttled_after(500, 0));  // begins a save
   EXPECT_FALSE(is_throttled_after(500, 0));
   EXPECT_TRUE(is_throttled_after(300, 0));
-  server::ServiceSaved saved;
-  saved.job.service = service_;
-  saved.job.epoch = 1;
-  aparts_.saved(std::move(saved));
+  server::CheckpointWritten saved;
+  saved.service = service_;
+  saved.epoch = 1;
+  saved.checkpoint.at = Index(2);
+  aparts_.checkpoint_written(std::move(saved));
   EXPECT_FALSE(is_throttled_after(150, 0));  // begins the next one, with 950 kept
   EXPECT_TRUE(is_throttled_after(100, 0));
 }
@@ -156,10 +158,11 @@ TEST_F(ThrottledService, AFollowerTellsItsLeaderWhileItKeepsMuch) {  // kTellLag
   EXPECT_EQ(told(), "");
   aparts_.tick(part_.now + 100 * kNsPerMs);
   EXPECT_EQ(told(), "2 1500;");
-  server::ServiceSaved saved;
-  saved.job.service = service_;
-  saved.job.epoch = 1;
-  aparts_.saved(std::move(saved));
+  server::CheckpointWritten saved;
+  saved.service = service_;
+  saved.epoch = 1;
+  saved.checkpoint.at = Index(2);
+  aparts_.checkpoint_written(std::move(saved));
   aparts_.tick(part_.now + 200 * kNsPerMs);
   aparts_.tick(part_.now + 300 * kNsPerMs);
   EXPECT_EQ(told(), "2 0;");
@@ -173,12 +176,12 @@ TEST_F(ThrottledService, ChangedPagesCountWhileItsSaveLags) {
   aparts_.tick(aparts_.next());
   EXPECT_FALSE(is_throttled());
 
-  server::ApplyDone stands;
+  server::ServiceDone stands;
   stands.epoch = 1;
   stands.took_ns = kNsPerSecond;
   stands.files.changed_bytes = 3 * kDueBytes;
-  stands.halted = {RAFTCS_ERR_PLUGIN_FAILED, "it tries again"};
-  aparts_.worked(service_, stands, part_.now + kNsPerSecond);
+  stands.failure = {server::FaultCode::call_failed, {RAFTCS_ERR_PLUGIN_FAILED, "it tries again"}};
+  aparts_.executed(service_, stands, part_.now + kNsPerSecond);
   EXPECT_FALSE(is_throttled()) << "its clients are to hear the real cause";
 }
 

@@ -12,9 +12,10 @@ using nlohmann::ordered_json;
 
 constexpr const char* kStart = "systemctl start raftcs-server";
 constexpr const char* kRestart = "systemctl restart raftcs-server";
+constexpr const char* kReplacePlugin = "mv PLUGIN.so PLUGINS_DIRECTORY/";
 
 struct Remedy {
-  std::string_view kind;
+  std::string_view kind;          // or the code of a service's fault
   const char* there;              // a command on the member's machine
   const char* here;               // or one for the cluster; N is the member
   std::string_view only_if = {};  // the text of the trouble says this
@@ -26,13 +27,16 @@ constexpr Remedy kRemedies[] = {
      "this release of raftcs does not understand"},
     {"halted", "mv PLUGIN.so PLUGINS_DIRECTORY/ && systemctl restart raftcs-server", nullptr,
      "replace the plugin and restart"},
-    {"halted", "mv PLUGIN.so PLUGINS_DIRECTORY/", nullptr},
+    {"halted", kReplacePlugin, nullptr},
     {"stalled", kRestart, nullptr},
     {"failed", kRestart, nullptr},
     {"contradicted", "raftcs force-new-cluster --data DIR", nullptr},
     {"quarantined", nullptr, "member reseed N"},
     {"diverged", nullptr, "plugin list --here"},
-    {"service", "mv PLUGIN.so PLUGINS_DIRECTORY/", nullptr, "Rename a file of its plugin"},
+    {"call_failed", kReplacePlugin, nullptr},
+    {"process_crashed", kReplacePlugin, nullptr},
+    {"plugin_unavailable", kReplacePlugin, nullptr},
+    {"service", kReplacePlugin, nullptr, "Rename a file of its plugin"},
     {"no_newcomers", "systemctl edit raftcs-server  # [Service] LimitNOFILE=65536", nullptr},
     {"other_cluster", nullptr, "status --check"},
     {"slow_disk", "iostat -x 1 5", nullptr},
@@ -69,7 +73,8 @@ std::vector<NodeTrouble> troubles_of(const NodeAnswer& node) {
   if (list != node.status.end() && list->is_array()) {
     for (const ordered_json& each : *list)
       troubles.push_back({field_or<std::string>(each, "kind", ""), field_or(each, "level", 1),
-                          field_or<std::string>(each, "text", "")});
+                          field_or<std::string>(each, "text", ""),
+                          field_or<std::string>(each, "code", "")});
     std::reverse(troubles.begin(), troubles.end());
     std::stable_sort(troubles.begin(), troubles.end(),
                      [](const auto& a, const auto& b) { return a.level > b.level; });
@@ -96,7 +101,7 @@ void suggest(Explanation& explanation, const std::string& command, const std::st
 void suggest_for(Explanation& explanation, const NodeTrouble& trouble, const ClusterView& view,
                  uint64_t member) {
   for (const Remedy& remedy : kRemedies) {
-    if (remedy.kind != trouble.kind) continue;
+    if (remedy.kind != (trouble.code.empty() ? trouble.kind : trouble.code)) continue;
     if (trouble.text.find(remedy.only_if) == std::string::npos) continue;
     if (remedy.there != nullptr)
       return suggest(explanation, remedy.there, "member " + std::to_string(member));

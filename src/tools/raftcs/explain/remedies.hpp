@@ -13,6 +13,7 @@ struct NodeTrouble {
   std::string kind;  // as in the metric raftcs_trouble; empty: an older server does not say
   int level = 0;     // 2: the node does not do its part
   std::string text;
+  std::string code{};  // of a service's fault; empty: an older server does not say
 };
 // The worst first.
 std::vector<NodeTrouble> troubles_of(const NodeAnswer& node);

@@ -36,6 +36,18 @@ std::string members_cell(const Json& members) {
   return equal && !members.empty() ? range_of(members.front()) : each;
 }
 
+// "to 2: 40 %, to 3: 5 %"
+std::string transfers_cell(const Json& transfers) {
+  std::string text;
+  for (const Json& each : transfers) {
+    const std::string way = each.contains("to") ? "to" : "from";
+    const auto percent = static_cast<int>(100 * each.value("done", 0.0) / each.value("bytes", 1.0));
+    text += (text.empty() ? "" : ", ") + way + " " + cell_of(each[way]) + ": " +
+            std::to_string(percent) + " %";
+  }
+  return text;
+}
+
 int list_services(const Context& context) {
   Session session(context.endpoint_list(), context.left_ms());
   Json rows =
@@ -44,9 +56,14 @@ int list_services(const Context& context) {
     print_json(rows);
     return kDone;
   }
-  for (Json& row : rows)
+  for (Json& row : rows) {
     if (row.contains("members")) row["members"] = members_cell(row["members"]);
-  write_out(table_of(rows, {"number", "name", "type", "version", "members"}));
+    if (row.contains("fault"))
+      row["phase"] = cell_of(row["phase"]) + " (" + cell_of(row["fault"]["code"]) + ")";
+    if (row.contains("transfers")) row["transfers"] = transfers_cell(row["transfers"]);
+  }
+  write_out(table_of(rows, {"number", "name", "type", "version", "members", "phase", "lag",
+                            "size_bytes", "transfers"}));
   return kDone;
 }
 
@@ -183,7 +200,7 @@ void add_service_skip_command(CLI::App& service, Context& context) {
 }
 
 void add_service_list_command(CLI::App& service, Context& context) {
-  service.add_subcommand("list", "all services, the version each runs, and what members have")
+  service.add_subcommand("list", "list the services with their versions, phase, lag and size")
       ->callback([&context] { context.action = [&context] { return list_services(context); }; });
 }
 

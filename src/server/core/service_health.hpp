@@ -1,0 +1,47 @@
+// service_health.hpp: the phase and the health of one service's replica on this member.
+#pragma once
+
+#include <cstdint>
+
+#include "base/result.hpp"
+#include "base/strong_id.hpp"
+
+namespace raftcs::server {
+
+enum class ReplicaPhase : uint8_t { restoring, running, fetching_files, halted, diverged };
+constexpr const char* kReplicaPhaseNames[] = {"restoring", "running", "fetching_files", "halted",
+                                              "diverged"};
+
+enum class FaultCode : uint8_t {
+  call_failed,      // the state machine returned an error or threw
+  process_crashed,  // see rsm::ProcessExit
+  process_killed,
+  plugin_unavailable,  // no plugin file here can run the service
+  stalled,             // a call has not returned for a long time
+  disk_error,
+  files_missing,
+  files_corrupt,
+  files_in_transfer,
+  diverged,
+};
+constexpr const char* kFaultCodeNames[] = {
+    "call_failed", "process_crashed", "process_killed", "plugin_unavailable", "stalled",
+    "disk_error",  "files_missing",   "files_corrupt",  "files_in_transfer",  "diverged"};
+
+inline const char* text_of(ReplicaPhase phase) {
+  return kReplicaPhaseNames[static_cast<size_t>(phase)];
+}
+inline const char* text_of(FaultCode code) { return kFaultCodeNames[static_cast<size_t>(code)]; }
+
+struct ServiceFault {
+  FaultCode code = FaultCode::call_failed;
+  Status status;
+  Index entry{};  // 0: it is not about a log entry
+
+  bool needs_files() const {
+    return code == FaultCode::files_missing || code == FaultCode::files_corrupt ||
+           code == FaultCode::files_in_transfer;
+  }
+};
+
+}  // namespace raftcs::server

@@ -1,0 +1,78 @@
+// service_jobs.hpp: the jobs of a decoupled service's executor (lanes/service_executor.hpp), and
+// their results.
+//
+// Each instance of the state machine has an epoch. A job with a higher epoch cancels the work that
+// is in progress or queued for earlier instances.
+#pragma once
+
+#include <functional>
+
+#include "server/core/audit_record.hpp"
+#include "server/core/jobs.hpp"
+#include "server/core/service_health.hpp"
+
+namespace raftcs::server {
+
+struct Checkpoint {
+  Index at;
+  Bytes base;  // empty: the service starts with its first entry
+};
+
+struct RestoreInstance {  // replaces the instance
+  uint64_t epoch = 0;
+  Checkpoint from;
+  std::string type;
+  plugin::Edition leaders;      // the leader's plugin; no version: unknown
+  Index stored;                 // the last log index when the node started
+  bool reloads_plugin = false;  // use the file that has replaced the loaded one, if there is one
+};
+struct DiscardInstance {
+  uint64_t epoch = 0;
+  bool is_dropped = false;  // the last job of the service: deletes its files
+};
+struct TakeCheckpoint {
+  Index merge_limit;  // state files of checkpoints up to here may be merged
+};
+struct StoreAudit {  // runs ahead of all other jobs
+  AuditRecord record;
+};
+using ServiceJob = std::variant<RestoreInstance, DiscardInstance, ApplyEntries, ApplyQueries,
+                                TakeCheckpoint, ApplyFiles, StoreAudit, ApplyTryServices>;
+
+struct CheckpointWritten {
+  ServiceNum service;
+  uint64_t epoch = 0;
+  Checkpoint checkpoint;
+  Status status{};
+  DurationNs took_ns = 0;
+};
+struct WriteCheckpoint {  // runs concurrently with the service's other jobs
+  ServiceNum service;
+  std::function<CheckpointWritten()> run;
+};
+
+// The results of consecutive jobs. All belong to one epoch, and a failure comes after the rest.
+struct ServiceDone {
+  uint64_t epoch = 0;                // 0: no instance took part
+  std::optional<AuditRecord> audit;  // as stored; comes with a restore
+  Index applied;
+  std::vector<rsm::Answers> answers;
+  std::vector<wire::ServiceDigest> digests;
+  std::optional<WriteCheckpoint> checkpoint;
+  Status checkpoint_failed;
+  Wishes wishes;
+  FilesState files;
+  files::Lost files_lost = files::Lost::no;
+  std::optional<ServiceFault> failure;  // the executor has discarded the instance
+
+  std::vector<QueryDone> queries;
+  std::vector<QueryItem> unanswered;     // there was no instance to run them
+  std::vector<ReadBeside> reads_beside;  // for the query threads
+  std::vector<FilesTaken> files_taken;
+  std::vector<ServicesTried> services_tried;
+  bool is_dropped = false;
+  uint64_t result_bytes = 0;
+  DurationNs took_ns = 0;
+};
+
+}  // namespace raftcs::server

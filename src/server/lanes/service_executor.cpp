@@ -1,0 +1,275 @@
+// service_executor.cpp: see service_executor.hpp.
+#include "server/lanes/service_executor.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <mutex>
+
+#include "base/check.hpp"
+#include "server/core/state_files.hpp"
+#include "server/lanes/apply_lane.hpp"
+
+namespace raftcs::server {
+namespace {
+
+// A service with few commands is compared this often. Equal on all members.
+constexpr DurationNs kMarkNs = 60 * kNsPerSecond;
+constexpr uint8_t kQueryFailuresMax = 20;
+constexpr ServiceNum kOnlyService{1};  // its number in the executor's machine
+
+}  // namespace
+
+// Shared with the thread that writes the checkpoint.
+struct ServiceExecutor::OpenCheckpoint {
+  std::mutex mutex;  // held while it is written
+  uint64_t epoch = 0;
+  std::shared_ptr<rsm::Snapshot> snapshot;
+  size_t last_bytes = 0;
+
+  Status write(CheckpointWritten* out, const std::function<bool()>& is_unwanted) {
+    const std::lock_guard lock(mutex);
+    if (epoch != out->epoch) return {RAFTCS_ERR_CANCELLED, "the instance was discarded"};
+    std::vector<uint8_t> bytes;
+    bytes.reserve(last_bytes + last_bytes / 8);  // growing would need twice the memory
+    RCS_TRY(std::exchange(snapshot, nullptr)->write([&](const void* data, size_t size) {
+      const auto* from = static_cast<const uint8_t*>(data);
+      bytes.insert(bytes.end(), from, from + size);
+      return !is_unwanted();
+    }));
+    last_bytes = bytes.size();
+    out->checkpoint.base = Bytes::adopt(std::move(bytes));
+    return Status::ok();
+  }
+};
+
+ServiceExecutor::ServiceExecutor(ServiceNum service, rsm::TypeSource& types,
+                                 const rsm::Limits& limits, const LaneBounds& bounds,
+                                 sys::FileSystem& fs, const std::string& directory,
+                                 const files::Bounds& files)
+    : service_(service),
+      bounds_(bounds),
+      home_(types, fs, directory, service, files),
+      machine_(home_, limits, static_cast<bool>(service)),
+      checkpoint_(std::make_shared<OpenCheckpoint>()) {
+  home_.supervision().is_cancelled = [this] { return is_cancelled(); };
+}
+
+void ServiceExecutor::expect(const ServiceJob& job) {
+  uint64_t epoch = 0;
+  if (const auto* next = std::get_if<RestoreInstance>(&job)) epoch = next->epoch;
+  if (const auto* next = std::get_if<DiscardInstance>(&job)) epoch = next->epoch;
+  for (uint64_t known = wanted_epoch_; known < epoch;)
+    wanted_epoch_.compare_exchange_weak(known, epoch);
+}
+
+void ServiceExecutor::run(std::vector<ServiceJob>* jobs, ServiceDone* out) {
+  std::erase_if(*jobs, [this](const ServiceJob& job) {
+    expect(job);
+    const auto* audit = std::get_if<StoreAudit>(&job);
+    if (audit != nullptr) home_.difference().note(audit->record);
+    return audit != nullptr;
+  });
+  home_.difference().write();
+  auto job = jobs->begin();
+  for (bool is_alone = false; job != jobs->end() && !is_alone && !is_full(*out); ++job) {
+    // A checkpoint has its own run, so that replies do not wait for it and its time is known.
+    is_alone = std::holds_alternative<TakeCheckpoint>(*job);
+    if (is_alone && job != jobs->begin()) break;
+    if (!std::visit([&](auto& each) { return this->on(each, out); }, *job)) break;
+  }
+  jobs->erase(jobs->begin(), job);
+  if (!has_instance()) return;
+  out->wishes = {machine_.next_timer(), machine_.wants_presence()};
+  report(out);
+  if (is_broken()) fail({RAFTCS_ERR_CORRUPT, "its state files are damaged"}, {}, out);
+}
+
+void ServiceExecutor::report(ServiceDone* out) {
+  out->epoch = epoch_;
+  out->applied = machine_.applied();
+  out->files = {home_.home().sizes, home_.home().activity};
+}
+
+// --- the instance -------------------------------------------------------------------------------
+
+// Waits for the checkpoint thread, so that no two instances ever have the state files open.
+void ServiceExecutor::discard() {
+  epoch_ = 0;
+  ++home_.home().openings;  // the open checkpoint must not merge
+  const std::lock_guard lock(checkpoint_->mutex);
+  checkpoint_->epoch = 0;
+  checkpoint_->snapshot.reset();
+  machine_.clear();
+}
+
+// Queries and checkpoints may fail without harm, unless they lose the process or the files.
+bool ServiceExecutor::is_broken() {
+  return home_.supervision().exit != rsm::ProcessExit::none || home_.home().lost != files::Lost::no;
+}
+
+void ServiceExecutor::fail(const Status& why, Index entry, ServiceDone* out) {
+  const auto classify = [&, exit = home_.supervision().exit] {
+    if (out->files_lost == files::Lost::absent) return FaultCode::files_missing;
+    if (out->files_lost == files::Lost::damaged) return FaultCode::files_corrupt;
+    if (exit == rsm::ProcessExit::crashed) return FaultCode::process_crashed;
+    if (exit == rsm::ProcessExit::killed) return FaultCode::process_killed;
+    if (why.code() == RAFTCS_ERR_PLUGIN_FAILED) return FaultCode::call_failed;
+    const bool is_of_disk = why.code() == RAFTCS_ERR_IO || why.code() == RAFTCS_ERR_CORRUPT ||
+                            why.code() == RAFTCS_ERR_NO_SPACE;
+    return is_of_disk ? FaultCode::disk_error : FaultCode::plugin_unavailable;
+  };
+  report(out);
+  out->files_lost = home_.home().lost;
+  out->failure = {classify(), why, entry};
+  discard();
+}
+
+bool ServiceExecutor::on(const DiscardInstance& job, ServiceDone* out) {
+  discard();
+  if (incoming_files_) incoming_files_->end();
+  incoming_files_.reset();
+  if (job.is_dropped) (void)home_.home().where.remove_all(*home_.home().fs);
+  out->is_dropped = job.is_dropped;
+  return true;
+}
+
+bool ServiceExecutor::on(const RestoreInstance& job, ServiceDone* out) {
+  on(DiscardInstance{}, out);
+  if (job.epoch < wanted_epoch_) return true;
+  RCS_CHECK(out->answers.empty());
+  epoch_ = job.epoch;
+  files::Home& files = home_.home();
+  files.at = references_files(job.from.base) ? files::Label{job.from.at.value, 0} : files::Label();
+  files.next = files.durable = {};
+  files.lost = files::Lost::no;
+  home_.supervision().exit = rsm::ProcessExit::none;
+  home_.begins(job.leaders, job.stored);
+  if (const raftcs_sm_type_t* loaded = job.reloads_plugin ? home_.find(job.type) : nullptr)
+    (void)home_.find_for(job.type, {loaded->apply_version_max, 0, loaded});
+  if (const Status restored = restore(job.from, out); !restored.is_ok()) fail(restored, {}, out);
+  return true;
+}
+
+Status ServiceExecutor::restore(const Checkpoint& from, ServiceDone* out) {
+  RCS_ASSIGN(audit, home_.difference().recall());
+  out->audit = std::move(audit);
+  if (from.base.empty()) return Status::ok();
+  begun_ = from.at.value;
+  RCS_TRY(machine_.restore([&, at = size_t{0}](void* to, size_t size) mutable -> Result<size_t> {
+    const size_t n = std::min(size, from.base.size() - at);
+    if (n > 0) std::memcpy(to, from.base.data() + at, n);
+    at += n;
+    return n;
+  }));
+  home_.restored(from.at);
+  return Status::ok();
+}
+
+// --- its calls ----------------------------------------------------------------------------------
+
+bool ServiceExecutor::on(ApplyEntries& job, ServiceDone* out) {
+  auto entry = job.entries.begin();
+  for (; entry != job.entries.end() && has_instance() && !is_full(*out); ++entry)
+    if (const Status applied = apply(*entry, out); !applied.is_ok())
+      fail(applied, entry->index, out);
+  job.entries.erase(job.entries.begin(), entry);
+  return job.entries.empty() || !has_instance();
+}
+
+Status ServiceExecutor::apply(const raft::Entry& entry, ServiceDone* out) {
+  if (entry.index <= machine_.applied()) return Status::ok();
+  RCS_TRY(home_.before(entry));
+  begun_ = entry.index.value;
+  // All members take a digest at the service's first entry after a multiple of the index or time.
+  const bool is_mark =
+      entry.index.value / bounds_.mark_every != machine_.applied().value / bounds_.mark_every ||
+      entry.time.ns / kMarkNs != machine_.time().ns / kMarkNs;
+  output_.clear();
+  RCS_TRY(machine_.apply(entry, &output_));
+  for (const rsm::Reply& reply : output_.replies) out->result_bytes += reply.data.size();
+  for (const rsm::Push& push : output_.pushes) out->result_bytes += push.payload.size();
+  for (rsm::Answers& part : rsm::answers_of(output_, service_, entry.index))
+    out->answers.push_back(std::move(part));
+  output_.clear();
+  if (!is_mark || entry.index <= fatal_digest_at_) return Status::ok();
+  if (const auto digest = machine_.digest())
+    out->digests.push_back({service_, entry.index, digest->kind, digest->value});
+  if (home_.supervision().exit == rsm::ProcessExit::none) return Status::ok();
+  fatal_digest_at_ = entry.index;
+  return {RAFTCS_ERR_PLUGIN_FAILED, "the plugin process exited while it computed a digest"};
+}
+
+bool ServiceExecutor::on(ApplyQueries& job, ServiceDone* out) {
+  auto item = job.items.begin();
+  for (; item != job.items.end() && !is_full(*out); ++item)
+    query(std::move(*item), job.as_calls, out);
+  job.items.erase(job.items.begin(), item);
+  return job.items.empty();
+}
+
+void ServiceExecutor::query(QueryItem&& item, bool as_call, ServiceDone* out) {
+  if (!has_instance()) return out->unanswered.push_back(std::move(item));
+  item.epoch = epoch_;
+  if (!as_call) {
+    if (auto concurrent = machine_.query_beside(kOnlyService, item.session, item.payload))
+      return out->reads_beside.push_back({std::move(item), std::move(concurrent)});
+  }
+  rsm::QueryResult result = machine_.query(kOnlyService, item.session, item.payload);
+  if (!result.status.is_ok() && is_broken()) {
+    fail(result.status, {}, out);
+    // A query that may have caused the crash gets only one more instance.
+    const bool is_blamed = out->failure->code == FaultCode::process_crashed;
+    item.failures += is_blamed ? kQueryFailuresMax / 2 : 1;
+    if (item.failures < kQueryFailuresMax) return out->unanswered.push_back(std::move(item));
+  }
+  out->result_bytes += result.data.size();
+  out->queries.push_back({std::move(item), std::move(result), machine_.applied()});
+}
+
+bool ServiceExecutor::on(const TakeCheckpoint& job, ServiceDone* out) {
+  if (!has_instance()) return true;
+  out->checkpoint_failed = home_.note_library();
+  if (!out->checkpoint_failed.is_ok()) return true;
+  home_.home().next = {machine_.applied().value, 0};
+  home_.home().durable = {job.merge_limit.value, 0};
+  auto snapshot = take_concurrent_snapshot(machine_);
+  if (!snapshot) {
+    out->checkpoint_failed = snapshot.status();
+    if (is_broken()) fail(snapshot.status(), {}, out);
+    return true;
+  }
+  const std::lock_guard lock(checkpoint_->mutex);
+  RCS_CHECK(checkpoint_->snapshot == nullptr);
+  checkpoint_->epoch = epoch_;
+  checkpoint_->snapshot = std::move(*snapshot);
+  const CheckpointWritten begun_as{service_, epoch_, {machine_.applied(), {}}};
+  const auto write = [this, open = checkpoint_, begun_as] {
+    CheckpointWritten written = begun_as;
+    written.status = open->write(&written, [this] { return is_cancelled(); });
+    return written;
+  };
+  out->checkpoint = {service_, write};
+  return true;
+}
+
+// --- jobs without an instance -------------------------------------------------------------------
+
+// Every part gets a result, because only that requests the next part.
+bool ServiceExecutor::on(const ApplyFiles& job, ServiceDone* out) {
+  if (job.begins && !incoming_files_) {
+    RCS_CHECK(epoch_ == 0);
+    incoming_files_.emplace(home_.home());
+  }
+  FilesTaken cancelled;
+  cancelled.round = job.round;
+  cancelled.status = {RAFTCS_ERR_CANCELLED, "the replica has restarted"};
+  out->files_taken.push_back(incoming_files_ ? incoming_files_->take(job) : cancelled);
+  return true;
+}
+
+bool ServiceExecutor::on(ApplyTryServices& job, ServiceDone* out) {
+  out->services_tried.push_back(try_services_in(machine_, std::move(job)));
+  return true;
+}
+
+}  // namespace raftcs::server

@@ -1,0 +1,84 @@
+// service_executor.hpp: runs the state machine of one decoupled service, in this process or in the
+// plugin's own.
+//
+// The executor never recovers. After any failure it discards the instance and reports why;
+// ServiceReplica decides what happens next.
+//
+// Threads: the service's worker thread or the simulator, unless marked.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/core/bounds.hpp"
+#include "server/core/service_jobs.hpp"
+#include "server/lanes/files_taker.hpp"
+#include "server/lanes/service_home.hpp"
+
+namespace raftcs::server {
+
+class ServiceExecutor {
+ public:
+  // Service 0 only tries out new services.
+  ServiceExecutor(ServiceNum service, rsm::TypeSource& types, const rsm::Limits& limits,
+                  const LaneBounds& bounds, sys::FileSystem& fs, const std::string& directory,
+                  const files::Bounds& files = {});
+  ~ServiceExecutor() { discard(); }
+
+  // Asked between two entries or queries: should the run end and report its results?
+  void set_pace(std::function<bool()> enough) { enough_ = std::move(enough); }
+  // Runs jobs from the front, and leaves the unfinished ones in *jobs.
+  void run(std::vector<ServiceJob>* jobs, ServiceDone* out);
+  // [any thread] If `job` replaces the instance, kills a plugin process that is in a call.
+  void expect(const ServiceJob& job);
+  void cancel() { wanted_epoch_ = UINT64_MAX; }  // [any thread]
+  // [any thread] The last entry whose effects a concurrent query may have seen.
+  Index begun() const { return Index(begun_); }
+  const rsm::Machine& machine() const { return machine_; }
+
+ private:
+  struct OpenCheckpoint;
+
+  // Each returns whether the job is finished.
+  bool on(const RestoreInstance& job, ServiceDone* out);
+  bool on(const DiscardInstance& job, ServiceDone* out);
+  bool on(ApplyEntries& job, ServiceDone* out);
+  bool on(ApplyQueries& job, ServiceDone* out);
+  bool on(const TakeCheckpoint& job, ServiceDone* out);
+  bool on(const ApplyFiles& job, ServiceDone* out);
+  bool on(ApplyTryServices& job, ServiceDone* out);
+  static bool on(const StoreAudit&, ServiceDone*) { return true; }
+
+  Status restore(const Checkpoint& from, ServiceDone* out);
+  Status apply(const raft::Entry& entry, ServiceDone* out);
+  void query(QueryItem&& item, bool as_call, ServiceDone* out);
+  bool is_broken();
+  void fail(const Status& why, Index entry, ServiceDone* out);
+  void report(ServiceDone* out);
+  void discard();
+  bool is_cancelled() const { return epoch_ < wanted_epoch_; }
+  bool has_instance() const { return epoch_ != 0 && !is_cancelled(); }
+  bool is_full(const ServiceDone& out) const {
+    return out.failure || out.result_bytes >= bounds_.result_bytes || (enough_ && enough_());
+  }
+
+  const ServiceNum service_;
+  const LaneBounds bounds_;
+  std::atomic<uint64_t> epoch_{0};  // of the instance; 0: there is none
+  std::atomic<uint64_t> wanted_epoch_{0};
+  std::atomic<uint64_t> begun_{0};
+  ServiceHome home_;
+  rsm::Machine machine_;
+  rsm::ApplyOutput output_;  // of the entry in progress
+  const std::shared_ptr<OpenCheckpoint> checkpoint_;
+  std::optional<FilesTaker> incoming_files_;
+  Index fatal_digest_at_;  // a digest is optional, so the replay omits those up to here
+  std::function<bool()> enough_;
+};
+
+}  // namespace raftcs::server

@@ -1,0 +1,125 @@
+// service_threads.cpp: see service_threads.hpp.
+#include "server/lanes/service_threads.hpp"
+
+#include "sys/clock.hpp"
+
+namespace raftcs::server {
+
+void ServiceThreads::start(ServiceNum service, Threads* threads) {
+  const Options& options = env_.options;
+  files::Bounds files;
+  files.pages_in_memory = files.pages_for_views = options.files_memory_bytes / files::kPageBytes;
+  files.shares_disk = true;
+  threads->executor =
+      std::make_unique<ServiceExecutor>(service, env_.plugins.registry().apart(), rsm::Limits{},
+                                        options.lane_bounds, env_.fs, options.data_dir, files);
+  // A worker that reports nothing for long counts as stalled.
+  threads->executor->set_pace(
+      [this, threads] { return env_.ends || sys::mono_now() >= threads->report_at; });
+  threads->queries = std::make_unique<QueryThreads>(
+      options.lane_bounds.query_threads,
+      [this, service, threads](std::vector<ReadBeside>&& queries, const auto& is_over) {
+        run_queries(service, *threads, std::move(queries), is_over);
+      });
+  threads->worker = std::make_unique<Worker<ServiceJob>>(
+      "rcs-service", 0, false,
+      [this, service, threads](std::vector<ServiceJob>* jobs) { run(service, *threads, jobs); });
+}
+
+void ServiceThreads::post(ServiceNum service, ServiceJob&& job) {
+  Threads& threads = services_[service];
+  if (!threads.executor) start(service, &threads);
+  threads.executor->expect(job);
+  std::vector<ServiceJob> one;
+  one.push_back(std::move(job));
+  threads.worker->post(std::move(one));
+}
+
+void ServiceThreads::post(WriteCheckpoint&& job) {
+  auto& thread = services_.at(job.service).checkpoints;
+  if (!thread)
+    thread = std::make_unique<Worker<WriteCheckpoint>>(
+        "rcs-checkpoint", 0, false, [this](std::vector<WriteCheckpoint>* jobs) { write(jobs); });
+  thread->post({std::move(job)});
+}
+
+bool ServiceThreads::post_query(ServiceNum service, QueryItem& item) {
+  const auto found = services_.find(service);
+  if (found == services_.end() || found->second.is_dropped) return false;
+  post(service, ApplyQueries{{std::move(item)}, true});
+  return true;
+}
+
+void ServiceThreads::run(ServiceNum service, Threads& threads, std::vector<ServiceJob>* jobs) {
+  for (const ServiceJob& job : *jobs)
+    if (const auto* restore = std::get_if<RestoreInstance>(&job))
+      if (restore->reloads_plugin) env_.plugins.look_again();
+  while (!jobs->empty() && !env_.ends) {
+    ServiceDone done;
+    const Mono begun = sys::mono_now();
+    threads.report_at = begun + env_.report_ns;
+    threads.executor->run(jobs, &done);
+    done.took_ns = sys::mono_now() - begun;
+    std::vector<ReadBeside> reads = std::exchange(done.reads_beside, {});
+    env_.outbox.leave([&](Handed& o) { o.services.emplace_back(service, std::move(done)); });
+    // The core must learn of a diverged reply before it gets query results from the state after it.
+    if (!reads.empty()) threads.queries->post(std::move(reads));
+    env_.hand_over(!jobs->empty() || threads.worker->has_jobs());
+  }
+  jobs->clear();
+}
+
+void ServiceThreads::write(std::vector<WriteCheckpoint>* jobs) {
+  for (const WriteCheckpoint& job : std::exchange(*jobs, {})) {
+    const Mono begun = sys::mono_now();
+    CheckpointWritten written = job.run();
+    written.took_ns = sys::mono_now() - begun;
+    env_.outbox.post([&](Handed& o) { o.checkpoints.push_back(std::move(written)); });
+  }
+}
+
+void ServiceThreads::run_queries(ServiceNum service, const Threads& threads,
+                                 std::vector<ReadBeside>&& jobs, const std::atomic<bool>& is_over) {
+  const DurationNs timeout_ns = env_.options.query_timeout_ns;
+  const Mono until = sys::mono_now() + timeout_ns;
+  const rsm::Patience patience{timeout_ns,
+                               [&] { return env_.ends || is_over || sys::mono_now() >= until; },
+                               [this] { env_.outbox.wake(); }};
+  std::vector<const rsm::QueryBeside*> all;
+  all.reserve(jobs.size());
+  for (const ReadBeside& job : jobs) all.push_back(&job.run);
+  rsm::QueryBeside::run_all(all, patience, [&](size_t i, std::optional<rsm::QueryResult>&& result) {
+    if (!result) return threads.queries->again(std::move(jobs[i]));
+    QueryItem& item = jobs[i].item;
+    if (result->status.code() == RAFTCS_ERR_BUSY)
+      return env_.outbox.post(
+          [&](Handed& o) { o.read_again.emplace_back(service, std::move(item)); });
+    // The query may have seen entries that began after it was accepted.
+    QueryDone done{std::move(item), std::move(*result), threads.executor->begun()};
+    env_.outbox.leave([&](Handed& o) { o.read_beside.push_back(std::move(done)); });
+  });
+  env_.outbox.wake();
+}
+
+void ServiceThreads::dropped(ServiceNum service) {
+  Threads& threads = services_.at(service);
+  threads.is_dropped = true;
+  threads.queries->end();
+}
+
+void ServiceThreads::sweep() {
+  std::erase_if(services_, [](const auto& each) {
+    return each.second.is_dropped && each.second.queries->is_idle();
+  });
+}
+
+void ServiceThreads::stop() {
+  for (auto& [service, threads] : services_) threads.executor->cancel();
+  for (auto& [service, threads] : services_) {
+    threads.worker->stop();
+    threads.queries->stop();
+    threads.checkpoints.reset();
+  }
+}
+
+}  // namespace raftcs::server

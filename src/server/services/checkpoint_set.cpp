@@ -1,0 +1,122 @@
+// checkpoint_set.cpp: see checkpoint_set.hpp.
+#include "server/services/checkpoint_set.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.hpp"
+#include "base/mutant.hpp"
+
+namespace raftcs::server {
+namespace {
+
+// An idle service is checkpointed if that shrinks the node's snapshots or frees disk space.
+constexpr DurationNs kIdleServiceNs = 10 * kNsPerSecond;
+constexpr DurationNs kIdleTimesCheckpoint = 100;  // bounds the share of time spent on it
+constexpr uint64_t kIdleWorthBytes = 64 << 10;
+constexpr size_t kLayersPerSnapshot = 64;  // each holds a descriptor
+constexpr DurationNs kCheckpointRetryNs = kNsPerSecond;
+
+}  // namespace
+
+CheckpointSet::CheckpointSet(const Options& options, Checkpoint first)
+    : options_(&options), latest_(std::move(first)), pins_{{Pin::node_snapshot, latest_.at}} {}
+
+void CheckpointSet::snapshot_written() {
+  if (const auto next = pins_.extract(Pin::next_snapshot))
+    pin(Pin::node_snapshot, std::max(in_snapshot(), next.mapped()));
+}
+
+Index CheckpointSet::merge_limit() const {
+  Index limit = latest_.at;
+  for (const auto& [holder, at] : pins_)
+    if (holder != Pin::node_snapshot || !RCS_MUTANT("PS-16-named")) limit = std::min(limit, at);
+  return limit;
+}
+
+uint64_t CheckpointSet::layer_bytes_through(Index at) const {
+  uint64_t bytes = 0;
+  for (const Layer& layer : layers_) bytes += layer.at <= at ? layer.bytes : 0;
+  return bytes;
+}
+
+bool CheckpointSet::wants_snapshot(bool is_space_short) const {
+  const Index pinned = in_snapshot();
+  if (pinned && pinned < oldest_) return true;
+  if (layers_.size() > kLayersPerSnapshot &&
+      layers_[layers_.size() - kLayersPerSnapshot].at > pinned)
+    return true;
+  const uint64_t bytes = layer_bytes_through(latest_.at) - layer_bytes_through(pinned);
+  return bytes > (is_space_short ? kIdleWorthBytes : options_->bounds.changed_bytes);
+}
+
+void CheckpointSet::add_entry(uint64_t bytes) {
+  ++entries_;
+  entry_bytes_ += bytes;
+}
+
+Mono CheckpointSet::due_at(const Backlog& backlog, bool is_space_short) const {
+  if (pending_) return Mono::never();
+  if (entry_bytes_ > std::max<uint64_t>(options_->bounds.apart_work_bytes, latest_.base.size()) ||
+      files_.changed_bytes > options_->bounds.changed_bytes ||
+      entries_ >= options_->snapshot_entries || replay_.is_above(options_->snapshot_work_ns) ||
+      (is_requested_ && backlog.applied() > latest_.at))
+    return not_before_;
+  const Index limit = merge_limit();
+  if (is_space_short && has_files() && limit > merged_) return not_before_;
+  const bool may_shrink = entries_ > 0 && backlog.last_command() > latest_.at &&
+                          backlog.bytes() + latest_.base.size() > kIdleWorthBytes;
+  if (!may_shrink && layer_bytes_through(limit) <= kIdleWorthBytes) return Mono::never();
+  return std::max(backlog.last_command_at() + kIdleServiceNs,
+                  begun_at_ + std::max(kIdleServiceNs, kIdleTimesCheckpoint * took_ns_));
+}
+
+TakeCheckpoint CheckpointSet::begin(Mono now) {
+  RCS_CHECK(!pending_);
+  begun_at_ = now;
+  pending_ = Pending{merge_limit(), files_.changed_bytes, replay_.take()};
+  return {pending_->merge_limit};
+}
+
+void CheckpointSet::written(Checkpoint checkpoint, DurationNs took_ns) {
+  RCS_CHECK(checkpoint.at >= latest_.at);
+  pending_.value().written = std::move(checkpoint);
+  replay_.saved_in(took_ns_ = took_ns);
+}
+
+const Checkpoint* CheckpointSet::uncommitted() const {
+  return pending_ && pending_->written ? &*pending_->written : nullptr;
+}
+
+DurationNs CheckpointSet::commit() {
+  Pending done = std::exchange(pending_, std::nullopt).value();
+  if (done.written.value().at > latest_.at) {
+    latest_ = std::move(*done.written);
+    if (done.changed_bytes > 0) layers_.push_back({latest_.at, done.changed_bytes});
+  }
+  merged_ = std::max(merged_, done.merge_limit);
+  while (!layers_.empty() && layers_.front().at <= merged_) layers_.pop_front();
+  entries_ = entry_bytes_ = 0;
+  is_requested_ = false;
+  return done.replay_ns;
+}
+
+void CheckpointSet::failed(Mono now) {
+  abandon();
+  entries_ = entry_bytes_ = 0;
+  is_requested_ = false;
+  not_before_ = now + kCheckpointRetryNs;
+}
+
+void CheckpointSet::adopt(Checkpoint checkpoint, bool has_arrived) {
+  RCS_CHECK(!pending_);
+  if (has_arrived) {
+    oldest_ = checkpoint.at;
+    layers_.clear();
+  }
+  if (checkpoint.at <= latest_.at) return;
+  latest_ = std::move(checkpoint);
+  entries_ = entry_bytes_ = 0;  // the rest of the backlog is bounded by the other member
+}
+
+}  // namespace raftcs::server

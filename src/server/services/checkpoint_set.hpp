@@ -1,0 +1,89 @@
+// checkpoint_set.hpp: the checkpoints of one replica: which one a restart uses, when the next one
+// is due, and which older ones are pinned.
+//
+// The state files hold a layer for each checkpoint. Merging a layer destroys all earlier
+// checkpoints, and only merge_limit() permits that.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+
+#include "server/core/options.hpp"
+#include "server/core/replay_time.hpp"
+#include "server/core/service_jobs.hpp"
+#include "server/services/backlog.hpp"
+
+namespace raftcs::server {
+
+enum class Pin : uint8_t {
+  node_snapshot,  // the snapshot on the disk references it; always present
+  next_snapshot,  // the snapshot that is being written
+  transfer,       // another member reads it
+  backup,         // a client reads it
+};
+
+class CheckpointSet {
+ public:
+  // `first` is in the node's snapshot, or empty.
+  CheckpointSet(const Options& options, Checkpoint first);
+
+  const Checkpoint& latest() const { return latest_; }
+  void pin(Pin holder, Index at) { pins_[holder] = at; }
+  void unpin(Pin holder) { pins_.erase(holder); }
+  void snapshot_written();
+  Index in_snapshot() const { return pins_.at(Pin::node_snapshot); }
+  Index merge_limit() const;
+  // Only a new node snapshot releases layers, or makes the snapshot usable again.
+  bool wants_snapshot(bool is_space_short) const;
+
+  // What makes the next checkpoint due.
+  void add_entry(uint64_t bytes);
+  void add_work(DurationNs took_ns) { replay_.add(took_ns); }
+  void set_files(const files::Sizes& sizes) { files_ = sizes; }
+  void request() { is_requested_ = true; }
+  uint64_t entry_bytes() const { return entry_bytes_; }
+  bool has_files() const { return files_.bytes > 0; }
+  Mono due_at(const Backlog& backlog, bool is_space_short) const;
+
+  // One at a time: begin(), written(), commit(); or abandon() at any point.
+  TakeCheckpoint begin(Mono now);
+  void written(Checkpoint checkpoint, DurationNs took_ns);
+  DurationNs commit();  // returns the replay time that it saves
+  void abandon() { pending_.reset(); }
+  void failed(Mono now);  // abandons it, and waits for as much work again
+  bool is_in_progress() const { return pending_.has_value(); }
+  const Checkpoint* uncommitted() const;
+
+  // From another member. With `has_arrived`, its files have replaced all earlier checkpoints.
+  void adopt(Checkpoint checkpoint, bool has_arrived);
+
+ private:
+  struct Pending {
+    Index merge_limit;
+    uint64_t changed_bytes = 0;
+    DurationNs replay_ns = 0;
+    std::optional<Checkpoint> written{};
+  };
+  struct Layer {
+    Index at;
+    uint64_t bytes = 0;
+  };
+  uint64_t layer_bytes_through(Index at) const;
+
+  const Options* options_;
+  Checkpoint latest_;
+  Index oldest_;  // earlier checkpoints were replaced by another member's
+  std::map<Pin, Index> pins_;
+  std::optional<Pending> pending_;
+  std::deque<Layer> layers_;  // written by this process and not merged
+  Index merged_;
+  uint64_t entries_ = 0, entry_bytes_ = 0;  // since the last attempt ended
+  files::Sizes files_;
+  ReplayTime replay_;
+  bool is_requested_ = false;
+  Mono begun_at_, not_before_;
+  DurationNs took_ns_ = 0;
+};
+
+}  // namespace raftcs::server

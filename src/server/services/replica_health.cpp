@@ -1,0 +1,170 @@
+// replica_health.cpp: the part of ServiceReplica that detects divergence and describes faults.
+#include <algorithm>
+#include <utility>
+
+#include "server/services/service_replica.hpp"
+
+namespace raftcs::server {
+namespace {
+
+constexpr DurationNs kNoSignNs = 10 * kNsPerSecond;  // without progress, a replica is stalled
+constexpr size_t kDigestsKept = 2;  // members that are one mark apart still have one in common
+static_assert(kDigestsKept * rsm::kServicesMax <= wire::kServiceDigestsMax);
+
+std::string list_entries(const ReplyAudit::Mismatch& report) {
+  std::string text;
+  for (const Index entry : report.entries) text += (text.empty() ? "" : ", ") + to_string(entry);
+  if (const uint64_t more = report.unreported - report.entries.size(); more > 0)
+    text += " and " + std::to_string(more) + " more up to " + to_string(report.last);
+  return text;
+}
+
+}  // namespace
+
+// --- divergence ---------------------------------------------------------------------------------
+
+void ServiceReplica::dissent_received(NodeId from, const wire::PeerDissent& dissent) {
+  replies_.audit.receive(from, dissent);
+}
+
+void ServiceReplica::judge() {
+  if (phase() == ReplicaPhase::fetching_files) return;
+  if (replies_.has_matched()) pass_trial();
+  ReplyAudit& audit = replies_.audit;
+  audit.count_votes(node_.identity.node, node_.raft.membership());
+  if (auto record = audit.take_record(checkpoints_.latest().at)) {
+    post(StoreAudit{std::move(*record)});
+    dissent_at_ = node_.now;
+  }
+  const bool has_diverged = condemned_at_ || audit.divergence() != nullptr;
+  if (has_diverged == (phase() == ReplicaPhase::diverged)) return;
+  if (has_diverged) return enter(Diverged{has_instance()});
+  if (has_instance()) return enter(Running{});
+  restore({backlog_.last(), node_.now}, true);
+}
+
+void ServiceReplica::pass_trial() {
+  if (instance_.plugin_on_trial != 0)
+    node_.environment.calls->agreed(std::exchange(instance_.plugin_on_trial, 0));
+}
+
+// Verdicts are repeated for good: a member that joins later replays the overruled replies too.
+Mono ServiceReplica::send_dissent() {
+  if (replies_.audit.is_clean() || !node_.can_take_part()) return Mono::never();
+  if (node_.now < dissent_at_) return dissent_at_;
+  const std::optional<wire::PeerDissent> dissent = replies_.audit.dissent(service_);
+  if (!dissent) return Mono::never();
+  for (const NodeId peer : node_.peers_with_state())
+    node_.out.peer_frames.push_back({peer, encode_peer_dissent(node_.envelope(peer), *dissent)});
+  for (const ReplyAudit::Mismatch& report : replies_.audit.take_reports()) {
+    pass_trial();
+    node_.log_line(RAFTCS_LOG_ERROR,
+                   label() + ": the leader of term " + to_string(report.expected.term) +
+                       " diverged from the majority. Clients received wrong replies at log index " +
+                       list_entries(report) + ". This member's replica agrees with the majority");
+  }
+  return dissent_at_ = node_.now + kSayAgainNs;
+}
+
+// For upkeep/comparison.cpp. A replica with a wrong reply needs no second verdict.
+void ServiceReplica::offer_digests() {
+  std::deque<wire::ServiceDigest>& digests = instance_.digests;
+  if (replies_.audit.divergence() != nullptr) {
+    digests.clear();
+    node_.digests.erase(service_);
+  }
+  for (; !digests.empty() && replies_.is_settled(digests.front().index); digests.pop_front()) {
+    std::vector<wire::ServiceDigest>& offered = node_.digests[service_];
+    const auto same =
+        std::ranges::find(offered, digests.front().index, &wire::ServiceDigest::index);
+    if (same != offered.end())  // a replay
+      *same = digests.front();
+    else if (offered.empty() || offered.back().index < digests.front().index)
+      offered.push_back(digests.front());
+    if (offered.size() > kDigestsKept) offered.erase(offered.begin());
+  }
+}
+
+// --- health -------------------------------------------------------------------------------------
+
+Mono ServiceReplica::stalls_at() const {
+  return has_instance() && backlog_.lag() > 0 ? instance_.progress_at + kNoSignNs : Mono::never();
+}
+
+std::optional<ServiceFault> ServiceReplica::fault() const {
+  if (const auto* halted = std::get_if<Halted>(&phase_)) return halted->fault;
+  if (phase() == ReplicaPhase::diverged) return divergence();
+  if (phase() == ReplicaPhase::fetching_files)
+    return ServiceFault{FaultCode::files_in_transfer,
+                        {RAFTCS_ERR_BUSY, "its state files come from another member"}};
+  if (const auto* restoring = std::get_if<Restoring>(&phase_); restoring && restoring->fault)
+    return restoring->fault;
+  if (node_.now < stalls_at()) return std::nullopt;
+  const Index entry = backlog_.next()->entry.index;
+  return ServiceFault{FaultCode::stalled,
+                      {RAFTCS_ERR_PLUGIN_FAILED,
+                       "it has not come back for " + std::to_string(kNoSignNs / kNsPerSecond) +
+                           " s from entry " + to_string(entry) + " or behind"},
+                      entry};
+}
+
+ServiceFault ServiceReplica::divergence() const {
+  const ReplyAudit::Mismatch* first = replies_.audit.divergence();
+  if (first == nullptr)
+    return {FaultCode::diverged,
+            {RAFTCS_ERR_CORRUPT, "the state of this node differs from the majority's at index " +
+                                     to_string(condemned_at_) + " in " + label()},
+            condemned_at_};
+  std::string text = "replica diverged at log index " + to_string(first->expected.entry) + ": ";
+  if (replies_.audit.is_outvoted())
+    text +=
+        "a majority of the voters computed another reply. Clients may have received wrong replies "
+        "from that index to the end of term " +
+        to_string(first->expected.term) + "; the other members log the affected indexes";
+  else
+    text +=
+        "its reply differs from the leader's. Either the two run different plugin builds or the "
+        "plugin is not deterministic";
+  return {FaultCode::diverged, {RAFTCS_ERR_VERSION_MISMATCH, text}, first->expected.entry};
+}
+
+std::string ServiceReplica::advice(const ServiceFault& found) const {
+  if (found.code == FaultCode::files_in_transfer || found.code == FaultCode::disk_error) return {};
+  if (found.needs_files())
+    return node_.is_alone() ? ". No other member has its state files: restore a backup"
+                            : ". Other members are asked for its state files";
+  if (found.code == FaultCode::diverged) {  // replacing the plugin does not correct the state
+    if (node_.is_alone())
+      return ". Install the plugin file that ran before, and restart this member";
+    if (!condemned_at_ && !replies_.audit.is_outvoted())
+      return ". Compare 'raftcs plugin list --here' of all members, and start those that are down: "
+             "a majority can overrule the leader. If the wrong file is here, replace it and "
+             "restart this member";
+    const std::string install = ". Install the plugin file that the other members have, ";
+    if (!condemned_at_ && !replies_.audit.is_tainted()) return install + "and restart this member";
+    return install + "run 'raftcs member reseed " + to_string(node_.identity.node) +
+           "' because the checkpoint is wrong too, and restart this member";
+  }
+  // Released clients look for the first words.
+  std::string replace = ". Rename a file of its plugin that can run it over the old one";
+  // If the log has replies, another member has executed the command.
+  if (found.entry <= replies_.answered() || found.code == FaultCode::plugin_unavailable)
+    return replace;
+  const std::string skip =
+      "raftcs service skip " + context_.info(service_).name + " " + to_string(found.entry);
+  if (found.code == FaultCode::stalled) return ". If its command never ends, refuse that: " + skip;
+  return replace + ". If no file can run its command, refuse that: " + skip;
+}
+
+void ServiceReplica::publish_health() {
+  std::optional<ServiceFault> found = fault();
+  if (!found && !corruption_.is_ok()) found = {FaultCode::files_corrupt, corruption_};
+  if (found)
+    found->status = {found->status.code(), label() + " is unhealthy on this node: " +
+                                               found->status.text() + advice(*found)};
+  if (!node_.set_service_fault(service_, found)) return;
+  node_.log_line(found ? RAFTCS_LOG_ERROR : RAFTCS_LOG_INFO,
+                 found ? found->status.text() : label() + " is healthy again");
+}
+
+}  // namespace raftcs::server

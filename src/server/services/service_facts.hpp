@@ -1,0 +1,25 @@
+// service_facts.hpp: what status, the service list, metrics and the status page show of a service.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <string>
+
+#include "server/core/service_health.hpp"
+#include "server/services/files_facts.hpp"
+
+namespace raftcs::server {
+
+struct ServiceFacts {
+  std::string name, type;
+  ReplicaPhase phase = ReplicaPhase::running;  // of an inline service: that of the apply thread
+  std::optional<ServiceFault> fault{};
+  uint64_t lag_entries = 0;
+  std::optional<uint64_t> size_bytes{};  // checkpoint, backlog and state files; unknown if inline
+  FilesFacts files{};
+  DurationNs busy_ns = 0;
+};
+
+nlohmann::json service_json(const ServiceFacts& service);
+
+}  // namespace raftcs::server

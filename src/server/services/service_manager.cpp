@@ -1,0 +1,136 @@
+// service_manager.cpp: see service_manager.hpp.
+#include "server/services/service_manager.hpp"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "base/earliest.hpp"
+
+namespace raftcs::server {
+
+ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sessions)
+    : offers(node),
+      catalog(node, clients, sessions.proposals, offers),
+      upgrades(node, clients, sessions.proposals, offers),
+      levels(node, clients, sessions.proposals, offers),
+      changes(node, clients, sessions.proposals),
+      replicas(node, sessions.proposals),
+      skips(node, clients, replicas),
+      transfers(node, replicas),
+      lists(node, clients, sessions.table, offers),
+      leaders_plugins(node, offers, replicas),
+      node_(node),
+      sessions_(sessions) {
+  offers.plugin_of = [this](const std::string& type) { return replicas.plugin_of(type); };
+  lists.service_facts = [this] { return facts(node_.now); };
+}
+
+void ServiceManager::restored(const Restored& state) {
+  node_.services.clear();
+  for (const rsm::ServiceInfo& info : state.services) node_.services[info.name] = info;
+  node_.services_made = state.services_made;
+  node_.services_changed = state.services_changed;
+  node_.cluster_level = state.level;
+}
+
+Status ServiceManager::applied(ApplyDone& done, Mono now) {
+  const rsm::ApplyOutput& output = done.output;
+  for (const auto& created : output.services_created) catalog.created(created);
+  for (const auto& raised : output.versions_raised) upgrades.raised(raised);
+  if (done.restored || !output.services_created.empty() || !output.versions_raised.empty())
+    leaders_plugins.look();
+  for (const auto& raised : output.levels_raised) levels.raised(raised);
+  for (const auto& renamed : output.services_renamed) changes.renamed(renamed);
+  for (const auto& dropped : output.services_dropped) changes.dropped(dropped);
+  for (const auto& measured : done.measured) changes.measured(measured);
+  replicas.applied(done, now);
+  transfers.work_came(now);
+  if (done.snapshot) replicas.snapshot_begins(done.snapshot_bases);
+  if (output.ticks > 0) sessions_.timers.ticked();
+  inline_wishes_ = {done.next_timer, done.wants_presence};
+  reply(done.queries);
+  for (const auto& listed : done.listed) lists.listed(listed);
+  for (ServicesTried& tried : done.services_tried) catalog.tried(std::move(tried));
+  for (OffersFound& found : done.offers_found) offers.found(std::move(found), now);
+  return replicas.check_backlog();
+}
+
+void ServiceManager::executed(ServiceNum service, ServiceDone&& done, Mono now) {
+  replicas.executed(service, done, now);
+  transfers.worked(service, done, now);
+  for (ServicesTried& tried : done.services_tried) catalog.tried(std::move(tried));
+  reply(done.queries);
+  want_timers(now);
+}
+
+void ServiceManager::reply(std::vector<QueryDone>& queries) {
+  std::vector<rsm::Reply> replies = replicas.early().take_replies();
+  sessions_.requests.answer_replies(replies);
+  sessions_.requests.answer_queries(queries);
+}
+
+void ServiceManager::began_serving() {
+  levels.began_serving();
+  replicas.began_serving();
+  catalog.try_first();
+}
+
+void ServiceManager::tick(Mono now) {
+  if (now >= offers.next()) offers.tick(now);
+  if (now >= levels.next()) levels.tick();
+  if (now >= catalog.next()) catalog.tick();
+  if (now >= replicas.next()) replicas.tick(now);
+  if (now >= skips.next()) skips.tick(now);
+  if (now >= leaders_plugins.next()) leaders_plugins.tick();
+  if (now >= transfers.next()) transfers.tick(now);
+}
+
+Mono ServiceManager::next() const {
+  return earliest(offers.next(), levels.next(), catalog.next(), replicas.next(), skips.next(),
+                  leaders_plugins.next(), transfers.next());
+}
+
+std::vector<ServiceFacts> ServiceManager::facts(Mono now) const {
+  std::map<std::string, DurationNs> inline_ns;
+  if (node_.environment.calls != nullptr) inline_ns = node_.environment.calls->spent();
+  std::map<ServiceNum, FilesFacts> files = transfers.facts(now);
+  std::vector<ServiceFacts> all;
+  for (const auto& [name, info] : node_.services) {
+    ServiceFacts& one = all.emplace_back(ServiceFacts{name, info.type});
+    one.files = std::move(files[info.num]);
+    one.busy_ns = inline_ns[name];
+    if (const ServiceReplica* replica = replicas.find(info.num)) {
+      one.phase = replica->phase();
+      one.lag_entries = replica->backlog().lag();
+      one.size_bytes = replica->checkpoints().latest().base.size() + replica->backlog().bytes() +
+                       one.files.bytes;
+      one.busy_ns += replica->busy_ns();
+      if (node_.service_faults.contains(info.num)) one.fault = node_.service_faults.at(info.num);
+      continue;
+    }
+    one.lag_entries = std::max(node_.raft.commit_index(), node_.applied) - node_.applied;
+    if (node_.is_restoring()) one.phase = ReplicaPhase::restoring;
+    if (node_.has(Trouble::halted)) one.phase = ReplicaPhase::halted;
+    if (node_.has(Trouble::quarantined)) one.phase = ReplicaPhase::diverged;
+  }
+  return all;
+}
+
+nlohmann::json service_json(const ServiceFacts& service) {
+  nlohmann::json one{{"name", service.name},
+                     {"type", service.type},
+                     {"phase", text_of(service.phase)},
+                     {"lag", service.lag_entries}};
+  if (service.size_bytes) one["size_bytes"] = *service.size_bytes;
+  if (service.fault)
+    one["fault"] = {{"code", text_of(service.fault->code)},
+                    {"entry", service.fault->entry.value},
+                    {"text", service.fault->status.text()}};
+  for (const FilesCopy& copy : service.files.copies)
+    one["transfers"].push_back({{copy.is_given ? "to" : "from", copy.member.value},
+                                {"bytes", copy.bytes_all},
+                                {"done", copy.bytes_done}});
+  return one;
+}
+
+}  // namespace raftcs::server

@@ -1,0 +1,54 @@
+// service_manager.hpp: the facade of this folder. Owns its parts and passes the node's events on.
+#pragma once
+
+#include <vector>
+
+#include "server/services/aparts.hpp"
+#include "server/services/changes.hpp"
+#include "server/services/file_copies.hpp"
+#include "server/services/leaders_plugins.hpp"
+#include "server/services/levels.hpp"
+#include "server/services/lists.hpp"
+#include "server/services/offers.hpp"
+#include "server/services/service_facts.hpp"
+#include "server/services/services.hpp"
+#include "server/services/skips.hpp"
+#include "server/services/upgrades.hpp"
+#include "server/sessions/sessions.hpp"
+
+namespace raftcs::server {
+
+class ServiceManager {
+ public:
+  ServiceManager(NodeState& node, Clients& clients, Sessions& sessions);
+
+  void restored(const Restored& state);
+  Status applied(ApplyDone& done, Mono now);  // not OK: the node must stop taking part
+  void executed(ServiceNum service, ServiceDone&& done, Mono now);
+  void want_timers(Mono now) { sessions_.timers.want(replicas.with(inline_wishes_), now); }
+  void began_serving();
+  void tick(Mono now);
+  Mono next() const;
+  std::vector<ServiceFacts> facts(Mono now) const;  // ordered by name
+
+  // For administration verbs and peer frames.
+  Offers offers;
+  Services catalog;
+  Upgrades upgrades;
+  Levels levels;
+  ServiceChanges changes;
+  Aparts replicas;
+  Skips skips;
+  FileCopies transfers;
+  Lists lists;
+  LeadersPlugins leaders_plugins;
+
+ private:
+  void reply(std::vector<QueryDone>& queries);
+
+  NodeState& node_;
+  Sessions& sessions_;
+  Wishes inline_wishes_;
+};
+
+}  // namespace raftcs::server

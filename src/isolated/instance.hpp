@@ -1,24 +1,12 @@
-// instance.hpp: a service's state machine in a process of its own, as the node sees it.
+// instance.hpp: a state machine in its own process, as the node sees it.
 //
-// What must hold: the process may end at any moment, and no call is lost or done twice. So the node
-// keeps the last snapshot of the instance and each call since that may have changed it, with what
-// was answered to the questions that the program asked meanwhile. A new process gets the snapshot
-// and the calls again, is answered as the first one was, and what it replies is compared and thrown
-// away. The call that was under way comes last: what was asked before the end is answered from
-// memory, the rest by the node. A program that says something else than the first time is not
-// deterministic, and its state not to be trusted: the call fails.
-//
-// A new process begins at the latest snapshot that is complete, never an earlier one. The node may
-// have named that state of the files, and a process removes the states that it does not build on.
-//
-// Calls are kept until the node takes a snapshot, or until running them again would take about as
-// long as a snapshot does: then one is taken for this purpose.
+// An Instance has one process and never recovers. If the process exits, the call fails, every later
+// call fails too, and the host learns why through rsm::Supervision.
 //
 // Threads: [sm]; an Image any.
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,38 +16,40 @@
 #include "isolated/query_lines.hpp"
 #include "isolated/saving.hpp"
 #include "raftcs_plugin.h"
+#include "rsm/supervision.hpp"
 
 namespace raftcs::isolated {
 
-// One that was taken: complete, or still being written.
+// A snapshot: complete, or still being written.
 struct Taken {
   std::shared_ptr<const Image> image;
-  std::shared_ptr<const Saving> saving;
+  std::shared_ptr<Saving> saving;
 };
 
 class Instance {
  public:
-  struct About {  // of its type
+  struct About {  // its type
     std::string type;
     uint32_t snapshot_version = 1;
-    bool has_streams = false;  // the program knows them
-    bool saves = false;        // the program can write a snapshot beside further calls
+    bool has_streams = false;  // the program supports stream sockets for queries
+    bool saves = false;        // the program can write a snapshot concurrently with calls
     bool has_files = false;    // state files (files/home.hpp)
   };
-  Instance(const Launch& launch, const Bounds& bounds, About about, const raftcs_host_t* host,
-           const raftcs_sm_args_t& args);
+  Instance(Launch launch, About about, const raftcs_host_t* host, const raftcs_sm_args_t& args,
+           rsm::Supervision& supervision);
+  virtual ~Instance() = default;
 
-  // Each gives the program's status. PLUGIN_FAILED with words for rsm::guarded(): the node has
-  // none.
+  // Each returns the program's status, or PLUGIN_FAILED with a reason for rsm::guarded().
   raftcs_status_t create();
-  // A call that may change the state; and one that does not.
-  raftcs_status_t change(const wire::ProgramMessage& call, const raftcs_sink_t* sink);
-  raftcs_status_t query(const wire::ProgramMessage& call, const raftcs_sink_t* sink);
-  raftcs_status_t snapshot(Taken* out);
-  raftcs_status_t restore(const raftcs_snapshot_info_t& info, const raftcs_reader_t* reader);
+  virtual raftcs_status_t change(const wire::ProgramMessage& call, const raftcs_sink_t* sink);
+  virtual raftcs_status_t query(const wire::ProgramMessage& call, const raftcs_sink_t* sink);
+  virtual raftcs_status_t snapshot(Taken* out);
+  raftcs_status_t write(const Taken& taken, const raftcs_writer_t* writer);  // [any thread]
+  virtual raftcs_status_t restore(const raftcs_snapshot_info_t& info,
+                                  const raftcs_reader_t* reader);
   uint64_t digest();
   int64_t next_timer_ns();
-  // For queries beside the calls: a const std::shared_ptr<rsm::Beside>*, or null.
+  // For concurrent queries: a const std::shared_ptr<rsm::Beside>*, or null.
   const void* beside();
   const raftcs_status_t* value_status() const { return &value_status_; }
   void covers(uint64_t index, uint32_t apply_version) {
@@ -67,70 +57,46 @@ class Instance {
     apply_version_ = apply_version;
   }
 
- private:
-  struct Answer {
-    uint64_t question = 0;  // a hash
-    Bytes frame;
-  };
-  struct Call {
-    Bytes frame;
-    std::vector<Answer> answers;   // to what the program asked
-    std::optional<uint64_t> done;  // a hash of its result; none: it is under way
-    // In the place of the frame: commands that point into bytes which the node keeps anyway.
-    std::optional<wire::ProgramApply> commands = {};
-    Bytes source = {};
-    size_t bytes = frame.size();
-  };
-  struct Save {
-    std::shared_ptr<Saving> saving;  // which will take the place of the image ...
-    size_t calls = 0;                // ... and of so many calls
-    Bytes create;
-    bool is_complete() const { return saving->image() != nullptr; }
-    bool is_lost() const { return saving->is_over() && !is_complete(); }
-  };
+ protected:
   using Answerer = std::function<Result<Bytes>(const Word&)>;
   using Try = std::function<Result<Word>()>;
+  static const wire::ProgramDone& done_of(const Word& word) {
+    return std::get<wire::ProgramDone>(word.message);
+  }
+  static Status status_of(const Result<Word>& word, const char* when);
+  static Result<Bytes> read_part(const raftcs_reader_t* reader);  // empty: the end
 
-  void end_program();
-  void start_over(std::shared_ptr<const Image> image);
-  Bytes creation(const files::Label& files) const;
-  std::vector<wire::ProgramState> named(const files::Label& files) const;
-  bool save(const files::Label& files, std::shared_ptr<const Saving>* out);
-  raftcs_status_t write_now(const files::Label& files, std::shared_ptr<const Image>* out);
-  void take_saved();
-  void keep(Call call);
-  uint64_t weight_of(const Call& call) const;
-  Status bring_up();
+  virtual Status start() { return start_at(apply_version_); }
+  Status start_at(uint32_t apply_version);
+  // Runs one exchange with the process. Any error ends the process.
+  virtual Result<Word> complete(const Try& attempt);
+  Status lose(rsm::ProcessExit exit, Status why);
   Result<Word> talk(const Bytes& frame, const Answerer& answer, DurationNs timeout_ns = 0);
-  Result<Word> run(Call* call, const raftcs_sink_t* sink);
-  Result<Word> load(const Image& image, const Answerer& next);
-  Status repeat(Call* call);
+  Result<Word> load(const wire::ProgramRestore& about, const std::function<Result<Bytes>()>& next);
+  // Passes the replies on. `sets_timer`: the call may have changed the state.
+  raftcs_status_t finish(const Result<Word>& word, const raftcs_sink_t* sink, bool sets_timer);
   void take_timer(const wire::ProgramDone& done);
-  Result<Word> complete(const Try& attempt);
-  raftcs_status_t call(Call* call, const raftcs_sink_t* sink);
-  raftcs_status_t fail(const Status& status);
-  void say(int level, std::string_view text) const;
+  void warn(const std::string& text) const;
 
-  const Launch launch_;
-  const Bounds bounds_;
-  const About about_;
-  const std::string service_;
-  bool save_failed_ = false;  // the last time
-  const raftcs_host_t* const host_;
-  files::Home* const home_;  // of its files; null: it has none, or no place for them
-  const files::Label files_at_first_;
+  Launch launch_;
   uint32_t apply_version_;
   uint64_t index_ = 0;
-  std::unique_ptr<Program> program_;     // null: one must be started
-  std::shared_ptr<QueryLines> lines_;    // to it
-  std::shared_ptr<rsm::Beside> beside_;  // the same
+  Status lost_;  // why there is no process any more
 
-  Bytes create_;
-  std::shared_ptr<const Image> image_;  // null: the calls begin with the first
-  std::vector<Call> calls_;
-  uint64_t calls_weigh_ = 0;
-  uint64_t kept_max_;
-  std::vector<Save> saves_;  // begun since the image, the oldest first
+ private:
+  Result<Word> ask(const wire::ProgramMessage& message, const raftcs_sink_t* sink,
+                   DurationNs timeout_ns = 0);
+  std::shared_ptr<Saving> save(const Image& about, const std::vector<wire::ProgramState>& files);
+
+  const About about_;
+  const std::string service_;
+  const raftcs_host_t* const host_;
+  rsm::Supervision& supervision_;
+  files::Home* const home_;  // null: it has no state files, or keeps them in memory
+  std::unique_ptr<Program> program_;
+  std::shared_ptr<QueryLines> lines_;
+  std::shared_ptr<rsm::Beside> beside_;  // the same
+  std::weak_ptr<Saving> saving_;
 
   int64_t next_timer_ns_ = INT64_MAX;
   raftcs_status_t next_timer_status_ = RAFTCS_OK;

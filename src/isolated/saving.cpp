@@ -108,12 +108,15 @@ std::shared_ptr<const Image> Saving::image() const {
   return complete_ ? image_ : nullptr;
 }
 
-raftcs_status_t Saving::write(const raftcs_writer_t* writer) const {
+raftcs_status_t Saving::write(const raftcs_writer_t* writer,
+                              const std::function<bool()>& is_cancelled) const {
   for (size_t at = 0;; ++at) {
     Bytes part;
     {
       std::unique_lock lock(mutex_);
-      news_.wait(lock, [&] { return over_ || at < image_->parts.size(); });
+      const auto has_news = [&] { return over_ || at < image_->parts.size(); };
+      while (!news_.wait_for(lock, std::chrono::milliseconds(100), has_news))
+        if (is_cancelled && is_cancelled()) return RAFTCS_ERR_CANCELLED;
       if (over_ && !complete_) {
         rsm::words_of_failure() = "its process did not write its snapshot to the end";
         return RAFTCS_ERR_PLUGIN_FAILED;

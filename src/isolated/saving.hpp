@@ -4,13 +4,13 @@
 #pragma once
 
 #include <condition_variable>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
 
-#include "files/store.hpp"
 #include "net/private_line.hpp"
 #include "raftcs_plugin.h"
 #include "sys/descriptors.hpp"
@@ -23,7 +23,6 @@ struct Image {
   uint64_t bytes = 0;
   uint32_t snapshot_version = 1;
   uint64_t index = 0;
-  files::Label files;  // their state that it names
   void add(Bytes part) {
     bytes += part.size();
     parts.push_back(std::move(part));
@@ -41,8 +40,9 @@ class Saving {
   void give_up();
   bool is_over() const;
   std::shared_ptr<const Image> image() const;  // null: it is not complete, or never will be
-  // Waits for all parts.
-  raftcs_status_t write(const raftcs_writer_t* writer) const;
+  // Waits for all parts. `is_cancelled` may be empty.
+  raftcs_status_t write(const raftcs_writer_t* writer,
+                        const std::function<bool()>& is_cancelled) const;
 
  private:
   Saving(net::PrivateLine line, Image about, DurationNs timeout_ns, int end_fd);

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "isolated/journaled_instance.hpp"
 #include "plugin/create_slots.hpp"
 #include "rsm/beside.hpp"
 
@@ -16,7 +17,11 @@ struct Types::Type {
   raftcs_sm_type_t type{};
   raftcs_status_t create(const raftcs_host_t* host, const raftcs_sm_args_t* args,
                          void** out) const {
-    auto made = std::make_unique<Instance>(launch, bounds, about, host, *args);
+    std::unique_ptr<Instance> made;
+    if (rsm::Supervision* const supervision = rsm::supervision_of(host))
+      made = std::make_unique<Instance>(launch, about, host, *args, *supervision);
+    else
+      made = std::make_unique<JournaledInstance>(launch, bounds, about, host, *args);
     const raftcs_status_t status = made->create();
     if (status == RAFTCS_OK) *out = made.release();
     return status;
@@ -87,14 +92,8 @@ raftcs_status_t snapshot_begin(void* sm, void** out) {
   return status;
 }
 
-raftcs_status_t snapshot_write(void*, void* snapshot, const raftcs_writer_t* writer) {
-  const Taken& taken = *static_cast<Taken*>(snapshot);
-  if (taken.saving != nullptr) return taken.saving->write(writer);
-  for (const Bytes& part : taken.image->parts) {
-    const raftcs_status_t status = writer->write(writer, part.data(), part.size());
-    if (status != RAFTCS_OK) return status;
-  }
-  return RAFTCS_OK;
+raftcs_status_t snapshot_write(void* sm, void* snapshot, const raftcs_writer_t* writer) {
+  return instance(sm).write(*static_cast<Taken*>(snapshot), writer);
 }
 
 raftcs_status_t leap(void* sm, const raftcs_leap_t* to) {

@@ -28,7 +28,6 @@ Status Applier::apply(const raft::Entry& entry, ApplyOutput* out) {
   }
   index_ = entry.index;
   term_ = entry.term;
-  payload_ = &entry.payload;
   now_ = std::max(s_.time, entry.time);  // a fault of a leader must not turn time back
   out_ = out;
   if (resume_at_ == 0) reply_bytes_before_ = s_.reply_bytes;

@@ -158,7 +158,6 @@ class Applier {
   Index index_;
   Term term_;
   LogTime now_;
-  const Bytes* payload_ = nullptr;
   uint64_t reply_bytes_before_ = 0;  // in all caches when it began
   ApplyOutput* out_ = nullptr;
   size_t replies_hashed_ = 0;  // places of out_->replies that are in the hash

@@ -184,11 +184,9 @@ Status Applier::flush() {
   batch.commands = commands_.data();
   Call call(this, service, true);
   std::string what;
-  if (s_.alone) source_of_commands() = payload_;
   raftcs_status_t status = service->call("apply", index_, &what, [&] {
     return service->type->apply(service->sm, &batch, &call.sink);
   });
-  if (s_.alone) source_of_commands() = nullptr;
   if (call.out_of_memory) status = RAFTCS_ERR_NO_MEMORY;
   if (status == kCallSkipped) {
     publish_skipped();

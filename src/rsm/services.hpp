@@ -26,13 +26,6 @@ inline std::string& words_of_failure() {
   return words;
 }
 
-// What has the bytes of the commands that this thread applies, where the node keeps that anyway:
-// such types may share it instead of making a copy. Mostly null.
-inline const Bytes*& source_of_commands() {
-  thread_local const Bytes* source = nullptr;
-  return source;
-}
-
 template <class F>
 raftcs_status_t guarded(std::string* what, F&& call) {
   words_of_failure().clear();

@@ -91,7 +91,7 @@ class Isolated(unittest.TestCase):
             cluster.servers[1].says('its process had no memory left; a new one runs')
             cluster.cli('call', 'sum', 'die', timeout_ms=2000)
             cluster.servers[1].says('its process was ended by signal 6 (Aborted)',
-                                    'that was end 2 in this call')
+                                    "service 'sum' is unhealthy on this node")
             self.assertTrue(cluster.servers[1].running())
 
     def test_a_script_goes_with_all_that_it_has_started(self):

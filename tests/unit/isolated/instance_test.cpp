@@ -292,28 +292,6 @@ TEST(Instance, AQueryMayFailAndTheServiceGoesOn) {
   EXPECT_EQ(node.call("6"), "11");
 }
 
-// The node keeps the work of a service apart until its state is saved.
-TEST(Instance, OfAServiceApartKeepsNoCopyOfCommands) {
-  Node node(sum("1"), Apart(), true, true);
-  node.begin("org.test.sum");
-  std::weak_ptr<const void> kept;
-  {
-    rsm::OpsWriter ops;
-    ops.add(node.command("5"));
-    ops.add(node.command("7"));
-    const raft::Entry entry{node.machine.applied().next(), Term(1), raft::EntryType::ops,
-                            LogTime{node.time_ns}, ops.take()};
-    kept = entry.payload.owner();
-    ASSERT_TRUE(node.machine.apply(entry, &node.out).is_ok());
-  }
-  EXPECT_FALSE(kept.expired());
-  kill_children();
-  EXPECT_EQ(node.call("6"), "18");
-  node.snapshot();
-  EXPECT_EQ(node.call("1"), "19");
-  EXPECT_TRUE(kept.expired());
-}
-
 // Its queries go to the program on lines of their own.
 TEST(Instance, AnswersQueriesBesideItsCalls) {
   Node apart(built("plugins-hostile/queries.so"), Apart());

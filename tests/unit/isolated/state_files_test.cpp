@@ -1,5 +1,5 @@
-// A state machine with state files goes on when its process ends, at whichever point of a save, and
-// keeps each state that the node was told of.
+// The process of a state machine with state files exits at some point of a checkpoint. A new
+// instance starts from any checkpoint that the node has committed.
 #include <memory>
 #include <optional>
 #include <random>
@@ -30,7 +30,14 @@ class FilesOfAProcess : public testing::Test {
   void start() {
     Options options;
     options.files = {"*"};
-    node_.emplace(built("plugins-hostile/steered.so"), options, true, false, &home_);
+    node_.emplace(built("plugins-hostile/steered.so"), options, true, false, home());
+  }
+  virtual files::Home* home() { return &home_; }
+  void kill_process() {
+    kill_children();
+    EXPECT_EQ(node_->apply({node_->command("add")}).code(), RAFTCS_ERR_PLUGIN_FAILED);
+    EXPECT_EQ(node_->registry.supervision.exit, rsm::ProcessExit::killed);
+    EXPECT_TRUE(children().empty()) << "the instance must not start another process";
   }
   void restart_at(const Save& save) {
     const uint64_t next_id = node_->next_id;
@@ -79,28 +86,21 @@ class FilesOfAProcess : public testing::Test {
   int count_ = 0;
 };
 
-// A new process has more changed pages than the one that had begun to save them.
 TEST_F(FilesOfAProcess, GoOnWhenItEndsDuringASave) {
+  const Save named = save();
+  add();
   Save lost = begin_save();
   add();
-  kill_children();
-  add();
+  kill_process();
   EXPECT_FALSE(completes(&lost));
+  restart_at(named);
   restart_at(save());
-}
-
-// A new process runs no query again, and so has put no pages aside for one.
-TEST_F(FilesOfAProcess, GoOnWhenItEndsAfterAQueryThatWrote) {
-  ask();
-  add();
-  kill_children();
-  add();
 }
 
 TEST_F(FilesOfAProcess, KeepAStateThatWasSavedJustBeforeItEnded) {
   const Save named = save();
-  kill_children();
-  add();
+  kill_process();
+  restart_at(named);
   save();
   restart_at(named);
 }
@@ -111,9 +111,9 @@ TEST_F(FilesOfAProcess, KeepAStateWhenALaterSaveIsLost) {
   add();
   Save lost = begin_save();
   ASSERT_TRUE(completes(&named));
-  kill_children();
-  add();
+  kill_process();
   EXPECT_FALSE(completes(&lost));
+  restart_at(named);
   save();
   restart_at(named);
 }
@@ -127,8 +127,7 @@ TEST_F(FilesOfAProcess, GoOnWhenSavesCompleteOutOfOrder) {
   ASSERT_TRUE(completes(&second));
   add();
   ASSERT_TRUE(completes(&first));
-  kill_children();
-  add();
+  kill_process();
   EXPECT_FALSE(completes(&lost));
   restart_at(second);
 }
@@ -145,16 +144,27 @@ TEST_F(FilesOfAProcess, KeepTheNamedStateWheneverItEnds) {
     for (auto n = random() % 3; n > 0; --n) add();
     release(next);
     usleep(1U << random() % 16);
-    kill_children();
-    if (random() % 2 == 0) ask();
-    add();
+    kill_process();
     if (completes(&next)) named = next;
+    restart_at(named);
+    if (random() % 2 == 0) ask();
     save();
     if (random() % 2 == 0) restart_at(named);
   }
 }
 
-TEST_F(FilesOfAProcess, AFailureOfARepeatedCallIsToldAsItIs) {
+class JournaledFiles : public FilesOfAProcess {
+  files::Home* home() override { return nullptr; }
+};
+
+TEST_F(JournaledFiles, GoOnWhenItEndsAfterAQueryThatWrote) {
+  ask();
+  add();
+  kill_children();
+  add();
+}
+
+TEST_F(JournaledFiles, AFailureOfARepeatedCallIsToldAsItIs) {
   tell("fail");
   kill_children();
   const rsm::QueryResult result = node_->machine.query(ServiceNum(1), SessionNum(), {});
@@ -165,7 +175,7 @@ TEST_F(FilesOfAProcess, AFailureOfARepeatedCallIsToldAsItIs) {
   add();
 }
 
-TEST_F(FilesOfAProcess, AreNotSavedByOneThatLacksCalls) {
+TEST_F(JournaledFiles, AreNotSavedByOneThatLacksCalls) {
   tell("fail");
   kill_children();
   EXPECT_FALSE(node_->machine.begin_snapshot().is_ok());
@@ -173,7 +183,7 @@ TEST_F(FilesOfAProcess, AreNotSavedByOneThatLacksCalls) {
   add();
 }
 
-TEST_F(FilesOfAProcess, AreNotReadByOneThatLacksCalls) {
+TEST_F(JournaledFiles, AreNotReadByOneThatLacksCalls) {
   tell("fail");
   kill_children();
   EXPECT_FALSE(node_->machine.query_beside(ServiceNum(1), SessionNum(1), {}));
@@ -182,7 +192,7 @@ TEST_F(FilesOfAProcess, AreNotReadByOneThatLacksCalls) {
   add();
 }
 
-class RepeatedCall : public FilesOfAProcess, public testing::WithParamInterface<std::string> {};
+class RepeatedCall : public JournaledFiles, public testing::WithParamInterface<std::string> {};
 
 TEST_P(RepeatedCall, ThatDiffersStopsTheService) {
   tell(GetParam());

@@ -42,15 +42,19 @@ inline void kill_children() {
   for (const pid_t child : children()) kill(child, SIGKILL);
 }
 
-// Without a home, state files are in memory.
+// With a home, as for a decoupled service. Without one, as for an inline service: state files are
+// in memory, and an instance recovers from its journal.
 class RegistryWithHome final : public plugin::Registry {
  public:
   RegistryWithHome(LogFn log, files::Home* home)
-      : Registry(std::move(log)), with_home_(Registry::host(), files::kHomeExtension, home) {}
+      : Registry(std::move(log)),
+        supervised_(Registry::host(), rsm::kSupervisionExtension, home ? &supervision : nullptr),
+        with_home_(supervised_.get(), files::kHomeExtension, home) {}
   const raftcs_host_t* host() override { return with_home_.get(); }
+  rsm::Supervision supervision;
 
  private:
-  const plugin::HostWith with_home_;
+  const plugin::HostWith supervised_, with_home_;
 };
 
 struct Node {

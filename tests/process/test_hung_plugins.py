@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+"""A user's plugin that hangs or crashes, with default settings, delays nothing but its service.
+
+A hung call would time out after 60 s. Every wait here ends after 30 s.
+"""
+import json
+import os
+import pathlib
+import shutil
+import signal
+import tempfile
+import unittest
+from unittest import mock
+
+import support
+from suite import raftcs
+
+
+def wait_for(condition, what):
+    support.wait_until(condition, what, 30)
+
+
+class HungPlugins(unittest.TestCase):
+    def start(self, *settings):
+        self.orders = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(mock.patch.dict(os.environ, RAFTCS_TEST_STEERING=str(self.orders)))
+        self.cluster = self.enterContext(support.Cluster(1, settings))
+        self.server = self.cluster.servers[1]
+        wait_for(lambda: 'kv' in self.cluster.cli('service', 'list').stdout, 'the first services')
+        shutil.copy(os.path.join(support.BUILD, 'plugins-hostile', 'steered.so'),
+                    self.cluster.plugins)
+        self.cluster.must('service', 'create', 'steered', 'org.test.steered')
+        self.client = self.enterContext(raftcs.Client(self.cluster.endpoints))
+
+    def hang(self, order, command):
+        (self.orders / order).touch()
+        self.client.start_submit('steered', command, timeout=120)
+        wait_for((self.orders / 'hangs').exists, 'the call to hang')
+
+    def processes(self):
+        return support.processes_of(self.server.process.pid)
+
+    def service(self):
+        services = json.loads(self.cluster.must('-o', 'json', 'service', 'list'))
+        return next(each for each in services if each['name'] == 'steered')
+
+    def add(self):
+        return int(self.cluster.must('call', 'steered', 'add'))
+
+    def test_skip_kills_the_process(self):
+        self.start()
+        self.client.submit('steered', b'add')
+        self.hang('hang', b'hang')
+        wait_for(lambda: 'fault' in self.service(), 'the stall to be reported')
+        fault = self.service()['fault']
+        self.assertEqual(fault['code'], 'stalled')
+        self.assertRegex(self.cluster.must('service', 'list'), r'steered .* running \(stalled\)')
+        self.cluster.must('service', 'skip', 'steered', str(fault['entry']))
+        self.assertEqual(self.add(), 2)
+
+    def test_drop_kills_the_process(self):
+        self.start()
+        self.hang('hang', b'hang')
+        self.cluster.must('service', 'drop', 'steered', '--yes')
+        wait_for(lambda: not self.processes(), 'the process to exit')
+
+    def test_sigterm_during_a_call(self):
+        self.start()
+        self.hang('hang', b'hang')
+        self.assertEqual(self.server.stop(), 0)
+
+    def test_a_hung_checkpoint_blocks_neither_snapshots_nor_sigterm(self):
+        self.start('snapshot.entries=1')
+        self.hang('hold-1', b'add')
+        self.cluster.must('kv', 'put', 'key', 'value')
+        self.cluster.must('snapshot')
+        self.assertEqual(self.add(), 2)
+        self.assertEqual(self.server.stop(), 0)
+
+    def test_a_query_that_crashes_fails_alone(self):
+        self.start()
+        self.assertEqual(self.add(), 1)
+        crashed = self.cluster.cli('call', '--query', 'steered', 'crash')
+        self.assertIn('signal 6', crashed.stderr)
+        self.assertEqual(self.add(), 2)
+        self.assertNotIn('unhealthy', self.server.text())
+
+    def test_pipelined_commands_survive_kills(self):
+        self.start('snapshot.entries=20')
+        pending = []
+        for _ in range(10):
+            pending += [self.client.start_submit('steered', b'add', timeout=60) for _ in range(30)]
+            pending[-30].result()
+            for process in self.processes():
+                os.kill(process, signal.SIGKILL)
+        pending[-1].result()
+        self.assertEqual(int(self.cluster.must('call', '--query', 'steered', '')), 300)
+        self.assertNotIn('unhealthy', self.server.text())
+
+
+if __name__ == '__main__':
+    unittest.main(verbosity=2)

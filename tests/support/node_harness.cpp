@@ -172,7 +172,13 @@ void NodeHarness::take_effects(uint64_t id) {
     m.peer_bytes += f.frame.size();
     const uint64_t to = listener(m.routes[f.peer]);
     if (to == 0 || m.isolated || at(to).isolated) continue;
-    wire_.push_back({now_ + kPeerDelayNs, id, to, std::move(f.frame)});
+    Mono& sent = at(to).link_busy_until;
+    sent = std::max(sent, now_);
+    if (const uint64_t rate = at(to).link_bytes_per_second)
+      sent = sent + static_cast<DurationNs>(f.frame.size() * kNsPerSecond / rate);
+    auto place = wire_.end();
+    while (place != wire_.begin() && (place - 1)->at > sent + kPeerDelayNs) --place;
+    wire_.insert(place, {sent + kPeerDelayNs, id, to, std::move(f.frame)});
   }
   for (const auto& f : e.client_frames) {
     wire::DecodeError error;

@@ -67,6 +67,10 @@ class NodeHarness {
   void slow_log(uint64_t id, DurationNs takes) {
     at(id).log_takes = takes;
   }  // each run of the lane
+  // Frames to this node queue on one link.
+  void limit_bandwidth(uint64_t id, uint64_t bytes_per_second) {
+    at(id).link_bytes_per_second = bytes_per_second;
+  }
   void hold_apply(uint64_t id, bool on = true);
   // Each entry takes its services apart so long.
   void slow_aparts(uint64_t id, DurationNs takes) { at(id).apart_takes = takes; }
@@ -105,6 +109,8 @@ class NodeHarness {
     bool hold_log = false, hold_apply = false, isolated = false, stopped = false;
     bool awaits_applied = false;
     uint64_t peer_frames = 0, peer_bytes = 0;
+    uint64_t link_bytes_per_second = 0;
+    Mono link_busy_until;
     std::vector<std::string> lines;
     std::map<uint64_t, server::AdminResult> admin_replies;
   };

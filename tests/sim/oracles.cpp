@@ -205,7 +205,7 @@ void Cluster::check_snapshot(SimNode& n, const raft::NodeStatus& s) {
   if (term != committed_.end() && term->second != meta->term.value)
     fail("node " + to_string(n.id) + " has a snapshot of another term than its entry");
   raft::SnapshotMeta equal = *meta;
-  if (p_.services) equal.size = equal.checksum = 0;  // how far each copy of a service apart is
+  if (p_.services || p_.replicas) equal.size = equal.checksum = 0;  // checkpoints differ
   const auto [same, first] = snapshots_.emplace(meta->index, equal);
   if (!first) hit("two snapshots of an index were compared");
   if (same->second != equal)

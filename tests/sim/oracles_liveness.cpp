@@ -86,7 +86,7 @@ DurationNs Cluster::end_bound() const {
   // Behind a wall a client waits for each server in turn, and only one of them answers.
   const DurationNs searching = p_.walls ? (p_.nodes - 1) * kSilentServerNs : 0;
   return 15 * kNsPerSecond + 15 * election_max() + claims + sending + searching + catching_up_ns_ +
-         300 * (p_.delay_mean_ns + p_.disk_mean_ns);
+         300 * (p_.delay_mean_ns + p_.disk_mean_ns) + replica_recovery();
 }
 
 // L1, at every event.
@@ -147,7 +147,7 @@ void Cluster::told_too_late() {
         why << " it has node " << p.id.value << " at " << p.match.value
             << (p.snapshotting ? ", with a snapshot;" : ";");
     }
-  fail(why.str() + who_waits());
+  fail(why.str() + who_waits() + (probed_.empty() ? "" : unhealthy_replica()));
 }
 
 std::string Cluster::who_waits() {

@@ -49,8 +49,8 @@ void Cluster::make_nodes() {
     if (p_.snapshot_log_bytes > 0) n->options.snapshot_log_bytes = p_.snapshot_log_bytes;
     n->options.auto_services = true;
     n->options.lane_bounds.result_bytes = p_.result_bytes;
-    n->options.scrub_bytes_per_second = p_.live_rot ? 16 << 20 : 0;
-    n->options.scrub_period_ns = 300 * kNsPerMs;
+    n->options.scrub_bytes_per_second = p_.live_rot || p_.scrubbing ? 16 << 20 : 0;
+    n->options.scrub_period_ns = (p_.scrubbing ? 2'000 : 300) * kNsPerMs;
     n->options.session_timeout_ms_min = 100;
     n->random = std::make_unique<SeededRandom>(p_.seed * 1000 + i);
     if (p_.skewed_clocks)
@@ -255,6 +255,7 @@ Report Cluster::run() {
   begin();
   if (p_.hostile) make_hostile();
   if (p_.client_islands) schedule_islands();
+  if (p_.replicas) begin_replicas();
   schedule_faults();
   heal_at_ = now_ + p_.fault_phase_ns;
   bool done = false;
@@ -264,7 +265,7 @@ Report Cluster::run() {
     look_for_leader();
     if ((report_.events & 63) != 0) continue;
     done = leader_at_ != Mono::never() && clients_done() && replicas_equal() &&
-           operations_done() && (!must_bear_a_loss() || bears_a_loss());
+           operations_done() && (!must_bear_a_loss() || bears_a_loss()) && replicas_healthy();
     told_too_late();
     if (!done) continue;
     phase_ended();
@@ -276,7 +277,7 @@ Report Cluster::run() {
     done = false;
   }
   if (report_.ok && !done) fail("the simulation ran dry");
-  if (report_.ok && p_.seed % 4 == 1 && plugin_ == nullptr) stay_calm();
+  if (report_.ok && p_.seed % 4 == 1 && plugin_ == nullptr && !p_.replicas) stay_calm();
   finish();
   set_check_handler(before);
   return report_;

@@ -116,12 +116,19 @@ struct Profile {
   uint64_t piece_bytes = 0;            // at once, of a snapshot between machine and server; 0: many
   uint64_t pushes_max = 10'000;        // that a session holds
   bool quiet_work = false;             // the log lane prepares files in quiet moments
+  // Decoupled services (sim_replicas.cpp).
+  bool replicas = false;        // one of each kind lives throughout, and must be healthy at the end
+  bool replica_faults = false;  // calls and checkpoints fail or hang half-way
+  bool corrupt_files = false;   // state files of a minority
+  bool scrubbing = false;
+  uint64_t link_bytes_per_second = 0;  // between the last node and each other one; 0: no limit
   // What no setting names (sim_bounds.cpp).
   server::Bounds bounds;
   server::LaneBounds lane_bounds;
   storage::Bounds storage_bounds;
   std::string describe() const;
 };
+constexpr uint64_t kFirstReplicaSeed = 50'000'000;  // a million seeds with Profile::replicas
 Profile profile_of(uint64_t seed);
 
 // A bound that is drawn, as a field of the profile.

@@ -57,6 +57,10 @@ const std::vector<Cluster::FaultKind>& Cluster::fault_kinds() {
       {"an upgrade", &Profile::upgrades, [](Cluster& w, SimNode&) { w.roll_out(); }},
       {"a change of services", &Profile::services,
        [](Cluster& w, SimNode&) { w.change_services(); }},
+      {"a corrupt state file", &Profile::corrupt_files,
+       [](Cluster& w, SimNode&) { w.corrupt_state_file(); }},
+      {"a reader of state files", &Profile::corrupt_files,
+       [](Cluster& w, SimNode& n) { w.read_state_files(n); }},
       {"a power cut", &Profile::power_cuts,
        [](Cluster& w, SimNode&) {
          if (w.faults_.chance(0.5)) return;

@@ -58,6 +58,7 @@ void Cluster::heal() {
 // All voters are there, and stay: a majority of them is enough, whichever it is. Where the founding
 // was interrupted it may take the one that has a log (members/eligibility.cpp).
 bool Cluster::can_freeze() const {
+  if (p_.corrupt_files) return false;  // the only intact copy may be on any node
   if (p_.churn || p_.nodes < 3 || p_.witness != 0 || p_.walls || anybody_rots()) return false;
   return std::none_of(nodes_.begin(), nodes_.end(), [](const auto& n) {
     return n->wiped || !n->up || n->stopping || !n->node->raft().disk_is_named();

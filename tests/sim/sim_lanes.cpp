@@ -172,7 +172,10 @@ void Cluster::run_apart(SimNode& n, ServiceNum service) {
   const uint64_t life = n.life;
   n.aparts[service].busy = true;
   DurationNs time = delay(p_.disk_mean_ns / 4 + 1000);
-  if (faulty_ && faults_.chance(0.01)) {
+  if (p_.replicas) {
+    time += replica_hang(0.002);
+    n.aparts[service].slow_until = now_ + time;
+  } else if (faulty_ && faults_.chance(0.01)) {
     time += static_cast<DurationNs>(faults_.between(100, service ? 15'000 : 5'000)) * kNsPerMs;
     hit("a service apart was slow");
     n.aparts[service].slow_until = now_ + time;
@@ -183,12 +186,12 @@ void Cluster::run_apart(SimNode& n, ServiceNum service) {
     if (!n.up || n.life != life || there == n.aparts.end() || !there->second.lane) return;
     SimNode::Apart& apart = there->second;
     auto done = std::make_shared<server::ServiceDone>();
-    if (faulty_ && faults_.chance(0.01)) {
+    if (faulty_ && !p_.replicas && faults_.chance(0.01)) {
       apart.fails_until = now_ + static_cast<DurationNs>(faults_.between(1, 40'000)) * kNsPerMs;
       refuse_later(service, apart.fails_until - now_);
     }
     spares_fail_ = faulty_ && now_ < apart.fails_until;
-    apart.lane->run(&apart.jobs, done.get());
+    with_replica_fault(0.03, [&] { apart.lane->run(&apart.jobs, done.get()); });
     spares_fail_ = false;
     if (done->failure) hit("a service apart failed");
     if (done->files_lost != files::Lost::no) hit("state files were lost");
@@ -208,9 +211,11 @@ void Cluster::run_apart(SimNode& n, ServiceNum service) {
 }
 
 void Cluster::write_checkpoint(SimNode& n, const server::WriteCheckpoint& job) {
-  after(lane_time(n, p_.disk_mean_ns * 2, {0.002, 300, 300}), [this, &n, life = n.life, job] {
+  const DurationNs time = lane_time(n, p_.disk_mean_ns * 2, {0.002, 300, 300});
+  after(time + replica_hang(0.03), [this, &n, life = n.life, job] {
     if (!n.up || n.life != life) return;
-    auto done = std::make_shared<server::CheckpointWritten>(job.run());
+    auto done = std::make_shared<server::CheckpointWritten>();
+    with_replica_fault(0.1, [&] { *done = job.run(); });
     if (n.disk.powered_off()) return crash(n, true);
     report(n, &n.snapshot_told,
            [this, &n, done] { n.node->checkpoint_done(std::move(*done), n.clock.local(now_)); });
@@ -225,7 +230,8 @@ void Cluster::run_beside(SimNode& n, ServiceNum service, server::ReadBeside&& re
     if (!n.up || n.life != life || apart == n.aparts.end() || !apart->second.lane) return;
     const bool is_over = faulty_ && faults_.chance(0.01);
     std::vector<server::QueryDone> done(1);
-    done[0].result = job->run({0, [is_over] { return is_over; }});
+    const rsm::Patience patience{0, [is_over] { return is_over; }};
+    with_replica_fault(0.02, [&] { done[0].result = job->run(patience); });
     done[0].item = std::move(job->item);
     done[0].applied = apart->second.lane->begun();
     if (done[0].result.status.code() != RAFTCS_ERR_BUSY) {

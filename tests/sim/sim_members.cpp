@@ -132,6 +132,9 @@ void Cluster::operation_ended(uint64_t token, const server::AdminResult& result)
   if (verb == "service_upgrade") upgrade_ended(result);
   if (verb == "level_raise" || (verb != "service_upgrade" && verb.starts_with("service_")))
     services_changed(verb, result);
+  if (verb == "backup" && ok) continue_backup(node(it->second.node), result.json);
+  if (verb == "backup_read" && result.status.code() == RAFTCS_ERR_CORRUPT)
+    hit("a backup found a corrupt page");
   if (verb == "transfer") hit(ok ? "a transfer was done" : "a transfer was refused or failed");
   if (verb == "drain") hit(ok ? "a drain was done" : "a drain was refused or failed");
   if (verb == "snapshot") hit(ok ? "a snapshot was asked for" : "a snapshot was refused or failed");

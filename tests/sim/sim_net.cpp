@@ -7,6 +7,15 @@
 
 namespace raftcs::sim {
 
+// When the last byte has left. Frames queue behind each other, as on a TCP connection.
+Mono Cluster::transmitted(NodeId from, NodeId to, size_t bytes) {
+  if (p_.link_bytes_per_second == 0 || std::max(from, to).value != p_.nodes) return now_;
+  Mono& busy_until = link_busy_until_[{from, to}];
+  busy_until = std::max(busy_until, now_) +
+               static_cast<DurationNs>(bytes * kNsPerSecond / p_.link_bytes_per_second);
+  return busy_until;
+}
+
 void Cluster::send_peer(SimNode& from, NodeId to, const Bytes& frame) {
   trace(frame.size(), from.id.value << 8 | to.value);
   ++peer_frames_;
@@ -21,7 +30,7 @@ void Cluster::send_peer(SimNode& from, NodeId to, const Bytes& frame) {
   if (faulty_ && p_.vote_storms && late_vote(from.id, to, frame)) return;
   int copies = faulty_ && faults_.chance(p_.duplicate) ? 2 : 1;
   for (int i = 0; i < copies; ++i) {
-    Mono when = now_ + delay(p_.delay_mean_ns);
+    Mono when = transmitted(from.id, to, frame.size()) + delay(p_.delay_mean_ns);
     if (p_.reorder && faulty_ && faults_.chance(0.02))
       when = when + static_cast<DurationNs>(faults_.below(400)) * kNsPerMs;
     if (!p_.reorder) {
@@ -147,6 +156,7 @@ void Cluster::tell(const std::string& who, const wire::ClientMessage& m) {
 
 void Cluster::send_client(SimNode& from, net::ConnId conn, const Bytes& frame) {
   check_silent(from, frame);
+  if (probe_answered(from, conn, frame)) return;
   if (conn == hostile_.conn) return hostile_receives(conn, frame);
   auto it = link_of_conn_.find(conn);
   if (it == link_of_conn_.end()) return;

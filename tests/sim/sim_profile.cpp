@@ -109,6 +109,11 @@ constexpr Field kFields[] = {
     {"piece_bytes", &Profile::piece_bytes},
     {"pushes_max", &Profile::pushes_max},
     {"quiet_work", &Profile::quiet_work},
+    {"replicas", &Profile::replicas},
+    {"replica_faults", &Profile::replica_faults},
+    {"corrupt_files", &Profile::corrupt_files},
+    {"scrubbing", &Profile::scrubbing},
+    {"link_bytes_per_second", &Profile::link_bytes_per_second},
 };
 
 constexpr uint64_t kNumbersMax = 100'000;
@@ -331,6 +336,36 @@ void draw_spare_interval(Profile* p) {
   if (r.chance(0.5)) p->spare_ms = r.chance(0.4) ? 0 : static_cast<uint32_t>(r.between(1, 100));
 }
 
+// Few faults of other kinds, so that services get enough work for checkpoints and merges.
+Profile replica_profile(uint64_t seed) {
+  Prng r(seed * 9109 + 47);
+  Profile p;
+  p.seed = seed;
+  p.replicas = p.asked_snapshots = true;
+  p.corrupt_files = seed % 4 < 2;
+  p.replica_faults = seed % 4 == 1 || seed % 4 == 2;
+  p.nodes = r.chance(0.7) ? 3 : seed % 4 == 2 ? 1 : 5;
+  p.clients = 1;
+  p.ops = 400;
+  p.delay_mean_ns = 10 * kNsPerMs;
+  p.fault_phase_ns = static_cast<DurationNs>(r.between(6, 10)) * kNsPerSecond;
+  p.fault_gap_ms = r.between(100, 400);
+  p.crashes = r.chance(0.3);
+  p.partitions = p.nodes > 1 && r.chance(0.3);
+  p.transfers = r.chance(0.3);
+  p.closes = p.replica_faults && r.chance(0.3);
+  p.scrubbing = p.corrupt_files && r.chance(0.3);
+  p.stale_queries = r.chance(0.5);
+  p.snapshot_entries = r.between(20, 120);
+  p.bounds.apart_work_bytes = r.between(100, 1'500);
+  if (seed % 4 != 3) return p;
+  p.link_bytes_per_second = 3'000'000 / 8;
+  p.ballast_bytes = r.between(600, 1'200) << 10;
+  p.snapshot_entries = 200;
+  p.asked_snapshots = false;
+  return p;
+}
+
 }  // namespace
 
 rsm::Limits limits_of(const Profile& profile) {
@@ -344,6 +379,8 @@ rsm::Limits limits_of(const Profile& profile) {
 
 // Swarm: each fault class is on or off by the seed, so that rare combinations get their turn.
 Profile profile_of(uint64_t seed) {
+  if (seed >= kFirstReplicaSeed && seed < kFirstReplicaSeed + 1'000'000)
+    return replica_profile(seed);
   Prng r(seed * 7919 + 17);
   Profile p;
   p.seed = seed;

@@ -105,6 +105,7 @@ void Cluster::opened_rotten(SimNode& n, const Uuid& before) {
 }
 
 void Cluster::rot_line(SimNode& n, const std::string& line) {
+  if (p_.corrupt_files && line.find("/files-") != std::string::npos) return;
   if (line.find("scrubbing found") != std::string::npos) {
     if (line.find("injected") != std::string::npos) return;  // it cannot be read, this time
     // It may be told when the file has gone already (seed 1452566).

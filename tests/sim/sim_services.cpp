@@ -52,7 +52,7 @@ void Cluster::services_changed(const std::string& verb, const server::AdminResul
 
 // Makes some operations ones of a spare, which may be gone by now, or not be there yet.
 void Cluster::for_spare(OpRecord* r) {
-  if (!p_.services || r->plugin || !rng_.chance(0.2)) return;
+  if (!(p_.services || p_.replicas) || r->plugin || !rng_.chance(p_.replicas ? 0.8 : 0.2)) return;
   const std::vector<std::string> spares = model_.spares();
   r->spare = spares.empty() || rng_.chance(0.2) ? spare_name(rng_.below(kSpareNames))
                                                 : spares[rng_.below(spares.size())];

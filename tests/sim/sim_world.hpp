@@ -271,6 +271,7 @@ class Cluster {
   void put_peer(NodeId from, NodeId to, const Bytes& frame, Mono when, bool late = false);
   void send_peer(SimNode& from, NodeId to, const Bytes& frame);
   void send_client(SimNode& from, net::ConnId conn, const Bytes& frame);
+  Mono transmitted(NodeId from, NodeId to, size_t bytes);
   bool cut(NodeId a, NodeId b) const;
   SimNode& node(NodeId id) const { return *nodes_[id.value - 1]; }
 
@@ -340,6 +341,20 @@ class Cluster {
   void for_spare(OpRecord* r);
   void spare_replied(OpRecord& r, const client::Event& e);
   void check_spares();
+
+  // replicas of decoupled services
+  void begin_replicas();
+  void create_replicas();
+  void with_replica_fault(double chance, const std::function<void()>& calls);
+  DurationNs replica_hang(double chance);
+  void corrupt_state_file();
+  void read_state_files(SimNode& n);
+  void continue_backup(SimNode& n, const std::string& begun);
+  void probe_replicas(SimNode& n);
+  bool probe_answered(const SimNode& n, net::ConnId conn, const Bytes& frame);
+  bool replicas_healthy();
+  std::string unhealthy_replica();
+  DurationNs replica_recovery() const;
 
   // hostile
   void make_hostile();
@@ -499,6 +514,9 @@ class Cluster {
   Mono lull_until_;
   bool wiping_ = false;
   std::map<std::pair<uint64_t, uint64_t>, Mono> peer_fifo_;
+  std::map<std::pair<NodeId, NodeId>, Mono> link_busy_until_;
+  std::map<std::pair<NodeId, uint64_t>, std::string> probed_;  // by node and service
+  Mono probe_at_;
   struct Late {
     NodeId from, to;
     Bytes frame;

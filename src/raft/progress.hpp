@@ -65,6 +65,7 @@ struct SnapshotSend {
   bool reading = false;     // the driver was asked for it
   Mono retry_at;            // ask again then if nothing came back
   uint32_t unanswered = 0;  // tries since the last answer, while there is a newer snapshot
+  uint64_t chunk_bytes = 0;  // maximum size of that chunk
 };
 
 // Of released entries, from the disk (released.cpp).

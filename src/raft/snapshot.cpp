@@ -1,8 +1,9 @@
 // snapshot.cpp: compaction, and bringing a peer up by a snapshot (thesis 5).
 //
 // Sending: one chunk is read and unanswered at a time. The peer's answer says where to go
-// on; whatever it says is followed (resume, repeat, start again), so duplicates and losses
-// only cost time. An unanswered chunk is read and sent again after an election timeout.
+// on (resume, start again), and its round trip sets the size of the next chunk. After an election
+// timeout without an answer only the first bytes are sent again: the chunk may still be on a slow
+// link, or the peer may be fetching state files over that link.
 //
 // Receiving: chunks are identified by the snapshot's whole description, checksum included,
 // so that a new leader with the same snapshot continues where the old one stopped and a
@@ -17,11 +18,13 @@
 
 #include "base/check.hpp"
 #include "base/mutant.hpp"
+#include "base/part_size.hpp"
 #include "raft/node_impl.hpp"
 
 namespace raftcs::raft {
 namespace {
 constexpr uint32_t kChunkTriesMax = 20;  // an election timeout each
+constexpr uint64_t kRetryChunkBytes = 4 << 10;
 }
 
 // --- own snapshots ----------------------------------------------------------------------
@@ -96,6 +99,7 @@ void Node::Impl::cut_log(bool later) {
 void Node::Impl::start_snapshot(Progress& peer) {
   RCS_CHECK(snapshot_.index >= log_.base().index && snapshot_.index > Index());
   peer.to_snapshot(snapshot_, now_);
+  peer.snapshot.chunk_bytes = kSmallestPartBytes;
   ask_for_chunk(peer);
 }
 
@@ -103,7 +107,8 @@ void Node::Impl::ask_for_chunk(Progress& peer) {
   SnapshotSend& s = peer.snapshot;
   s.reading = true;
   s.retry_at = now_ + options_.election_timeout_ns;
-  out_.read_chunks.push_back({peer.id, s.meta.index, s.offset, options_.snapshot_chunk_bytes});
+  s.chunk_bytes = std::min(s.chunk_bytes, options_.snapshot_chunk_bytes);
+  out_.read_chunks.push_back({peer.id, s.meta.index, s.offset, s.chunk_bytes});
 }
 
 void Node::Impl::retry_snapshot(Progress& peer) {
@@ -117,6 +122,7 @@ void Node::Impl::retry_snapshot(Progress& peer) {
   SnapshotSend& s = peer.snapshot;
   if (s.meta.index != snapshot_.index && ++s.unanswered >= kChunkTriesMax)
     return start_snapshot(peer);
+  s.chunk_bytes = kRetryChunkBytes;
   ask_for_chunk(peer);
 }
 
@@ -165,6 +171,10 @@ void Node::Impl::on_chunk_response(const Message& message, const SnapshotChunkRe
   if (s.reading) return;
   // It has nothing of it (any more): the newest then, which may be the one that is not damaged.
   if (response.next_offset == 0 && s.meta.index != snapshot_.index) return start_snapshot(*peer);
+  // A duplicate. Answering it would double every later chunk.
+  if (response.next_offset == s.offset) return;
+  const DurationNs timeout_ns = options_.election_timeout_ns;
+  s.chunk_bytes = next_part_bytes(s.chunk_bytes, now_ + timeout_ns - s.retry_at, timeout_ns);
   s.offset = std::min(response.next_offset, s.meta.size);
   ask_for_chunk(*peer);
 }

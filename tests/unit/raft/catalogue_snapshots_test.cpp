@@ -310,5 +310,13 @@ TEST_F(NewerSnapshot, SN_11_WhoHasAnOldOneIsSentTheNewestWhenNothingElseIsLeft) 
   EXPECT_EQ(peer->match, Index(3));
 }
 
+TEST_F(NewerSnapshot, SN_11_ADuplicateAcknowledgementSendsNoChunk) {
+  ASSERT_TRUE(lead_and_send("1234", false));
+  ASSERT_EQ(get(3, 2, SnapshotChunkResponse{Index(2), false, 4}).read_chunks.size(), 1u);
+  node_->snapshot_chunk_read(NodeId(3), Index(2), 4, Bytes::copy("5678"), true, now_);
+  flush();
+  EXPECT_TRUE(get(3, 2, SnapshotChunkResponse{Index(2), false, 4}).read_chunks.empty());
+}
+
 }  // namespace
 }  // namespace raftcs::raft::TEST_FILE

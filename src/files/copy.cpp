@@ -110,7 +110,7 @@ CopyList list_of(Store& store) {
   return list;
 }
 
-Result<CopyPart> part_of(Store& store, const CopyAsk& ask) {
+Result<CopyPart> part_of(Store& store, const CopyAsk& ask, size_t pages_max) {
   const CopyList list = list_of(store);
   if (ask.file >= list.files.size())
     return Status(RAFTCS_ERR_NOT_FOUND, "there is no such state file");
@@ -118,7 +118,7 @@ Result<CopyPart> part_of(Store& store, const CopyAsk& ask) {
   RCS_ASSIGN(file, store.open_file(wanted.name, false));
   const uint64_t end = std::min(pages_of(wanted.size), ask.page + ask.count);
   CopyPart part;
-  for (part.next = ask.page; part.next < end && part.pages.size() < kCopiedPagesMax; ++part.next) {
+  for (part.next = ask.page; part.next < end && part.pages.size() < pages_max; ++part.next) {
     const uint64_t i = part.next - ask.page;
     const uint64_t theirs = i < ask.hashes.size() ? ask.hashes[i] : 0;
     RCS_ASSIGN(ours, store.hash(file, part.next));
@@ -142,9 +142,9 @@ Result<std::unique_ptr<Copy>> Copy::begin(sys::FileSystem& fs, const Where& wher
 
 Result<std::unique_ptr<Copy>> Copy::begin_beside(sys::FileSystem& fs, const Where& where,
                                                  const Label& keep, const Label& made,
-                                                 const Bounds& bounds, CopyList list) {
+                                                 const Bounds& bounds, CopyList list, bool doubts) {
   RCS_ASSIGN(store, Store::open_beside(fs, where, keep, made, bounds));
-  std::unique_ptr<Copy> copy(new Copy(std::move(store), std::move(list), false));
+  std::unique_ptr<Copy> copy(new Copy(std::move(store), std::move(list), doubts));
   RCS_TRY(copy->shape());
   return copy;
 }
@@ -154,6 +154,9 @@ Status Copy::shape() {
   for (const CopyList::File& file : list_.files) {
     RCS_ASSIGN(id, store_->open_file(file.name, true));
     had_.push_back(pages_of(store_->size(id)));
+    // Cutting in the middle of a page would have to read it, and it may be corrupt.
+    if (store_->size(id) > file.size)
+      RCS_TRY(store_->truncate(id, file.size / kPageBytes * kPageBytes));
     if (store_->size(id) != file.size) RCS_TRY(store_->truncate(id, file.size));
     ids_.push_back(id);
   }
@@ -188,7 +191,7 @@ Result<CopyAsk> Copy::next() {
     ask.count = std::min(left, kAskedPagesMax);
     return ask;
   }
-  ask.count = std::min<uint64_t>(left, kAskedHashesMax);
+  ask.count = std::min<uint64_t>(left, window_);
   for (uint64_t i = 0; i < ask.count; ++i) {
     RCS_ASSIGN(hash, own_hash(page_ + i));
     ask.hashes.push_back(hash);
@@ -206,6 +209,7 @@ Status Copy::take(const CopyPart& part) {
   }
   if (store_->size(ids_[file_]) != size) RCS_TRY(store_->truncate(ids_[file_], size));
   store_->mark();
+  window_ = 2 * std::clamp<uint64_t>(part.next - page_, kCopiedPagesMax, kAskedHashesMax / 2);
   page_ = part.next;
   bytes_ += part.pages.size() * kPageBytes;
   unsaved_ += part.pages.size() * kPageBytes;
@@ -224,7 +228,9 @@ Status Copy::finish(const Label& label) {
   if (store_->digest() != list_.digest)
     return {RAFTCS_ERR_CORRUPT, "the state files that came are not those of the list"};
   // Members save at times of their own, so what this one has may be later.
-  RCS_TRY(label < store_->label() ? store_->freeze_earlier(label) : store_->freeze(label));
+  // Under the same label, only a new layer keeps the pages that have replaced corrupt ones.
+  const bool is_earlier = label < store_->label() || (label == store_->label() && bytes_ > 0);
+  RCS_TRY(is_earlier ? store_->freeze_earlier(label) : store_->freeze(label));
   return store_->save();
 }
 

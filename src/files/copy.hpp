@@ -51,7 +51,7 @@ Result<CopyPart> decode_part(const Bytes& bytes);
 
 // Who has them. Require: the store changes no more.
 CopyList list_of(Store& store);
-Result<CopyPart> part_of(Store& store, const CopyAsk& ask);
+Result<CopyPart> part_of(Store& store, const CopyAsk& ask, size_t pages_max = kCopiedPagesMax);
 
 class Copy {
  public:
@@ -62,7 +62,8 @@ class Copy {
   // Made beside the state `keep`, which stays as it is.
   static Result<std::unique_ptr<Copy>> begin_beside(sys::FileSystem& fs, const Where& where,
                                                     const Label& keep, const Label& made,
-                                                    const Bounds& bounds, CopyList list);
+                                                    const Bounds& bounds, CopyList list,
+                                                    bool doubts = false);
   void save_every(uint64_t bytes) { save_every_ = bytes; }
   // What to ask for next. No pages: all of them are here.
   Result<CopyAsk> next();
@@ -83,8 +84,9 @@ class Copy {
   std::unique_ptr<Store> store_;
   const CopyList list_;
   const bool doubts_;
-  std::vector<Store::FileId> ids_;  // of the files in the list
-  std::vector<uint64_t> had_;       // pages of each before
+  std::vector<Store::FileId> ids_;         // of the files in the list
+  std::vector<uint64_t> had_;              // pages of each before
+  uint64_t window_ = 2 * kCopiedPagesMax;  // hashes per request: twice what the last reply used
   uint32_t file_ = 0;
   uint64_t page_ = 0, bytes_ = 0, unsaved_ = 0, save_every_ = kSavedBytes;
 };

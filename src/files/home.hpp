@@ -29,10 +29,10 @@ struct Home {
   Bounds bounds;
   // They stay as they are: what changes is in memory, and snapshots have all of it.
   bool to_read = false;
-  Label at;              // as they are opened; each snapshot moves it on
-  Label next;            // of the next snapshot, where the host asks for it ...
-  Label durable;         // ... and older states than this one it does not need any more
-  Lost lost = Lost::no;  // said by who opened them
+  Label at;                          // as they are opened; each snapshot moves it on
+  Label next;                        // of the next snapshot, where the host asks for it ...
+  Label durable;                     // ... and older states than this one it does not need any more
+  std::atomic<Lost> lost{Lost::no};  // set by the instance, also while it writes a checkpoint
   std::atomic<uint64_t> openings{0};
   Sizes sizes;  // after each call, by who opened them
   // Likewise, at any time. Another process that opens them has another one.

@@ -19,11 +19,11 @@ struct Trailer {
   uint64_t table_at = 0, table_hash = 0;
 };
 
-Result<Trailer> read_trailer(sys::File& file, uint64_t* size) {
+Result<std::optional<Trailer>> read_trailer(sys::File& file, uint64_t* size) {
   RCS_ASSIGN(bytes, file.size());
   *size = bytes;
   std::vector<uint8_t> last(kTrailerBytes);
-  if (bytes < kTrailerBytes) return Status(RAFTCS_ERR_CORRUPT, "it is not complete");
+  if (bytes < kTrailerBytes) return std::optional<Trailer>();
   RCS_ASSIGN(n, file.read_at(bytes - kTrailerBytes, last.data(), last.size()));
   const uint64_t hash = hash_bytes(last.data(), kTrailerBytes - sizeof(uint64_t), kLayerMagic);
   ByteReader in(Bytes::adopt(std::move(last)));
@@ -33,8 +33,8 @@ Result<Trailer> read_trailer(sys::File& file, uint64_t* size) {
   t.table_at = in.u64();
   t.table_hash = in.u64();
   if (n != kTrailerBytes || in.u64() != hash || t.table_at > bytes - kTrailerBytes)
-    return Status(RAFTCS_ERR_CORRUPT, "it is not complete");
-  return t;
+    return std::optional<Trailer>();
+  return std::optional(t);
 }
 
 }  // namespace
@@ -46,18 +46,25 @@ bool Layer::has_hashes(const Part& part, uint64_t group) {
   return false;
 }
 
-Result<Layer::Head> Layer::read_head(sys::FileSystem& fs, const std::string& path) {
+bool Layer::replaces(uint32_t file, uint64_t page) const {
+  const Part* changed = part(file);
+  if (changed == nullptr) return false;
+  const Place* place = changed->places.find(page);
+  return page >= changed->base || (place != nullptr && place->is_here);
+}
+
+Result<std::optional<Layer::Head>> Layer::read_head(sys::FileSystem& fs, const std::string& path) {
   RCS_ASSIGN(file, fs.open(path, sys::OpenMode::read));
   uint64_t size = 0;
   RCS_ASSIGN(trailer, read_trailer(*file, &size));
-  return trailer.head;
+  return trailer ? std::optional(trailer->head) : std::nullopt;
 }
 
 Status Layer::open_file() {
   if (file_ != nullptr) return Status::ok();
   RCS_ASSIGN(made, fs_.open(where_.path(name_), sys::OpenMode::create));
   file_ = std::move(made);
-  return Status::ok();
+  return file_->lock_shared();  // see Store::remove_unfinished()
 }
 
 Status Layer::put(Place* place) {
@@ -74,7 +81,7 @@ Status Layer::put(Place* place) {
 
 Status Layer::read(uint32_t slot, Page* out) const {
   RCS_ASSIGN(n, file_->read_at(slot * uint64_t{kPageBytes}, out->bytes, kPageBytes));
-  return n == kPageBytes ? Status::ok() : Status(RAFTCS_ERR_CORRUPT, name_ + " has lost its end");
+  return n == kPageBytes ? Status::ok() : Status(RAFTCS_ERR_CORRUPT, path() + " has lost its end");
 }
 
 // In few large writes where pages follow one another.
@@ -145,10 +152,12 @@ Result<std::vector<uint8_t>> Layer::encode_table(const std::vector<std::string>&
 Status Layer::save(const std::vector<std::string>& names, const HashOf& hash_of, Pace& pace) {
   RCS_TRY(open_file());
   if (is_in_doubt_) RCS_TRY(put_again(names, pace));
+  if (!is_in_doubt_) spilled_ = slots_;
   Status saved = write_rest(names, hash_of, pace);
   is_in_doubt_ = !saved.is_ok();
-  // Without its trailer, so that no later process builds on it.
-  if (is_in_doubt_) (void)file_->truncate(slots_ * uint64_t{kPageBytes});
+  // Without its trailer, so that no later process builds on it. The pages that are still in memory
+  // go too: a merge may need their space.
+  if (is_in_doubt_) (void)file_->truncate(spilled_ * uint64_t{kPageBytes});
   return saved;
 }
 
@@ -221,12 +230,14 @@ Status Layer::load(std::vector<std::string>* names, const Told& hashes) {
   file_ = std::move(opened);
   RCS_TRY(file_->lock_shared());
   uint64_t size = 0;
-  RCS_ASSIGN(trailer, read_trailer(*file_, &size));
+  RCS_ASSIGN(found, read_trailer(*file_, &size));
+  if (!found) return {RAFTCS_ERR_CORRUPT, path() + " is not complete"};
+  const Trailer& trailer = *found;
   std::vector<uint8_t> table(size - kTrailerBytes - trailer.table_at);
   RCS_ASSIGN(n, file_->read_at(trailer.table_at, table.data(), table.size()));
   if (n != table.size() ||
       hash_bytes(table.data(), table.size(), kLayerMagic) != trailer.table_hash)
-    return {RAFTCS_ERR_CORRUPT, name_ + " is damaged"};
+    return {RAFTCS_ERR_CORRUPT, path() + " is damaged"};
   // Whoever wrote it may have been killed before the sync, and what follows is built on it.
   if (!RCS_MUTANT("PS-15-left")) RCS_TRY(file_->sync_data());
   parent = trailer.head.parent;
@@ -261,7 +272,7 @@ Status Layer::load(std::vector<std::string>* names, const Told& hashes) {
     }
   }
   is_complete = true;
-  return in.at_end() ? Status::ok() : Status(RAFTCS_ERR_CORRUPT, name_ + " is damaged");
+  return in.at_end() ? Status::ok() : Status(RAFTCS_ERR_CORRUPT, path() + " is damaged");
 }
 
 }  // namespace raftcs::files

@@ -15,6 +15,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,6 +34,13 @@ struct Label {
   uint64_t index = 0, part = 0;
   auto operator<=>(const Label&) const = default;
 };
+
+// A single failed read, such as a transient EIO, is not yet corruption.
+template <class Read>
+Status read_twice(const Read& read) {
+  const Status first = read();
+  return first.code() == RAFTCS_ERR_CORRUPT ? read() : first;
+}
 
 class Layer {
  public:
@@ -61,7 +69,8 @@ class Layer {
   struct Head {
     Label parent, label;
   };
-  static Result<Head> read_head(sys::FileSystem& fs, const std::string& path);
+  // Without a value if the file has no valid trailer.
+  static Result<std::optional<Head>> read_head(sys::FileSystem& fs, const std::string& path);
   // `hashes` is told the hash of each page of a group that is not in the layer.
   using Told = std::function<Status(uint32_t file, uint64_t page, uint64_t hash)>;
   Status load(std::vector<std::string>* names, const Told& hashes);
@@ -73,11 +82,11 @@ class Layer {
     if (file >= parts_.size()) parts_.resize(file + 1);
     return parts_[file];
   }
+  // Whether this layer hides what older layers have for the page.
+  bool replaces(uint32_t file, uint64_t page) const;
+  std::string path() const { return where_.path(name_); }
   size_t parts() const { return parts_.size(); }
   uint64_t slots() const { return slots_; }  // pages in the file
-  bool is_empty() const {
-    return std::none_of(parts_.begin(), parts_.end(), [](const Part& p) { return p.is_touched; });
-  }
   // Does a merge write the hashes of this group? Also where the file was cut in the middle of one.
   static bool has_hashes(const Part& part, uint64_t group);
 
@@ -111,6 +120,7 @@ class Layer {
   const std::string name_;
   std::unique_ptr<sys::File> file_;
   uint32_t slots_ = 0;
+  uint32_t spilled_ = 0;      // slots that were in use before the first save()
   bool is_in_doubt_ = false;  // save() has failed: what the file has may never reach the disk
   std::vector<Part> parts_;
 };

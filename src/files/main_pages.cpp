@@ -153,8 +153,10 @@ Status MainPages::cut(Stored* file, uint64_t base) {
   return Status::ok();
 }
 
-Status MainPages::merge_pages(const Layer& layer, const Layer::Part& part, Stored* file,
-                              const Wrote& wrote) {
+Status MainPages::merge_pages(const Layer& layer, uint32_t number, const Wrote& wrote,
+                              const BadPage& bad_page) {
+  const Layer::Part& part = *layer.part(number);
+  Stored* const file = files_[number].get();
   std::vector<uint8_t> run;
   uint64_t first = 0;
   const auto write_run = [&]() -> Status {
@@ -171,9 +173,16 @@ Status MainPages::merge_pages(const Layer& layer, const Layer::Part& part, Store
     for (uint64_t n = group; n < group + kGroupPages; ++n) {
       const Layer::Place& place = *part.places.find(n);
       if (!place.is_here || place.hash == 0) continue;  // nobody reads a page of zeros
-      RCS_TRY(layer.read(place.slot, &page));
-      if (hash_page(name, n, page) != place.hash)
-        return {RAFTCS_ERR_CORRUPT, "a changed page of '" + file->name + "' is damaged"};
+      const Status checked = read_twice([&]() -> Status {
+        RCS_TRY(layer.read(place.slot, &page));
+        if (hash_page(name, n, page) == place.hash) return Status::ok();
+        return {RAFTCS_ERR_CORRUPT, "page " + std::to_string(n) + " of the file '" + file->name +
+                                        "' in " + layer.path() + " is damaged"};
+      });
+      if (!checked.is_ok()) {
+        RCS_TRY(bad_page(number, n, checked));
+        continue;
+      }
       if (n != first + run.size() / kPageBytes || run.size() >= kRunBytes) RCS_TRY(write_run());
       if (run.empty()) first = n;
       run.insert(run.end(), page.bytes, page.bytes + kPageBytes);
@@ -214,7 +223,7 @@ Status MainPages::sync(const Layer& layer) {
 
 // meta comes last: it says that the rest is there.
 Status MainPages::merge(const Layer& layer, const std::vector<std::string>& names,
-                        const Wrote& wrote) {
+                        const Wrote& wrote, const BadPage& bad_page) {
   for (uint32_t number = 0; number < layer.parts(); ++number) {
     const Layer::Part* part = layer.part(number);
     if (part == nullptr) continue;
@@ -227,7 +236,7 @@ Status MainPages::merge(const Layer& layer, const std::vector<std::string>& name
     if (!part->exists) continue;
     RCS_TRY(open_file(number));
     RCS_TRY(cut(&file, part->base));
-    RCS_TRY(merge_pages(layer, *part, &file, wrote));
+    RCS_TRY(merge_pages(layer, number, wrote, bad_page));
     RCS_TRY(merge_hashes(*part, &file));
   }
   if (RCS_MUTANT("PS-16-order")) RCS_TRY(write_meta(layer.label, layer.sum, &layer));

@@ -24,6 +24,9 @@ namespace raftcs::files {
 // Is told of each write of many pages, and may take its time.
 using Wrote = std::function<Status(sys::File& file, size_t bytes)>;
 
+// Decides about a page that a merge cannot read from the layer. OK: the merge skips it.
+using BadPage = std::function<Status(uint32_t file, uint64_t page, const Status& why)>;
+
 class MainPages {
  public:
   struct File {
@@ -46,7 +49,9 @@ class MainPages {
   Status set_hash(uint32_t file, uint64_t page, uint64_t hash);
 
   Status read(uint32_t file, uint64_t page, Page* out) const;
-  Status merge(const Layer& layer, const std::vector<std::string>& names, const Wrote& wrote);
+  Status merge(const Layer& layer, const std::vector<std::string>& names, const Wrote& wrote,
+               const BadPage& bad_page);
+  std::string pages_path(uint32_t file) const { return path("pages-", file); }
   Status rename(const Label& label) { return write_meta(label, sum_, nullptr); }
 
  private:
@@ -63,7 +68,8 @@ class MainPages {
   Status open_file(uint32_t file, bool to_read = false);
   Result<uint64_t*> place_of_hash(Stored* file, uint64_t page);
   Status cut(Stored* file, uint64_t base);
-  Status merge_pages(const Layer& layer, const Layer::Part& part, Stored* file, const Wrote& wrote);
+  Status merge_pages(const Layer& layer, uint32_t number, const Wrote& wrote,
+                     const BadPage& bad_page);
   Status merge_hashes(const Layer::Part& part, Stored* file);
   Status sync(const Layer& layer);
   // The files are as `changes` leaves them; null: as they are.

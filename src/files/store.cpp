@@ -24,6 +24,7 @@ Result<std::unique_ptr<Store>> Store::open(sys::FileSystem& fs, const Where& whe
   if (at == Label{} && has_main) RCS_TRY(fs.remove(where.path("meta")));  // and then the rest
   std::unique_ptr<Store> store(new Store(fs, where, bounds));
   RCS_TRY(store->load(at, false));
+  store->remove_unfinished();
   return store;
 }
 
@@ -48,6 +49,7 @@ Status Store::load(const Label& at, bool to_read) {
   for (FileId id = 0; id < files_.size(); ++id) names_[files_[id].name] = id;
   RCS_TRY(check_hashes());
   begin_layer();
+  frozen_digest_ = digest();
   return Status::ok();
 }
 
@@ -130,10 +132,12 @@ Status Store::read_page(FileId id, const File& file, uint64_t n, const PagePart&
   if (hash == 0) return out.clear(), Status::ok();
   ++activity_->misses;
   Page page;
-  RCS_TRY(from != nullptr ? from->read(slot, &page) : main_.read(id, n, &page));
-  if (hash_page(file.name_hash, n, page) != hash)
+  RCS_TRY(read_twice([&]() -> Status {
+    RCS_TRY(from != nullptr ? from->read(slot, &page) : main_.read(id, n, &page));
+    if (hash_page(file.name_hash, n, page) == hash) return Status::ok();
     return {RAFTCS_ERR_CORRUPT, "page " + std::to_string(n) + " of the file '" + file.name +
                                     "' in " + where_.path("*") + " is damaged"};
+  }));
   out.copy_from(page);
   if (out.size == kPageBytes) return Status::ok();
   const std::lock_guard lock(mutex_);

@@ -107,6 +107,15 @@ class Store {
   Status save();                       // all that was frozen
   Status merge(const Label& durable);  // what was saved, up to there
 
+  // save(), after merge() if that is quick or disk space is short. Fails if there is corruption().
+  Status checkpoint(const Label& durable);
+
+  // What a view, save() or merge() has found corrupt. Any thread may ask.
+  Status corruption() const;
+  // Overwrites a corrupt page where it is stored. False: `intact` is another version of the page.
+  // Requires: open_to_read(), and no store writes these files.
+  Result<bool> repair(FileId file, uint64_t page, const Page& intact);
+
   size_t pages_in_memory() const { return in_memory_; }
   uint64_t bytes() const;          // of all files
   uint64_t changed_bytes() const;  // since the last state with a name, about
@@ -149,6 +158,10 @@ class Store {
   std::optional<std::vector<State>> way_to(const Label& at, const States& states) const;
   Status load_layers(const Label& at);
   Status remove_strays();
+  void remove_unfinished();
+  Status note(Status status);
+  std::vector<std::shared_ptr<Layer>> mergeable(const Label& durable) const;
+  Status judge_bad_page(const Label& durable, FileId file, uint64_t page, const Status& why);
   void begin_layer();
   Layer& live() { return *layers_.back(); }
 
@@ -165,7 +178,7 @@ class Store {
   void refresh_all();
   Status free_memory();
   void look_behind();
-  Status merge(Layer& layer);
+  Status merge(Layer& layer, const Label& durable);
 
   sys::FileSystem& fs_;
   const Where where_;
@@ -182,7 +195,11 @@ class Store {
   uint64_t glimpsed_hash_ = 0;
   std::atomic<bool> is_behind_{false};
   uint64_t layer_number_ = 0;
-  std::vector<std::string> strays_;  // layers of states that nobody will ask for
+  std::vector<std::string> strays_;      // layers of states that nobody will ask for
+  std::vector<std::string> unfinished_;  // those of them without a trailer
+  std::atomic<bool> is_corrupt_{false};
+  Status corruption_;           // written once, before is_corrupt_
+  uint64_t frozen_digest_ = 0;  // of the state label()
   std::vector<File> files_;
   std::map<std::string, FileId> names_;
 

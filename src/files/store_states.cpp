@@ -29,9 +29,20 @@ Result<Store::States> Store::find_states() {
     layer_number_ = std::max(layer_number_, number);
     const auto head = Layer::read_head(fs_, where_.path(name));
     if (!head && head.status().code() != RAFTCS_ERR_CORRUPT) return head.status();
-    if (head) states[{head->label, number}] = head->parent;
+    if (head && *head) states[{(*head)->label, number}] = (*head)->parent;
+    if (head && !*head) unfinished_.push_back(name);
   }
   return states;
+}
+
+// Replay spills the same pages again, so each restart would add a file until the next checkpoint.
+// A store that still writes a layer has locked it. After a failure, save() removes the file.
+void Store::remove_unfinished() {
+  for (const std::string& name : std::exchange(unfinished_, {})) {
+    const auto file = fs_.open(where_.path(name), sys::OpenMode::read);
+    if (file && (*file)->lock_alone() && fs_.remove(where_.path(name)).is_ok())
+      std::erase(strays_, name);
+  }
 }
 
 // The layers from there to main, the newest first. A label may occur twice: in a stray, or behind
@@ -114,12 +125,8 @@ Status Store::load_layers(const Label& at) {
     const size_t before = layers_.size();
     RCS_TRY(layer->load(&file_names, [&](uint32_t file, uint64_t page, uint64_t hash) -> Status {
       // Those of main: a merge that was interrupted may have spoiled them there.
-      for (size_t i = 0; i < before; ++i) {
-        const Layer::Part* part = layers_[i]->part(file);
-        if (part == nullptr) continue;
-        const Place* place = part->places.find(page);
-        if (page >= part->base || (place != nullptr && place->is_here)) return Status::ok();
-      }
+      for (size_t i = 0; i < before; ++i)
+        if (layers_[i]->replaces(file, page)) return Status::ok();
       return main_.set_hash(file, page, hash);
     }));
     for (uint32_t id = 0; id < layer->parts(); ++id) {

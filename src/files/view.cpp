@@ -28,10 +28,13 @@ Status Store::read_page_at(Views::Place moment, FileId id, uint64_t n, const Pag
   const std::vector<File>& files = moment->files;
   if (id >= files.size() || n >= pages_of(files[id].size)) return out.clear(), Status::ok();
   Status read = read_page(id, files[id], n, out);
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   RCS_TRY(moment->ended);
   const Page* kept = views_.find(moment, id, n);
-  if (kept == nullptr) return read;
+  if (kept == nullptr) {
+    lock.unlock();
+    return note(std::move(read));
+  }
   out.copy_from(*kept);
   return Status::ok();
 }

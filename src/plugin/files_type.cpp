@@ -101,6 +101,7 @@ class Instance {
   template <class F>
   raftcs_status_t call(F&& run, bool keeps = true) {
     if (!trouble_.is_ok()) return give(trouble_);
+    if (const Status found = store_->corruption(); !found.is_ok()) return lose(found);
     const auto no_query_begins =
         readers_ == nullptr ? std::unique_lock<std::mutex>() : readers_->call();
     store_->mark();
@@ -230,7 +231,9 @@ raftcs_status_t Instance::write(Frozen& frozen, const raftcs_writer_t* writer) {
   if (home_ != nullptr) {
     const std::lock_guard lock(saving_);
     if (home_->openings != opening_) return RAFTCS_ERR_CANCELLED;
-    if (const Status saved = store_->save(); !saved.is_ok()) return give(saved);
+    const Status saved = store_->checkpoint(frozen.durable);
+    if (saved.code() == RAFTCS_ERR_CORRUPT) home_->lost = files::Lost::damaged;
+    if (!saved.is_ok()) return give(saved);
   }
   for (const ByteWriter* part : {&frozen.head, &frozen.rest}) {
     const raftcs_status_t status = writer->write(writer, part->data(), part->size());
@@ -239,7 +242,7 @@ raftcs_status_t Instance::write(Frozen& frozen, const raftcs_writer_t* writer) {
   return frozen.is_open ? type_.snapshot_write(sm_, frozen.of_plugin, writer) : RAFTCS_OK;
 }
 
-// What cannot be merged now is merged another time.
+// What cannot be merged now is merged another time. Corruption fails the next call.
 void Instance::end(Frozen* frozen) {
   if (frozen->is_open) type_.snapshot_end(sm_, frozen->of_plugin);
   const files::Label durable = frozen->durable;

@@ -50,6 +50,8 @@ class Readers::Reader {
     if (status == RAFTCS_OK) status = type_.query(sm_, &query, &sink);
     if (trouble_.code() == RAFTCS_ERR_CANCELLED)
       return {RAFTCS_ERR_RESOURCE_LIMIT, trouble_.text()};
+    // The query is repeated as a call, which reports Store::corruption() to the host.
+    if (trouble_.code() == RAFTCS_ERR_CORRUPT) return {RAFTCS_ERR_BUSY, trouble_.text()};
     if (!trouble_.is_ok()) return trouble_;
     return status == RAFTCS_OK ? Status::ok()
                                : Status(status, std::exchange(rsm::words_of_failure(), {}));

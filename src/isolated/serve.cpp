@@ -170,7 +170,7 @@ class Serving {
             : rsm::guarded(&text_, [&]() -> raftcs_status_t { return run(*service_.type); });
     if (done_.status != RAFTCS_OK && text_.empty()) text_ = last_error_;
     done_.reason = text_;
-    done_.files_lost = home_ ? static_cast<uint32_t>(home_->lost) : 0;
+    done_.files_lost = home_ ? static_cast<uint32_t>(home_->lost.load()) : 0;
     if (home_) done_.files_bytes = home_->sizes.bytes;
     if (home_) done_.files_changed_bytes = home_->sizes.changed_bytes;
     for (const Waiting& w : waiting_)

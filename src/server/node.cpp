@@ -244,13 +244,12 @@ void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
   node_.now = now;
   if (auto* marked = std::get_if<ReseedMarked>(&done)) return upkeep_.reseeding.marked(*marked);
   if (auto* part = std::get_if<BackupPart>(&done)) {
-    if (const Status held = services_.transfers.hold(part->files, now); !held.is_ok())
-      part->status = held;
+    services_.transfers.backup_read(part, now);
     return upkeep_.backups.was_read(std::move(*part));
   }
   if (!node_.can_take_part()) return;
   if (auto* read = std::get_if<FilesWereRead>(&done))
-    return services_.transfers.read(std::move(*read));
+    return services_.transfers.read(std::move(*read), now);
   if (const auto* read = std::get_if<FilesScrubbed>(&done)) {
     if (const auto damaged = files_scrubbing_.scrubbed(*read, now))
       services_.transfers.lost(*damaged, true, now);
@@ -278,7 +277,7 @@ void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
 
 void Node::Impl::chunk_read(SnapshotChunkRead& done, Mono now) {
   const raft::Effects::ReadChunk& asked = done.read;
-  if (!services_.transfers.hold(done.files, now).is_ok())
+  if (!services_.transfers.chunk_read(asked.peer, done.files, now))
     done.status = {RAFTCS_ERR_NOT_FOUND, "its state files have changed"};
   if (done.status.is_ok())
     return node_.raft.snapshot_chunk_read(asked.peer, asked.index, asked.offset,

@@ -123,6 +123,7 @@ struct ApplyFiles {  // state files that come from another member (lanes/files_t
   bool begins = false;
   bool doubts = false;  // with begins: what is here may be damaged
   Index keep;           // with begins: the state that stays; none: all may go
+  std::optional<uint64_t> own_digest;  // of `keep`, which is repaired in place if possible
   Bytes data;
 };
 struct ApplyAdvance {  // a decoupled service has a new checkpoint
@@ -202,6 +203,7 @@ struct FilesTaken {
   Bytes ask;  // what is wanted next; empty: all of it is here
   uint64_t bytes = 0, bytes_all = 0;
   uint64_t bytes_done = 0;  // of all: those that came, and those that were here
+  bool is_repaired = false;  // ApplyFiles::keep is intact, and nothing was copied
 };
 // Of a service's state files, as its lane has them.
 struct FilesState : files::Sizes {
@@ -271,12 +273,15 @@ struct BackupRead {  // for a client (upkeep/backups.hpp)
   storage::BackupOrigin origin;
   bool with_libraries = false;  // the client reads format 3
   std::string sql_plugin;       // its version on this node
+  uint64_t reader = 0;          // chosen by the client
+  bool releases = false;        // the client reads no more
 };
 struct FilesRead {  // state files of a service apart, for another member
   uint64_t token = 0;
   ServiceNum service;
   Index at;
   Bytes ask;  // files/copy.hpp; empty: the list
+  uint64_t bytes_max = 1 << 20;
 };
 struct FilesScrub {  // state files are read again, from a page on
   ServiceNum service;
@@ -285,7 +290,7 @@ struct FilesScrub {  // state files are read again, from a page on
   uint64_t page = 0;
   uint64_t bytes = 0;  // at most
 };
-struct FilesSweep {  // of services that are not there any more
+struct FilesSweep {  // of services that are not there any more; also closes all state files
   std::set<ServiceNum> there;
 };
 using SnapshotJob =
@@ -327,6 +332,9 @@ struct BackupPart {
   Status status;
   std::string json;                   // the answer
   std::map<ServiceNum, Index> files;  // states that whoever reads it still needs
+  enum class Step : uint8_t { first, middle, last } step = Step::middle;
+  uint64_t reader = 0;
+  ServiceNum unreadable;  // `status` is about its state files
 };
 struct FilesWereRead {
   uint64_t token = 0;

@@ -51,17 +51,29 @@ Result<std::vector<ServiceFiles>> decode_service_files(const Bytes& bytes) {
   return all;
 }
 
+namespace {
+
+Result<Bytes> beginning_of_checkpoint(const Bytes& checkpoint) {
+  size_t at = 0;
+  return rsm::first_beginning([&](void* to, size_t size) -> Result<size_t> {
+    const size_t n = std::min(size, checkpoint.size() - at);
+    std::copy_n(checkpoint.data() + at, n, static_cast<uint8_t*>(to));
+    at += n;
+    return n;
+  });
+}
+
+}  // namespace
+
 bool references_files(const Bytes& checkpoint) {
   if (checkpoint.empty()) return false;
-  size_t at = 0;
-  const Result<Bytes> beginning =
-      rsm::first_beginning([&](void* to, size_t size) -> Result<size_t> {
-        const size_t n = std::min(size, checkpoint.size() - at);
-        std::copy_n(checkpoint.data() + at, n, static_cast<uint8_t*>(to));
-        at += n;
-        return n;
-      });
+  const Result<Bytes> beginning = beginning_of_checkpoint(checkpoint);
   return !beginning || plugin::digest_of_files(*beginning);
+}
+
+std::optional<uint64_t> files_digest(const Bytes& checkpoint) {
+  const Result<Bytes> beginning = beginning_of_checkpoint(checkpoint);
+  return beginning ? plugin::digest_of_files(*beginning) : std::nullopt;
 }
 
 }  // namespace raftcs::server

@@ -2,6 +2,7 @@
 // has.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,5 +31,6 @@ Result<std::vector<ServiceFiles>> decode_service_files(const Bytes& bytes);
 
 // Whether a service's checkpoint needs state files. It does not if its type had none at the time.
 bool references_files(const Bytes& checkpoint);
+std::optional<uint64_t> files_digest(const Bytes& checkpoint);
 
 }  // namespace raftcs::server

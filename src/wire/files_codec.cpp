@@ -16,7 +16,7 @@ Bytes encode_peer_files(const PeerEnvelope& envelope, const PeerFiles& f) {
   buffer.start(kBytesAboutFiles + f.data.size(), 0);
   Packer out(buffer);
   const EnvelopeAt at = pack_envelope(out, buffer, kPeerFilesType, envelope);
-  out.pack_array(kFilesFields);
+  out.pack_array(kFilesFields + (f.bytes_max != 0 ? 1 : 0));
   f.answers ? out.pack_true() : out.pack_false();
   out.pack_uint64(f.round);
   out.pack_uint64(f.service.value);
@@ -25,6 +25,7 @@ Bytes encode_peer_files(const PeerEnvelope& envelope, const PeerFiles& f) {
   out.pack_uint64(f.offset);
   out.pack_int64(f.status);
   pack_blob(out, f.data.data(), f.data.size());
+  if (f.bytes_max != 0) out.pack_uint64(f.bytes_max);
   fill_crc(buffer, at);
   return buffer.take(0);
 }
@@ -47,7 +48,8 @@ bool decode_peer_files(const Bytes& frame, const Limits& limits, PeerEnvelope* e
   f.offset = in.read_uint("offset", UINT64_MAX);
   f.status = static_cast<int32_t>(in.read_int("status", INT32_MIN, INT32_MAX));
   f.data = in.read_bin("data", limits.frame_bytes_max);
-  for (uint32_t i = kFilesFields; i < fields && !in.failed(); ++i) in.skip("files");
+  if (fields > kFilesFields) f.bytes_max = in.read_uint("bytes_max", UINT64_MAX);
+  for (uint32_t i = kFilesFields + 1; i < fields && !in.failed(); ++i) in.skip("files");
   if (!end_peer_frame(in, frame, read))
     return refuse(DecodeError::Kind::malformed, read.head, in.error_text(), error);
   *envelope = read.envelope;

@@ -13,20 +13,35 @@ namespace {
 constexpr size_t kOpenedMax = 16;  // snapshots of which backups may be read at once
 
 // Not by the JSON library, which would look at each byte again.
-std::string part_json(const Bytes& data, bool is_last) {
-  return "{\"last\":" + std::string(is_last ? "true" : "false") + ",\"data\":\"" + to_base64(data) +
-         "\"}";
+void put_part(const Bytes& data, bool is_last, BackupPart* out) {
+  if (is_last) out->step = BackupPart::Step::last;
+  out->json = "{\"last\":" + std::string(is_last ? "true" : "false") + ",\"data\":\"" +
+              to_base64(data) + "\"}";
 }
 
 }  // namespace
 
 BackupPart BackupGiver::read(const BackupRead& job) {
+  BackupPart part = read_once(job);
+  if (!part.unreadable) return part;
+  files_.close();  // a repair may have replaced the files
+  return read_once(job);
+}
+
+BackupPart BackupGiver::read_once(const BackupRead& job) {
   BackupPart part;
   part.token = job.token;
-  if (job.service)
+  part.reader = job.reader;
+  if (job.bytes_max == 0) part.step = BackupPart::Step::first;
+  if (job.releases)
+    put_part({}, true, &part);
+  else if (job.service)
     part.status = read_service(job, &part);
   else
     part.status = job.index ? read_part(job, &part) : begin(job, &part);
+  // Only an export reads a checkpoint that the client chose, and that need not exist.
+  if (job.service && part.status.code() != RAFTCS_ERR_CORRUPT) part.unreadable = {};
+  if (job.service && part.status.code() == RAFTCS_ERR_NOT_FOUND) part.files.clear();
   return part;
 }
 
@@ -37,14 +52,29 @@ std::map<ServiceNum, Index> BackupGiver::files_of(Index snapshot) {
   return states;
 }
 
-auto BackupGiver::open(Index snapshot) -> Result<const Opened*> {
-  if (const auto known = opened_.find(snapshot); known != opened_.end()) return &known->second;
+auto BackupGiver::open(Index snapshot) -> Result<Opened*> {
+  const std::optional<raft::SnapshotMeta> latest = dir_.latest_snapshot();
+  if (const auto known = opened_.find(snapshot); known != opened_.end()) {
+    if (!latest || latest->index != snapshot || latest->checksum == known->second.checksum)
+      return &known->second;
+    opened_.erase(known);
+  }
   RCS_ASSIGN(reader, dir_.open_snapshot(snapshot));
   RCS_ASSIGN(contents, rsm::contents_of_snapshot(
                            [&](void* out, size_t size) { return reader->read(out, size); }));
   Opened opened{reader->meta().size, files_named_in(contents)};
   for (const auto& service : contents.services) opened.services.push_back(service.num);
-  for (ServiceFiles& each : opened.files) {
+  opened.checksum = reader->meta().checksum;
+  if (opened_.size() == kOpenedMax) opened_.erase(opened_.begin());
+  return &(opened_[snapshot] = std::move(opened));
+}
+
+auto BackupGiver::open_with_files(Index snapshot, BackupPart* out) -> Result<const Opened*> {
+  RCS_ASSIGN(opened, open(snapshot));
+  for (const ServiceFiles& each : opened->files) out->files[each.service] = each.at;
+  if (opened->has_lists) return opened;
+  for (ServiceFiles& each : opened->files) {
+    out->unreadable = each.service;
     RCS_ASSIGN(store, files_.store_of(each.service, each.at));
     files::CopyList list = files::list_of(*store);
     if (list.digest != each.list.digest)
@@ -53,8 +83,9 @@ auto BackupGiver::open(Index snapshot) -> Result<const Opened*> {
                                             to_string(snapshot));
     each.list = std::move(list);
   }
-  if (opened_.size() == kOpenedMax) opened_.erase(opened_.begin());
-  return &(opened_[snapshot] = std::move(opened));
+  out->unreadable = {};
+  opened->has_lists = true;
+  return opened;
 }
 
 Status BackupGiver::add_libraries(const BackupRead& job, const Opened& opened,
@@ -75,13 +106,11 @@ Status BackupGiver::begin(const BackupRead& job, BackupPart* out) {
   if (!latest)
     return {RAFTCS_ERR_NOT_FOUND, "this node has no snapshot yet: ask for the verb snapshot first"};
   RCS_TRY(dir_.read_snapshot_chunk(latest->index, 0, 0).status());  // keeps it open
-  opened_.erase(latest->index);                                     // it may have been made again
-  RCS_ASSIGN(opened, open(latest->index));
+  RCS_ASSIGN(opened, open_with_files(latest->index, out));
   storage::BackedUpFiles files{encode(opened->files), bytes_of(opened->files)};
   if (job.with_libraries) RCS_TRY(add_libraries(job, *opened, &files));
   if (files.list.size() > storage::kBackedUpListBytesMax)
     return {RAFTCS_ERR_RESOURCE_LIMIT, "the names of all state files are too long for a backup"};
-  for (const ServiceFiles& each : opened->files) out->files[each.service] = each.at;
   out->json = text_of(
       nlohmann::json{{"index", latest->index.value},
                      {"term", latest->term.value},
@@ -91,17 +120,20 @@ Status BackupGiver::begin(const BackupRead& job, BackupPart* out) {
   return Status::ok();
 }
 
-Result<Bytes> BackupGiver::read_files(const Opened& opened, uint64_t offset, uint64_t bytes_max) {
+Result<Bytes> BackupGiver::read_files(const Opened& opened, uint64_t offset, uint64_t bytes_max,
+                                      BackupPart* out) {
   for (const ServiceFiles& each : opened.files) {
     const uint64_t bytes = files::bytes_of(each.list);
     if (offset >= bytes) {
       offset -= bytes;
       continue;
     }
+    out->unreadable = each.service;
     RCS_ASSIGN(store, files_.store_of(each.service, each.at));
     std::vector<uint8_t> data(bytes_max);
     RCS_ASSIGN(n, files::read_stream(*store, each.list, offset, data.data(), data.size()));
     data.resize(n);
+    out->unreadable = {};
     return Bytes::adopt(std::move(data));
   }
   return Status(RAFTCS_ERR_INVALID_ARGUMENT, "that is behind the backup");
@@ -109,13 +141,14 @@ Result<Bytes> BackupGiver::read_files(const Opened& opened, uint64_t offset, uin
 
 Status BackupGiver::read_service(const BackupRead& job, BackupPart* out) {
   ServiceFiles one{job.service, job.index, {}};
+  out->files[one.service] = one.at;
+  out->unreadable = one.service;
   RCS_ASSIGN(store, files_.store_of(one.service, one.at));
   one.list = files::list_of(*store);
-  out->files[one.service] = one.at;
   if (job.bytes_max > 0) {
     const uint64_t all = files::bytes_of(one.list);
-    RCS_ASSIGN(data, read_files({0, {std::move(one)}}, job.offset, job.bytes_max));
-    out->json = part_json(data, job.offset + data.size() == all);
+    RCS_ASSIGN(data, read_files({0, {std::move(one)}}, job.offset, job.bytes_max, out));
+    put_part(data, job.offset + data.size() == all, out);
     return Status::ok();
   }
   nlohmann::json list = nlohmann::json::array();
@@ -126,18 +159,17 @@ Status BackupGiver::read_service(const BackupRead& job, BackupPart* out) {
 }
 
 Status BackupGiver::read_part(const BackupRead& job, BackupPart* out) {
-  RCS_ASSIGN(opened, open(job.index));
+  RCS_ASSIGN(opened, open_with_files(job.index, out));
   const uint64_t all = opened->bytes + bytes_of(opened->files);
   Bytes data;
   if (job.offset < opened->bytes || all == opened->bytes) {
     RCS_ASSIGN(chunk, dir_.read_snapshot_chunk(job.index, job.offset, job.bytes_max));
     data = std::move(chunk.data);
   } else {
-    RCS_ASSIGN(part, read_files(*opened, job.offset - opened->bytes, job.bytes_max));
+    RCS_ASSIGN(part, read_files(*opened, job.offset - opened->bytes, job.bytes_max, out));
     data = std::move(part);
   }
-  for (const ServiceFiles& each : opened->files) out->files[each.service] = each.at;
-  out->json = part_json(data, job.offset + data.size() == all);
+  put_part(data, job.offset + data.size() == all, out);
   return Status::ok();
 }
 

@@ -26,13 +26,18 @@ class BackupGiver {
     uint64_t bytes = 0;
     std::vector<ServiceFiles> files;
     std::vector<ServiceNum> services{};
+    uint64_t checksum = 0;   // a snapshot may be written again at the same index
+    bool has_lists = false;  // in `files`
   };
-  Result<const Opened*> open(Index snapshot);
+  BackupPart read_once(const BackupRead& job);
+  Result<Opened*> open(Index snapshot);
+  Result<const Opened*> open_with_files(Index snapshot, BackupPart* out);
   Status begin(const BackupRead& job, BackupPart* out);
   Status add_libraries(const BackupRead& job, const Opened& opened, storage::BackedUpFiles* files);
   Status read_part(const BackupRead& job, BackupPart* out);
   Status read_service(const BackupRead& job, BackupPart* out);
-  Result<Bytes> read_files(const Opened& opened, uint64_t offset, uint64_t bytes_max);
+  Result<Bytes> read_files(const Opened& opened, uint64_t offset, uint64_t bytes_max,
+                           BackupPart* out);
 
   storage::DataDir& dir_;
   FilesGiver& files_;

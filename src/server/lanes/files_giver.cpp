@@ -23,9 +23,11 @@ bool FilesGiver::has_any() const {
 }
 
 // Numbers rise, so a service that is made meanwhile has a higher one than all of these.
-void FilesGiver::sweep(const std::set<ServiceNum>& there) const {
+void FilesGiver::sweep(const std::set<ServiceNum>& there) {
+  close();
+  if (there.empty()) return;
   const auto names = fs_.list(directory_);
-  if (!names || there.empty()) return;
+  if (!names) return;
   for (const std::string& name : *names) {
     if (!name.starts_with(files::kStateFiles)) continue;
     const ServiceNum service(
@@ -69,7 +71,7 @@ Status FilesGiver::answer(const FilesRead& job, FilesWereRead* done) {
     return Status::ok();
   }
   RCS_ASSIGN(ask, files::decode_ask(job.ask));
-  RCS_ASSIGN(part, files::part_of(*store, ask));
+  RCS_ASSIGN(part, files::part_of(*store, ask, files::pages_of(job.bytes_max)));
   done->bytes_done = files::bytes_before(list, ask.file, part.next);
   done->data = files::encode(part);
   return Status::ok();
@@ -87,6 +89,7 @@ FilesScrubbed FilesGiver::scrub(const FilesScrub& job) {
     done.status = store.status();
     if (!store) return done;
     done.status = read_again(**store, &done);
+    if (done.is_over) open_.erase(job.service);  // a merged layer takes space while it is open
     if (done.status.code() != RAFTCS_ERR_CORRUPT || is_new) return done;
     open_.erase(job.service);
     is_new = true;
@@ -112,6 +115,9 @@ Status FilesGiver::read_again(files::Store& store, FilesScrubbed* done) {
 FilesWereRead FilesGiver::read(const FilesRead& job) {
   FilesWereRead done;
   done.token = job.token;
+  done.status = answer(job, &done);
+  if (done.status.code() != RAFTCS_ERR_CORRUPT) return done;
+  open_.erase(job.service);  // a repair may have replaced the files
   done.status = answer(job, &done);
   return done;
 }

@@ -28,7 +28,8 @@ class FilesGiver {
   }
   bool has_any() const;  // of any service
   // A service was dropped, and the process ended before its files went.
-  void sweep(const std::set<ServiceNum>& there) const;
+  void sweep(const std::set<ServiceNum>& there);
+  void close() { open_.clear(); }
   // Valid until the next call.
   Result<files::Store*> store_of(ServiceNum service, Index at);
   // Likewise, as the disk has it now: one that is open can be read after its files have gone.

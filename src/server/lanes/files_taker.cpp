@@ -12,45 +12,77 @@ bool is_here(const files::Home& home, Index at, const files::CopyList& list) {
   return store && files::list_of(**store).digest == list.digest;
 }
 
+bool is_unusable(const Status& opened) {
+  return opened.code() == RAFTCS_ERR_NOT_FOUND || opened.code() == RAFTCS_ERR_CORRUPT;
+}
+
 }  // namespace
 
-Result<std::unique_ptr<files::Copy>> FilesTaker::begin(const ApplyFiles& job,
-                                                       files::CopyList list) {
-  if (job.keep) {
-    auto beside = files::Copy::begin_beside(*home_.fs, home_.where, {job.keep.value, 0},
-                                            {job.at.value, 0}, home_.bounds, list);
-    if (beside || (beside.status().code() != RAFTCS_ERR_NOT_FOUND &&
-                   beside.status().code() != RAFTCS_ERR_CORRUPT))
-      return beside;
+Status FilesTaker::begin() {
+  if (!first_.own_digest) return begin_copy();
+  auto own = files::Store::open_to_read(*home_.fs, home_.where, {first_.keep.value, 0});
+  if (own && (*own)->digest() == *first_.own_digest) {
+    repair_ = std::make_unique<files::Repair>(std::move(*own), list_);
+    return Status::ok();
   }
-  return files::Copy::begin(*home_.fs, home_.where, home_.bounds, std::move(list), job.doubts);
+  if (!own && !is_unusable(own.status())) return own.status();
+  first_.keep = {};
+  return begin_copy();
+}
+
+Status FilesTaker::begin_copy() {
+  repair_.reset();
+  if (first_.keep) {
+    auto beside =
+        files::Copy::begin_beside(*home_.fs, home_.where, {first_.keep.value, 0},
+                                  {first_.at.value, 0}, home_.bounds, list_, first_.doubts);
+    if (beside) copy_ = std::move(*beside);
+    if (!is_unusable(beside.status())) return beside.status();
+  }
+  RCS_ASSIGN(copy, files::Copy::begin(*home_.fs, home_.where, home_.bounds, list_, first_.doubts));
+  copy_ = std::move(copy);
+  return Status::ok();
 }
 
 void FilesTaker::end() {
   if (copy_ != nullptr) (void)copy_->save();  // else it comes again
   copy_.reset();
+  repair_.reset();
+}
+
+// A repair that lacks a page becomes a copy of the other member's checkpoint.
+Result<files::CopyAsk> FilesTaker::next(const std::optional<files::CopyPart>& part) {
+  if (repair_ != nullptr) {
+    const Status taken = part ? repair_->take(*part) : Status::ok();
+    Result<files::CopyAsk> ask = taken.is_ok() ? repair_->next() : taken;
+    if (ask.status().code() != RAFTCS_ERR_NOT_FOUND) return ask;
+    RCS_TRY(begin_copy());
+  } else if (part) {
+    RCS_TRY(copy_->take(*part));
+  }
+  return copy_->next();
 }
 
 // Gives what to ask for next; nothing: all of it is here.
 Result<Bytes> FilesTaker::go_on(const ApplyFiles& job) {
+  std::optional<files::CopyPart> part;
   if (job.begins) {
     end();
     ++home_.openings;
-    round_ = job.round;
-    at_ = job.at;
+    first_ = job;
     RCS_ASSIGN(list, files::decode_list(job.data));
-    if (job.keep && !job.doubts && is_here(home_, at_, list)) return Bytes();
-    RCS_ASSIGN(copy, begin(job, std::move(list)));
-    copy_ = std::move(copy);
+    list_ = std::move(list);
+    if (job.keep && !job.doubts && is_here(home_, job.at, list_)) return Bytes();
+    RCS_TRY(begin());
   } else {
-    if (copy_ == nullptr || job.round != round_)
+    if ((copy_ == nullptr && repair_ == nullptr) || job.round != first_.round)
       return Status(RAFTCS_ERR_CANCELLED, "another copy has begun");
-    RCS_ASSIGN(part, files::decode_part(job.data));
-    RCS_TRY(copy_->take(part));
+    RCS_ASSIGN(decoded, files::decode_part(job.data));
+    part = std::move(decoded);
   }
-  RCS_ASSIGN(ask, copy_->next());
+  RCS_ASSIGN(ask, next(part));
   if (ask.count > 0) return files::encode(ask);
-  RCS_TRY(copy_->finish({at_.value, 0}));
+  if (copy_ != nullptr) RCS_TRY(copy_->finish({first_.at.value, 0}));
   return Bytes();
 }
 
@@ -65,7 +97,14 @@ FilesTaken FilesTaker::take(const ApplyFiles& job) {
     done.bytes_all = copy_->bytes_all();
     done.bytes_done = copy_->bytes_done();
   }
-  if (!ask || done.ask.empty()) copy_.reset();
+  if (repair_ != nullptr) {
+    done.bytes_all = repair_->bytes_all();
+    done.bytes_done = repair_->bytes_done();
+    done.is_repaired = ask && done.ask.empty();
+  }
+  if (!done.ask.empty()) return done;
+  copy_.reset();
+  repair_.reset();
   return done;
 }
 

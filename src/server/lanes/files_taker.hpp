@@ -5,9 +5,11 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "files/copy.hpp"
 #include "files/home.hpp"
+#include "files/repair.hpp"
 #include "server/core/jobs.hpp"
 
 namespace raftcs::server {
@@ -19,12 +21,15 @@ class FilesTaker {
   void end();
 
  private:
-  Result<std::unique_ptr<files::Copy>> begin(const ApplyFiles& job, files::CopyList list);
+  Status begin();
+  Status begin_copy();
+  Result<files::CopyAsk> next(const std::optional<files::CopyPart>& part);
   Result<Bytes> go_on(const ApplyFiles& job);
 
   files::Home& home_;
-  uint64_t round_ = 0;
-  Index at_;
+  ApplyFiles first_;  // of this round
+  files::CopyList list_;
+  std::unique_ptr<files::Repair> repair_;  // at most one of these two
   std::unique_ptr<files::Copy> copy_;
 };
 

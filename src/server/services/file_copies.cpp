@@ -9,17 +9,14 @@
 #include <utility>
 
 #include "raft/membership.hpp"
+#include "server/core/state_files.hpp"
 
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kAnswerNs = 2 * kNsPerSecond;  // then another member is asked
-constexpr DurationNs kLaterNs = 200 * kNsPerMs;     // it has no such state yet
-constexpr DurationNs kKeptNs = 30 * kNsPerSecond;   // after the last question
-constexpr DurationNs kHeldNs = 600 * kNsPerSecond;  // after a part of a backup was read
+constexpr DurationNs kLaterNs = 200 * kNsPerMs;             // it has no such state yet
+constexpr DurationNs kSlowestAnswerNs = 16 * kNsPerSecond;  // within the sender's hold
 constexpr int kUnansweredMax = 5;
-constexpr size_t kFilesAskersMax = 64;
-constexpr size_t kRestPartBytes = 1 << 20;
 
 }  // namespace
 
@@ -31,7 +28,7 @@ NodeId FileCopies::next_member(NodeId after) const {
   if (!after && leader && leader != self) return leader;
   std::vector<NodeId> others;
   for (const raft::Member& m : node_.raft.membership().members)
-    if (m.id != self && m.role != raft::MemberRole::leaving) others.push_back(m.id);
+    if (m.id != self && !m.witness && m.role != raft::MemberRole::leaving) others.push_back(m.id);
   if (others.empty()) return {};
   std::sort(others.begin(), others.end());
   const auto next = std::upper_bound(others.begin(), others.end(), after);
@@ -45,15 +42,35 @@ void FileCopies::lost(ServiceNum service, bool is_damaged, Mono now) {
   begin(service, wanted, now);
 }
 
+void FileCopies::corrupt(ServiceNum service, const Status& found, Mono now) {
+  aparts_.set_corruption(service, found);
+  corrupt_.insert(service);
+  while (const auto due = repair_due()) lost(*due, true, now);
+}
+
+std::optional<ServiceNum> FileCopies::repair_due() const {
+  if (install_ || node_.is_restoring()) return std::nullopt;
+  for (const ServiceNum service : corrupt_)
+    if (!wanted_.contains(service)) return service;
+  return std::nullopt;
+}
+
 void FileCopies::worked(ServiceNum service, const ServiceDone& done, Mono now) {
   if (done.files_lost != files::Lost::no)
     lost(service, done.files_lost == files::Lost::damaged, now);
+  // Reopening alone would report good health until the page is read again.
+  if (done.files_lost == files::Lost::damaged && !node_.is_alone())
+    corrupt(service, {RAFTCS_ERR_CORRUPT, "its state files are damaged"}, now);
   for (const FilesTaken& taken : done.files_taken) {
     const auto it = wanted_.find(service);
     if (it == wanted_.end() || it->second.round != taken.round) continue;
     Wanted& wanted = it->second;
     wanted.bytes_done = taken.bytes_done;
     wanted.bytes_all = taken.bytes_all;
+    if (taken.is_repaired) {
+      wanted.at = wanted.own.value().at;
+      wanted.rest.clear();
+    }
     if (taken.status.code() == RAFTCS_ERR_CANCELLED) {  // the service has begun anew
       if (wanted.is_exact) {
         wanted.again_at = now + kLaterNs;
@@ -69,7 +86,8 @@ void FileCopies::worked(ServiceNum service, const ServiceDone& done, Mono now) {
     } else if (!taken.ask.empty()) {
       ask(service, wanted, wire::FilesPart::pages, taken.ask, now);
     } else if (!wanted.is_exact && wanted.at < aparts_.begins_at(service)) {
-      wanted.doubts = false;
+      // The next round builds on the latest files here, which may still be the corrupt ones.
+      wanted.doubts = wanted.own && wanted.at < wanted.own->at;
       begin(service, wanted, now);
     } else {
       took(service, std::move(wanted_.extract(it).mapped()));
@@ -78,8 +96,10 @@ void FileCopies::worked(ServiceNum service, const ServiceDone& done, Mono now) {
 }
 
 void FileCopies::took(ServiceNum service, Wanted&& wanted) {
-  if (!wanted.is_exact)
+  if (!wanted.is_exact) {
+    corrupt_.erase(service);
     return aparts_.took_files(service, wanted.at, Bytes::adopt(std::move(wanted.rest)));
+  }
   if (install_ && --install_->lacking == 0) write_chunk(SnapshotWriteChunk(install_->last).write);
 }
 
@@ -108,15 +128,22 @@ void FileCopies::begin(ServiceNum service, Wanted& wanted, Mono now) {
   ask(service, wanted, wire::FilesPart::begin, {}, now);
 }
 
+uint64_t FileCopies::part_bytes() const {
+  return std::max<uint64_t>(in_flight_bytes_ / wanted_.size() / files::kPageBytes, 1) *
+         files::kPageBytes;
+}
+
 void FileCopies::ask(ServiceNum service, Wanted& wanted, wire::FilesPart what, Bytes data,
                      Mono now) {
-  wanted.again_at = now + kAnswerNs;
+  wanted.asked_at = now;
+  wanted.again_at = now + wanted.timeout_ns;
   wire::PeerFiles question;
   question.round = wanted.round;
   question.service = service;
   question.what = what;
   question.index = wanted.at;
   question.offset = wanted.rest.size();
+  question.bytes_max = part_bytes();
   question.data = std::move(data);
   if (wanted.from) send(wanted.from, question);
 }
@@ -127,11 +154,13 @@ void FileCopies::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles&& 
     if (f.status != RAFTCS_OK)
       return give_up_install("node " + to_string(wanted.from) + " has them no more", now);
   } else if (f.status != RAFTCS_OK || f.index > node_.applied) {  // its log is ahead of ours
-    if (f.status != RAFTCS_ERR_BUSY && f.status != RAFTCS_OK)
-      wanted.from = next_member(wanted.from);
     wanted.again_at = now + kLaterNs;
     return;
   }
+  if (f.data.size() >= part_bytes())  // a short part says nothing about the link
+    in_flight_bytes_ =
+        std::min(kPartBytesMax, next_part_bytes(in_flight_bytes_, now - wanted.asked_at,
+                                                node_.options.election_timeout_ns));
   if (f.what == wire::FilesPart::state) {
     wanted.list = std::move(f.data);
   } else if (f.what == wire::FilesPart::begin) {
@@ -154,7 +183,9 @@ void FileCopies::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles&& 
 void FileCopies::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   if (wanted.rest.size() < wanted.rest_bytes)
     return ask(service, wanted, wire::FilesPart::rest, {}, now);
-  const bool is_further_round = !wanted.is_exact && wanted.bytes_all > 0;
+  const bool repairs = wanted.doubts && !wanted.is_exact;
+  wanted.own = repairs ? offer(service, {}) : std::nullopt;
+  const bool is_further_round = !wanted.is_exact && !wanted.own && wanted.bytes_all > 0;
   if (wanted.is_later || is_further_round)
     aparts_.begin_later(service, {wanted.at, Bytes::copy(wanted.rest.data(), wanted.rest.size())});
   if (wanted.is_later) return wanted_.at(service).later.reset();
@@ -171,6 +202,8 @@ void FileCopies::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   first.doubts = wanted.doubts;
   // The next snapshot of this node may name it. What the last one names lies on the way to it.
   if (wanted.is_exact) first.keep = aparts_.begins_at(service);
+  if (wanted.own) first.own_digest = files_digest(wanted.own->base);
+  if (first.own_digest) first.keep = wanted.own->at;
   aparts_.files_come(service);
   first.data = wanted.list;
   node_.out.apart.push_back({service, std::move(first)});
@@ -233,94 +266,6 @@ void FileCopies::give_up_install(const std::string& why, Mono now) {
   node_.raft.snapshot_chunk_lost(snapshot, now);
 }
 
-// --- who has them -------------------------------------------------------------------------------
-
-void FileCopies::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono now) {
-  f.answers = true;
-  if (f.what == wire::FilesPart::begin) {
-    const auto state = aparts_.named_state(f.service, f.index);
-    if (!state) {
-      f.status = RAFTCS_ERR_BUSY;
-      return send(e.from, f);
-    }
-    f.index = state->at;
-    f.offset = state->base.size();
-    given_[{f.service, f.index}] = {state->base, now + kKeptNs};
-  }
-  const bool is_of_snapshot =
-      f.what == wire::FilesPart::state || held_.contains({f.service, f.index});
-  if (is_of_snapshot && !hold({{f.service, f.index}}, now).is_ok()) {
-    f.status = RAFTCS_ERR_NOT_FOUND;
-    return send(e.from, f);
-  }
-  const auto given = given_.find({f.service, f.index});
-  if (given == given_.end() && !is_of_snapshot) {
-    f.status = RAFTCS_ERR_NOT_FOUND;
-    return send(e.from, f);
-  }
-  if (given != given_.end()) given->second.until = now + kKeptNs;
-  keep_states(now);
-  if (f.what == wire::FilesPart::rest) {
-    if (given == given_.end()) return;
-    const Bytes& rest = given->second.rest;
-    const size_t at = std::min<uint64_t>(f.offset, rest.size());
-    f.data = rest.slice(at, std::min(kRestPartBytes, rest.size() - at));
-    return send(e.from, f);
-  }
-  if (askers_.size() >= kFilesAskersMax) return;
-  FilesRead job;
-  job.token = ++count_;
-  job.service = f.service;
-  job.at = f.index;
-  if (f.what == wire::FilesPart::pages) job.ask = std::exchange(f.data, {});
-  askers_[job.token] = {e.from, std::move(f)};
-  node_.out.snapshot.push_back(std::move(job));
-}
-
-void FileCopies::read(FilesWereRead&& done) {
-  auto asker = askers_.extract(done.token);
-  if (!asker) return;
-  wire::PeerFiles& answer = asker.mapped().answer;
-  const std::pair<ServiceNum, NodeId> copy{answer.service, asker.mapped().to};
-  if (done.status.is_ok() && done.bytes_done < done.bytes_all)
-    giving_[copy] = {done.bytes_done, done.bytes_all, node_.now + kKeptNs};
-  else
-    giving_.erase(copy);
-  answer.status = done.status.code();
-  answer.data = std::move(done.data);
-  if (!done.status.is_ok())
-    node_.log_line(RAFTCS_LOG_WARNING, "state files of service " + to_string(answer.service) +
-                                           " cannot be given to node " +
-                                           to_string(asker.mapped().to) + ": " +
-                                           done.status.text());
-  send(asker.mapped().to, answer);
-}
-
-Status FileCopies::hold(const std::map<ServiceNum, Index>& states, Mono now) {
-  if (states.empty()) return Status::ok();
-  for (const auto& state : states) {
-    if (!held_.contains(state) && aparts_.may_be_merged(state.first, state.second))
-      return {RAFTCS_ERR_BAD_STATE,
-              "the backup was not read for " + std::to_string(kHeldNs / kNsPerSecond) +
-                  " s, and the state files have changed since: begin a new one"};
-    held_[state] = now + kHeldNs;
-  }
-  keep_states(now);
-  return Status::ok();
-}
-
-// The oldest state of each service that somebody reads.
-void FileCopies::keep_states(Mono now) {
-  std::erase_if(given_, [&](const auto& each) { return now >= each.second.until; });
-  std::erase_if(held_, [&](const auto& each) { return now >= each.second; });
-  std::erase_if(giving_, [&](const auto& each) { return now >= each.second.until; });
-  std::map<ServiceNum, Index> transferred, held;  // the first of each service is its oldest
-  for (const auto& [state, given] : given_) transferred.insert(state);
-  for (const auto& [state, until] : held_) held.insert(state);
-  aparts_.pin(Pin::transfer, std::move(transferred));
-  aparts_.pin(Pin::backup, std::move(held));
-}
-
 // --- both ---------------------------------------------------------------------------------------
 
 void FileCopies::send(NodeId to, const wire::PeerFiles& files) {
@@ -334,9 +279,15 @@ void FileCopies::take(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono now
   if (!f.answers) return asked(e, std::move(f), now);
   const auto found = wanted_.find(f.service);
   if (found == wanted_.end()) return;
-  for (Wanted* wanted : {&found->second, found->second.later.get()})
-    if (wanted != nullptr && wanted->round == f.round && wanted->from == e.from)
-      return answered(f.service, *wanted, std::move(f), now);
+  for (Wanted* wanted : {&found->second, found->second.later.get()}) {
+    if (wanted == nullptr || wanted->round != f.round || wanted->from != e.from) continue;
+    if (wanted->again_at != Mono::never()) answered(f.service, *wanted, std::move(f), now);
+    return;
+  }
+  // A full part has arrived after its timeout: the link is slow, not down.
+  if (f.data.size() < std::min(kSmallestPartBytes, part_bytes())) return;
+  in_flight_bytes_ = kSmallestPartBytes;
+  found->second.timeout_ns = std::min(2 * found->second.timeout_ns, kSlowestAnswerNs);
 }
 
 std::map<ServiceNum, FilesFacts> FileCopies::facts(Mono now) const {
@@ -362,7 +313,15 @@ std::map<ServiceNum, FilesFacts> FileCopies::facts(Mono now) const {
 }
 
 void FileCopies::tick(Mono now) {
-  keep_states(now);
+  update_pins(now);
+  const auto is_dropped = [this](ServiceNum service) {
+    return std::none_of(node_.services.begin(), node_.services.end(),
+                        [&](const auto& each) { return each.second.num == service; });
+  };
+  std::erase_if(corrupt_, is_dropped);
+  std::erase_if(wanted_,
+                [&](auto& each) { return !each.second.is_exact && is_dropped(each.first); });
+  while (const auto due = repair_due()) lost(*due, true, now);
   if (install_ && install_->last.write.chunk.meta.index <= node_.raft.commit_index())
     give_up_install("the log has all that is in it", now);
   else if (install_ && install_->unanswered > kUnansweredMax)
@@ -373,11 +332,9 @@ void FileCopies::tick(Mono now) {
 }
 
 Mono FileCopies::next() const {
-  Mono at = Mono::never();
+  Mono at = repair_due() ? node_.now : std::min(poll_at_, holds_.next_expiry());
   for (const auto& [service, wanted] : wanted_)
     at = std::min({at, wanted.again_at, wanted.later ? wanted.later->again_at : at});
-  for (const auto& [state, given] : given_) at = std::min(at, given.until);
-  for (const auto& [state, until] : held_) at = std::min(at, until);
   return at;
 }
 

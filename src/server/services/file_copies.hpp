@@ -5,6 +5,9 @@
 // asks another member for a state that it has named, and gets the pages that differ, one part after
 // the other. When all are here the service begins anew, from that state.
 //
+// Corrupt pages are first repaired in place (files/repair.hpp). Meanwhile the member still offers
+// its own checkpoint, because the other member may need its intact pages.
+//
 // Commands come meanwhile, and wait in memory. When they are many, the node asks for the name of a
 // later state and forgets those before it. The pages that have changed by then come in another
 // round.
@@ -19,9 +22,13 @@
 
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <vector>
 
+#include "base/part_size.hpp"
 #include "server/services/aparts.hpp"
+#include "server/services/file_holds.hpp"
 #include "server/services/files_facts.hpp"
 #include "wire/files_codec.hpp"
 
@@ -34,28 +41,37 @@ class FileCopies {
   void worked(ServiceNum service, const ServiceDone& done, Mono now);  // by its lane
   void work_came(Mono now);                                            // for any service
   void lost(ServiceNum service, bool is_damaged, Mono now);
+  // Found by any reader. The replica is unhealthy until its files are repaired.
+  void corrupt(ServiceNum service, const Status& found, Mono now);
   // Requires: the frames of who sent it are taken.
   void take(const wire::PeerEnvelope& envelope, wire::PeerFiles&& files, Mono now);
-  void read(FilesWereRead&& done);                      // by the snapshot lane
+  void read(FilesWereRead&& done, Mono now);            // by the snapshot lane
   void write_chunk(raft::Effects::WriteChunk&& write);  // of the leader's snapshot
   // A snapshot that lacks files, and what became of it when its last chunk was written: with
   // `is_restored` all services begin anew from it.
   void install(SnapshotWriteChunk&& last, const std::map<ServiceNum, Index>& lacks, Mono now);
   void installed(const raft::SnapshotMeta& snapshot, bool is_restored);
-  // A client reads them for a backup, and may be slow. Not OK: it was too slow, and what it has
-  // read may be of a later state.
-  Status hold(const std::map<ServiceNum, Index>& states, Mono now);
+  // Holds the checkpoints of a snapshot that is being sent. False: they may be merged already.
+  bool chunk_read(NodeId to, const std::map<ServiceNum, Index>& checkpoints, Mono now);
+  // Holds or releases those of a backup or export. Fails the part if they may be merged already.
+  void backup_read(BackupPart* part, Mono now);
   std::map<ServiceNum, FilesFacts> facts(Mono now) const;
   void tick(Mono now);
   Mono next() const;
 
  private:
+  static constexpr uint64_t kPartBytesMax = 1 << 20;
+  static constexpr DurationNs kAnswerNs = 2 * kNsPerSecond;
+
   struct Wanted {
     NodeId from;
     uint64_t round = 0;
     bool doubts = false;
     bool is_exact = false;          // `at` is the one that a snapshot needs
     Mono again_at = Mono::never();  // asks anew; never: the lane has what came
+    Mono asked_at;
+    DurationNs timeout_ns = kAnswerNs;  // then another member is asked
+    std::optional<Checkpoint> own;      // that is being repaired
     Index at;
     Bytes list;
     std::vector<uint8_t> rest;  // what the state machine has beside the files
@@ -73,13 +89,10 @@ class FileCopies {
       return last.write.chunk.meta == snapshot;
     }
   };
-  struct Given {
-    Bytes rest;
-    Mono until;
-  };
   struct Asker {
     NodeId to;
     wire::PeerFiles answer;
+    bool must_exist = false;  // this node has offered the checkpoint
   };
   struct Giving {
     uint64_t bytes_done = 0, bytes_all = 0;
@@ -94,8 +107,16 @@ class FileCopies {
   void ask(ServiceNum service, Wanted& wanted, wire::FilesPart what, Bytes data, Mono now);
   void answered(ServiceNum service, Wanted& wanted, wire::PeerFiles&& files, Mono now);
   void go_on(ServiceNum service, Wanted& wanted, Mono now);
+  uint64_t part_bytes() const;
+  std::optional<ServiceNum> repair_due() const;
+
+  // file_sending.cpp
   void asked(const wire::PeerEnvelope& envelope, wire::PeerFiles&& files, Mono now);
-  void keep_states(Mono now);
+  std::optional<Checkpoint> offer(ServiceNum service, Index least);
+  bool is_available(const std::map<ServiceNum, Index>& checkpoints) const;
+  void read_failed(ServiceNum service, Index at, const Status& why, Mono now);
+  void update_pins(Mono now);
+
   void send(NodeId to, const wire::PeerFiles& files);
 
   NodeState& node_;
@@ -103,8 +124,10 @@ class FileCopies {
   uint64_t count_ = 0;
   std::map<ServiceNum, Wanted> wanted_;
   std::optional<Install> install_;
-  std::map<std::pair<ServiceNum, Index>, Given> given_;
-  std::map<std::pair<ServiceNum, Index>, Mono> held_;       // and until when
+  std::set<ServiceNum> corrupt_;  // until repaired, also if a snapshot interrupts the repair
+  uint64_t in_flight_bytes_ = kSmallestPartBytes;  // limit for the parts of all services together
+  FileHolds holds_;
+  Mono poll_at_ = Mono::never();                            // for the end of a snapshot transfer
   std::map<uint64_t, Asker> askers_;                        // the snapshot lane reads for them
   std::map<std::pair<ServiceNum, NodeId>, Giving> giving_;  // how far they are
 };

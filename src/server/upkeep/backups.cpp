@@ -35,7 +35,7 @@ void Backups::begin(const AdminOrigin& origin, const json& args, const Aparts& a
   job.origin.wall_ms = wall_ms_arg(args);
   job.with_libraries = flag_arg(args, "libraries");
   job.sql_plugin = aparts.plugin_of(kSqlType);
-  ask(origin, job);
+  ask(origin, args, job);
 }
 
 void Backups::read(const AdminOrigin& origin, const json& args) {
@@ -43,10 +43,11 @@ void Backups::read(const AdminOrigin& origin, const json& args) {
   job.index = Index(number_arg(args, "index"));
   job.offset = number_arg(args, "offset");
   job.bytes_max = node_.options.bounds.snapshot_chunk_bytes;
-  if (!job.index)
+  job.releases = flag_arg(args, "release");
+  if (!job.index && !job.releases)
     return clients_.answer(origin, {RAFTCS_ERR_INVALID_ARGUMENT,
                                     "backup_read needs the \"index\" that backup answered with"});
-  ask(origin, job);
+  ask(origin, args, job);
 }
 
 // Without "after" it begins behind what is committed now.
@@ -125,7 +126,7 @@ void Backups::list_files(const AdminOrigin& origin, const json& args, Aparts& ap
   BackupRead job;
   job.service = service->num;
   job.index = state->at;
-  ask(origin, job);
+  ask(origin, args, job);
 }
 
 void Backups::read_files(const AdminOrigin& origin, const json& args) {
@@ -136,7 +137,7 @@ void Backups::read_files(const AdminOrigin& origin, const json& args) {
   job.index = Index(number_arg(args, "index"));
   job.offset = number_arg(args, "offset");
   job.bytes_max = node_.options.bounds.snapshot_chunk_bytes;
-  ask(origin, job);
+  ask(origin, args, job);
 }
 
 void Backups::forget_silent_reader(Mono now) {
@@ -145,7 +146,8 @@ void Backups::forget_silent_reader(Mono now) {
   log_read_at_ = Mono::never();
 }
 
-void Backups::ask(const AdminOrigin& origin, BackupRead job) {
+void Backups::ask(const AdminOrigin& origin, const json& args, BackupRead job) {
+  job.reader = number_arg(args, "reader");
   if (!node_.can_take_part()) return clients_.answer(origin, node_.why(Trouble::failed));
   job.token = reads_.add(origin);
   if (job.token != 0) node_.out.snapshot.push_back(std::move(job));

@@ -40,7 +40,7 @@ class Backups {
   void log_was_read(const LogWasRead& done, Mono now);
 
  private:
-  void ask(const AdminOrigin& origin, BackupRead job);
+  void ask(const AdminOrigin& origin, const nlohmann::json& args, BackupRead job);
   void give_log(const AdminOrigin& origin, Index after, const storage::ArchivePart& part, Mono now);
 
   NodeState& node_;

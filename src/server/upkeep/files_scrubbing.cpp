@@ -96,6 +96,8 @@ std::optional<ServiceNum> FilesScrubbing::scrubbed(const FilesScrubbed& done, Mo
     place_ = {};
   }
   if (todo_.empty()) at_ = std::max(at_, pass_begun_ + node_.options.scrub_period_ns);
+  // Without other members, no repair clears what a backup has reported.
+  if (done.is_over && node_.is_alone()) aparts_.set_corruption(done.next.service, Status::ok());
   if (!is_damaged) return std::nullopt;
   corrupt_[done.next.service] = done.next;
   findings_.files_corrupt(done.next.service, done.status.text());

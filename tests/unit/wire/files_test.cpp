@@ -18,6 +18,7 @@ PeerFiles some_files() {
   f.offset = 1 << 20;
   f.status = RAFTCS_ERR_BUSY;
   f.data = Bytes::copy("pages");
+  f.bytes_max = 1 << 16;
   return f;
 }
 
@@ -32,6 +33,7 @@ TEST(PeerFiles, RoundTrip) {
   EXPECT_EQ(read.index, sent.index);
   EXPECT_EQ(read.offset, sent.offset);
   EXPECT_EQ(read.status, sent.status);
+  EXPECT_EQ(read.bytes_max, sent.bytes_max);
   EXPECT_EQ(read.data.str(), sent.data.str());
 }
 

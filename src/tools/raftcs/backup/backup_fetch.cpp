@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <random>
 
 #include "common/text.hpp"
 #include "raftcs/process/interrupt.hpp"
@@ -17,6 +18,7 @@ namespace {
 constexpr int64_t kPatienceMs = 3'600'000;  // a large state takes its time
 constexpr int kAskedMax = 20;               // a member that is behind, or away for a moment
 constexpr int kPauseMs = 100;
+constexpr int kReleaseMs = 1'000;
 
 Json status_of(const Context& context, const std::string& member) {
   Session session(context.endpoint_list(), context.timeout_ms);
@@ -72,15 +74,42 @@ void end_if_interrupted() {
   if (interrupted()) throw Failure(kFailed, "interrupted: nothing of it was kept");
 }
 
+// Identifies a transfer to the member, which cannot merge state files until the transfer ends.
+class SourceHold {
+ public:
+  SourceHold(const Context& context, const std::string& source)
+      : context_(context), source_(source) {}
+  SourceHold(const SourceHold&) = delete;
+  SourceHold& operator=(const SourceHold&) = delete;
+  ~SourceHold() {
+    if (!is_open_) return;
+    try {
+      (void)Session(context_.endpoint_list(), kReleaseMs)
+          .admin(source_, "backup_read", Json{{"reader", id_}, {"release", true}}.dump());
+    } catch (const std::exception&) {  // the member's hold then expires
+    }
+  }
+  uint64_t id() const { return id_; }
+  void has_read_all() { is_open_ = false; }
+
+ private:
+  const Context& context_;
+  const std::string& source_;
+  const uint64_t id_ = uint64_t{std::random_device()()} + 1;
+  bool is_open_ = true;
+};
+
 // The bytes from `begin` to, without, `end`. `which`: what else the verb is to be told.
 void read_parts(const Context& context, const std::string& source, const std::string& verb,
-                Json which, uint64_t begin, uint64_t end, BackupTarget& target) {
+                Json which, uint64_t begin, uint64_t end, SourceHold& hold, BackupTarget& target) {
+  which["reader"] = hold.id();
   Session session(context.endpoint_list(), context.timeout_ms);
   Progress progress("reading", end - begin);
   for (uint64_t at = begin; at < end;) {
     end_if_interrupted();
     which["offset"] = at;
     const Json part = read_part(session, source, verb, which);
+    if (part.value("last", false)) hold.has_read_all();
     const auto data = from_base64(part.value("data", ""));
     if (!data || data->empty()) throw Failure(kFailed, source + " sent an impossible answer");
     const size_t size = std::min<uint64_t>(data->size(), end - at);
@@ -95,12 +124,13 @@ Json fetch(const Context& context, const std::string& source, uint64_t least,
   take_snapshot(context, source, least);
   const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
   const int64_t now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(since_1970).count();
-  const Json args{{"wall_time_ms", now_ms}, {"libraries", true}};
+  SourceHold hold(context, source);
+  const Json args{{"wall_time_ms", now_ms}, {"reader", hold.id()}, {"libraries", true}};
   const Json begun = ask_patiently(context, source, "backup", args.dump());
   const std::string head = from_base64(begun.value("head", "")).value_or("");
   target.write(head);
   const uint64_t size = begun.value("size", uint64_t{0});
-  read_parts(context, source, "backup_read", {{"index", begun["index"]}}, 0, size, target);
+  read_parts(context, source, "backup_read", {{"index", begun["index"]}}, 0, size, hold, target);
   return {{"bytes", head.size() + size},
           {"cluster", begun["cluster"]},
           {"index", begun["index"]},
@@ -109,12 +139,12 @@ Json fetch(const Context& context, const std::string& source, uint64_t least,
 
 // The member saves a state that has all up to `least`, unless it has one, and tells its files.
 Json state_of(const Context& context, const std::string& source, const std::string& service,
-              uint64_t least) {
+              uint64_t least, const SourceHold& hold) {
   for (int asked = 0; status_of(context, source).value("applied", uint64_t{0}) < least; ++asked) {
     if (asked == kAskedMax) throw Failure(kUnavailable, source + " is behind the leader");
     usleep(kPauseMs * 1'000);
   }
-  Json which{{"name", service}};
+  Json which{{"name", service}, {"reader", hold.id()}};
   for (const int64_t end_ms = mono_ms() + kPatienceMs; mono_ms() < end_ms;) {
     end_if_interrupted();
     Json state = ask_patiently(context, source, "service_files", which.dump());
@@ -212,13 +242,15 @@ Json fetch_backup(const Context& context, BackupTarget& target) {
 Json fetch_state_file(const Context& context, const std::string& service, const std::string& name,
                       BackupTarget& target) {
   return fetch_from_any(context, target, [&](const std::string& source, uint64_t least) {
-    const Json state = state_of(context, source, service, least);
+    SourceHold hold(context, source);
+    const Json state = state_of(context, source, service, least, hold);
     uint64_t begin = 0;
     for (const Json& file : state.value("files", Json::array())) {
       const uint64_t bytes = file.value("bytes", uint64_t{0});
       if (file["name"] == name) {
         read_parts(context, source, "service_files_read",
-                   {{"name", service}, {"index", state["index"]}}, begin, begin + bytes, target);
+                   {{"name", service}, {"index", state["index"]}}, begin, begin + bytes, hold,
+                   target);
         return Json{{"index", state["index"]}, {"bytes", bytes}};
       }
       begin += bytes;

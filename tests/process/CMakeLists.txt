@@ -41,7 +41,7 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
     SKIP_RETURN_CODE 77 ENVIRONMENT
     "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
   if(TARGET hostile_sum_1 AND TARGET raftcs-plugin-check)
-    rcs_process_tests(replay state_files)
+    rcs_process_tests(replay state_files corrupt_readers)
   endif()
   if(NOT RAFTCS_SANITIZE)  # its shim stands before the C library
     rcs_process_tests(slow_disk faults memory)

@@ -236,7 +236,10 @@ std::shared_ptr<Saving> Instance::save(const Image& about,
 raftcs_status_t Instance::write(const Taken& taken, const raftcs_writer_t* writer) {
   if (taken.saving != nullptr) {
     const raftcs_status_t status = taken.saving->write(writer, launch_.is_cancelled);
-    if (status == RAFTCS_ERR_PLUGIN_FAILED) supervision_.has_lost_save = true;
+    if (home_ != nullptr && taken.saving->found_corruption())
+      home_->lost = files::Lost::damaged;
+    else if (status == RAFTCS_ERR_PLUGIN_FAILED)
+      supervision_.has_lost_save = true;
     return status;
   }
   for (const Bytes& part : taken.image->parts) {

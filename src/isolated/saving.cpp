@@ -75,6 +75,7 @@ bool Saving::take(const Bytes& frame) {
   if (part == nullptr) {
     const auto* done = message ? std::get_if<wire::ProgramDone>(&*message) : nullptr;
     (void)line_.send(wire::encode_program(wire::ProgramStatus{}));  // it may go
+    found_corruption_ = done != nullptr && done->status == RAFTCS_ERR_CORRUPT;
     end(done != nullptr && done->status == RAFTCS_OK);
     return false;
   }

@@ -3,6 +3,7 @@
 // Threads: any; one of its own takes the parts as they come.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <functional>
 #include <memory>
@@ -43,6 +44,7 @@ class Saving {
   // Waits for all parts. `is_cancelled` may be empty.
   raftcs_status_t write(const raftcs_writer_t* writer,
                         const std::function<bool()>& is_cancelled) const;
+  bool found_corruption() const { return found_corruption_; }
 
  private:
   Saving(net::PrivateLine line, Image about, DurationNs timeout_ns, int end_fd);
@@ -55,6 +57,7 @@ class Saving {
   net::PrivateLine line_;
   const sys::Descriptor end_;
   net::Waker waker_;
+  std::atomic<bool> found_corruption_{false};
   mutable std::mutex mutex_;  // of what follows
   mutable std::condition_variable news_;
   std::shared_ptr<Image> image_;

@@ -105,6 +105,14 @@ TEST_F(FilesOfAProcess, KeepAStateThatWasSavedJustBeforeItEnded) {
   restart_at(named);
 }
 
+TEST_F(FilesOfAProcess, AreReportedCorruptByAMergeWithoutAnotherCall) {
+  home_.durable = save().label;
+  std::filesystem::resize_file(home_.where.path("layer-1"), 0);
+  Save merging = begin_save();
+  EXPECT_FALSE(completes(&merging));
+  EXPECT_TRUE(home_.lost == files::Lost::damaged);
+}
+
 // As when an upgrade takes a snapshot while a save is under way.
 TEST_F(FilesOfAProcess, KeepAStateWhenALaterSaveIsLost) {
   Save named = begin_save();

@@ -17,7 +17,7 @@
  *    written only on success, except out_error, which is set only on failure and may be NULL.
  *  5 Threads: every function may be called from any thread at any time, unless marked
  *    [serial]: not two at once for one object. [waits]: blocks; refused with WRONG_THREAD on
- *    library threads (wakeup callbacks).
+ *    library threads (wakeup callbacks) and inside calls of a state machine.
  *  6 Structs begin with struct_size, set by the caller to sizeof the struct. Zero in a field is
  *    its default. A newer caller's fields that this library does not know must be zero.
  *  7 Booleans are int32_t 0 or 1. Durations are in the unit of their name; -1 is for ever.
@@ -61,6 +61,9 @@ typedef struct raftcs_error raftcs_error_t;
 typedef struct raftcs_client raftcs_client_t;
 typedef struct raftcs_server raftcs_server_t;
 typedef struct raftcs_plugin raftcs_plugin_t;
+typedef struct raftcs_program raftcs_program_t;
+typedef struct raftcs_channel raftcs_channel_t;
+typedef struct raftcs_test_cluster raftcs_test_cluster_t;
 struct raftcs_sm_type; /* raftcs_plugin.h */
 
 /* ---- version ------------------------------------------------------------------- */
@@ -158,7 +161,10 @@ enum raftcs_event_kind {
     /* Server requests op_id to index were acknowledged by another holder of the session (this one
      * resumed with an older token): they are gone, the next one is index + 1. data is JSON:
      * {"first":N,"last":M}. */
-    RAFTCS_EVENT_REQUESTS_GONE = 11
+    RAFTCS_EVENT_REQUESTS_GONE = 11,
+    /* A server started (app_code 1) or stopped (app_code 0) leading; op_id is the term. The two
+     * alternate, and a stop precedes CLOSED. Only after raftcs_server_watch_leadership. */
+    RAFTCS_EVENT_LEADERSHIP = 12
 };
 
 enum raftcs_queue_flags {
@@ -431,7 +437,8 @@ RAFTCS_API raftcs_status_t raftcs_server_stop(raftcs_server_t *server);
  * roles. Nothing is interrupted; on failure what was read before stays in force. */
 RAFTCS_API raftcs_status_t raftcs_server_reload(raftcs_server_t *server,
                                                 raftcs_error_t **out_error);
-/* The same verbs as raftcs_client_admin, at this node. One ADMIN_REPLY follows. */
+/* The same verbs as raftcs_client_admin, at this node. A verb that needs the leader is forwarded to
+ * it with this server's key, within client.request.timeout_ms. One ADMIN_REPLY follows. */
 RAFTCS_API raftcs_status_t raftcs_server_admin(raftcs_server_t *server, uint64_t tag,
                                                const char *verb, const char *args_json);
 
@@ -457,6 +464,87 @@ RAFTCS_API raftcs_status_t raftcs_server_info(raftcs_server_t *server,
  * callback it does not wait: a thread of the library does the rest; CLOSED comes, and soon after
  * it the directory is free. */
 RAFTCS_API void raftcs_server_destroy(raftcs_server_t *server);
+
+/* ---- embedding: see docs/extend/embedding.md ---------------------------------------- */
+
+/* In create, host->extension(host, RAFTCS_CONTEXT_EXTENSION "org.example.seats") returns the
+ * context that this server was given for that type id, or NULL. */
+#define RAFTCS_CONTEXT_EXTENSION "raftcs.context/1:"
+
+/* As raftcs_server_register_sm, with a context that outlives the server, and the version of the
+ * code. Either may be NULL. A command that crashed the process twice is not run again until the
+ * version or the executable changes. */
+RAFTCS_API raftcs_status_t raftcs_server_register_sm_with(raftcs_server_t *server,
+                                                          const struct raftcs_sm_type *type,
+                                                          void *context, const char *version,
+                                                          raftcs_error_t **out_error);
+/* As raftcs_client_create, for a running server's cluster. This server's replica answers all its
+ * queries, stale or linearizable; commands go to the leader. Endpoints come from the server, and so
+ * do the keys unless `config` sets security.key. `config` NULL: the server's own settings. */
+RAFTCS_API raftcs_status_t raftcs_server_client(raftcs_server_t *server,
+                                                const raftcs_config_t *config,
+                                                raftcs_queue_t *queue, uint64_t tag,
+                                                raftcs_client_t **out_client,
+                                                raftcs_error_t **out_error);
+/* Enables LEADERSHIP events in the server's queue, before or after start. A server that already
+ * leads reports that at once. This is not a lock: a deposed leader learns of it late. */
+RAFTCS_API raftcs_status_t raftcs_server_watch_leadership(raftcs_server_t *server);
+/* [waits] As raftcs_server_admin, but returns the event and needs no queue. */
+RAFTCS_API raftcs_status_t raftcs_server_admin_wait(raftcs_server_t *server, const char *verb,
+                                                    const char *args_json,
+                                                    raftcs_event_t **out_event);
+
+enum raftcs_join_flags {
+    RAFTCS_JOIN_LEARNER = 1 /* do not promote; a voter stays a voter */
+};
+/* [waits] Makes a running server a voter of the cluster that server.join names: adds it, waits for
+ * it to catch up and promotes it. Skips the steps that are done, so it is safe after every start
+ * and after TIMED_OUT. ALREADY_EXISTS: another data directory holds this id. */
+RAFTCS_API raftcs_status_t raftcs_server_join(raftcs_server_t *server, uint32_t flags,
+                                              int64_t timeout_ms, raftcs_error_t **out_error);
+
+/* Reserves loopback ports and a temporary directory for a cluster of `size` nodes (1 to 15). */
+RAFTCS_API raftcs_status_t raftcs_test_cluster_create(uint32_t size,
+                                                      raftcs_test_cluster_t **out_cluster,
+                                                      raftcs_error_t **out_error);
+/* Writes the settings of node `i` (from 0; its server.id is i + 1) and client.endpoints into
+ * `config`. Start the node by creating a server from them, and stop it by destroying that server.
+ * The node keeps its ports and data for the next start. */
+RAFTCS_API raftcs_status_t raftcs_test_cluster_configure(const raftcs_test_cluster_t *cluster,
+                                                         uint32_t i, raftcs_config_t *config);
+/* Deletes the data: destroy the servers first. */
+RAFTCS_API void raftcs_test_cluster_destroy(raftcs_test_cluster_t *cluster);
+
+/* ---- channels, for language bindings -------------------------------------------------
+ * A channel carries the messages of docs/extend/plugin-protocol.md between a node and one instance
+ * of a state machine. The same loop serves a .run program and an embedded server: receive a call,
+ * send `done`. The first call is `create`. `hello` is that protocol's encoded first message. */
+
+/* In a .run program: connects to the node at `address`, the program's first argument. */
+RAFTCS_API raftcs_status_t raftcs_channel_connect(const char *address, const void *hello,
+                                                  size_t hello_len, raftcs_channel_t **out_channel,
+                                                  raftcs_error_t **out_error);
+/* Embedded: registers the types and the version in `hello`, as raftcs_server_register_sm_with does.
+ * Another thread must accept from before raftcs_server_start until the server has stopped. */
+RAFTCS_API raftcs_status_t raftcs_server_register_program(raftcs_server_t *server,
+                                                          const void *hello, size_t hello_len,
+                                                          raftcs_program_t **out_program,
+                                                          raftcs_error_t **out_error);
+/* [waits] The channel of the next instance. Several are open at once: give each its own thread.
+ * TIMED_OUT; CLOSED once the server has stopped or was destroyed. */
+RAFTCS_API raftcs_status_t raftcs_program_accept(raftcs_program_t *program, int64_t timeout_ms,
+                                                 raftcs_channel_t **out_channel);
+RAFTCS_API void raftcs_program_destroy(raftcs_program_t *program);
+/* [serial] Waits for the next message, which lives until the next receive or destroy. TIMED_OUT;
+ * CLOSED: the node has discarded the instance. From receiving a call until `done` is sent, the
+ * calling thread is inside the state machine (convention 5): stay on one OS thread. */
+RAFTCS_API raftcs_status_t raftcs_channel_receive(raftcs_channel_t *channel, int64_t timeout_ms,
+                                                  const void **out_data, size_t *out_len);
+/* [serial] Sends one message of at most 256 MiB. CLOSED as for receive. */
+RAFTCS_API raftcs_status_t raftcs_channel_send(raftcs_channel_t *channel, const void *data,
+                                               size_t len);
+/* Before CLOSED, the node treats this as a crash of the instance. */
+RAFTCS_API void raftcs_channel_destroy(raftcs_channel_t *channel);
 
 /* ---- plugins, for tools ----------------------------------------------------------- */
 

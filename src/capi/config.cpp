@@ -120,6 +120,7 @@ Result<client::SessionOptions> session_options(const config::Config& v) {
   o.outstanding_max = u32(v, "client.request.outstanding_max");
   o.window_max = u32(v, "client.request.window");
   o.reads_nearest = v.text("client.reads") == "nearest";
+  o.reads_from = config::full_address(v.text("client.reads_from"));
   // Automatic means: when the caller takes the event (client.cpp), so the engine is told.
   o.manual_ack = true;
   o.renew_on_expiry = v.text("client.expiry") == "renew";

@@ -58,6 +58,7 @@ struct SessionOptions {
   uint32_t outstanding_max = 10'000;   // operations without an event; more are refused BUSY
   uint32_t window_max = 1'024;         // requests sent and unanswered (welcome may say less)
   bool reads_nearest = false;          // queries go to the nearest member (nearby.hpp)
+  std::string reads_from;              // if set, queries go to this endpoint and no other
   bool manual_ack = false;             // of server-started requests
   bool renew_on_expiry = false;        // open a new session instead of staying lost
   uint32_t unacked_pushes_max = 10'000;  // manual mode: undelivered + unacknowledged

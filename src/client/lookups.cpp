@@ -36,7 +36,8 @@ void Core::flush_queries(Session& s, Mono now) {
   if (s.queries.ready.empty() || s.queries.held_until != Mono::never()) return;
   Link* const near = nearest(s, now);
   const bool is_outside = near != nullptr && (near != s.link || !s.bound());
-  Link* const link = is_outside ? near : s.link;
+  const bool is_pinned = !s.options.reads_from.empty();
+  Link* const link = is_outside || is_pinned ? near : s.link;
   size_t kept = 0;
   for (uint64_t correlation : s.queries.ready) {
     const uint32_t slot = calls_.find(correlation);
@@ -58,7 +59,8 @@ void Core::flush_queries(Session& s, Mono now) {
   }
   s.queries.ready.resize(kept);
   // Somebody may be near soon, whether a server is found for the session or not.
-  if (kept > 0 && s.nearby != nullptr) s.queries.held_until = now + kLookForNearNs;
+  if (kept > 0 && s.nearby != nullptr)
+    s.queries.held_until = now + (is_pinned ? kPinnedRetryNs : kLookForNearNs);
 }
 
 // With bounds it counts as linearizable for servers that know none.

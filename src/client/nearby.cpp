@@ -24,15 +24,18 @@ void Core::let_go(const Nearby::Member& member, Mono now) {
 // --- who is near ----------------------------------------------------------------------------
 
 Nearby* Core::nearby_of(Session& s) {
-  if (s.nearby != nullptr || !s.options.reads_nearest || s.cluster == nullptr) return s.nearby;
+  const bool is_wanted = s.options.reads_nearest || !s.options.reads_from.empty();
+  if (s.nearby != nullptr || !is_wanted || s.cluster == nullptr) return s.nearby;
   for (auto& each : nearby_)
-    if (each->cluster == s.cluster && are_equal(each->credentials, s.options.credentials))
+    if (each->cluster == s.cluster && each->pinned == s.options.reads_from &&
+        are_equal(each->credentials, s.options.credentials))
       s.nearby = each.get();
   if (s.nearby == nullptr) {
     nearby_.push_back(std::make_unique<Nearby>());
     s.nearby = nearby_.back().get();
     s.nearby->cluster = s.cluster;
     s.nearby->credentials = s.options.credentials;
+    s.nearby->pinned = s.options.reads_from;
   }
   ++s.nearby->sessions;
   return s.nearby;
@@ -49,7 +52,9 @@ void Core::leave_nearby(Session& s, Mono now) {
 void Core::connect_nearby(Session& s, Mono now) {
   Nearby& nearby = *s.nearby;
   std::vector<Nearby::Member> members;
-  for (const wire::MemberInfo& m : nearby.cluster->members) {
+  std::vector<wire::MemberInfo> pinned(1);
+  pinned[0].client_address = nearby.pinned;
+  for (const wire::MemberInfo& m : nearby.pinned.empty() ? nearby.cluster->members : pinned) {
     if (m.client_address.empty() || members.size() >= kNearbyMax) continue;
     Nearby::Member member{m.client_address, 0, {}};
     for (Nearby::Member& known : nearby.members)
@@ -112,7 +117,8 @@ void Core::measured(Link& link, bool is_news, Mono now) {
 
 void Core::leave_alone(const Link& link, Mono now) {
   for (auto& nearby : nearby_)
-    if (Nearby::Member* m = nearby->find(link.id)) m->asked_from = now + kLeftAloneNs;
+    if (Nearby::Member* m = nearby->find(link.id))
+      m->asked_from = now + (nearby->pinned.empty() ? kLeftAloneNs : kPinnedRetryNs);
 }
 
 // Its queries go elsewhere. They change nothing, so it does no harm if it answers them yet.

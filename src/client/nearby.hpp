@@ -15,6 +15,9 @@
 
 namespace raftcs::client {
 
+// A session with reads_from has no other member to ask, so it retries soon.
+constexpr DurationNs kPinnedRetryNs = 20 * kNsPerMs;
+
 struct Nearby {
   struct Member {
     std::string address;
@@ -23,6 +26,7 @@ struct Nearby {
   };
   Cluster* cluster = nullptr;
   net::CredentialsPtr credentials;
+  std::string pinned;  // SessionOptions::reads_from: then the only one of `members`
   uint32_t sessions = 0;
   std::vector<Member> members;
   uint64_t version = 0;  // of the topology that these are from

@@ -296,6 +296,10 @@ constexpr Setting kSettings[] = {
      "Queries go to the leader, or to the member with the shortest measured round trip. They see "
      "the same: a member that does not lead asks the leader how far it has to be.",
      nullptr},
+    {"client.reads_from", Type::text, "", "", "",
+     "Client address of the one member that answers all queries; overrides client.reads. Queries "
+     "wait while that member is down.",
+     check_advertise},
     {"client.cluster_id", Type::text, "", "", "",
      "Identity of the cluster, 32 hexadecimal digits; servers of another are refused. Empty: the "
      "first one met.",

@@ -8,6 +8,7 @@
 #include <new>
 
 #include "raftcs_status.h"
+#include "sys/callback_thread.hpp"
 
 namespace raftcs::capi {
 
@@ -31,8 +32,7 @@ void guard_void(F&& body) noexcept {
   }
 }
 
-// True on a thread of the library while it runs a caller's function: such a call may not wait.
-inline thread_local bool in_callback = false;
+using sys::in_callback;
 
 class CallbackScope {
  public:

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "sys/callback_thread.hpp"
 #include "sys/clock.hpp"
 #include "sys/semaphore.hpp"
 
@@ -25,6 +26,7 @@ inline void prepare_thread(const char* name) {
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, nullptr);
   pthread_setname_np(pthread_self(), name);
+  sys::in_callback = true;
 }
 
 template <class Job>

@@ -1,0 +1,9 @@
+// callback_thread.hpp: marks threads on which application code must not block in the library.
+#pragma once
+
+namespace raftcs::sys {
+
+// True in wakeup callbacks and state machine calls: the awaited result may need this very thread.
+inline thread_local bool in_callback = false;
+
+}  // namespace raftcs::sys

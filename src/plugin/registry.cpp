@@ -2,7 +2,6 @@
 #include "plugin/files_type.hpp"
 #include "plugin/registry.hpp"
 
-#include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 
@@ -43,6 +42,15 @@ uint64_t number_of(const FileMark& mark) {
   return number;
 }
 
+rsm::TypeOrigin origin_of(const EmbeddedType& embedded) {
+  const CodeFile file = code_file_of(embedded);
+  const std::optional<FileMark> mark = mark_of(file.path);
+  const std::string& version = embedded.version;
+  uint64_t number = mark ? number_of(*mark) : 0;
+  if (!version.empty()) number = rsm::hash64(number, version.data(), version.size());
+  return {file.name, version, number};
+}
+
 std::string state_of(const LoadedPlugin& plugin) {
   if (!mark_of(plugin.path)) return "gone";
   return is_replaced(plugin) ? "replaced" : "loaded";
@@ -77,12 +85,17 @@ Status Registry::accept(const std::string& id, const Held* except) const {
                 "type '" + id + "' is offered by " + by->file + " already");
 }
 
-Status Registry::register_type(const raftcs_sm_type_t* type) {
+Status Registry::register_type(const EmbeddedType& embedded) {
+  const raftcs_sm_type_t* const type = embedded.type;
   const std::lock_guard<std::mutex> lock(mutex_);
   RCS_TRY(check_type(type).with_context("an in-process state machine was refused"));
   RCS_TRY(accept(type->id));
   RCS_ASSIGN(offered, with_files(type));
   own_types_.push_back(offered);
+  own_origins_[type->id] = origin_of(embedded);
+  if (embedded.context == nullptr) return Status::ok();
+  auto& [extension, with_context] = *contexts_.try_emplace(context_extension_of(embedded)).first;
+  service_host_ = with_context.emplace(service_host_, extension.c_str(), embedded.context).get();
   return Status::ok();
 }
 
@@ -311,11 +324,8 @@ rsm::TypeOrigin Registry::origin(const std::string& type_id) {
   const raftcs_sm_type_t* type = nullptr;
   if (const Held* const held = holder_of(type_id, &type))
     return {held->file, held->version, number_of(held->mark)};
-  type = find_locked(type_id);
-  Dl_info where{};
-  if (type == nullptr || dladdr(reinterpret_cast<void*>(type->apply), &where) == 0) return {};
-  const std::optional<FileMark> mark = mark_of(where.dli_fname);
-  return {fs::path(where.dli_fname).filename(), {}, mark ? number_of(*mark) : 0};
+  const auto own = own_origins_.find(type_id);
+  return own == own_origins_.end() ? rsm::TypeOrigin() : own->second;
 }
 
 rsm::TypeOffer Registry::offer(const std::string& type_id) {

@@ -26,6 +26,8 @@
 #include <string_view>
 #include <vector>
 
+#include "plugin/embedded_type.hpp"
+#include "plugin/host_with.hpp"
 #include "plugin/loader.hpp"
 #include "rsm/machine.hpp"
 
@@ -63,7 +65,8 @@ class Registry : public rsm::TypeSource {
     first_.insert(files.begin(), files.end());
   }
   // The type must outlive the registry.
-  Status register_type(const raftcs_sm_type_t* type);
+  Status register_type(const EmbeddedType& embedded);
+  Status register_type(const raftcs_sm_type_t* type) { return register_type(EmbeddedType{type}); }
   // Where *.so files are loaded from, and those that the ApartLoader takes; scans it. Fails if it
   // is no directory that can be read, or one that everybody may write to. Refused files are no
   // failure: see list().
@@ -80,7 +83,7 @@ class Registry : public rsm::TypeSource {
                                    const rsm::TypeNeeds& needs) override;
   rsm::TypeOffer offer(const std::string& type_id) override;
   rsm::TypeOrigin origin(const std::string& type_id) override;
-  const raftcs_host_t* host() override { return &host_; }
+  const raftcs_host_t* host() override { return service_host_; }
   rsm::TypeSource& apart() { return apart_types_; }
 
  private:
@@ -121,6 +124,9 @@ class Registry : public rsm::TypeSource {
   std::set<std::string> first_;
   std::vector<std::unique_ptr<Held>> plugins_;
   std::vector<const raftcs_sm_type_t*> own_types_;
+  std::map<std::string, rsm::TypeOrigin> own_origins_;  // by type id
+  std::map<std::string, std::optional<HostWith>> contexts_;  // by extension id
+  const raftcs_host_t* service_host_ = &host_;  // host_ with all of contexts_
   std::map<std::string, std::string> refused_;   // file -> sentence
   std::map<std::string, std::string> no_newer_;  // path -> why the file there now is refused
   std::map<std::string, std::string> no_process_;  // path -> why no process can be made of it

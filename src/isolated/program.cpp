@@ -19,7 +19,6 @@ constexpr char kHostName[] = "raftcs-plugin-host";
 constexpr size_t kLineBytesMax = 4096;              // of output; longer ones are told in parts
 constexpr int kReadsAtOnce = 64;                    // of one that never stops writing
 constexpr DurationNs kLookAgainNs = 20 * kNsPerMs;  // where a process has no handle
-constexpr DurationNs kCancelPollNs = 100 * kNsPerMs;
 constexpr DurationNs kEndingNs = kNsPerSecond;
 
 bool is_program(const fs::path& path) { return ::access(path.c_str(), X_OK) == 0; }
@@ -60,6 +59,7 @@ Status Launch::check_file() const {
 bool Launch::is_named() const { return plugin::mark_of(path) == mark; }
 
 Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, Word* hello) {
+  if (launch.start_embedded) return launch.start_embedded(launch, std::move(say));
   RCS_TRY(launch.check_file());
   const bool was_named = launch.is_named();
   using Kind = net::PrivateLine::Kind;
@@ -70,8 +70,8 @@ Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, W
                                            std::to_string(::getpid()),
                                            std::to_string(launch.memory_bytes)};
   RCS_ASSIGN(process, sys::ChildProcess::start(arguments, launch.file->get()));
-  std::unique_ptr<Program> program(new Program(launch, std::move(say), std::move(process),
-                                               std::move(line), std::move(activity)));
+  std::unique_ptr<ProcessProgram> program(new ProcessProgram(
+      launch, std::move(say), std::move(process), std::move(line), std::move(activity)));
   RCS_ASSIGN(word, program->receive());
   program->activity_->take_away();
   program->line_.take_away();
@@ -84,10 +84,10 @@ Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, W
                         " of the protocol, this node speaks version " +
                         std::to_string(wire::kProgramProtocol));
   *hello = std::move(word);
-  return program;
+  return std::unique_ptr<Program>(std::move(program));
 }
 
-void Program::tell_line() {
+void ProcessProgram::tell_line() {
   if (!output_.empty()) {
     say_(RAFTCS_LOG_INFO, name_ + " says: " + output_);
     last_line_ = std::move(output_);
@@ -95,7 +95,7 @@ void Program::tell_line() {
   output_.clear();
 }
 
-void Program::pass_on_output() {
+void ProcessProgram::pass_on_output() {
   char bytes[kLineBytesMax];
   for (int reads = 0; reads < kReadsAtOnce && has_output_; ++reads) {
     const ssize_t n = ::read(process_->output_fd(), bytes, sizeof bytes);
@@ -108,14 +108,14 @@ void Program::pass_on_output() {
   }
 }
 
-Status Program::end(const std::string& why) {
+Status ProcessProgram::end(const std::string& why) {
   process_->end();
   pass_on_output();
   tell_line();
   return {kEndedItself, "its process " + why};
 }
 
-Status Program::ended() {
+Status ProcessProgram::ended() {
   const Status status = end(process_->how_it_ended());
   if (process_->was_ended_by_others()) return {kEndedByOthers, status.text()};
   return last_line_.empty() ? status
@@ -123,7 +123,7 @@ Status Program::ended() {
 }
 
 // The line of a process that ends goes a moment before it.
-Status Program::send(const Bytes& frame) {
+Status ProcessProgram::send(const Bytes& frame) {
   if (line_.send(frame, static_cast<int>(timeout_ns_ / kNsPerMs)).is_ok()) return Status::ok();
   for (const Mono until = sys::mono_now() + kEndingNs; sys::mono_now() < until;) {
     if (process_->has_ended()) return ended();
@@ -134,7 +134,7 @@ Status Program::send(const Bytes& frame) {
   return end("has closed its line, or reads nothing");
 }
 
-Result<Word> Program::receive(DurationNs timeout_ns) {
+Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
   if (timeout_ns == 0) timeout_ns = timeout_ns_;
   const Mono until = sys::mono_now() + timeout_ns;
   net::Poller poller;

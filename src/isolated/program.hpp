@@ -24,6 +24,9 @@
 
 namespace raftcs::isolated {
 
+class Program;
+using Say = std::function<void(int level, std::string_view text)>;  // raftcs_log_level
+
 // What is run, and how. The file stays the one that was opened, whatever takes its name.
 struct Launch {
   std::string path, name;  // name: the last part of the path
@@ -35,13 +38,13 @@ struct Launch {
   uint64_t memory_bytes = 0;       // 0: as much as there is
   // Optional. Polled while a call waits; once it is true, the call fails with kEndedByOthers.
   std::function<bool()> is_cancelled;
+  // If set, instances run inside this process, and there is no file.
+  std::function<Result<std::unique_ptr<Program>>(const Launch&, Say)> start_embedded;
   // Nobody has written to it since it was loaded: what is run again must be the same code.
   Status check_file() const;
   // The path still leads to it: then it is run by that name, and finds what lies beside it.
   bool is_named() const;
 };
-
-using Say = std::function<void(int level, std::string_view text)>;  // raftcs_log_level
 
 constexpr raftcs_status_t kEndedItself = RAFTCS_ERR_CLOSED;
 constexpr raftcs_status_t kEndedByOthers = RAFTCS_ERR_CANCELLED;
@@ -53,22 +56,38 @@ struct Word {
 
 class Program {
  public:
-  // With the first word of it, which is a ProgramHello.
+  // With the first word of it, which is a ProgramHello. An embedded program sends none.
   static Result<std::unique_ptr<Program>> start(const Launch& launch, Say say, Word* hello);
 
-  Status send(const Bytes& frame);
+  virtual ~Program() = default;
+
+  virtual Status send(const Bytes& frame) = 0;
   // The next one that wants something. 0: as for everything.
-  Result<Word> receive(DurationNs timeout_ns = 0);
+  virtual Result<Word> receive(DurationNs timeout_ns = 0) = 0;
   // How it ended while nothing was asked of it; empty: it runs.
-  std::string how_it_has_ended() { return process_->has_ended() ? ended().text() : std::string(); }
-  pid_t pid() const { return process_->pid(); }
-  int end_fd() const { return process_->end_fd(); }
+  virtual std::string how_it_has_ended() = 0;
+  virtual int end_fd() const = 0;  // readable once it has exited; -1: not available
   // Of its state files, if it has any.
-  const std::shared_ptr<files::Activity>& activity() const { return activity_->get(); }
+  virtual const std::shared_ptr<files::Activity>& activity() const = 0;
+
+ protected:
+  static constexpr DurationNs kCancelPollNs = 100 * kNsPerMs;
+};
+
+class ProcessProgram final : public Program {
+ public:
+  Status send(const Bytes& frame) override;
+  Result<Word> receive(DurationNs timeout_ns = 0) override;
+  std::string how_it_has_ended() override {
+    return process_->has_ended() ? ended().text() : std::string();
+  }
+  int end_fd() const override { return process_->end_fd(); }
+  const std::shared_ptr<files::Activity>& activity() const override { return activity_->get(); }
 
  private:
-  Program(const Launch& launch, Say say, std::unique_ptr<sys::ChildProcess> process,
-          net::PrivateLine line, std::unique_ptr<SharedActivity> activity)
+  friend class Program;
+  ProcessProgram(const Launch& launch, Say say, std::unique_ptr<sys::ChildProcess> process,
+                 net::PrivateLine line, std::unique_ptr<SharedActivity> activity)
       : name_(launch.name),
         timeout_ns_(launch.timeout_ns),
         is_cancelled_(launch.is_cancelled),

@@ -94,7 +94,7 @@ list(FILTER client_sources EXCLUDE REGEX "/wire/(check|files|offers|peer|program
 list(FILTER client_sources EXCLUDE REGEX
   "/net/(incoming_lines|listener|peer_links|private_line|server_sockets).cpp$")
 list(FILTER client_sources EXCLUDE REGEX
-  "/capi/(backup|check|inspect|plugin|recovery|replay|server).cpp$")
+  "/capi/(backup|check|inspect|plugin|recovery|replay|server|server_.*).cpp$")
 add_library(raftcs_client SHARED EXCLUDE_FROM_ALL ${client_sources})
 rcs_shared(raftcs_client)
 target_compile_definitions(raftcs_client PRIVATE RAFTCS_CLIENT_ALONE)

@@ -17,7 +17,7 @@
  *    written only on success, except out_error, which is set only on failure and may be NULL.
  *  5 Threads: every function may be called from any thread at any time, unless marked
  *    [serial]: not two at once for one object. [waits]: blocks; refused with WRONG_THREAD on
- *    library threads (wakeup callbacks) and inside calls of a state machine.
+ *    library threads (wakeup callbacks) and inside calls of an embedded state machine.
  *  6 Structs begin with struct_size, set by the caller to sizeof the struct. Zero in a field is
  *    its default. A newer caller's fields that this library does not know must be zero.
  *  7 Booleans are int32_t 0 or 1. Durations are in the unit of their name; -1 is for ever.
@@ -486,6 +486,11 @@ RAFTCS_API raftcs_status_t raftcs_server_client(raftcs_server_t *server,
                                                 raftcs_queue_t *queue, uint64_t tag,
                                                 raftcs_client_t **out_client,
                                                 raftcs_error_t **out_error);
+/* Writes the settings that raftcs_server_client adds into `config`, for code that creates its own
+ * clients from settings. */
+RAFTCS_API raftcs_status_t raftcs_server_configure_client(raftcs_server_t *server,
+                                                          raftcs_config_t *config,
+                                                          raftcs_error_t **out_error);
 /* Enables LEADERSHIP events in the server's queue, before or after start. A server that already
  * leads reports that at once. This is not a lock: a deposed leader learns of it late. */
 RAFTCS_API raftcs_status_t raftcs_server_watch_leadership(raftcs_server_t *server);

@@ -11,6 +11,7 @@
 #include <condition_variable>
 #include <mutex>
 #include <new>
+#include <set>
 #include <system_error>
 #include <thread>
 
@@ -18,6 +19,8 @@
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "capi/queue.hpp"
+#include "capi/server_peers.hpp"
+#include "capi/server_program.hpp"
 #include "plugin/descriptor.hpp"
 #include "server/lanes/worker.hpp"
 #include "server/start/bootstrap.hpp"
@@ -51,23 +54,28 @@ class LineCount final : public Origin {
 
 class ServerCore final : public server::Observer {
  public:
-  ServerCore(server::Options options, std::shared_ptr<Queue> queue, uint64_t tag)
-      : options_(std::move(options)),
+  ServerCore(config::Config settings, server::Options options, std::shared_ptr<Queue> queue,
+             uint64_t tag)
+      : settings_(std::move(settings)),
+        options_(std::move(options)),
         queue_(std::move(queue)),
         tag_(tag),
         is_witness_(server::is_witness(*sys::posix_file_system(), options_)),
         closed_event_(make_event(RAFTCS_EVENT_CLOSED)) {}
 
-  Status add_type(const raftcs_sm_type_t* type) {
+  Status add_type(const plugin::EmbeddedType& type) {
+    RCS_TRY(plugin::check_type(type.type));
     std::lock_guard hold(lock_);
-    if (state_ != State::idle) return {RAFTCS_ERR_BAD_STATE, "the server has been started"};
-    for (const raftcs_sm_type_t* other : types_) {
-      if (std::string_view(other->id) == type->id) {
-        return {RAFTCS_ERR_ALREADY_EXISTS,
-                "a type named '" + std::string(type->id) + "' is registered already"};
-      }
-    }
-    types_.push_back(type);
+    return add_types({type});
+  }
+
+  Status add_program(const Bytes& hello, raftcs_program* handle) {
+    RCS_ASSIGN(program, make_embedded_program(hello, options_.isolated));
+    std::lock_guard hold(lock_);
+    if (state_ == State::idle) programs_.reserve(programs_.size() + 1);  // push_back must not fail
+    RCS_TRY(add_types(program.types));
+    handle->backlog = program.backlog;
+    programs_.push_back(std::move(program));
     return {};
   }
 
@@ -133,6 +141,7 @@ class ServerCore final : public server::Observer {
     }
     if (state_ == State::running) {
       state_ = State::stopping;
+      leader_calls_.cancel();
       server_->begin_stop();
     }
     return RAFTCS_OK;
@@ -144,16 +153,57 @@ class ServerCore final : public server::Observer {
     return server_->reload();
   }
 
-  raftcs_status_t admin(const std::shared_ptr<ServerCore>& self, uint64_t tag, const char* verb,
-                        const char* args_json) {
+  // `own`: the caller's settings; null for the server's.
+  Result<config::Config> client_settings(const config::Config* own) {
+    RCS_TRY(check_running());
+    RCS_ASSIGN(settings, local_client_settings(own ? *own : settings_, options_, client_address_));
+    if (!is_witness_) RCS_TRY(settings.set("client.reads_from", client_address_));
+    return settings;
+  }
+
+  Status join(bool wants_vote, Mono deadline) {
+    RCS_TRY(check_running());
+    const auto own_status = [this]() -> Result<std::string> {
+      raftcs_event* taken = nullptr;
+      if (admin_wait("status", nullptr, &taken) != RAFTCS_OK)
+        return {RAFTCS_ERR_CLOSED, "the server stopped before it had joined"};
+      const EventPtr reply(taken);
+      if (reply->status != RAFTCS_OK) return {reply->status, reply->text};
+      return reply->data.str();
+    };
+    return leader_calls_.join(own_status, wants_vote, deadline);
+  }
+
+  raftcs_status_t watch_leadership() {
     if (!queue_) return RAFTCS_ERR_BAD_STATE;
+    std::lock_guard hold(leadership_lock_);
+    watches_leadership_ = true;
+    report_leadership();
+    return RAFTCS_OK;
+  }
+
+  const std::shared_ptr<Queue>& queue() const { return queue_; }
+
+  raftcs_status_t admin_wait(const char* verb, const char* args_json, raftcs_event** out_event) {
+    const auto replies = std::make_shared<Queue>();
+    if (auto bad = admin(replies, 0, verb, args_json)) return bad;
+    replies->take(-1, out_event, 1);
+    return RAFTCS_OK;
+  }
+
+  raftcs_status_t admin(const std::shared_ptr<Queue>& replies, uint64_t tag,
+                        const std::string& verb, const char* args_json) {
+    if (!replies) return RAFTCS_ERR_BAD_STATE;
+    const std::string args = args_json ? args_json : "{}";
     std::lock_guard hold(lock_);
     if (state_ != State::running) return RAFTCS_ERR_BAD_STATE;
     // The answer belongs to whoever destroys the last copy of the function, if nobody calls it.
-    auto answer = std::make_shared<Answer>(self->queue_, tag, ++admin_calls_);
+    auto answer = std::make_shared<Answer>(replies, tag, ++admin_calls_);
     try {
-      server_->admin(verb, args_json ? args_json : "{}",
-                     [answer](server::AdminResult result) { answer->give(std::move(result)); });
+      server_->admin(verb, args, [this, answer, verb, args](server::AdminResult result) {
+        if (result.json != server::kNeedsLeaderJson) return answer->give(std::move(result));
+        leader_calls_.forward(verb, args, [answer](const auto& reply) { answer->relay(reply); });
+      });
     } catch (...) {  // out of memory: nothing was asked
       answer->given = true;
       throw;
@@ -219,6 +269,12 @@ class ServerCore final : public server::Observer {
     push(std::move(e));
   }
 
+  void leads_in(Term term) override {
+    std::lock_guard hold(leadership_lock_);
+    leading_term_ = term;
+    guard_void([this] { report_leadership(); });  // out of memory: the next call reports it
+  }
+
   void log(int level, const std::string& line) override {
     if (!queue_ || !lines_->reserve()) return;
     auto e = make_event(RAFTCS_EVENT_LOG);
@@ -232,11 +288,47 @@ class ServerCore final : public server::Observer {
 
   void stopped() override {
     if (closed_.exchange(true)) return;
+    leads_in(Term());
+    leader_calls_.stop();
+    for (const EmbeddedProgram& program : programs_) close_backlog(*program.backlog);
     push(std::move(closed_event_));
   }
 
  private:
   enum class State : uint8_t { idle, starting, running, stopping };
+
+  // Adds all or none. Requires: lock_ is held.
+  Status add_types(const std::vector<plugin::EmbeddedType>& added) {
+    if (state_ != State::idle) return {RAFTCS_ERR_BAD_STATE, "the server has been started"};
+    std::vector<plugin::EmbeddedType> all = types_;
+    all.insert(all.end(), added.begin(), added.end());
+    std::set<std::string_view> ids;
+    for (const plugin::EmbeddedType& each : all) {
+      if (ids.insert(each.type->id).second) continue;
+      return {RAFTCS_ERR_ALREADY_EXISTS,
+              "a type named '" + std::string(each.type->id) + "' is registered already"};
+    }
+    types_.swap(all);
+    return {};
+  }
+
+  Status check_running() {
+    std::lock_guard hold(lock_);
+    if (state_ == State::running) return {};
+    return {RAFTCS_ERR_BAD_STATE, "the server is not running: start it first"};
+  }
+
+  // Requires: leadership_lock_ is held.
+  void report_leadership() {
+    while (watches_leadership_ && reported_term_ != leading_term_) {
+      const bool starts = reported_term_ == Term();
+      auto e = make_event(RAFTCS_EVENT_LEADERSHIP);
+      e->app_code = starts ? 1 : 0;
+      e->op_id = starts ? leading_term_.value : reported_term_.value;
+      reported_term_ = starts ? leading_term_ : Term();
+      push(std::move(e));
+    }
+  }
 
   Status make(std::unique_ptr<server::Server>* server, server::Info* info) {
     RCS_ASSIGN(started, server::Server::start(options_, types_, this));
@@ -256,6 +348,15 @@ class ServerCore final : public server::Observer {
     ~Answer() { end(RAFTCS_ERR_CLOSED, "the server stopped first", {}); }
     void give(server::AdminResult result) {
       end(result.status.code(), result.status.text().c_str(), std::move(result.json));
+    }
+    void relay(const Result<EventPtr>& reply) {
+      if (!reply) return give({reply.status(), {}});
+      if (given.exchange(true)) return;
+      event->status = (*reply)->status;
+      event->outcome = (*reply)->outcome;
+      event->text.swap((*reply)->text);
+      event->data = (*reply)->data;
+      queue->push(std::move(event));
     }
     void end(raftcs_status_t status, const char* text, std::string json) {
       if (given.exchange(true)) return;
@@ -285,6 +386,7 @@ class ServerCore final : public server::Observer {
     if (queue_) queue_->push(std::move(event));
   }
 
+  const config::Config settings_;
   const server::Options options_;
   const std::shared_ptr<Queue> queue_;
   const uint64_t tag_;
@@ -296,11 +398,17 @@ class ServerCore final : public server::Observer {
   State state_ = State::idle;
   bool ending_ = false;  // destroyed: what start makes now is stopped at once
   std::condition_variable start_ended_;
-  std::vector<const raftcs_sm_type_t*> types_;
+  std::vector<plugin::EmbeddedType> types_;
+  std::vector<EmbeddedProgram> programs_;  // changes only while idle
   std::unique_ptr<server::Server> server_;
   uint64_t admin_calls_ = 0;
   std::string client_address_;  // lent to callers; set once, by the start that succeeds
   std::string peer_address_;
+  std::mutex leadership_lock_;
+  bool watches_leadership_ = false;
+  Term leading_term_, reported_term_;  // 0: not leading
+  LeaderCalls leader_calls_{
+      [this] { return local_client_settings(settings_, options_, client_address_); }};
 };
 
 }  // namespace raftcs::capi
@@ -327,8 +435,8 @@ raftcs_status_t raftcs_server_create(const raftcs_config_t* config, raftcs_queue
     auto handle = std::make_unique<raftcs_server>();
     options->version = raftcs_version_string();
     options->version_commit = raftcs_version_commit();
-    handle->core = std::make_shared<raftcs::capi::ServerCore>(std::move(options).value(),
-                                                              queue ? queue->queue : nullptr, tag);
+    handle->core = std::make_shared<raftcs::capi::ServerCore>(
+        config->values, std::move(options).value(), queue ? queue->queue : nullptr, tag);
     *out_server = handle.release();
     return RAFTCS_OK;
   });
@@ -336,12 +444,30 @@ raftcs_status_t raftcs_server_create(const raftcs_config_t* config, raftcs_queue
 
 raftcs_status_t raftcs_server_register_sm(raftcs_server_t* server, const raftcs_sm_type_t* type,
                                           raftcs_error_t** out_error) {
+  return raftcs_server_register_sm_with(server, type, nullptr, nullptr, out_error);
+}
+
+raftcs_status_t raftcs_server_register_sm_with(raftcs_server_t* server,
+                                               const raftcs_sm_type_t* type, void* context,
+                                               const char* version, raftcs_error_t** out_error) {
   return guard([&]() -> raftcs_status_t {
     if (auto bad = check_handle(server)) return bad;
     if (!type) return RAFTCS_ERR_INVALID_ARGUMENT;
-    raftcs::Status status = raftcs::plugin::check_type(type);
-    if (status.is_ok()) status = server->core->add_type(type);
-    return fail(status, out_error);
+    return fail(server->core->add_type({type, context, version ? version : ""}), out_error);
+  });
+}
+
+raftcs_status_t raftcs_server_register_program(raftcs_server_t* server, const void* hello,
+                                               size_t hello_len, raftcs_program_t** out_program,
+                                               raftcs_error_t** out_error) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(server)) return bad;
+    if (!hello || !out_program) return RAFTCS_ERR_INVALID_ARGUMENT;
+    auto program = std::make_unique<raftcs_program>();
+    const auto frame = raftcs::Bytes::borrow(hello, hello_len);
+    if (auto bad = fail(server->core->add_program(frame, program.get()), out_error)) return bad;
+    *out_program = program.release();
+    return RAFTCS_OK;
   });
 }
 
@@ -373,7 +499,65 @@ raftcs_status_t raftcs_server_admin(raftcs_server_t* server, uint64_t tag, const
   return guard([&]() -> raftcs_status_t {
     if (auto bad = check_handle(server)) return bad;
     if (!verb || !*verb) return RAFTCS_ERR_INVALID_ARGUMENT;
-    return server->core->admin(server->core, tag, verb, args_json);
+    return server->core->admin(server->core->queue(), tag, verb, args_json);
+  });
+}
+
+raftcs_status_t raftcs_server_admin_wait(raftcs_server_t* server, const char* verb,
+                                         const char* args_json, raftcs_event_t** out_event) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(server)) return bad;
+    if (!verb || !*verb || !out_event) return RAFTCS_ERR_INVALID_ARGUMENT;
+    if (raftcs::capi::in_callback) return RAFTCS_ERR_WRONG_THREAD;
+    auto core = server->core;  // another thread may destroy the handle while this one waits
+    return core->admin_wait(verb, args_json, out_event);
+  });
+}
+
+raftcs_status_t raftcs_server_join(raftcs_server_t* server, uint32_t flags, int64_t timeout_ms,
+                                   raftcs_error_t** out_error) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(server)) return bad;
+    if (timeout_ms < -1) return RAFTCS_ERR_INVALID_ARGUMENT;
+    if ((flags & ~uint32_t{RAFTCS_JOIN_LEARNER}) != 0) return RAFTCS_ERR_UNSUPPORTED;
+    if (raftcs::capi::in_callback) return RAFTCS_ERR_WRONG_THREAD;
+    auto core = server->core;  // another thread may destroy the handle while this one waits
+    const bool wants_vote = (flags & RAFTCS_JOIN_LEARNER) == 0;
+    return fail(core->join(wants_vote, raftcs::capi::deadline_after(timeout_ms)), out_error);
+  });
+}
+
+raftcs_status_t raftcs_server_client(raftcs_server_t* server, const raftcs_config_t* config,
+                                     raftcs_queue_t* queue, uint64_t tag,
+                                     raftcs_client_t** out_client, raftcs_error_t** out_error) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(server)) return bad;
+    if (config) {
+      if (auto bad = check_handle(config)) return bad;
+    }
+    auto settings = server->core->client_settings(config ? &config->values : nullptr);
+    if (!settings) return fail(settings.status(), out_error);
+    raftcs_config local;
+    local.values = std::move(settings).value();
+    return raftcs_client_create(&local, queue, tag, out_client, out_error);
+  });
+}
+
+raftcs_status_t raftcs_server_configure_client(raftcs_server_t* server, raftcs_config_t* config,
+                                               raftcs_error_t** out_error) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(server)) return bad;
+    if (auto bad = check_handle(config)) return bad;
+    auto settings = server->core->client_settings(&config->values);
+    if (settings) config->values = *settings;
+    return fail(settings.status(), out_error);
+  });
+}
+
+raftcs_status_t raftcs_server_watch_leadership(raftcs_server_t* server) {
+  return guard([&]() -> raftcs_status_t {
+    if (auto bad = check_handle(server)) return bad;
+    return server->core->watch_leadership();
   });
 }
 

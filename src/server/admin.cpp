@@ -6,6 +6,7 @@
 #include "raft/membership.hpp"
 #include "server/core/admin_json.hpp"
 #include "server/node_impl.hpp"
+#include "server/server.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -195,7 +196,8 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
         !allowed.is_ok())
       return clients_.answer(asker, allowed);
   if (verb->needs == Needs::leader && !node_.serving())
-    return clients_.answer(asker, {RAFTCS_ERR_NOT_LEADER, "this server does not lead"});
+    return clients_.answer(asker, {RAFTCS_ERR_NOT_LEADER, "this server does not lead"},
+                           asker.local ? kNeedsLeaderJson : "");
   if (verb->needs == Needs::data && node_.identity.witness)  // who names no server asks the leader
     return clients_.answer(asker, {RAFTCS_ERR_NOT_LEADER,
                                    "member " + to_string(node_.identity.node) +

@@ -47,7 +47,7 @@ class RealServer final : public Server {
     join();
   }
 
-  Status start(const std::vector<const raftcs_sm_type_t*>& types);
+  Status start(const std::vector<plugin::EmbeddedType>& types);
   void begin_stop() override {
     outbox_.post([](Handed& o) { o.stop = true; });
   }
@@ -67,6 +67,7 @@ class RealServer final : public Server {
   }
   void admin(const std::string& verb, const std::string& args,
              std::function<void(AdminResult)> done) override {
+    if (verb == "metrics") return metrics(std::move(done));
     if (!outbox_.call({verb, args, done})) done({{RAFTCS_ERR_CLOSED, "the server is stopped"}, {}});
   }
 
@@ -77,6 +78,7 @@ class RealServer final : public Server {
   void warn_of(const Security& security) {
     for (const std::string& doubt : security.doubts) log(RAFTCS_LOG_WARNING, doubt);
   }
+  void metrics(std::function<void(AdminResult)> done);
   Status start_monitor();
   Status bind_sockets();
   void tell_openness();

@@ -238,6 +238,7 @@ void RealServer::carry_out(NodeEffects&& e) {
     now_info.peer_address = std::move(info_.peer_address);
     info_ = std::move(now_info);
   }
+  if (observer_ != nullptr) observer_->leads_in(info_.leads ? info_.term : Term());
   if (e.stopped) finished_ = true;
 }
 

@@ -2,6 +2,8 @@
 #include "server/server.hpp"
 
 #include "net/endpoint.hpp"
+#include "server/core/admin_json.hpp"
+#include "server/monitor/prometheus.hpp"
 #include "server/real_server.hpp"
 #include "server/recovery/leap.hpp"
 #include "server/start/bootstrap.hpp"
@@ -31,6 +33,21 @@ Status RealServer::start_monitor() {
   monitor_ = std::move(monitor);
   log(RAFTCS_LOG_INFO, "metrics, health and a page: http://" + monitor_->address() + "/");
   return Status::ok();
+}
+
+// The system calls run on the caller's thread. Only the event loop may read the node, so that part
+// runs in the completion of a trivial verb.
+void RealServer::metrics(std::function<void(AdminResult)> done) {
+  Surroundings around;
+  around.process = sys::process_stats();
+  if (const auto free = fs_->free_bytes(options_.data_dir)) around.disk_free_bytes = *free;
+  admin("member_status", "{}", [this, around, reply = std::move(done)](AdminResult result) mutable {
+    if (!result.status.is_ok()) return reply(std::move(result));
+    const Facts facts = node_->facts(sys::mono_now());
+    around.is_live = is_live(Phase::running, facts, facts.at).good;
+    around.is_ready = is_ready(Phase::running, facts, facts.at).good;
+    reply({Status::ok(), text_of({{"text", prometheus_text(facts, around)}})});
+  });
 }
 
 Status RealServer::bind_sockets() {
@@ -114,7 +131,7 @@ Status RealServer::leap(int64_t wall_ms, raft::BootImage* image) {
   return leapt;
 }
 
-Status RealServer::start(const std::vector<const raftcs_sm_type_t*>& types) {
+Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   RCS_TRY(check_sizes(options_));
   RCS_TRY(start_monitor());
   runs_services_ = !is_witness(*fs_, options_);
@@ -164,7 +181,7 @@ Status RealServer::watch_calls(NodeEnvironment* environment, raft::BootImage* im
 }
 
 Result<std::unique_ptr<Server>> Server::start(const Options& options,
-                                              const std::vector<const raftcs_sm_type_t*>& types,
+                                              const std::vector<plugin::EmbeddedType>& types,
                                               Observer* observer) {
   auto server = std::make_unique<RealServer>(options, observer);
   RCS_TRY(server->start(types));

@@ -16,16 +16,20 @@
 #include <vector>
 
 #include "base/result.hpp"
-#include "raftcs_plugin.h"
+#include "plugin/embedded_type.hpp"
 #include "server/core/info.hpp"
 #include "server/core/options.hpp"
 
 namespace raftcs::server {
 
+// Accompanies NOT_LEADER when a local admin call did nothing because its verb needs the leader.
+constexpr char kNeedsLeaderJson[] = R"({"needs_leader":true})";
+
 class Observer {
  public:
   virtual ~Observer() = default;
   virtual void state_changed(const std::string& json) = 0;
+  virtual void leads_in(Term term) = 0;  // after each iteration; 0: it does not lead
   virtual void log(int level, const std::string& line) = 0;
   virtual void stopped() = 0;  // last call
 };
@@ -33,7 +37,7 @@ class Observer {
 class Server {
  public:
   static Result<std::unique_ptr<Server>> start(const Options& options,
-                                               const std::vector<const raftcs_sm_type_t*>& types,
+                                               const std::vector<plugin::EmbeddedType>& types,
                                                Observer* observer);
   virtual ~Server() = default;  // stops and joins
   virtual void begin_stop() = 0;

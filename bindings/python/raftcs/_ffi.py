@@ -76,6 +76,7 @@ EVENT_SERVER_STATE = 8
 EVENT_LOG = 9
 EVENT_CLOSED = 10
 EVENT_REQUESTS_GONE = 11
+EVENT_LEADERSHIP = 12
 
 # enum raftcs_queue_flags
 QUEUE_GIVEN_WHEN_DESTROYED = 1
@@ -93,6 +94,9 @@ CLIENT_CONNECTED = 4
 # enum raftcs_consistency
 LINEARIZABLE = 0
 STALE = 1
+
+# enum raftcs_join_flags
+JOIN_LEARNER = 1
 
 # enum raftcs_replay_kind
 REPLAY_BEGIN = 1
@@ -375,6 +379,38 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (c_int32, (c_void_p, POINTER(ServerInfo),)),
     "raftcs_server_destroy":
         (None, (c_void_p,)),
+    "raftcs_server_register_sm_with":
+        (c_int32, (c_void_p, c_void_p, c_void_p, c_char_p, POINTER(c_void_p),)),
+    "raftcs_server_client":
+        (c_int32, (c_void_p, c_void_p, c_void_p, c_uint64, POINTER(c_void_p), POINTER(c_void_p),)),
+    "raftcs_server_configure_client":
+        (c_int32, (c_void_p, c_void_p, POINTER(c_void_p),)),
+    "raftcs_server_watch_leadership":
+        (c_int32, (c_void_p,)),
+    "raftcs_server_admin_wait":
+        (c_int32, (c_void_p, c_char_p, c_char_p, POINTER(c_void_p),)),
+    "raftcs_server_join":
+        (c_int32, (c_void_p, c_uint32, c_int64, POINTER(c_void_p),)),
+    "raftcs_test_cluster_create":
+        (c_int32, (c_uint32, POINTER(c_void_p), POINTER(c_void_p),)),
+    "raftcs_test_cluster_configure":
+        (c_int32, (c_void_p, c_uint32, c_void_p,)),
+    "raftcs_test_cluster_destroy":
+        (None, (c_void_p,)),
+    "raftcs_channel_connect":
+        (c_int32, (c_char_p, c_void_p, c_size_t, POINTER(c_void_p), POINTER(c_void_p),)),
+    "raftcs_server_register_program":
+        (c_int32, (c_void_p, c_void_p, c_size_t, POINTER(c_void_p), POINTER(c_void_p),)),
+    "raftcs_program_accept":
+        (c_int32, (c_void_p, c_int64, POINTER(c_void_p),)),
+    "raftcs_program_destroy":
+        (None, (c_void_p,)),
+    "raftcs_channel_receive":
+        (c_int32, (c_void_p, c_int64, POINTER(c_void_p), POINTER(c_size_t),)),
+    "raftcs_channel_send":
+        (c_int32, (c_void_p, c_void_p, c_size_t,)),
+    "raftcs_channel_destroy":
+        (None, (c_void_p,)),
     "raftcs_plugin_open":
         (c_int32, (c_char_p, POINTER(c_void_p), POINTER(c_void_p),)),
     "raftcs_plugin_name":
@@ -474,6 +510,22 @@ class Api:
     raftcs_server_admin: Callable[..., int]
     raftcs_server_info: Callable[..., int]
     raftcs_server_destroy: Callable[..., None]
+    raftcs_server_register_sm_with: Callable[..., int]
+    raftcs_server_client: Callable[..., int]
+    raftcs_server_configure_client: Callable[..., int]
+    raftcs_server_watch_leadership: Callable[..., int]
+    raftcs_server_admin_wait: Callable[..., int]
+    raftcs_server_join: Callable[..., int]
+    raftcs_test_cluster_create: Callable[..., int]
+    raftcs_test_cluster_configure: Callable[..., int]
+    raftcs_test_cluster_destroy: Callable[..., None]
+    raftcs_channel_connect: Callable[..., int]
+    raftcs_server_register_program: Callable[..., int]
+    raftcs_program_accept: Callable[..., int]
+    raftcs_program_destroy: Callable[..., None]
+    raftcs_channel_receive: Callable[..., int]
+    raftcs_channel_send: Callable[..., int]
+    raftcs_channel_destroy: Callable[..., None]
     raftcs_plugin_open: Callable[..., int]
     raftcs_plugin_name: Callable[..., Optional[bytes]]
     raftcs_plugin_version: Callable[..., Optional[bytes]]

@@ -62,6 +62,7 @@ pub const EVENT_SERVER_STATE: i32 = 8;
 pub const EVENT_LOG: i32 = 9;
 pub const EVENT_CLOSED: i32 = 10;
 pub const EVENT_REQUESTS_GONE: i32 = 11;
+pub const EVENT_LEADERSHIP: i32 = 12;
 pub const QUEUE_GIVEN_WHEN_DESTROYED: i32 = 1;
 pub const FD_DEFAULT: i32 = 0;
 pub const FD_PIPE: i32 = 1;
@@ -71,6 +72,7 @@ pub const CLIENT_CONNECTING_EXISTING: i32 = 3;
 pub const CLIENT_CONNECTED: i32 = 4;
 pub const LINEARIZABLE: i32 = 0;
 pub const STALE: i32 = 1;
+pub const JOIN_LEARNER: i32 = 1;
 pub const REPLAY_BEGIN: i32 = 1;
 pub const REPLAY_COMMAND: i32 = 2;
 pub const REPLAY_PUSH: i32 = 3;
@@ -357,6 +359,61 @@ extern "C" {
     pub fn raftcs_server_admin(_: *mut c_void, _: u64, _: *const c_char, _: *const c_char) -> i32;
     pub fn raftcs_server_info(_: *mut c_void, _: *mut ServerInfo) -> i32;
     pub fn raftcs_server_destroy(_: *mut c_void);
+    pub fn raftcs_server_register_sm_with(
+        _: *mut c_void,
+        _: *const c_void,
+        _: *mut c_void,
+        _: *const c_char,
+        _: *mut *mut c_void,
+    ) -> i32;
+    pub fn raftcs_server_client(
+        _: *mut c_void,
+        _: *const c_void,
+        _: *mut c_void,
+        _: u64,
+        _: *mut *mut c_void,
+        _: *mut *mut c_void,
+    ) -> i32;
+    pub fn raftcs_server_configure_client(
+        _: *mut c_void,
+        _: *mut c_void,
+        _: *mut *mut c_void,
+    ) -> i32;
+    pub fn raftcs_server_watch_leadership(_: *mut c_void) -> i32;
+    pub fn raftcs_server_admin_wait(
+        _: *mut c_void,
+        _: *const c_char,
+        _: *const c_char,
+        _: *mut *mut c_void,
+    ) -> i32;
+    pub fn raftcs_server_join(_: *mut c_void, _: u32, _: i64, _: *mut *mut c_void) -> i32;
+    pub fn raftcs_test_cluster_create(_: u32, _: *mut *mut c_void, _: *mut *mut c_void) -> i32;
+    pub fn raftcs_test_cluster_configure(_: *const c_void, _: u32, _: *mut c_void) -> i32;
+    pub fn raftcs_test_cluster_destroy(_: *mut c_void);
+    pub fn raftcs_channel_connect(
+        _: *const c_char,
+        _: *const c_void,
+        _: usize,
+        _: *mut *mut c_void,
+        _: *mut *mut c_void,
+    ) -> i32;
+    pub fn raftcs_server_register_program(
+        _: *mut c_void,
+        _: *const c_void,
+        _: usize,
+        _: *mut *mut c_void,
+        _: *mut *mut c_void,
+    ) -> i32;
+    pub fn raftcs_program_accept(_: *mut c_void, _: i64, _: *mut *mut c_void) -> i32;
+    pub fn raftcs_program_destroy(_: *mut c_void);
+    pub fn raftcs_channel_receive(
+        _: *mut c_void,
+        _: i64,
+        _: *mut *const c_void,
+        _: *mut usize,
+    ) -> i32;
+    pub fn raftcs_channel_send(_: *mut c_void, _: *const c_void, _: usize) -> i32;
+    pub fn raftcs_channel_destroy(_: *mut c_void);
     pub fn raftcs_plugin_open(_: *const c_char, _: *mut *mut c_void, _: *mut *mut c_void) -> i32;
     pub fn raftcs_plugin_name(_: *const c_void) -> *const c_char;
     pub fn raftcs_plugin_version(_: *const c_void) -> *const c_char;

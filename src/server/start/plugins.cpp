@@ -16,11 +16,11 @@ bool names(const std::vector<std::string>& files, const std::string& file) {
 
 }  // namespace
 
-Status Plugins::load(const std::vector<const raftcs_sm_type_t*>& types) {
+Status Plugins::load(const std::vector<plugin::EmbeddedType>& types) {
   registry_.set_apart(&isolated_);
   registry_.keep_in_node(
       [this](const std::string& file) { return names(options_.isolated.in_node, file); });
-  for (const raftcs_sm_type_t* type : types) RCS_TRY(registry_.register_type(type));
+  for (const plugin::EmbeddedType& type : types) RCS_TRY(registry_.register_type(type));
   if (!options_.plugins_dir.empty()) {
     registry_.load_first(read_plugin_order(fs_, options_.data_dir));
     RCS_TRY(registry_.set_directory(options_.plugins_dir));

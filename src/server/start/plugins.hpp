@@ -27,7 +27,7 @@ class Plugins {
         isolated_(options.isolated),
         registry_([this](int level, std::string_view line) { log_(level, std::string(line)); }) {}
 
-  Status load(const std::vector<const raftcs_sm_type_t*>& types);
+  Status load(const std::vector<plugin::EmbeddedType>& types);
   plugin::Registry& registry() { return registry_; }
 
   // A copy, for the core loop: the registry's lock is held while files are being loaded.

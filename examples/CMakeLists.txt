@@ -27,3 +27,6 @@ raftcs_add_plugin(tickets tickets.c)
 
 raftcs_add_plugin(word_count word_count.cpp)
 target_compile_features(word_count PRIVATE cxx_std_20)
+
+raftcs_add_plugin(seats seats/seats.cpp)
+target_compile_features(seats PRIVATE cxx_std_20)

@@ -178,6 +178,7 @@ class Config {
   const raftcs_config_t* handle() const noexcept { return handle_.get(); }
 
  private:
+  friend class TestCluster;
   explicit Config(std::nullptr_t) {
     raftcs_config_t* made = nullptr;
     detail::check(raftcs_config_create(&made));
@@ -416,16 +417,8 @@ struct CallOptions {
 class Client {
  public:
   // `on_event` gets what belongs to no operation: server requests, states, CLOSED.
-  Client(const Config& config, Pump& pump, EventHandler on_event = {}) : pump_(&pump) {
-    tag_ = pump.add(std::move(on_event), false);
-    raftcs_client_t* made = nullptr;
-    raftcs_error_t* error = nullptr;
-    raftcs_status_t status =
-        raftcs_client_create(config.handle(), pump.queue().handle(), tag_, &made, &error);
-    if (status != RAFTCS_OK) pump.remove(tag_);
-    detail::check(status, error);
-    handle_.reset(made);
-  }
+  Client(const Config& config, Pump& pump, EventHandler on_event = {})
+      : Client(&raftcs_client_create, config.handle(), pump, std::move(on_event)) {}
   // The servers are those of the variable RAFTCS_ENDPOINTS.
   explicit Client(Pump& pump, EventHandler on_event = {})
       : Client(Config(), pump, std::move(on_event)) {}
@@ -557,6 +550,19 @@ class Client {
   using WaitCall = raftcs_status_t (*)(raftcs_client_t*, const char*, const void*, size_t,
                                        const raftcs_call_options_t*, raftcs_event_t**);
 
+  friend class Server;
+  template <class Create>
+  Client(const Create& create, const raftcs_config_t* config, Pump& pump, EventHandler on_event)
+      : pump_(&pump) {
+    tag_ = pump.add(std::move(on_event), false);
+    raftcs_client_t* made = nullptr;
+    raftcs_error_t* error = nullptr;
+    raftcs_status_t status = create(config, pump.queue().handle(), tag_, &made, &error);
+    if (status != RAFTCS_OK) pump.remove(tag_);
+    detail::check(status, error);
+    handle_.reset(made);
+  }
+
   void let_go_on() const {
     std::lock_guard lock(*shared_mutex_);
     may_go_on_ = true;
@@ -634,8 +640,16 @@ class Client {
 // A node of a cluster inside this process. The destructor stops it and waits.
 class Server {
  public:
+  using LeaderHandler = std::function<void(uint64_t term, bool leads)>;
+
   Server(const Config& config, Pump& pump, EventHandler on_event = {}) : pump_(&pump) {
-    tag_ = pump.add(std::move(on_event), false);
+    const auto route = [leader = on_leader_, other = std::move(on_event)](Event event) {
+      if (event.kind() == RAFTCS_EVENT_LEADERSHIP && *leader)
+        (*leader)(event.op_id(), event.app_code() != 0);
+      else if (other)
+        other(std::move(event));
+    };
+    tag_ = pump.add(route, false);
     raftcs_server_t* made = nullptr;
     raftcs_error_t* error = nullptr;
     raftcs_status_t status =
@@ -658,6 +672,20 @@ class Server {
     detail::check(raftcs_server_register_sm(handle(), &type, &error), error);
     return *this;
   }
+  // With a context for `create`, and the version of the code: see raftcs_server_register_sm_with.
+  Server& register_sm(const raftcs_sm_type& type, void* context, const char* version) {
+    raftcs_error_t* error = nullptr;
+    detail::check(raftcs_server_register_sm_with(handle(), &type, context, version, &error), error);
+    return *this;
+  }
+  // The pump calls the handler when this node starts and stops leading. Set it once. This is not a
+  // lock: a deposed leader learns of it late, so fence external work with the term.
+  Server& on_leader(LeaderHandler handler) {
+    if (*on_leader_ || !handler) throw Error(RAFTCS_ERR_BAD_STATE);
+    *on_leader_ = std::move(handler);
+    detail::check(raftcs_server_watch_leadership(handle()));
+    return *this;
+  }
   Server& start() {
     raftcs_error_t* error = nullptr;
     detail::check(raftcs_server_start(handle(), &error), error);
@@ -676,6 +704,25 @@ class Server {
     if (status != RAFTCS_OK) pump_->remove(tag);
     detail::check(status);
   }
+  // Waits without the pump, and returns the JSON document.
+  std::string admin_wait(const std::string& verb, const std::string& args_json = "{}") {
+    raftcs_event_t* event = nullptr;
+    detail::check(raftcs_server_admin_wait(handle(), verb.c_str(), args_json.c_str(), &event));
+    return std::string(Event(event).check().data());
+  }
+  // Makes this node a voter of the cluster that server.join names. Safe to repeat.
+  // `flags`: raftcs_join_flags.
+  Server& join(Milliseconds timeout = Milliseconds{60'000}, uint32_t flags = 0) {
+    raftcs_error_t* error = nullptr;
+    detail::check(raftcs_server_join(handle(), flags, timeout.count(), &error), error);
+    return *this;
+  }
+  // An open client whose queries this node's replica answers; by default with the node's settings.
+  Client client(EventHandler on_event = {}, const Config* config = nullptr) {
+    const auto create = [this](auto... rest) { return raftcs_server_client(handle(), rest...); };
+    const raftcs_config_t* settings = config != nullptr ? config->handle() : nullptr;
+    return std::move(Client(create, settings, *pump_, std::move(on_event)).open());
+  }
   raftcs_server_info_t info() const {
     raftcs_server_info_t info{};
     info.struct_size = sizeof info;
@@ -687,6 +734,7 @@ class Server {
  private:
   Pump* pump_;
   uint64_t tag_ = 0;
+  std::shared_ptr<LeaderHandler> on_leader_ = std::make_shared<LeaderHandler>();
   detail::Owner<raftcs_server_t, raftcs_server_destroy> handle_;
 };
 

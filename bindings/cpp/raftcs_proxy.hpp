@@ -1,0 +1,110 @@
+// raftcs_proxy.hpp: the typed client of a service that is declared as in raftcs_service.hpp.
+//
+// Header only, C++20. The service itself may be written in any language.
+//
+//   raftcs::Proxy<Seats> seats(client);
+//   uint64_t index = seats.call<&Seats::hold>("A1", "ann", 5000);
+#ifndef RAFTCS_PROXY_HPP
+#define RAFTCS_PROXY_HPP
+
+#include <future>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+#include "raftcs.hpp"
+#include "raftcs_service.hpp"
+
+namespace raftcs {
+
+// Calls throw Refused for a refusal of the service, and Error as the client does.
+template <class T>
+class Proxy {
+  template <auto kFunction>
+  using Shape = detail::typed::ShapeOf<kFunction>;
+
+ public:
+  // The client must outlive the proxy. The default name is the last part of the type id.
+  explicit Proxy(Client& client, std::string service = default_name())
+      : client_(&client), service_(std::move(service)) {}
+
+  // A proxy whose calls have these options, such as an idempotency key.
+  Proxy with(CallOptions options) const {
+    Proxy other = *this;
+    other.options_ = std::move(options);
+    return other;
+  }
+
+  template <auto kFunction, class... Arguments>
+  typename Shape<kFunction>::Result call(Arguments&&... arguments) const {
+    const std::string payload = encode<kFunction>(std::forward<Arguments>(arguments)...);
+    return decode<kFunction>(Shape<kFunction>::kIsQuery
+                                 ? client_->query_wait(service_, payload, options_)
+                                 : client_->submit_wait(service_, payload, options_));
+  }
+
+  // Sends the call at once and returns a deferred future. Another thread must run the pump.
+  template <auto kFunction, class... Arguments>
+  std::future<typename Shape<kFunction>::Result> start(Arguments&&... arguments) const {
+    const std::string payload = encode<kFunction>(std::forward<Arguments>(arguments)...);
+    return std::async(
+        std::launch::deferred,
+        [](std::future<Event> reply) { return decode<kFunction>(reply.get()); },
+        Shape<kFunction>::kIsQuery ? client_->query(service_, payload, options_)
+                                   : client_->submit(service_, payload, options_));
+  }
+
+ private:
+  static std::string default_name() {
+    const std::string id = T::kService.id;
+    return id.substr(id.rfind('.') + 1);
+  }
+
+  template <auto kFunction, class... Arguments>
+  static std::string encode(Arguments&&... arguments) {
+    using Declared = typename Shape<kFunction>::Arguments;
+    static_assert(sizeof...(Arguments) == std::tuple_size_v<Declared>, "wrong number of arguments");
+    const std::tuple name{std::get<Method<kFunction>>(T::kMethods).name()};
+    detail::typed::Encoder<detail::typed::Use::call> out;
+    out.put(std::tuple_cat(name, Declared{std::forward<Arguments>(arguments)...}));
+    return std::move(out.bytes);
+  }
+
+  template <auto kFunction>
+  static typename Shape<kFunction>::Result decode(const Event& reply) {
+    if (reply.app_code() != 0) throw Refused(reply.app_code(), std::string(reply.data()));
+    if constexpr (!std::is_void_v<typename Shape<kFunction>::Result>) {
+      msgpack::zone zone;
+      const auto value = detail::typed::parse(reply.data(), zone);
+      typename Shape<kFunction>::Result result{};
+      if (!value || !detail::typed::Decoder<detail::typed::Use::call>().get(*value, result))
+        throw Error(RAFTCS_ERR_MALFORMED, "the result is not of the type that the client declares",
+                    reply.outcome());
+      return result;
+    }
+  }
+
+  Client* client_;
+  std::string service_;
+  CallOptions options_;
+};
+
+// The values of an event that is a push with this name and these types.
+template <class... Values>
+std::optional<std::tuple<Values...>> decode_push(const Event& event, std::string_view name) {
+  if (event.kind() != RAFTCS_EVENT_SERVER_REQUEST) return std::nullopt;
+  msgpack::zone zone;
+  auto push = detail::typed::parse(event.data(), zone);
+  std::tuple<Values...> values{};
+  if (!push || detail::typed::take_name(*push) != name ||
+      !detail::typed::Decoder<detail::typed::Use::call>().get(*push, values))
+    return std::nullopt;
+  return values;
+}
+
+}  // namespace raftcs
+
+#endif

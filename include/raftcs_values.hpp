@@ -1,0 +1,410 @@
+// raftcs_values.hpp: C++ values in the encoding of docs/extend/calling-convention.md.
+//
+// Used by raftcs_service.hpp. Header only, C++20, on msgpack-cxx. Its adaptors are not used: they
+// accept missing fields, and the bytes that they write for floats depend on its version.
+#ifndef RAFTCS_VALUES_HPP
+#define RAFTCS_VALUES_HPP
+
+#ifndef MSGPACK_NO_BOOST
+#define MSGPACK_NO_BOOST
+#endif
+
+#include <algorithm>
+#include <bit>
+#include <cmath>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <msgpack.hpp>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+// Lists the data members of a service or a record. Their names are stored in snapshots.
+#define RAFTCS_FIELDS(...)                                                        \
+  static constexpr std::string_view raftcs_field_names() { return #__VA_ARGS__; } \
+  auto raftcs_fields() { return std::tie(__VA_ARGS__); }                          \
+  auto raftcs_fields() const { return std::tie(__VA_ARGS__); }
+
+namespace raftcs {
+
+// The type `bytes`. A std::string is the type `str`, which must be UTF-8.
+struct Bytes {
+  std::string data;
+  auto operator<=>(const Bytes&) const = default;
+};
+
+namespace detail::typed {
+
+template <class T, template <class...> class Template>
+inline constexpr bool kIs = false;
+template <template <class...> class Template, class... Ts>
+inline constexpr bool kIs<Template<Ts...>, Template> = true;
+
+template <class T>  // whether a plain char is signed depends on the machine
+concept Integer = std::is_integral_v<T> && !std::is_same_v<T, bool> && !std::is_same_v<T, char>;
+template <class T>
+concept Record = requires {
+  T::raftcs_field_names();
+};
+template <class T>
+concept Sequence = kIs<T, std::vector> || kIs<T, std::deque> || kIs<T, std::set>;
+template <class T>
+concept Tuple = kIs<T, std::tuple> || kIs<T, std::pair>;
+
+// Calls have strict types. The state keeps any string and float, and omits initial values.
+enum class Use { call, state };
+
+inline bool is_utf8(std::string_view text) {
+  for (size_t at = 0; at < text.size();) {
+    const auto first = static_cast<uint8_t>(text[at++]);
+    if (first < 0x80) continue;
+    const size_t more = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1;
+    if (first < 0xc2 || first > 0xf4 || more > text.size() - at) return false;
+    uint32_t code = first & (0x3fu >> more);
+    for (const char c : text.substr(at, more)) {
+      if ((c & 0xc0) != 0x80) return false;
+      code = code << 6 | (c & 0x3f);
+    }
+    at += more;
+    const uint32_t lowest = more == 3 ? 0x10000 : more == 2 ? 0x800 : 0x80;
+    if (code < lowest || code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) return false;
+  }
+  return true;
+}
+
+// Calls visit(name, member) in declared order.
+template <class T, class Visit>
+void for_each_field(T& record, const Visit& visit) {
+  std::string_view names = T::raftcs_field_names();
+  [[maybe_unused]] const auto next_name = [&names] {
+    names.remove_prefix(names.find_first_not_of(", "));
+    const std::string_view name = names.substr(0, names.find_first_of(", "));
+    names.remove_prefix(name.size());
+    return name;
+  };
+  std::apply([&](auto&... member) { (visit(next_name(), member), ...); }, record.raftcs_fields());
+}
+
+template <class T>
+inline constexpr size_t kFieldCount =
+    std::tuple_size_v<decltype(std::declval<T>().raftcs_fields())>;
+
+using EncodedFields = std::vector<std::pair<std::string_view, std::string>>;
+
+// Hidden, or two plugins with a class of the same name would share its static variable.
+template <class T>
+__attribute__((visibility("hidden"))) const EncodedFields& initial_fields();
+template <class T>
+EncodedFields encode_fields(const T& record);
+
+template <Use kUse>
+class Encoder {
+ public:
+  std::string bytes;
+  bool is_valid = true;  // false: a string was not UTF-8, or a float not finite
+
+  void write(const char* data, size_t size) { bytes.append(data, size); }
+  Encoder& array(size_t size) { return packer().pack_array(length(size)), *this; }
+  Encoder& map(size_t size) { return packer().pack_map(length(size)), *this; }
+  Encoder& nil() { return packer().pack_nil(), *this; }
+
+  template <class T>
+  Encoder& put(const T& value) {
+    if constexpr (std::is_same_v<T, bool>) {
+      value ? packer().pack_true() : packer().pack_false();
+    } else if constexpr (Integer<T> && std::is_signed_v<T>) {
+      packer().pack_int64(value);
+    } else if constexpr (Integer<T>) {
+      packer().pack_uint64(value);
+    } else if constexpr (std::is_enum_v<T>) {
+      put(static_cast<std::underlying_type_t<T>>(value));
+    } else if constexpr (std::is_same_v<T, double>) {
+      put_float(value);
+    } else if constexpr (std::is_convertible_v<const T&, std::string_view>) {
+      put_string(value);
+    } else if constexpr (std::is_same_v<T, Bytes>) {
+      packer().pack_bin(length(value.data.size()));
+      bytes += value.data;
+    } else if constexpr (kIs<T, std::optional>) {
+      static_assert(!kIs<typename T::value_type, std::optional>, "optionals cannot be nested");
+      value ? put(*value) : nil();
+    } else if constexpr (Sequence<T>) {
+      array(value.size());
+      for (auto&& item : value) put<typename T::value_type>(item);
+    } else if constexpr (kIs<T, std::map>) {
+      map(value.size());
+      for (const auto& [key, item] : value) put(key).put(item);
+    } else if constexpr (Tuple<T>) {
+      array(std::tuple_size_v<T>);
+      std::apply([&](const auto&... item) { (this->put(item), ...); }, value);
+    } else {
+      static_assert(Record<T>,
+                    "unsupported type: give a struct RAFTCS_FIELDS, and use std::map and std::set "
+                    "instead of unordered containers, whose order a restore would change");
+      put_record(value);
+    }
+    return *this;
+  }
+
+ private:
+  msgpack::packer<Encoder> packer() { return msgpack::packer<Encoder>(*this); }
+  static uint32_t length(size_t size) { return msgpack::checked_get_container_size(size); }
+
+  void put_string(std::string_view text) {
+    if (kUse == Use::call && !is_utf8(text)) is_valid = false;
+    packer().pack_str(length(text.size()));
+    bytes += text;
+  }
+  void put_float(double value) {
+    if (kUse == Use::call && !std::isfinite(value)) is_valid = false;
+    // Processors disagree on the bits of a NaN.
+    const uint64_t bits = std::isnan(value) ? 0x7ff8ull << 48 : std::bit_cast<uint64_t>(value);
+    bytes += '\xcb';
+    for (int shift = 56; shift >= 0; shift -= 8) bytes += static_cast<char>(bits >> shift);
+  }
+  template <class T>
+  void put_record(const T& record) {
+    if constexpr (kUse == Use::call) {
+      map(kFieldCount<T>);
+      for_each_field(record, [&](auto name, const auto& member) { this->put(name).put(member); });
+    } else {
+      const EncodedFields& initial = initial_fields<T>();
+      EncodedFields fields = encode_fields(record);
+      std::erase_if(fields, [&](const auto& field) {
+        return std::binary_search(initial.begin(), initial.end(), field);
+      });
+      map(fields.size());
+      for (const auto& [name, encoded] : fields) put(name).bytes += encoded;
+    }
+  }
+};
+
+// Sorted by name.
+template <class T>
+EncodedFields encode_fields(const T& record) {
+  EncodedFields fields;
+  fields.reserve(kFieldCount<T>);
+  for_each_field(record, [&](std::string_view name, const auto& member) {
+    fields.emplace_back(name, std::move(Encoder<Use::state>().put(member).bytes));
+  });
+  std::sort(fields.begin(), fields.end());
+  return fields;
+}
+
+template <class T>
+const EncodedFields& initial_fields() {
+  static const EncodedFields fields = encode_fields(T{});
+  return fields;
+}
+
+// The one value that fills `bytes`. It points into `bytes` and `zone`.
+inline std::optional<msgpack::object> parse(std::string_view bytes, msgpack::zone& zone,
+                                            size_t depth_max = 32) {
+  // Unpacking allocates what the lengths claim, so first verify those of a large input.
+  constexpr size_t kUnverifiedBytesMax = 1024;
+  const size_t size = bytes.size();
+  msgpack::null_visitor verifier;
+  if (size > kUnverifiedBytesMax && !msgpack::parse(bytes.data(), size, verifier))
+    return std::nullopt;
+  try {
+    size_t end = 0;
+    const auto by_reference = [](msgpack::type::object_type, size_t, void*) { return true; };
+    const msgpack::unpack_limit limit(size, size, size, size, size, depth_max);
+    const msgpack::object value =
+        msgpack::unpack(zone, bytes.data(), size, end, by_reference, nullptr, limit);
+    return end == size ? std::make_optional(value) : std::nullopt;
+  } catch (const msgpack::unpack_error&) {
+    return std::nullopt;
+  }
+}
+
+inline std::optional<std::string_view> string_of(const msgpack::object& from) {
+  if (from.type == msgpack::type::STR) return std::string_view(from.via.str.ptr, from.via.str.size);
+  if (from.type == msgpack::type::BIN) return std::string_view(from.via.bin.ptr, from.via.bin.size);
+  return std::nullopt;
+}
+
+// Removes the name from `[name, value...]` and returns it.
+inline std::optional<std::string_view> take_name(msgpack::object& message) {
+  if (message.type != msgpack::type::ARRAY || message.via.array.size == 0) return std::nullopt;
+  --message.via.array.size;
+  return string_of(*message.via.array.ptr++);
+}
+
+// Each get() returns false if the value is not of the type.
+template <Use kUse>
+class Decoder {
+ public:
+  std::string unknown_field;  // the reason for a failure, if it was this
+
+  bool get(const msgpack::object& from, bool& to) {
+    return from.type == msgpack::type::BOOLEAN && (to = from.via.boolean, true);
+  }
+  template <Integer T>
+  bool get(const msgpack::object& from, T& to) {
+    const auto set = [&to](auto n) { return to = static_cast<T>(n), std::in_range<T>(n); };
+    if (from.type == msgpack::type::POSITIVE_INTEGER) return set(from.via.u64);
+    if (from.type == msgpack::type::NEGATIVE_INTEGER) return set(from.via.i64);
+    double real = 0;
+    return get(from, real) && std::fabs(real) <= 0x1p53 && real == std::trunc(real) &&
+           set(static_cast<int64_t>(real));
+  }
+  template <class T, std::enable_if_t<std::is_enum_v<T>, int> = 0>
+  bool get(const msgpack::object& from, T& to) {
+    std::underlying_type_t<T> number{};
+    return get(from, number) && (to = static_cast<T>(number), true);
+  }
+  bool get(const msgpack::object& from, double& to) {
+    if (from.type == msgpack::type::POSITIVE_INTEGER)
+      to = static_cast<double>(from.via.u64);
+    else if (from.type == msgpack::type::NEGATIVE_INTEGER)
+      to = static_cast<double>(from.via.i64);
+    else if (from.type == msgpack::type::FLOAT32 || from.type == msgpack::type::FLOAT64)
+      to = from.via.f64;
+    else
+      return false;
+    return kUse == Use::state || std::isfinite(to);
+  }
+  bool get(const msgpack::object& from, std::string& to) {
+    const auto text = string_of(from);
+    return text && (kUse == Use::state || is_utf8(*text)) && (to = *text, true);
+  }
+  bool get(const msgpack::object& from, Bytes& to) {
+    const auto data = string_of(from);
+    return data && (to.data = *data, true);
+  }
+  template <class T>
+  bool get(const msgpack::object& from, std::optional<T>& to) {
+    to.reset();
+    return from.is_nil() || get(from, to.emplace(T{}));
+  }
+  template <Sequence T>
+  bool get(const msgpack::object& from, T& to) {
+    if (from.type != msgpack::type::ARRAY) return false;
+    to.clear();
+    for (uint32_t i = 0; i < from.via.array.size; ++i) {
+      typename T::value_type item{};
+      if (!get(from.via.array.ptr[i], item)) return false;
+      to.insert(to.end(), std::move(item));
+    }
+    return true;
+  }
+  template <class Key, class Value, class... Rest>
+  bool get(const msgpack::object& from, std::map<Key, Value, Rest...>& to) {
+    if (from.type != msgpack::type::MAP) return false;
+    to.clear();
+    for (uint32_t i = 0; i < from.via.map.size; ++i) {
+      Key key{};
+      Value item{};
+      if (!get(from.via.map.ptr[i].key, key) || !get(from.via.map.ptr[i].val, item)) return false;
+      to.insert_or_assign(to.end(), std::move(key), std::move(item));
+    }
+    return true;
+  }
+  template <Tuple T>
+  bool get(const msgpack::object& from, T& to) {
+    if (from.type != msgpack::type::ARRAY || from.via.array.size != std::tuple_size_v<T>)
+      return false;
+    [[maybe_unused]] const msgpack::object* next = from.via.array.ptr;
+    return std::apply([&](auto&... item) { return (this->get(*next++, item) && ...); }, to);
+  }
+  template <Record T>
+  bool get(const msgpack::object& from, T& to) {
+    to = T{};  // omitted fields have the record's own defaults, not those of its owner
+    return get_fields(from, to);
+  }
+  template <Record T>
+  bool get_fields(const msgpack::object& from, T& to) {
+    if (from.type != msgpack::type::MAP) return false;
+    std::map<std::string_view, const msgpack::object*> given;
+    for (uint32_t i = 0; i < from.via.map.size; ++i) {
+      const auto name = string_of(from.via.map.ptr[i].key);
+      if (!name) return false;
+      given[*name] = &from.via.map.ptr[i].val;
+    }
+    bool ok = true;
+    for_each_field(to, [&](std::string_view name, auto& member) {
+      if (const auto field = given.extract(name))
+        ok = ok && this->get(*field.mapped(), member);
+      else if (kUse == Use::call)
+        ok = ok && this->get(msgpack::object(), member);
+    });
+    if (!given.empty()) unknown_field = given.begin()->first;
+    return ok && given.empty();
+  }
+};
+
+// Writes a type in both of its forms: for `$methods`, and for a signature.
+struct TypeWriter {
+  Encoder<Use::call> encoded;
+  std::string text;
+
+  template <class T>
+  void type() {
+    if constexpr (std::is_void_v<T>) {
+      scalar("nil");
+    } else if constexpr (std::is_same_v<T, bool>) {
+      scalar("bool");
+    } else if constexpr (Integer<T>) {
+      std::string name = std::is_signed_v<T> ? "int" : "uint";
+      if (sizeof(T) < 8 || std::is_unsigned_v<T>) name += std::to_string(8 * sizeof(T));
+      scalar(name);
+    } else if constexpr (std::is_same_v<T, double>) {
+      scalar("float");
+    } else if constexpr (std::is_same_v<T, std::string>) {
+      scalar("str");
+    } else if constexpr (std::is_same_v<T, Bytes>) {
+      scalar("bytes");
+    } else if constexpr (kIs<T, std::vector> || kIs<T, std::optional>) {
+      generic<typename T::value_type>(kIs<T, std::vector> ? "list" : "optional");
+    } else if constexpr (kIs<T, std::map>) {
+      using Key = typename T::key_type;
+      static_assert(Integer<Key> || std::is_same_v<Key, std::string>,
+                    "the keys of a map are strings or integers");
+      generic<Key, typename T::mapped_type>("map");
+    } else {
+      static_assert(Record<T>,
+                    "arguments and results are bool, integers, double, std::string, raftcs::Bytes, "
+                    "std::vector, std::map, std::optional and structs with RAFTCS_FIELDS");
+      encoded.array(2).put("record").array(kFieldCount<T>);
+      text += '{';
+      const T sample{};
+      for_each_field(sample, [&]<class F>(std::string_view name, const F&) { field<F>(name); });
+      text += '}';
+    }
+  }
+  // A field after "{", or an argument after "(".
+  template <class T>
+  void field(std::string_view name) {
+    encoded.map(2).put("name").put(name).put("type");
+    if (text.back() != '{' && text.back() != '(') text += ", ";
+    text.append(name).append(": ");
+    type<T>();
+  }
+
+ private:
+  void scalar(std::string_view name) {
+    encoded.put(name);
+    text += name;
+  }
+  template <class First, class... Rest>
+  void generic(std::string_view name) {
+    encoded.array(2 + sizeof...(Rest));
+    scalar(name);
+    text += '[';
+    type<First>();
+    ((text += ", ", type<Rest>()), ...);
+    text += ']';
+  }
+};
+
+}  // namespace detail::typed
+}  // namespace raftcs
+
+#endif

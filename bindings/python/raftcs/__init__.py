@@ -18,6 +18,10 @@ from ._events import Event, Reply, ServerRequest, StateEvent
 from ._library import api as _api
 from ._library import c_text as _c_text
 from ._library import text as _text
+from ._test_cluster import TestCluster
+from ._typed_definition import Refused, command, query, service
+from ._typed_program import serve
+from ._typed_replica import Context
 from .aio import AsyncClient
 from .client import Client, Pending
 from .config import Config, Setting, settings
@@ -39,6 +43,7 @@ __all__ = [
     "ClientInfo", "Config", "DISCONNECTED", "Event", "NOT_APPLIED", "OUTCOME_NONE",
     "OutcomeUnknown", "Pending", "RaftcsError", "Reply", "Server", "ServerInfo", "ServerRequest",
     "Setting", "StateEvent", "UNKNOWN", "errors", "has", "library_version", "settings",
+    "Context", "Refused", "TestCluster", "command", "query", "serve", "service",
 ]
 
 

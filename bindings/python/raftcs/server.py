@@ -1,8 +1,7 @@
 """A node of a cluster inside this process.
 
 The node runs on the library's threads and takes no lock of Python. State machines come from
-plugins; writing one in Python would run it under the interpreter's lock on every replica's apply
-thread, so this package does not offer it.
+plugins, or are service classes, which run on Python threads of their own.
 
 What must hold: the events of a node are taken by whoever waits on it; a node that nobody waits on
 keeps at most one queue of changes, which is why events() and stop() take them.
@@ -10,17 +9,24 @@ keeps at most one queue of changes, which is why events() and stop() take them.
 from __future__ import annotations
 
 import itertools
+import threading
 import weakref
 from collections import deque
+from contextlib import suppress
 from ctypes import byref, c_void_p, sizeof
 from types import TracebackType
-from typing import Any, Deque, Dict, Iterator, Mapping, NamedTuple, Optional, Type, Union
+from typing import Any, Deque, Dict, Iterator, Mapping, NamedTuple, Optional, Sequence, Type, Union
 
 from . import _ffi, errors
 from ._base import document_of, json_text
-from ._events import Event, Life, Mailbox, Queue, sweep
+from ._events import Event, Life, Mailbox, Queue, milliseconds, sweep
+from ._leadership import LeaderFunction, Leadership
 from ._library import api, c_text, text
+from ._typed_program import Program
+from .aio import AsyncClient
+from .client import Client
 from .config import Config, Settings, raise_error
+from .config import settings as all_settings
 
 EVENTS_KEPT = 1024
 
@@ -42,9 +48,14 @@ class ServerInfo(NamedTuple):
 
 
 class Server:
-    """An embedded node. Use as a context manager, or start() and stop()."""
+    """An embedded node. Use as a context manager, or start() and stop().
 
-    def __init__(self, config: Union[Config, Settings]) -> None:
+    `services` are classes with @raftcs.service. `version` identifies their code; the default is a
+    hash of their source files."""
+
+    def __init__(self, config: Union[Config, Settings], services: Sequence[type] = (), *,
+                 version: Optional[str] = None) -> None:
+        program = Program(services, version) if services else None
         sweep()
         self._queue = Queue()
         handle, error = c_void_p(), c_void_p()
@@ -62,6 +73,12 @@ class Server:
         self._tags = itertools.count(1)
         self._mail = Mailbox(self._queue, self._on_event)
         self._started = False
+        self._settings = settings
+        self._clients: "weakref.WeakSet[Client]" = weakref.WeakSet()
+        self._leadership = Leadership()
+        self._watcher: Optional[threading.Thread] = None
+        if program is not None:
+            program.register(handle)
 
     def start(self) -> "Server":
         """Opens the data directory, loads plugins, binds, starts. May be tried again."""
@@ -69,6 +86,58 @@ class Server:
         raise_error(api.raftcs_server_start(self._handle(), byref(error)), error)
         self._started = True
         return self
+
+    def client(self, settings: Optional[Settings] = None) -> Client:
+        """A new client whose queries this node's replica answers. It has the node's client.*
+        settings unless `settings` has others, and is closed when the node stops."""
+        client = Client(self._local_config(settings))
+        self._clients.add(client)
+        return client
+
+    def async_client(self, settings: Optional[Settings] = None) -> AsyncClient:
+        """As client(), for asyncio. Close it before the node stops."""
+        return AsyncClient(self._local_config(settings))
+
+    def _local_config(self, settings: Optional[Settings]) -> Config:
+        defaults = Config()
+        names = [row.name for row in all_settings() if row.name.startswith("client.")]
+        own = {name: self._settings[name] for name in names
+               if self._settings[name] != defaults[name]}
+        config, error = Config({**own, **(settings or {})}), c_void_p()
+        raise_error(api.raftcs_server_configure_client(self._handle(), config._handle,
+                                                       byref(error)), error)
+        return config
+
+    def join(self, *, learner: bool = False, timeout: float = 60.0) -> None:
+        """Makes this node a voter, or a learner, of the cluster that the setting server.join names.
+        Safe to repeat, also after TimedOut."""
+        error = c_void_p()
+        raise_error(api.raftcs_server_join(self._handle(), _ffi.JOIN_LEARNER if learner else 0,
+                                           milliseconds(timeout), byref(error)), error)
+
+    def metrics(self) -> str:
+        """This node's metrics in the Prometheus text format."""
+        return str(self.admin("metrics")["text"])
+
+    def on_leader(self, function: LeaderFunction) -> LeaderFunction:
+        """Calls function(term, cancelled) on a new thread for each term in which this node leads.
+        The threading.Event `cancelled` is set when it no longer does. This is not a lock: a
+        deposed leader learns of it late, so fence external work with the term."""
+        def add() -> None:
+            if self._watcher is None:
+                errors.check(api.raftcs_server_watch_leadership(self._handle()))
+                self._watcher = threading.Thread(target=self._watch, name="raftcs-events",
+                                                 daemon=True)
+                self._watcher.start()
+            self._leadership.add(function)
+
+        self._mail.between_events(add)
+        return function
+
+    def _watch(self) -> None:
+        with suppress(errors.CallerError):  # the queue was destroyed before CLOSED came
+            self._mail.wait(lambda: self._life.closed or not self._life.handle)
+        self._mail.between_events(self._leadership.stopped)
 
     def info(self) -> ServerInfo:
         """The node at this moment."""
@@ -120,6 +189,8 @@ class Server:
         child it only lets go of what is the parent's."""
         if not self._life.handle:
             return
+        for client in list(self._clients):
+            client.close()
         if self._started and api.raftcs_server_stop(self._life.handle) != _ffi.ERR_FORKED:
             self._mail.wait(lambda: self._life.closed, timeout)
         self._finalizer.detach()
@@ -136,6 +207,11 @@ class Server:
         if event.kind == _ffi.EVENT_ADMIN_REPLY:
             if event.tag in self._replies:
                 self._replies[event.tag] = event
+        elif event.kind == _ffi.EVENT_LEADERSHIP:
+            if event.app_code:
+                self._leadership.started(event.op_id)
+            else:
+                self._leadership.stopped()
         elif event.kind != _ffi.EVENT_CLOSED:
             self._events.append(event)
 

@@ -1,0 +1,132 @@
+"""The typed client: the methods of a service as attributes."""
+from __future__ import annotations
+
+import inspect
+from typing import Any, Callable, Dict, Mapping, NamedTuple, Optional, Sequence, Union
+
+from . import _ffi, errors
+from ._events import Reply
+from ._typed_definition import METHODS_MARKER, Method, Refused, definition_of
+from ._typed_values import parse, plain
+from .msgpack import pack, unpack
+
+DESCRIBE = pack(["$methods"])
+READ_OPTIONS = ("timeout", "stale", "max_age", "min_index")
+
+
+class Stub(NamedTuple):
+    is_query: bool
+    encode: Callable[[Sequence[Any], Mapping[str, Any]], bytes]
+    decode: Callable[[bytes], Any]
+
+    def result(self, reply: Reply) -> Any:
+        if reply.app_code != 0:
+            raise Refused(reply.app_code, reply.data.decode(errors="replace"))
+        try:
+            return self.decode(reply.data)
+        except ValueError as error:
+            outcome = _ffi.OUTCOME_NONE if self.is_query else _ffi.OUTCOME_APPLIED
+            raise errors.make(_ffi.ERR_MALFORMED, f"unexpected result: {error}", outcome) from None
+
+
+def _declared(name: str, method: Method) -> Stub:
+    def encode(values: Sequence[Any], named: Mapping[str, Any]) -> bytes:
+        try:
+            if named or len(values) != len(method.arguments):
+                bound = method.parameters.bind(*values, **named)
+                bound.apply_defaults()
+                values = bound.args
+            return pack([name, *(kind.write(value)
+                                 for kind, value in zip(method.arguments.values(), values))])
+        except (TypeError, ValueError) as error:
+            raise Refused(Refused.WRONG_ARGUMENTS, method.wrong_arguments) from error
+
+    return Stub(method.is_query, encode, lambda raw: method.result.read(parse(raw)))
+
+
+def _described(method: Dict[str, Any]) -> Stub:
+    """The service checks the values. It refuses nil for an omitted argument unless optional."""
+    def encode(values: Sequence[Any], named: Mapping[str, Any]) -> bytes:
+        rest = [each["name"] for each in method["arguments"][len(values):]]
+        for name in named.keys() - rest:
+            raise Refused(Refused.WRONG_ARGUMENTS,
+                          f"wrong arguments: '{name}' is unknown, or given twice")
+        return pack(plain([method["name"], *values, *map(named.get, rest)]))
+
+    return Stub(method["kind"] == "query", encode, unpack)
+
+
+class Target:
+    """A service, and the methods that are known of it."""
+
+    def __init__(self, client: Any, service: Union[type, str], name: Optional[str]) -> None:
+        self.client = client
+        self.is_async = inspect.iscoroutinefunction(client.submit)
+        self.is_declared = not isinstance(service, str)
+        self.stubs: Dict[str, Stub] = {}
+        if isinstance(service, str):
+            self.name = name or service
+            return
+        definition = definition_of(service)
+        self.name = name or definition.id.rpartition(".")[2]
+        for key, method in definition.methods.items():
+            self.stubs[key.decode()] = _declared(key.decode(), method)
+
+    def learn(self, description: Reply, wanted: str) -> Stub:
+        try:
+            marker, content = unpack(description.data)
+        except (TypeError, ValueError):
+            marker = None
+        if description.app_code != 0 or marker != METHODS_MARKER:
+            raise errors.make(_ffi.ERR_UNSUPPORTED, f"service '{self.name}' does not describe its "
+                              "methods; use submit() and query()")
+        self.stubs = {method["name"]: _described(method) for method in content["methods"]}
+        if wanted not in self.stubs:
+            raise Refused(Refused.NO_SUCH_METHOD, "no such method")
+        return self.stubs[wanted]
+
+
+class RemoteMethod:
+    """A method of a service. On an AsyncClient, a call returns a coroutine."""
+
+    def __init__(self, target: Target, name: str, options: Mapping[str, Any]) -> None:
+        self._target = target
+        self._name = name
+        self._options = options
+
+    def options(self, **options: Any) -> RemoteMethod:
+        """This method with keyword arguments of Client.submit or Client.query."""
+        return RemoteMethod(self._target, self._name, {**self._options, **options})
+
+    def __call__(self, /, *values: Any, **named: Any) -> Any:
+        target = self._target
+        if target.is_async:
+            return self._call_async(values, named)
+        stub = target.stubs.get(self._name) or target.learn(self._describe(), self._name)
+        return stub.result(self._send(stub, values, named))
+
+    async def _call_async(self, values: Sequence[Any], named: Mapping[str, Any]) -> Any:
+        target = self._target
+        stub = target.stubs.get(self._name) or target.learn(await self._describe(), self._name)
+        return stub.result(await self._send(stub, values, named))
+
+    def _describe(self) -> Any:
+        options = {key: value for key, value in self._options.items() if key in READ_OPTIONS}
+        return self._target.client.query(self._target.name, DESCRIBE, **options)
+
+    def _send(self, stub: Stub, values: Sequence[Any], named: Mapping[str, Any]) -> Any:
+        send = self._target.client.query if stub.is_query else self._target.client.submit
+        return send(self._target.name, stub.encode(values, named), **self._options)
+
+
+class Proxy:
+    """Has no public attributes of its own, so none can hide a method."""
+
+    def __init__(self, target: Target) -> None:
+        self.__target = target
+
+    def __getattr__(self, name: str) -> RemoteMethod:
+        if name.startswith(("__", "_Proxy__")) or (
+                self.__target.is_declared and name not in self.__target.stubs):
+            raise AttributeError(f"the service has no command or query '{name}'")
+        return RemoteMethod(self.__target, name, {})

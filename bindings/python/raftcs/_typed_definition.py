@@ -1,0 +1,145 @@
+"""The decorators that declare a typed service, and what they find in its class."""
+from __future__ import annotations
+
+import inspect
+import typing
+from collections import deque
+from typing import Any, Callable, Dict, NamedTuple, TypeVar, overload
+
+from . import errors
+from ._typed_values import NIL, checked_name, describe_fields, type_of
+
+METHODS_MARKER = "raftcs.methods/1"
+Function = TypeVar("Function", bound=Callable[..., Any])
+Class = TypeVar("Class", bound=type)
+
+
+class Refused(errors.ApplyRejected):
+    """A method raises it to refuse a call, before it changes anything; the typed client raises it
+    again. A method's own codes are 1 to CODE_MAX."""
+
+    CODE_MAX = 999_999
+    NO_SUCH_METHOD = 1_000_001
+    WRONG_ARGUMENTS = 1_000_002
+    BAD_RESULT = 1_000_003  # the command has taken effect
+
+    def __init__(self, code: int, text: str = "") -> None:
+        super().__init__(text or f"code {code}", app_code=code)
+        self.code = code
+        self.text = text
+
+    def __str__(self) -> str:
+        return str(self.args[0])
+
+
+class Method:
+    """A command or query with its types."""
+
+    def __init__(self, name: str, function: Any) -> None:
+        self.function = function
+        self.is_query, self.since = function.__raftcs_method__
+        parameters = list(inspect.signature(function).parameters.values())
+        hints = typing.get_type_hints(function)
+        if not self.is_query and (len(parameters) < 2 or getattr(
+                hints.get(parameters[1].name), "__name__", "Context") != "Context"):
+            raise TypeError("a command takes a raftcs.Context after self")
+        if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function) or any(
+                each.kind is not each.POSITIONAL_OR_KEYWORD for each in parameters):
+            raise TypeError("a method is a plain function: no async, yield, * or /")
+        self.parameters = inspect.Signature(parameters[1 if self.is_query else 2:])
+        if not {"return", *self.parameters.parameters} <= hints.keys():
+            raise TypeError("annotate every argument and the result; write -> None for no result")
+        self.arguments = {each: type_of(hints[each]) for each in self.parameters.parameters}
+        self.readers = [kind.read for kind in self.arguments.values()]
+        self.result = NIL if hints["return"] in (None, type(None)) else type_of(hints["return"])
+        arguments, text = describe_fields(self.arguments)
+        self.wrong_arguments = f"wrong arguments: expected {checked_name(name)}({text})"
+        self.description = {"name": name, "kind": "query" if self.is_query else "command",
+                            "arguments": arguments, "result": self.result.description}
+
+
+class Definition(NamedTuple):
+    cls: type
+    id: str
+    version: int
+    snapshot_version: int
+    compare: bool
+    methods: Dict[bytes, Method]  # sorted
+
+    def describe(self, version: int) -> Any:
+        methods = [each.description for each in self.methods.values() if each.since <= version]
+        return [METHODS_MARKER, {"type": self.id, "version": version, "methods": methods}]
+
+
+def definition_of(cls: type) -> Definition:
+    found = getattr(cls, "__raftcs_service__", None)
+    if not isinstance(found, Definition) or found.cls is not cls:
+        raise TypeError(f"{cls!r} is not a class with the decorator @raftcs.service")
+    return found
+
+
+def _mark(function: Any, is_query: bool, since: int) -> Any:
+    if function is None:
+        return lambda later: _mark(later, is_query, since)
+    function.__raftcs_method__ = (is_query, since)
+    return function
+
+
+@overload
+def command(function: Function, /) -> Function: ...
+@overload
+def command(*, since: int = 1) -> Callable[[Function], Function]: ...
+
+
+def command(function: Any = None, /, *, since: int = 1) -> Any:
+    """Marks a method that may change the state: (self, ctx, arguments...). It exists from the
+    behaviour version `since` on."""
+    return _mark(function, False, since)
+
+
+@overload
+def query(function: Function, /) -> Function: ...
+@overload
+def query(*, since: int = 1) -> Callable[[Function], Function]: ...
+
+
+def query(function: Any = None, /, *, since: int = 1) -> Any:
+    """Marks a method that only reads: (self, arguments...). It exists from the behaviour version
+    `since` on."""
+    return _mark(function, True, since)
+
+
+def _methods_of(cls: type) -> Dict[bytes, Method]:
+    methods = {}
+    for name, member in inspect.getmembers(cls):
+        try:
+            if hasattr(member, "__raftcs_method__"):
+                methods[name.encode()] = Method(name, member)
+            elif isinstance(member, (dict, list, set, deque)) and not (
+                    name.isupper() or name.startswith("__")):
+                raise TypeError("a class attribute is not replicated. Set it in __init__, or write "
+                                "a constant's name in capitals")
+        except TypeError as error:
+            raise TypeError(f"{cls.__name__}.{name}: {error}") from None
+    return methods
+
+
+def service(type_id: str, *, version: int = 1, snapshot_version: int = 1,
+            compare: bool = True) -> Callable[[Class], Class]:
+    """Makes a class a replicated service whose state is its attributes.
+
+    `version` is its highest behaviour version; `since` raises it too. `snapshot_version` is the
+    format that its write_snapshot writes. With `compare`, replicas compare a hash of the state."""
+    if not isinstance(type_id, str):
+        raise TypeError('give the service a type id: @raftcs.service("org.example.name")')
+
+    def decorate(cls: Class) -> Class:
+        if hasattr(cls, "write_snapshot") != hasattr(cls, "read_snapshot"):
+            raise TypeError(f"{cls.__name__} needs both write_snapshot and read_snapshot, or none")
+        methods = _methods_of(cls)
+        highest = max([version, *(each.since for each in methods.values())])
+        setattr(cls, "__raftcs_service__",
+                Definition(cls, type_id, highest, snapshot_version, compare, methods))
+        return cls
+
+    return decorate

@@ -1,0 +1,170 @@
+"""One instance of a typed service: dispatch, timers and snapshots, without I/O."""
+from __future__ import annotations
+
+import heapq
+import inspect
+import sys
+from collections import ChainMap
+from typing import Any, BinaryIO, Callable, Dict, List, Optional, Tuple
+
+from ._typed_definition import Definition, Refused
+from ._typed_state import PARSE_DEPTH_MAX, decode_state, encode_state, initial_fields
+from ._typed_values import pairs, parse, plain
+from .msgpack import pack
+
+STATE_MARKER = "raftcs.state/1"
+NS_PER_MS = 1_000_000
+DEADLINE_MAX_MS = 9_000_000_000_000
+TIMERS_PER_CALL_MAX = 1000
+RESULT_BYTES_MAX = 16 << 20
+SENTENCE_BYTES_MAX = 65_536
+PART_BYTES = 1 << 20
+NO_SUCH_METHOD = (Refused.NO_SUCH_METHOD, b"no such method")
+BAD_RESULT = (Refused.BAD_RESULT,
+              b"the method ran, but its result is too large or not of the declared type")
+
+
+class Timers:
+    def __init__(self) -> None:
+        self.deadlines: Dict[str, int] = {}
+        self._heap: List[Tuple[int, str]] = []  # also holds cancelled and replaced timers
+
+    def set(self, name: str, deadline_ms: int) -> None:
+        self.deadlines[name] = deadline_ms
+        heapq.heappush(self._heap, (deadline_ms, name))
+        if len(self._heap) > 2 * len(self.deadlines) + 64:
+            self._heap = sorted((at_ms, each) for each, at_ms in self.deadlines.items())
+
+    def first(self) -> Optional[Tuple[int, str]]:
+        while self._heap and self.deadlines.get(self._heap[0][1]) != self._heap[0][0]:
+            heapq.heappop(self._heap)
+        return self._heap[0] if self._heap else None
+
+
+class Context:
+    """What a command or a hook knows and may do. Valid during that call only.
+
+    `index` is that of the log entry, which several commands can share, and 0 in hooks. `session`
+    is 0 in on_timer. `now_ms` is cluster time, not the time of day. `version` is the behaviour
+    version in force."""
+
+    __slots__ = ("index", "session", "now_ms", "version", "_replica")
+
+    def __init__(self, replica: Replica, version: int, time_ns: int, session: int = 0,
+                 index: int = 0) -> None:
+        self._replica = replica
+        self.version = version
+        self.now_ms = time_ns // NS_PER_MS
+        self.session = session
+        self.index = index
+
+    def after(self, delay_ms: int, name: str) -> None:
+        """Sets or replaces a timer: on_timer(ctx, name) runs after the delay."""
+        if type(name) is not str or not hasattr(self._replica.state, "on_timer"):
+            raise TypeError("after() needs a string as the name, and a method on_timer(ctx, name)")
+        self._replica.timers.set(name, int(min(self.now_ms + max(delay_ms, 1), DEADLINE_MAX_MS)))
+
+    def cancel(self, name: str) -> None:
+        """Removes a timer, if it exists."""
+        self._replica.timers.deadlines.pop(name, None)
+
+    def push(self, session: int, name: str, *values: Any) -> bool:
+        """Sends [name, values...] to a session. False: its window is full, or this is too large."""
+        # A negative number may come from a client. As in C++, it names no session.
+        return self._replica.push(session % (1 << 64), pack([name, *plain(values)]))
+
+
+class Replica:
+    def __init__(self, definition: Definition, push: Callable[[int, bytes], bool]) -> None:
+        self.state: Any = definition.cls()
+        self.timers = Timers()
+        self.push = push
+        self._definition = definition
+        self._classes = ChainMap(
+            getattr(sys.modules.get(definition.cls.__module__), "__dict__", {}),
+            *(inspect.unwrap(each.function).__globals__ for each in definition.methods.values()))
+        # From a second instance, so that a random initial value shows in snapshots.
+        self._initial = None if hasattr(self.state, "write_snapshot") else initial_fields(
+            definition.cls(), self._classes)
+
+    def call(self, payload: bytes, version: int, context: Optional[Context]) -> Tuple[int, bytes]:
+        """The app_code and the reply. Without a context, the call is a query."""
+        try:
+            call = parse(payload)
+        except ValueError:
+            return NO_SUCH_METHOD
+        if type(call) is not list or not call or type(call[0]) is not bytes:
+            return NO_SUCH_METHOD
+        if context is None and call == [b"$methods"]:
+            return 0, pack(self._definition.describe(version))
+        method = self._definition.methods.get(call.pop(0))
+        if method is None or method.since > version or method.is_query != (context is None):
+            return NO_SUCH_METHOD
+        try:
+            if len(call) != len(method.readers):
+                raise ValueError("wrong number of arguments")
+            arguments = [read(value) for read, value in zip(method.readers, call)]
+        except (ValueError, Refused):  # also from a dataclass that validates itself
+            return Refused.WRONG_ARGUMENTS, method.wrong_arguments.encode()
+        try:
+            if context is None:
+                result = method.function(self.state, *arguments)
+            else:
+                result = method.function(self.state, context, *arguments)
+        except Refused as refusal:
+            if not 1 <= refusal.code <= Refused.CODE_MAX:
+                raise ValueError("the code of Refused must be from 1 to 999999") from refusal
+            return int(refusal.code), refusal.text.encode()[:SENTENCE_BYTES_MAX]
+        try:
+            reply = pack(method.result.write(result))
+        except ValueError:
+            return BAD_RESULT
+        return (0, reply) if len(reply) <= RESULT_BYTES_MAX else BAD_RESULT
+
+    def next_timer_ns(self) -> Optional[int]:
+        first = self.timers.first()
+        return None if first is None else first[0] * NS_PER_MS
+
+    def run_timers(self, context: Context) -> None:
+        for _ in range(TIMERS_PER_CALL_MAX):
+            first = self.timers.first()
+            if first is None or first[0] > context.now_ms:
+                return
+            context.cancel(first[1])
+            self.state.on_timer(context, first[1])
+
+    def write_snapshot(self, out: BinaryIO) -> None:
+        head = b"\x93" + pack(STATE_MARKER) + pack(dict(sorted(self.timers.deadlines.items())))
+        fields = pack(None) if self._initial is None else encode_state(
+            self.state, self._initial, self._classes)
+        out.write((len(head) + len(fields)).to_bytes(8, "little") + head)
+        out.write(fields)
+        if self._initial is None:
+            self.state.write_snapshot(out)
+
+    def read_snapshot(self, source: BinaryIO, snapshot_version: int) -> None:
+        size = int.from_bytes(_read_exactly(source, 8), "little")
+        marker, timers, fields = parse(_read_exactly(source, size), PARSE_DEPTH_MAX, decode=True)
+        if marker != STATE_MARKER:
+            raise ValueError("the snapshot's header is malformed")
+        for name, at_ms in pairs(timers):
+            if type(name) is not str or type(at_ms) is not int or not 0 <= at_ms <= DEADLINE_MAX_MS:
+                raise ValueError("the snapshot's timers are malformed")
+            self.timers.set(name, at_ms)
+        if fields is None:
+            self.state.read_snapshot(source, snapshot_version)
+        else:
+            decode_state(fields, self.state, self._classes)
+        if source.read(1):
+            raise ValueError("the snapshot has unread bytes at its end")
+
+
+def _read_exactly(source: BinaryIO, size: int) -> bytes:
+    """In parts, so that a corrupt size allocates nothing."""
+    parts = []
+    while size > 0:
+        parts.append(source.read(min(size, PART_BYTES)))
+        if not parts[-1]:
+            raise ValueError("the snapshot ends too early")
+        size -= len(parts[-1])
+    return b"".join(parts)

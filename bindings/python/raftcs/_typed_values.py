@@ -1,0 +1,216 @@
+"""The types of docs/extend/calling-convention.md, derived from annotations."""
+from __future__ import annotations
+
+import dataclasses
+import math
+import re
+import struct
+import types
+import typing
+from typing import Any, Callable, Dict, List, NamedTuple, Tuple
+
+DEPTH_MAX = 32
+
+
+@dataclasses.dataclass
+class Extension:
+    """A MessagePack extension: its type byte, then its data."""
+
+    raw: bytes
+
+
+_CONSTANTS = {0xC0: None, 0xC2: False, 0xC3: True}
+# The number that follows a code: the value itself from 0xCA to 0xD3, otherwise a length.
+_NUMBERS = {code: struct.Struct(">" + form) for code, form in
+            [*enumerate("BHIBHIfdBHIQbhiq", 0xC4), *enumerate("BHIHIHI", 0xD9)]}
+
+
+def parse(raw: bytes, depth_max: int = DEPTH_MAX, decode: bool = False) -> Any:
+    """The one value in `raw`, or ValueError.
+
+    Unlike msgpack.unpack it accepts all well-formed input, and leaves the rest to the types: a map
+    is a flat tuple of keys and values, and a string stays bytes unless `decode` is set."""
+    try:
+        items, end = _parse(raw, 0, 1, depth_max, decode)
+    except (LookupError, struct.error):
+        end = -1
+    if end != len(raw):
+        raise ValueError("not one MessagePack value")
+    return items[0]
+
+
+def _parse(raw: bytes, at: int, count: int, depth: int, decode: bool) -> Tuple[List[Any], int]:
+    if depth < 0:
+        raise ValueError("nested too deeply")
+    items: List[Any] = []
+    for _ in range(count):
+        code = raw[at]
+        at += 1
+        if code < 0x80:
+            items.append(code)
+            continue
+        if code < 0xC0:
+            size = code & (0x1F if code >= 0xA0 else 0x0F)
+        elif code in _NUMBERS:
+            number = _NUMBERS[code]
+            size = number.unpack_from(raw, at)[0]
+            at += number.size
+            if 0xCA <= code <= 0xD3:
+                items.append(size)
+                continue
+        elif 0xD4 <= code <= 0xD8:
+            size = 1 << code - 0xD4
+        else:
+            items.append(code - 256 if code >= 0xE0 else _CONSTANTS[code])
+            continue
+        if 0xA0 <= code <= 0xC6 or 0xD9 <= code <= 0xDB:
+            data = raw[at:at + size]
+            at += size
+            is_text = decode and not 0xC4 <= code <= 0xC6
+            items.append(data.decode("utf-8", "surrogatepass") if is_text else data)
+        elif code < 0x90 or code >= 0xDE:
+            inner, at = _parse(raw, at, 2 * size, depth - 1, decode)
+            items.append(tuple(inner))
+        elif code < 0xA0 or code >= 0xDC:
+            inner, at = _parse(raw, at, size, depth - 1, decode)
+            items.append(inner)
+        else:
+            items.append(Extension(raw[at:at + size + 1]))
+            at += size + 1
+    return items, at
+
+
+class ValueType(NamedTuple):
+    """Both conversions raise ValueError for a value of another type."""
+
+    description: Any
+    text: str
+    read: Callable[[Any], Any]  # from the result of parse()
+    write: Callable[[Any], Any]  # to the argument of msgpack.pack()
+
+
+def _expect(value: Any, *kinds: type) -> Any:
+    if not isinstance(value, kinds):
+        raise ValueError(f"expected {kinds[0].__name__}, not {type(value).__name__}")
+    return value
+
+
+def _integer(value: Any) -> int:
+    if isinstance(value, int) and type(value) is not bool and -1 << 63 <= value < 1 << 63:
+        return value
+    if type(value) is float and value.is_integer() and abs(value) <= 1 << 53:
+        return int(value)
+    raise ValueError("expected an integer of 64 bits")
+
+
+def _float(value: Any) -> float:
+    try:
+        if type(value) is not bool and math.isfinite(_expect(value, float, int)):
+            return float(value)
+    except OverflowError:
+        pass
+    raise ValueError("expected a finite number")
+
+
+def _read_string(value: Any) -> str:
+    if type(value) is not bytes:
+        raise ValueError("expected a string")
+    return value.decode()
+
+
+def _scalar(name: str, convert: Callable[[Any], Any]) -> ValueType:
+    return ValueType(name, name, convert, convert)
+
+
+NIL = _scalar("nil", lambda value: _expect(value, type(None)))
+_SCALARS = {
+    bool: _scalar("bool", lambda value: _expect(value, bool)),
+    int: _scalar("int", _integer),
+    float: _scalar("float", _float),
+    str: ValueType("str", "str", _read_string, lambda value: _expect(value, str)),
+    bytes: _scalar("bytes", lambda value: _expect(value, bytes, bytearray)),
+}
+
+
+def _list(item: ValueType) -> ValueType:
+    return ValueType(["list", item.description], f"list[{item.text}]",
+                     lambda value: [item.read(each) for each in _expect(value, list)],
+                     lambda value: [item.write(each) for each in _expect(value, list, tuple)])
+
+
+def pairs(value: Any) -> List[Tuple[Any, Any]]:
+    """The keys and values of a parsed map."""
+    return list(zip(_expect(value, tuple)[::2], value[1::2]))
+
+
+def _map(key: ValueType, item: ValueType) -> ValueType:
+    return ValueType(
+        ["map", key.description, item.description], f"map[{key.text}, {item.text}]",
+        lambda value: {key.read(k): item.read(v) for k, v in pairs(value)},
+        lambda value: {key.write(k): item.write(v) for k, v in _expect(value, dict).items()})
+
+
+def _optional(item: ValueType) -> ValueType:
+    return ValueType(["optional", item.description], f"optional[{item.text}]",
+                     lambda value: None if value is None else item.read(value),
+                     lambda value: None if value is None else item.write(value))
+
+
+def describe_fields(fields: Dict[str, ValueType]) -> Tuple[List[Any], str]:
+    """The fields of a record or the arguments of a method: for $methods, and for a signature."""
+    return ([{"name": checked_name(name), "type": kind.description}
+             for name, kind in fields.items()],
+            ", ".join(f"{name}: {kind.text}" for name, kind in fields.items()))
+
+
+def checked_name(name: str) -> str:
+    if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", name):
+        raise TypeError(f"the name {name!r} must consist of ASCII letters, digits and _")
+    return name
+
+
+def _record(cls: Any, outer: Tuple[type, ...]) -> ValueType:
+    if cls in outer or not all(field.init for field in dataclasses.fields(cls)):
+        raise TypeError(f"{cls.__name__} must not be recursive or have fields with init=False")
+    hints = typing.get_type_hints(cls)
+    fields = {field.name: type_of(hints[field.name], (*outer, cls))
+              for field in dataclasses.fields(cls)}
+
+    def read(value: Any) -> Any:
+        given = {_read_string(name): item for name, item in pairs(value)}
+        if not given.keys() <= fields.keys():
+            raise ValueError(f"unknown field of {cls.__name__}")
+        return cls(**{name: kind.read(given.get(name)) for name, kind in fields.items()})
+
+    def write(value: Any) -> Any:
+        _expect(value, cls)
+        return {name: kind.write(getattr(value, name)) for name, kind in fields.items()}
+
+    description, text = describe_fields(fields)
+    return ValueType(["record", description], "{" + text + "}", read, write)
+
+
+def type_of(annotation: Any, outer: Tuple[type, ...] = ()) -> ValueType:
+    origin, parts = typing.get_origin(annotation), typing.get_args(annotation)
+    if annotation in _SCALARS:
+        return _SCALARS[annotation]
+    if origin is list and len(parts) == 1:
+        return _list(type_of(parts[0], outer))
+    if origin is dict and len(parts) == 2 and parts[0] in (str, int):
+        return _map(type_of(parts[0]), type_of(parts[1], outer))
+    is_union = origin in (typing.Union, getattr(types, "UnionType", typing.Union))
+    if is_union and len(parts) == 2 and type(None) in parts:
+        return _optional(type_of(parts[1 - parts.index(type(None))], outer))
+    if dataclasses.is_dataclass(annotation):
+        return _record(annotation, outer)
+    raise TypeError(f"{annotation!r} is not supported: use bool, int, float, str, bytes, list[T], "
+                    "dict[str, T], dict[int, T], T | None or a dataclass")
+
+
+def plain(value: Any) -> Any:
+    """A value without a declared type, for msgpack.pack(): dataclasses become maps."""
+    if isinstance(value, (list, tuple)):
+        return [plain(item) for item in value]
+    if isinstance(value, dict):
+        return {key: plain(item) for key, item in value.items()}
+    return dataclasses.asdict(value) if dataclasses.is_dataclass(value) else value

@@ -12,7 +12,7 @@ install(TARGETS ${libraries} EXPORT raftcsTargets
 install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development
   FILES_MATCHING PATTERN "*.h" PATTERN "*.hpp")
 install(FILES bindings/cpp/raftcs.hpp bindings/cpp/raftcs_kv.hpp bindings/cpp/raftcs_msgpack.hpp
-  bindings/cpp/raftcs_queue.hpp
+  bindings/cpp/raftcs_queue.hpp bindings/cpp/raftcs_proxy.hpp bindings/cpp/raftcs_test_cluster.hpp
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
 install(EXPORT raftcsTargets NAMESPACE raftcs:: DESTINATION ${RAFTCS_CMAKE_DIR} COMPONENT development)
 configure_package_config_file(cmake/raftcsConfig.cmake.in ${PROJECT_BINARY_DIR}/raftcsConfig.cmake

@@ -250,6 +250,69 @@ paths:
         '409': {$ref: '#/components/responses/Refused'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '503': {$ref: '#/components/responses/NotApplied'}
+  /v1/services/{name}:
+    parameters:
+      - $ref: '#/components/parameters/name'
+    get:
+      operationId: describeService
+      summary: Lists the methods of a typed service.
+      responses:
+        '200':
+          description: The type, the behaviour version in force, and its methods.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [type, version, methods]
+                properties:
+                  type: {type: string}
+                  version: {type: integer}
+                  methods:
+                    type: array
+                    items: {type: object, additionalProperties: true}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/NotApplied'}
+  /v1/services/{name}/{method}:
+    parameters:
+      - $ref: '#/components/parameters/name'
+      - {name: method, in: path, required: true, schema: {type: string}}
+    post:
+      operationId: invokeMethod
+      summary: Calls a command or a query of a typed service.
+      parameters:
+        - $ref: '#/components/parameters/idempotencyKey'
+        - $ref: '#/components/parameters/maxAge'
+        - $ref: '#/components/parameters/minIndex'
+      requestBody:
+        description: The arguments, by name or in order.
+        content:
+          application/json:
+            schema:
+              oneOf:
+                - {type: object, additionalProperties: true}
+                - {type: array, items: {}}
+      responses:
+        '200':
+          description: The method's result.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [result]
+                properties:
+                  result: {}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Refused'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '422': {$ref: '#/components/responses/OtherRequest'}
+        '500': {$ref: '#/components/responses/MethodFailed'}
+        '503': {$ref: '#/components/responses/NotApplied'}
+        '504': {$ref: '#/components/responses/Unknown'}
   /openapi.yaml:
     get:
       operationId: getDescription
@@ -415,6 +478,9 @@ components:
       content: *problem
     OtherRequest:
       description: The Idempotency-Key belongs to another request. Nothing has changed.
+      content: *problem
+    MethodFailed:
+      description: The service failed. With the outcome `done`, the method ran but has no valid result.
       content: *problem
     NotApplied:
       description: Nothing has happened and nothing will. Ask again after the time in Retry-After.

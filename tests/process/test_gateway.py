@@ -115,6 +115,7 @@ class GatewayTest(unittest.TestCase):
             paths = yaml.safe_load(file)['paths']
         described = {(path, method, int(status)) for path, methods in paths.items()
                      for method, how in methods.items() if method != 'parameters'
+                     and not path.startswith('/v1/services/')  # see tests/typed/test_tools.py
                      for status in how['responses']}
         tried = {case[:3] for case in CASES}
         for path, method, status, address, body, headers in CASES:

@@ -3,7 +3,10 @@
 
 #include <bit>
 #include <cmath>
+#include <iterator>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "common/payload.hpp"
 #include "common/text.hpp"
@@ -124,12 +127,14 @@ class Parser {
 
   bool map(Json& out, uint64_t count, int depth) {
     if (count > in_.size()) return false;
-    out = Json::object();
+    std::vector<std::pair<std::string, Json>> entries;  // out[key] would search all earlier keys
     for (Json key; count > 0; --count) {
       if (!value(key, depth + 1)) return false;
-      if (!value(out[key.is_string() ? key.get<std::string>() : key.dump()], depth + 1))
-        return false;
+      auto& entry = entries.emplace_back(key.is_string() ? key.get<std::string>() : key.dump(), 0);
+      if (!value(entry.second, depth + 1)) return false;
     }
+    out = Json::object_t(std::make_move_iterator(entries.begin()),
+                         std::make_move_iterator(entries.end()));
     return true;
   }
 

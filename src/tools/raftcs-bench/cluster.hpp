@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "raftcs-bench/process.hpp"
+#include "common/process.hpp"
 
 namespace tools {
 

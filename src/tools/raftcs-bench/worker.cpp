@@ -15,7 +15,7 @@
 #include "common/api.hpp"
 #include "raftcs-bench/histogram.hpp"
 #include "raftcs-bench/payloads.hpp"
-#include "raftcs-bench/process.hpp"
+#include "common/process.hpp"
 #include "raftcs_kv.hpp"
 
 namespace tools {

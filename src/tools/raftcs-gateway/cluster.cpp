@@ -28,9 +28,9 @@ Reply reply_of(const raftcs::Event& event) {
           .text = event.text()};
 }
 
-Repetition Cluster::Request::repetition() const {
+Repetition repetition_of(const Message& message, const std::string& command_name) {
   if (message.is_query) return Repetition::harmless;
-  return name.empty() ? Repetition::doubled : Repetition::named;
+  return command_name.empty() ? Repetition::doubled : Repetition::named;
 }
 
 Cluster::Cluster(boost::asio::io_context& io, const raftcs::Config& config,
@@ -85,7 +85,8 @@ void Cluster::send(const RequestPointer& request) {
 
 void Cluster::ended(const RequestPointer& request, const Reply& reply) {
   const auto pause = std::max(std::chrono::milliseconds{reply.retry_after_ms}, kPauseMin);
-  if (!may_repeat(reply, request->repetition()) || Clock::now() + pause >= request->deadline)
+  if (!may_repeat(reply, repetition_of(request->message, request->name)) ||
+      Clock::now() + pause >= request->deadline)
     return request->done(reply);
   auto timer = std::make_shared<boost::asio::steady_timer>(io_, pause);
   timer->async_wait([this, request, timer](const boost::system::error_code& error) {

@@ -51,7 +51,6 @@ class Cluster {
     std::string name;
     Done done;
     Clock::time_point deadline;
-    Repetition repetition() const;
   };
   using RequestPointer = std::shared_ptr<Request>;
 
@@ -69,5 +68,6 @@ class Cluster {
 };
 
 Reply reply_of(const raftcs::Event& event);
+Repetition repetition_of(const Message& message, const std::string& command_name);
 
 }  // namespace gateway

@@ -7,6 +7,7 @@
 #include "raftcs-gateway/idempotency.hpp"
 #include "raftcs-gateway/json_values.hpp"
 #include "raftcs-gateway/kv_commands.hpp"
+#include "raftcs-gateway/method_call.hpp"
 #include "raftcs-gateway/origin.hpp"
 #include "raftcs-gateway/sql_exchange.hpp"
 #include "raftcs_kv_codes.h"
@@ -26,11 +27,6 @@ Answer service_answer(const Reply& reply, bool as_json) {
   Json json;
   put_bytes(json, "reply", reply.data);
   return {.type = kJsonType, .body = text_of(json) + "\n"};
-}
-
-Repetition repetition_of(const Message& message, const std::string& command_name) {
-  if (message.is_query) return Repetition::harmless;
-  return command_name.empty() ? Repetition::doubled : Repetition::named;
 }
 
 Answer precondition_failed() {
@@ -125,8 +121,10 @@ std::variant<Accepted, Answer> Gateway::receive(const Head& head) const {
                      "gateway knows.");
     const Role role = route.writes() ? Role::write : Role::read;
     // What an SQL text is for is seen later: who may write may read there as well.
-    const bool is_open =
-        route.action == Action::sql && request.grant->has(Role::write, route.service);
+    // The role for a method is checked again once its kind is known.
+    const bool takes_either_role = route.action == Action::sql || route.action == Action::methods ||
+                                   route.action == Action::invoke;
+    const bool is_open = takes_either_role && request.grant->has(Role::write, route.service);
     if (!is_open)
       if (auto refused = refuse(request.grant.get(), role, route.service))
         return std::move(*refused);
@@ -151,6 +149,9 @@ void Gateway::run(const Accepted& request, std::string_view body, Done done) {
     case Action::command:
     case Action::query:
       return run_service(request, body, std::move(done));
+    case Action::methods:
+    case Action::invoke:
+      return run_method_call(cluster_, request, body, std::move(done));
     default:
       return run_kv(request, body, std::move(done));
   }

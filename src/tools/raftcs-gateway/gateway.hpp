@@ -46,9 +46,10 @@ class Gateway {
   void run(const Accepted& request, std::string_view body, Done done);
   // An answer instead of a subscription that cannot be.
   std::variant<std::shared_ptr<Subscription>, Answer> watch(const Accepted& request);
+  // The response if the token lacks the role.
+  static std::optional<Answer> refuse(const Grant* grant, Role role, const std::string& service);
 
  private:
-  static std::optional<Answer> refuse(const Grant* grant, Role role, const std::string& service);
   void run_kv(const Accepted& request, std::string_view body, Done done);
   void run_service(const Accepted& request, std::string_view body, Done done);
   void run_sql(const Accepted& request, std::string_view body, Done done);

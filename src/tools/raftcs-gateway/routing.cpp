@@ -63,7 +63,7 @@ bool is_service(std::string_view name) {
 // False: there is no such parameter here, or not with this value.
 bool take_parameter(Route& route, std::string_view name, const std::string& value) {
   const bool is_list = route.action == Action::list, is_watch = route.action == Action::watch;
-  const bool is_query = route.action == Action::query;
+  const bool is_query = route.action == Action::query || route.action == Action::invoke;
   const bool reads = route.action == Action::get || is_list || is_query;
   if (name == "max_age_ms" && reads) {
     return read_number(value, route.bounds.max_age_ms) && route.bounds.max_age_ms > 0;
@@ -155,6 +155,25 @@ std::variant<Route, Answer> service_route(Method method, Action action, std::str
   return route;
 }
 
+std::variant<Route, Answer> typed_route(Method method, std::string_view path,
+                                        std::string_view query) {
+  const size_t slash = path.find('/');
+  const bool describes = slash == std::string_view::npos;
+  if (describes ? method != Method::get && method != Method::head : method != Method::post)
+    return wrong_method(describes ? "GET, HEAD" : "POST");
+  auto service = decode(path.substr(0, slash));
+  auto name = decode(describes ? "" : path.substr(slash + 1));
+  if (!service || !name) return bad_escape();
+  if (!is_service(*service)) return problem(404, "Name a service: /v1/services/SERVICE.");
+  if (describes && !query.empty()) return problem(400, "This address has no parameters.");
+  Route route;
+  route.action = describes ? Action::methods : Action::invoke;
+  route.service = std::move(*service);
+  route.key = std::move(*name);
+  if (auto refused = take_parameters(route, query)) return std::move(*refused);
+  return route;
+}
+
 }  // namespace
 
 bool Route::writes() const {
@@ -173,6 +192,7 @@ std::variant<Route, Answer> route_of(Method method, std::string_view target) {
     return service_route(method, Action::command, behind("/v1/call/"), query);
   if (path.starts_with("/v1/query/"))
     return service_route(method, Action::query, behind("/v1/query/"), query);
+  if (path.starts_with("/v1/services/")) return typed_route(method, behind("/v1/services/"), query);
   if (path != "/openapi.yaml")
     return problem(404, "There is nothing at this address; /openapi.yaml lists what there is.");
   if (method != Method::get && method != Method::head) return wrong_method("GET, HEAD");

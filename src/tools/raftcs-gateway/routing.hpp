@@ -5,6 +5,7 @@
 //   /v1/kv/KEY/incr           POST
 //   /v1/sql/SERVICE           POST
 //   /v1/call/SERVICE          POST: a command;  /v1/query/SERVICE: what only reads
+//   /v1/services/SERVICE      GET: its methods;  /v1/services/SERVICE/METHOD: POST
 //   /openapi.yaml             GET
 #pragma once
 
@@ -28,21 +29,23 @@ enum class Action : uint8_t {
   sql,
   command,
   query,
+  methods,
+  invoke,
   description,
 };
 
 struct Route {
   Action action = Action::get;
   std::string service;
-  std::string key;  // or a prefix, where is_prefix says so
+  std::string key;  // or a prefix, where is_prefix says so; invoke: the method
   bool is_prefix = false;
   int64_t by = 1;                // increment
   int64_t limit = 0;             // list; 0: as many as one answer has
   std::string after;             // list: the last key of the answer before
   std::optional<uint64_t> from;  // watch: the version
-  ReadBounds bounds;             // get, list, query
+  ReadBounds bounds;             // get, list, query, invoke
 
-  // May it change anything? SQL is known only when its text is.
+  // May it change anything? SQL is known only when its text is, and a method by its description.
   bool writes() const;
 };
 

@@ -39,6 +39,9 @@ struct Context {
 void add_admin_commands(CLI::App& app, Context& context);
 void add_backup_commands(CLI::App& app, Context& context);
 void add_call_command(CLI::App& app, Context& context);
+void add_dev_command(CLI::App& app, Context& context);
+void add_invoke_command(CLI::App& app, Context& context);
+void add_new_command(CLI::App& app, Context& context);
 void add_explain_command(CLI::App& app, Context& context);
 void add_keygen_command(CLI::App& app, Context& context);
 void add_kv_commands(CLI::App& app, Context& context);
@@ -52,6 +55,7 @@ void add_recover_command(CLI::App& app, Context& context);
 void add_queue_commands(CLI::App& app, Context& context);
 void add_replay_command(CLI::App& app, Context& context);
 void add_service_change_commands(CLI::App& service, Context& context);
+void add_service_describe_command(CLI::App& service, Context& context);
 void add_service_list_command(CLI::App& service, Context& context);
 void add_service_skip_command(CLI::App& service, Context& context);
 void add_service_upgrade_command(CLI::App& service, Context& context);

@@ -84,6 +84,9 @@ int parse_and_run(int argc, char** argv) {
   tools::add_member_commands(app, context);
   tools::add_admin_commands(app, context);
   tools::add_call_command(app, context);
+  tools::add_invoke_command(app, context);
+  tools::add_new_command(app, context);
+  tools::add_dev_command(app, context);
   tools::add_kv_commands(app, context);
   tools::add_queue_commands(app, context);
   tools::add_sql_command(app, context);

@@ -76,6 +76,7 @@ void add_service_commands(CLI::App& app, Context& context) {
   CLI::App* service = app.add_subcommand("service", "instances of state machines");
   service->require_subcommand(1);
   add_service_list_command(*service, context);
+  add_service_describe_command(*service, context);
   add_service_upgrade_command(*service, context);
   add_service_skip_command(*service, context);
   add_service_change_commands(*service, context);

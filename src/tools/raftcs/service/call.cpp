@@ -1,6 +1,8 @@
 // call.cpp: `raftcs call`: any bytes to any service, for services this program knows nothing of.
 #include <unistd.h>
 
+#include "common/methods.hpp"
+#include "common/msgpack.hpp"
 #include "common/text.hpp"
 #include "raftcs/context.hpp"
 
@@ -12,13 +14,25 @@ struct CallOptions {
   std::string service;
   std::string payload;
   std::string hex;
+  std::optional<std::string> json;
   std::string name;
   bool payload_given = false;
   bool query = false;
   Freshness fresh;
 };
 
+std::string payload_of_json(const std::string& text) {
+  const Json value = Json::parse(text, nullptr, false);
+  if (value.is_discarded()) throw Failure(kUsage, "the value of --json is not valid JSON");
+  try {
+    return msgpack_of_json(value);
+  } catch (const WrongArguments& wrong) {
+    throw Failure(kUsage, std::string("--json: ") + wrong.what());
+  }
+}
+
 std::string payload_of(const CallOptions& call) {
+  if (call.json) return payload_of_json(*call.json);
   if (call.payload_given && !call.hex.empty()) {
     throw Failure(kUsage, "give the payload as an argument or with --hex, not both");
   }
@@ -41,10 +55,14 @@ int run_call(const Context& context, const CallOptions& call) {
                            : session.submit(call.service, payload, call.name);
   expect_ok(reply, "call " + call.service);
   const After after = call.query ? After::kAsking : After::kDoing;
+  const auto result = call.json ? json_of_msgpack(reply.data(), BytesAs::object) : std::nullopt;
   if (context.json()) {
     Json document = {{"app_code", reply.app_code()}, {"index", reply.index()}};
     put_bytes(document, "data", reply.data());
+    if (result) document["result"] = *result;
     print_json(document, after);
+  } else if (result) {
+    print_json(*result, after);
   } else if (isatty(STDOUT_FILENO) == 1 && !is_text(reply.data())) {
     write_out(to_hex(reply.data()) + "\n", after);
   } else {
@@ -65,6 +83,9 @@ void add_call_command(CLI::App& app, Context& context) {
   command->add_option("SERVICE", call->service, "name of the service")->required();
   CLI::Option* payload = command->add_option("PAYLOAD", call->payload, "payload as text");
   command->add_option("--hex", call->hex, "payload as hexadecimal digits");
+  command->add_option("--json", call->json, "payload as JSON, sent as MessagePack; prints JSON")
+      ->excludes(payload)
+      ->excludes("--hex");
   command->add_flag("--query", call->query, "a linearizable query instead of a command");
   add_freshness(command, &call->fresh);
   add_name(command, &call->name);

@@ -1,5 +1,5 @@
 // process.cpp: see process.hpp.
-#include "raftcs-bench/process.hpp"
+#include "common/process.hpp"
 
 #include <arpa/inet.h>
 #include <fcntl.h>

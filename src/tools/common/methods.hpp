@@ -1,0 +1,66 @@
+// methods.hpp: the description of a typed service, and calls made from JSON.
+//
+// See docs/extend/calling-convention.md.
+#pragma once
+
+#include <cstdint>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tools {
+
+inline constexpr std::string_view kDescribeQuery = "\x91\xa8$methods";
+
+enum ReservedCode : int32_t {
+  kNoSuchMethod = 1'000'001,
+  kWrongArguments = 1'000'002,
+  kBadResult = 1'000'003,
+};
+
+struct ValueType {
+  enum class Kind { nil, boolean, integer, real, string, bytes, list, map, optional, record };
+  Kind kind = Kind::nil;
+  std::string text{};              // as in a signature
+  std::string name{};              // of the argument or field that has this type
+  std::vector<ValueType> parts{};  // the item; the key and the value; or the fields
+  int64_t min = 0;                 // of an integer
+  uint64_t max = 0;
+};
+
+struct ServiceMethod {
+  std::string name;
+  bool is_query = false;
+  std::vector<ValueType> arguments;
+  ValueType result;
+
+  std::string signature() const;  // "hold(seat: str, ms: int)"
+};
+
+struct ServiceDescription {
+  nlohmann::ordered_json document;
+  std::vector<ServiceMethod> methods;
+
+  const ServiceMethod* find(std::string_view name) const;
+};
+
+// From the reply to kDescribeQuery. Nothing: the service is not typed.
+std::optional<ServiceDescription> parse_description(int32_t app_code, std::string_view reply);
+
+class WrongArguments : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+};
+
+// `arguments` is an array, or an object by name. Throws WrongArguments, which has the signature.
+std::string encode_call(const ServiceMethod& method, const nlohmann::ordered_json& arguments);
+// For the command line: a word is a string where the method takes one, and JSON elsewhere.
+nlohmann::ordered_json arguments_of_words(const ServiceMethod& method,
+                                          const std::vector<std::string>& words);
+// Any value, with {"base64": "..."} as bytes. Throws WrongArguments.
+std::string msgpack_of_json(const nlohmann::ordered_json& value);
+
+}  // namespace tools

@@ -1,0 +1,14 @@
+// method_call.hpp: requests under /v1/services/, which describe and call typed services.
+#pragma once
+
+#include <string_view>
+
+#include "raftcs-gateway/gateway.hpp"
+
+namespace gateway {
+
+// Queries the description each time, because a service can be upgraded or replaced.
+void run_method_call(Cluster& cluster, const Accepted& request, std::string_view body,
+                     Gateway::Done done);
+
+}  // namespace gateway

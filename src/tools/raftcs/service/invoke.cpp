@@ -1,0 +1,129 @@
+// invoke.cpp: `raftcs service describe` and `raftcs invoke`, for typed services.
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/methods.hpp"
+#include "common/msgpack.hpp"
+#include "common/payload.hpp"
+#include "common/text.hpp"
+#include "raftcs/context.hpp"
+
+namespace tools {
+
+namespace {
+
+struct Invocation {
+  std::string service, method, name;
+  std::vector<std::string> words;
+  std::optional<std::string> json;
+  Freshness fresh;
+};
+
+ServiceDescription fetch_description(Session& session, const std::string& service,
+                                     const Freshness& fresh) {
+  session.open_for(fresh);
+  const raftcs::Event reply = session.query(service, kDescribeQuery, fresh);
+  expect_ok(reply, "describe " + service);
+  auto description = parse_description(reply.app_code(), reply.data());
+  if (!description)
+    throw Failure(kFailed, "service " + service +
+                               " does not describe its methods. Use 'raftcs call', with --json "
+                               "if it takes MessagePack");
+  return std::move(*description);
+}
+
+int describe_service(const Context& context, const std::string& service) {
+  Session session(context.endpoint_list(), context.timeout_ms);
+  const ServiceDescription description = fetch_description(session, service, {});
+  Table table({"KIND", "METHOD", "RESULT"});
+  for (const ServiceMethod& method : description.methods)
+    table.row({method.is_query ? "query" : "command", terminal_text(method.signature()),
+               terminal_text(method.result.text)});
+  context.json() ? print_json(description.document) : write_out(table.text());
+  return kDone;
+}
+
+std::string payload_of(const Invocation& call, const ServiceMethod& method) {
+  if (method.is_query && !call.name.empty())
+    throw Failure(kUsage, method.name + " is a query; --name is for commands");
+  if (!method.is_query && !call.fresh.needs_leader())
+    throw Failure(kUsage, method.name + " is a command; --stale and its bounds are for queries");
+  const Json arguments =
+      call.json ? Json::parse(*call.json, nullptr, false) : arguments_of_words(method, call.words);
+  if (arguments.is_discarded()) throw Failure(kUsage, "the value of --json is not valid JSON");
+  try {
+    return encode_call(method, arguments);
+  } catch (const WrongArguments& wrong) {
+    throw Failure(kUsage, terminal_text(wrong.what()));
+  }
+}
+
+int print_method_reply(const Context& context, const ServiceMethod& method,
+                       const raftcs::Event& reply) {
+  const After after = method.is_query ? After::kAsking : After::kDoing;
+  const int exit_if_ran = method.is_query ? kFailed : kUnknown;  // a script must not repeat it
+  Json document = {{"app_code", reply.app_code()}, {"index", reply.index()}};
+  if (reply.app_code() != 0) {
+    document["error"] = reply.data();
+    if (context.json()) print_json(document, after);
+    throw Failure(reply.app_code() == kBadResult ? exit_if_ran : kFailed,
+                  method.name + ": " + terminal_text(reply.data()) + " (code " +
+                      std::to_string(reply.app_code()) + ")");
+  }
+  const auto result = json_of_msgpack(reply.data(), BytesAs::object);
+  if (!result) throw Failure(exit_if_ran, method.name + " ran, but its result is not MessagePack");
+  document["result"] = *result;
+  if (context.json())
+    print_json(document, after);
+  else if (method.result.kind != ValueType::Kind::nil)
+    print_json(*result, after);
+  return kDone;
+}
+
+int invoke_method(const Context& context, const Invocation& call) {
+  Session session(context.endpoint_list(), context.timeout_ms);
+  const ServiceDescription description = fetch_description(session, call.service, call.fresh);
+  const ServiceMethod* method = description.find(call.method);
+  if (method == nullptr)
+    throw Failure(kUsage, "service " + call.service + " has no method " + call.method +
+                              ". Run 'raftcs service describe " + call.service + "'");
+  const std::string payload = payload_of(call, *method);
+  const raftcs::Event reply = method->is_query ? session.query(call.service, payload, call.fresh)
+                                               : session.submit(call.service, payload, call.name);
+  expect_ok(reply, "invoke " + call.method);
+  return print_method_reply(context, *method, reply);
+}
+
+}  // namespace
+
+void add_service_describe_command(CLI::App& service, Context& context) {
+  CLI::App* command = service.add_subcommand("describe", "list the methods of a typed service");
+  auto name = std::make_shared<std::string>();
+  command->add_option("NAME", *name, "name of the service")->required();
+  command->callback([&context, name] {
+    context.action = [&context, name] { return describe_service(context, *name); };
+  });
+}
+
+void add_invoke_command(CLI::App& app, Context& context) {
+  CLI::App* command =
+      app.add_subcommand("invoke", "call a method of a typed service and print its result as JSON");
+  auto call = std::make_shared<Invocation>();
+  command->add_option("SERVICE", call->service, "name of the service")->required();
+  command->add_option("METHOD", call->method, "name of the method")->required();
+  CLI::Option* words =
+      command->add_option("ARGUMENTS", call->words, "strings as they are, other types as JSON");
+  command->add_option("--json", call->json, "all arguments as one JSON object or array")
+      ->excludes(words);
+  add_freshness(command, &call->fresh);
+  add_name(command, &call->name);
+  command->callback([&context, call, words] {
+    call->words = words->results();  // CLI11 may convert "{}" or "" to no arguments
+    context.action = [&context, call] { return invoke_method(context, *call); };
+  });
+}
+
+}  // namespace tools

@@ -61,6 +61,7 @@ struct Instance::Call {
   std::vector<std::string> replies;  // by command: the order of replying does not matter
   raftcs_sink_t sink{};
   uint32_t refused = 0;
+  std::string* result = nullptr;
   bool is_query = false;  // which may not push, and whose result may be larger than a reply
 
   void close() {
@@ -79,6 +80,7 @@ raftcs_status_t Instance::sink_reply(const raftcs_sink_t* sink, uint32_t entry, 
   if (!call->is_query && len > kAnswerBytesMax) return RAFTCS_ERR_TOO_LARGE;
   call->replied[entry] = true;
   if (app_code != 0) ++call->refused;
+  if (app_code == 0 && call->result) call->result->assign(static_cast<const char*>(data), len);
   call->replies[entry] = "reply " + std::to_string(app_code) + " ";
   call->replies[entry].append(static_cast<const char*>(data), len);
   return RAFTCS_OK;
@@ -231,7 +233,7 @@ raftcs_status_t Instance::apply(uint64_t first_index, const Command* commands, u
   return s;
 }
 
-raftcs_status_t Instance::query(const std::string& data, uint64_t session) {
+raftcs_status_t Instance::query(const std::string& data, uint64_t session, std::string* result) {
   raftcs_query_t q{};
   q.struct_size = sizeof q;
   q.apply_version = version_;
@@ -240,6 +242,7 @@ raftcs_status_t Instance::query(const std::string& data, uint64_t session) {
   q.data = data.data();
   q.len = data.size();
   Call call(this, 1, true);
+  call.result = result;
   return guarded("query", [&] { return type_->query(sm_, &q, &call.sink); });
 }
 

@@ -40,7 +40,8 @@ class Instance {
   // All give the status of the plugin; an exception counts as PLUGIN_FAILED and is noted.
   raftcs_status_t create();
   raftcs_status_t apply(uint64_t first_index, const Command* commands, uint32_t count);
-  raftcs_status_t query(const std::string& data, uint64_t session);
+  // `result` is set unless the query is refused.
+  raftcs_status_t query(const std::string& data, uint64_t session, std::string* result = nullptr);
   raftcs_status_t session_event(uint64_t session, int32_t end_reason);
   // The functions of minor 1, where the type has them.
   raftcs_status_t presence(uint64_t session, bool connected);

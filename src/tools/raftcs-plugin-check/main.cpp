@@ -12,12 +12,15 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <sstream>
 
+#include "calls.hpp"
 #include "checks.hpp"
 #include "common/apart.hpp"
 #include "common/api.hpp"
 #include "common/payload.hpp"
 #include "common/rehearsal.hpp"
+#include "common/text.hpp"
 #include "raftcs.h"
 
 namespace {
@@ -130,38 +133,93 @@ plugin_check::Finding run_check(const plugin_check::Check& check, int64_t timeou
   return {"", ending.said[0] != '-', ending.said.substr(1), false, ending.said[0] == '?'};
 }
 
-// Tried in another process first, as its code runs already while it is loaded.
-raftcs_plugin_t* load(const std::string& file, int64_t timeout_ms) {
-  raftcs_plugin_t* plugin = nullptr;
-  raftcs_error_t* error = nullptr;
-  const auto trial = run_check(
+using PluginCheck =
+    std::function<plugin_check::Finding(const raftcs_plugin_t*, const plugin_check::OnCall&)>;
+
+// Only child processes load the plugin: threads that it starts while it is loaded, such as those
+// of Go's runtime, would not survive a fork.
+plugin_check::Finding run_loaded(const Arguments& arguments, const PluginCheck& check) {
+  return run_check(
       [&](const plugin_check::OnCall& on_call) -> plugin_check::Finding {
+        raftcs_plugin_t* plugin = nullptr;
+        raftcs_error_t* error = nullptr;
         on_call("its own start", {});
-        const raftcs_status_t status = raftcs_plugin_open(file.c_str(), &plugin, &error);
+        const auto status = raftcs_plugin_open(arguments.rehearsal.plugin.c_str(), &plugin, &error);
         on_call("", {});
-        return {"", status == RAFTCS_OK, status == RAFTCS_OK ? "" : raftcs_error_text(error)};
+        if (status != RAFTCS_OK) return {"", false, raftcs_error_text(error)};
+        return check(plugin, on_call);
       },
-      timeout_ms);
-  if (!trial.passed) {
-    std::printf("FAIL load: %s\n", tools::terminal_text(trial.text).c_str());
-    return nullptr;
+      arguments.rehearsal.call_timeout_ms);
+}
+
+// A child reports byte strings as lines of hexadecimal digits.
+plugin_check::Finding report(const std::vector<std::string>& items) {
+  std::string text;
+  for (const std::string& item : items) text += tools::to_hex(item) + "\n";
+  return {"", true, text};
+}
+
+std::vector<std::string> reported(const plugin_check::Finding& finding) {
+  std::vector<std::string> items;
+  std::istringstream in(finding.passed ? finding.text : "");
+  for (std::string line; std::getline(in, line);) items.push_back(tools::from_hex(line).value());
+  return items;
+}
+
+raftcs_sm_type_t copy_of_type(const raftcs_plugin_t* plugin, uint32_t i) {
+  const raftcs_sm_type_t* type = raftcs_plugin_type(plugin, i);
+  raftcs_sm_type_t copy{};
+  std::memcpy(&copy, type, std::min<size_t>(type->struct_size, sizeof copy));
+  return copy;
+}
+
+// The plugin's name and version, then the id and the descriptor of each type.
+plugin_check::Finding list_types(const raftcs_plugin_t* plugin, const plugin_check::OnCall&) {
+  std::vector<std::string> items = {raftcs_plugin_name(plugin), raftcs_plugin_version(plugin)};
+  for (uint32_t i = 0; i < raftcs_plugin_type_count(plugin); ++i) {
+    const raftcs_sm_type_t type = copy_of_type(plugin, i);
+    items.emplace_back(type.id);
+    items.emplace_back(reinterpret_cast<const char*>(&type), sizeof type);
   }
-  if (raftcs_plugin_open(file.c_str(), &plugin, &error) == RAFTCS_OK) return plugin;
-  std::printf("FAIL load: %s\n", raftcs_error_text(error));
-  raftcs_error_destroy(error);
-  return nullptr;
+  return report(items);
+}
+
+// Adds generated calls to the samples. A plugin that fails here fails in the checks too.
+plugin_check::Options options_for_type(const Arguments& arguments, uint32_t i) {
+  plugin_check::Options options = arguments.options;
+  const auto calls = reported(run_loaded(arguments, [&](const auto* plugin, const auto& on_call) {
+    return report(plugin_check::generate_calls(raftcs_plugin_type(plugin, i), options, on_call));
+  }));
+  if (!calls.empty()) std::printf("ok   description: generated %zu calls\n", calls.size());
+  const auto& given = arguments.options.samples;  // half of the commands, however few they are
+  while (!given.empty() && options.samples.size() < calls.size())
+    options.samples.insert(options.samples.end(), given.begin(), given.end());
+  options.samples.insert(options.samples.end(), calls.begin(), calls.end());
+  return options;
 }
 
 int check(const Arguments& arguments) {
-  const int64_t timeout_ms = arguments.rehearsal.call_timeout_ms;
-  const raftcs_plugin_t* plugin = load(arguments.rehearsal.plugin, timeout_ms);
-  if (plugin == nullptr) return 1;
-  std::printf("plugin %s %s\n", raftcs_plugin_name(plugin), raftcs_plugin_version(plugin));
+  const plugin_check::Finding loaded = run_loaded(arguments, list_types);
+  if (!loaded.passed) {
+    std::printf("FAIL load: %s\n", tools::terminal_text(loaded.text).c_str());
+    return 1;
+  }
+  const std::vector<std::string> items = reported(loaded);
+  std::printf("plugin %s %s\n", items.at(0).c_str(), items.at(1).c_str());
   int failed = 0;
-  for (uint32_t i = 0; i < raftcs_plugin_type_count(plugin); ++i) {
+  for (uint32_t i = 0; i + 1 < items.size() / 2; ++i) {
+    // Its functions cannot be called in this process. Each child replaces them with its own.
+    raftcs_sm_type_t type{};
+    items[2 * i + 3].copy(reinterpret_cast<char*>(&type), sizeof type);
+    type.id = items[2 * i + 2].c_str();
     plugin_check::check_type(
-        raftcs_plugin_type(plugin, i), arguments.options,
-        [&](const plugin_check::Check& one) { return run_check(one, timeout_ms); },
+        &type, options_for_type(arguments, i),
+        [&](const plugin_check::Check& one) {
+          return run_loaded(arguments, [&](const auto* plugin, const auto& on_call) {
+            type = copy_of_type(plugin, i);
+            return one(on_call);
+          });
+        },
         [&](const plugin_check::Finding& f) {
           std::printf("%s %s: %s\n",
                       !f.passed    ? "FAIL"

@@ -1,0 +1,15 @@
+// calls.hpp: valid calls for a typed service, generated from its description.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "checks.hpp"
+
+namespace plugin_check {
+
+// Commands and queries of the highest behaviour version; none if the type does not describe itself.
+std::vector<std::string> generate_calls(const raftcs_sm_type_t* type, const Options& options,
+                                        const OnCall& on_call);
+
+}  // namespace plugin_check

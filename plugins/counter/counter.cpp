@@ -3,9 +3,15 @@
 // Shows the whole life of a plugin: commands, queries, sessions that end, snapshots. The
 // codec is in README.md. A session's own count goes when the session ends; the total
 // stays.
-#include <map>
+#ifndef MSGPACK_NO_BOOST
+#define MSGPACK_NO_BOOST
+#endif
 
-#include "../common/msgpack_lite.hpp"
+#include <cmath>
+#include <map>
+#include <msgpack.hpp>
+#include <optional>
+
 #include "raftcs_plugin.hpp"
 
 namespace {
@@ -13,6 +19,17 @@ namespace {
 enum AppCode : int32_t { kOk = 0, kOverflow = 3, kMalformed = 4 };
 
 using Counts = std::map<uint64_t, int64_t>;  // ordered: snapshots must not depend on history
+
+std::optional<int64_t> integer_of(const msgpack::object& value, bool accepts_floats) {
+  if (value.type == msgpack::type::NEGATIVE_INTEGER) return value.via.i64;
+  if (value.type == msgpack::type::POSITIVE_INTEGER && value.via.u64 <= INT64_MAX)
+    return static_cast<int64_t>(value.via.u64);
+  const bool is_real = value.type == msgpack::type::FLOAT32 || value.type == msgpack::type::FLOAT64;
+  if (!accepts_floats || !is_real) return std::nullopt;
+  const double real = value.via.f64;
+  if (real != std::trunc(real) || real < -0x1p63 || real >= 0x1p63) return std::nullopt;
+  return static_cast<int64_t>(real);
+}
 
 class Counter : public raftcs_sm::StateMachine {
  public:
@@ -23,16 +40,15 @@ class Counter : public raftcs_sm::StateMachine {
 
   // ["add", n] -> [total, own]
   void apply(const raftcs_sm::Command& command, raftcs_sm::Answer& answer) override {
-    msgpack_lite::Reader in(command.data, command.apply_version >= 2);
-    const uint32_t size = in.array();
-    const bool is_add = in.bytes() == "add" && size == 2;
-    const int64_t n = in.integer();
-    if (!is_add || !in.done()) return answer.reply(kMalformed);
+    const msgpack::object* call = parse(command.data, "add", 2);
+    if (call == nullptr) return answer.reply(kMalformed);
+    const std::optional<int64_t> n = integer_of(call[1], command.apply_version >= 2);
+    if (!n) return answer.reply(kMalformed);
     const auto it = counts_.find(command.session);
     int64_t own = it == counts_.end() ? 0 : it->second;
     int64_t total = total_;
     // Everything is checked before anything is changed: a refusal leaves no trace.
-    if (__builtin_add_overflow(total, n, &total) || __builtin_add_overflow(own, n, &own))
+    if (__builtin_add_overflow(total, *n, &total) || __builtin_add_overflow(own, *n, &own))
       return answer.reply(kOverflow);
     total_ = total;
     counts_[command.session] = own;
@@ -41,8 +57,7 @@ class Counter : public raftcs_sm::StateMachine {
 
   // ["get"] -> [total, own]
   void query(const raftcs_sm::Query& query, raftcs_sm::Answer& answer) override {
-    msgpack_lite::Reader in(query.data);
-    if (in.array() != 1 || in.bytes() != "get" || !in.done()) return answer.reply(kMalformed);
+    if (parse(query.data, "get", 1) == nullptr) return answer.reply(kMalformed);
     const auto it = counts_.find(query.session);
     reply_counts(it == counts_.end() ? 0 : it->second, answer);
   }
@@ -91,12 +106,35 @@ class Counter : public raftcs_sm::StateMachine {
   }
 
  private:
-  void reply_counts(int64_t own, raftcs_sm::Answer& answer) const {
-    answer.reply(kOk, msgpack_lite::Writer().array(2).integer(total_).integer(own).str());
+  // The items of an array of `size` that begins with `name`, or null. Valid until the next call.
+  const msgpack::object* parse(std::string_view data, std::string_view name, uint32_t size) {
+    // Without limits, five bytes could make it allocate gigabytes.
+    const msgpack::unpack_limit limit(size, 0, name.size(), name.size(), 0, 1);
+    zone_.clear();
+    try {
+      size_t end = 0;
+      const msgpack::object call =
+          msgpack::unpack(zone_, data.data(), data.size(), end, nullptr, nullptr, limit);
+      if (end != data.size() || call.type != msgpack::type::ARRAY || call.via.array.size != size)
+        return nullptr;
+      return call.via.array.ptr[0].as<std::string_view>() == name ? call.via.array.ptr : nullptr;
+    } catch (const msgpack::unpack_error&) {
+      return nullptr;
+    } catch (const msgpack::type_error&) {
+      return nullptr;
+    }
+  }
+
+  void reply_counts(int64_t own, raftcs_sm::Answer& answer) {
+    reply_.clear();
+    msgpack::pack(reply_, std::pair(total_, own));
+    answer.reply(kOk, {reply_.data(), reply_.size()});
   }
 
   int64_t total_ = 0;
   Counts counts_;
+  msgpack::zone zone_;
+  msgpack::sbuffer reply_;
 };
 
 }  // namespace

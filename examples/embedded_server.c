@@ -11,16 +11,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void check(raftcs_status_t status, raftcs_error_t* error, const char* what) {
+/* Takes the address of the error: C may evaluate that argument before the call that sets it. */
+static void check(raftcs_status_t status, raftcs_error_t** error, const char* what) {
   if (status == RAFTCS_OK) return;
   fprintf(stderr, "%s: %s\n", what,
-          error != NULL ? raftcs_error_text(error) : raftcs_status_text(status));
+          error != NULL && *error != NULL ? raftcs_error_text(*error) : raftcs_status_text(status));
   exit(1);
 }
 
 static void set(raftcs_config_t* config, const char* name, const char* value) {
   raftcs_error_t* error = NULL;
-  check(raftcs_config_set(config, name, value, &error), error, name);
+  check(raftcs_config_set(config, name, value, &error), &error, name);
 }
 
 static raftcs_server_t* start_server(raftcs_config_t* config, const char* data) {
@@ -30,11 +31,11 @@ static raftcs_server_t* start_server(raftcs_config_t* config, const char* data) 
   set(config, "server.data", data);
   set(config, "server.client_listen", "127.0.0.1:0"); /* any free port */
   set(config, "server.peer_listen", "127.0.0.1:0");
-  check(raftcs_server_create(config, NULL, 0, &server, &error), error, "settings");
+  check(raftcs_server_create(config, NULL, 0, &server, &error), &error, "settings");
   /* The entry of tickets.c, in a program as in a plugin. */
-  check(raftcs_server_register_sm(server, raftcs_plugin_entry_v1()->type_at(0), &error), error,
+  check(raftcs_server_register_sm(server, raftcs_plugin_entry_v1()->type_at(0), &error), &error,
         "state machine");
-  check(raftcs_server_start(server, &error), error, "start");
+  check(raftcs_server_start(server, &error), &error, "start");
   return server;
 }
 
@@ -64,7 +65,7 @@ int main(int argc, char** argv) {
   info.struct_size = sizeof info;
   check(raftcs_server_info(server, &info), NULL, "server");
   set(config, "client.endpoints", info.client_address);
-  check(raftcs_client_create(config, NULL, 0, &client, &error), error, "client");
+  check(raftcs_client_create(config, NULL, 0, &client, &error), &error, "client");
   check(raftcs_client_open(client), NULL, "open");
   for (int i = 0; i < 3; ++i) take_ticket(client);
   raftcs_client_close(client, 0); /* ends the session, and what belongs to it */

@@ -13,10 +13,11 @@
 
 enum { UNDER_WAY_MAX = 1000 };
 
-static void check(raftcs_status_t status, raftcs_error_t* error, const char* what) {
+/* Takes the address of the error: C may evaluate that argument before the call that sets it. */
+static void check(raftcs_status_t status, raftcs_error_t** error, const char* what) {
   if (status == RAFTCS_OK) return;
   fprintf(stderr, "%s: %s\n", what,
-          error != NULL ? raftcs_error_text(error) : raftcs_status_text(status));
+          error != NULL && *error != NULL ? raftcs_error_text(*error) : raftcs_status_text(status));
   exit(1);
 }
 
@@ -84,10 +85,10 @@ int main(int argc, char** argv) {
     return 2;
   }
   check(raftcs_config_create(&config), NULL, "settings");
-  check(raftcs_config_set(config, "client.endpoints", argv[1], &error), error, "endpoints");
+  check(raftcs_config_set(config, "client.endpoints", argv[1], &error), &error, "endpoints");
   check(raftcs_queue_create(NULL, &queue), NULL, "queue");
   check(raftcs_queue_open_fd(queue, RAFTCS_FD_DEFAULT, &fds[0].fd), NULL, "descriptor");
-  check(raftcs_client_create(config, queue, 0, &client, &error), error, "client");
+  check(raftcs_client_create(config, queue, 0, &client, &error), &error, "client");
   check(raftcs_client_open(client), NULL, "open");
   while (more || ended < lines) {
     /* What is under way has a limit; poll() leaves a negative descriptor out. */

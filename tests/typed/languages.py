@@ -1,0 +1,74 @@
+"""The languages that have a typed layer, and clusters that run their services.
+
+Each language has the seat service of examples/seats, the services of probe.hpp, and a driver:
+
+    DRIVER node SETTING=VALUE...          an embedded server with Seats and Probe
+    DRIVER client SEAT SETTING=VALUE...   calls the seat service through the typed client
+
+Import this module before raftcs: it selects the library of RAFTCS_BUILD_DIR.
+"""
+import os
+import shutil
+import sys
+from pathlib import Path
+from typing import NamedTuple, Sequence
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+PYTHON_PATH = [str(ROOT / 'bindings/python'), str(ROOT / 'examples/seats')]
+sys.path[1:1] = [*PYTHON_PATH, str(ROOT / 'tests/process')]
+import support  # noqa: E402  (needs the path above)
+from members import Members  # noqa: E402
+
+BUILD = Path(support.BUILD)
+BUILT = BUILD / 'tests/typed'
+os.environ.update(PYTHONPATH=':'.join(PYTHON_PATH), RAFTCS_LIBRARY=str(BUILD / 'libraftcs.so'),
+                  PATH=f'{BUILD}/bin:{Path(sys.executable).parent}:{os.environ["PATH"]}')
+os.environ.pop('RAFTCS_ENDPOINTS', None)
+
+
+class Language(NamedTuple):
+    seats: Path
+    probe: Path
+    suffix: str  # of an installed plugin
+    driver: Sequence[str]
+    caller: str  # the language whose client calls it
+
+    def install(self, folder: str) -> None:
+        shutil.copy(self.seats, f'{folder}/seats{self.suffix}')
+        shutil.copy(self.probe, f'{folder}/probe{self.suffix}')
+
+
+LANGUAGES = {
+    'cpp': Language(BUILT / 'typed_seats.so', BUILT / 'typed_probe.so', '.so',
+                    [str(BUILT / 'typed_driver')], 'python'),
+    'python': Language(ROOT / 'examples/seats/seats.py', HERE / 'probe.py', '.run',
+                       [sys.executable, str(HERE / 'driver.py')], 'cpp'),
+}
+
+
+class TypedCluster(Members):
+    """Up to four nodes: raftcs-server with the language's plugins, or its driver."""
+
+    def __init__(self, language: Language, embedded: bool, settings: Sequence[str] = ()) -> None:
+        super().__init__(4)
+        self.settings = ['server.auto_services=false', 'client.request.timeout_ms=60000', *settings]
+        self.language = language
+        self.embedded = embedded
+        language.install(self.plugins)
+
+    def server(self, node: int, *more: str) -> support.Server:
+        server = super().server(node, *more)
+        if self.embedded:
+            own = {'id': node, 'data': self.data(node), 'client_listen': self.client[node],
+                   'peer_listen': self.peer[node], **dict(zip(more[::2], more[1::2]))}
+            server.arguments = [*support.WITH_US, *self.language.driver, 'node', *self.settings,
+                                *(f'server.{key.lstrip("-")}={text}' for key, text in own.items())]
+        return server
+
+    def bootstrap(self, nodes: Sequence[int], *type_ids: str) -> None:
+        self.found(nodes)
+        self.leader()
+        self.wait('the highest level', lambda: self.cli('level', 'raise', '--yes').returncode == 0)
+        for type_id in type_ids:
+            self.must('service', 'create', type_id.rpartition('.')[2], type_id)

@@ -1,0 +1,179 @@
+// encode.go: Go values as MessagePack, in the one form that all replicas agree on.
+
+package values
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"reflect"
+	"sort"
+	"unicode/utf8"
+
+	"raftcs/internal/msgpack"
+)
+
+// Encode writes a value of a call, a reply or a push.
+func Encode(value any) ([]byte, error) {
+	e := encoder{}
+	e.value(reflect.ValueOf(value))
+	return e.out, e.err
+}
+
+// AppendState writes the fields of a struct whose encoding differs from that in initial.
+func AppendState(out []byte, state, initial reflect.Value) ([]byte, error) {
+	e := encoder{out: out, seen: map[uintptr]bool{}}
+	e.changedFields(state, initial)
+	return e.out, e.err
+}
+
+type encoder struct {
+	out   []byte
+	err   error
+	depth int
+	seen  map[uintptr]bool // only for state: the memory written so far
+}
+
+func (e *encoder) length(short, long byte, count int) {
+	switch {
+	case count < 16:
+		e.out = append(e.out, short|byte(count))
+	case count < 1<<16:
+		e.out = binary.BigEndian.AppendUint16(append(e.out, long), uint16(count))
+	default:
+		e.out = binary.BigEndian.AppendUint32(append(e.out, long+1), uint32(count))
+	}
+}
+
+func (e *encoder) text(text string) {
+	if len(text) < 32 {
+		e.out = append(append(e.out, 0xa0|byte(len(text))), text...)
+	} else {
+		e.out = msgpack.Append(e.out, text)
+	}
+}
+
+func isFinite(number float64) bool { return !math.IsNaN(number) && !math.IsInf(number, 0) }
+
+func (e *encoder) value(v reflect.Value) {
+	isCall := e.seen == nil
+	switch kind := v.Kind(); {
+	case e.err != nil:
+	case kind == reflect.Invalid:
+		e.out = append(e.out, 0xc0)
+	case kind == reflect.Interface:
+		e.value(v.Elem())
+	case kind == reflect.Bool:
+		e.out = msgpack.Append(e.out, v.Bool())
+	case v.CanInt():
+		e.out = msgpack.Append(e.out, v.Int())
+	case v.CanUint() && v.Uint() > math.MaxInt64:
+		e.out = binary.BigEndian.AppendUint64(append(e.out, 0xcf), v.Uint())
+	case v.CanUint():
+		e.out = msgpack.Append(e.out, int64(v.Uint()))
+	case isCall && v.CanFloat() && !isFinite(v.Float()):
+		e.err = fmt.Errorf("the float %v is not finite", v)
+	case v.CanFloat():
+		e.out = msgpack.Append(e.out, v.Float())
+	case isCall && kind == reflect.String && !utf8.ValidString(v.String()):
+		e.err = fmt.Errorf("a string is not UTF-8: use []byte")
+	case kind == reflect.String:
+		e.text(v.String())
+	case e.depth >= StateDepthMax-2: // a snapshot's header adds two levels
+		e.err = fmt.Errorf("a %v is nested too deeply", v.Type())
+	case !isCall && kind != reflect.Struct && v.IsNil(): // code can tell nil from empty
+		e.out = append(e.out, 0xc0)
+	case !isCall && e.isShared(v):
+		e.err = fmt.Errorf("a %v occurs twice in the state, and a restore would make two copies: "+
+			"store a key or a copy", v.Type())
+	default:
+		e.depth++
+		e.container(v)
+		e.depth--
+	}
+}
+
+func (e *encoder) isShared(v reflect.Value) bool {
+	var address uintptr
+	switch kind := v.Kind(); {
+	case kind == reflect.Map, kind == reflect.Pointer && v.Type().Elem().Size() > 0:
+		address = v.Pointer()
+	case kind == reflect.Slice && v.Cap() > 0 && v.Type().Elem().Size() > 0:
+		address = v.Pointer() + uintptr(v.Cap())*v.Type().Elem().Size() - 1 // the same in subslices
+	default:
+		return false
+	}
+	wasSeen := e.seen[address]
+	e.seen[address] = true
+	return wasSeen
+}
+
+func (e *encoder) container(v reflect.Value) {
+	switch kind := v.Kind(); {
+	case kind == reflect.Pointer:
+		start := len(e.out)
+		e.value(v.Elem())
+		if e.seen != nil && e.err == nil && e.out[start] == 0xc0 {
+			e.err = fmt.Errorf("a %v points to nil, which a restore cannot preserve", v.Type())
+		}
+	case isBytes(v.Type()):
+		e.out = msgpack.Append(e.out, v.Bytes())
+	case kind == reflect.Slice:
+		e.length(0x90, 0xdc, v.Len())
+		for i := 0; i < v.Len(); i++ {
+			e.value(v.Index(i))
+		}
+	case kind == reflect.Map && isKey(v.Type().Key()):
+		keys := v.MapKeys()
+		sort.Slice(keys, func(i, j int) bool { return isLess(keys[i], keys[j]) })
+		e.length(0x80, 0xde, len(keys))
+		for _, key := range keys {
+			e.value(key)
+			e.value(v.MapIndex(key))
+		}
+	case kind == reflect.Struct && e.seen != nil:
+		e.changedFields(v, reflect.Zero(v.Type()))
+	case kind == reflect.Struct:
+		fields := Fields(v.Type())
+		e.length(0x80, 0xde, len(fields))
+		for _, field := range fields {
+			e.text(field.Name)
+			e.value(v.FieldByIndex(field.Index))
+		}
+	default:
+		e.err = fmt.Errorf("the type %v is not supported", v.Type())
+	}
+}
+
+func isLess(a, b reflect.Value) bool {
+	switch {
+	case a.CanInt():
+		return a.Int() < b.Int()
+	case a.CanUint():
+		return a.Uint() < b.Uint()
+	}
+	return a.String() < b.String()
+}
+
+// changedFields lets a build that adds a field write the same bytes until that field is used.
+func (e *encoder) changedFields(v, initial reflect.Value) {
+	fields := append([]Field(nil), Fields(v.Type())...)
+	sort.Slice(fields, func(i, j int) bool { return fields[i].Name < fields[j].Name })
+	body, count := encoder{seen: e.seen, depth: e.depth}, 0
+	for _, field := range fields {
+		start := len(body.out)
+		body.text(field.Name)
+		valueStart := len(body.out)
+		body.value(v.FieldByIndex(field.Index))
+		unchanged := encoder{seen: map[uintptr]bool{}}
+		unchanged.value(initial.FieldByIndex(field.Index))
+		if bytes.Equal(body.out[valueStart:], unchanged.out) {
+			body.out = body.out[:start]
+		} else {
+			count++
+		}
+	}
+	e.length(0x80, 0xde, count)
+	e.out, e.err = append(e.out, body.out...), body.err
+}

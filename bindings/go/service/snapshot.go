@@ -1,0 +1,103 @@
+// snapshot.go: the snapshot format of typed services, streamed to and from the node.
+
+package service
+
+import (
+	"bufio"
+	"encoding/binary"
+	"fmt"
+	"hash/fnv"
+	"io"
+	"reflect"
+
+	"raftcs/internal/values"
+)
+
+const (
+	stateMarker = "raftcs.state/1"
+	partBytes   = 1 << 20
+)
+
+func (in *instance[S]) write(out io.Writer) {
+	header, err := values.Encode([]any{stateMarker, in.timers.deadlinesMs, nil})
+	must(err)
+	if in.WriteSnapshot == nil { // the fields replace the final nil
+		header, err = values.AppendState(header[:len(header)-1],
+			reflect.ValueOf(in.state).Elem(), reflect.ValueOf(in.initial()).Elem())
+		must(err)
+	}
+	must(binary.Write(out, binary.LittleEndian, uint64(len(header))))
+	_, err = out.Write(header)
+	must(err)
+	if in.WriteSnapshot != nil {
+		must(in.WriteSnapshot(in.state, out))
+	}
+}
+
+func (in *instance[S]) snapshot() {
+	out := bufio.NewWriterSize(&snapshotStream{node: in.node}, partBytes)
+	in.write(out)
+	must(out.Flush())
+}
+
+func (in *instance[S]) digest() uint64 {
+	hash := fnv.New64a()
+	in.write(hash)
+	return hash.Sum64()
+}
+
+func (in *instance[S]) restore(format uint64) {
+	stream := &snapshotStream{node: in.node}
+	var size int64
+	must(binary.Read(stream, binary.LittleEndian, &size))
+	data, err := io.ReadAll(io.LimitReader(stream, size))
+	must(err)
+	parsed, _ := values.Parse(data, values.StateDepthMax)
+	header, _ := parsed.([]any)
+	if int64(len(data)) != size || len(header) != 3 ||
+		!reflect.DeepEqual(header[0], []byte(stateMarker)) {
+		panic("the snapshot is corrupt, or no typed service wrote it")
+	}
+	var deadlinesMs map[string]int64
+	must(values.Decode(header[1], reflect.ValueOf(&deadlinesMs).Elem()))
+	in.timers, in.state = newTimers(deadlinesMs), in.initial()
+	if header[2] == nil && in.ReadSnapshot != nil {
+		must(in.ReadSnapshot(in.state, stream, format))
+	} else {
+		must(values.DecodeState(header[2], reflect.ValueOf(in.state).Elem()))
+	}
+	if count, _ := stream.Read(make([]byte, 1)); count > 0 {
+		panic("the snapshot is longer than what was read of it")
+	}
+}
+
+type snapshotStream struct {
+	node   link
+	unread []byte
+}
+
+func (s *snapshotStream) Write(data []byte) (written int, err error) {
+	for written < len(data) {
+		part := data[written:]
+		if len(part) > partBytes {
+			part = part[:partBytes]
+		}
+		if status := s.node.ask("write", part); status != statusOK {
+			return written, fmt.Errorf("the node refused the snapshot with status %v", status)
+		}
+		written += len(part)
+	}
+	return written, nil
+}
+
+func (s *snapshotStream) Read(out []byte) (int, error) {
+	if len(s.unread) == 0 {
+		s.unread = s.node.ask("read").([]byte)
+	}
+	if len(s.unread) == 0 {
+		return 0, io.EOF
+	}
+	count := copy(out, s.unread)
+	s.unread = s.unread[count:]
+	return count, nil
+}

@@ -150,6 +150,8 @@ static char* copy_text(napi_env env, napi_value value) {
 
 // ---- the library
 
+static void load_server(void* library);
+
 static napi_value load(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   arguments(env, info, values, NULL);
@@ -172,6 +174,7 @@ static napi_value load(napi_env env, napi_callback_info info) {
 #define X(name) *(void**)&api.name = dlsym(library, #name);
   SQL_FUNCTIONS(X)
 #undef X
+  load_server(library);
   return number(env, api.raftcs_version());
 }
 
@@ -688,6 +691,8 @@ static napi_value sql_follow_lost(napi_env env, napi_callback_info info) {
   return number(env, api.raftcs_sql_follower_lost(follower_of(env, info, values)));
 }
 
+#include "server_calls.h"
+
 NAPI_MODULE_INIT() {
   const struct {
     const char* name;
@@ -726,5 +731,6 @@ NAPI_MODULE_INIT() {
     napi_set_named_property(env, exports, calls[i].name, made);
   }
   napi_set_named_property(env, exports, "rows", number(env, 1 + kBatch * kColumns));
+  napi_set_named_property(env, exports, "server", server_calls(env));
   return exports;
 }

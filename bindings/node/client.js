@@ -17,6 +17,7 @@
 const net = require('node:net');
 const native = require('./library.js');
 const { RaftcsError, located } = require('./errors.js');
+const { proxyOf } = require('./service_proxy.js');
 const { onAbort } = require('./signals.js');
 
 const OK = 0;
@@ -175,6 +176,11 @@ class Client {
   /** Asks without changing anything; linearizable unless `stale`, or with `maxAge` or `minIndex`. */
   query(service, query, options) {
     return this.#call(1, service, query, options);
+  }
+
+  /** The methods of a typed service, from its class or, given its name, from its description. */
+  service(target, options) {
+    return proxyOf(this, target, options);
   }
 
   async #call(isQuery, service, payload, options) {

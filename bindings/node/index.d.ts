@@ -453,3 +453,108 @@ export namespace sql {
    */
   class Conflict extends SqlError {}
 }
+
+/** A type of an argument or result. An object of types is a record. */
+export type ValueType = string | readonly ValueType[] | { readonly [field: string]: ValueType };
+
+export interface MethodDeclaration {
+  args?: Record<string, ValueType>;
+  result?: ValueType;
+  /** The behaviour version that added the method. */
+  since?: number;
+}
+
+/** A replicated class. Its commands take a Context first. */
+export interface ServiceClass<S = object> {
+  new (): S;
+  service: { id: string; version?: number; snapshotVersion?: number; compare?: boolean };
+  commands?: Record<string, MethodDeclaration>;
+  queries?: Record<string, MethodDeclaration>;
+}
+
+/** Valid during one command or hook. */
+export interface Context {
+  readonly index: number;
+  readonly session: number;
+  /** Cluster time, not the time of day. */
+  readonly nowMs: number;
+  /** The behaviour version in force. */
+  readonly version: number;
+  /** Sets or replaces a timer, which calls onTimer once. */
+  after(delayMs: number | bigint, name: string): void;
+  cancel(name: string): void;
+  /** False if the session's window is full or the push exceeds 16 MiB. */
+  push(session: number, name: string, ...values: unknown[]): boolean;
+}
+
+export type ServiceProxy<S> = {
+  [K in keyof S]: S[K] extends (...args: infer A) => infer R
+    ? (...args: A extends [Context, ...infer Rest] ? Rest : A) => Promise<R> : never;
+};
+
+export interface ServiceOptions extends CommandOptions, QueryOptions {
+  /** The default is the last part of the type id. */
+  service?: string;
+}
+
+export interface Client {
+  /** The methods of a typed service, from its class or from its own description. */
+  service<S>(type: ServiceClass<S>, options?: ServiceOptions): ServiceProxy<S>;
+  service(name: string, options?: ServiceOptions):
+    Record<string, (...args: unknown[]) => Promise<unknown>>;
+}
+
+/** Thrown by a method to refuse a call, and to its caller. Nothing is rolled back. */
+export class Refused extends Error {
+  static readonly NO_SUCH_METHOD: number;
+  static readonly WRONG_ARGUMENTS: number;
+  static readonly BAD_RESULT: number;
+  /** A method's own codes are 1 to 999,999. */
+  constructor(code: number, message: string);
+  readonly code: number;
+}
+
+/** A push of a typed service. */
+export function readPush(request: Request): [name: string, ...values: unknown[]];
+
+/** Runs this program as the plugin NAME.run. */
+export function serve(...classes: ServiceClass[]): never;
+
+export interface ServerOptions {
+  /** By default, warnings and errors go to console.error. */
+  log?(level: 'debug' | 'info' | 'warning' | 'error', line: string): void;
+  /** `signal` aborts when the node stops leading. Not a lock: fence with the term. */
+  onLeader?(server: Server, term: number, signal: AbortSignal): void;
+}
+
+/** A cluster node inside this process. Its services run in worker threads. */
+export class Server {
+  private constructor();
+  /** Each module exports a service class by default. */
+  static start(settings: Settings, modules?: (string | URL)[], options?: ServerOptions):
+    Promise<Server>;
+  /** This node's replica answers its queries. close() closes it. */
+  client(): Client;
+  /** For further clients like client(). */
+  clientSettings(): Settings;
+  /** Makes this node a member of the cluster that server.join names. Safe to repeat. */
+  join(options?: { learner?: boolean; timeout?: number }): Promise<void>;
+  /** Runs a verb of docs/extend/administration.md. */
+  admin(verb: string, args?: object): Promise<unknown>;
+  /** In the Prometheus text format. */
+  metrics(): Promise<string>;
+  close(): Promise<void>;
+}
+
+/** Nodes on free loopback ports, with their data in a temporary directory. */
+export class TestCluster {
+  private constructor();
+  static start(size: number, modules?: (string | URL)[],
+    options?: ServerOptions & { settings?: Settings }): Promise<TestCluster>;
+  readonly nodes: (Server | undefined)[];
+  /** For later starts. */
+  modules: (string | URL)[];
+  start(i: number): Promise<void>;
+  stop(i: number): Promise<void>;
+  close(): Promise<void>;
+}

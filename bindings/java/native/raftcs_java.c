@@ -118,6 +118,8 @@ static int put_bytes(JNIEnv* env, jobjectArray out, jsize at, const void* data, 
 
 // ---- the library
 
+static void load_server(void* library);
+
 // Its version, or -1 when it cannot be loaded: then `why` has the reason.
 NATIVE(jlong, load, jbyteArray path, jobjectArray why) {
   bytes_t name = open_bytes(env, path);
@@ -131,6 +133,7 @@ NATIVE(jlong, load, jbyteArray path, jobjectArray why) {
   }
   FUNCTIONS(X)
 #undef X
+  if (reason == NULL) load_server(library);
   if (reason == NULL) return api.raftcs_version();
   put_bytes(env, why, 0, reason, strlen(reason));
   if (library != NULL) dlclose(library);
@@ -494,3 +497,5 @@ NATIVE(void, sqlFollowHeard, jlong follower) {
 NATIVE(void, sqlFollowLost, jlong follower) {
   api.raftcs_sql_follower_lost(POINTER(raftcs_sql_follower_t, follower));
 }
+
+#include "server_calls.h"

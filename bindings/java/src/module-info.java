@@ -4,6 +4,7 @@ module org.raftcs {
 
     exports org.raftcs;
     exports org.raftcs.jdbc;
+    exports org.raftcs.service;
 
     provides java.sql.Driver with
             org.raftcs.jdbc.RaftcsDriver;

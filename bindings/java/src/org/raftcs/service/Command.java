@@ -1,0 +1,17 @@
+package org.raftcs.service;
+
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+
+/** A method that runs once on every replica, in log order. It must be deterministic. */
+@Retention(RetentionPolicy.RUNTIME)
+@Target(ElementType.METHOD)
+public @interface Command {
+    /** The names of the arguments. */
+    String[] value() default {};
+
+    /** The behaviour version that added the method. */
+    int since() default 1;
+}

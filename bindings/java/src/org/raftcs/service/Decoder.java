@@ -1,0 +1,141 @@
+package org.raftcs.service;
+
+import java.lang.reflect.Constructor;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/** Checks parsed values against a type and converts them; throws IllegalArgumentException. */
+enum Decoder {
+    CALLS,
+    STATE;
+
+    private static final double EXACT_MAX = 0x1p53;
+
+    Object value(Shape shape, Object parsed) {
+        if (parsed == null && shape.raw() == Optional.class) {
+            return Optional.empty();
+        } else if (parsed == null && this == STATE && !shape.raw().isPrimitive()) {
+            return null;
+        }
+        return switch (shape.kind()) {
+            case "nil" -> null;
+            case "bool" -> Wire.as(Boolean.class, parsed);
+            case "int8" -> Byte.valueOf((byte) integer(parsed, 8));
+            case "int16" -> Short.valueOf((short) integer(parsed, 16));
+            case "int32" -> Integer.valueOf((int) integer(parsed, 32));
+            case "int" -> Long.valueOf(integer(parsed, 64));
+            case "float" -> real(parsed);
+            case "str" -> Wire.text(parsed);
+            case "bytes" -> Wire.as(byte[].class, parsed);
+            case "enum" -> constant(shape.raw(), Wire.text(parsed));
+            case "optional" -> Optional.of(value(shape.parts().get(0), parsed));
+            case "list" -> fill(new ArrayList<>(), shape, parsed);
+            case "set" -> parsed instanceof Wire.Pairs sorted
+                    ? fill(new TreeSet<>(), shape, sorted.items().get(1))
+                    : fill(new LinkedHashSet<>(), shape, parsed);
+            case "map" -> parsed instanceof List<?> sorted && this == STATE
+                    ? entries(shape, sorted.get(0), true)
+                    : entries(shape, parsed, SortedMap.class.isAssignableFrom(shape.raw()));
+            default -> construct(shape.raw(), parsed);
+        };
+    }
+
+    private static long integer(Object parsed, int bits) {
+        long value =
+                parsed instanceof Double real && real % 1 == 0 && Math.abs(real) <= EXACT_MAX
+                        ? real.longValue()
+                        : Wire.as(Long.class, parsed);
+        Wire.require(value << 64 - bits >> 64 - bits == value, "an integer is out of range");
+        return value;
+    }
+
+    private Double real(Object parsed) {
+        double value = Wire.as(Number.class, parsed).doubleValue();
+        Wire.require(this == STATE || Double.isFinite(value), "a double is not finite");
+        return value;
+    }
+
+    private static Object constant(Class<?> type, String name) {
+        for (Object constant : type.getEnumConstants()) {
+            if (((Enum<?>) constant).name().equals(name)) {
+                return constant;
+            }
+        }
+        throw new IllegalArgumentException(type + " has no constant " + name);
+    }
+
+    private Object fill(Collection<Object> all, Shape shape, Object parsed) {
+        for (Object item : Wire.as(List.class, parsed)) {
+            all.add(value(shape.parts().get(0), item));
+        }
+        return all;
+    }
+
+    private Object entries(Shape shape, Object parsed, boolean isSorted) {
+        List<?> items = Wire.as(Wire.Pairs.class, parsed).items();
+        Map<Object, Object> map = isSorted ? new TreeMap<>() : new LinkedHashMap<>();
+        for (int i = 0; i < items.size(); i += 2) {
+            Object key = value(shape.parts().get(0), items.get(i));
+            map.put(key, value(shape.parts().get(1), items.get(i + 1)));
+        }
+        return map;
+    }
+
+    /** A parsed map whose keys are strings. */
+    static Map<String, Object> byName(Object parsed) {
+        List<?> items = Wire.as(Wire.Pairs.class, parsed).items();
+        Map<String, Object> named = new HashMap<>();
+        for (int i = 0; i < items.size(); i += 2) {
+            named.put(Wire.text(items.get(i)), items.get(i + 1));
+        }
+        return named;
+    }
+
+    private static void refuseUnknown(Map<String, Object> fields, Class<?> type) {
+        for (String name : fields.keySet()) {
+            throw new IllegalArgumentException("this build has no field '" + name + "' in " + type);
+        }
+    }
+
+    private Object construct(Class<?> type, Object parsed) {
+        Map<String, Object> given = byName(parsed);
+        List<Object> values = new ArrayList<>();
+        List<Class<?>> types = new ArrayList<>();
+        for (Shape.Member member : Shape.membersOf(type)) {
+            Shape shape = member.shape();
+            boolean isOmitted = this == STATE && !given.containsKey(member.name());
+            values.add(isOmitted ? shape.zero() : value(shape, given.remove(member.name())));
+            types.add(shape.raw());
+        }
+        refuseUnknown(given, type);
+        try {
+            Constructor<?> canonical = type.getDeclaredConstructor(types.toArray(Class<?>[]::new));
+            canonical.setAccessible(true);
+            return canonical.newInstance(values.toArray());
+        } catch (ReflectiveOperationException error) {
+            if (error.getCause() instanceof Error fatal) {
+                throw fatal; // may differ between replicas, so it must not become a refusal
+            }
+            throw new IllegalArgumentException(type + " rejects its values", error);
+        }
+    }
+
+    static void restoreFields(StateMachine state, Object parsed) throws IllegalAccessException {
+        Map<String, Object> given = byName(parsed);
+        for (Shape.Member member : Shape.membersOf(state.getClass())) {
+            if (given.containsKey(member.name())) {
+                member.field().set(state, STATE.value(member.shape(), given.remove(member.name())));
+            }
+        }
+        refuseUnknown(given, state.getClass());
+    }
+}

@@ -1,0 +1,29 @@
+package org.raftcs.service;
+
+import java.util.Objects;
+
+/**
+ * Thrown by a method to refuse a call, and to its caller. Nothing is rolled back. Any other
+ * exception in a command halts the service.
+ */
+public final class Refused extends RuntimeException {
+    public static final int NO_SUCH_METHOD = 1_000_001;
+    public static final int WRONG_ARGUMENTS = 1_000_002;
+
+    /** The command has taken effect, but its result could not be sent. */
+    public static final int BAD_RESULT = 1_000_003;
+
+    private static final long serialVersionUID = 1;
+
+    private final int code;
+
+    /** A method's own codes are 1 to 999,999. */
+    public Refused(int code, String message) {
+        super(Objects.requireNonNull(message));
+        this.code = code;
+    }
+
+    public int code() {
+        return code;
+    }
+}

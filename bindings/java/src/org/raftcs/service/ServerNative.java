@@ -1,0 +1,104 @@
+package org.raftcs.service;
+
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongConsumer;
+import org.raftcs.Outcome;
+import org.raftcs.RaftcsException;
+import org.raftcs.Status;
+import org.raftcs.internal.Native;
+
+/** The calls of server_calls.h. The caller keeps each handle alive during a call. */
+final class ServerNative {
+    static {
+        Native.text(""); // loads the libraries
+        if (!isAvailable()) {
+            throw new UnsatisfiedLinkError("this libraftcs cannot run services: upgrade it");
+        }
+    }
+
+    private ServerNative() {}
+
+    static String text(byte[] bytes) {
+        return new String(bytes, StandardCharsets.UTF_8);
+    }
+
+    /** Called from C. */
+    private static void fail(int status, int outcome, byte[] sentence) {
+        throw RaftcsException.of(Status.of(status), Outcome.values()[outcome], text(sentence));
+    }
+
+    /** Passes settings to `use`, and returns those that then differ from the defaults. */
+    static Map<String, String> withConfig(Map<String, String> settings, LongConsumer use) {
+        List<byte[]> pairs = new ArrayList<>();
+        settings.forEach(
+                (name, value) -> Collections.addAll(pairs, Native.text(name), Native.text(value)));
+        long config = createConfig(pairs.toArray(byte[][]::new));
+        try {
+            use.accept(config);
+            Map<String, String> changed = new HashMap<>();
+            byte[][] row = new byte[3][];
+            for (int i = 0; settingAt(config, i, row); i++) {
+                if (!Arrays.equals(row[1], row[2])) {
+                    changed.put(text(row[0]), text(row[1]));
+                }
+            }
+            return changed;
+        } finally {
+            destroyConfig(config);
+        }
+    }
+
+    private static native boolean isAvailable();
+
+    private static native long createConfig(byte[][] settings);
+
+    private static native boolean settingAt(long config, int i, byte[][] out);
+
+    private static native void destroyConfig(long config);
+
+    static native long createQueue();
+
+    static native byte[] nextEvent(long queue, long[] out);
+
+    static native void destroyQueue(long queue);
+
+    static native long create(long config, long queue);
+
+    static native long registerProgram(long server, byte[] hello);
+
+    static native void start(long server, long config);
+
+    static native void watchLeadership(long server);
+
+    static native byte[] admin(long server, byte[] verb, byte[] json);
+
+    static native void join(long server, boolean asLearner, long timeoutMs);
+
+    static native void stop(long server);
+
+    static native void destroy(long server);
+
+    static native long accept(long program);
+
+    static native void destroyProgram(long program);
+
+    static native long connect(byte[] address, byte[] hello);
+
+    static native byte[] receive(long channel);
+
+    static native void send(long channel, byte[] message);
+
+    static native void destroyChannel(long channel);
+
+    static native long createCluster(int size);
+
+    static native void configureNode(long cluster, int i, long config);
+
+    static native void destroyCluster(long cluster);
+}

@@ -1,0 +1,109 @@
+package org.raftcs.service;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.lang.reflect.Method;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.zip.CRC32;
+
+/** A {@link Service} interface together with the class that implements it. */
+public final class ServiceType {
+    private static final Map<String, Integer> HOOKS =
+            Map.of("onSessionStart", 1, "onSessionEnd", 2, "onTimer", 8, "onIndexJump", 16);
+    private static final int HAS_DIGEST = 8;
+    private static final int BEGINS_HIGHEST = 16;
+    private static final long DIGEST_KIND = 5L << 32;
+
+    final Service info;
+    final Map<String, Operation> operations;
+    final Supplier<? extends StateMachine> factory;
+    final boolean hasTimers;
+    final boolean hasOwnSnapshot;
+    private final Class<?> implementation;
+    private final Set<String> overridden = new HashSet<>(HOOKS.keySet());
+
+    private ServiceType(Class<?> api, Supplier<? extends StateMachine> factory) {
+        this.factory = factory;
+        info = infoOf(api);
+        operations = Operation.allOf(api);
+        StateMachine initial = factory.get();
+        implementation = initial.getClass();
+        Wire.require(api.isInstance(initial), implementation + " must implement " + api);
+        Collections.addAll(overridden, "writeSnapshot", "readSnapshot");
+        for (Method method : implementation.getMethods()) {
+            if (method.getDeclaringClass() == StateMachine.class) {
+                overridden.remove(method.getName());
+            }
+        }
+        hasTimers = overridden.contains("onTimer");
+        hasOwnSnapshot = overridden.contains("writeSnapshot");
+        if (hasOwnSnapshot) {
+            Wire.require(overridden.contains("readSnapshot"), "writeSnapshot needs readSnapshot");
+        } else {
+            Shape.membersOf(implementation).forEach(m -> m.shape().checkState(new HashSet<>()));
+            Encoder.forState().changedFields(initial, initial);
+        }
+    }
+
+    /**
+     * The factory returns a new instance in the initial state each time.
+     *
+     * @throws IllegalArgumentException if a method or field is not supported
+     */
+    public static ServiceType of(Class<?> api, Supplier<? extends StateMachine> factory) {
+        return new ServiceType(api, factory);
+    }
+
+    static Service infoOf(Class<?> api) {
+        Service info = api.getAnnotation(Service.class);
+        Wire.require(info != null && api.isInterface(), api + " must be a @Service interface");
+        return info;
+    }
+
+    static String defaultName(Service info) {
+        return info.value().substring(info.value().lastIndexOf('.') + 1);
+    }
+
+    private List<Object> offer() {
+        int calls = overridden.stream().mapToInt(name -> HOOKS.getOrDefault(name, 0)).sum();
+        int flags = BEGINS_HIGHEST | (info.compare() ? HAS_DIGEST : 0);
+        int version = info.version();
+        for (Operation operation : operations.values()) {
+            version = Math.max(version, operation.since);
+        }
+        int format = info.snapshotVersion();
+        return List.of(info.value(), calls, flags, 1, version, 1, format, DIGEST_KIND + format);
+    }
+
+    /** The version is a checksum of the class files, so the node notices a correction. */
+    static byte[] hello(List<ServiceType> types) {
+        CRC32 checksum = new CRC32();
+        for (ServiceType type : types) {
+            String file = "/" + type.implementation.getName().replace('.', '/') + ".class";
+            try (InputStream code = type.implementation.getResourceAsStream(file)) {
+                checksum.update(code == null ? new byte[0] : code.readAllBytes());
+            } catch (IOException error) {
+                throw new IllegalStateException("cannot read " + file, error);
+            }
+        }
+        String version = Long.toHexString(checksum.getValue());
+        List<?> offers = types.stream().map(ServiceType::offer).toList();
+        return Wire.encode(List.of("hello", 1, defaultName(types.get(0).info), version, offers));
+    }
+
+    Object describe(long version) {
+        List<?> methods =
+                operations.values().stream()
+                        .filter(operation -> operation.since <= version)
+                        .map(operation -> operation.description)
+                        .toList();
+        return List.of(
+                "raftcs.methods/1",
+                Wire.Pairs.of("type", info.value(), "version", version, "methods", methods));
+    }
+}

@@ -1,0 +1,92 @@
+package org.raftcs.service;
+
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.raftcs.CallOptions;
+import org.raftcs.Client;
+import org.raftcs.Outcome;
+import org.raftcs.RaftcsException;
+import org.raftcs.Reply;
+import org.raftcs.Request;
+import org.raftcs.Status;
+import org.raftcs.internal.Native;
+
+/** Calls typed services, and runs them as a plugin. */
+public final class Services {
+    private Services() {}
+
+    /** Runs this program as a plugin, which the script NAME.run starts with its arguments. */
+    public static void serve(String[] arguments, ServiceType... types) {
+        byte[] address = Native.text(arguments.length > 0 ? arguments[0] : "");
+        List<ServiceType> all = List.of(types);
+        new Channel(ServerNative.connect(address, ServiceType.hello(all)), all).run();
+    }
+
+    /**
+     * A client of the default service. Its methods block, and throw {@link Refused} or {@link
+     * org.raftcs.RaftcsException}. Any thread may use it.
+     */
+    public static <T> T proxy(Client client, Class<T> api) {
+        String service = ServiceType.defaultName(ServiceType.infoOf(api));
+        return proxy(client, api, service, CallOptions.DEFAULTS);
+    }
+
+    /** The same for any service, with options such as an idempotency key or stale reads. */
+    public static <T> T proxy(Client client, Class<T> api, String service, CallOptions options) {
+        Map<String, Operation> operations = Operation.allOf(api);
+        Object identity = new Object();
+        InvocationHandler handler =
+                (proxy, method, given) -> {
+                    Object[] values = given == null ? new Object[0] : given;
+                    if (method.getDeclaringClass() == Object.class) { // only equals has an argument
+                        return values.length == 1 ? proxy == values[0] : method.invoke(identity);
+                    } else if (method.isDefault()) {
+                        return InvocationHandler.invokeDefault(proxy, method, values);
+                    }
+                    Operation operation = operations.get(method.getName());
+                    byte[] payload = Message.encode(method.getName(), values);
+                    return resultOf(
+                            operation,
+                            operation.isCommand
+                                    ? client.submit(service, payload, options).join()
+                                    : client.query(service, payload, options).join());
+                };
+        Class<?>[] interfaces = {api};
+        return api.cast(Proxy.newProxyInstance(api.getClassLoader(), interfaces, handler));
+    }
+
+    private static Object resultOf(Operation operation, Reply reply) {
+        if (reply.appCode() != 0) {
+            throw new Refused(reply.appCode(), new String(reply.data(), StandardCharsets.UTF_8));
+        }
+        try {
+            Object parsed = Wire.parse(reply.data(), Wire.STATE_DEPTH_MAX);
+            return Decoder.CALLS.value(operation.result, parsed);
+        } catch (IllegalArgumentException error) {
+            String sentence = operation.signature + " ran, but its result has another type";
+            throw RaftcsException.of(Status.MALFORMED, Outcome.APPLIED, sentence);
+        }
+    }
+
+    /** The values of a push as the fields of a record, or empty if it has another name. */
+    public static <T extends Record> Optional<T> readPush(
+            Request request, String name, Class<T> values) {
+        Message push = Message.parse(request.data());
+        if (!push.name().equals(name)) {
+            return Optional.empty();
+        }
+        List<Shape.Member> members = Shape.membersOf(values);
+        List<Object> named = new ArrayList<>();
+        for (int i = 0; i < Math.min(members.size(), push.fields().size()); i++) {
+            Collections.addAll(named, Wire.utf8(members.get(i).name()), push.fields().get(i));
+        }
+        Object decoded = Decoder.CALLS.value(Shape.of(values), new Wire.Pairs(named));
+        return Optional.of(values.cast(decoded));
+    }
+}

@@ -1,0 +1,161 @@
+package org.raftcs.service;
+
+import java.lang.reflect.Array;
+import java.lang.reflect.Field;
+import java.lang.reflect.Modifier;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.Type;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.StringJoiner;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/** A supported Java type, taken apart. `parts` are the type arguments. */
+record Shape(String kind, Class<?> raw, List<Shape> parts) {
+    /** A field of a record or of a state machine. */
+    record Member(String name, Shape shape, Field field) {
+        Member(Field field) {
+            this(checkName(field.getName()), of(field.getGenericType()), field);
+            field.setAccessible(true);
+        }
+
+        Object get(Object owner) {
+            try {
+                return field.get(owner);
+            } catch (IllegalAccessException error) {
+                throw new IllegalStateException(error);
+            }
+        }
+    }
+
+    private static final Map<Class<?>, String> KINDS = new HashMap<>();
+
+    static {
+        register("nil", void.class);
+        register("bool", boolean.class, Boolean.class);
+        register("int8", byte.class, Byte.class);
+        register("int16", short.class, Short.class);
+        register("int32", int.class, Integer.class);
+        register("int", long.class, Long.class);
+        register("float", double.class, Double.class);
+        register("str", String.class);
+        register("bytes", byte[].class);
+        register("list", List.class, ArrayList.class);
+        register("optional", Optional.class);
+        register("map", Map.class, LinkedHashMap.class, SortedMap.class, TreeMap.class);
+        register("set", Set.class, LinkedHashSet.class, SortedSet.class, TreeSet.class);
+    }
+
+    private static final ClassValue<List<Member>> MEMBERS =
+            new ClassValue<>() {
+                @Override
+                protected List<Member> computeValue(Class<?> type) {
+                    return findMembers(type);
+                }
+            };
+
+    private static void register(String kind, Class<?>... types) {
+        for (Class<?> type : types) {
+            KINDS.put(type, kind);
+        }
+    }
+
+    static String checkName(String name) {
+        Wire.require(name.matches("[A-Za-z_]\\w*"), "'" + name + "' is not a valid name");
+        return name;
+    }
+
+    static Shape of(Type type) {
+        List<Shape> parts = new ArrayList<>();
+        Type base = type;
+        if (type instanceof ParameterizedType generic) {
+            base = generic.getRawType();
+            for (Type argument : generic.getActualTypeArguments()) {
+                parts.add(of(argument));
+            }
+        }
+        if (base instanceof Class<?> raw && raw.getTypeParameters().length == parts.size()) {
+            String kind = raw.isRecord() ? "record" : raw.isEnum() ? "enum" : KINDS.get(raw);
+            if (kind != null && !(raw == Optional.class && parts.get(0).raw == raw)) {
+                return new Shape(kind, raw, parts);
+            }
+        }
+        throw new IllegalArgumentException(
+                type + " is not supported: use numbers, String, byte[], List, Map, Optional and"
+                        + " records");
+    }
+
+    /** In declared order for a record, and by name for a state machine. */
+    static List<Member> membersOf(Class<?> type) {
+        return MEMBERS.get(type);
+    }
+
+    private static List<Member> findMembers(Class<?> type) {
+        Map<String, Member> found = new TreeMap<>();
+        Class<?> top = type.isRecord() ? Record.class : StateMachine.class;
+        for (Class<?> each = type; each != top; each = each.getSuperclass()) {
+            for (Field field : each.getDeclaredFields()) {
+                if ((field.getModifiers() & (Modifier.STATIC | Modifier.TRANSIENT)) == 0) {
+                    Member hidden = found.put(field.getName(), new Member(field));
+                    Wire.require(hidden == null, "another field has the name of " + field);
+                }
+            }
+        }
+        if (!type.isRecord()) {
+            return List.copyOf(found.values());
+        }
+        return Arrays.stream(type.getRecordComponents()).map(c -> found.get(c.getName())).toList();
+    }
+
+    /** Throws if a field at any depth has an unsupported type. */
+    void checkState(Set<Class<?>> checked) {
+        parts.forEach(part -> part.checkState(checked));
+        if (raw.isRecord() && checked.add(raw)) {
+            membersOf(raw).forEach(member -> member.shape.checkState(checked));
+        }
+    }
+
+    /** Throws if a method cannot use the type. */
+    Object describe(int depth) {
+        boolean hasBadKey = kind.equals("map") && !parts.get(0).kind.matches("str|int.*");
+        Wire.require(
+                depth < Wire.CALL_DEPTH_MAX && !hasBadKey && !kind.matches("set|enum"),
+                "a method cannot use sets, enums, recursive records, or map keys other than"
+                        + " strings and integers");
+        List<Object> description = new ArrayList<>(List.of(kind));
+        parts.forEach(part -> description.add(part.describe(depth + 1)));
+        if (raw.isRecord()) {
+            description.add(
+                    membersOf(raw).stream().map(m -> m.shape.named(m.name, depth + 1)).toList());
+        }
+        return description.size() == 1 ? kind : description;
+    }
+
+    Object named(String name, int depth) {
+        return Wire.Pairs.of("name", name, "type", describe(depth));
+    }
+
+    String signature() {
+        if (raw.isRecord()) {
+            StringJoiner fields = new StringJoiner(", ", "{", "}");
+            membersOf(raw).forEach(m -> fields.add(m.name + ": " + m.shape.signature()));
+            return fields.toString();
+        }
+        return parts.isEmpty() ? kind : kind + parts.stream().map(Shape::signature).toList();
+    }
+
+    /** The value of a record's field that a snapshot omits. */
+    Object zero() {
+        return raw == Optional.class ? Optional.empty() : Array.get(Array.newInstance(raw, 1), 0);
+    }
+}

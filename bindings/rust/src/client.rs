@@ -128,7 +128,7 @@ impl Options {
     }
 }
 
-fn set(config: *mut c_void, name: &str, value: &str) -> Result<()> {
+pub(crate) fn set(config: *mut c_void, name: &str, value: &str) -> Result<()> {
     let (name, value) = (c_text(name)?, c_text(value)?);
     let mut failure = null_mut();
     let status =
@@ -136,12 +136,12 @@ fn set(config: *mut c_void, name: &str, value: &str) -> Result<()> {
     explained(status, failure)
 }
 
-fn c_text(text: &str) -> Result<CString> {
+pub(crate) fn c_text(text: &str) -> Result<CString> {
     CString::new(text)
         .map_err(|_| Error::refusal(sys::ERR_INVALID_ARGUMENT, "a text has a NUL in it"))
 }
 
-fn explained(status: i32, failure: *mut c_void) -> Result<()> {
+pub(crate) fn explained(status: i32, failure: *mut c_void) -> Result<()> {
     if status == sys::OK {
         return Ok(());
     }

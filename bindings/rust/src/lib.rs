@@ -21,6 +21,7 @@ mod msgpack;
 mod queue;
 mod requests;
 mod scan;
+pub mod service;
 pub mod sql;
 #[allow(dead_code)]
 #[rustfmt::skip]

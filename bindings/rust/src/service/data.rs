@@ -1,0 +1,237 @@
+//! The types of arguments, results and state.
+
+use super::{Purpose, Value, Writer};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// A type of the calling convention.
+#[derive(Clone, Debug)]
+pub enum Kind {
+    Scalar(&'static str),
+    /// "list", "map" or "optional", with its type arguments.
+    Generic(&'static str, Vec<Kind>),
+    Record(Vec<(&'static str, Kind)>),
+}
+
+impl Kind {
+    fn signature(&self) -> String {
+        match self {
+            Kind::Scalar(name) => name.to_string(),
+            Kind::Generic(name, parts) => {
+                let parts: Vec<_> = parts.iter().map(Kind::signature).collect();
+                format!("{}[{}]", name, parts.join(", "))
+            }
+            Kind::Record(members) => format!("{{{}}}", Kind::spell_members(members)),
+        }
+    }
+
+    pub(crate) fn spell_members(members: &[(&str, Kind)]) -> String {
+        let spelled = members.iter().map(|(name, kind)| format!("{}: {}", name, kind.signature()));
+        spelled.collect::<Vec<_>>().join(", ")
+    }
+
+    pub(crate) fn describe(&self, out: &mut Writer) {
+        match self {
+            Kind::Scalar(name) => _ = out.text(name),
+            Kind::Generic(name, parts) => {
+                out.array(1 + parts.len()).text(name);
+                parts.iter().for_each(|part| part.describe(out));
+            }
+            Kind::Record(members) => Kind::describe_members(members, out.array(2).text("record")),
+        }
+    }
+
+    pub(crate) fn describe_members(members: &[(&str, Kind)], out: &mut Writer) {
+        out.array(members.len());
+        for (name, kind) in members {
+            kind.describe(out.map(2).text("name").text(name).text("type"));
+        }
+    }
+}
+
+/// A type that calls and snapshots can hold. `HashMap` is not one, because its order differs
+/// between replicas. For an enum or a newtype, delegate to an existing implementation.
+pub trait Data {
+    fn kind() -> Kind
+    where
+        Self: Sized;
+    fn write(&self, out: &mut Writer);
+    /// None if the value is not of this type.
+    fn read(value: &Value, purpose: Purpose) -> Option<Self>
+    where
+        Self: Sized;
+}
+
+/// The type `bytes`. A `Vec<u8>` is a list of numbers.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Bytes(pub Vec<u8>);
+
+macro_rules! scalar {
+    ($type:ty, $name:literal, $write:expr, $read:expr) => {
+        impl Data for $type {
+            fn kind() -> Kind {
+                Kind::Scalar($name)
+            }
+            fn write(&self, out: &mut Writer) {
+                let write: fn(&Self, &mut Writer) = $write;
+                write(self, out)
+            }
+            fn read(value: &Value, purpose: Purpose) -> Option<Self> {
+                let read: fn(&Value, Purpose) -> Option<Self> = $read;
+                read(value, purpose)
+            }
+        }
+    };
+}
+
+macro_rules! integers {
+    ($($type:ty: $name:literal),*) => {$(
+        scalar!($type, $name, |n, out| out.integer((*n).into()), |v, _| whole(v)?.try_into().ok());
+    )*};
+}
+
+fn whole(value: &Value) -> Option<i128> {
+    match *value {
+        Value::Integer(number) => Some(number),
+        Value::Float(real) if real.fract() == 0.0 && real.abs() <= (1u64 << 53) as f64 => {
+            Some(real as i128)
+        }
+        _ => None,
+    }
+}
+
+fn write_float(real: &f64, out: &mut Writer) {
+    out.is_valid &= real.is_finite() || out.purpose == Purpose::State;
+    out.bytes.push(0xcb);
+    out.bytes.extend(real.to_be_bytes());
+}
+
+fn read_float(value: &Value, purpose: Purpose) -> Option<f64> {
+    match *value {
+        Value::Integer(number) => Some(number as f64),
+        Value::Float(real) if real.is_finite() || purpose == Purpose::State => Some(real),
+        _ => None,
+    }
+}
+
+integers!(i8: "int8", i16: "int16", i32: "int32", i64: "int");
+integers!(u8: "uint8", u16: "uint16", u32: "uint32", u64: "uint64");
+scalar!(f64, "float", write_float, read_float);
+scalar!((), "nil", |_, out| out.bytes.push(0xc0), |v, _| matches!(v, Value::Nil).then(|| ()));
+scalar!(bool, "bool", |flag, out| out.bytes.push(0xc2 + *flag as u8), |v, _| match v {
+    Value::Bool(flag) => Some(*flag),
+    _ => None,
+});
+scalar!(Bytes, "bytes", |data, out| out.binary(&data.0), |v, _| Some(Bytes(v.raw()?.to_vec())));
+scalar!(String, "str", |text, out| _ = out.text(text), |v, _| v.text().map(String::from));
+
+impl<T: Data> Data for Option<T> {
+    fn kind() -> Kind {
+        let inner = T::kind();
+        assert!(!matches!(inner, Kind::Generic("optional", _)), "a method cannot nest Options");
+        Kind::Generic("optional", vec![inner])
+    }
+    fn write(&self, out: &mut Writer) {
+        let start = out.bytes.len();
+        match self {
+            Some(value) => value.write(out),
+            None => ().write(out),
+        }
+        out.is_valid &= self.is_none() == (out.bytes[start] == 0xc0);
+    }
+    fn read(value: &Value, purpose: Purpose) -> Option<Self> {
+        match value {
+            Value::Nil => Some(None),
+            _ => T::read(value, purpose).map(Some),
+        }
+    }
+}
+
+macro_rules! list {
+    ($type:ident $(, $bound:ident)?) => {
+        impl<T: Data $(+ $bound)?> Data for $type<T> {
+            fn kind() -> Kind {
+                Kind::Generic("list", vec![T::kind()])
+            }
+            fn write(&self, out: &mut Writer) {
+                out.array(self.len());
+                self.iter().for_each(|item| item.write(out));
+            }
+            fn read(value: &Value, purpose: Purpose) -> Option<Self> {
+                value.items()?.iter().map(|item| T::read(item, purpose)).collect()
+            }
+        }
+    };
+}
+list!(Vec);
+list!(VecDeque);
+list!(BTreeSet, Ord);
+
+impl<K: Data + Ord, V: Data> Data for BTreeMap<K, V> {
+    fn kind() -> Kind {
+        let is_key =
+            matches!(K::kind(), Kind::Scalar(name) if name == "str" || name.contains("int"));
+        assert!(is_key, "the keys of a map in a method must be strings or integers");
+        Kind::Generic("map", vec![K::kind(), V::kind()])
+    }
+    fn write(&self, out: &mut Writer) {
+        out.map(self.len());
+        self.iter().for_each(|(key, value)| value.write(out.put(key)));
+    }
+    fn read(value: &Value, purpose: Purpose) -> Option<Self> {
+        let entry = |pair: &[Value]| K::read(&pair[0], purpose).zip(V::read(&pair[1], purpose));
+        value.pairs()?.map(entry).collect()
+    }
+}
+
+/// Implemented by [`record!`](crate::record). A service with its own snapshot may instead implement
+/// it with an empty body.
+pub trait Fields: Default {
+    #[doc(hidden)]
+    const IS_RECORD: bool = false;
+
+    #[doc(hidden)]
+    fn fields(&self) -> Vec<(&'static str, &dyn Data)> {
+        Vec::new()
+    }
+
+    /// None if the name or the value is wrong.
+    #[doc(hidden)]
+    fn set_field(&mut self, _name: &str, _value: &Value, _purpose: Purpose) -> Option<()> {
+        None
+    }
+
+    #[doc(hidden)]
+    fn write_fields(&self, out: &mut Writer) {
+        let purpose = out.purpose;
+        let encode = |(name, value)| (name, Writer::of(value, purpose));
+        let mut fields: Vec<(&str, Writer)> = self.fields().into_iter().map(encode).collect();
+        out.is_valid &= fields.iter().all(|(_, value)| value.is_valid);
+        if purpose == Purpose::State {
+            let initial = Self::default();
+            let mut before = initial.fields().into_iter().map(|field| Writer::of(field.1, purpose));
+            fields.retain(|(_, now)| before.next().map_or(true, |old| old.bytes != now.bytes));
+            fields.sort_by_key(|field| field.0);
+        }
+        out.map(fields.len());
+        for (name, value) in fields {
+            out.text(name).bytes.extend(value.bytes);
+        }
+    }
+
+    #[doc(hidden)]
+    fn read_fields(value: &Value, purpose: Purpose) -> Result<Self, String> {
+        let mut record = Self::default();
+        let mut given = BTreeMap::new();
+        if purpose == Purpose::Call {
+            given.extend(record.fields().iter().map(|field| (field.0, &Value::Nil)));
+        }
+        for pair in value.pairs().ok_or("the fields are not a map")? {
+            given.insert(pair[0].text().unwrap_or(""), &pair[1]);
+        }
+        for (name, item) in given {
+            let wrong = || format!("this build has no field '{}' that can hold its value", name);
+            record.set_field(name, item, purpose).ok_or_else(wrong)?;
+        }
+        Ok(record)
+    }
+}

@@ -1,0 +1,119 @@
+//! The declarations of records and methods.
+
+/// Declares structs for arguments, results and state. Each must also implement `Default`.
+#[macro_export]
+macro_rules! record {
+    ($($(#[$meta:meta])* $vis:vis struct $name:ident {
+        $($(#[$field_meta:meta])* $field_vis:vis $field:ident: $type:ty),* $(,)?
+    })*) => {$(
+        $(#[$meta])* $vis struct $name { $($(#[$field_meta])* $field_vis $field: $type),* }
+
+        impl $crate::service::Fields for $name {
+            const IS_RECORD: bool = true;
+            fn fields(&self) -> Vec<(&'static str, &dyn $crate::service::Data)> {
+                vec![$(($crate::methods!(@name $field), &self.$field)),*]
+            }
+            fn set_field(&mut self, name: &str, value: &$crate::service::Value,
+                         purpose: $crate::service::Purpose) -> Option<()> {
+                $(if name == $crate::methods!(@name $field) {
+                    self.$field = $crate::service::Data::read(value, purpose)?;
+                    return Some(());
+                })*
+                None
+            }
+        }
+
+        impl $crate::service::Data for $name {
+            fn kind() -> $crate::service::Kind {
+                $crate::service::Kind::Record($crate::methods!(@members $($field: $type),*))
+            }
+            fn write(&self, out: &mut $crate::service::Writer) {
+                $crate::service::Fields::write_fields(self, out)
+            }
+            fn read(value: &$crate::service::Value, purpose: $crate::service::Purpose)
+                    -> Option<Self> {
+                $crate::service::Fields::read_fields(value, purpose).ok()
+            }
+        }
+    )*};
+}
+
+/// Declares the methods of a service, and a client for them.
+///
+/// ```text
+/// raftcs::methods! { pub SeatsClient for Seats;
+///     command hold(seat: String) -> u64;         // fn hold(&mut self, &mut Context, String)
+///     query free() -> Vec<String>, since 2;      // fn free(&self)
+/// }
+/// ```
+///
+/// Each method returns an [`Answer`](crate::service::Answer). Without `for Seats`, it declares only
+/// the client, which `SeatsClient::on(&client, "seats")` creates.
+#[macro_export]
+macro_rules! methods {
+    (@name $name:ident) => { stringify!($name).trim_start_matches("r#") };
+    (@members $($name:ident: $type:ty),*) => {
+        vec![$(($crate::methods!(@name $name), <$type as $crate::service::Data>::kind())),*]
+    };
+    (@run command $name:ident $state:ident $context:ident $($argument:ident)*) => {
+        Self::$name($state, $context, $($argument),*)
+    };
+    (@run query $name:ident $state:ident $context:ident $($argument:ident)*) => {
+        Self::$name(&*$state, $($argument),*)
+    };
+    ($vis:vis $client:ident for $service:ty; $($kind:ident $name:ident(
+        $($argument:ident: $type:ty),* $(,)?) -> $result:ty $(, since $since:literal)?;)*) => {
+        $crate::methods! { $vis $client; $($kind $name($($argument: $type),*) -> $result;)* }
+
+        #[allow(dead_code)]
+        impl $client {
+            /// A client of the default service.
+            pub fn new(client: &$crate::Client) -> Self {
+                let id = <$service as $crate::service::Service>::ID;
+                Self::on(client, $crate::service::default_service(id))
+            }
+        }
+
+        impl $crate::service::Methods for $service {
+            fn methods() -> Vec<$crate::service::Method<Self>> {
+                vec![$($crate::service::Method {
+                    name: $crate::methods!(@name $name),
+                    kind: stringify!($kind),
+                    since: 1u32 $(.max($since))?,
+                    arguments: $crate::methods!(@members $($argument: $type),*),
+                    result: <$result as $crate::service::Data>::kind(),
+                    run: |state, _context, given| {
+                        let purpose = $crate::service::Purpose::Call;
+                        let mut given = given.iter();
+                        $(let $argument: $type =
+                            $crate::service::Data::read(given.next()?, purpose)?;)*
+                        if given.next().is_some() {
+                            return None;
+                        }
+                        let answer: $crate::service::Answer<$result> =
+                            $crate::methods!(@run $kind $name state _context $($argument)*);
+                        Some(answer.map(|result| $crate::service::Writer::of(&result, purpose)))
+                    },
+                }),*]
+            }
+        }
+    };
+    ($vis:vis $client:ident; $($kind:ident $name:ident(
+        $($argument:ident: $type:ty),* $(,)?) -> $result:ty;)*) => {
+        /// Calls a typed service, with the options of the `Client` that it was made from.
+        #[derive(Clone)]
+        $vis struct $client($crate::Client, String);
+
+        #[allow(dead_code)]
+        impl $client {
+            /// A client of the named service.
+            pub fn on(client: &$crate::Client, service: &str) -> Self {
+                Self(client.clone(), service.to_owned())
+            }
+            $(pub fn $name(&self, $($argument: $type),*) -> $crate::Call<$result> {
+                let name = $crate::methods!(@name $name);
+                $crate::service::call(&self.0, &self.1, stringify!($kind), name, &[$(&$argument),*])
+            })*
+        }
+    };
+}

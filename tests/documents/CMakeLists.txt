@@ -12,7 +12,8 @@ foreach(mode check selftest)  # what is cited by a code, a number or a path
   set_tests_properties(documents_printed_${mode} PROPERTIES TIMEOUT 60 LABELS documents)
 endforeach()
 if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANITIZE)
-  set(pages readme getting_started installation migration recipes plugin_guide python_readme)
+  set(pages readme getting_started installation migration recipes plugin_guide python_readme
+    embedding)
   if(TARGET sql)
     list(APPEND pages sql sql_from_python sql_from_c)
   endif()

@@ -2,7 +2,7 @@
 """run_examples.py: runs the code blocks of the pages as they stand there.
 
     run_examples.py readme|getting_started|installation|migration|recipes|sql|sql_from_python|
-                    plugin_guide|python_readme
+                    plugin_guide|python_readme|embedding
 
 RAFTCS_BUILD_DIR is the build folder.
 
@@ -18,6 +18,7 @@ import sys
 import time
 import unittest
 
+from embedding import Embedding
 from first_hour import GettingStarted, Installation, Migration
 from pages import BUILD, CC, CXX, ROOT, Page, blocks, cluster, run, tool
 
@@ -396,7 +397,7 @@ if __name__ == '__main__':
     cases = {'readme': Readme, 'getting_started': GettingStarted, 'installation': Installation,
              'migration': Migration, 'recipes': Recipes, 'sql': Sql,
              'sql_from_python': SqlFromPython, 'sql_from_c': SqlFromC, 'plugin_guide': PluginGuide,
-             'python_readme': PythonReadme}
+             'python_readme': PythonReadme, 'embedding': Embedding}
     if len(sys.argv) != 2 or sys.argv[1] not in cases:
         print(__doc__)
         sys.exit(2)

@@ -18,7 +18,7 @@ endif()
 set(RAFTCS_JDK ${jdk})
 set(RAFTCS_JAR ${PROJECT_BINARY_DIR}/raftcs.jar)
 set(java_source ${PROJECT_SOURCE_DIR}/bindings/java)
-file(GLOB_RECURSE java_sources CONFIGURE_DEPENDS ${java_source}/src/*.java ${java_source}/native/*.c
+file(GLOB_RECURSE java_sources CONFIGURE_DEPENDS ${java_source}/src/*.java ${java_source}/native/*
   ${java_source}/resources/*)
 add_custom_command(OUTPUT ${RAFTCS_JAR} VERBATIM COMMENT "Making raftcs.jar"
   COMMAND ${CMAKE_COMMAND} -E env JAVA_HOME=${RAFTCS_JDK} CC=${CMAKE_C_COMPILER}

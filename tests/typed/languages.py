@@ -4,6 +4,7 @@ Each language has the seat service of examples/seats, the services of probe.hpp,
 
     DRIVER node SETTING=VALUE...          an embedded server with Seats and Probe
     DRIVER client SEAT SETTING=VALUE...   calls the seat service through the typed client
+    DRIVER cluster                        for test_embedded.py; not in C++ and Python
 
 Import this module before raftcs: it selects the library of RAFTCS_BUILD_DIR.
 """
@@ -44,6 +45,10 @@ LANGUAGES = {
                     [str(BUILT / 'typed_driver')], 'python'),
     'python': Language(ROOT / 'examples/seats/seats.py', HERE / 'probe.py', '.run',
                        [sys.executable, str(HERE / 'driver.py')], 'cpp'),
+    # bindings.cmake writes these scripts where it finds the language's tools.
+    **{name: Language(BUILT / f'{name}_seats', BUILT / f'{name}_probe', '.run',
+                      [str(BUILT / f'{name}_driver')], 'python')
+       for name in ('go', 'node', 'java', 'rust') if (BUILT / f'{name}_driver').exists()},
 }
 
 

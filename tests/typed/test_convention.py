@@ -28,6 +28,8 @@ DIGESTS = {
                                         0xcbf29ce484222325),
     'python': lambda raw: int.from_bytes(hashlib.sha256(raw).digest()[:8], 'little'),
 }
+DIGESTS.update(go=DIGESTS['cpp'], rust=DIGESTS['cpp'], node=DIGESTS['python'],
+               java=DIGESTS['python'])
 
 
 def wrong(signature: str) -> tuple[int, bytes]:

@@ -26,7 +26,7 @@ struct PendingCall {
   Stage stage = Stage::free;
   bool admin = false;
   bool is_outside = false;  // a query: sent to a nearby member, outside of the session
-  bool hint_credit = true;  // admin: may follow a hint at once
+  bool hint_credit = true;  // admin: may follow a hint at once; query: may retry a failure
   LinkId link = 0;          // linking, sent; waiting: where it was sent last
   SessionHandle session = 0;
   uint32_t generation = 0;
@@ -34,7 +34,7 @@ struct PendingCall {
   uint64_t op_id = 0;
   uint64_t tag = 0;
   Mono deadline;
-  Mono retry_at;       // admin, waiting
+  Mono retry_at;       // waiting; also a sent query: when it is overdue
   Mono attempt_until;  // admin, linking
   DurationNs backoff_ns = 0;
   wire::Consistency consistency = wire::Consistency::linearizable;

@@ -32,6 +32,7 @@ void Core::open(Session& s, Mono now) {
   }
   s.phase = Phase::waiting;
   s.contact.heard(now);
+  s.opened_at = now;
   begin_attempt(s, now);
   mark(s);
 }

@@ -201,11 +201,13 @@ class Core {
   void expire_calls(Session& s, Mono now, Mono* earliest);
   void on_query_response(Link& link, wire::QueryResponse& m, Mono now);
 
-  void send_query(const Session& s, Link& link, bool is_outside, PendingCall& c,
-                  uint64_t correlation);
+  void send_query(Session& s, Link& link, uint32_t slot, Mono now);
   void no_longer_sent(Session& s, const PendingCall& c);
   void ask_again(Session& s, uint32_t slot);  // a query that was sent
-  void outside_stalled(Session& s, Mono now);
+  void resend_overdue(Session& s, Mono now);
+  Link* link_for(Session& s, const PendingCall& c, Link* near, Mono now);
+  Link* any_member(const Session& s, const PendingCall& c, Mono now) const;
+  void dial_all(Session& s, Mono now);
 
   // --- nearby.cpp
   Nearby* nearby_of(Session& s);

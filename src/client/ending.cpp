@@ -81,6 +81,7 @@ void Core::finish_close(Session& s, Fate fate, Mono now) {
   s.search.wait_no_more();
   s.commands.clear();
   s.queries.ready = {};
+  s.queries.overdue_at = s.queries.look_at = Mono::never();
   s.options.capabilities.clear();
 }
 

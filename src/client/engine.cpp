@@ -70,13 +70,13 @@ void Core::on_session_timer(Session& s, Mono now) {
     s.commands.widen();
     mark(s);
   }
-  for (Mono* held_until : {&s.commands_held_until, &s.queries.held_until}) {
+  for (Mono* held_until : {&s.commands_held_until, &s.queries.held_until, &s.queries.look_at}) {
     if (*held_until > now) continue;
     *held_until = Mono::never();
     mark(s);
   }
   if (s.admins_at <= now) look_at_admins(s, now);
-  if (s.outside_stalled_at() <= now) outside_stalled(s, now);
+  if (s.queries.overdue_at <= now) resend_overdue(s, now);
   if (s.phase == Phase::waiting && s.search.wake_at() <= now) {
     begin_attempt(s, now);
   } else if ((s.phase == Phase::linking || s.phase == Phase::asking) && s.attempt_until <= now) {
@@ -106,7 +106,6 @@ void Core::on_link_timer(Link& link, Mono now) {
     if (link.ready && !link.probed && silent >= link.silence_ns / 2) {
       link.probed = true;
       send(link, wire::TopologyRequest{});
-      ask_others(link, now);
     }
   }
   if (link.ready && link.trip.next_at <= now) measure(link, now);

@@ -66,6 +66,9 @@ struct Link {
   uint32_t expected = 0;
   bool probed = false;
   RoundTrip trip;
+  // The member is avoided until it answers this query: the service may hang there.
+  uint64_t overdue_query = 0;
+  Mono avoided_until;
   bool is_own_way = false;  // an address of a session; else one that only a call names
   Mono heard;       // last frame, or when `expected` left 0
   Mono idle_since;  // when users became 0

@@ -100,6 +100,8 @@ void Core::on_welcome(Link& link, wire::Welcome& m, Mono now) {
     if (s != nullptr && s->phase == Phase::linking) ask(*s, now);
   }
   if (link.trip.next_at <= now) measure(link, now);
+  for (auto& s : sessions_)
+    if (s && s->queries.look_at != Mono::never()) mark(*s);
   const std::vector<uint64_t> admins = link.admins;  // sending may change the list
   for (uint64_t correlation : admins) {
     const uint32_t slot = calls_.find(correlation);
@@ -121,9 +123,13 @@ void Core::link_moves(LinkId id, Mono now) {
     s.queries.answered_at = now;
     s.contact.line_moves(now);
   }
-  if (nearby_.empty()) return;
-  for (auto& s : sessions_)
-    if (s) s->queries.outside_at = now;
+  for (auto& s : sessions_) {
+    if (!s || s->queries.overdue_at == Mono::never()) continue;
+    for (uint32_t slot = s->calls.first; slot != 0; slot = calls_.at(slot).after)
+      if (PendingCall& c = calls_.at(slot);
+          !c.admin && c.stage == PendingCall::Stage::sent && c.link == id)
+        c.retry_at = std::max(c.retry_at, now + kLinkSilenceNs);
+  }
 }
 
 void Core::link_trouble(LinkId id, const std::string& text) {

@@ -80,7 +80,8 @@ Link* Core::nearest(Session& s, Mono now) {
   for (const Nearby::Member& m : nearby->members) {
     Link* const link = m.asked_from <= now ? links_.find(m.link) : nullptr;
     if (link == nullptr || !link->ready || !link->usable || link->cluster != nearby->cluster ||
-        link->trip.us < 0 || (link->trip.is_open() && now - link->trip.asked > kStillMeasuringNs))
+        now < link->avoided_until || link->trip.us < 0 ||
+        (link->trip.is_open() && now - link->trip.asked > kStillMeasuringNs))
       continue;
     const int64_t us = link->id == nearby->nearest ? link->trip.us * 3 / 4 : link->trip.us;
     if (best != nullptr && us >= best_us) continue;
@@ -117,9 +118,7 @@ void Core::leave_alone(const Link& link, Mono now) {
 
 // Its queries go elsewhere. They change nothing, so it does no harm if it answers them yet.
 void Core::ask_others(Link& link, Mono now) {
-  if (nearby_.empty()) return;
   leave_alone(link, now);
-  if (link.trip.next_at != Mono::never()) link.trip.next_at = now;  // does it answer at all?
   for (auto& s : sessions_) {
     if (!s || s->queries.outside == 0) continue;
     for (uint32_t slot = s->calls.first; slot != 0; slot = calls_.at(slot).after) {

@@ -1,9 +1,9 @@
 // nearby.hpp: connections to all members, for sessions whose queries go to the nearest one.
 //
 // Nearest is the member with the shortest measured round trip, learners included. Sessions of one
-// cluster with the same credentials share what was measured. A member that refuses a query or does
-// not answer it is left alone for a while, and the next one is asked, at last whoever serves the
-// session. Nothing of a session is bound there: queries go outside of it, on channel 0.
+// cluster with the same credentials share what was measured. A member that refuses a query is
+// avoided for a second, and one that is late with an answer until that arrives. The next member is
+// asked, at last whoever serves the session. Queries go outside of the session, on channel 0.
 #pragma once
 
 #include <memory>

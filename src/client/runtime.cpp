@@ -27,6 +27,7 @@
 #include "sys/clock.hpp"
 #include "sys/process_id.hpp"
 #include "sys/random.hpp"
+#include "sys/signals.hpp"
 
 namespace raftcs::client {
 namespace {
@@ -43,9 +44,7 @@ class Loop : public std::enable_shared_from_this<Loop> {
       : links_(std::move(links)), calls_(seed), deliver_(deliver) {}
 
   Status start() {
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);  // the new thread inherits the mask
+    const sys::BlockedSignals blocked;
     Status status;
     try {
       thread_ = std::thread([self = shared_from_this()] { self->run(); });
@@ -53,7 +52,6 @@ class Loop : public std::enable_shared_from_this<Loop> {
     } catch (const std::system_error&) {
       status = {RAFTCS_ERR_RESOURCE_LIMIT, "the client thread cannot be started"};
     }
-    pthread_sigmask(SIG_SETMASK, &before, nullptr);
     return status;
   }
 

@@ -41,8 +41,10 @@ struct Queries {
   uint32_t inflight = 0;            // sent and not answered
   Mono answered_at;                 // last answer, or when inflight left 0
   Mono held_until = Mono::never();  // after BUSY
-  uint32_t outside = 0;             // likewise, by nearby members
-  Mono outside_at;                  // last answer of one, or when `outside` left 0
+  uint32_t outside = 0;             // sent outside of the session and not answered
+  Mono overdue_at = Mono::never();  // no query is overdue earlier
+  Mono look_at = Mono::never();     // for a member that takes those that wait
+  Mono dial_at = Mono::never();     // all members, while the session has no server
 };
 
 struct Session {
@@ -82,6 +84,7 @@ struct Session {
   // the server that is asked, or that serves it
   Link* link = nullptr;
   wire::Channel channel = 0;
+  Mono opened_at;
   Mono bound_since;
   bool progressed = false;  // a response or a push came during this binding
   bool was_bound = false;
@@ -120,10 +123,6 @@ struct Session {
     if (queries.inflight > 0) at = std::min(at, queries.answered_at);
     return at == Mono::never() ? at : at + patience;
   }
-  // Likewise of queries that nearby members have: others are asked.
-  Mono outside_stalled_at() const {
-    return queries.outside > 0 ? queries.outside_at + kStallMinNs : Mono::never();
-  }
   // When pushes that were dropped are asked for again; more slowly for a caller that always keeps
   // more unacknowledged. Never before the binding counts as settled, so the server is not left for
   // a time (Core::leave).
@@ -142,7 +141,8 @@ struct Session {
   }
   Mono due() const {
     Mono at = earliest(deadline_at, commands_held_until, queries.held_until, admins_at,
-                       commands.claim_until(), close_until, risky_at(), outside_stalled_at());
+                       commands.claim_until(), close_until, risky_at(), queries.overdue_at,
+                       queries.look_at);
     if (phase == Phase::waiting) at = std::min(at, search.wake_at());
     if (phase == Phase::linking || phase == Phase::asking) at = std::min(at, attempt_until);
     if (!bound()) return at;

@@ -115,6 +115,99 @@ TEST(Nearby, AMemberThatSaysNothingIsReplacedSoon) {
   EXPECT_EQ(w.count_events(EventKind::query_reply), 2u);
 }
 
+// Time passes, and all members answer everything but queries.
+void run_alive(Near& w, DurationNs time_ns) {
+  for (; time_ns > 0; time_ns -= 100 * kMs) {
+    w.run(100 * kMs);
+    for (const std::string& endpoint : {kA, kB, kC}) w.answer_probes(w.link_to(endpoint));
+  }
+}
+
+wire::QueryResponse result_of(const wire::Query& query) {
+  wire::QueryResponse response;
+  response.correlation = query.correlation;
+  return response;
+}
+
+TEST(Nearby, AHungReplicaIsAvoidedUntilItAnswers) {
+  for (const std::string& hung : {kA, kC}) {  // the leader, a follower
+    Near w;
+    w.meet(hung == kA ? kMs : 30 * kMs, 20 * kMs, hung == kC ? kMs : 30 * kMs);
+    w.query(w.s, 2, w.now + 600 * kMs);
+    const auto overdue = w.get<wire::Query>(w.link_to(hung));
+    ASSERT_TRUE(overdue);
+    run_alive(w, 400 * kMs);
+    ASSERT_TRUE(w.answer(w.link_to(kB))) << "before the deadline";
+    run_alive(w, 3'000 * kMs);
+    w.query(w.s, 3);
+    ASSERT_TRUE(w.answer(w.link_to(kB)));
+    w.give(w.link_to(hung), result_of(*overdue));
+    w.query(w.s, 4);
+    EXPECT_TRUE(w.answer(w.link_to(hung)));
+    EXPECT_EQ(w.count_events(EventKind::query_reply), 4u);
+  }
+}
+
+TEST(Nearby, TheFirstResultOfASlowQueryCounts) {
+  Near w;
+  w.meet(30 * kMs, 20 * kMs, 5 * kMs);
+  w.query(w.s, 2);
+  const auto slow = w.get<wire::Query>(w.link_to(kC));
+  ASSERT_TRUE(slow);
+  run_alive(w, 1'500 * kMs);
+  w.give(w.link_to(kC), result_of(*slow));
+  EXPECT_EQ(w.count_events(EventKind::query_reply), 2u);
+  EXPECT_TRUE(w.answer(w.link_to(kB)));
+  EXPECT_EQ(w.count_events(EventKind::query_reply), 2u);
+}
+
+TEST(Nearby, AQueryThatFailsInThePluginGoesToOneMoreMember) {
+  Near w;
+  w.meet(30 * kMs, 20 * kMs, 5 * kMs);
+  w.query(w.s, 2);
+  ASSERT_TRUE(w.answer(w.link_to(kC), RAFTCS_ERR_PLUGIN_FAILED));
+  ASSERT_TRUE(w.answer(w.link_to(kB), RAFTCS_ERR_PLUGIN_FAILED));
+  EXPECT_EQ(w.count_events(EventKind::query_reply), 2u);
+}
+
+TEST(Leaderless, StaleQueriesDoNotWaitForTheSearch) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {  // the search begins at any endpoint
+    World w(seed);
+    const SessionHandle s = w.engine.add(options_for({kA, kB, kC}));
+    w.engine.open(s, w.now);
+    w.query(s, 1, Mono::never(), wire::Consistency::stale);
+    w.run(100 * kMs);
+    const LinkId survivor = w.link_to(kC);
+    ASSERT_NE(survivor, 0u);
+    w.give(survivor, w.welcome_of(survivor));
+    for (uint64_t op = 2; op < 30; ++op) {
+      const auto asked = w.get<wire::Query>(survivor);
+      ASSERT_TRUE(asked) << op;
+      w.give(survivor, result_of(*asked));
+      w.run(300 * kMs);
+      w.query(s, op, Mono::never(), wire::Consistency::stale);
+    }
+    w.engine.close(s, true, w.now);
+    w.run(20 * kNsPerSecond);
+    EXPECT_EQ(w.closed.size(), w.opened.size());
+  }
+}
+
+TEST(Leaderless, ARefusedQueryTriesEachMemberAndDelaysNoOther) {
+  Near w;
+  w.engine.link_down(w.link, w.now);
+  w.query(w.s, 1, Mono::never(), wire::Consistency::stale);
+  const LinkId first = std::min(w.link_to(kB), w.link_to(kC));
+  const LinkId second = std::max(w.link_to(kB), w.link_to(kC));
+  for (const LinkId link : {first, second}) w.give(link, w.welcome_of(link));
+  for (const LinkId link : {first, second}) ASSERT_TRUE(w.answer(link, RAFTCS_ERR_NO_LEADER));
+  EXPECT_FALSE(w.answer(first)) << "it pauses";
+  w.query(w.s, 2, Mono::never(), wire::Consistency::stale);
+  EXPECT_TRUE(w.answer(first));
+  w.run(200 * kMs);
+  EXPECT_TRUE(w.answer(first));
+}
+
 TEST(Nearby, BoundsCountAsLinearizableForServersThatKnowNone) {
   Bound w;
   Engine::Call call;

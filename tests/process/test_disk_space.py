@@ -8,6 +8,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
 import unittest
 
@@ -123,6 +124,30 @@ class DiskSpace(unittest.TestCase):
                 subprocess.run(['umount', disk], check=True)
         finally:
             subprocess.run(['umount', disk], capture_output=True, check=False)
+
+    @unittest.skipUnless(os.environ.get(INSIDE), 'mounting a disk of its own needs root')
+    def test_three_logs_that_are_full(self) -> None:
+        # No leader can be elected in this state, so a busy machine must not depose the first.
+        c = support.Cluster(3, ('log.segment_bytes=65536', 'log.disk_reserve_bytes=0',
+                                'raft.election_timeout_ms=2000'))
+        disk = self.enterContext(tempfile.TemporaryDirectory())
+        subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=16m', 'none', disk], check=True)
+        self.addCleanup(subprocess.run, ['umount', disk], check=True)
+        for member, server in c.servers.items():
+            server.arguments[server.arguments.index('--data') + 1] = f'{disk}/{member}'
+        with c:
+            self.takes_commands(c, '1')
+            with open(f'{disk}/filler', 'wb') as filler:
+                subprocess.run(['cat', '/dev/zero'], stdout=filler, stderr=subprocess.DEVNULL,
+                               check=False)
+            # Larger than a segment, so no log has room for it.
+            with c.start_cli('kv', 'put', 'large', 'x' * 120_000) as put:
+                for server in c.servers.values():
+                    server.says('nothing more is stored')
+                put.kill()
+            self.assertEqual(c.must('kv', 'get', 'a'), '1\n')
+            os.unlink(f'{disk}/filler')
+            self.takes_commands(c, '2')
 
 
 def main():

@@ -21,6 +21,8 @@ namespace {
 constexpr uint64_t kOpeningRetryMs = 20;  // somebody else leads soon
 constexpr uint64_t kContinueRetryMs = 50;
 constexpr uint64_t kRetryLimitMs = 1'000;  // sessions must end before there is room
+constexpr DurationNs kLogFullAfterNs = 500 * kNsPerMs;
+constexpr net::ConnId kNoConn = UINT64_MAX;
 constexpr uint64_t kDefaultSessionTimeoutMs = 10'000;
 
 bool is_name_char(char c) {
@@ -98,6 +100,21 @@ std::string Opening::why_not_serving() const {
                         : "this server stands still: " + stands.text();
 }
 
+// Members report only that space is low. That their logs are full shows in entries that wait.
+bool Opening::is_log_full(Mono now) const {
+  return !creates_.empty() && now - creates_progress_at_ >= kLogFullAfterNs &&
+         !node_.majority_has_space(now);
+}
+
+// After this reason, a client sends its queries without a session.
+void Opening::reject_log_full(const Asked& asked) {
+  if (Connection* c = clients_.find(asked.conn))
+    clients_.reject(*c, asked.channel, asked.nonce, wire::RejectReason::limit,
+                    "the disks of the cluster are full, so no session can be opened; queries are "
+                    "answered. Free some space where 'health' of 'raftcs status' says so",
+                    kRetryLimitMs);
+}
+
 void Opening::create(Connection& c, wire::CreateSession&& m, Mono now) {
   using wire::RejectReason;
   if (c.foreign)
@@ -129,6 +146,7 @@ void Opening::create(Connection& c, wire::CreateSession&& m, Mono now) {
     std::sort(m.capabilities.begin(), m.capabilities.end());
   }
   if (Session* known = sessions_.find_proof(m.proof)) return create_known(c, m, *known, now);
+  if (is_log_full(now)) return reject_log_full({c.id, m.channel, m.nonce});
   if (auto pending = creates_.find(m.proof); pending != creates_.end()) {
     if (m.nonce >= pending->second.nonce) pending->second = {c.id, m.channel, m.nonce};
     return;
@@ -153,6 +171,7 @@ void Opening::create(Connection& c, wire::CreateSession&& m, Mono now) {
   op.timeout_ms = std::clamp(wished, node_.options.session_timeout_ms_min,
                              node_.options.session_timeout_ms_max);
   op.capabilities = std::move(m.capabilities);
+  if (creates_.empty()) creates_progress_at_ = now;
   creates_[m.proof] = {c.id, m.channel, m.nonce};
   proposals_.add(std::move(op));
 }
@@ -169,6 +188,7 @@ void Opening::create_known(Connection& c, const wire::CreateSession& m, Session&
 }
 
 void Opening::started(const rsm::SessionStarted& started, Mono now) {
+  creates_progress_at_ = now;
   auto pending = creates_.find(started.proof);
   std::optional<Asked> waiting;
   if (pending != creates_.end()) {
@@ -316,6 +336,8 @@ void Opening::ask_first(Connection& c, const wire::ContinueSession& m) {
 }
 
 void Opening::decide(Mono now) {
+  if (is_log_full(now))  // they stay proposed, and the client's next attempt finds its session
+    for (auto& [proof, asked] : creates_) reject_log_full(std::exchange(asked, {kNoConn}));
   std::erase_if(ready_, [&](auto& item) {
     if (item.first > node_.applied) return false;
     for (const Continue& p : item.second) {

@@ -65,6 +65,8 @@ class Opening {
   using Continues = std::vector<Continue>;
 
   void bind(Connection& c, const Asked& asked, Session& s, PushId received, Mono now);
+  bool is_log_full(Mono now) const;
+  void reject_log_full(const Asked& asked);
   void create_known(Connection& c, const wire::CreateSession& m, Session& s, Mono now);
   void go_on(Connection& c, const wire::ContinueSession& m, bool sure, Mono now);
   void ask_first(Connection& c, const wire::ContinueSession& m);
@@ -83,6 +85,7 @@ class Opening {
   Pushes& pushes_;
   Liveness& liveness_;
   std::unordered_map<Uuid, Asked> creates_;  // by proof
+  Mono creates_progress_at_;                 // the last one was applied, or the first proposed
   std::unordered_map<SessionNum, Takeover> takeovers_;
   Continues unknown_;                      // to be decided after a read, for the next round
   std::map<uint64_t, Continues> waiting_;  // by token

@@ -6,9 +6,15 @@
 // is refused before it is proposed: what was proposed is stored by every member that can.
 //
 // A member with little space tells the leader so, again and again. Commands are taken while a
-// majority of the voters has space. A leader that has little hands over to a voter that has some;
-// where none has, it stays, also when entries wait for space: its queries need no further entry.
+// majority of the voters has space. A leader that has little hands over if such a majority is up.
+// Otherwise it stays, also when entries wait for space: its queries need no further entry, whereas
+// a successor would have to commit one first.
 #include "server/upkeep/disk_space.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "raft/quorum.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -24,6 +30,7 @@ DiskSpace::DiskSpace(NodeState& node, LeadershipTransfer& transfer)
 void DiskSpace::told(const Status& space, bool writes_wait, Mono now) {
   if (space.is_ok() == !node_.has(Trouble::no_space) && writes_wait == writes_wait_) return;
   writes_wait_ = writes_wait;
+  if (!node_.has(Trouble::no_space)) low_since_ = now;
   if (space.is_ok()) {
     node_.set(Trouble::no_space, space);
     node_.log_line(RAFTCS_LOG_INFO, "there is disk space again");
@@ -37,8 +44,6 @@ void DiskSpace::told(const Status& space, bool writes_wait, Mono now) {
   }
   look_at_ = space.is_ok() ? now + kLookNowAndThenNs : now;
   node_.update_health();
-  const raft::Member* next = writes_wait ? transfer_.best_successor() : nullptr;
-  if (next != nullptr && node_.has_space(next->id, now)) node_.raft.step_down(now);
 }
 
 void DiskSpace::tick(Mono now) {
@@ -54,11 +59,18 @@ void DiskSpace::tick(Mono now) {
                          {node_.own.peer_address, wire::ContactReason::little_space, Index(), ""});
     return;
   }
-  // By now the others have told whether they have more.
-  if (!node_.serving() || now - node_.serving_since < kSayAgainNs || !transfer_.may_try(now))
-    return;
+  // Disks often fill up together, so wait for the reports of the others.
+  if (now - std::max(low_since_, node_.serving_since) < kSayAgainNs) return;
+  const std::set<NodeId> up = node_.members_up();
+  const auto can_store = [&](NodeId id) { return up.contains(id) && node_.has_space(id, now); };
   const raft::Member* next = transfer_.best_successor();
-  if (next != nullptr && node_.has_space(next->id, now)) transfer_.hand_over(now);
+  if (next == nullptr || !can_store(next->id) ||
+      !raft::has_quorum(raft::voter_sets(node_.raft.membership()), can_store))
+    return;
+  if (writes_wait_)
+    node_.raft.step_down(now);
+  else if (node_.serving() && transfer_.may_try(now))
+    transfer_.hand_over(now);
 }
 
 // Who leads is told.

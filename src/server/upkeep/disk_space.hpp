@@ -21,6 +21,7 @@ class DiskSpace {
   LeadershipTransfer& transfer_;
   bool writes_wait_ = false;
   Mono look_at_;
+  Mono low_since_;  // of this node's disk
 };
 
 }  // namespace raftcs::server

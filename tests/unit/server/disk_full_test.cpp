@@ -329,6 +329,31 @@ TEST_F(LittleSpace, WhereNobodyHasMoreTheLeaderStays) {
   expect_commands();
 }
 
+TEST_F(LittleSpace, WithAllLogsFullTheLeaderStaysAndAnswersWithoutASession) {
+  begin(3);
+  TestClient writer(*c_, lead_);
+  ASSERT_TRUE(writer.create(1, ++secrets_));
+  for (uint64_t id = 1; id <= 3; ++id) fill(id);
+  const Term term = c_->node(lead_).raft().term();
+  writer.command(1, 1, 900'000);
+  c_->run(30 * kNsPerSecond);
+  ASSERT_LT(c_->node(lead_).raft_status().durable, c_->node(lead_).raft_status().last);
+  EXPECT_EQ(c_->node(lead_).raft().term(), term);
+
+  TestClient reader(*c_, lead_);
+  EXPECT_FALSE(reader.create(1, ++secrets_));
+  reader.send(wire::Query{0, 1, "ledger", Bytes(), wire::Consistency::linearizable});
+  c_->run(kNsPerSecond);
+  ASSERT_TRUE(reader.last<wire::SessionRejected>());
+  EXPECT_EQ(reader.last<wire::SessionRejected>()->reason, wire::RejectReason::limit);
+  ASSERT_TRUE(reader.last<wire::QueryResponse>());
+  EXPECT_EQ(reader.last<wire::QueryResponse>()->status, RAFTCS_OK);
+  for (uint64_t id = 1; id <= 3; ++id) free(id);
+  c_->run(5 * kNsPerSecond);
+  ASSERT_NE(lead_ = c_->wait_for_leader(), 0u);
+  expect_commands();
+}
+
 TEST_F(LittleSpace, WhoHasMoreLeads) {
   begin(3);
   const uint64_t full = lead_;

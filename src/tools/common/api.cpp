@@ -178,11 +178,31 @@ std::string why_not_connected(raftcs::Client& client) {
 }
 }  // namespace
 
-void wait_connected(raftcs::Client& client, const std::vector<std::string>& endpoints,
-                    int64_t timeout_ms) {
+// A cluster that has no room for another session answers queries without one.
+static void wait_for_queries(raftcs::Client& client, int64_t timeout_ms) {
+  constexpr int64_t kStepMs = 50;
+  for (const int64_t end_ms = mono_ms() + timeout_ms;;) {
+    try {
+      client.wait_connected(raftcs::Milliseconds{kStepMs});
+      return;
+    } catch (const raftcs::Error& error) {
+      const auto info = client.info();
+      if (info.trouble == RAFTCS_ERR_RESOURCE_LIMIT) return;
+      const bool is_waiting =
+          error.status() == RAFTCS_ERR_TIMED_OUT || info.state != RAFTCS_CLIENT_DISCONNECTED;
+      if (!is_waiting || mono_ms() >= end_ms) throw;
+    }
+  }
+}
+
+static void wait_for_cluster(raftcs::Client& client, const std::vector<std::string>& endpoints,
+                             int64_t timeout_ms, bool only_queries) {
   Lookout lookout(client, endpoints);
   try {
-    client.wait_connected(raftcs::Milliseconds{timeout_ms});
+    if (only_queries)
+      wait_for_queries(client, timeout_ms);
+    else
+      client.wait_connected(raftcs::Milliseconds{timeout_ms});
     lookout.check_hope();
   } catch (const raftcs::Error& error) {
     lookout.check_hope();
@@ -193,6 +213,11 @@ void wait_connected(raftcs::Client& client, const std::vector<std::string>& endp
     const bool later = error.status() == RAFTCS_ERR_TIMED_OUT || error.retriable();
     throw Failure(later ? kUnavailable : exit_code_of_refusal(error.status()), text);
   }
+}
+
+void wait_connected(raftcs::Client& client, const std::vector<std::string>& endpoints,
+                    int64_t timeout_ms) {
+  wait_for_cluster(client, endpoints, timeout_ms, false);
 }
 
 Session::Session(const std::vector<std::string>& endpoints, int64_t timeout_ms,
@@ -216,6 +241,14 @@ void Session::open() {
   begin();
   const int64_t began = mono_ms();
   wait_connected(client_, endpoints_, timeout_ms_);
+  waited_ms_ += mono_ms() - began;
+}
+
+void Session::open_for(const Freshness& fresh) {
+  begin();
+  if (!fresh.needs_leader()) return;
+  const int64_t began = mono_ms();
+  wait_for_cluster(client_, endpoints_, timeout_ms_, true);
   waited_ms_ += mono_ms() - began;
 }
 

@@ -98,7 +98,7 @@ class Session {
   void open();   // and waits until connected
   void begin();  // opens only
   // For queries: those that need no leader wait for no session.
-  void open_for(const Freshness& fresh) { fresh.needs_leader() ? open() : begin(); }
+  void open_for(const Freshness& fresh);
   // `name`: under which the command runs once; empty: it has none. `same`: see raftcs::CallOptions.
   raftcs::Event submit(const std::string& service, std::string_view command,
                        const std::string& name = {}, const std::optional<std::string>& same = {});

@@ -95,7 +95,7 @@ void print(const Context& context, const Json& list, const std::vector<std::stri
 
 int run_list(const Context& context, const QueueOptions& q) {
   Session session(context.endpoint_list(), context.timeout_ms);
-  session.open();
+  session.open_for({});
   Json all = Json::array();
   const raftcs::Event answer = ask(session, q, pack("queues", std::nullopt));
   for (Jobs::QueueInfo& queue : raftcs::unpack_rows<Jobs::QueueInfo>(answer.data()))
@@ -106,7 +106,7 @@ int run_list(const Context& context, const QueueOptions& q) {
 
 int run_stats(const Context& context, const QueueOptions& q) {
   Session session(context.endpoint_list(), context.timeout_ms);
-  session.open();
+  session.open_for({});
   auto [queue] = raftcs::unpack<Jobs::QueueInfo>(ask(session, q, pack("queues", q.name)).data());
   const Json stats = json_of(queue);
   if (context.json()) {
@@ -119,7 +119,7 @@ int run_stats(const Context& context, const QueueOptions& q) {
 
 int run_workers(const Context& context, const QueueOptions& q) {
   Session session(context.endpoint_list(), context.timeout_ms);
-  session.open();
+  session.open_for({});
   Json all = Json::array();
   for (uint64_t after = 0;;) {
     auto [more, rows] = raftcs::unpack<bool, std::vector<Jobs::WorkerInfo>>(
@@ -137,7 +137,7 @@ int run_workers(const Context& context, const QueueOptions& q) {
 
 int run_jobs(const Context& context, const QueueOptions& q, const std::string& state) {
   Session session(context.endpoint_list(), context.timeout_ms);
-  session.open();
+  session.open_for({});
   Json all = Json::array();
   bool is_more = true;
   for (uint64_t after = 0; is_more && static_cast<int64_t>(all.size()) < q.limit;) {

@@ -36,7 +36,7 @@ int run_call(const Context& context, const CallOptions& call) {
     throw Failure(kUsage, "--name is for commands: a query may be asked as often as you like");
   std::string payload = payload_of(call);
   Session session(context.endpoint_list(), context.timeout_ms);
-  session.open_for(call.query ? call.fresh : Freshness{});
+  call.query ? session.open_for(call.fresh) : session.open();
   raftcs::Event reply = call.query ? session.query(call.service, payload, call.fresh)
                            : session.submit(call.service, payload, call.name);
   expect_ok(reply, "call " + call.service);

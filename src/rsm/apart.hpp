@@ -11,6 +11,8 @@
 #pragma once
 
 #include <deque>
+#include <optional>
+#include <set>
 
 #include "base/time.hpp"
 #include "raft/types.hpp"
@@ -25,6 +27,13 @@ constexpr DurationNs kStandsAfterNs = 10 * kNsPerSecond;
 // A part of answers ends when it has so many bytes. Equal on all members for ever: whoever leads
 // next goes on behind the last part.
 constexpr uint64_t kAnswerPartBytes = 1 << 20;
+
+// A service without session hooks or timers, which pushes only to sessions that have sent it a
+// command, is notified of those sessions alone. Other sessions then cost it nothing.
+struct Writers {
+  std::set<SessionNum> sessions;
+  LogTime tick_at = LogTime::never();  // one tick follows its last command
+};
 
 struct Apart {
   struct Command {
@@ -44,6 +53,7 @@ struct Apart {
   uint32_t part = 0;      // ... in so many parts
   uint64_t commands = 0;  // that it was ever given
   bool stands = false;
+  std::optional<Writers> writers;  // nullopt: it receives all session events and ticks
 
   // Of this member alone, and no part of any hash: from where its copy can begin.
   Bytes base;  // a snapshot of its machine; empty: it begins with its first work

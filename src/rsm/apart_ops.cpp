@@ -10,6 +10,10 @@
 namespace raftcs::rsm {
 namespace {
 
+// Replicas compare digests at their first backlog entry in each minute. A tick this long after the
+// last command gets the final state of an idle service compared.
+constexpr DurationNs kIdleTickNs = 60 * kNsPerSecond;
+
 // What numbers are unique by is enough for a machine of one: nobody continues a session there.
 Uuid uuid_of(SessionNum num, uint8_t what) {
   Uuid id;
@@ -30,8 +34,24 @@ std::vector<Asker> askers_of(const Apart& apart, Index entry) {
 
 // --- what it is given ---------------------------------------------------------------------------
 
+// Decided by the type's id, not by the hooks in its file: files may differ between members, and
+// the backlog must not. An SQL plugin that uses hooks, timers or next_session needs a new level.
+bool Applier::tracks_writers(const Service& service) const {
+  return s_.level >= kLevelWriters && service.apart != nullptr &&
+         service.type_id == "org.raftcs.sql";
+}
+
+// For a service that is older than the level: any open session may have written to it.
+void Applier::track_writers(Service& service) {
+  if (!tracks_writers(service) || service.apart->writers) return;
+  Writers& writers = service.apart->writers.emplace();
+  s_.sessions.for_each([&](const Session& s) { writers.sessions.insert(s.num); });
+  writers.tick_at = now_ + kIdleTickNs;
+}
+
 void Applier::begin_apart(Service& service) {
   service.apart = std::make_unique<Apart>();
+  if (tracks_writers(service)) service.apart->writers.emplace();
   OpsWriter& work = service.apart->next;
   work.add(RaiseLevel{kLevelServices});
   work.add(CreateService{service.name, service.type_id, service.apply_version});
@@ -48,7 +68,9 @@ void Applier::tell(Service& service, const Op& news) {
 MeetSessions Applier::all_sessions(const Service& service) const {
   MeetSessions all;
   all.are_all = true;
+  const std::optional<Writers>& writers = service.apart->writers;
   for (const Session* s : s_.sessions.sorted()) {
+    if (writers && !writers->sessions.contains(s->num)) continue;
     uint64_t pushes = 0;
     for (size_t i = 0; i < s->pushes.size(); ++i)
       pushes += s->pushes[i].service == service.num ? 1 : 0;
@@ -69,6 +91,11 @@ void Applier::give_command(const CommandView& op, Session* session, Service& ser
   }
   place->state = CachedReply::State::waiting;
   session->highest_request = std::max(session->highest_request, op.id);
+  if (apart.writers) {
+    if (apart.writers->sessions.insert(op.session).second)
+      give(service, MeetSessions{{{op.session, session->connected, session->capabilities}}});
+    apart.writers->tick_at = now_ + kIdleTickNs;
+  }
   const RequestId number(++apart.commands);
   apart.next.add_command(op.session, number, number, ServiceNum(1), op.payload.data(),
                          op.payload.size());
@@ -98,6 +125,10 @@ void Applier::hand_out_work(const raft::Entry& entry) {
         now_ - apart.open.front().time >= kStandsAfterNs) {
       apart.stands = true;
       tell_in_doubt(apart);
+    }
+    if (apart.writers && apart.writers->tick_at <= now_) {
+      apart.writers->tick_at = LogTime::never();
+      tell(*service, Tick{});
     }
     if (apart.next.empty()) continue;
     raft::Entry work{entry.index, entry.term, entry.type, now_, apart.next.take_copy()};

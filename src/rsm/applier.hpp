@@ -129,6 +129,8 @@ class Applier {
   void begin_apart(Service& service);
   static void give(Service& service, const Op& op);
   static void tell(Service& service, const Op& news);
+  bool tracks_writers(const Service& service) const;
+  void track_writers(Service& service);
   MeetSessions all_sessions(const Service& service) const;
   Status meet(const MeetSessions::Met& met);
   Status part(SessionNum num, int32_t reason);

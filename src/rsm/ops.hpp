@@ -113,7 +113,8 @@ constexpr uint32_t kLevelServices = 2;  // what is below; snapshots have format 
 constexpr uint32_t kLevelNames = 3;     // commands with a name; snapshots have format 4
 constexpr uint32_t kLevelWitness = 4;   // configurations with a witness; snapshots have format 5
 constexpr uint32_t kLevelEarly = 5;     // replies that leave before their answers are in the log
-constexpr uint32_t kLevelMax = kLevelEarly;
+constexpr uint32_t kLevelWriters = 6;   // Apart::writers; snapshots have format 6
+constexpr uint32_t kLevelMax = kLevelWriters;
 // Members tell the levels that they know as the versions of this type.
 constexpr const char* kLevelType = "raftcs.level";
 

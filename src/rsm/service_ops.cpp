@@ -91,6 +91,7 @@ Status Applier::on(const RaiseLevel& op, uint64_t* outcome) {
                       ", and this release of raftcs knows levels up to " +
                       std::to_string(kLevelMax) + ": a later one has to run here");
   s_.level = std::max(s_.level, op.level);
+  for (const auto& service : s_.services) track_writers(*service);
   *outcome = s_.level;
   out_->levels_raised.push_back({s_.level, index_});
   return Status::ok();

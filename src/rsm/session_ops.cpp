@@ -46,11 +46,11 @@ Status Applier::on(const CreateSession& op, uint64_t* outcome) {
   started.capabilities = op.capabilities;
   *outcome = session->num.value;
   for (const auto& service : s_.services) {
-    if (service->apart != nullptr)
-      tell(*service, MeetSessions{{{session->num, session->connected, session->capabilities}}});
-    else
+    if (service->apart == nullptr)
       RCS_TRY(session_hook(service.get(), "session_started", service->type->session_started,
                            *session, 0));
+    else if (!service->apart->writers)
+      tell(*service, MeetSessions{{{session->num, session->connected, session->capabilities}}});
   }
   out_->sessions_started.push_back(std::move(started));
   return Status::ok();
@@ -61,11 +61,11 @@ Status Applier::end_session(SessionNum num, int32_t reason) {
   s_.reply_bytes -= session->replies.bytes();
   forget_pushes(*session, session->last_push());
   for (const auto& service : s_.services) {
-    if (service->apart != nullptr)
-      tell(*service, PartSession{num, reason});
-    else
+    if (service->apart == nullptr)
       RCS_TRY(session_hook(service.get(), "session_ended", service->type->session_ended, *session,
                            reason));
+    else if (!service->apart->writers || service->apart->writers->sessions.erase(num) != 0)
+      tell(*service, PartSession{num, reason});
   }
   out_->sessions_ended.push_back({num, reason});
   return Status::ok();
@@ -114,7 +114,7 @@ Status Applier::on(const Tick&, uint64_t* outcome) {
   ++out_->ticks;
   for (const auto& service : s_.services) {
     if (service->apart != nullptr) {
-      tell(*service, Tick{});
+      if (!service->apart->writers) tell(*service, Tick{});
       continue;
     }
     RCS_ASSIGN(due, timer_is_due(*service));
@@ -138,6 +138,7 @@ Status Applier::set_connected(SessionNum num, bool connected, uint64_t* outcome)
   *outcome = mix(*outcome, num.value);
   for (const auto& service : s_.services) {
     if (service->apart != nullptr) {
+      if (service->apart->writers) continue;
       Presence change;
       (connected ? change.connected : change.gone).push_back(num);
       tell(*service, change);

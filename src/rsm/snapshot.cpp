@@ -53,7 +53,8 @@ class StateSnapshot final : public Snapshot {
                          apart->stands,
                          apart->base,
                          apart->base_at,
-                         {apart->work.begin(), apart->work.end()}};
+                         {apart->work.begin(), apart->work.end()},
+                         apart->writers};
       parts_.push_back({service, nullptr, service->apply_version, service->name, std::move(copy)});
       return Status::ok();
     }

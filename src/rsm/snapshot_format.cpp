@@ -98,6 +98,26 @@ void get_pushes(ChunkReader* in, const SnapshotHead& head, Session* session) {
   }
 }
 
+void put_writers(const std::optional<Writers>& writers, ByteWriter* out) {
+  out->u8(writers ? 1 : 0);
+  if (!writers) return;
+  out->u64(static_cast<uint64_t>(writers->tick_at.ns));
+  out->varint(writers->sessions.size());
+  for (const SessionNum session : writers->sessions) out->varint(session.value);
+}
+
+std::optional<Writers> get_writers(ChunkReader* in, const SnapshotHead& head) {
+  if (in->u8() == 0) return std::nullopt;
+  Writers writers;
+  writers.tick_at = LogTime{static_cast<int64_t>(in->u64())};
+  for (uint64_t n = in->varint(); n > 0 && in->ok(); --n) {
+    const SessionNum session(in->varint());
+    if (session >= head.next_session || !writers.sessions.insert(session).second)
+      in->fail("a service lists an invalid session");
+  }
+  return writers;
+}
+
 }  // namespace
 
 void encode(const SnapshotHead& head, ByteWriter* out) {
@@ -312,6 +332,7 @@ bool write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out) {
     piece.varint(open.commands.size());
     for (const Apart::Command& command : open.commands) put_command(command, version, &piece);
   }
+  if (version >= 6) put_writers(apart.writers, &piece);
   piece.varint(apart.base_at.value);
   piece.varint(apart.base.size());
   if (!out->add(piece) || !out->raw(apart.base.data(), apart.base.size())) return false;
@@ -348,6 +369,7 @@ std::unique_ptr<Apart> decode_before_base(ChunkReader* in, const SnapshotHead& h
     before = open.entry;
     apart->open.push_back(std::move(open));
   }
+  if (in->version() >= 6) apart->writers = get_writers(in, head);
   apart->base_at = Index(in->varint());
   return apart;
 }

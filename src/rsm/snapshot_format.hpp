@@ -26,9 +26,9 @@ namespace raftcs::rsm {
 
 constexpr uint32_t kSnapshotMagic = 0x4D534352;  // "RCSM"
 // 2: sessions have a holder and are connected or not. 3: there is a level, and numbers of services
-// may lack. 4: commands have names. 5: as 4, for members that know no level 4. Lower levels are
-// written as 2 to 4, which the releases before read.
-constexpr uint32_t kSnapshotVersion = 5;
+// may lack. 4: commands have names. 5: as 4, for members that know no level 4. 6: decoupled
+// services list their writers. Lower levels are written as 2 to 5, which the releases before read.
+constexpr uint32_t kSnapshotVersion = 6;
 constexpr uint32_t kSnapshotVersionMin = 1;
 constexpr size_t kSnapshotChunk = 64 * 1024;
 
@@ -105,6 +105,7 @@ struct SnapshotHead {
   uint32_t level = 1;
 
   uint32_t version() const {
+    if (level >= kLevelWriters) return 6;
     if (level >= kLevelWitness) return 5;
     if (level >= kLevelNames) return 4;
     return level >= kLevelServices ? 3 : 2;
@@ -132,6 +133,7 @@ struct SnapshotApart {
   Bytes base;
   Index base_at;
   std::vector<raft::Entry> work;
+  std::optional<Writers> writers;  // from format 6 on
 };
 bool write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out);
 std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head);

@@ -201,6 +201,47 @@ RC_GTEST_PROP(Apart, AnswersAsItWouldWithTheOthers, (uint64_t seed)) {
     RC_ASSERT(copy->machine.query(ServiceNum(1), SessionNum(1), {}).data.str() == together.lines());
 }
 
+TEST(Apart, AnSqlServiceIsNotifiedOnlyOfItsWriters) {
+  Rig log;
+  const auto work_after = [&](const Op& op) {
+    const std::string bytes = bytes_of(log.machine);
+    EXPECT_TRUE(log.machine.restore(reader_of(bytes)).is_ok());
+    log.apply({op});
+    return log.out.work.size();
+  };
+  log.apply({RaiseLevel{kLevelEarly}, CreateService{"old", "org.raftcs.sql", 1, true}});
+  EXPECT_EQ(work_after(new_session(1)), 1u) << "as on members of earlier releases";
+  log.apply({RaiseLevel{kLevelWriters}, CreateService{"new", "org.raftcs.sql", 1, true}});
+  EXPECT_EQ(work_after(CloseSession{SessionNum(1)}), 1u) << "the old service knows it";
+  for (const Op& op : std::vector<Op>{new_session(2), new_session(3), Tick{},
+                                      Presence{{}, {SessionNum(2)}}, CloseSession{SessionNum(2)}})
+    EXPECT_EQ(work_after(op), 0u);
+  EXPECT_EQ(work_after(cmd(3, 1, "x", 1, 1)), 1u);
+  EXPECT_EQ(work_after(CloseSession{SessionNum(3)}), 1u);
+}
+
+TEST(Apart, AnSqlServiceRepliesAndPushesToItsWriters) {
+  raftcs_sm_type_t type = *clock_type();
+  type.id = "org.raftcs.sql";
+  Rig log;
+  log.apply({RaiseLevel{kLevelWriters}, new_session(1), CreateService{"db", type.id, 1, true},
+             new_session(2), new_session(3)});
+  log.apply({cmd(1, 1, "line a", 1, 1), cmd(2, 1, "push 1 x", 1, 1)});
+  Copy copy(log.machine.beginnings()[0]);
+  copy.types.add(&type);
+  (void)copy.step();
+  log.apply({copy.step().at(0)});
+  ASSERT_EQ(log.out.replies.size(), 2u);
+  ASSERT_FALSE(log.out.pushes.empty());
+  EXPECT_EQ(log.out.pushes.back().session, SessionNum(1));
+  EXPECT_EQ(copy.machine.sessions().size(), 2u);
+  for (const size_t ticks : {1u, 0u}) {  // kIdleTickNs
+    log.now_ms += 60'000;
+    log.apply({Touch{}});
+    EXPECT_EQ(log.out.work.size(), ticks);
+  }
+}
+
 // kAnswerPartBytes
 TEST(Apart, LargeAnswersComeInParts) {
   Rig log;

@@ -20,7 +20,7 @@ using files::Activity;
 std::string path_beside(const std::string& line_address) {
   constexpr std::string_view kBehindScheme = "://";
   const size_t scheme = line_address.find(kBehindScheme);
-  if (scheme == std::string::npos) return {};
+  if (scheme == std::string::npos || line_address[scheme + kBehindScheme.size()] == '@') return {};
   return line_address.substr(scheme + kBehindScheme.size()) + ".activity-1";
 }
 
@@ -41,7 +41,9 @@ SharedActivity::SharedActivity(const std::string& line_address) : path_(path_bes
       ::open(path_.c_str(), O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, S_IRUSR | S_IWUSR));
   if (file.get() >= 0 && ::write(file.get(), &none, sizeof none) == sizeof none)
     activity_ = map(file);
-  if (activity_ == nullptr) activity_ = std::make_shared<Activity>();
+  if (activity_ != nullptr) return;
+  take_away();  // the program would crash on a short file
+  activity_ = std::make_shared<Activity>();
 }
 
 void SharedActivity::take_away() {

@@ -2,28 +2,37 @@
 #include "net/private_line.hpp"
 
 #include <stdlib.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 #include <zmq.h>
 
-#include <cerrno>
 #include <cstdlib>
-#include <system_error>
+#include <cstring>
+
+#include "sys/random.hpp"
 
 namespace raftcs::net {
 namespace {
 
 const std::string kStreamScheme = "unix://";
 constexpr size_t kFolderBytesMax = 64;  // with what follows it is a path that a socket can have
+constexpr size_t kFreeBlocksMin = 64;   // and as many inodes
 
-Result<std::string> private_folder() {
-  const char* wished = std::getenv("TMPDIR");
-  std::string folder = wished == nullptr ? "" : wished;
-  if (folder.empty() || folder.size() > kFolderBytesMax) folder = "/tmp";
-  folder += "/raftcs-XXXXXX";
-  if (::mkdtemp(folder.data()) != nullptr) return folder;  // only the user may enter
-  return Status(RAFTCS_ERR_IO, "cannot make a folder " + folder +
-                                   " for a socket: " + std::generic_category().message(errno) +
-                                   "; TMPDIR names another place");
+// Empty: there is no writable directory with free space.
+std::string private_folder() {
+  const char* const parents[] = {std::getenv("TMPDIR"), "/tmp", "/dev/shm"};
+  for (const char* parent : parents) {
+    struct statvfs space {};
+    if (parent == nullptr || std::strlen(parent) > kFolderBytesMax ||
+        ::statvfs(parent, &space) != 0)
+      continue;
+    // A total of 0 means no limit.
+    if (space.f_blocks != 0 && space.f_bavail < kFreeBlocksMin) continue;
+    if (space.f_files != 0 && space.f_favail < kFreeBlocksMin) continue;
+    std::string folder = std::string(parent) + "/raftcs-XXXXXX";
+    if (::mkdtemp(folder.data()) != nullptr) return folder;  // only the user may enter
+  }
+  return {};
 }
 
 Result<Socket> open_pair() {
@@ -37,8 +46,10 @@ Result<Socket> open_pair() {
 
 Result<PrivateLine> PrivateLine::listen(Kind kind) {
   PrivateLine line;
-  RCS_ASSIGN(folder, private_folder());
-  line.directory_ = folder;
+  line.directory_ = private_folder();
+  const bool is_abstract = line.directory_.empty();
+  const std::string folder =
+      is_abstract ? "@raftcs-" + sys::os_random().uuid().hex() : line.directory_;
   if (kind == Kind::kStream) {
     line.address_ = kStreamScheme + folder + "/line";
     RCS_ASSIGN(stream, StreamSocket::listen(folder + "/line"));
@@ -47,6 +58,7 @@ Result<PrivateLine> PrivateLine::listen(Kind kind) {
   }
   line.address_ = "ipc://" + folder + "/line";
   RCS_ASSIGN(socket, open_pair());
+  if (is_abstract) RCS_TRY(socket.set(ZMQ_IPC_FILTER_UID, static_cast<int>(::geteuid())));
   RCS_TRY(socket.bind(line.address_));
   line.socket_.emplace(std::move(socket));
   return line;

@@ -4,6 +4,9 @@
 // when the other end is there: nobody else can speak on the line, and nothing is left in the file
 // system by a process that is killed.
 //
+// Without a writable temporary directory it listens in Linux's abstract namespace, and accepts only
+// processes of this user. That comes last because some ZeroMQ libraries do not support it.
+//
 // Threads: one at a time.
 #pragma once
 

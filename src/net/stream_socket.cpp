@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <cstddef>
 #include <cstring>
 #include <system_error>
 
@@ -35,9 +36,22 @@ Result<int> open_at(const std::string& path, sockaddr_un* address) {
   if (path.size() >= sizeof address->sun_path)
     return Status(RAFTCS_ERR_INVALID_ARGUMENT, "the path of a socket is too long: " + path);
   std::memcpy(address->sun_path, path.c_str(), path.size());
+  if (path.starts_with('@')) address->sun_path[0] = '\0';
   const int fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return failed("cannot make a socket for", path);
   return fd;
+}
+
+// Every byte of an abstract name counts, so the size must not include the padding.
+socklen_t address_size(const std::string& path) {
+  return static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
+}
+
+// An abstract socket has no file permissions.
+bool is_of_this_user(int fd) {
+  ucred peer{};
+  socklen_t size = sizeof peer;
+  return ::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 && peer.uid == ::geteuid();
 }
 
 void do_not_wait(int fd) { ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK); }
@@ -58,7 +72,7 @@ Result<std::unique_ptr<StreamSocket>> StreamSocket::listen(const std::string& pa
   sockaddr_un address;
   RCS_ASSIGN(fd, open_at(path, &address));
   std::unique_ptr<StreamSocket> socket(new StreamSocket(fd, -1));
-  if (::bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
+  if (::bind(fd, reinterpret_cast<const sockaddr*>(&address), address_size(path)) != 0 ||
       ::listen(fd, 1) != 0)
     return failed("cannot listen at", path);
   do_not_wait(fd);
@@ -69,7 +83,7 @@ Result<std::unique_ptr<StreamSocket>> StreamSocket::connect(const std::string& p
   sockaddr_un address;
   RCS_ASSIGN(fd, open_at(path, &address));
   std::unique_ptr<StreamSocket> socket(new StreamSocket(-1, fd));
-  if (::connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
+  if (::connect(fd, reinterpret_cast<const sockaddr*>(&address), address_size(path)) != 0)
     return failed("cannot connect to", path);
   do_not_wait(fd);
   return socket;
@@ -134,9 +148,13 @@ bool StreamSocket::take_frame(Bytes* frame) {
 }
 
 bool StreamSocket::receive(Bytes* frame) {
-  if (connected_.get() < 0) {
+  while (connected_.get() < 0) {
     const int fd = ::accept4(listening_.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (fd < 0) return false;
+    if (!is_of_this_user(fd)) {
+      ::close(fd);
+      continue;
+    }
     connected_.reset(fd);
     listening_.reset(-1);
   }

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <thread>
@@ -93,11 +94,27 @@ TEST(PrivateLine, BothEndsOfAStreamMaySendMuchAtOnce) {
   other.join();
 }
 
-TEST(PrivateLine, WithoutAFolderSaysWhatToDo) {
+TEST(PrivateLine, AnAbstractStreamAcceptsOnlyThisUser) {
+  if (geteuid() != 0) GTEST_SKIP() << "changing the user needs root";
+  const std::string name = "@raftcs-test-" + std::to_string(getpid());
+  auto here = StreamSocket::listen(name);
+  ASSERT_TRUE(here.is_ok()) << here.status().text();
+  if (seteuid(65534) != 0) GTEST_SKIP() << "there is no other user in this namespace";
+  auto stranger = StreamSocket::connect(name);
+  ASSERT_EQ(seteuid(0), 0);
+  Bytes frame = Bytes::copy("hello");
+  ASSERT_TRUE(stranger.is_ok() && (*stranger)->send({&frame, 1}, -1).is_ok());
+  EXPECT_FALSE((*here)->receive(&frame));
+  auto own = StreamSocket::connect(name);
+  ASSERT_TRUE(own.is_ok() && (*own)->send({&frame, 1}, -1).is_ok());
+  EXPECT_TRUE((*here)->receive(&frame));
+}
+
+TEST(PrivateLine, AnUnusableTmpdirIsPassedOver) {
   setenv("TMPDIR", "/no/such/folder", 1);
   const auto line = PrivateLine::listen();
   unsetenv("TMPDIR");
-  EXPECT_NE(line.status().text().find("TMPDIR names another place"), std::string::npos);
+  EXPECT_TRUE(line.is_ok()) << line.status().text();
 }
 
 }  // namespace raftcs::net::TEST_FILE

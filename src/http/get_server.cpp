@@ -1,7 +1,9 @@
 // get_server.cpp: see get_server.hpp.
 #include "http/get_server.hpp"
 
+#include <fcntl.h>
 #include <pthread.h>
+#include <sys/socket.h>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -16,7 +18,9 @@
 #include <thread>
 #include <utility>
 
+#include "sys/fork.hpp"
 #include "sys/names.hpp"
+#include "sys/signals.hpp"
 
 namespace raftcs::http {
 namespace {
@@ -117,6 +121,7 @@ class GetServer::Impl {
     io_.stop();
     if (thread_.joinable()) thread_.join();
     is_ending_ = true;
+    if (acceptor_.is_open()) ::shutdown(acceptor_.native_handle(), SHUT_RDWR);  // in children too
   }
 
   Status listen(const std::string& address) {
@@ -128,10 +133,13 @@ class GetServer::Impl {
     if (!error) acceptor_.listen(tcp::socket::max_listen_connections, error);
     if (!error) endpoint = acceptor_.local_endpoint(error);
     if (error) return cannot_listen(address, error.message());
+    ::fcntl(acceptor_.native_handle(), F_SETFD, FD_CLOEXEC);
+    sys::close_in_children(acceptor_.native_handle());
     const std::string ip = endpoint.address().to_string(error);
     address_ =
         (endpoint.address().is_v6() ? "[" + ip + "]" : ip) + ":" + std::to_string(endpoint.port());
     accept();
+    const sys::BlockedSignals blocked;
     thread_ = std::thread([this] { run(); });
     return Status::ok();
   }
@@ -150,9 +158,6 @@ class GetServer::Impl {
   }
 
   void run() {
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, nullptr);  // they belong to the application
     pthread_setname_np(pthread_self(), "rcs-http");
     for (;;) {
       try {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "net/context.hpp"
+#include "sys/signals.hpp"
 
 namespace raftcs::net {
 namespace {
@@ -75,9 +76,7 @@ Result<std::unique_ptr<Authenticator>> Authenticator::start(void* context) {
   if (zmq_bind(socket, kAddress) != 0)
     return {RAFTCS_ERR_INTERNAL, "cannot answer for keys: " + zmq_error_text()};
   RCS_TRY(self->stop_.status());
-  sigset_t all, before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);  // the new thread inherits the mask
+  const sys::BlockedSignals blocked;
   Status status;
   try {
     self->thread_ = std::thread([raw = self.get()] { raw->run(); });
@@ -85,7 +84,6 @@ Result<std::unique_ptr<Authenticator>> Authenticator::start(void* context) {
   } catch (const std::system_error&) {
     status = {RAFTCS_ERR_RESOURCE_LIMIT, "the thread that answers for keys cannot be started"};
   }
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
   RCS_TRY(status);
   return self;
 }

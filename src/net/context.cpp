@@ -10,7 +10,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <csignal>
 #include <mutex>
 
 #include "net/authenticator.hpp"
@@ -19,6 +18,7 @@
 #include "net/source_port.hpp"
 #include "sys/descriptors.hpp"
 #include "sys/process_id.hpp"
+#include "sys/signals.hpp"
 
 namespace raftcs::net {
 namespace {
@@ -82,9 +82,7 @@ Result<std::shared_ptr<Context>> Context::get() {
   }
 
   // The I/O thread inherits the signal mask of its creator.
-  sigset_t all, before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
+  const sys::BlockedSignals blocked;
   void* handle = zmq_ctx_new();
   if (handle != nullptr) {
     zmq_ctx_set(handle, ZMQ_IO_THREADS, 1);
@@ -100,7 +98,6 @@ Result<std::shared_ptr<Context>> Context::get() {
       errno = error;
     }
   }
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
   if (handle == nullptr)
     return {RAFTCS_ERR_RESOURCE_LIMIT, "cannot make a ZeroMQ context: " + zmq_error_text()};
   std::shared_ptr<Context> context(new Context(handle));

@@ -1,17 +1,23 @@
 // listener.cpp: see listener.hpp.
 #include "net/listener.hpp"
 
+#include <fcntl.h>
 #include <net/if.h>
+#include <netinet/in.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <zmq.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <deque>
+#include <new>
 
 #include "net/endpoint.hpp"
 #include "net/poller.hpp"
+#include "sys/clock.hpp"
 #include "sys/descriptors.hpp"
+#include "sys/fork.hpp"
 #include "sys/names.hpp"
 
 namespace raftcs::net {
@@ -19,6 +25,7 @@ namespace {
 
 constexpr DurationNs kLookForRoomNs = 500 * kNsPerMs;
 constexpr DurationNs kTryAnewNs = kNsPerMs;
+constexpr DurationNs kReleasePortsNs = 5 * kNsPerSecond;
 
 // The sockets are dual-stack, so a bound IPv4 address is told as an IPv4-mapped one, in
 // brackets; people and other programs expect the plain form.
@@ -56,6 +63,15 @@ bool is_near_the_limit(int fd, int spare) {
   return static_cast<rlim_t>(fd) + at_most_an_eighth(spare) >= limit_of_descriptors();
 }
 
+// libzmq may have closed a descriptor that it reported, and the application may have its number.
+bool has_port_of(int fd, const std::string& endpoint) {
+  sockaddr_in6 address{};  // sockaddr_in has its port at the same offset
+  socklen_t size = sizeof address;
+  return ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0 &&
+         (address.sin6_family == AF_INET || address.sin6_family == AF_INET6) &&
+         std::to_string(ntohs(address.sin6_port)) == split_endpoint(endpoint).port;
+}
+
 }  // namespace
 
 Status Listener::open(Socket socket, const std::string& endpoint, int spare) {
@@ -63,7 +79,8 @@ Status Listener::open(Socket socket, const std::string& endpoint, int spare) {
   has_reserve();
   socket_ = std::move(socket);
   const HostPort parts = split_endpoint(endpoint);
-  RCS_TRY(socket_.watch_connections(ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_ACCEPT_FAILED));
+  RCS_TRY(socket_.watch_connections(ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_ACCEPT_FAILED |
+                                    ZMQ_EVENT_LISTENING | ZMQ_EVENT_CLOSED));
   if (!is_name(parts.host) || ::if_nametoindex(parts.host.c_str()) != 0) {
     RCS_TRY(socket_.bind(endpoint));
     bound_ = {socket_.last_endpoint()};
@@ -71,6 +88,7 @@ Status Listener::open(Socket socket, const std::string& endpoint, int spare) {
     RCS_TRY(bind(parts.host, parts.port).with_context("cannot listen on '" + endpoint + "'"));
   }
   find_told(parts.host);
+  turn(sys::mono_now());  // learns the descriptors before the application can fork
   return Status::ok();
 }
 
@@ -114,7 +132,35 @@ bool Listener::is_local() const {
   });
 }
 
+// libzmq closes its descriptors later, on its own thread. A child that is being started may hold
+// them a moment longer, so they are also shut down; libzmq aborts if that is done any earlier.
+void Listener::release_ports() {
+  Socket::Event event;
+  while (socket_.next_event(&event)) track(event);
+  std::deque<sys::Descriptor> copies;
+  for (const int fd : listening_) {
+    const int copy = copies.emplace_back(::fcntl(fd, F_DUPFD_CLOEXEC, 0)).get();
+    if (!has_port_of(copy, bound_.front())) copies.pop_back();
+  }
+  unbind();
+  Poller poller;
+  poller.add(events_fd());
+  for (const Mono until = sys::mono_now() + kReleasePortsNs; !listening_.empty();) {
+    if (sys::mono_now() >= until) return;
+    if (socket_.next_event(&event))
+      track(event);
+    else
+      poller.wait(until);
+  }
+  for (const sys::Descriptor& copy : copies) ::shutdown(copy.get(), SHUT_RDWR);
+}
+
 void Listener::close() {
+  try {
+    if (socket_.handle() != nullptr && !bound_.empty() && owner_ == sys::process_id())
+      release_ports();
+  } catch (const std::bad_alloc&) {  // the ports are then free a moment later
+  }
   socket_.close();
   look_at_ = anew_at_ = Mono::never();
 }
@@ -128,13 +174,24 @@ bool Listener::turn(Mono now) {
   return true;
 }
 
+void Listener::track(const Socket::Event& event) {
+  if (event.what == ZMQ_EVENT_CLOSED) {
+    const auto closed = std::find(listening_.begin(), listening_.end(), event.value);
+    if (closed != listening_.end()) listening_.erase(closed);
+  } else if (event.what != ZMQ_EVENT_ACCEPT_FAILED) {
+    if (event.what == ZMQ_EVENT_LISTENING) listening_.push_back(event.value);
+    if (has_port_of(event.value, bound_.front())) sys::close_in_children(event.value);
+  }
+}
+
 void Listener::take(const Socket::Event& event, Mono now) {
+  track(event);
   if (event.what == ZMQ_EVENT_ACCEPTED) {
     if (has_reserve() && !is_near_the_limit(event.value, spare_)) return;
     // Its owner closes it when it reads the end. (The number may be another socket's by now; then
     // that is a newcomer too, or ends as by a fault of the network.)
     ::shutdown(event.value, SHUT_RDWR);
-  } else if (is_want(event.value)) {
+  } else if (event.what == ZMQ_EVENT_ACCEPT_FAILED && is_want(event.value)) {
     reserve_.reset();
   } else {
     return;

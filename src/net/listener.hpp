@@ -21,6 +21,7 @@
 #include "net/context.hpp"
 #include "net/credentials.hpp"
 #include "net/poller.hpp"
+#include "sys/process_id.hpp"
 
 namespace raftcs::net {
 
@@ -29,7 +30,8 @@ class Listener {
   // `spare`: so many descriptors of the process are left to others, an eighth at most. Waits for
   // the name server.
   Status open(Socket socket, const std::string& endpoint, int spare);
-  void close();
+  ~Listener() { close(); }
+  void close();  // returns when the port is free
   // Newcomers are asked with this key from now on; who is connected must come again.
   void renew_key(const KeyPair& own, Mono now);
 
@@ -49,6 +51,8 @@ class Listener {
   Status bind(const std::string& host, const std::string& port);
   void find_told(const std::string& host);
   void take(const Socket::Event& event, Mono now);
+  void track(const Socket::Event& event);
+  void release_ports();
   bool has_reserve();
   void look_for_room(Mono now);
   void unbind();
@@ -56,6 +60,8 @@ class Listener {
 
   Socket socket_;
   std::vector<std::string> bound_;  // as libzmq names them
+  std::vector<int> listening_;      // libzmq's descriptors for those addresses
+  const pid_t owner_ = sys::process_id();
   std::string told_, remark_;
   int spare_ = 0;
   Status status_;

@@ -17,6 +17,8 @@
 #include <system_error>
 #include <thread>
 
+#include "sys/signals.hpp"
+
 namespace raftcs::sys {
 namespace {
 
@@ -125,9 +127,7 @@ void NameFinder::ask(const std::string& host) {
   std::lock_guard hold(shared_->mutex);
   shared_->waiting.push_back(host);
   if (shared_->threads >= kThreadsMax) return;
-  sigset_t all, before;
-  sigfillset(&all);
-  ::pthread_sigmask(SIG_SETMASK, &all, &before);  // the new thread inherits the mask
+  const BlockedSignals blocked;
   try {
     std::thread thread([self = shared_] { Shared::run(self); });
     ::pthread_setname_np(thread.native_handle(), "rcs-names");
@@ -142,7 +142,6 @@ void NameFinder::ask(const std::string& host) {
       shared_->wake();
     }
   }
-  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
 std::vector<NameFinder::Found> NameFinder::take() {

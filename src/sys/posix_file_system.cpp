@@ -29,6 +29,7 @@
 #include "sys/descriptors.hpp"
 #include "sys/direct_writer.hpp"
 #include "sys/file_system.hpp"
+#include "sys/fork.hpp"
 
 namespace raftcs::sys {
 namespace {
@@ -184,12 +185,13 @@ class DirectoryLock final : public FileSystem::Lock {
   explicit DirectoryLock(std::shared_ptr<KeptDescriptors> kept) : kept_(std::move(kept)) {
     kept_->begin();
   }
-  // The lock belongs to the open file, which a forked child holds as well: closing would leave it
-  // locked for as long as the child lives, and unlocking in the child would end the parent's.
+  // The lock belongs to the open file, which a child shares just after a fork: closing would leave
+  // it locked meanwhile, and unlocking in the child would end the parent's.
   ~DirectoryLock() override {
     if (owner_ == ::getpid())
       for (const Descriptor* fd : {&file_, &fd_})
         if (fd->get() >= 0) (void)::flock(fd->get(), LOCK_UN);
+    for (const Descriptor* fd : {&file_, &fd_}) inherit_in_children(fd->get());
     kept_->end();
   }
   Descriptor& descriptor() { return fd_; }
@@ -326,6 +328,7 @@ class PosixFileSystem final : public FileSystem {
     return std::unique_ptr<Lock>(std::move(lock));
   }
   static Status lock_descriptor(const Descriptor& fd, const std::string& directory) {
+    close_in_children(fd.get());
     while (::flock(fd.get(), LOCK_EX | LOCK_NB) != 0) {
       if (errno == EWOULDBLOCK)
         return {RAFTCS_ERR_BAD_STATE, "the directory " + directory + " is in use by another node"};

@@ -6,11 +6,13 @@
 #include <malloc.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
+#include <csignal>
 #include <thread>
 
 #include "sys/clock.hpp"
@@ -54,6 +56,23 @@ TEST(ServerSockets, ATakenPortIsRefusedWithAReason) {
   ASSERT_FALSE(second);
   EXPECT_EQ(second.status().code(), RAFTCS_ERR_IO);
   EXPECT_NE(second.status().text().find(options.client_listen), std::string::npos);
+}
+
+TEST(ServerSockets, PortsAreFreeAtOnceAlsoWithAForkedChild) {
+  const auto context = Context::get();  // as a client in the same process keeps it
+  // On this address no other test takes the ports in between.
+  auto sockets = bound("tcp://127.0.0.77:0", "tcp://127.0.0.77:0");
+  ASSERT_NE(sockets, nullptr);
+  const std::string client = sockets->client_address(), peer = sockets->peer_address();
+  const pid_t child = ::fork();
+  ASSERT_GE(child, 0);
+  if (child == 0) ::_exit(::pause());
+  for (int i = 0; i < 100 && sockets != nullptr; ++i) {
+    sockets.reset();
+    sockets = bound(client, peer);
+  }
+  ::kill(child, SIGKILL);
+  ::waitpid(child, nullptr, 0);
 }
 
 // A peer by hand, which says nothing but the bytes that it is told to.

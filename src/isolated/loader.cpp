@@ -16,9 +16,28 @@ namespace raftcs::isolated {
 namespace {
 
 constexpr DurationNs kPauseNs = kNsPerSecond, kPauseMaxNs = 60 * kNsPerSecond;
+constexpr DurationNs kInspectMinNs = 5 * kNsPerSecond;
+constexpr int kPausePerTimeSpent = 20;  // a file that hangs holds up the apply thread each time
 
 bool ends_with(const std::string& text, std::string_view end) {
   return text.size() > end.size() && text.compare(text.size() - end.size(), end.size(), end) == 0;
+}
+
+// After a failed start: is the file to blame? Not if the host program does not work here, or cannot
+// link the file, which may need symbols of an embedding program.
+bool reaches_plugin_code(const Launch& launch) {
+  const auto probe = sys::ChildProcess::start(
+      {launch.host, "--probe", launch.path, std::to_string(::getpid()), "0"}, launch.file->get());
+  if (!probe) return false;
+  net::Poller poller;
+  if ((*probe)->end_fd() >= 0) poller.add((*probe)->end_fd());
+  for (const Mono until = sys::mono_now() + kInspectMinNs; !(*probe)->has_ended();) {
+    if (sys::mono_now() >= until) return true;
+    poller.wait(sys::mono_in_ms(20));
+  }
+  char output[4096];
+  const ssize_t size = ::read((*probe)->output_fd(), output, sizeof output);
+  return size > 0 && output[size - 1] == '+';  // see probe() in raftcs-plugin-host
 }
 
 }  // namespace
@@ -33,14 +52,28 @@ bool Loader::takes(const std::string& file) const {
 Result<plugin::LoadedPlugin> Loader::load(const std::string& path, const raftcs_host_t* host,
                                           const plugin::AcceptType& accept,
                                           std::shared_ptr<sys::Descriptor> opened) {
+  return load_for(Purpose::run, path, host, accept, std::move(opened));
+}
+
+Result<plugin::LoadedPlugin> Loader::inspect(const std::string& path, const raftcs_host_t* host,
+                                             const plugin::AcceptType& accept,
+                                             std::shared_ptr<sys::Descriptor> opened) {
+  return load_for(Purpose::inspect, path, host, accept, std::move(opened));
+}
+
+Result<plugin::LoadedPlugin> Loader::load_for(Purpose purpose, const std::string& path,
+                                              const raftcs_host_t* host,
+                                              const plugin::AcceptType& accept,
+                                              std::shared_ptr<sys::Descriptor> opened) {
   RCS_ASSIGN(mark,
              plugin::check_file(opened ? "/proc/self/fd/" + std::to_string(opened->get()) : path));
   const auto before = refused_.find(path);
   if (before != refused_.end() && before->second.mark == mark &&
       sys::mono_now() < before->second.again)
     return before->second.why;
-  Result<plugin::LoadedPlugin> loaded = run(path, mark, host, accept, std::move(opened));
-  if (loaded) {
+  const Mono begun = sys::mono_now();
+  Result<plugin::LoadedPlugin> loaded = run(purpose, path, mark, host, accept, std::move(opened));
+  if (loaded || loaded.status().code() == RAFTCS_ERR_UNSUPPORTED) {
     refused_.erase(path);
     return loaded;
   }
@@ -49,12 +82,14 @@ Result<plugin::LoadedPlugin> Loader::load(const std::string& path, const raftcs_
   refused.mark = mark;
   refused.why = loaded.status();
   refused.pause_ns = changed ? kPauseNs : std::min(2 * refused.pause_ns, kPauseMaxNs);
-  refused.again = sys::mono_now() + refused.pause_ns;
+  const Mono now = sys::mono_now();
+  const bool has_hung = purpose == Purpose::inspect && now - begun >= kInspectMinNs;
+  refused.again = now + (has_hung ? kPausePerTimeSpent * (now - begun) : refused.pause_ns);
   return loaded;
 }
 
-Result<plugin::LoadedPlugin> Loader::run(const std::string& path, const plugin::FileMark& mark,
-                                         const raftcs_host_t* host,
+Result<plugin::LoadedPlugin> Loader::run(Purpose purpose, const std::string& path,
+                                         const plugin::FileMark& mark, const raftcs_host_t* host,
                                          const plugin::AcceptType& accept,
                                          std::shared_ptr<sys::Descriptor> opened) {
   Launch launch;
@@ -78,7 +113,16 @@ Result<plugin::LoadedPlugin> Loader::run(const std::string& path, const plugin::
     host->log(host, level, text.data(), text.size());
   };
   Word word;
-  const auto running = Program::start(launch, say, &word);
+  const bool inspects = purpose == Purpose::inspect;
+  Launch first = launch;
+  if (inspects) {  // the limits of plugin processes do not apply to a file that runs in-process
+    first.timeout_ns = std::max(launch.timeout_ns, kInspectMinNs);
+    first.memory_bytes = 0;
+  }
+  const auto running = Program::start(first, say, &word);
+  if (!running && inspects && running.status().code() != kEndedByOthers &&
+      (running.status().code() != kEndedItself || !reaches_plugin_code(launch)))
+    return Status(RAFTCS_ERR_UNSUPPORTED, running.status().text());
   if (!running) return Status(RAFTCS_ERR_PLUGIN_LOAD, running.status().text());
   const auto& hello = std::get<wire::ProgramHello>(word.message);
 
@@ -98,7 +142,10 @@ Result<plugin::LoadedPlugin> Loader::run(const std::string& path, const plugin::
       return Status(
           RAFTCS_ERR_PLUGIN_ABI,
           "type '" + std::string(told.id) + "' wants state files, which only *.so files can have");
-    RCS_ASSIGN(type, types->add(launch, options_.bounds, told));
+    const auto added = types->add(launch, options_.bounds, told);
+    if (!added)  // too many types, which is no fault of the file
+      return inspects ? Status(RAFTCS_ERR_UNSUPPORTED, added.status().text()) : added.status();
+    const raftcs_sm_type_t* const type = *added;
     RCS_TRY(plugin::check_type(type));
     for (const raftcs_sm_type_t* other : plugin.types)
       if (told.id == other->id)

@@ -25,16 +25,24 @@ class Loader final : public plugin::ApartLoader {
   Result<plugin::LoadedPlugin> load(const std::string& path, const raftcs_host_t* host,
                                     const plugin::AcceptType& accept,
                                     std::shared_ptr<sys::Descriptor> opened = nullptr) override;
+  Result<plugin::LoadedPlugin> inspect(const std::string& path, const raftcs_host_t* host,
+                                       const plugin::AcceptType& accept,
+                                       std::shared_ptr<sys::Descriptor> opened) override;
 
  private:
+  enum class Purpose { run, inspect };
   struct Refused {
     plugin::FileMark mark;
     Status why;
     DurationNs pause_ns = 0;
     Mono again;
   };
-  Result<plugin::LoadedPlugin> run(const std::string& path, const plugin::FileMark& mark,
-                                   const raftcs_host_t* host, const plugin::AcceptType& accept,
+  Result<plugin::LoadedPlugin> load_for(Purpose purpose, const std::string& path,
+                                        const raftcs_host_t* host, const plugin::AcceptType& accept,
+                                        std::shared_ptr<sys::Descriptor> opened);
+  Result<plugin::LoadedPlugin> run(Purpose purpose, const std::string& path,
+                                   const plugin::FileMark& mark, const raftcs_host_t* host,
+                                   const plugin::AcceptType& accept,
                                    std::shared_ptr<sys::Descriptor> opened);
   const Options options_;
   std::map<std::string, Refused> refused_;  // by path

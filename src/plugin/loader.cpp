@@ -51,8 +51,6 @@ Result<FileMark> check_file(const std::string& path) {
   return mark_from(st);
 }
 
-namespace {
-
 Status check_exports(const std::string& path) {
   RCS_ASSIGN(names, exported_symbols(path));
   std::string other;
@@ -67,6 +65,8 @@ Status check_exports(const std::string& path) {
                       " of the plugin interface; this host has version 1");
   return refuse("it is no raftcs plugin: it does not export " + std::string(kEntryName));
 }
+
+namespace {
 
 // "... (dlerror system message: /x/y.so: undefined symbol: z)" -> the system's own words.
 std::string system_words(const std::string& text) {

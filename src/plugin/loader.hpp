@@ -56,10 +56,17 @@ class ApartLoader {
   virtual Result<LoadedPlugin> load(const std::string& path, const raftcs_host_t* host,
                                     const AcceptType& accept,
                                     std::shared_ptr<sys::Descriptor> opened = nullptr) = 0;
+  // As load(), for a *.so file that this process may load later. UNSUPPORTED: no verdict, because
+  // none of the file's code could be run in another process.
+  virtual Result<LoadedPlugin> inspect(const std::string& path, const raftcs_host_t* host,
+                                       const AcceptType& accept,
+                                       std::shared_ptr<sys::Descriptor> opened) = 0;
 };
 
 // A regular file that not everybody may write to.
 Result<FileMark> check_file(const std::string& path);
+// Step 2 of load_plugin().
+Status check_exports(const std::string& path);
 // Of what is there now; nothing: there is no such file.
 std::optional<FileMark> mark_of(const std::string& path);
 void unload_plugin(const LoadedPlugin& plugin);  // deinit; the code stays mapped

@@ -1,5 +1,4 @@
 // registry.cpp: the directory, the table of types, the host that plugins see.
-#include "plugin/files_type.hpp"
 #include "plugin/registry.hpp"
 
 #include <dlfcn.h>
@@ -10,6 +9,8 @@
 #include <filesystem>
 
 #include "plugin/descriptor.hpp"
+#include "plugin/files_type.hpp"
+#include "plugin/own_types.hpp"
 #include "rsm/hash.hpp"
 #include "rsm/services.hpp"
 
@@ -59,7 +60,8 @@ Registry::Registry(LogFn log) : log_(std::move(log)) {
 }
 
 Registry::~Registry() {
-  for (const auto& plugin : plugins_) unload_plugin(*plugin);
+  for (const auto& plugin : plugins_)
+    unload_plugin(plugin->in_process ? *plugin->in_process : *plugin);
 }
 
 void Registry::log(int level, std::string_view text) const {
@@ -127,8 +129,40 @@ Result<LoadedPlugin> Registry::load(const std::string& path, const AcceptType& a
   if (apart_ != nullptr && apart_->takes(fs::path(path).filename().string()))
     return apart_->load(path, &host_, accept);
   const auto opened = std::make_shared<sys::Descriptor>(sys::open_retry(path, O_RDONLY));
+  if (inspects_ && apart_->can_run()) {
+    RCS_TRY(check_file(path).status());
+    RCS_TRY(check_exports(path));
+    Result<LoadedPlugin> inspected = apart_->inspect(path, &host_, accept, opened);
+    if (inspected) inspected->opened = opened;
+    if (inspected && runs_in_process(*inspected)) return load_in_process(*inspected, accept);
+    if (inspected.status().code() != RAFTCS_ERR_UNSUPPORTED) return inspected;
+  }
   Result<LoadedPlugin> plugin = load_plugin(path, &host_, accept);
   if (plugin) plugin->opened = opened;
+  return plugin;
+}
+
+// Will its new services? Older ones may do so in any case: see find_inline().
+bool Registry::runs_in_process(const LoadedPlugin& plugin) const {
+  if (is_kept_in_node_ && is_kept_in_node_(plugin.file)) return true;
+  return std::any_of(plugin.types.begin(), plugin.types.end(), [](const raftcs_sm_type_t* type) {
+    return is_own_type(type->id) && (type->flags & RAFTCS_SM_ON_DISK) == 0;
+  });
+}
+
+// Loads the very file that was inspected. By its name where possible, for $ORIGIN.
+Result<LoadedPlugin> Registry::load_in_process(const LoadedPlugin& inspected,
+                                               const AcceptType& accept) {
+  std::string path = inspected.path;
+  if (mark_of(path) != inspected.mark)
+    path = "/proc/self/fd/" + std::to_string(inspected.opened->get());
+  if (mark_of(path) != inspected.mark)
+    return Status(RAFTCS_ERR_PLUGIN_LOAD,
+                  "it was modified after its inspection; rename a new file over it");
+  RCS_ASSIGN(plugin, load_plugin(path, &host_, accept, inspected.path));
+  plugin.path = inspected.path;
+  plugin.file = inspected.file;
+  plugin.opened = inspected.opened;
   return plugin;
 }
 
@@ -192,9 +226,10 @@ std::vector<PluginInfo> Registry::list() const {
   for (const auto& plugin : plugins_) {
     if (plugin->outdated) continue;
     PluginInfo info{plugin->file, plugin->name, plugin->version, {}, {}, state_of(*plugin)};
-    info.isolated = plugin->apart != nullptr || plugin->own_process;
+    info.isolated = (plugin->apart != nullptr && !plugin->in_process) || plugin->own_process;
     info.mark = number_of(plugin->mark);
     for (const raftcs_sm_type_t* type : plugin->types) info.types.emplace_back(type->id);
+    info.error = plugin->load_error;
     const auto why = no_newer_.find(plugin->path);
     if (why != no_newer_.end() && info.state == "replaced")
       info.error = "the file that took its place is refused: " + why->second;
@@ -233,13 +268,31 @@ const raftcs_sm_type_t* Registry::find(const std::string& type_id) {
   return find_locked(type_id);
 }
 
+const raftcs_sm_type_t* Registry::find_inline(const std::string& type_id) {
+  const raftcs_sm_type_t* type = find_locked(type_id);
+  Held* const held = holder_of(type_id, &type);
+  if (held == nullptr || !held->is_only_inspected()) return type;
+  if (!held->in_process) {
+    auto loaded = load_in_process(*held, [](const std::string&) { return Status::ok(); });
+    if (!loaded && held->load_error != loaded.status().text())
+      log(RAFTCS_LOG_WARNING,
+          "plugin file " + held->file + " cannot be loaded in-process: " + loaded.status().text());
+    held->load_error = loaded.status().text();
+    if (!loaded) return nullptr;
+    held->in_process = std::move(*loaded);
+  }
+  for (const raftcs_sm_type_t* each : held->in_process->types)
+    if (type_id == each->id) return each;
+  return nullptr;
+}
+
 const raftcs_sm_type_t* Registry::find_for(const std::string& type_id,
                                            const rsm::TypeNeeds& needs) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  const raftcs_sm_type_t* type = find_locked(type_id);
-  if (type == nullptr || needs.are_met_by(*type)) return type;
+  const raftcs_sm_type_t* type = find_inline(type_id);
+  if (type != nullptr && needs.are_met_by(*type)) return type;
   if (Held* const held = holder_of(type_id, &type)) load_newer(held);
-  return find_locked(type_id);
+  return find_inline(type_id);
 }
 
 // One that is refused is said to be so once, however often it is looked at.
@@ -266,6 +319,8 @@ void Registry::load_newer(Held* held) {
 const raftcs_sm_type_t* Registry::find_apart(const std::string& type_id) {
   const raftcs_sm_type_t* type = find_locked(type_id);
   Held* const held = holder_of(type_id, &type);
+  if (held != nullptr && held->is_only_inspected() && !held->own_process)
+    held->own_process = static_cast<const LoadedPlugin&>(*held);
   if (held == nullptr || held->apart != nullptr || apart_ == nullptr || !apart_->can_run())
     return type;
   if (is_kept_in_node_ && is_kept_in_node_(fs::path(held->path).filename().string())) return type;

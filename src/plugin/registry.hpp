@@ -12,6 +12,10 @@
 // own, whatever the file is otherwise loaded for. Of files that keep_in_node() names they have just
 // a thread of their own.
 //
+// With inspect_first(), a *.so file first runs in another process, where a faulty static
+// initializer does no harm. This process loads it only for an inline service: until find_for() asks
+// for a type, find() returns its out-of-process form.
+//
 // Threads: [any]; calls are serialised inside. The log function is called with the lock
 // held: it must not call back. Machines must be gone before the registry.
 #pragma once
@@ -54,6 +58,7 @@ class Registry : public rsm::TypeSource {
 
   // Before the first file. The loader must outlive the registry.
   void set_apart(ApartLoader* apart) { apart_ = apart; }
+  void inspect_first() { inspects_ = true; }  // requires set_apart()
   // Names of files. Before the first of them.
   void keep_in_node(std::function<bool(const std::string& file)> is_kept) {
     is_kept_in_node_ = std::move(is_kept);
@@ -87,6 +92,9 @@ class Registry : public rsm::TypeSource {
   struct Held : LoadedPlugin {
     bool outdated = false;  // a newer file of its name was loaded: only services it has use it
     std::optional<LoadedPlugin> own_process = std::nullopt;  // the same file for apart()
+    std::optional<LoadedPlugin> in_process = std::nullopt;   // of an inspected file
+    std::string load_error{};                                // why that failed
+    bool is_only_inspected() const { return apart != nullptr && opened != nullptr; }
   };
   class ApartTypes final : public rsm::TypeSource {
    public:
@@ -104,6 +112,9 @@ class Registry : public rsm::TypeSource {
   };
   Result<std::vector<std::string>> plugin_files() const;
   Result<LoadedPlugin> load(const std::string& path, const AcceptType& accept);
+  bool runs_in_process(const LoadedPlugin& plugin) const;
+  Result<LoadedPlugin> load_in_process(const LoadedPlugin& inspected, const AcceptType& accept);
+  const raftcs_sm_type_t* find_inline(const std::string& type_id);
   Result<const LoadedPlugin*> load_locked(const std::string& canonical);
   const raftcs_sm_type_t* find_locked(const std::string& type_id) const;
   Held* holder_of(const std::string& type_id, const raftcs_sm_type_t** type) const;
@@ -116,6 +127,7 @@ class Registry : public rsm::TypeSource {
   LogFn log_;
   raftcs_host_t host_{};
   ApartLoader* apart_ = nullptr;
+  bool inspects_ = false;
   std::function<bool(const std::string& file)> is_kept_in_node_;
   std::string directory_;
   std::set<std::string> first_;

@@ -18,6 +18,7 @@ bool names(const std::vector<std::string>& files, const std::string& file) {
 
 Status Plugins::load(const std::vector<const raftcs_sm_type_t*>& types) {
   registry_.set_apart(&isolated_);
+  registry_.inspect_first();
   registry_.keep_in_node(
       [this](const std::string& file) { return names(options_.isolated.in_node, file); });
   for (const raftcs_sm_type_t* type : types) RCS_TRY(registry_.register_type(type));

@@ -3,6 +3,8 @@
 // A node starts it with the plugin's file open as descriptor 3 and nothing else. It sees to it that
 // this process ends with the node, is the first to go when memory is short, and takes no more of it
 // than allowed. Then it loads the file, or becomes the program that the file is.
+#include <dlfcn.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -19,6 +21,7 @@
 #include <fstream>
 #include <string>
 
+#include "daemon/backtrace.hpp"
 #include "daemon/huge_pages.hpp"
 #include "raftcs.h"
 
@@ -83,6 +86,18 @@ bool is_program(const std::string& path) {
   return path.size() > 4 && path.compare(path.size() - 4, 4, ".run") == 0;
 }
 
+// Writes '+' before it loads the file, and '-' if the dynamic linker rejects it. The file's own
+// output is discarded.
+[[noreturn]] void probe(const char* path) {
+  const int report = dup(STDOUT_FILENO);
+  const int discard = open("/dev/null", O_WRONLY);
+  dup2(discard, STDOUT_FILENO);
+  dup2(discard, STDERR_FILENO);
+  (void)!write(report, "+", 1);
+  if (dlopen(name_of_file(path), RTLD_NOW | RTLD_LOCAL) == nullptr) (void)!write(report, "-", 1);
+  _exit(0);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -97,13 +112,17 @@ int main(int argc, char** argv) {
   syscall(SYS_close_range, kFirstUnwanted, ~0U, 0);
   leave_stopping_to_the_node();
   bound_memory(std::strtoull(argv[4], nullptr, 10));
+  if (std::strcmp(address, "--probe") == 0) probe(path);
   if (is_program(path)) {
     end_group_with(node);
     prctl(PR_SET_THP_DISABLE, 0, 0, 0, 0);  // it would keep what daemon/huge_pages.cpp has set
+    setenv("PYTHONUNBUFFERED", "1", 0);
     execl(name_of_file(path), path, address, static_cast<char*>(nullptr));
     std::fprintf(stderr, "it cannot be run: %s\n", std::strerror(errno));
     return kFailed;
   }
+  std::setvbuf(stdout, nullptr, _IONBF, 0);  // this process never exits in a way that flushes
+  tools::write_backtrace_on_crash();
   tools::allow_huge_pages_when_large();
   raftcs_error_t* error = nullptr;
   raftcs_plugin_serve(name_of_file(path), path, address, &error);

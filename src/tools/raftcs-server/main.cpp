@@ -21,6 +21,7 @@
 
 #include "common/api.hpp"
 #include "common/standard_streams.hpp"
+#include "daemon/backtrace.hpp"
 #include "daemon/huge_pages.hpp"
 #include "raftcs-server/end_on_signal.hpp"
 #include "raftcs-server/log.hpp"
@@ -229,6 +230,7 @@ int serve(const tools::ServerOptions& options) {
 
 int main(int argc, char** argv) {
   tools::occupy_standard_streams();
+  tools::write_backtrace_on_crash();
   tools::allow_huge_pages_when_large();
   try {
     tools::ServerOptions options;
@@ -239,7 +241,9 @@ int main(int argc, char** argv) {
       std::fputs(tools::settings_markdown().c_str(), stdout);
       return printed();
     }
-    return options.check_config ? check_config(options) : serve(options);
+    if (options.check_config) return check_config(options);
+    std::setvbuf(stdout, nullptr, _IOLBF, 0);  // for the output of in-process plugins
+    return serve(options);
   } catch (const Failure& failure) {
     tools::log_failure(failure.what());
     return failure.exit_code();

@@ -21,9 +21,9 @@
  *  6 Structs begin with struct_size, set by the caller to sizeof the struct. Zero in a field is
  *    its default. A newer caller's fields that this library does not know must be zero.
  *  7 Booleans are int32_t 0 or 1. Durations are in the unit of their name; -1 is for ever.
- *  8 The library installs no signal handler, blocks all signals in its threads, prints nothing
- *    and never ends the process. After fork the child may only destroy inherited handles: other
- *    calls give FORKED.
+ *  8 The library installs no signal handler, blocks all signals but faults such as SIGSEGV in its
+ *    threads, prints nothing and never ends the process. After fork the child holds no port or
+ *    lock of a server, and may only destroy inherited handles: other calls give FORKED.
  *
  * Outcomes. Every accepted operation ends with exactly one event. The event's outcome says
  * what happened to a command: APPLIED (once), NOT_APPLIED (and never will be) or UNKNOWN (it

@@ -89,7 +89,7 @@ Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, W
 void Program::tell_line() {
   if (!output_.empty()) {
     say_(RAFTCS_LOG_INFO, name_ + " says: " + output_);
-    last_line_ = std::move(output_);
+    if (!output_.starts_with("  at ")) last_line_ = std::move(output_);  // not a stack frame
   }
   output_.clear();
 }
@@ -147,6 +147,7 @@ Result<Word> Program::receive(DurationNs timeout_ns) {
         continue;
       }
       word.message = std::move(*message);
+      pass_on_output();  // or it would wait for the next call
       return word;
     }
     if (has_waited) {  // output, or its end, would end the first wait at once

@@ -9,6 +9,7 @@
 
 #include "rsm/services.hpp"
 #include "sys/clock.hpp"
+#include "sys/signals.hpp"
 #include "wire/program_messages.hpp"
 
 namespace raftcs::isolated {
@@ -19,6 +20,7 @@ Result<std::shared_ptr<Saving>> Saving::begin(Image about, DurationNs timeout_ns
   RCS_TRY(saving->waker_.status());
   std::string what;  // there may be no more threads
   const raftcs_status_t status = rsm::guarded(&what, [&] {
+    const sys::BlockedSignals blocked;
     saving->thread_ = std::thread([raw = saving.get()] { raw->run(); });
     return RAFTCS_OK;
   });
@@ -45,9 +47,6 @@ void Saving::give_up() {
 }
 
 void Saving::run() {
-  sigset_t all;  // signals belong to the application
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, nullptr);
   pthread_setname_np(pthread_self(), "rcs-saving");
   net::Poller poller;
   Mono until = sys::mono_now() + timeout_ns_;

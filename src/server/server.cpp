@@ -10,6 +10,7 @@
 #include "server/start/start_check.hpp"
 #include "storage/identity_file.hpp"
 #include "sys/clock.hpp"
+#include "sys/signals.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -137,6 +138,7 @@ Status RealServer::start(const std::vector<const raftcs_sm_type_t*>& types) {
   environment.lost_end = told_lost_end(*dir_);
   environment.wall_ms = [] { return sys::wall_now_ns() / kNsPerMs; };
   environment.wall_offset_ns = sys::wall_offset_ns;
+  environment.process_stats = sys::process_stats;
   if (runs_services_) RCS_TRY(watch_calls(&environment, &image));
   node_ = std::make_unique<Node>(options_, dir_->identity(), std::move(image), environment,
                                  sys::mono_now());
@@ -144,6 +146,7 @@ Status RealServer::start(const std::vector<const raftcs_sm_type_t*>& types) {
   info_ = node_->info();
   info_.client_address = sockets_->client_address();
   info_.peer_address = sockets_->peer_address();
+  const sys::BlockedSignals blocked;
   start_lanes();
   core_ = std::thread([this] {
     prepare_thread("rcs-core");

@@ -10,6 +10,7 @@
 #include "server/core/info.hpp"
 #include "server/core/jobs.hpp"
 #include "storage/healing.hpp"
+#include "sys/process_stats.hpp"
 #include "sys/random.hpp"
 
 namespace raftcs::server {
@@ -38,6 +39,7 @@ struct NodeEnvironment {
   Status lost_end;                          // told_lost_end(), in damage.hpp
   // Wall time minus Mono, for the log's timestamps. May be empty.
   std::function<DurationNs()> wall_offset_ns;
+  std::function<sys::ProcessStats()> process_stats;  // may be empty
 };
 
 struct NodeEffects {

@@ -7,7 +7,6 @@
 
 #include <pthread.h>
 
-#include <csignal>
 #include <functional>
 #include <mutex>
 #include <thread>
@@ -16,14 +15,12 @@
 
 #include "sys/clock.hpp"
 #include "sys/semaphore.hpp"
+#include "sys/signals.hpp"
 
 namespace raftcs::server {
 
-// All threads of the library block all signals: they belong to the application.
 inline void prepare_thread(const char* name) {
-  sigset_t all;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, nullptr);
+  sys::block_signals();
   pthread_setname_np(pthread_self(), name);
 }
 

@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "server/core/admin_json.hpp"
+#include "server/core/library_record.hpp"
 #include "server/services/levels.hpp"
 
 namespace raftcs::server {
@@ -27,6 +28,10 @@ constexpr DurationNs kCreatePatienceNs = kNsPerSecond;
 constexpr DurationNs kFirstPatienceNs = 3 * kNsPerSecond;
 // For those that run apart to begin. Else a plugin that hangs would hold up the others.
 constexpr DurationNs kFirstHeldNs = 5 * kNsPerSecond;
+// A decoupled service holds 3 descriptors from its start, 5 more from its first concurrent query,
+// and some for the duration of a checkpoint or transfer.
+constexpr uint64_t kDescriptorsPerService = 10;
+constexpr uint64_t kDescriptorsForClients = 128;  // also for peers, the log and snapshots
 
 }  // namespace
 
@@ -107,6 +112,29 @@ void Services::try_first() {
 bool Services::runs_apart(const std::string& type, uint32_t level) const {
   return level >= rsm::kLevelServices && node_.environment.runs_apart &&
          node_.environment.runs_apart(type);
+}
+
+// Services open some descriptors only when they are used, so the present count is not enough.
+Status Services::check_descriptors(const rsm::CreateService& op) const {
+  if (!node_.environment.process_stats) return Status::ok();
+  const sys::ProcessStats process = node_.environment.process_stats();
+  uint64_t services = 1;
+  for (const auto& [name, service] : node_.services)
+    if (service.type == op.type || service.type == kSqlType ||
+        runs_apart(service.type, node_.cluster_level))
+      ++services;
+  (void)creations_.has([&services](const Creation& c) {
+    if (c.stage == Stage::proposed) ++services;
+    return false;
+  });
+  const uint64_t needed = std::max(kDescriptorsForClients + services * kDescriptorsPerService,
+                                   process.open_descriptors + kDescriptorsForClients / 2);
+  if (process.descriptors_max == 0 || needed <= process.descriptors_max) return Status::ok();
+  return {RAFTCS_ERR_RESOURCE_LIMIT,
+          "service '" + op.name + "' was not created: with it the leader needs " +
+              std::to_string(needed) + " file descriptors, and its limit is " +
+              std::to_string(process.descriptors_max) +
+              ". Raise the limit on every member (ulimit -n, LimitNOFILE), or drop a service"};
 }
 
 void Services::keep_named(std::map<std::string, std::string>* wanted) const {
@@ -272,6 +300,7 @@ void Services::tried(ServicesTried&& done) {
   if (creation == nullptr || done.tried.empty()) return;
   auto& [op, status] = done.tried.front();
   if (status.is_ok() && op.apart) status = check_level(node_, rsm::kLevelServices);
+  if (status.is_ok() && op.apart) status = check_descriptors(op);
   if (status.is_ok() && op.apart && !done.in_own_process)
     return node_.out.apart.push_back({ServiceNum(), ApplyTryServices{done.token, {op}, true}});
   const auto is_proposed = [&name = op.name](const Creation& c) {

@@ -35,6 +35,7 @@ class Services {
 
  private:
   bool runs_apart(const std::string& type, uint32_t level) const;
+  Status check_descriptors(const rsm::CreateService& op) const;
   void keep_named(std::map<std::string, std::string>* wanted) const;
   Result<uint32_t> version_for(const std::string& name, const std::string& type,
                                const MemberOffers& offers);

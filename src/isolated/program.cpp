@@ -90,7 +90,7 @@ Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, W
 void ProcessProgram::tell_line() {
   if (!output_.empty()) {
     say_(RAFTCS_LOG_INFO, name_ + " says: " + output_);
-    last_line_ = std::move(output_);
+    if (!output_.starts_with("  at ")) last_line_ = std::move(output_);  // not a stack frame
   }
   output_.clear();
 }
@@ -148,6 +148,7 @@ Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
         continue;
       }
       word.message = std::move(*message);
+      pass_on_output();  // or it would wait for the next call
       return word;
     }
     if (has_waited) {  // output, or its end, would end the first wait at once

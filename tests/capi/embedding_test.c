@@ -26,8 +26,44 @@ static void reads_are_local_with_and_without_a_majority(void** state) {
   OK(raftcs_client_query_wait(nodes[0].client, "counter", NULL, 0, &brief, &event));
   expect(event, RAFTCS_ERR_TIMED_OUT);
   assert_int_equal(read_count(&nodes[0], RAFTCS_STALE), 12);
+  raftcs_client_destroy(nodes[0].client); /* its successor cannot open a session yet */
+  OK(raftcs_server_client(nodes[0].server, NULL, NULL, 0, &nodes[0].client, NULL));
+  OK(raftcs_client_open(nodes[0].client));
+  assert_int_equal(read_count(&nodes[0], RAFTCS_STALE), 12);
   start(&nodes[1]);
   for (int i = 0; i < 2; ++i) assert_int_equal(read_count(&nodes[i], RAFTCS_LINEARIZABLE), 12);
+  destroy(cluster, nodes, 3);
+}
+
+static void the_first_reads_wait_for_the_bootstrap(void** state) {
+  (void)state;
+  raftcs_test_cluster_t* cluster = configure(nodes, 2);
+  start(&nodes[0]);
+  const raftcs_call_options_t stale = {
+      .struct_size = sizeof stale, .timeout_ms = 500, .consistency = RAFTCS_STALE};
+  raftcs_event_t* event = NULL;
+  OK(raftcs_client_query_wait(nodes[0].client, "counter", NULL, 0, &stale, &event));
+  expect(event, RAFTCS_ERR_TIMED_OUT);
+  start(&nodes[1]);
+  for (int i = 0; i < 2; ++i) assert_int_equal(read_count(&nodes[i], RAFTCS_STALE), 0);
+  destroy(cluster, nodes, 2);
+}
+
+static void queries_never_move_to_another_member(void** state) {
+  (void)state;
+  raftcs_test_cluster_t* cluster = configure(nodes, 3);
+  for (int i = 0; i < 3; ++i) start(&nodes[i]);
+  assert_int_equal(read_count(&nodes[0], RAFTCS_LINEARIZABLE), 0);
+  raftcs_server_destroy(nodes[0].server);
+  submit(&nodes[0], "counter");
+  const raftcs_call_options_t stale = {
+      .struct_size = sizeof stale, .timeout_ms = 500, .consistency = RAFTCS_STALE};
+  raftcs_event_t* event = NULL;
+  OK(raftcs_client_query_wait(nodes[0].client, "counter", NULL, 0, &stale, &event));
+  expect(event, RAFTCS_ERR_TIMED_OUT);
+  create(&nodes[0]);
+  OK(raftcs_server_start(nodes[0].server, NULL));
+  assert_int_equal(read_count(&nodes[0], RAFTCS_LINEARIZABLE), 1);
   destroy(cluster, nodes, 3);
 }
 
@@ -211,6 +247,8 @@ static void misuse_is_reported_and_test_data_is_removed(void** state) {
 int main(void) {
   const struct CMUnitTest tests[] = {
       cmocka_unit_test(reads_are_local_with_and_without_a_majority),
+      cmocka_unit_test(the_first_reads_wait_for_the_bootstrap),
+      cmocka_unit_test(queries_never_move_to_another_member),
       cmocka_unit_test(leader_verbs_are_forwarded_with_the_servers_key),
       cmocka_unit_test(the_peer_role_grants_no_client_rights),
       cmocka_unit_test(forwarded_calls_are_bounded_and_end_before_closed),

@@ -57,6 +57,17 @@ Admission::Asker asker_of(const QueryItem& item) {
   return item.session ? Admission::asker(item.session) : Admission::asker_of_connection(item.conn);
 }
 
+// An embedding program may read its replica before the first leader has created its services.
+bool awaits_bootstrap(const NodeState& node, const std::string& service) {
+  if (node.serving() || node.services_made != 0 || !node.options.auto_services ||
+      !node.environment.list_plugins)
+    return false;
+  for (const PluginFile& plugin : node.environment.list_plugins())
+    for (const std::string& type : plugin.types)
+      if (plugin.file.empty() && type.substr(type.rfind('.') + 1) == service) return true;
+  return false;
+}
+
 }  // namespace
 
 void Requests::command(Connection& c, Session& s, const wire::Request& m,
@@ -146,6 +157,7 @@ void Requests::query(Connection& c, const wire::Query& m, Mono now) {
   auto service = node_.services.find(m.service);
   if (service == node_.services.end() && node_.makes_service(m.service))
     return refuse(item, RAFTCS_ERR_BUSY, kRetrySoonMs);
+  if (awaits_bootstrap(node_, m.service)) return refuse(item, RAFTCS_ERR_BUSY, kRetrySoonMs);
   const bool is_there = service != node_.services.end() || asks_leader;  // it may come until then
   if (!is_there && !knows_services()) return refuse(item, RAFTCS_ERR_NO_LEADER);
   if (!is_there) return refuse(item, RAFTCS_ERR_NOT_FOUND, 0, no_service(m.service));

@@ -100,8 +100,9 @@ set(CPACK_RAFTCS_SOURCE ${PROJECT_SOURCE_DIR})
 set(library "libraftcs${PROJECT_VERSION_MAJOR}")
 set(same "${library} (= RAFTCS_PACKAGE_VERSION)")
 rcs_package(library ${library} libs "" "Replicated state machines as a service: the library")
-rcs_package(development libraftcs-dev libdevel "${same}, libzmq3-dev, libtomlplusplus-dev, libmsgpack-cxx-dev"
+rcs_package(development libraftcs-dev libdevel "${same}, libzmq3-dev, libtomlplusplus-dev"
   "Headers and static library of raftcs, and what plugins are checked with")
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS libmsgpack-cxx-dev)  # for raftcs_service.hpp
 rcs_package(server raftcs-server database "${same}, adduser, debconf (>= 0.5) | debconf-2.0"
   "One node of a raftcs cluster, with the services kv, queue and counter")
 rcs_package(tools raftcs database "${same}" "Command line for raftcs clusters")

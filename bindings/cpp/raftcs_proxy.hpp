@@ -38,18 +38,18 @@ class Proxy {
     return other;
   }
 
-  template <auto kFunction, class... Arguments>
-  typename Shape<kFunction>::Result call(Arguments&&... arguments) const {
-    const std::string payload = encode<kFunction>(std::forward<Arguments>(arguments)...);
+  template <auto kFunction, class... Values>
+  typename Shape<kFunction>::Result call(Values&&... arguments) const {
+    const std::string payload = encode<kFunction>(std::forward<Values>(arguments)...);
     return decode<kFunction>(Shape<kFunction>::kIsQuery
                                  ? client_->query_wait(service_, payload, options_)
                                  : client_->submit_wait(service_, payload, options_));
   }
 
   // Sends the call at once and returns a deferred future. Another thread must run the pump.
-  template <auto kFunction, class... Arguments>
-  std::future<typename Shape<kFunction>::Result> start(Arguments&&... arguments) const {
-    const std::string payload = encode<kFunction>(std::forward<Arguments>(arguments)...);
+  template <auto kFunction, class... Values>
+  std::future<typename Shape<kFunction>::Result> start(Values&&... arguments) const {
+    const std::string payload = encode<kFunction>(std::forward<Values>(arguments)...);
     return std::async(
         std::launch::deferred,
         [](std::future<Event> reply) { return decode<kFunction>(reply.get()); },
@@ -63,13 +63,13 @@ class Proxy {
     return id.substr(id.rfind('.') + 1);
   }
 
-  template <auto kFunction, class... Arguments>
-  static std::string encode(Arguments&&... arguments) {
+  template <auto kFunction, class... Values>
+  static std::string encode(Values&&... arguments) {
     using Declared = typename Shape<kFunction>::Arguments;
-    static_assert(sizeof...(Arguments) == std::tuple_size_v<Declared>, "wrong number of arguments");
+    static_assert(sizeof...(Values) == std::tuple_size_v<Declared>, "wrong number of arguments");
     const std::tuple name{std::get<Method<kFunction>>(T::kMethods).name()};
     detail::typed::Encoder<detail::typed::Use::call> out;
-    out.put(std::tuple_cat(name, Declared{std::forward<Arguments>(arguments)...}));
+    out.put(std::tuple_cat(name, Declared{std::forward<Values>(arguments)...}));
     return std::move(out.bytes);
   }
 

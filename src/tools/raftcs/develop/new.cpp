@@ -88,7 +88,8 @@ int main() {
   return service.call<&%Class%::owner>("A1") == "ann" ? 0 : 1;
 }
 )"},
-    {"python", "README.md", R"(Edit `service.py`. To test and run it:
+    {"python", "README.md", R"(Edit `%name%.run`; `service.py` is a link for importing it.
+To test and run it:
 
     python3 -m unittest && raftcs-plugin-check ./%name%.run
     raftcs dev --plugins .
@@ -97,7 +98,7 @@ Then, in another terminal with the `RAFTCS_ENDPOINTS` that it prints:
 
     raftcs invoke %name% claim A1 ann
 )"},
-    {"python", "service.py", R"(#!/usr/bin/env python3
+    {"python", "%name%.run", R"(#!/usr/bin/env python3
 """Runs on every replica: use no clock, random numbers or I/O."""
 from typing import Optional
 
@@ -177,13 +178,13 @@ int create_project(const Context& context, const std::filesystem::path& director
   for (const ProjectFile& file : kProjectFiles) {
     if (file.language != language) continue;
     const std::string text = fill_template(std::string(file.text), name);
-    const std::string path = directory / file.name;
+    const std::string path = directory / fill_template(std::string(file.name), name);
     if (!(std::ofstream(path) << text << std::flush))
       throw Failure(kFailed, "cannot write " + path);
     if (file.name == "README.md") advice += text;
-    if (text.starts_with("#!")) {  // a script is its own plugin
+    if (file.name.ends_with(".run")) {
       std::filesystem::permissions(path, std::filesystem::perms{0755});
-      std::filesystem::create_symlink(file.name, directory / (name + ".run"));
+      std::filesystem::create_symlink(name + ".run", directory / "service.py");
     }
   }
   context.json() ? print_json({{"directory", directory.string()}}) : write_out(advice);

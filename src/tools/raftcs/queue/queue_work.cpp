@@ -44,9 +44,9 @@ struct WorkOptions {
 };
 
 // A running command; killed with its group when it is given up.
-class Child {
+class JobChild {
  public:
-  Child(const std::string& command, const raftcs::Job& job) : left_(job.payload) {
+  JobChild(const std::string& command, const raftcs::Job& job) : left_(job.payload) {
     int in[2];
     if (pipe2(in, O_CLOEXEC) != 0) throw Failure(kFailed, std::string("pipe: ") + strerror(errno));
     const pid_t worker = getpid();
@@ -69,15 +69,15 @@ class Child {
     fcntl(fd_, F_SETFL, O_NONBLOCK);
     feed();
   }
-  ~Child() {
+  ~JobChild() {
     if (fd_ >= 0) close(fd_);
     if (running()) {
       kill(-pid_, SIGKILL);
       waitpid(pid_, nullptr, 0);
     }
   }
-  Child(const Child&) = delete;
-  Child& operator=(const Child&) = delete;
+  JobChild(const JobChild&) = delete;
+  JobChild& operator=(const JobChild&) = delete;
 
   bool running() {
     if (ended_) return false;
@@ -187,7 +187,7 @@ class Work {
 
   // The command's exit code. When the job is another's by now, the command is ended.
   int run_command(const raftcs::Job& job) const {
-    Child child(options_.exec, job);
+    JobChild child(options_.exec, job);
     while (child.running()) {
       poll(nullptr, 0, kPollMs);
       if (!worker_.is_held()) throw std::runtime_error("lost");

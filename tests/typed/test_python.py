@@ -3,6 +3,7 @@ import asyncio
 import collections
 import enum
 import math
+import queue
 import unittest
 from dataclasses import dataclass, field
 from types import SimpleNamespace
@@ -126,6 +127,14 @@ class Clients(unittest.TestCase):
         cluster.stop(1)
         cluster.stop(2)
         self.assertEqual(local.get.options(stale=True)(), 8)
+
+    def test_stopping_cancels_the_leader_function(self) -> None:
+        terms: queue.Queue[Any] = queue.Queue()
+        with raftcs.TestCluster(1) as cluster:
+            cluster[0].on_leader(lambda *term: terms.put(term))
+            term, cancelled = terms.get(timeout=60)
+            self.assertEqual((term, cancelled.is_set()), (cluster[0].info().term, False))
+        self.assertTrue(cancelled.is_set() and terms.empty())
 
 
 if __name__ == '__main__':

@@ -26,7 +26,7 @@ class Refused(errors.ApplyRejected):
     def __init__(self, code: int, text: str = "") -> None:
         super().__init__(text or f"code {code}", app_code=code)
         self.code = code
-        self.text = text
+        self.text = str(text)
 
     def __str__(self) -> str:
         return str(self.args[0])

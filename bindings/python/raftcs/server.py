@@ -8,11 +8,11 @@ keeps at most one queue of changes, which is why events() and stop() take them.
 """
 from __future__ import annotations
 
+import atexit
 import itertools
 import threading
 import weakref
 from collections import deque
-from contextlib import suppress
 from ctypes import byref, c_void_p, sizeof
 from types import TracebackType
 from typing import Any, Deque, Dict, Iterator, Mapping, NamedTuple, Optional, Sequence, Type, Union
@@ -129,15 +129,22 @@ class Server:
                 self._watcher = threading.Thread(target=self._watch, name="raftcs-events",
                                                  daemon=True)
                 self._watcher.start()
+                atexit.register(self._stop_watching)
             self._leadership.add(function)
 
         self._mail.between_events(add)
         return function
 
     def _watch(self) -> None:
-        with suppress(errors.CallerError):  # the queue was destroyed before CLOSED came
-            self._mail.wait(lambda: self._life.closed or not self._life.handle)
+        self._mail.wait(lambda: self._life.closed or self._watcher is None)
         self._mail.between_events(self._leadership.stopped)
+
+    def _stop_watching(self) -> None:
+        """The watcher must leave the queue before it is destroyed."""
+        watcher, self._watcher = self._watcher, None
+        if watcher is not None:
+            atexit.unregister(self._stop_watching)
+            watcher.join()
 
     def info(self) -> ServerInfo:
         """The node at this moment."""
@@ -193,6 +200,7 @@ class Server:
             client.close()
         if self._started and api.raftcs_server_stop(self._life.handle) != _ffi.ERR_FORKED:
             self._mail.wait(lambda: self._life.closed, timeout)
+        self._stop_watching()
         self._finalizer.detach()
         self._life.end()
         sweep()

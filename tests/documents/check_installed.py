@@ -51,7 +51,7 @@ def findings(root):
         for name in re.findall(r'/var/lib/[\w./-]*\w', text):
             if not (name + '/').startswith(data + '/'):
                 yield f'{page}: {name} is not in {data}'
-        for name in re.findall(r'(?<!@)\braftcs[\w-]*\.service\b', text):  # @: Python's decorator
+        for name in re.findall(r'(?<![\w@.])raftcs[\w-]*\.service\b', text):
             if name != os.path.basename(UNIT) and name not in OF_GATEWAY:
                 yield f'{page}: there is no {name}'
         for example in TOML.findall(text):

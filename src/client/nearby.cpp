@@ -24,15 +24,18 @@ void Core::let_go(const Nearby::Member& member, Mono now) {
 // --- who is near ----------------------------------------------------------------------------
 
 Nearby* Core::nearby_of(Session& s) {
-  if (s.nearby != nullptr || !s.options.reads_nearest || s.cluster == nullptr) return s.nearby;
+  const bool is_wanted = s.options.reads_nearest || !s.options.reads_from.empty();
+  if (s.nearby != nullptr || !is_wanted || s.cluster == nullptr) return s.nearby;
   for (auto& each : nearby_)
-    if (each->cluster == s.cluster && are_equal(each->credentials, s.options.credentials))
+    if (each->cluster == s.cluster && each->pinned == s.options.reads_from &&
+        are_equal(each->credentials, s.options.credentials))
       s.nearby = each.get();
   if (s.nearby == nullptr) {
     nearby_.push_back(std::make_unique<Nearby>());
     s.nearby = nearby_.back().get();
     s.nearby->cluster = s.cluster;
     s.nearby->credentials = s.options.credentials;
+    s.nearby->pinned = s.options.reads_from;
   }
   ++s.nearby->sessions;
   return s.nearby;
@@ -49,7 +52,9 @@ void Core::leave_nearby(Session& s, Mono now) {
 void Core::connect_nearby(Session& s, Mono now) {
   Nearby& nearby = *s.nearby;
   std::vector<Nearby::Member> members;
-  for (const wire::MemberInfo& m : nearby.cluster->members) {
+  std::vector<wire::MemberInfo> pinned(1);
+  pinned[0].client_address = nearby.pinned;
+  for (const wire::MemberInfo& m : nearby.pinned.empty() ? nearby.cluster->members : pinned) {
     if (m.client_address.empty() || members.size() >= kNearbyMax) continue;
     Nearby::Member member{m.client_address, 0, {}};
     for (Nearby::Member& known : nearby.members)
@@ -80,7 +85,8 @@ Link* Core::nearest(Session& s, Mono now) {
   for (const Nearby::Member& m : nearby->members) {
     Link* const link = m.asked_from <= now ? links_.find(m.link) : nullptr;
     if (link == nullptr || !link->ready || !link->usable || link->cluster != nearby->cluster ||
-        link->trip.us < 0 || (link->trip.is_open() && now - link->trip.asked > kStillMeasuringNs))
+        (nearby->pinned.empty() && now < link->avoided_until) || link->trip.us < 0 ||
+        (link->trip.is_open() && now - link->trip.asked > kStillMeasuringNs))
       continue;
     const int64_t us = link->id == nearby->nearest ? link->trip.us * 3 / 4 : link->trip.us;
     if (best != nullptr && us >= best_us) continue;
@@ -112,14 +118,13 @@ void Core::measured(Link& link, bool is_news, Mono now) {
 
 void Core::leave_alone(const Link& link, Mono now) {
   for (auto& nearby : nearby_)
-    if (Nearby::Member* m = nearby->find(link.id)) m->asked_from = now + kLeftAloneNs;
+    if (Nearby::Member* m = nearby->find(link.id))
+      m->asked_from = now + (nearby->pinned.empty() ? kLeftAloneNs : kPinnedRetryNs);
 }
 
 // Its queries go elsewhere. They change nothing, so it does no harm if it answers them yet.
 void Core::ask_others(Link& link, Mono now) {
-  if (nearby_.empty()) return;
   leave_alone(link, now);
-  if (link.trip.next_at != Mono::never()) link.trip.next_at = now;  // does it answer at all?
   for (auto& s : sessions_) {
     if (!s || s->queries.outside == 0) continue;
     for (uint32_t slot = s->calls.first; slot != 0; slot = calls_.at(slot).after) {

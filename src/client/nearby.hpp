@@ -1,9 +1,9 @@
 // nearby.hpp: connections to all members, for sessions whose queries go to the nearest one.
 //
 // Nearest is the member with the shortest measured round trip, learners included. Sessions of one
-// cluster with the same credentials share what was measured. A member that refuses a query or does
-// not answer it is left alone for a while, and the next one is asked, at last whoever serves the
-// session. Nothing of a session is bound there: queries go outside of it, on channel 0.
+// cluster with the same credentials share what was measured. A member that refuses a query is
+// avoided for a second, and one that is late with an answer until that arrives. The next member is
+// asked, at last whoever serves the session. Queries go outside of the session, on channel 0.
 #pragma once
 
 #include <memory>
@@ -15,6 +15,9 @@
 
 namespace raftcs::client {
 
+// A session with reads_from has no other member to ask, so it retries soon.
+constexpr DurationNs kPinnedRetryNs = 20 * kNsPerMs;
+
 struct Nearby {
   struct Member {
     std::string address;
@@ -23,6 +26,7 @@ struct Nearby {
   };
   Cluster* cluster = nullptr;
   net::CredentialsPtr credentials;
+  std::string pinned;  // SessionOptions::reads_from: then the only one of `members`
   uint32_t sessions = 0;
   std::vector<Member> members;
   uint64_t version = 0;  // of the topology that these are from

@@ -1,8 +1,6 @@
 // registry.cpp: the directory, the table of types, the host that plugins see.
-#include "plugin/files_type.hpp"
 #include "plugin/registry.hpp"
 
-#include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 
@@ -10,6 +8,8 @@
 #include <filesystem>
 
 #include "plugin/descriptor.hpp"
+#include "plugin/files_type.hpp"
+#include "plugin/own_types.hpp"
 #include "rsm/hash.hpp"
 #include "rsm/services.hpp"
 
@@ -43,6 +43,15 @@ uint64_t number_of(const FileMark& mark) {
   return number;
 }
 
+rsm::TypeOrigin origin_of(const EmbeddedType& embedded) {
+  const CodeFile file = code_file_of(embedded);
+  const std::optional<FileMark> mark = mark_of(file.path);
+  const std::string& version = embedded.version;
+  uint64_t number = mark ? number_of(*mark) : 0;
+  if (!version.empty()) number = rsm::hash64(number, version.data(), version.size());
+  return {file.name, version, number};
+}
+
 std::string state_of(const LoadedPlugin& plugin) {
   if (!mark_of(plugin.path)) return "gone";
   return is_replaced(plugin) ? "replaced" : "loaded";
@@ -59,7 +68,8 @@ Registry::Registry(LogFn log) : log_(std::move(log)) {
 }
 
 Registry::~Registry() {
-  for (const auto& plugin : plugins_) unload_plugin(*plugin);
+  for (const auto& plugin : plugins_)
+    unload_plugin(plugin->in_process ? *plugin->in_process : *plugin);
 }
 
 void Registry::log(int level, std::string_view text) const {
@@ -77,12 +87,17 @@ Status Registry::accept(const std::string& id, const Held* except) const {
                 "type '" + id + "' is offered by " + by->file + " already");
 }
 
-Status Registry::register_type(const raftcs_sm_type_t* type) {
+Status Registry::register_type(const EmbeddedType& embedded) {
+  const raftcs_sm_type_t* const type = embedded.type;
   const std::lock_guard<std::mutex> lock(mutex_);
   RCS_TRY(check_type(type).with_context("an in-process state machine was refused"));
   RCS_TRY(accept(type->id));
   RCS_ASSIGN(offered, with_files(type));
   own_types_.push_back(offered);
+  own_origins_[type->id] = origin_of(embedded);
+  if (embedded.context == nullptr) return Status::ok();
+  auto& [extension, with_context] = *contexts_.try_emplace(context_extension_of(embedded)).first;
+  service_host_ = with_context.emplace(service_host_, extension.c_str(), embedded.context).get();
   return Status::ok();
 }
 
@@ -127,8 +142,40 @@ Result<LoadedPlugin> Registry::load(const std::string& path, const AcceptType& a
   if (apart_ != nullptr && apart_->takes(fs::path(path).filename().string()))
     return apart_->load(path, &host_, accept);
   const auto opened = std::make_shared<sys::Descriptor>(sys::open_retry(path, O_RDONLY));
+  if (inspects_ && apart_->can_run()) {
+    RCS_TRY(check_file(path).status());
+    RCS_TRY(check_exports(path));
+    Result<LoadedPlugin> inspected = apart_->inspect(path, &host_, accept, opened);
+    if (inspected) inspected->opened = opened;
+    if (inspected && runs_in_process(*inspected)) return load_in_process(*inspected, accept);
+    if (inspected.status().code() != RAFTCS_ERR_UNSUPPORTED) return inspected;
+  }
   Result<LoadedPlugin> plugin = load_plugin(path, &host_, accept);
   if (plugin) plugin->opened = opened;
+  return plugin;
+}
+
+// Will its new services? Older ones may do so in any case: see find_inline().
+bool Registry::runs_in_process(const LoadedPlugin& plugin) const {
+  if (is_kept_in_node_ && is_kept_in_node_(plugin.file)) return true;
+  return std::any_of(plugin.types.begin(), plugin.types.end(), [](const raftcs_sm_type_t* type) {
+    return is_own_type(type->id) && (type->flags & RAFTCS_SM_ON_DISK) == 0;
+  });
+}
+
+// Loads the very file that was inspected. By its name where possible, for $ORIGIN.
+Result<LoadedPlugin> Registry::load_in_process(const LoadedPlugin& inspected,
+                                               const AcceptType& accept) {
+  std::string path = inspected.path;
+  if (mark_of(path) != inspected.mark)
+    path = "/proc/self/fd/" + std::to_string(inspected.opened->get());
+  if (mark_of(path) != inspected.mark)
+    return Status(RAFTCS_ERR_PLUGIN_LOAD,
+                  "it was modified after its inspection; rename a new file over it");
+  RCS_ASSIGN(plugin, load_plugin(path, &host_, accept, inspected.path));
+  plugin.path = inspected.path;
+  plugin.file = inspected.file;
+  plugin.opened = inspected.opened;
   return plugin;
 }
 
@@ -192,9 +239,10 @@ std::vector<PluginInfo> Registry::list() const {
   for (const auto& plugin : plugins_) {
     if (plugin->outdated) continue;
     PluginInfo info{plugin->file, plugin->name, plugin->version, {}, {}, state_of(*plugin)};
-    info.isolated = plugin->apart != nullptr || plugin->own_process;
+    info.isolated = (plugin->apart != nullptr && !plugin->in_process) || plugin->own_process;
     info.mark = number_of(plugin->mark);
     for (const raftcs_sm_type_t* type : plugin->types) info.types.emplace_back(type->id);
+    info.error = plugin->load_error;
     const auto why = no_newer_.find(plugin->path);
     if (why != no_newer_.end() && info.state == "replaced")
       info.error = "the file that took its place is refused: " + why->second;
@@ -233,13 +281,31 @@ const raftcs_sm_type_t* Registry::find(const std::string& type_id) {
   return find_locked(type_id);
 }
 
+const raftcs_sm_type_t* Registry::find_inline(const std::string& type_id) {
+  const raftcs_sm_type_t* type = find_locked(type_id);
+  Held* const held = holder_of(type_id, &type);
+  if (held == nullptr || !held->is_only_inspected()) return type;
+  if (!held->in_process) {
+    auto loaded = load_in_process(*held, [](const std::string&) { return Status::ok(); });
+    if (!loaded && held->load_error != loaded.status().text())
+      log(RAFTCS_LOG_WARNING,
+          "plugin file " + held->file + " cannot be loaded in-process: " + loaded.status().text());
+    held->load_error = loaded.status().text();
+    if (!loaded) return nullptr;
+    held->in_process = std::move(*loaded);
+  }
+  for (const raftcs_sm_type_t* each : held->in_process->types)
+    if (type_id == each->id) return each;
+  return nullptr;
+}
+
 const raftcs_sm_type_t* Registry::find_for(const std::string& type_id,
                                            const rsm::TypeNeeds& needs) {
   const std::lock_guard<std::mutex> lock(mutex_);
-  const raftcs_sm_type_t* type = find_locked(type_id);
-  if (type == nullptr || needs.are_met_by(*type)) return type;
+  const raftcs_sm_type_t* type = find_inline(type_id);
+  if (type != nullptr && needs.are_met_by(*type)) return type;
   if (Held* const held = holder_of(type_id, &type)) load_newer(held);
-  return find_locked(type_id);
+  return find_inline(type_id);
 }
 
 // One that is refused is said to be so once, however often it is looked at.
@@ -266,6 +332,8 @@ void Registry::load_newer(Held* held) {
 const raftcs_sm_type_t* Registry::find_apart(const std::string& type_id) {
   const raftcs_sm_type_t* type = find_locked(type_id);
   Held* const held = holder_of(type_id, &type);
+  if (held != nullptr && held->is_only_inspected() && !held->own_process)
+    held->own_process = static_cast<const LoadedPlugin&>(*held);
   if (held == nullptr || held->apart != nullptr || apart_ == nullptr || !apart_->can_run())
     return type;
   if (is_kept_in_node_ && is_kept_in_node_(fs::path(held->path).filename().string())) return type;
@@ -311,11 +379,8 @@ rsm::TypeOrigin Registry::origin(const std::string& type_id) {
   const raftcs_sm_type_t* type = nullptr;
   if (const Held* const held = holder_of(type_id, &type))
     return {held->file, held->version, number_of(held->mark)};
-  type = find_locked(type_id);
-  Dl_info where{};
-  if (type == nullptr || dladdr(reinterpret_cast<void*>(type->apply), &where) == 0) return {};
-  const std::optional<FileMark> mark = mark_of(where.dli_fname);
-  return {fs::path(where.dli_fname).filename(), {}, mark ? number_of(*mark) : 0};
+  const auto own = own_origins_.find(type_id);
+  return own == own_origins_.end() ? rsm::TypeOrigin() : own->second;
 }
 
 rsm::TypeOffer Registry::offer(const std::string& type_id) {

@@ -12,6 +12,10 @@
 // own, whatever the file is otherwise loaded for. Of files that keep_in_node() names they have just
 // a thread of their own.
 //
+// With inspect_first(), a *.so file first runs in another process, where a faulty static
+// initializer does no harm. This process loads it only for an inline service: until find_for() asks
+// for a type, find() returns its out-of-process form.
+//
 // Threads: [any]; calls are serialised inside. The log function is called with the lock
 // held: it must not call back. Machines must be gone before the registry.
 #pragma once
@@ -26,6 +30,8 @@
 #include <string_view>
 #include <vector>
 
+#include "plugin/embedded_type.hpp"
+#include "plugin/host_with.hpp"
 #include "plugin/loader.hpp"
 #include "rsm/machine.hpp"
 
@@ -54,6 +60,7 @@ class Registry : public rsm::TypeSource {
 
   // Before the first file. The loader must outlive the registry.
   void set_apart(ApartLoader* apart) { apart_ = apart; }
+  void inspect_first() { inspects_ = true; }  // requires set_apart()
   // Names of files. Before the first of them.
   void keep_in_node(std::function<bool(const std::string& file)> is_kept) {
     is_kept_in_node_ = std::move(is_kept);
@@ -63,7 +70,8 @@ class Registry : public rsm::TypeSource {
     first_.insert(files.begin(), files.end());
   }
   // The type must outlive the registry.
-  Status register_type(const raftcs_sm_type_t* type);
+  Status register_type(const EmbeddedType& embedded);
+  Status register_type(const raftcs_sm_type_t* type) { return register_type(EmbeddedType{type}); }
   // Where *.so files are loaded from, and those that the ApartLoader takes; scans it. Fails if it
   // is no directory that can be read, or one that everybody may write to. Refused files are no
   // failure: see list().
@@ -80,13 +88,16 @@ class Registry : public rsm::TypeSource {
                                    const rsm::TypeNeeds& needs) override;
   rsm::TypeOffer offer(const std::string& type_id) override;
   rsm::TypeOrigin origin(const std::string& type_id) override;
-  const raftcs_host_t* host() override { return &host_; }
+  const raftcs_host_t* host() override { return service_host_; }
   rsm::TypeSource& apart() { return apart_types_; }
 
  private:
   struct Held : LoadedPlugin {
     bool outdated = false;  // a newer file of its name was loaded: only services it has use it
     std::optional<LoadedPlugin> own_process = std::nullopt;  // the same file for apart()
+    std::optional<LoadedPlugin> in_process = std::nullopt;   // of an inspected file
+    std::string load_error{};                                // why that failed
+    bool is_only_inspected() const { return apart != nullptr && opened != nullptr; }
   };
   class ApartTypes final : public rsm::TypeSource {
    public:
@@ -104,6 +115,9 @@ class Registry : public rsm::TypeSource {
   };
   Result<std::vector<std::string>> plugin_files() const;
   Result<LoadedPlugin> load(const std::string& path, const AcceptType& accept);
+  bool runs_in_process(const LoadedPlugin& plugin) const;
+  Result<LoadedPlugin> load_in_process(const LoadedPlugin& inspected, const AcceptType& accept);
+  const raftcs_sm_type_t* find_inline(const std::string& type_id);
   Result<const LoadedPlugin*> load_locked(const std::string& canonical);
   const raftcs_sm_type_t* find_locked(const std::string& type_id) const;
   Held* holder_of(const std::string& type_id, const raftcs_sm_type_t** type) const;
@@ -116,11 +130,15 @@ class Registry : public rsm::TypeSource {
   LogFn log_;
   raftcs_host_t host_{};
   ApartLoader* apart_ = nullptr;
+  bool inspects_ = false;
   std::function<bool(const std::string& file)> is_kept_in_node_;
   std::string directory_;
   std::set<std::string> first_;
   std::vector<std::unique_ptr<Held>> plugins_;
   std::vector<const raftcs_sm_type_t*> own_types_;
+  std::map<std::string, rsm::TypeOrigin> own_origins_;  // by type id
+  std::map<std::string, std::optional<HostWith>> contexts_;  // by extension id
+  const raftcs_host_t* service_host_ = &host_;  // host_ with all of contexts_
   std::map<std::string, std::string> refused_;   // file -> sentence
   std::map<std::string, std::string> no_newer_;  // path -> why the file there now is refused
   std::map<std::string, std::string> no_process_;  // path -> why no process can be made of it

@@ -2,6 +2,8 @@
 #include "server/server.hpp"
 
 #include "net/endpoint.hpp"
+#include "server/core/admin_json.hpp"
+#include "server/monitor/prometheus.hpp"
 #include "server/real_server.hpp"
 #include "server/recovery/leap.hpp"
 #include "server/start/bootstrap.hpp"
@@ -10,6 +12,7 @@
 #include "server/start/start_check.hpp"
 #include "storage/identity_file.hpp"
 #include "sys/clock.hpp"
+#include "sys/signals.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -31,6 +34,21 @@ Status RealServer::start_monitor() {
   monitor_ = std::move(monitor);
   log(RAFTCS_LOG_INFO, "metrics, health and a page: http://" + monitor_->address() + "/");
   return Status::ok();
+}
+
+// The system calls run on the caller's thread. Only the event loop may read the node, so that part
+// runs in the completion of a trivial verb.
+void RealServer::metrics(std::function<void(AdminResult)> done) {
+  Surroundings around;
+  around.process = sys::process_stats();
+  if (const auto free = fs_->free_bytes(options_.data_dir)) around.disk_free_bytes = *free;
+  admin("member_status", "{}", [this, around, reply = std::move(done)](AdminResult result) mutable {
+    if (!result.status.is_ok()) return reply(std::move(result));
+    const Facts facts = node_->facts(sys::mono_now());
+    around.is_live = is_live(Phase::running, facts, facts.at).good;
+    around.is_ready = is_ready(Phase::running, facts, facts.at).good;
+    reply({Status::ok(), text_of({{"text", prometheus_text(facts, around)}})});
+  });
 }
 
 Status RealServer::bind_sockets() {
@@ -114,7 +132,7 @@ Status RealServer::leap(int64_t wall_ms, raft::BootImage* image) {
   return leapt;
 }
 
-Status RealServer::start(const std::vector<const raftcs_sm_type_t*>& types) {
+Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   RCS_TRY(check_sizes(options_));
   RCS_TRY(start_monitor());
   runs_services_ = !is_witness(*fs_, options_);
@@ -137,6 +155,7 @@ Status RealServer::start(const std::vector<const raftcs_sm_type_t*>& types) {
   environment.lost_end = told_lost_end(*dir_);
   environment.wall_ms = [] { return sys::wall_now_ns() / kNsPerMs; };
   environment.wall_offset_ns = sys::wall_offset_ns;
+  environment.process_stats = sys::process_stats;
   if (runs_services_) RCS_TRY(watch_calls(&environment, &image));
   node_ = std::make_unique<Node>(options_, dir_->identity(), std::move(image), environment,
                                  sys::mono_now());
@@ -144,6 +163,7 @@ Status RealServer::start(const std::vector<const raftcs_sm_type_t*>& types) {
   info_ = node_->info();
   info_.client_address = sockets_->client_address();
   info_.peer_address = sockets_->peer_address();
+  const sys::BlockedSignals blocked;
   start_lanes();
   core_ = std::thread([this] {
     prepare_thread("rcs-core");
@@ -164,7 +184,7 @@ Status RealServer::watch_calls(NodeEnvironment* environment, raft::BootImage* im
 }
 
 Result<std::unique_ptr<Server>> Server::start(const Options& options,
-                                              const std::vector<const raftcs_sm_type_t*>& types,
+                                              const std::vector<plugin::EmbeddedType>& types,
                                               Observer* observer) {
   auto server = std::make_unique<RealServer>(options, observer);
   RCS_TRY(server->start(types));

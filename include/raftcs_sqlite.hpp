@@ -14,7 +14,8 @@
 // The same commands make the same bytes on every member. So the clock and random() are those of the
 // command, 'localtime' is UTC, changes() and last_insert_rowid() begin anew, and what a connection
 // keeps for itself is refused: TEMP tables, ATTACH, extensions, BEGIN and COMMIT, and PRAGMAs that
-// change more than user_version. Everything else is SQLite's own C interface, on c().
+// change more than user_version. Everything else is SQLite's own C interface, on c(). Use it
+// within run(): elsewhere, as on the program's own connections, 'localtime' is the local zone.
 //
 // After a command that changes tables, c() is another connection, as after a restart: what SQLite
 // keeps in memory of them depends on how they came to be. Statements of the old one must go.
@@ -40,6 +41,7 @@
 
 #include "raftcs_plugin.hpp"
 #include "raftcs_sqlite_files.hpp"
+#include "raftcs_sqlite_zone.hpp"
 
 namespace raftcs_sm {
 
@@ -55,12 +57,24 @@ class Sqlite {
     int code_;
   };
 
+  // Corrections that change results or pages. New plugins should use the latest revision. An
+  // existing plugin changes at a new behaviour version, so that its log replays as before.
+  enum class Revision {
+    kFirst,
+    // A refused PRAGMA has no effect, no statement stays compiled for defer_foreign_keys, LIKE is
+    // allowed in indexes and generated columns, and the padding of short keys is zero.
+    kSecond,
+  };
+
   // `opened` is called with each connection, to add functions to it.
   explicit Sqlite(const Files& files, const char* name = "main.db", int cache_kib = 8'000,
-                  const std::function<void(Sqlite&)>& opened = {})
-      : files_(files.c()), name_(name), cache_kib_(cache_kib), opened_(opened) {
-    static const int utc = sqlite3_test_control(SQLITE_TESTCTRL_LOCALTIME_FAULT, 2, &local_time);
-    (void)utc;
+                  const std::function<void(Sqlite&)>& opened = {},
+                  Revision revision = Revision::kFirst)
+      : files_(files.c()),
+        name_(name),
+        cache_kib_(cache_kib),
+        opened_(opened),
+        revision_(revision) {
     try {
       open();
     } catch (...) {
@@ -71,6 +85,11 @@ class Sqlite {
   ~Sqlite() { close(); }
   Sqlite(const Sqlite&) = delete;
   Sqlite& operator=(const Sqlite&) = delete;
+
+  // Call it between transactions. After a change, c() is another connection.
+  void use_revision(Revision revision) {
+    if (std::exchange(revision_, revision) != revision) reopen();
+  }
 
   sqlite3* c() const { return db_; }
   uint64_t connections() const { return connections_; }          // how many c() has been
@@ -137,6 +156,7 @@ class Sqlite {
   // as they were at the first query, and while the changes are in memory: see has_written().
   template <class F>
   void hold(const Query& query, F&& f) {
+    const SqliteUtcScope utc;
     set_time(query.time_ns / 1'000'000);
     set_seed(static_cast<uint64_t>(query.time_ns));
     if (sqlite3_get_autocommit(db_) != 0) {
@@ -162,6 +182,10 @@ class Sqlite {
   // the statement with SQLITE_INTERRUPT; one that ends before it is for you to refuse.
   int64_t changed_rows() const { return changed_rows_; }
   void limit_rows(int64_t most) { rows_max_ = most; }
+  // Is told of each row that changes, in place of sqlite3_update_hook, which this class uses.
+  void watch_rows(std::function<void(const char* table, int64_t row)> watcher) {
+    row_watcher_ = std::move(watcher);
+  }
 
   // The last statement that was prepared has a recursive query, perhaps in a view.
   bool is_recursive() const { return is_recursive_; }
@@ -175,17 +199,41 @@ class Sqlite {
   void set_seed(uint64_t seed) { random_ = seed; }
   void add_seed(uint64_t seed) { random_ = mixed(random_ + seed); }
 
-  uint64_t draw() { return mixed(random_ += 0x9e3779b97f4a7c15); }  // what random() is made of
+  // What random() is made of: the seed, or a generator of your own if you have set one.
+  uint64_t draw() { return generator_ ? generator_() : mixed(random_ += 0x9e3779b97f4a7c15); }
+  void set_generator(std::function<uint64_t()> generator) { generator_ = std::move(generator); }
+  uint64_t seed() const { return random_; }
+
+  // Is asked about each PRAGMA that would be refused; `value` may be NULL. If it returns true, the
+  // statement does nothing instead.
+  void ignore_pragmas(std::function<bool(const char* name, const char* value)> ignores) {
+    ignores_pragma_ = std::move(ignores);
+  }
 
   // The first statement of a text, or NULL; `tail` points behind it. Settings of a connection hold
   // from here to the end of the transaction: SQLite itself takes foreign_keys only outside of one.
   sqlite3_stmt* prepare(std::string_view sql, const char** tail = nullptr) {
+    sqlite3_stmt* const made = compile(sql, tail);
+    try {
+      if (setting_ != nullptr && is_corrected()) apply_setting();
+    } catch (...) {
+      sqlite3_finalize(made);
+      throw;
+    }
+    return made;
+  }
+  // For callers that may still refuse the statement. From the second revision on, a setting has no
+  // effect here: if is_setting(), call apply_setting() instead of running the statement.
+  sqlite3_stmt* compile(std::string_view sql, const char** tail = nullptr) {
     setting_ = nullptr;
     asks_data_version_ = is_recursive_ = false;
     sqlite3_stmt* made = nullptr;
-    check(sqlite3_prepare_v3(db_, sql.data(), static_cast<int>(sql.size()),
-                             SQLITE_PREPARE_PERSISTENT, &made, tail));
-    if (setting_ != nullptr) set(setting_, setting_value_);
+    is_compiling_ = true;
+    const int code = sqlite3_prepare_v3(db_, sql.data(), static_cast<int>(sql.size()),
+                                        SQLITE_PREPARE_PERSISTENT, &made, tail);
+    is_compiling_ = false;
+    check(code);
+    if (setting_ != nullptr && !is_corrected()) set(setting_, truth(setting_value_.c_str()));
     // FTS5 asks for it. To others it would say what this member has done.
     const char* column = made != nullptr ? sqlite3_column_name(made, 0) : nullptr;
     if (asks_data_version_ && column != nullptr && std::strcmp(column, "data_version") == 0) {
@@ -196,9 +244,28 @@ class Sqlite {
   }
 
   bool is_setting() const { return setting_ != nullptr; }  // the last one that was prepared
+  std::string_view setting_name() const { return setting_ != nullptr ? setting_ : ""; }
+  const std::string& setting_value() const { return setting_value_; }
+  void apply_setting() {
+    const std::string name(setting_name());
+    const int64_t value = truth(setting_value_.c_str());
+    if (name == "case_sensitive_like") {
+      if (value <= 0 && !has_replaced_like_) return;
+      if (!has_replaced_like_) refuse_if_schema_has_like();
+      has_replaced_like_ = true;
+    }
+    set(name.c_str(), value);
+    if (name == "last_insert_rowid" || name == "foreign_keys") return;
+    const std::string sql = "pragma " + name + (value > 0 ? "=on" : "=off");
+    controls_ = true;
+    const int code = sqlite3_exec(db_, sql.c_str(), nullptr, nullptr, nullptr);
+    controls_ = false;
+    check(code);
+  }
 
   // One statement, with texts for its parameters. For more, and for rows, there is c().
   void exec(std::string_view sql, std::initializer_list<std::string_view> texts = {}) {
+    const SqliteUtcScope utc;
     sqlite3_stmt* const made = prepare(sql);
     struct End {
       sqlite3_stmt* statement;
@@ -241,6 +308,8 @@ class Sqlite {
         if (code == SQLITE_CORRUPT_VTAB) break;  // what a statement has made of a virtual table
         // Another version of SQLite has made the index, and computed other values: REINDEX helps.
         if (code == SQLITE_CORRUPT_INDEX) break;
+        // ROLLBACK TO may bring back an index with LIKE, which SQLite then cannot load.
+        if (code == SQLITE_CORRUPT && has_replaced_like_) break;
         throw Error(RAFTCS_ERR_PLUGIN_FAILED, text);
       default:
         break;
@@ -252,11 +321,15 @@ class Sqlite {
   static Sqlite& of(sqlite3_context* call) {
     return *static_cast<Sqlite*>(sqlite3_user_data(call));
   }
-  static int local_time(const void* seconds, void* out) {
-    return gmtime_r(static_cast<const time_t*>(seconds), static_cast<tm*>(out)) == nullptr;
-  }
+  bool is_corrected() const { return revision_ >= Revision::kSecond; }
 
+  void reopen() {
+    close();
+    open();
+  }
   void open() {
+    files_.zero_padding(is_corrected());
+    has_replaced_like_ = false;
     pages_max_ = 0;
     const int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
     ++connections_;
@@ -292,8 +365,9 @@ class Sqlite {
     sqlite3_set_authorizer(db_, &may, this);
     sqlite3_update_hook(
         db_,
-        [](void* self, int, const char*, const char*, sqlite3_int64 row) {
+        [](void* self, int, const char*, const char* table, sqlite3_int64 row) {
           Sqlite& db = *static_cast<Sqlite*>(self);
+          if (db.row_watcher_) db.row_watcher_(table, row);
           if (row == INT64_MAX) db.has_last_row_ = true;
           if (++db.changed_rows_ > db.rows_max_) sqlite3_interrupt(db.db_);
         },
@@ -302,10 +376,24 @@ class Sqlite {
   void defaults() {
     controls_ = true;
     for (const char* sql : {"pragma foreign_keys=on", "pragma recursive_triggers=off",
-                            "pragma legacy_alter_table=off", "pragma ignore_check_constraints=off",
-                            "pragma case_sensitive_like=off"})
+                            "pragma legacy_alter_table=off", "pragma ignore_check_constraints=off"})
       exec(sql);
+    // This replaces LIKE, for the life of the connection, by one that indexes may not use.
+    if (!is_corrected()) exec("pragma case_sensitive_like=off");
     controls_ = false;
+  }
+  // Writes under another LIKE would corrupt such an index.
+  void refuse_if_schema_has_like() {
+    const char* const sql = R"(
+        select 1 from sqlite_schema s where instr(lower(sql), 'like') and rootpage != 0
+        and lower(sql) glob '*[^a-z_]like[^a-z_0-9]*' and (type = 'index' or exists (
+          select 1 from pragma_table_xinfo(s.name) where hidden > 1)))";
+    const auto stop = [](void*, int, char**, char**) { return 1; };
+    const int code = sqlite3_exec(db_, sql, stop, nullptr, nullptr);
+    if (code != SQLITE_ABORT) return check(code);
+    throw Refused(SQLITE_AUTH,
+                  "PRAGMA case_sensitive_like cannot be set: an index or a table with generated "
+                  "columns uses LIKE. Use GLOB for case-sensitive matching");
   }
   void close() {
     for (sqlite3_stmt** made :
@@ -317,17 +405,14 @@ class Sqlite {
   // For queries the files may be of another moment each time, with other tables. SQLite notices
   // that for most statements only.
   void follow() {
-    if (files_.schema_version() == schema_) return;
-    close();
-    open();
+    if (files_.schema_version() != schema_) reopen();
   }
   // Nor does it notice other statistics. They decide the order of rows without ORDER BY, which must
   // be the same when a command runs the statement again.
   void follow_statistics() {
     if (read_statistics_ == nullptr || files_.schema_version() != schema_) return;
     if (files_.last_change() == statistics_at_ || hash_statistics() == statistics_) return;
-    close();
-    open();
+    reopen();
   }
   uint64_t hash_statistics() {
     uint64_t hash = 0;
@@ -363,6 +448,8 @@ class Sqlite {
   }
   template <class F>
   void within(sqlite3_stmt*& begin, sqlite3_stmt*& end, F& f) {
+    const SqliteUtcScope utc;
+    is_query_ = &end == &rollback_;
     follow();
     try {
       start(begin);
@@ -400,10 +487,10 @@ class Sqlite {
   void renew() {
     if (std::exchange(has_settings_, false)) defaults();
     const bool must = std::exchange(must_renew_, false);
-    if (std::exchange(altered_before_, alterations_) == alterations_) return;
-    if (!must && files_.schema_version() == schema_) return;  // as with IF NOT EXISTS
-    close();
-    open();
+    const bool is_altered = std::exchange(altered_before_, alterations_) != alterations_;
+    // With IF NOT EXISTS the schema may be the same.
+    if (has_replaced_like_ || (is_altered && (must || files_.schema_version() != schema_)))
+      reopen();
   }
   void control(sqlite3_stmt* statement) {
     controls_ = true;  // SQLite may prepare it again
@@ -478,7 +565,22 @@ class Sqlite {
     denied_ = why;
     return SQLITE_DENY;
   }
+  // SQLite applies a setting while it parses the statement, even one that it then refuses.
+  int note_setting(const char* name, const char* value) {
+    setting_ = name;
+    setting_value_ = value;
+    if (is_corrected() && is_compiling_) return SQLITE_IGNORE;
+    if (setting_name() == "last_insert_rowid") return SQLITE_OK;
+    if (is_corrected() || is_query_) has_settings_ = true;
+    if (is_corrected() && setting_name() == "case_sensitive_like") has_replaced_like_ = true;
+    return SQLITE_OK;
+  }
   int may_set(const char* name, const char* value) {
+    // SQLite ends this one with the transaction, but keeps what it has compiled for it. Restoring
+    // the defaults makes it compile all statements again.
+    if (value != nullptr && sqlite3_stricmp(name, "defer_foreign_keys") == 0 &&
+        (is_corrected() || is_query_))
+      return note_setting("defer_foreign_keys", value);
     for (const char* harmless :
          {"user_version", "application_id", "table_info", "table_xinfo", "table_list", "index_list",
           "index_info", "index_xinfo", "foreign_key_list", "foreign_key_check", "integrity_check",
@@ -489,17 +591,14 @@ class Sqlite {
     for (const char* setting :
          {"foreign_keys", "recursive_triggers", "legacy_alter_table", "ignore_check_constraints",
           "case_sensitive_like", "last_insert_rowid"})
-      if (sqlite3_stricmp(name, setting) == 0) {
-        if (value == nullptr) return SQLITE_OK;
-        setting_ = setting;
-        setting_value_ = truth(value);
-        return SQLITE_OK;
-      }
+      if (sqlite3_stricmp(name, setting) == 0)
+        return value == nullptr ? SQLITE_OK : note_setting(setting, value);
     for (const char* shown :
          {"auto_vacuum", "collation_list", "compile_options", "database_list", "encoding",
           "freelist_count", "function_list", "journal_mode", "page_count", "page_size",
           "read_uncommitted", "schema_version", "secure_delete", "synchronous", "temp_store"})
       if (value == nullptr && sqlite3_stricmp(name, shown) == 0) return SQLITE_OK;
+    if (is_compiling_ && ignores_pragma_ && ignores_pragma_(name, value)) return SQLITE_IGNORE;
     return deny("PRAGMA " + std::string(name) +
                 (value != nullptr ? " cannot be set" : " is not supported") +
                 ": it belongs to a connection or to the files, which the service has");
@@ -546,6 +645,10 @@ class Sqlite {
   const std::string name_;
   const int cache_kib_;
   const std::function<void(Sqlite&)> opened_;
+  Revision revision_;
+  std::function<uint64_t()> generator_;
+  std::function<void(const char*, int64_t)> row_watcher_;
+  std::function<bool(const char*, const char*)> ignores_pragma_;
   sqlite3* db_ = nullptr;
   uint64_t connections_ = 0, alterations_ = 0, altered_before_ = 0;
   sqlite3_stmt *begin_write_ = nullptr, *begin_read_ = nullptr, *commit_ = nullptr,
@@ -556,8 +659,10 @@ class Sqlite {
   uint64_t random_ = 0, index_ = 0, same_index_ = 0;
   std::string denied_;             // why the last statement may not be
   const char* setting_ = nullptr;  // that the last statement has
-  int64_t setting_value_ = 0;
-  bool has_settings_ = false;  // other ones than at the beginning
+  std::string setting_value_;
+  bool is_compiling_ = false, is_query_ = false;
+  bool has_replaced_like_ = false;  // only another connection has SQLite's own again
+  bool has_settings_ = false;       // other ones than at the beginning
   bool asks_data_version_ = false, is_recursive_ = false;
   bool passes_as_before_ = false;
   bool controls_ = false;       // runs a statement of its own

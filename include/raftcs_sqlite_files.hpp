@@ -8,6 +8,7 @@
 #include <sqlite3.h>
 
 #include <algorithm>
+#include <bitset>
 #include <cstring>
 #include <memory>
 #include <string>
@@ -40,6 +41,7 @@ class SqliteFiles {
   uint32_t change_counter() const { return change_counter_; }
   uint32_t pages() const { return pages_; }
   bool cleans_pages() const { return pages_ < kCleanedPagesMax; }  // see clean()
+  void zero_padding(bool zeroes) { zeroes_padding_ = zeroes; }     // see clean_padding()
   // Another number whenever tables have changed; as it is in the file.
   uint32_t schema_version() { return in_head(40); }
   uint32_t last_change() { return in_head(24); }     // the counter, as it is in the file
@@ -71,6 +73,7 @@ class SqliteFiles {
   static Opened& opened(sqlite3_file* file) { return *reinterpret_cast<Opened*>(file); }
   static SqliteFiles& of(sqlite3_vfs* vfs) { return *static_cast<SqliteFiles*>(vfs->pAppData); }
 
+  static size_t u16_at(const uint8_t* b) { return size_t{b[0]} << 8 | b[1]; }
   static uint32_t u32(const uint8_t* b) {
     return uint32_t{b[0]} << 24 | uint32_t{b[1]} << 16 | uint32_t{b[2]} << 8 | b[3];
   }
@@ -87,9 +90,7 @@ class SqliteFiles {
   // Zeros for what no version of SQLite reads and some fill otherwise: the free parts of a page of
   // a tree, and the version number in the first page.
   static void clean(uint8_t* page, size_t size, bool is_first) {
-    const auto u16 = [page](size_t at) {
-      return static_cast<size_t>(page[at] << 8 | page[at + 1]);
-    };
+    const auto u16 = [page](size_t at) { return u16_at(page + at); };
     const size_t head = is_first ? 100 : 0;
     if (is_first) std::memset(page + 96, 0, 4);
     if (page[head] != 2 && page[head] != 5 && page[head] != 10 && page[head] != 13) return;
@@ -106,6 +107,47 @@ class SqliteFiles {
       if (next != 0 && next <= block) return;
       block = next;
     }
+  }
+
+  // A key of 0, 1 or '' in a WITHOUT ROWID table is a cell of three bytes. SQLite pads it to four
+  // with a byte of the cell that it formatted before, which a restarted member does not have.
+  static void clean_padding(uint8_t* page, size_t size) {
+    if (page[0] == 2) clean_between_cells(page, size);
+    if (page[0] != 10) return;  // a leaf of an index
+    for (size_t at = 8, end = std::min(8 + 2 * u16_at(page + 3), size); at < end; at += 2) {
+      const size_t cell = u16_at(page + at);
+      if (cell + 4 <= size && page[cell] == 2) page[cell + 3] = 0;
+    }
+  }
+  // A DELETE may move such a cell to an interior page, where its padding belongs to nothing.
+  static void clean_between_cells(uint8_t* page, size_t size) {
+    std::bitset<65'536> is_cell;
+    const size_t end = std::min(12 + 2 * u16_at(page + 3), size);
+    for (size_t at = 12; at < end; at += 2) is_cell[u16_at(page + at)] = true;
+    size_t free_block = u16_at(page + 1);
+    for (size_t at = std::max(u16_at(page + 5), end); at < size;) {
+      if (is_cell[at]) {
+        at = end_of_interior_cell(page, size, at);
+      } else if (at == free_block && at + 4 <= size) {
+        free_block = u16_at(page + at);
+        at += std::max<size_t>(u16_at(page + at + 2), 4);
+      } else {
+        page[at++] = 0;
+      }
+    }
+  }
+  // A page number, the size of the key, and the key or its beginning ("B-tree Pages" in SQLite's
+  // file format).
+  static size_t end_of_interior_cell(const uint8_t* page, size_t size, size_t at) {
+    size_t key = 0;
+    for (at += 4; at < size;) {
+      key = key << 7 | (page[at] & 0x7f);
+      if (page[at++] < 0x80) break;
+    }
+    const size_t most = (size - 12) * 64 / 255 - 23, least = (size - 12) * 32 / 255 - 23;
+    if (key <= most) return at + key;
+    const size_t rest = least + (key - least) % (size - 4);
+    return at + (rest <= most ? rest : least) + 4;
   }
 
   int read(uint32_t file, void* out, size_t size, uint64_t offset) {
@@ -134,6 +176,7 @@ class SqliteFiles {
     if (is_page && (offset == 0 || cleans_pages())) {
       std::memcpy(page, data, size);
       clean(page, size, offset == 0);
+      if (zeroes_padding_) clean_padding(page, size);
       data = page;
     }
     return write(file, data, size, offset);
@@ -259,7 +302,7 @@ class SqliteFiles {
         f.passing = new (std::nothrow) Passing;
       else if (name == nullptr || f.of->failed(files->open(files, name, 1, &f.file)))
         return SQLITE_CANTOPEN;
-      if ((flags & SQLITE_OPEN_MAIN_DB) == 0 && f.passing == nullptr) return SQLITE_NOMEM;
+      if ((flags & SQLITE_OPEN_MAIN_DB) == 0 && f.passing == nullptr) return SQLITE_IOERR;
       if (f.passing == nullptr) f.of->main_ = f.file;
       f.base.pMethods = methods();
       if (out != nullptr) *out = flags;
@@ -296,6 +339,7 @@ class SqliteFiles {
   uint32_t main_ = 0;
   uint32_t change_counter_ = 0, pages_ = 0;
   bool has_failed_ = false, has_written_ = false, was_too_large_ = false;
+  bool zeroes_padding_ = false;
 };
 
 // A table that can be written to and never has rows.

@@ -14,8 +14,8 @@ if(RAFTCS_SQLITE_STATIC AND RAFTCS_SQLITE_INCLUDE)
 endif()
 if(RAFTCS_SQLITE_HAS_HOOK)
   add_library(sql_objects OBJECT sql.cpp dates.cpp digests.cpp engine.cpp functions.cpp
-    held_pages.cpp history.cpp lock.cpp no_draws.cpp parts.cpp recorder.cpp regexp.cpp results.cpp
-    row_numbers.cpp sharing.cpp steps.cpp)
+    held_pages.cpp history.cpp lock.cpp memory.cpp no_draws.cpp parts.cpp recorder.cpp regexp.cpp
+    results.cpp row_numbers.cpp sharing.cpp skipped_ids.cpp steps.cpp tuning.cpp)
   rcs_unity(sql_objects)
   set_source_files_properties(regexp.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # another Step
   target_compile_definitions(sql_objects PRIVATE SQLITE_ENABLE_PREUPDATE_HOOK)  # for sqlite3.h
@@ -27,7 +27,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   set(first_counts -Wl,--allow-multiple-definition)  # no_draws.cpp comes before SQLite
 
   # Odd versions from 3 on are left for this: they have the rules of the version before.
-  set(RAFTCS_SQLITE_NEXT_FROM 5 CACHE STRING "the behaviour version that begins another SQLite")
+  set(RAFTCS_SQLITE_NEXT_FROM 7 CACHE STRING "the behaviour version that begins another SQLite")
 
   # sql_moving(NAME BEFORE NEXT): the plugin with two versions of SQLite (moving.cpp). Each is joined
   # with the plugin's objects to one, in which only the function sql_before or sql_next is global.
@@ -62,6 +62,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   set(RAFTCS_SQLITE_TESTED_NEXT "" CACHE FILEPATH
     "another libsqlite3.a for the tests of a move; without it they have the same one twice")
   if(NOT RAFTCS_SANITIZE)  # for tests
+    set(RAFTCS_SQLITE_NEXT_FROM 7)  # whatever the cache has
     if(RAFTCS_SQLITE_TESTED_NEXT)
       sql_moving(sql_moving ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_TESTED_NEXT})
     else()

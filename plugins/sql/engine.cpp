@@ -2,9 +2,10 @@
 #include "engine.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <vector>
 
-#include "functions.hpp"
+#include "tuning.hpp"
 
 namespace sql {
 namespace {
@@ -15,6 +16,12 @@ constexpr size_t kKeptMax = 100;
 constexpr size_t kKeptBytesMax = 10'000;  // of one statement
 constexpr int kValueBytesMax = 64 << 20;  // as raftcs_sm::Sqlite has it
 constexpr uint32_t kParametersMax = 32'766;
+constexpr int kStepsPerClockReading = 500;
+
+raftcs_sm::Sqlite::Revision revision_of(uint32_t apply_version) {
+  using Revision = raftcs_sm::Sqlite::Revision;
+  return apply_version >= kCorrectedFrom ? Revision::kSecond : Revision::kFirst;
+}
 
 std::string packed_columns(sqlite3_stmt* made, int width) {
   Packer out;
@@ -61,17 +68,25 @@ bool changes_rows(std::string_view sql) {
 
 }  // namespace
 
-// SQLite counts its memory under a lock of the process. Nobody asks for that here, and this SQLite
-// belongs to the plugin.
-Engine::Engine(const raftcs_sm::Files& files, Recorder* recorder)
-    : recorder_(recorder),
+Engine::Engine(const raftcs_sm::Files& files, uint32_t apply_version, Recorder* recorder)
+    : files_(files),
+      recorder_(recorder),
+      version_(apply_version),
       db_(
-          [&]() -> const raftcs_sm::Files& {
-            static const int without_counts = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
-            (void)without_counts;
-            return files;
-          }(),
-          "main.db", 8'000, [this](raftcs_sm::Sqlite& db) { add_functions(db); }) {}
+          files, "main.db", 8'000, [this](raftcs_sm::Sqlite& db) { add_functions(db); },
+          revision_of(apply_version)) {
+  db_.ignore_pragmas([this](const char* name, const char* value) {
+    if (is_corrected()) tuning_reply_ = tuning_reply(name, value);
+    return tuning_reply_.has_value();
+  });
+  db_.watch_rows([this](const char* table, int64_t row) {
+    try {
+      if (SkippedIds* const ids = skipped_ids()) ids->use(table, row);
+    } catch (const std::bad_alloc&) {
+      StatementMemory::report_shortage();
+    }
+  });
+}
 
 void Engine::add_functions(raftcs_sm::Sqlite& db) {
   db.limit_rows(kRowsMax);
@@ -80,7 +95,7 @@ void Engine::add_functions(raftcs_sm::Sqlite& db) {
     db.check(sqlite3_create_function(db.c(), name, 0, SQLITE_UTF8 | SQLITE_INNOCUOUS, this,
                                      function, nullptr, nullptr));
   };
-  sql::add_functions(db.c());
+  sql::add_functions(db.c(), &deadline_);
   add("rand", [](sqlite3_context* call, int, sqlite3_value**) {  // from 0 to 1, as elsewhere
     auto& of = *static_cast<Engine*>(sqlite3_user_data(call));
     sqlite3_result_double(call, static_cast<double>(of.db_.draw() >> 11) * 0x1p-53);
@@ -89,6 +104,50 @@ void Engine::add_functions(raftcs_sm::Sqlite& db) {
     const auto& of = *static_cast<Engine*>(sqlite3_user_data(call));
     if (of.row_number_) sqlite3_result_int64(call, *of.row_number_);
   });
+  if (!is_corrected()) return db.set_generator(nullptr);
+  db.set_generator([this] { return random_.next(); });
+  add("changes", [](sqlite3_context* call, int, sqlite3_value**) {
+    const auto& of = *static_cast<Engine*>(sqlite3_user_data(call));
+    sqlite3_result_int64(call, of.earlier_changes_.value_or(sqlite3_changes64(of.db_.c())));
+  });
+}
+
+void Engine::start(const raftcs_sm::Command& command) {
+  steps_left_ = kStepsMax;
+  row_number_.reset();
+  deadline_.at.reset();
+  origin_ = {command.index, db_.seed()};
+  random_.restart(origin_, 0, 0);
+  if (skipped_ids_) skipped_ids_->begin();
+}
+
+void Engine::start(const raftcs_sm::Query& query) {
+  steps_left_ = kStepsMax;
+  row_number_.reset();
+  deadline_.at = Clock::now() + kQueryMax;
+  origin_ = {};
+  random_.restart(origin_, 0, query.time_ns);
+}
+
+void Engine::seed_run(int64_t time_ms, int64_t seed) {
+  if (is_corrected()) return random_.restart(origin_, time_ms, seed);
+  const auto bits = static_cast<uint64_t>(seed);
+  is_command_ ? db_.add_seed(bits) : db_.set_seed(bits);
+}
+
+void Engine::seed_step(std::string_view name, int64_t time_ms, int64_t seed) {
+  if (is_corrected()) return random_.restart(Random::origin_of(name), time_ms, seed);
+  db_.set_seed(static_cast<uint64_t>(seed));
+}
+
+// PRAGMA last_insert_rowid = '17,3' also sets changes(). Earlier versions read up to the comma, so
+// clients need not know the version.
+void Engine::apply_setting() {
+  const std::string& value = db_.setting_value();
+  const size_t comma = value.find(',');
+  if (db_.setting_name() == "last_insert_rowid" && comma != std::string::npos)
+    earlier_changes_ = std::strtoll(value.c_str() + comma + 1, nullptr, 10);
+  db_.apply_setting();
 }
 
 const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
@@ -98,11 +157,17 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
     return kept_.front();
   }
   if (sql.find('\0') != std::string_view::npos) throw Malformed("a statement has a zero byte");
-  if (is_strict_ && begins_with(begin_of(sql), "vacuum"))
+  if (is_strict() && begins_with(begin_of(sql), "vacuum"))
     throw Refused(SQLITE_AUTH, "VACUUM is not supported: the space of deleted rows is used again");
   const char* tail = nullptr;
   Prepared one;
-  one.made = db_.prepare(sql, &tail);
+  tuning_reply_.reset();
+  one.made = db_.compile(sql, &tail);
+  const std::optional<std::string> tuning = std::exchange(tuning_reply_, std::nullopt);
+  if (tuning && !tuning->empty()) {
+    sqlite3_finalize(one.made);
+    one.made = db_.compile(*tuning);
+  }
   // Its texts have addresses in memory.
   const bool explains = one.made != nullptr && sqlite3_stmt_isexplain(one.made) == 1;
   if (explains && is_command_) {
@@ -116,6 +181,7 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
     one.width = sqlite3_column_count(one.made);
     one.reads = sqlite3_stmt_readonly(one.made) != 0;
     one.counts = !one.reads && changes_rows(begin_of(sql));
+    one.is_setting = is_corrected() && db_.is_setting() && sqlite3_stmt_isexplain(one.made) == 0;
     one.is_recursive = db_.is_recursive();
     one.may_ask_changes = contains(sql.substr(0, size), "changes");
     one.columns = packed_columns(one.made, one.width);
@@ -208,24 +274,30 @@ void Engine::bind(const Prepared& one, int number, const Item& value) {
 
 // What was prepared under other rules goes.
 void Engine::use_version(uint32_t apply_version) {
-  const bool is_strict = apply_version >= kStrictFrom;
-  if (is_strict != std::exchange(is_strict_, is_strict)) forget();
-  db_.let_pass_as_before(!is_strict);
+  const bool was_strict = is_strict();
+  version_ = apply_version;
+  if (is_strict() != was_strict) forget();
+  db_.let_pass_as_before(!is_strict());
+  db_.use_revision(revision_of(apply_version));
+  if (is_command_ && is_corrected() && !skipped_ids_) skipped_ids_.emplace(files_);
 }
 
 // SQLite counts for each statement, also for those that FTS5 and others keep for themselves. So all
 // of them begin at 0: else the end would depend on what this member did before.
 void Engine::begin(const Prepared& one) {
+  memory_ = is_corrected() ? StatementMemory(kLargeBlocksBytesMax) : StatementMemory();
+  if (one.is_setting) return;
   if (!is_command_) {
+    if (deadline_.has_passed()) throw TooMuchWork();
     const auto is_late = [](void* self) {
-      return Clock::now() - static_cast<Engine*>(self)->begin_ > kQueryMax ? 1 : 0;
+      return static_cast<Engine*>(self)->deadline_.has_passed() ? 1 : 0;
     };
-    return sqlite3_progress_handler(db_.c(), 100'000, is_late, this);
+    return sqlite3_progress_handler(db_.c(), kStepsPerClockReading, is_late, this);
   }
   if (steps_left_ <= 0) throw TooMuchWork();
   for (sqlite3_stmt* s = nullptr; has_others_ && (s = sqlite3_next_stmt(db_.c(), s)) != nullptr;)
     sqlite3_stmt_status(s, SQLITE_STMTSTATUS_VM_STEP, 1);
-  if (is_strict_ && one.is_recursive)
+  if (is_strict() && one.is_recursive)
     return sqlite3_progress_handler(db_.c(), kRecursiveLookSteps, shorten_values, this);
   const auto is_too_much = [](void*) { return 1; };
   sqlite3_progress_handler(db_.c(), steps_left_, is_too_much, nullptr);
@@ -241,8 +313,17 @@ int Engine::shorten_values(void* self) {
 }
 
 bool Engine::step(const Prepared& one) {
-  const int stepped = sqlite3_step(one.made);
-  if (stepped == SQLITE_TOOBIG && recursive_steps_ > 0) throw TooMuchWork{true};
+  const int stepped = memory_.step(one.made);
+  if (memory_.failure() == StatementMemory::Failure::kShortage) throw std::bad_alloc();
+  if (memory_.failure() == StatementMemory::Failure::kOverLimit)
+    throw TooMuchWork{TooMuchWork::Cause::kMemory};
+  if (stepped == SQLITE_NOMEM)  // although no allocation has failed
+    throw Refused(
+        SQLITE_ERROR,
+        "a function cannot use its arguments: check for NULL, as in snippet(), and for huge sizes");
+  if (is_shared_ && skipped_ids_ && skipped_ids_->has_changes()) throw NotPlain();
+  if (stepped == SQLITE_TOOBIG && recursive_steps_ > 0)
+    throw TooMuchWork{TooMuchWork::Cause::kRecursion};
   if (stepped == SQLITE_INTERRUPT || db_.changed_rows() > kRowsMax) throw TooMuchWork();
   db_.check(stepped);
   return stepped == SQLITE_ROW;
@@ -251,6 +332,7 @@ bool Engine::step(const Prepared& one) {
 void Engine::end(const Prepared& one, int64_t changes_before) {
   const bool has_changed = one.counts && sqlite3_total_changes64(db_.c()) != changes_before;
   changes_ = has_changed ? sqlite3_changes64(db_.c()) : 0;
+  if (one.counts) earlier_changes_.reset();
   if (one.made == nullptr) return;  // blanks, or a comment
   // Else it would count BEGIN and COMMIT too, whose steps add up since this member began.
   sqlite3_progress_handler(db_.c(), 0, nullptr, nullptr);

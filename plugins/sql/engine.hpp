@@ -9,9 +9,13 @@
 #include <string_view>
 #include <unordered_map>
 
+#include "functions.hpp"
+#include "memory.hpp"
 #include "packing.hpp"
 #include "raftcs_sqlite.hpp"
+#include "random.hpp"
 #include "recorder.hpp"
+#include "skipped_ids.hpp"
 
 namespace sql {
 
@@ -27,12 +31,14 @@ constexpr int64_t kRecursiveByteSteps = int64_t{1} << 35;
 constexpr int kRecursiveLookSteps = 1'024;
 // From this behaviour version on that holds, and raftcs_sm::Sqlite lets nothing pass as before.
 constexpr uint32_t kStrictFrom = 4;
+// From this one on, the corrections that README.md lists under "Behaviour versions" apply.
+constexpr uint32_t kCorrectedFrom = 6;
 // No two members need answer a query alike, so time ends it.
 constexpr std::chrono::seconds kQueryMax{8};
 
 // The statements of the command would do more than that.
 struct TooMuchWork {
-  bool by_recursion = false;
+  enum class Cause { kWork, kRecursion, kMemory } cause = Cause::kWork;
 };
 
 // In a transaction of several commands: this one might do something else than it does alone.
@@ -46,6 +52,7 @@ struct Prepared {
   bool reads = false;   // and changes nothing
   bool counts = false;  // the rows that it changes
   bool is_recursive = false;
+  bool is_setting = false;       // which is applied instead of running the statement
   bool is_plain = false;         // reads or changes rows, and nothing else
   bool may_ask_changes = false;  // its text has the name of that function
 };
@@ -53,25 +60,30 @@ struct Prepared {
 class Engine {
  public:
   // `recorder`: gets what commands change, or is NULL.
-  explicit Engine(const raftcs_sm::Files& files, Recorder* recorder = nullptr);
+  Engine(const raftcs_sm::Files& files, uint32_t apply_version, Recorder* recorder = nullptr);
   ~Engine() { forget(); }
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
 
   raftcs_sm::Sqlite& db() { return db_; }
+  uint32_t version() const { return version_; }
+  bool is_corrected() const { return version_ >= kCorrectedFrom; }
+  // NULL except in commands from kCorrectedFrom on.
+  SkippedIds* skipped_ids() { return is_command_ && skipped_ids_ ? &*skipped_ids_ : nullptr; }
 
   template <class Call, class F>
   void transaction(const Call& call, F&& f) {
     const Ending ending{this};
-    steps_left_ = kStepsMax;
-    row_number_.reset();
     is_command_ = std::is_same_v<Call, raftcs_sm::Command>;
     use_version(call.apply_version);
-    begin_ = Clock::now();
+    const uint32_t schema_before = skipped_ids() != nullptr ? db_.schema_version() : 0;
     db_.transaction(call, [&] {
+      start(call);
       follow();
       f();
     });
+    if (SkippedIds* const ids = skipped_ids())
+      db_.schema_version() == schema_before ? ids->commit() : ids->clear();
   }
 
   // One transaction for several commands (raftcs_sm::Sqlite::together). Throws NotPlain.
@@ -87,23 +99,26 @@ class Engine {
     });
   }
   void next(const raftcs_sm::Command& command, int steps_max) {
-    steps_left_ = steps_max;
-    row_number_.reset();
     db_.next_with_old_changes(command);
+    start(command);
+    steps_left_ = steps_max;
   }
 
   // One transaction for several queries (raftcs_sm::Sqlite::hold).
   template <class F>
   void hold(const raftcs_sm::Query& query, F&& f) {
-    steps_left_ = kStepsMax;
-    row_number_.reset();
     use_version(query.apply_version);
-    begin_ = Clock::now();
     db_.hold(query, [&] {
+      start(query);
       follow();
       f();
     });
   }
+
+  // Seeds random() for a `run`. A command gives other numbers each time, and a query the same.
+  void seed_run(int64_t time_ms, int64_t seed);
+  // The same for a step, which gives the same numbers in `try` and `commit`.
+  void seed_step(std::string_view name, int64_t time_ms, int64_t seed);
 
   // What next_row_number() gives from here on (row_numbers.hpp); at first NULL.
   void set_row_number(std::optional<int64_t> number) { row_number_ = number; }
@@ -129,8 +144,11 @@ class Engine {
       if (one.made != nullptr) {
         bind(one, in);
         begin(one);
-        while (step(one))
+        if (one.is_setting) apply_setting();
+        while (!one.is_setting && step(one))
           if (is_last && !each_row(one)) break;
+      } else if (in != nullptr && is_corrected()) {
+        in->skip();
       }
       if (is_last) return one;
       sql = rest;
@@ -143,6 +161,7 @@ class Engine {
     Engine* engine;
     ~Ending() {
       engine->is_shared_ = false;
+      engine->earlier_changes_.reset();
       if (engine->db_.connections() != engine->connection_) engine->forget();
     }
   };
@@ -160,17 +179,30 @@ class Engine {
   void bind(const Prepared& one, int number, const Item& value);
   [[noreturn]] static void refuse_parameters();
   void use_version(uint32_t apply_version);
+  void start(const raftcs_sm::Command& command);
+  void start(const raftcs_sm::Query& query);
+  void apply_setting();
   void begin(const Prepared& one);
   static int shorten_values(void* self);
   bool step(const Prepared& one);
   void end(const Prepared& one, int64_t changes_before);
+  bool is_strict() const { return version_ >= kStrictFrom; }
   bool is_recorded() const { return recorder_ != nullptr && recorder_->is_recording(); }
   void follow();  // another connection, which has none of the statements
   void forget();
   bool has_plain_tables();
   bool has_row(const char* select);
 
+  const raftcs_sm::Files files_;
   Recorder* const recorder_;
+  uint32_t version_;
+  Deadline deadline_;
+  Random random_;
+  Random::Origin origin_{};  // of a `run`
+  StatementMemory memory_;
+  std::optional<SkippedIds> skipped_ids_;
+  std::optional<std::string> tuning_reply_;  // for the statement that was compiled last
+  std::optional<int64_t> earlier_changes_;   // what changes() gives until rows change
   raftcs_sm::Sqlite db_;
   std::list<Prepared> kept_;  // the last one that was used is the first
   std::unordered_map<std::string_view, std::list<Prepared>::iterator> found_;
@@ -182,9 +214,7 @@ class Engine {
   bool schema_may_ask_changes_ = true;  // in a view, trigger or default; known with the one above
   bool has_others_ = true;              // statements of virtual tables, perhaps
   int64_t changes_ = 0;
-  Clock::time_point begin_;  // of a query
   int steps_left_ = 0;
-  bool is_strict_ = false;
   int recursive_steps_ = 0;  // of the statement that runs, if it is such a one
 };
 

@@ -9,6 +9,8 @@
 #include <string>
 #include <string_view>
 
+#include "memory.hpp"
+
 namespace sql {
 
 // The arguments of a call, and its result.
@@ -53,6 +55,7 @@ void called(sqlite3_context* context, int count, sqlite3_value** values) {
   try {
     F(Call(context, count, values));
   } catch (const std::bad_alloc&) {
+    StatementMemory::report_shortage();
     sqlite3_result_error_nomem(context);
   } catch (const std::runtime_error& error) {
     sqlite3_result_error(context, error.what(), -1);
@@ -62,8 +65,8 @@ void called(sqlite3_context* context, int count, sqlite3_value** values) {
 constexpr int kFunctionFlags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
 
 template <void (*F)(const Call&)>
-void add_function(sqlite3* db, const char* name, int arguments) {
-  if (sqlite3_create_function_v2(db, name, arguments, kFunctionFlags, nullptr, called<F>, nullptr,
+void add_function(sqlite3* db, const char* name, int arguments, void* data = nullptr) {
+  if (sqlite3_create_function_v2(db, name, arguments, kFunctionFlags, data, called<F>, nullptr,
                                  nullptr, nullptr) != SQLITE_OK)
     throw std::bad_alloc();
 }

@@ -14,6 +14,9 @@ namespace {
 // regexp(pattern, text) is `text REGEXP pattern`. The pattern is read once for a statement.
 void regexp(const Call& call) {
   if (call.has_null()) return;
+  // One call is one step to SQLite, and may take a second.
+  if (static_cast<const Deadline*>(sqlite3_user_data(call.context()))->has_passed())
+    return sqlite3_result_error_code(call.context(), SQLITE_INTERRUPT);
   auto* kept = static_cast<const Regexp*>(sqlite3_get_auxdata(call.context(), 0));
   std::unique_ptr<const Regexp> made;
   if (kept == nullptr) {
@@ -130,8 +133,8 @@ void add_aggregate(sqlite3* db, const char* name, void (*give)(sqlite3_context*)
 
 }  // namespace
 
-void add_functions(sqlite3* db) {
-  add_function<regexp>(db, "regexp", 2);
+void add_functions(sqlite3* db, Deadline* deadline) {
+  add_function<regexp>(db, "regexp", 2, deadline);
   add_function<pad<true>>(db, "lpad", 3);
   add_function<pad<false>>(db, "rpad", 3);
   add_function<repeat>(db, "repeat", 2);

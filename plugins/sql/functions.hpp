@@ -10,10 +10,19 @@
 
 #include <sqlite3.h>
 
+#include <chrono>
+#include <optional>
+
 namespace sql {
 
+// When the running query has to end. Commands have none.
+struct Deadline {
+  std::optional<std::chrono::steady_clock::time_point> at;
+  bool has_passed() const { return at && std::chrono::steady_clock::now() > *at; }
+};
+
 // Throws std::bad_alloc.
-void add_functions(sqlite3* db);
+void add_functions(sqlite3* db, Deadline* deadline);
 
 // Those of dates.cpp and digests.cpp, for add_functions.
 void add_date_functions(sqlite3* db);

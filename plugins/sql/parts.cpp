@@ -44,6 +44,7 @@ std::vector<Part> result_in_parts(Engine& engine, std::string_view sql, Unpacker
       if (is_cut) return false;
       begin(running);
     }
+    check_size(least_row_bytes(running), kResultBytesMax);
     pack_row(running, &parts.back().reply);
     ++row;
     check_size(parts.back().reply.size(), kResultBytesMax);

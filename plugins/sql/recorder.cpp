@@ -21,7 +21,7 @@ constexpr size_t kRowBytesMax = 8 << 20;  // more would not fit into an answer
 void pack_value(sqlite3_value* value, Packer* out) {
   const auto bytes = [&](const void* data) {
     return std::string_view(static_cast<const char*>(data),
-                            static_cast<size_t>(sqlite3_value_bytes(value)));
+                            data == nullptr ? 0 : static_cast<size_t>(sqlite3_value_bytes(value)));
   };
   switch (sqlite3_value_type(value)) {
     case SQLITE_INTEGER:
@@ -214,6 +214,7 @@ class Recorder::Reader {
   }
 
   bool find(int64_t row) { return select_.with(row).step(); }
+  bool is_too_large() const { return least_row_bytes(now_) > kRowBytesMax; }
   std::string row() const {
     Packer out;
     pack_row(now_, &out);
@@ -256,6 +257,7 @@ Recorded Recorder::end() {
     }
     if (!reader) continue;
     const bool is_there = reader->find(touch.row);
+    if (is_there && reader->is_too_large()) return {{}, {}, true};
     std::string key = touch.key;
     if (key.empty()) {
       Packer row;

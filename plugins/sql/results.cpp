@@ -37,6 +37,17 @@ std::string_view read_sql(Unpacker* in, std::string_view last) {
   return sql.bytes;
 }
 
+size_t least_row_bytes(const Prepared& one) {
+  size_t bytes = 0;
+  for (int i = 0; i < one.width; ++i) {
+    sqlite3_value* const value = sqlite3_column_value(one.made, i);
+    const int type = sqlite3_value_type(value);
+    if (type == SQLITE_TEXT || type == SQLITE_BLOB)
+      bytes += static_cast<size_t>(sqlite3_value_bytes(value));
+  }
+  return bytes;
+}
+
 void pack_row(const Prepared& one, Packer* out) {
   out->array(static_cast<size_t>(one.width));
   for (int i = 0; i < one.width; ++i) {
@@ -92,6 +103,7 @@ void add_result(Engine& engine, std::string_view sql, Unpacker* parameters, size
       count_at = out->open_array();
     }
     const size_t row_at = out->size();
+    check_size(least_row_bytes(running), bytes_max);
     pack_row(running, out);
     if (digest) {
       digest->add(std::string_view(out->str()).substr(row_at));

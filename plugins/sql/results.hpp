@@ -48,6 +48,8 @@ void check_size(size_t reply_bytes, size_t bytes_max);
 // The text of a statement; nil: the same as before, which is `last`.
 std::string_view read_sql(Unpacker* in, std::string_view last);
 
+// At most what pack_row() adds. It copies nothing, so ask first: a row may have gigabytes.
+size_t least_row_bytes(const Prepared& one);
 void pack_row(const Prepared& one, Packer* out);
 
 // The beginning of a result, [columns.

@@ -113,13 +113,40 @@ int64_t first_value(Engine& engine, const std::string& sql, const Packer& parame
   return value;
 }
 
+// The largest number that the table has had; nullopt without AUTOINCREMENT.
+std::optional<int64_t> sequence_of(Engine& engine, const std::string& table) {
+  int is_sequence = 0;
+  sqlite3_table_column_metadata(engine.db().c(), "main", table.c_str(), "rowid", nullptr, nullptr,
+                                nullptr, nullptr, &is_sequence);
+  if (is_sequence == 0) return std::nullopt;
+  Packer parameter;
+  parameter.array(1);
+  parameter.text(table);
+  const char* const sql = "select seq from sqlite_sequence where name = ? collate nocase";
+  return first_value(engine, sql, parameter);
+}
+
+// In a full-text table, docid is the row's number, and the table's own name takes commands.
+bool is_full_text_column(Engine& engine, const std::string& table, const std::string& column) {
+  if (sqlite3_stricmp(column.c_str(), "docid") != 0 &&
+      sqlite3_stricmp(column.c_str(), table.c_str()) != 0)
+    return false;
+  return Statement(engine.db(),
+                   "select 1 from sqlite_schema where name = ? collate nocase and "
+                   "type = 'table' and rootpage = 0")
+      .with(table)
+      .step();
+}
+
 }  // namespace
 
 std::optional<NumberedInsert> numbered(Engine& engine, std::string_view sql) {
   Tokens at(sql);
   const bool is_replace = at.skip("replace");
   if (!is_replace && !at.skip("insert")) return std::nullopt;
-  if (!is_replace && at.skip("or")) at.next();
+  const bool has_clause = !is_replace && at.skip("or");
+  const bool ignores = has_clause && at.is("ignore");
+  if (has_clause) at.next();
   if (!at.skip("into") || !at.is_name()) return std::nullopt;
   NumberedInsert out{at.name(), {}};
   at.next();
@@ -133,6 +160,8 @@ std::optional<NumberedInsert> numbered(Engine& engine, std::string_view sql) {
   do {
     at.next();
     if (!at.is_name() || is_number(db, out.table, at.name())) return std::nullopt;
+    if (engine.is_corrected() && is_full_text_column(engine, out.table, at.name()))
+      return std::nullopt;
     at.next();
   } while (at.is(","));
   if (!at.is(")")) return std::nullopt;
@@ -142,6 +171,8 @@ std::optional<NumberedInsert> numbered(Engine& engine, std::string_view sql) {
   const size_t values = at.end() - 1;
   at.next();
   if (at.is(",")) return std::nullopt;  // more rows
+  const int64_t last = sqlite3_last_insert_rowid(db);
+  if (engine.is_corrected() && (ignores || at.is("on") || last == 0)) out.ambiguous_number = last;
   out.sql = std::string(sql.substr(0, columns)) + ", rowid" +
             std::string(sql.substr(columns, values - columns)) + ", next_row_number()" +
             std::string(sql.substr(values));
@@ -154,6 +185,16 @@ bool has_row(Engine& engine, const std::string& table, int64_t number) {
   parameter.integer(number);
   const std::string sql = "select count(*) from " + quoted(table) + " where rowid = ?";
   return first_value(engine, sql, parameter) != 0;
+}
+
+bool claim_number(Engine& engine, const std::string& table, int64_t number) {
+  SkippedIds* const skipped = engine.skipped_ids();
+  const auto sequence = skipped != nullptr ? sequence_of(engine, table) : std::nullopt;
+  if (!sequence) return true;
+  const int64_t last = std::max<int64_t>(*sequence, 0);
+  if (number <= last) return skipped->contains(table, number);
+  skipped->skip(table, last + 1, number - 1);
+  return true;
 }
 
 RowNumbers& RowNumbers::of(const std::string& service) {
@@ -174,7 +215,10 @@ void RowNumbers::written(uint64_t session, int64_t time_ns) {
 
 RowNumbers::Owners& RowNumbers::held(Engine& engine, const std::string& table) {
   const uint32_t version = engine.db().schema_version();
-  if (version != std::exchange(schema_version_, version)) held_.clear();
+  if (version != std::exchange(schema_version_, version)) {
+    held_.clear();
+    sole_writers_.clear();
+  }
   return held_[table];
 }
 
@@ -192,34 +236,33 @@ void RowNumbers::hold(Engine& engine, const std::string& table, uint64_t owner, 
   mine.time_ns = time_ns;
 }
 
-int64_t RowNumbers::next(Engine& engine, const std::string& table, uint64_t owner, uint64_t session,
-                         int64_t time_ns) {
-  int64_t number = first_value(engine, "select max(rowid) from " + quoted(table));
-  int is_sequence = 0;
-  sqlite3_table_column_metadata(engine.db().c(), "main", table.c_str(), "rowid", nullptr, nullptr,
-                                nullptr, nullptr, &is_sequence);
-  if (is_sequence != 0) {
-    Packer parameter;
-    parameter.array(1);
-    parameter.text(table);
-    const char* const sql = "select seq from sqlite_sequence where name = ? collate nocase";
-    number = std::max(number, first_value(engine, sql, parameter));
-  }
-  ++number;
+int64_t RowNumbers::next(Engine& engine, const NumberedInsert& insert, uint64_t owner,
+                         uint64_t session, int64_t time_ns) {
+  const std::string& table = insert.table;
+  const int64_t largest = first_value(engine, "select max(rowid) from " + quoted(table));
+  const int64_t usual = std::max(largest, sequence_of(engine, table).value_or(largest)) + 1;
+  int64_t number = usual;
 
   const std::lock_guard lock(mutex_);
   const int64_t old = time_ns - kOwnedNs;
   Owners& all = held(engine, table);
   std::erase_if(all, [old](const auto& one) { return one.second.time_ns < old; });
   if (all.size() >= kOwnersMax) all.clear();
-  const bool has_others = others_ns_ >= old || (writer_ != session && written_ns_ >= old);
+  // Whoever has just created the table is no reason for its first key to be 17.
+  auto& [writer, last] = sole_writers_[table];
+  const bool is_alone = usual == 1 || (writer == session && usual <= last + 1);
+  const bool has_others =
+      !is_alone && (others_ns_ >= old || (writer_ != session && written_ns_ >= old));
   Held& mine = all[owner];
-  if (mine.most != 0 && number <= mine.most + 1)  // nobody has added rows since
+  if (has_others && mine.most != 0 && number <= mine.most + 1)  // nobody has added rows since
     number = std::max(number, mine.first);
   else
     mine.first = number += has_others ? kGap : 0;
   for (const auto& [other, theirs] : all)
     if (other != owner) number = std::max(number, theirs.most + 1);
+  if (number != usual && number == insert.ambiguous_number) ++number;
+  writer = session;
+  last = is_alone ? number : 0;
   mine.most = number;
   mine.time_ns = time_ns;
   return number;

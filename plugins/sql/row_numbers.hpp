@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "engine.hpp"
 
@@ -22,10 +23,15 @@ namespace sql {
 struct NumberedInsert {
   std::string table;  // without quotes
   std::string sql;    // the same, where next_row_number() gives the number
+  // As the step's last_id, this one may mean that it added no row. It is never forced on a row.
+  std::optional<int64_t> ambiguous_number{};
 };
 std::optional<NumberedInsert> numbered(Engine& engine, std::string_view sql);
 
 bool has_row(Engine& engine, const std::string& table, int64_t number);
+// A command is about to give a new row this number. Returns false if AUTOINCREMENT forbids that,
+// because another row may have had it.
+bool claim_number(Engine& engine, const std::string& table, int64_t number);
 
 class RowNumbers {
  public:
@@ -40,7 +46,7 @@ class RowNumbers {
   void hold(Engine& engine, const std::string& table, uint64_t owner, int64_t number,
             int64_t time_ns);
   // For a row that the program `owner` of this session tries to add.
-  int64_t next(Engine& engine, const std::string& table, uint64_t owner, uint64_t session,
+  int64_t next(Engine& engine, const NumberedInsert& insert, uint64_t owner, uint64_t session,
                int64_t time_ns);
 
  private:
@@ -53,6 +59,8 @@ class RowNumbers {
   std::mutex mutex_;
   // By table and owner. When tables were changed, all begin anew.
   std::map<std::string, Owners> held_;
+  // By table: the session that has got all numbers since it was empty, and the last of them.
+  std::map<std::string, std::pair<uint64_t, int64_t>> sole_writers_;
   uint32_t schema_version_ = 0;
   uint64_t writer_ = 0;
   int64_t written_ns_ = INT64_MIN / 2;  // by that one

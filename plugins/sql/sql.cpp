@@ -33,7 +33,10 @@ constexpr std::string_view kComputedIndexes = R"(
     order by 1)";
 
 std::string words_of(const TooMuchWork& why) {
-  if (why.by_recursion)
+  if (why.cause == TooMuchWork::Cause::kMemory)
+    return "the statement needs more than " + std::to_string(kLargeBlocksBytesMax >> 20) +
+           " MiB for large values at once: handle fewer of them in one statement";
+  if (why.cause == TooMuchWork::Cause::kRecursion)
     return "a recursive query takes too many steps for values as long as these: do its rows form a "
            "cycle?";
   return "it would take more than " + std::to_string(kStepsMax) +
@@ -46,10 +49,11 @@ class SqlService : public raftcs_sm::FilesMachine {
   static constexpr raftcs_sm::Type kType{
       .id = "org.raftcs.sql",
       .flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY | RAFTCS_SM_BEGIN_HIGHEST,
-      .apply_version_max = kStrictFrom,
+      .apply_version_max = kCorrectedFrom,
       .leaps = true};
 
   void begin() override {
+    StatementMemory::install();
     sharing_.emplace(files());
     if (History::is_there(files())) history_.emplace(files());
     record();
@@ -91,7 +95,7 @@ class SqlService : public raftcs_sm::FilesMachine {
   }
   void query(const Query& query, Answer& answer) override {
     parts_.forget(query.time_ns);
-    trials_.forget(query.time_ns);
+    trials_.forget(query);
     answer_with(answer, [&](Packer* out) {
       Unpacker in(query.data);
       const uint32_t fields = in.next(Kind::array, "an array").count;
@@ -185,7 +189,8 @@ class SqlService : public raftcs_sm::FilesMachine {
     const TableNames followed = history_ ? history_->followed() : TableNames();
     const bool has_hook = !recorder_.followed().empty();
     if (followed != recorder_.followed()) recorder_.follow(followed);
-    if (!engine_ || has_hook == followed.empty()) engine_.emplace(sharing_->files(), &recorder_);
+    if (!engine_ || has_hook == followed.empty())
+      engine_.emplace(sharing_->files(), kCorrectedFrom, &recorder_);
   }
 
   // False: it is no command that version 2 has added.
@@ -251,13 +256,10 @@ class SqlService : public raftcs_sm::FilesMachine {
     const From from = fields > 2 ? read_from(&behind, query) : From{};
     const std::string_view circumstances = behind.rest();
     const auto identity = [&] { return std::string(statements) + std::string(circumstances); };
-    if (fields > 3)
-      if (const Item time = behind.next(); time.kind == Kind::integer)
-        engine_->db().set_time(time.integer);
-    if (fields > 4)
-      if (const Item seed = behind.next(); seed.kind == Kind::integer)
-        query != nullptr ? engine_->db().set_seed(static_cast<uint64_t>(seed.integer))
-                         : engine_->db().add_seed(static_cast<uint64_t>(seed.integer));
+    const Item time = fields > 3 ? behind.next() : Item{};
+    const Item seed = fields > 4 ? behind.next() : Item{};
+    if (time.kind == Kind::integer) engine_->db().set_time(time.integer);
+    if (seed.kind == Kind::integer) engine_->seed_run(time.integer, seed.integer);
     if (!behind.at_end()) throw Malformed("something follows that has no meaning");
     if (from.row > 0) {
       const std::string* kept = parts_.find(identity(), from.version, from.row, query->time_ns);
@@ -305,7 +307,7 @@ class SqlService : public raftcs_sm::FilesMachine {
 
   // ["try", [step, ...], [name, n, turn], [step, row, digest]]
   void try_steps(Unpacker in, uint32_t fields, const Query& query, Packer* out) {
-    const std::vector<Step> steps = read_steps(&in);
+    std::vector<Step> steps = read_steps(&in);
     std::string_view name;
     uint32_t before = 0;  // steps that are left out
     int64_t turn = 0;
@@ -313,6 +315,7 @@ class SqlService : public raftcs_sm::FilesMachine {
       const uint32_t parts = in.next(Kind::array, "[name, n, turn]").count;
       if (parts < 2 || parts > 3) throw Malformed("[name, n, turn] is expected here");
       name = in.next(Kind::blob, "a name").bytes;
+      for (Step& step : steps) step.name = name;
       const int64_t count = in.next(Kind::integer, "a number of steps").integer;
       if (count < 0 || count > UINT32_MAX) throw Malformed("there are no so many steps");
       before = static_cast<uint32_t>(count);
@@ -335,7 +338,7 @@ class SqlService : public raftcs_sm::FilesMachine {
       out->array(0);
       return;
     }
-    Trial* const trial = before == 0 ? &trials_.begin(name, turn, files(), version(), query.time_ns)
+    Trial* const trial = before == 0 ? &trials_.begin(name, turn, files(), version(), query)
                                      : trials_.find(name, turn, before, version(), query.time_ns);
     if (trial == nullptr) throw Refusal{kForgotten, "\x90"};
     const auto keep = [&](uint32_t count) {
@@ -373,9 +376,10 @@ class SqlService : public raftcs_sm::FilesMachine {
 
   // ["commit", [step, ...], name]
   void commit(const Command& command, Unpacker in, uint32_t fields, Packer* out) {
-    const std::vector<Step> steps = read_steps(&in);
+    std::vector<Step> steps = read_steps(&in);
     if (fields > 2) {
       const std::string_view name = in.next(Kind::blob, "a name").bytes;
+      for (Step& step : steps) step.name = name;
       numbers_->release(hash_of(name));
       if (command.apply_version >= 2) Lock(files()).give_up(name, command.time_ns);
     }
@@ -405,7 +409,7 @@ class SqlService : public raftcs_sm::FilesMachine {
 // Members that have another SQLite are found by it.
 static const char* version() {
   static char text[40];
-  std::snprintf(text, sizeof text, "1.3.0 (SQLite %s)", sqlite3_libversion());
+  std::snprintf(text, sizeof text, "1.4.0 (SQLite %s)", sqlite3_libversion());
   return text;
 }
 

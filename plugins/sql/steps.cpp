@@ -36,7 +36,7 @@ Seen read_seen(Unpacker* in) {
 
 void set_time_and_seed(Engine& engine, const Step& step) {
   if (step.time_ms) engine.db().set_time(*step.time_ms);
-  if (step.seed) engine.db().set_seed(static_cast<uint64_t>(*step.seed));
+  if (step.seed) engine.seed_step(step.name, step.time_ms.value_or(0), *step.seed);
 }
 
 // The text to run so that a new row gets the number that the program knows. Nothing: it is taken.
@@ -48,7 +48,8 @@ std::optional<std::string> with_its_number(Engine& engine, const Step& step,
   if (step.seen.last_id) insert = numbered(engine, step.sql);
   if (!insert) return std::string(step.sql);
   const int64_t number = *step.seen.last_id;
-  if (has_row(engine, insert->table, number)) {
+  if (number == insert->ambiguous_number) return std::string(step.sql);
+  if (has_row(engine, insert->table, number) || !claim_number(engine, insert->table, number)) {
     // It had added none, as with ON CONFLICT: then it is the number of an earlier one.
     if (number == last_before) return std::string(step.sql);
     return std::nullopt;
@@ -73,7 +74,8 @@ bool is_same(Engine& engine, const Step& step, const Program* program) {
         if (!digest) digest.emplace(running);
         if (rows++ < seen.rows) {
           packed.clear();
-          pack_row(running, &packed);
+          // No program has read a larger row, so the digest differs without it, too.
+          if (least_row_bytes(running) <= kResultBytesMax) pack_row(running, &packed);
           digest->add(packed.str());
         }
         return !running.reads || rows < seen.rows + (seen.end ? 1 : 0);
@@ -129,8 +131,8 @@ void try_new(Engine& engine, const Step& step, const Program& program, size_t by
   engine.set_row_number(std::nullopt);
   const std::optional<NumberedInsert> insert = numbered(engine, step.sql);
   if (insert)
-    engine.set_row_number(program.numbers->next(engine, insert->table, program.name,
-                                                program.session, program.time_ns));
+    engine.set_row_number(
+        program.numbers->next(engine, *insert, program.name, program.session, program.time_ns));
   out->array(2);
   std::string digests;
   std::optional<Unpacker> parameters = step.parameters;
@@ -180,6 +182,7 @@ void try_part(Engine& engine, const Step& step, const PartFrom& from, Packer* ou
         skipped.clear();
         Packer* const to = row++ < from.row ? &skipped : out;
         const size_t row_at = to->size();
+        check_size(least_row_bytes(running), kResultBytesMax);
         pack_row(running, to);
         digest->add(std::string_view(to->str()).substr(row_at));
         if (to == out) digests += digest->bytes();

@@ -25,6 +25,7 @@ struct Step {
   std::string_view sql;
   std::optional<Unpacker> parameters;  // begins with them
   std::optional<int64_t> time_ms, seed;
+  std::string_view name;  // of the client's connection, which is part of the seed
   Seen seen;
 };
 

@@ -19,18 +19,22 @@ struct Trial {
   uint32_t steps = 0;  // that it has run
 
   Trial(std::string_view name_, int64_t turn_, const raftcs_sm::Files& files, uint32_t version_,
-        int64_t now_ns)
-      : name(name_), turn(turn_), engine(files), version(version_), time_ns(now_ns) {}
+        const raftcs_sm::Query& query)
+      : name(name_),
+        turn(turn_),
+        engine(files, query.apply_version),
+        version(version_),
+        time_ns(query.time_ns) {}
 };
 
 class Trials {
  public:
   // One without steps, in place of the one with this name.
   Trial& begin(std::string_view name, int64_t turn, const raftcs_sm::Files& files, uint32_t version,
-               int64_t now_ns) {
+               const raftcs_sm::Query& query) {
     end(name);
     if (all_.size() >= kMost) all_.pop_back();
-    return all_.emplace_front(name, turn, files, version, now_ns);
+    return all_.emplace_front(name, turn, files, version, query);
   }
   // NULL: it is not here, or not in this state.
   Trial* find(std::string_view name, int64_t turn, uint32_t steps, uint32_t version,
@@ -44,8 +48,12 @@ class Trials {
     }
     return nullptr;
   }
-  void forget(int64_t now_ns) {
-    all_.remove_if([now_ns](const Trial& one) { return one.time_ns < now_ns - kForgottenNs; });
+  // Those that are old, or were begun under another behaviour version.
+  void forget(const raftcs_sm::Query& query) {
+    all_.remove_if([&](const Trial& one) {
+      return one.time_ns < query.time_ns - kForgottenNs ||
+             one.engine.version() != query.apply_version;
+    });
   }
   void end(std::string_view name) {
     all_.remove_if([name](const Trial& one) { return one.name == name; });

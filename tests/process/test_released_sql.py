@@ -41,6 +41,13 @@ def call(endpoint, message, *options):
     return subprocess.run(command, stdout=subprocess.PIPE, check=True, timeout=60).stdout
 
 
+def commit_ticket(endpoint: str, ticket: int) -> None:
+    """Sends ["commit", [step]] for an INSERT whose program has seen this id. It may conflict."""
+    sql = b'insert into tickets(luck) values (hex(randomblob(8)))'
+    message = f'92a6636f6d6d69749195d9{len(sql):02x}{sql.hex()}c000009500c2c408{0:016x}'
+    cli('-e', endpoint, '-o', 'json', 'call', 'shop', '--hex', f'{message}{ticket:02x}c0')
+
+
 class ReleasedSql(unittest.TestCase):
     def test_what_releases_have_left(self):
         samples = glob.glob(SAMPLES)
@@ -80,6 +87,11 @@ class ReleasedSql(unittest.TestCase):
                     changes = call(endpoint, f'{CHANGES}cf{version:016x}', '--query')
                     for n in range(ROWS):
                         self.assertIn(f'item {n}'.encode(), changes)
+                if sample.endswith('version-6.tar.xz'):  # 4 and 2 were used, and deleted
+                    for ticket in range(1, 5):
+                        commit_ticket(endpoint, ticket)
+                    self.assertEqual(ask('select * from tickets'),
+                                     ['1,76B8E0ADA0F13D90', '3,76B8E0ADA0F13D90'])
                 for n, name in enumerate(('more', 'later'), 1):
                     ask(f"insert into items(name) values ('{name}')")
                     self.assertEqual(ask(f"select id from items where name = '{name}'"),

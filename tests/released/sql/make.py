@@ -28,7 +28,10 @@ def main(name):
         support.wait_until(lambda: cluster.cli('service', 'create', 'shop',
                                                'org.raftcs.sql').returncode == 0, 'the service')
         tables = ('create table followed(version int)', *test_released_sql.STATEMENTS[:4])
-        run(cluster, tables)
+        run(cluster, (*tables, 'create table tickets(id integer primary key autoincrement, luck)'))
+        for ticket in (4, 2):
+            test_released_sql.commit_ticket(cluster.endpoints, ticket)
+        run(cluster, ('delete from tickets',))
         reply = test_released_sql.call(cluster.endpoints, test_released_sql.FOLLOW)
         run(cluster, (f'insert into followed values ({reply[1]})',  # below 128, so a byte
                       *test_released_sql.STATEMENTS[4:]))

@@ -3,7 +3,18 @@
 use std::env;
 use std::process::Command;
 
+/// 63 for "rustc 1.63.0".
+fn compiler_minor() -> Option<u32> {
+    let output = Command::new(env::var_os("RUSTC")?).arg("--version").output().ok()?;
+    String::from_utf8_lossy(&output.stdout).split('.').nth(1)?.parse().ok()
+}
+
 fn main() {
+    match compiler_minor().unwrap_or(0) {
+        0..=74 => println!("cargo:rustc-cfg=awaits_keep_arguments"), // see src/sql/params.rs
+        75..=79 => {}
+        _ => println!("cargo:rustc-check-cfg=cfg(awaits_keep_arguments)"),
+    }
     for name in ["RAFTCS_LIB_DIR", "PKG_CONFIG", "PKG_CONFIG_PATH"] {
         println!("cargo:rerun-if-env-changed={}", name);
     }

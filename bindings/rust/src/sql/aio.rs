@@ -191,6 +191,9 @@ impl Transaction<'_> {
     }
 
     pub async fn rollback(mut self) -> Result<()> {
+        if self.session.was_rolled_back() {
+            return Ok(());
+        }
         self.execute("rollback", []).await
     }
 }

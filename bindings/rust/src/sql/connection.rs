@@ -184,6 +184,9 @@ impl Transaction<'_> {
     }
 
     pub fn rollback(self) -> Result<()> {
+        if self.session().was_rolled_back() {
+            return Ok(());
+        }
         self.execute("rollback", [])
     }
 }

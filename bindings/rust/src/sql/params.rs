@@ -62,9 +62,14 @@ impl Params for () {
     }
 }
 
-/// `[]`, whose type has to be clear. `Sync` makes the array `Send`, which Rust 1.63 requires of the
-/// arguments of an awaited call.
-impl Params for [&(dyn ToSql + Sync); 0] {
+/// Older compilers make a future `Send` only if the arguments of its awaited calls are, too.
+#[cfg(awaits_keep_arguments)]
+type NoValue<'a> = &'a (dyn ToSql + Sync + 'a);
+#[cfg(not(awaits_keep_arguments))]
+type NoValue<'a> = &'a (dyn ToSql + 'a);
+
+/// `[]`. With a second implementation for empty arrays its type could not be inferred.
+impl Params for [NoValue<'_>; 0] {
     fn pack(&self, out: &mut Vec<u8>) -> Result<()> {
         ().pack(out)
     }
@@ -151,6 +156,13 @@ mod tests {
         assert_eq!(packed([&b"\0\xff"[..]]), b"\x91\xc4\x02\0\xff");
         assert_eq!(packed([0u8; 16])[..6], [0xdd, 0, 0, 0, 16, 0]);
         assert_eq!(packed((None::<i64>, 1.5, true)), b"\x93\xc0\xcb\x3f\xf8\0\0\0\0\0\0\x01");
+    }
+
+    #[test]
+    #[cfg(not(awaits_keep_arguments))]
+    fn an_empty_array_may_have_its_type() {
+        let none: [&dyn ToSql; 0] = [];
+        assert_eq!(packed(none), packed(()));
     }
 
     #[test]

@@ -19,6 +19,8 @@ pub(crate) struct Session {
     pub name: Option<String>,
     /// Has the transaction met one?
     has_conflict: bool,
+    /// A `Transaction` exists whose program has not ended it, though an error may have.
+    expects_transaction: bool,
     changes: u64,
     changed_by: Range<u64>, // results
     last_id: i64,
@@ -39,6 +41,7 @@ impl Session {
             service: service.to_owned(),
             name: None,
             has_conflict: false,
+            expects_transaction: false,
             changes: 0,
             changed_by: 0..0,
             last_id: 0,
@@ -54,13 +57,24 @@ impl Session {
     /// The result of the last one.
     pub async fn run(&mut self, statements: &Batch, name: Option<String>) -> Result<Found> {
         self.settle()?;
+        if self.was_rolled_back() {
+            let text = "an earlier error ended the transaction: drop it and begin a new one";
+            return Err(Error::Sqlite { code: sys::SQL_MISUSE, statement: 0, text: text.into() });
+        }
         if name.is_some() && (self.in_transaction() || !statements.changes_anything) {
             let text = "a name is for a statement that changes something, outside of a transaction";
             return Err(Error::Sqlite { code: sys::SQL_MISUSE, statement: 0, text: text.into() });
         }
         self.protocol.run(&statements.packed)?;
         self.talk(name.as_deref()).await?;
-        self.read(statements.changes_rows)
+        let found = self.read(statements.changes_rows)?;
+        self.expects_transaction &= self.in_transaction(); // the program may run COMMIT itself
+        Ok(found)
+    }
+
+    /// As by `OR ROLLBACK`. Further statements of the `Transaction` must not commit by themselves.
+    pub fn was_rolled_back(&self) -> bool {
+        self.expects_transaction && !self.in_transaction()
     }
 
     pub async fn run_all(&mut self, batch: &Batch, name: Option<String>) -> Result<()> {
@@ -73,7 +87,9 @@ impl Session {
     pub async fn begin(&mut self, statement: &str) -> Result<()> {
         self.has_conflict = false;
         let name = self.name.take(); // which is refused
-        self.run(&Batch::of(statement, [])?, name).await.map(drop)
+        self.run(&Batch::of(statement, ())?, name).await?;
+        self.expects_transaction = true;
+        Ok(())
     }
 
     /// The next part of a large result. After an error there are no more rows.
@@ -130,6 +146,7 @@ impl Session {
 
     /// Rolls back, without waiting for the end.
     pub fn abandon(&mut self) {
+        self.expects_transaction = false;
         if !self.in_transaction() || self.settle().is_err() {
             return;
         }

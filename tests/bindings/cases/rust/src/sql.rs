@@ -2,7 +2,7 @@
 
 use crate::{bytes, ok, word};
 use raftcs::sql::{
-    aio, Batch, ChangeKind, Connection, Error, Follower, Result, Row, Value, ValueRef,
+    aio, code, Batch, ChangeKind, Connection, Error, Follower, Result, Row, Value, ValueRef,
 };
 use raftcs::{block_on, Client};
 use std::collections::HashMap;
@@ -115,7 +115,25 @@ async fn add_one_more(db: &mut aio::Connection) -> Result<()> {
     .await
 }
 
+/// Adds nothing: after OR ROLLBACK a `Transaction` must not commit statements by themselves.
+fn add_after_rollback(db: &mut Database) -> Result<()> {
+    let ends = "insert or rollback into counter(rowid) select rowid from counter";
+    let adds = "update counter set n = n + 1";
+    let tx = db.blocking.begin()?;
+    assert!(tx.execute(ends, []).is_err());
+    assert_eq!(tx.execute(adds, []).unwrap_err().code(), Some(code::MISUSE));
+    tx.rollback()?;
+    block_on(async {
+        let mut tx = db.asynchronous.begin().await?;
+        assert!(tx.execute(ends, []).await.is_err());
+        assert_eq!(tx.execute(adds, []).await.unwrap_err().code(), Some(code::MISUSE));
+        assert!(tx.commit().await.is_err());
+        Ok(())
+    })
+}
+
 fn add(db: &mut Database, count: usize) -> Result<()> {
+    add_after_rollback(db)?;
     let mut added = 0;
     while added < count {
         let one = match added % 2 {

@@ -40,7 +40,7 @@ bool is_bytes(const void* data, size_t len) { return data != nullptr || len == 0
 }  // namespace
 
 sql::Moment sql_moment() {
-  return {sys::wall_now_ns() / 1'000'000, static_cast<uint32_t>(sys::os_random().next_u64())};
+  return {sys::wall_now_ns() / 1'000'000, static_cast<int64_t>(sys::os_random().next_u64())};
 }
 
 std::string sql_name() {

@@ -17,6 +17,7 @@ constexpr size_t kTablesMax = 100;  // the service's
 bool may_pass(raftcs_status_t status) {
   switch (status) {
     case RAFTCS_ERR_BUSY:
+    case RAFTCS_ERR_NO_SPACE:
     case RAFTCS_ERR_NO_LEADER:
     case RAFTCS_ERR_UNREACHABLE:
     case RAFTCS_ERR_TIMED_OUT:

@@ -14,17 +14,20 @@ constexpr char kMixedText[] =
     "BEGIN, COMMIT, ROLLBACK and savepoints go by themselves, or around all other statements";
 constexpr size_t kOpenMax = 64;  // results of which there is more
 
-std::string set_last_id(int64_t last_id) {
-  return "PRAGMA last_insert_rowid = " + std::to_string(last_id);
-}
-
-void collect_settings(const Statement& statement, std::map<std::string, std::string>& settings) {
-  if (!statement.is_several && statement.kind != Kind::kSetting) return;
+template <class F>
+void for_each_part(const Statement& statement, F&& use) {
+  if (!statement.is_several) return use(statement);
   for (std::string_view rest = statement.text; !rest.empty();) {
     const Statement next = first_statement(rest);
-    if (next.kind == Kind::kSetting) settings[folded(next.name)] = next.text;
+    use(next);
     rest.remove_prefix(next.behind);
   }
+}
+
+bool changes_rows(const Statement& statement) {
+  if (statement.kind != Kind::kCommand) return false;
+  const std::string verb = folded(statement.text.substr(0, 4));
+  return verb == "inse" || verb == "repl" || verb == "upda" || verb == "dele" || verb == "with";
 }
 
 }  // namespace
@@ -105,6 +108,7 @@ Turn Protocol::run(const Bytes& statements, const Moment& now) {
 Turn Protocol::run_one(const Asked& asked) {
   const Statement& statement = asked.statement;
   if (statement.text.empty()) return done();
+  if (statement.is_busy_timeout) return busy_timeout(statement);
   switch (statement.kind) {
     case Kind::kBegin:
     case Kind::kBeginLocked:
@@ -124,7 +128,7 @@ Turn Protocol::run_one(const Asked& asked) {
     case Kind::kRollbackTo:
       return savepoint(asked);
     case Kind::kSetting:
-      if (transaction_) break;  // then it is a step, which has no effect in SQLite either
+      if (transaction_) break;  // then it is a step
       settings_[folded(statement.name)] = statement.text;
       return done();
     case Kind::kCommand:
@@ -132,6 +136,26 @@ Turn Protocol::run_one(const Asked& asked) {
       break;
   }
   return transaction_ ? try_steps({asked}) : run_plain({asked});
+}
+
+Turn Protocol::busy_timeout(const Statement& statement) {
+  if (statement.busy_timeout_ms) set_busy_timeout(*statement.busy_timeout_ms);
+  Message out;
+  out.array(4).array(1).array(2).text("timeout").nil();
+  Turn turn = done();
+  turn.data = out.array(1).array(1).number(waits_.for_lock_ms).number(0).number(0).take();
+  return turn;
+}
+
+std::string Protocol::earlier_counts(const std::vector<Asked>& asked) const {
+  const auto wants = [&](std::string_view word) {
+    return std::any_of(asked.begin(), asked.end(),
+                       [&](const Asked& one) { return mentions(one.statement.text, word); });
+  };
+  constexpr char kPragma[] = "PRAGMA last_insert_rowid = ";
+  if (last_changes_ != 0 && wants("changes("))
+    return kPragma + ("'" + std::to_string(last_id_) + "," + std::to_string(last_changes_) + "'");
+  return last_id_ != 0 && wants(kLastId) ? kPragma + std::to_string(last_id_) : "";
 }
 
 Turn Protocol::answer(const Answer& answer, const Moment& now) {
@@ -163,10 +187,7 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
     ++run_.own;
   };
   for (const auto& [name, sql] : settings_) add_own(sql);
-  const bool wants_id = std::any_of(asked.begin(), asked.end(), [](const Asked& one) {
-    return mentions(one.statement.text, kLastId);
-  });
-  if (last_id_ != 0 && wants_id) add_own(set_last_id(last_id_));
+  if (const std::string counts = earlier_counts(asked); !counts.empty()) add_own(counts);
   const size_t own_bytes = out.size();
   bool only_reads = true;
   std::string_view before;  // nil stands for the same text again
@@ -178,11 +199,17 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
     before = one.statement.text;
     if (!is_bare) out.shortest(one.parameters);
     only_reads = only_reads && one.statement.kind == Kind::kQuery;
-    collect_settings(one.statement, run_.settings);
+    for_each_part(one.statement, [this](const Statement& part) {
+      if (part.kind == Kind::kSetting) run_.settings[folded(part.name)] = part.text;
+      if (part.busy_timeout_ms) set_busy_timeout(*part.busy_timeout_ms);
+      run_.ends_with_change = changes_rows(part);
+      run_.has_change = run_.has_change || run_.ends_with_change;
+    });
   }
   run_.count = run_.own + static_cast<uint32_t>(asked.size());
   run_.statements = out.take();
   if (only_reads) return send(RAFTCS_SQL_NEXT_QUERY, payload(run_), &Protocol::ran);
+  run_.at.seed &= UINT32_MAX;  // the log index makes the numbers of a command unique
   Turn turn = send(RAFTCS_SQL_NEXT_COMMAND, payload(run_), &Protocol::ran);
   turn.same = run_.statements.slice(own_bytes, run_.statements.size() - own_bytes);
   return turn;
@@ -204,6 +231,7 @@ bool Protocol::read_results(const Answer& answer, uint32_t wanted, Turn& turn, B
   for (uint32_t i = 0; i < wanted; ++i) {
     const ResultHead head = read_result(in, answer.data);
     if (head.last_id != 0) last_id_ = head.last_id;
+    if (is_command_ && run_.ends_with_change) last_changes_ = head.changes;
     more = Bytes::copy(head.more);
   }
   if (!in.at_end()) return false;
@@ -214,6 +242,7 @@ bool Protocol::read_results(const Answer& answer, uint32_t wanted, Turn& turn, B
 }
 
 Turn Protocol::ran(const Answer& answer) {
+  if (run_.has_change) last_changes_ = 0;
   if (auto refused = refusal(answer, run_.own)) return *refused;
   Turn turn;
   Bytes more;
@@ -257,32 +286,52 @@ Turn Protocol::more_came(const Answer& answer) {
 
 // ---- within a transaction
 
+// The service seeds random() with the connection's name, the time and this seed. A counter never
+// repeats within a millisecond, which 32 random bits would.
+Moment Protocol::step_moment() {
+  step_seed_ = step_seed_ ? *step_seed_ + 1 : static_cast<uint32_t>(now_.seed);
+  return {now_.time_ms, *step_seed_};
+}
+
+void Protocol::add_step(const Statement& statement, std::string_view parameters, uint64_t result) {
+  std::string_view sql = statement.text;
+  if (statement.kind == Kind::kSetting) {
+    // SQLite ignores foreign_keys in a transaction. But there they are off until a program sets
+    // them, so a program that never has may rely on OFF.
+    const std::string name = folded(statement.name);
+    if (name != "foreign_keys") settings_[name] = sql;
+    if (const auto kept = settings_.find(name); kept != settings_.end()) sql = kept->second;
+  }
+  if (changes_rows(statement)) last_changes_ = 0;  // COMMIT may change another number of rows
+  transaction_->steps.add(sql, parameters, statement.kind == Kind::kQuery, result, step_moment());
+}
+
 Turn Protocol::begin(bool of_savepoint) {
   transaction_.emplace();
   transaction_->of_savepoint = of_savepoint;
   ++turns_;
-  for (const auto& [name, sql] : settings_) transaction_->steps.add(sql, "\x90", true, 0, now_);
+  for (const auto& [name, sql] : settings_)
+    transaction_->steps.add(sql, "\x90", true, 0, step_moment());
   return done();
 }
 
 Turn Protocol::try_steps(const std::vector<Asked>& asked) {
   Transaction& now = *transaction_;
   if (now.failed) return *now.failed;
-  if (last_id_ != 0 && !now.writes && mentions(asked[0].statement.text, kLastId))
-    now.steps.add(set_last_id(last_id_), "\x90", true, 0, now_);
+  if (const std::string counts = now.has_id && last_changes_ == 0 ? "" : earlier_counts(asked);
+      !counts.empty())
+    now.steps.add(counts, "\x90", true, 0, step_moment());
   asked_ = now.steps.size();
   for (const Asked& one : asked) {
     if (!one.statement.is_several || one.has_parameters) {
-      now.steps.add(one.statement.text, one.parameters, one.statement.kind == Kind::kQuery,
-                    next_result_++, now_);
+      add_step(one.statement, one.parameters, next_result_++);
       continue;
     }
     for (std::string_view rest = one.statement.text; !rest.empty();) {
       const Statement next = first_statement(rest);
       rest.remove_prefix(next.behind);
       const bool is_last = first_statement(rest).text.empty();
-      now.steps.add(next.text, one.parameters, next.kind == Kind::kQuery,
-                    is_last ? next_result_++ : 0, now_);
+      add_step(next, one.parameters, is_last ? next_result_++ : 0);
       if (is_last) break;
     }
   }
@@ -370,6 +419,7 @@ Turn Protocol::take_results(const Answer& answer) {
     const size_t size = in.position() - begin;
     step.digests = in.read_bin_view("digests", UINT32_MAX);
     if (step.head.last_id != 0) last_id_ = step.head.last_id;
+    now.has_id = now.has_id || step.head.last_id != 0;
     now.writes = now.writes || !step.reads;
     if (step.result == 0 || in.failed()) continue;
     if (turn.count++ == 0) turn.result = step.result;
@@ -407,12 +457,13 @@ Turn Protocol::refused_in_transaction(Turn turn, const Answer& answer) {
     if (now.is_locked) return unlock(std::move(turn));
     transaction_.reset();
   } else if (step < now.steps.size()) {
-    now.writes = now.writes || step > asked_;
+    // OR FAIL keeps the rows before the one that breaks a constraint.
+    now.writes = now.writes || step > asked_ || (turn.code & 0xff) == RAFTCS_SQL_CONSTRAINT;
     const bool is_in_batch = step >= asked_ && now.steps.size() > asked_ + 1;
     now.steps.cut(step + 1);
     now.steps[step].refused = turn.code;
     // A member that kept the steps now has too few, so it asks for all of them again.
-    if (is_in_batch) now.steps.undo_from(asked_, now_);
+    if (is_in_batch) now.steps.undo_from(asked_, step_moment());
     now.steps.know_all();  // nothing but that those before it were done
   }
   return turn;
@@ -433,7 +484,7 @@ Turn Protocol::savepoint(const Asked& asked) {
   if (statement.kind == Kind::kRelease && transaction_->of_savepoint && is_outermost)
     return commit();
   // Goes along with the next one: it gives nothing to look at.
-  transaction_->steps.add(statement.text, asked.parameters, true, 0, now_);
+  transaction_->steps.add(statement.text, asked.parameters, true, 0, step_moment());
   if (is_new)
     names->push_back(name);
   else

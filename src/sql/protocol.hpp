@@ -53,7 +53,8 @@ struct PlainRun {
   uint32_t count = 0;
   uint32_t own = 0;
   Moment at;
-  Bytes from;  // where the next part begins
+  bool has_change = false, ends_with_change = false;  // INSERT, UPDATE or DELETE
+  Bytes from;                                         // where the next part begins
 
   std::map<std::string, std::string> settings;  // the connection keeps them if the run succeeds
 };
@@ -62,6 +63,7 @@ struct Transaction {
   std::vector<std::string> savepoints;
   std::optional<Turn> failed;  // said again until it is over
   bool writes = false;
+  bool has_id = false;        // a step has set last_insert_rowid()
   bool of_savepoint = false;  // ends with its RELEASE
   bool is_locked = false;
 };
@@ -75,7 +77,10 @@ class Protocol {
   // `name`: random bytes. The service keeps under it what is this connection's.
   Protocol(std::string name, Waits waits) : name_(std::move(name)), waits_(waits) {}
 
-  void begin_like(const Protocol& other) { settings_ = other.settings_; }
+  void begin_like(const Protocol& other) {
+    settings_ = other.settings_;
+    if (other.busy_timeout_ms_) set_busy_timeout(*other.busy_timeout_ms_);
+  }
   void set_waits(Waits waits) { waits_ = waits; }
   const Waits& waits() const { return waits_; }
 
@@ -103,6 +108,13 @@ class Protocol {
   std::optional<Turn> refusal(const Answer& answer, size_t own) const;
   static Turn unreadable(const Answer& answer);
   Turn done();  // of what gives nothing to look at
+
+  void set_busy_timeout(int32_t ms) { waits_.for_lock_ms = busy_timeout_ms_.emplace(ms); }
+  Turn busy_timeout(const Statement& statement);
+  // The PRAGMA that restores what the statements may ask of earlier ones, or "".
+  std::string earlier_counts(const std::vector<Asked>& asked) const;
+  Moment step_moment();
+  void add_step(const Statement& statement, std::string_view parameters, uint64_t result);
 
   Turn run_one(const Asked& asked);
   Turn run_plain(const std::vector<Asked>& asked);
@@ -143,7 +155,10 @@ class Protocol {
   Then then_ = nullptr;                          // what the answer is for; none: nothing is asked
   bool is_command_ = false;                      // the last message: what only asks never happens
   std::map<std::string, std::string> settings_;  // the PRAGMA of each
+  std::optional<int32_t> busy_timeout_ms_;
   int64_t last_id_ = 0;
+  int64_t last_changes_ = 0;  // of a statement outside a transaction
+  std::optional<uint32_t> step_seed_;
   uint64_t next_result_ = 1;
 
   PlainRun run_;

@@ -134,6 +134,27 @@ Kind kind_behind_with(Tokens& tokens) {
   return Kind::kCommand;
 }
 
+// `tokens` is at the sign before the value. Anything but a plain number is left to the service.
+void read_busy_timeout(Tokens& tokens, Statement& statement) {
+  if (!(tokens.is('=') || tokens.is('(')) || !tokens.next()) return;
+  const std::string_view digits = tokens.name();
+  int32_t ms = 0;
+  if (std::from_chars(digits.data(), digits.data() + digits.size(), ms).ec != std::errc()) return;
+  if (tokens.next() && (!tokens.is(')') || tokens.next())) return;
+  statement.is_busy_timeout = true;
+  statement.busy_timeout_ms = std::max(ms, 0);
+}
+
+// `tokens` is at the sign before the value. A connection would keep a malformed setting, and every
+// later statement would fail with it.
+bool is_one_value(Tokens& tokens) {
+  const bool has_parentheses = tokens.is('(');
+  if (!(has_parentheses || tokens.is('=')) || !tokens.next()) return false;
+  if ((tokens.is('-') || tokens.is('+')) && !tokens.next()) return false;
+  if (tokens.is('?') || (has_parentheses && !(tokens.next() && tokens.is(')')))) return false;
+  return !tokens.next();
+}
+
 // PRAGMA [schema .] name [= value], or the value in parentheses
 void read_pragma(Tokens& tokens, Statement& statement) {
   tokens.next();
@@ -147,10 +168,13 @@ void read_pragma(Tokens& tokens, Statement& statement) {
       is_any({"table_info", "table_xinfo", "table_list", "index_list", "index_info", "index_xinfo",
               "foreign_key_list", "foreign_key_check", "integrity_check", "quick_check"});
   if (!tokens.next() || only_asks) {
+    statement.is_busy_timeout = is_any({"busy_timeout"});
     statement.kind = Kind::kQuery;
   } else if (tokens.is('.')) {
     read_pragma(tokens, statement);
-  } else if (is_setting) {
+  } else if (is_any({"busy_timeout"})) {
+    read_busy_timeout(tokens, statement);
+  } else if (is_setting && is_one_value(tokens)) {
     statement.kind = Kind::kSetting;
     statement.name = name;
   }

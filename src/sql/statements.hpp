@@ -29,10 +29,12 @@ enum class Kind : int32_t {
 struct Statement {
   std::string_view text;  // without blanks and comments around it, and without its semicolon
   Kind kind = Kind::kCommand;
-  std::string_view name;     // of a setting or a savepoint, without quotes
-  size_t behind = 0;         // where the next one begins
-  bool is_complete = false;  // a semicolon ends it
-  bool is_several = false;   // with whole_text()
+  std::string_view name;                   // of a setting or a savepoint, without quotes
+  size_t behind = 0;                       // where the next one begins
+  bool is_complete = false;                // a semicolon ends it
+  bool is_several = false;                 // with whole_text()
+  bool is_busy_timeout = false;            // that PRAGMA, which a client answers itself
+  std::optional<int32_t> busy_timeout_ms;  // that it sets
 };
 
 // The first one of a text; one without text if there is none. It ends where sqlite3_complete() sees

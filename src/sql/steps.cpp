@@ -95,8 +95,7 @@ void Step::add_digests(std::string_view more) {
 void Steps::add(std::string_view sql, std::string_view parameters, bool reads, uint64_t result,
                 const Moment& at) {
   Message rest;
-  // A seed each, or they would all draw the same numbers.
-  rest.packed(parameters).number(at.time_ms).number(int64_t{at.seed} + int64_t(steps_.size()));
+  rest.packed(parameters).number(at.time_ms).number(at.seed);
   Step step;
   step.sql = sql;
   step.rest = rest.take().str();

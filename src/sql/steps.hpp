@@ -16,7 +16,7 @@ namespace raftcs::sql {
 // What 'now' and random() are for a statement, so that they are the same on all members.
 struct Moment {
   int64_t time_ms = 0;  // since 1970
-  uint32_t seed = 0;
+  int64_t seed = 0;
 };
 
 // MessagePack of parts, some of them packed already.

@@ -22,6 +22,9 @@ LOCK_TIMEOUT_S = 5.0  # as long as sqlite3 waits
 PAUSE_S = 0.002  # after the first of them
 PAUSE_MAX_S = 0.5
 LEVELS = ("", "DEFERRED", "IMMEDIATE", "EXCLUSIVE")
+# By category: LENGTH, SQL_LENGTH, COLUMN, EXPR_DEPTH, COMPOUND_SELECT, VDBE_OP, FUNCTION_ARG,
+# ATTACHED, LIKE_PATTERN_LENGTH, VARIABLE_NUMBER, TRIGGER_DEPTH, WORKER_THREADS.
+LIMITS = (64 << 20, 1 << 20, 2000, 1000, 500, 250_000_000, 127, 0, 50_000, 32_766, 1000, 0)
 _END = object()  # no more rows; None will not do, since a row_factory may return it
 
 
@@ -81,6 +84,13 @@ class BaseConnection:
         self._flush()
         return self._session.see_changes()
 
+    def getlimit(self, category: int) -> int:
+        """The service's value of an SQLITE_LIMIT_ category."""
+        self._check()
+        if not 0 <= category < len(LIMITS):
+            raise sqlite3.ProgrammingError("'category' is out of bounds")
+        return LIMITS[category]
+
     def _unsupported(self, *_: Any, **__: Any) -> NoReturn:
         """Not on a cluster: functions, collations and the like are those of the service."""
         self._check()
@@ -89,7 +99,7 @@ class BaseConnection:
     create_function = create_aggregate = create_window_function = create_collation = _unsupported
     set_authorizer = set_progress_handler = set_trace_callback = _unsupported
     enable_load_extension = load_extension = blobopen = backup = serialize = _unsupported
-    deserialize = getlimit = setlimit = interrupt = _unsupported
+    deserialize = setlimit = interrupt = _unsupported
 
     def _no_two_phases(self, *_: Any, **__: Any) -> NoReturn:
         """Nothing is locked between two phases, so the first could promise nothing."""

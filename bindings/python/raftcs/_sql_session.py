@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import itertools
 import os
-from sqlite3 import OperationalError, ProgrammingError
+from sqlite3 import IntegrityError, OperationalError, ProgrammingError
 from typing import Dict, Iterable, List, Optional, Sequence, Tuple, Union
 from weakref import WeakKeyDictionary
 
@@ -34,6 +34,7 @@ from ._sql_wire import Ask, Plain, Refused, Run, Step, Talk
 _turns = itertools.count(1)
 ENDS = frozenset(("COMMIT", "END", "ROLLBACK"))
 LOCKING = frozenset(("IMMEDIATE", "EXCLUSIVE"))  # levels
+NOT_COMPILED = 1  # SQLITE_ERROR: sqlite3 begins no transaction for such a statement
 LOCKED_FROM = 3  # attempts that others may disturb; those behind them take the lock
 
 
@@ -56,6 +57,8 @@ class Transaction:
     def __init__(self, settings: Iterable[str], of_savepoint: bool = False) -> None:
         self.steps = [Step(setting, []) for setting in settings]
         self.writes = False
+        self.is_implicit = False  # begun for a statement that has not been tried yet
+        self.has_id = False  # a step has set last_insert_rowid()
         self.failed: Optional[Exception] = None
         self.savepoints: List[str] = []
         self.of_savepoint = of_savepoint  # ends with its RELEASE
@@ -80,6 +83,7 @@ class Session:
         self._name = os.urandom(16)  # for what the service has of its transactions
         self.changes = 0  # of all statements so far
         self.last_id = 0
+        self._last_changes = 0  # of a statement outside a transaction
 
     # ---- statements
 
@@ -88,6 +92,8 @@ class Session:
         """One statement, as sqlite3 does it; and what to ask again for more of a large result. With
         a name it takes effect by itself, whatever the isolation level is."""
         kind = kind_of(sql)
+        if kind.busy_timeout is not None:
+            sql = self._busy_timeout(kind.busy_timeout)
         if name is not None:
             sql = self._named(kind, sql)
         else:
@@ -104,8 +110,8 @@ class Session:
                 yield from self.commit()
         elif kind.savepoint:
             yield from self._savepoint(kind, sql)
-        elif kind.setting and self.transaction is None:
-            self.settings[kind.setting] = sql
+        elif kind.setting:
+            self._set(kind.setting, sql)
         elif self.transaction is not None:
             step = Step(sql, values)
             yield from self._add(kind, [step])
@@ -113,12 +119,26 @@ class Session:
         else:
             front = self._front(sql)
             run = Run([*front, (sql, values)])
-            reply = yield (Ask(False, run.packed()) if kind.reads else
-                           run.command(name, len(front)))
-            return self._count(results_of(reply)[-1:])[-1], run
+            if not kind.reads:
+                return (yield from self._command(run, len(front), name))[-1], run
+            return results_of((yield Ask(False, run.packed())))[-1], run
         result = Result()
         result.is_known = True
         return result, None
+
+    def _busy_timeout(self, digits: str) -> str:
+        """Sets the lock timeout, and returns a statement with the result of that PRAGMA."""
+        if digits:
+            self.lock_timeout = int(digits) / 1000
+        return f"SELECT {round(self.lock_timeout * 1000)} AS timeout"
+
+    def _set(self, setting: str, sql: str) -> None:
+        """SQLite ignores foreign_keys in a transaction. But there they are off until a program sets
+        them, so a program that never has may rely on OFF."""
+        if self.transaction is None or setting != "foreign_keys":
+            self.settings[setting] = sql
+        if self.transaction is not None:
+            self._open().steps.append(Step(self.settings.get(setting, sql), []))
 
     def execute_many(self, sql: str, all_values: Iterable[Plain],
                      name: Optional[str] = None) -> Talk[Result]:
@@ -134,7 +154,8 @@ class Session:
         total = Result()
         if self.transaction is not None:
             steps = [Step(sql, values) for values in all_values]
-            yield from self._add(kind, steps)
+            if steps:
+                yield from self._add(kind, steps)
             total.parts = [step.result for step in steps]
             return total
         front = self._front(sql)
@@ -160,11 +181,13 @@ class Session:
             yield from self._command(run, len(front), name)
             return
         yield from self.commit()
-        for together in text.runs(script):
-            if kind_of(together[0]).verb == "BEGIN":  # without an end
+        for together in text.runs(script, "foreign_keys" in self.settings):
+            if kind_of(together[0]).verb == "BEGIN":  # without a COMMIT
                 for statement in together:
                     yield from self.execute(statement, [])
                 continue
+            for digits in filter(None, (kind_of(each).busy_timeout for each in together)):
+                self._busy_timeout(digits)
             settings = {kind_of(statement).setting: statement for statement in together}
             if settings.pop("", None):  # settings alone need no command
                 front = self._front(script)
@@ -198,20 +221,31 @@ class Session:
     def _begin_by_itself(self, kind: Kind) -> Talk[None]:
         if kind.changes and self.isolation_level is not None and self.transaction is None:
             yield from self.begin(self.isolation_level.upper() in LOCKING)
+            self._open().is_implicit = True
 
     def _front(self, sql: str) -> List[Tuple[str, Plain]]:
         """What is set before a statement: the service has no connections that would keep it."""
-        front: List[Tuple[str, Plain]] = [(setting, []) for setting in self.settings.values()]
+        return [(pragma, []) for pragma in (*self.settings.values(), *self._earlier_counts(sql))]
+
+    def _earlier_counts(self, sql: str) -> List[str]:
+        """The PRAGMA, if any, that restores what a statement may ask of earlier ones."""
+        if self._last_changes and "changes(" in sql.lower():
+            return [f"PRAGMA last_insert_rowid = '{self.last_id},{self._last_changes}'"]
         if self.last_id and "last_insert_rowid" in sql.lower():
-            front.append((f"PRAGMA last_insert_rowid = {self.last_id}", []))
-        return front
+            return [f"PRAGMA last_insert_rowid = {self.last_id}"]
+        return []
 
     def _command(self, run: Run, passed: int, name: Optional[str] = None) -> Talk[List[Result]]:
         """The results of all but those that are passed over. Who had the name first may have had
         more of them, or fewer."""
         if len(run) == passed:
             return []
-        return self._count(results_of((yield run.command(name, passed)))[passed - len(run):])
+        if run.last_change is not None:
+            self._last_changes = 0
+        results = results_of((yield run.command(name, passed)))[passed - len(run):]
+        if run.last_change is not None:
+            self._last_changes = results[run.last_change - len(run)].changes
+        return self._count(results)
 
     def _count(self, results: List[Result]) -> List[Result]:
         for result in results:
@@ -223,10 +257,13 @@ class Session:
 
     def _add(self, kind: Kind, steps: List[Step]) -> Talk[None]:
         now = self._open()
-        if self.last_id and not now.writes and "last_insert_rowid" in steps[0].sql.lower():
-            steps = [Step(f"PRAGMA last_insert_rowid = {self.last_id}", []), *steps]
+        if not now.has_id or self._last_changes:
+            steps = [*(Step(pragma, []) for pragma in self._earlier_counts(steps[0].sql)), *steps]
+        if kind.verb in text.CHANGING:
+            self._last_changes = 0  # COMMIT may change another number of rows
         if kind.savepoint or self.late_errors and kind.waits:
             now.steps += steps
+            now.has_id = now.has_id or kind.changes
         else:
             yield from self._try(now, steps)
         now.writes = now.writes or not (kind.reads or kind.savepoint)
@@ -240,19 +277,24 @@ class Session:
 
     def _try(self, now: Transaction, new: Sequence[Step]) -> Talk[None]:
         steps = [*now.steps, *new]
+        is_first, now.is_implicit = now.is_implicit and not now.writes, False
         reply = yield from self._attempt(now, steps)
         if reply.app_code == wire.TOO_LARGE and new and kind_of(new[-1].sql).reads:
             part = yield Ask(False, wire.attempt_part(steps, self._name, now.turn, new[-1]))
             reply = reply if part.app_code == wire.MALFORMED else part  # an earlier plugin
         try:
-            self._count(wire.tried(reply, steps))
+            now.has_id |= any(each.last_id for each in self._count(wire.tried(reply, steps)))
         except Refused as refused:
             if refused.number < len(now.steps):  # one that the program takes for done
                 now.failed = refused.reason
-            elif refused.is_over:
+            elif refused.is_over or (is_first and refused.number == len(now.steps) and
+                                     getattr(refused.reason, "sqlite_errorcode") == NOT_COMPILED):
                 yield from self.rollback()
             else:
-                now.writes = now.writes or refused.number > len(now.steps)
+                # OR FAIL keeps the rows before the one that breaks a constraint.
+                if refused.number > len(now.steps) or isinstance(refused.reason, IntegrityError):
+                    now.writes = True
+                now.has_id |= refused.number > len(now.steps)
                 now.steps = steps[:refused.number + 1]
                 now.steps[-1].refused = getattr(refused.reason, "sqlite_errorcode")
                 for step in now.steps[:-1]:

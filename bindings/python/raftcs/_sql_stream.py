@@ -121,6 +121,10 @@ class Stream:
         if self._next is Next.WAIT:
             self._next = Next.READ
 
+    def pause(self) -> None:
+        """The command was refused for now, as while the disks are full: it goes again later."""
+        self._asked_at, self._next = time.monotonic(), Next.FOLLOW
+
     def lose(self) -> None:
         """The session was lost, and with it who is to be told."""
         if self._next is Next.WAIT:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from functools import lru_cache
 from sqlite3 import complete_statement
-from typing import Iterator, List, NamedTuple
+from typing import Iterator, List, NamedTuple, Optional
 
 CHANGING = frozenset(("INSERT", "UPDATE", "DELETE", "REPLACE"))
 _READING = frozenset(("SELECT", "VALUES", "EXPLAIN"))
@@ -31,6 +31,7 @@ _SAVEPOINT = re.compile(_BLANK + r"(?:savepoint|release(?:\s+savepoint)?|"
 _LOCKED = re.compile(_BLANK + r"begin" + _BLANK + r"(?:immediate|exclusive)\b", re.S | re.I)
 _PIECE = re.compile(r"""'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|(--[^\n]*|/\*.*?\*/|[ \t-\r;]+|"""
                     r"""\ufeff)|[^-/ \t-\r;'"`\[]+|.""", re.S)
+_VALUE = re.compile(rf"= (?:[-+] )?{_NAME}|\( (?:[-+] )?{_NAME} \)")
 _RETURNING = re.compile(r"\breturning\b", re.I)
 
 
@@ -44,6 +45,7 @@ class Kind(NamedTuple):
     savepoint: str = ""
     setting: str = ""  # that a PRAGMA changes
     locks: bool = False  # BEGIN IMMEDIATE, or EXCLUSIVE
+    busy_timeout: Optional[str] = None  # the digits that this PRAGMA sets; "" if it only asks
 
 
 @lru_cache(maxsize=1024)
@@ -90,8 +92,13 @@ def _pragma(sql: str) -> Kind:
     words = _words(sql)
     words = words[3:] if words[2:3] == ["."] else words[1:]  # without PRAGMA and the schema
     name, value = "".join(words[:1]).strip("\"'`[]"), words[1:]
-    if name in SETTINGS and value[1:] and value[0] in ("=", "(") and ";" not in value:
+    # A connection would keep a malformed setting, and every later statement would fail with it.
+    found = _VALUE.fullmatch(" ".join(value))
+    if name in SETTINGS and found:
         return Kind("PRAGMA", False, False, setting=name)
+    digits = "".join(value).strip("=()'\"")
+    if name == "busy_timeout" and (not value or found and digits.isdecimal()):
+        return Kind("PRAGMA", True, False, busy_timeout=digits)
     return Kind("PRAGMA", not value or name in _ASKING, False)
 
 
@@ -115,19 +122,28 @@ def statements(script: str) -> Iterator[str]:
     yield script[begin:]
 
 
-def runs(script: str) -> List[List[str]]:
+def runs(script: str, has_set_keys: bool = False) -> List[List[str]]:
     """What of a script is to be done together: what stands between BEGIN and COMMIT, and what has
-    no BEGIN before it. One that is never committed comes last, with its BEGIN."""
+    no BEGIN before it. One that is rolled back or never committed keeps its BEGIN. Once a program
+    has set foreign_keys, SQLite's rule applies that a transaction cannot change them."""
     together: List[List[str]] = [[]]
     begun = False
     for statement in statements(script):
         verb = kind_of(statement).verb
+        if kind_of(statement).setting == "foreign_keys":
+            if begun and has_set_keys:
+                continue
+            has_set_keys = not begun
         if verb == "BEGIN" and not begun:
             begun = True
             together.append([statement])
         elif verb in ("COMMIT", "END") and begun:
             begun = False
             together[-1] = together[-1][1:]
+            together.append([])
+        elif verb == "ROLLBACK" and begun:
+            begun = False
+            together[-1].append(statement)
             together.append([])
         elif verb or _words(statement):
             together[-1].append(statement)

@@ -5,6 +5,7 @@ says needlessly is a conflict that nobody needed.
 """
 from __future__ import annotations
 
+import itertools
 import os
 import time
 from sqlite3 import DataError, ProgrammingError
@@ -15,7 +16,7 @@ from . import msgpack
 from ._events import Reply
 from ._sql_errors import INTERRUPTED, Conflict, of_sqlite
 from ._sql_rows import Result, Value, array_at
-from ._sql_text import kind_of
+from ._sql_text import CHANGING, kind_of
 
 OK, REFUSED, CONFLICT, CHANGED, MALFORMED, TOO_LARGE, TOO_MUCH_WORK, FORGOTTEN, LOST = range(9)
 
@@ -23,6 +24,7 @@ Plain = Union[List[Value], Dict[str, Value]]  # parameters as they travel
 DIGEST = 8  # bytes
 KEPT_FROM = 4096  # bytes of earlier steps: fewer are sent again each time
 FULL = 512 * 1024  # bytes: a larger message may be refused
+SHORT_SEED = 0xFFFFFFFF  # enough where the service adds a name or a log index
 SHOWN_MAX = 80  # of a statement, in an exception
 
 
@@ -60,7 +62,26 @@ class Circumstances(NamedTuple):
 
 def circumstances() -> Circumstances:
     """Those of this moment."""
-    return Circumstances(time.time_ns() // 1_000_000, int.from_bytes(os.urandom(4), "big"))
+    return Circumstances(time.time_ns() // 1_000_000, int.from_bytes(os.urandom(8), "big") >> 1)
+
+
+class _StepSeeds:
+    """The service seeds random() with the connection's name, the time and one of these. A counter
+    never repeats within a millisecond, which 32 random bits would."""
+
+    def __init__(self) -> None:
+        self._counter = itertools.count(circumstances().seed)
+        os.register_at_fork(after_in_child=self._restart)
+
+    def _restart(self) -> None:
+        self._counter = itertools.count(circumstances().seed)
+
+    def next(self) -> Circumstances:
+        """Those of a new step."""
+        return Circumstances(time.time_ns() // 1_000_000, next(self._counter) & SHORT_SEED)
+
+
+_step_seeds = _StepSeeds()
 
 
 class Step:
@@ -71,7 +92,7 @@ class Step:
 
     def __init__(self, sql: str, parameters: Plain) -> None:
         self.sql = sql
-        self._rest = b"".join(map(msgpack.pack, (parameters, *circumstances())))
+        self._rest = b"".join(map(msgpack.pack, (parameters, *_step_seeds.next())))
         self.result = Result()
         self.digests = b""
         self.refused = 0  # with this code
@@ -145,11 +166,14 @@ class Run:
         self._at = circumstances()
         self._last: Optional[str] = None
         self.size = 0
+        self.last_change: Optional[int] = None  # the position of the last INSERT, UPDATE or DELETE
         for sql, values in statements:
             self.add(sql, values)
 
     def add(self, sql: str, values: Optional[Plain]) -> None:
         """One more. None: the text is of several, which have no parameters."""
+        if kind_of(sql).verb in CHANGING:
+            self.last_change = len(self._statements)
         packed = _text(sql, self._last)
         self._statements.append(b"\x91" + packed if values is None else
                                 b"\x92" + packed + msgpack.pack(values))
@@ -162,6 +186,7 @@ class Run:
     def command(self, name: Optional[str], own: int) -> Ask:
         """What runs them; those of the program are behind `own` others."""
         same = None if name is None else b"".join(self._statements[own:])
+        self._at = Circumstances(self._at.time_ms, self._at.seed & SHORT_SEED)
         return Ask(True, self.packed(), name=name, same=same)
 
     def packed(self, more: Optional[List[int]] = None) -> bytes:

@@ -70,7 +70,9 @@ class Follower:
             except errors.TimedOut:
                 pass  # there may be no leader for a while
             except errors.RaftcsError as error:
-                raise of_client(error, False) from error
+                if error.status != _ffi.ERR_NO_SPACE:
+                    raise of_client(error, False) from error
+                self._stream.pause()
         return self._stream.take()
 
     def _step(self, left: float) -> None:
@@ -153,7 +155,9 @@ class AsyncFollower:
             except errors.TimedOut:
                 pass  # there may be no leader for a while
             except errors.RaftcsError as error:
-                raise of_client(error, False) from error
+                if error.status != _ffi.ERR_NO_SPACE:
+                    raise of_client(error, False) from error
+                self._stream.pause()
         return self._stream.take()
 
     async def _step(self) -> None:

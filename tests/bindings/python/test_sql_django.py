@@ -64,6 +64,16 @@ class Queries(TestCase):
             F("date_joined") + datetime.timedelta(days=1), DateTimeField()))
         self.assertEqual(later.get(username="1").later, summer + datetime.timedelta(days=1))
 
+    def test_dbshell_opens_the_service(self) -> None:
+        command, _ = connection.client.settings_to_cmd_args_env(connection.settings_dict, [])
+        self.assertEqual(command, ["raftcs", "-e", cluster.endpoints, "sql", "-s",
+                                   connection.settings_dict["NAME"]])
+
+    def test_the_limit_that_django_6_asks_for(self) -> None:
+        most = connection.connection.getlimit(9)  # SQLITE_LIMIT_VARIABLE_NUMBER
+        self.assertEqual(connection.connection.execute(f"select ?{most}", [7] * most).fetchone(),
+                         (7,))
+
     def test_functions(self):
         for number in range(3):
             User.objects.create(username=f"user {number}")

@@ -6,9 +6,10 @@ import sys
 import threading
 import time
 import unittest
+from unittest import mock
 
 from cluster import Cluster
-from raftcs import aio_sql, sql
+from raftcs import _ffi, aio_sql, errors, sql
 from sql_service import OneServer
 
 PAUSED = """
@@ -46,6 +47,17 @@ class Follow(OneServer, unittest.TestCase):
         self.addCleanup(self.db.close)
         self.db.executescript("create table orders(id integer primary key, item, n int);"
                               "create table log(text)")
+
+    def test_it_waits_while_the_disks_are_full(self) -> None:
+        with sql.Follower(self.cluster.endpoints, "log", service=self.service) as changes:
+            self.db.execute("insert into log values (1)")
+            self.assertEqual(len(take(changes, 1)), 1)
+            full = errors.make(_ffi.ERR_NO_SPACE)
+            with mock.patch.object(type(changes._client), "submit", side_effect=full) as submit:
+                while submit.call_count < 2:
+                    self.assertIsNone(changes.next(0.1))
+            self.db.execute("insert into log values (2)")
+            self.assertEqual([change.row["text"] for change in take(changes, 1)], [2])
 
     def follow(self, *tables, since=None):
         changes = self.db.follow(*tables, since=since)

@@ -177,8 +177,8 @@ TEST_F(Follow, GoesOnAfterWhatPasses) {
   const std::string asked = next();
   EXPECT_EQ(next(), asked);  // no answer has come
   EXPECT_EQ(step.wait_ms, 50);
-  for (const raftcs_status_t status :
-       {RAFTCS_ERR_TIMED_OUT, RAFTCS_ERR_NO_LEADER, RAFTCS_ERR_SESSION_EXPIRED}) {
+  for (const raftcs_status_t status : {RAFTCS_ERR_TIMED_OUT, RAFTCS_ERR_NO_LEADER,
+                                       RAFTCS_ERR_NO_SPACE, RAFTCS_ERR_SESSION_EXPIRED}) {
     fail(status);
     EXPECT_EQ(next(), asked);
     EXPECT_EQ(step.wait_ms, 50);

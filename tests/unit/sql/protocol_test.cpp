@@ -81,6 +81,23 @@ TEST_F(Talk, ALargeResultInATransactionIsAskedForInParts) {
   EXPECT_NE(run("delete from t").data.view().find("digest 2"), std::string::npos);
 }
 
+TEST_F(Talk, StepsOfAConnectionNeverShareASeed) {
+  for (const char* time_and_seed : {",5,7,", ",5,8,"}) {
+    run("begin");
+    EXPECT_NE(shown(run("select random()").data).find(time_and_seed), std::string::npos);
+    tried(1);
+    run("rollback");
+  }
+}
+
+TEST_F(Talk, BusyTimeoutIsHowLongItWaitsForTheLock) {
+  EXPECT_EQ(shown(run("PRAGMA busy_timeout = 30").data), "[[['timeout',nil]],[[30]],0,0]");
+  Protocol other{"other", {1000, 500}};
+  other.begin_like(protocol);
+  EXPECT_EQ(other.waits().for_lock_ms, 30);
+  EXPECT_NE(shown(run("begin immediate").data).find(",30,500]"), std::string::npos);
+}
+
 TEST_F(Talk, AConnectionKeepsItsSettingsAndItsLastId) {
   EXPECT_EQ(run("pragma foreign_keys = off").next, RAFTCS_SQL_NEXT_DONE);
   EXPECT_EQ(shown(run("insert into t values (1)").data),
@@ -265,7 +282,7 @@ TEST_F(Talk, AStatementThatNobodyAnsweredCanBeSaidAgain) {
       {RAFTCS_ERR_TIMED_OUT, RAFTCS_OUTCOME_UNKNOWN, 0, {}, "the deadline passed"}, now);
   EXPECT_EQ(lost.code, RAFTCS_ERR_TIMED_OUT);
   EXPECT_EQ(lost.outcome, RAFTCS_OUTCOME_NOT_APPLIED);
-  EXPECT_EQ(shown(run("select 1").data), "['try',[['select 1',[],5,7,nil]],[<me>,0,1]]");
+  EXPECT_EQ(shown(run("select 1").data), "['try',[['select 1',[],5,8,nil]],[<me>,0,1]]");
 }
 
 TEST_F(Talk, ATransactionIsSpentOnceCommitIsSent) {

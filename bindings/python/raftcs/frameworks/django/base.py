@@ -7,6 +7,7 @@ from django.core.exceptions import ImproperlyConfigured  # type: ignore[import]
 from django.db.backends.sqlite3 import base  # type: ignore[import]
 
 from ... import sql
+from .client import DatabaseClient
 from .creation import DatabaseCreation
 from .features import DatabaseFeatures
 from .operations import DatabaseOperations
@@ -17,6 +18,7 @@ class DatabaseWrapper(base.DatabaseWrapper):  # type: ignore[misc]
 
     display_name = "raftcs"
     Database = sql
+    client_class = DatabaseClient
     creation_class = DatabaseCreation
     features_class = DatabaseFeatures
     ops_class = DatabaseOperations

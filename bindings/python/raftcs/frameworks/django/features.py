@@ -9,3 +9,4 @@ class DatabaseFeatures(features.DatabaseFeatures):  # type: ignore[misc]
 
     test_db_allows_multiple_connections = True
     can_clone_databases = False
+    max_query_params = 999  # as before Django 6: keeps a batch within the size of a message

@@ -201,6 +201,33 @@ final class JdbcTest {
         }
     }
 
+    private static void datesWithACalendar() throws SQLException {
+        Calendar east = Calendar.getInstance(TimeZone.getTimeZone("GMT+14"));
+        long midnightMs = Instant.parse("2024-02-29T10:00:00Z").toEpochMilli();
+        try (Connection connection = connect();
+                PreparedStatement select = connection.prepareStatement("select ?, ?")) {
+            select.setDate(1, new java.sql.Date(midnightMs), east);
+            select.setTime(2, new java.sql.Time(0), east);
+            ResultSet row = select.executeQuery();
+            row.next();
+            Tests.equal("2024-03-01 14:00:00", row.getString(1) + " " + row.getString(2));
+            Tests.equal(midnightMs, row.getDate(1, east).getTime());
+            Tests.equal(0L, row.getTime(2, east).getTime());
+        }
+    }
+
+    private static void ignoredAndReturnedRows() throws SQLException {
+        try (Connection connection = connect(); Statement each = connection.createStatement()) {
+            each.execute("create table tags(name unique)");
+            for (String name : List.of("a", "a", "b")) {
+                each.addBatch("insert or ignore into tags values ('" + name + "')");
+            }
+            Tests.equal(new int[] {1, 0, 1}, each.executeBatch());
+            Tests.equal(List.of(1L, 2L), all(each.getGeneratedKeys()));
+            Tests.equal(2, each.executeUpdate("delete from tags returning name"));
+        }
+    }
+
     private static void batchesAndKeys() throws SQLException {
         try (Connection connection = connect()) {
             run(connection, "create table items(id integer primary key, name text unique)");
@@ -410,6 +437,9 @@ final class JdbcTest {
         Tests.test("transactions that meet are repeated", JdbcTest::together);
         Tests.test("a statement can be given up", JdbcTest::givingUp);
         Tests.test("what tools ask for first", JdbcTest::metadata);
+        Tests.test("a date is that of its calendar", JdbcTest::datesWithACalendar);
+        Tests.test("ignored rows have no key, and RETURNING has a count",
+                JdbcTest::ignoredAndReturnedRows);
         Tests.end();
     }
 }

@@ -7,6 +7,8 @@ import java.sql.Timestamp;
 import java.text.ParsePosition;
 import java.text.SimpleDateFormat;
 import java.time.Instant;
+import java.time.LocalDate;
+import java.time.LocalDateTime;
 import java.time.temporal.Temporal;
 import java.util.Calendar;
 import java.util.Locale;
@@ -35,7 +37,7 @@ record DateStorage(Format format, long unitMs, String pattern) {
     /** Converts a parameter for the database. {@code calendar} may be null. */
     Object write(Object value, Calendar calendar) throws SQLDataException {
         if (format == Format.UTC_TEXT) {
-            return calendar != null && value instanceof Timestamp time
+            return calendar != null && value instanceof java.util.Date time
                     ? Times.at(time, calendar)
                     : Values.packed(value);
         } else if (!(value instanceof java.util.Date date)) {
@@ -58,6 +60,12 @@ record DateStorage(Format format, long unitMs, String pattern) {
         }
         TimeZone zone = zoneOf(calendar);
         Long ms = format == Format.UTC_TEXT ? null : epochMs(value, zone);
+        if (ms == null && calendar != null && (type == Date.class || type == Time.class)) {
+            LocalDateTime local = type == Date.class
+                    ? Times.local(value).toLocalDate().atStartOfDay()
+                    : Times.timeOfDay(value).atDate(LocalDate.EPOCH);
+            ms = Times.epochMs(local, zone);
+        }
         if (ms == null) {
             return type == Timestamp.class && (calendar != null || format != Format.UTC_TEXT)
                     ? type.cast(Timestamp.from(Times.instant(value, zone.toZoneId())))

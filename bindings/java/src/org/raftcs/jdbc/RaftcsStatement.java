@@ -170,7 +170,7 @@ class RaftcsStatement extends Wrapped implements Statement {
     }
 
     final int changed() throws SQLException {
-        return hasCount ? getUpdateCount() : 0;
+        return changes.count(changes.statements() - 1); // also with RETURNING
     }
 
     @Override
@@ -196,13 +196,15 @@ class RaftcsStatement extends Wrapped implements Statement {
         return getMoreResults();
     }
 
-    /** The number of the new row, for each statement of the last run. */
+    /** The number of the new row, for each statement of the last run that has changed a row. */
     @Override
     public ResultSet getGeneratedKeys() throws SQLException {
         checkOpen();
         List<List<Object>> keys = new ArrayList<>();
         for (int i = 0; changes != null && i < changes.statements(); i++) {
-            keys.add(List.of(changes.lastId(i)));
+            if (changes.count(i) > 0) { // else the number is that of an earlier row
+                keys.add(List.of(changes.lastId(i)));
+            }
         }
         return new RaftcsResultSet(this, new FixedRows("GENERATED_KEY", keys), 0);
     }

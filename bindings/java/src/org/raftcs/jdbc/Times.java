@@ -2,6 +2,7 @@ package org.raftcs.jdbc;
 
 import java.sql.SQLDataException;
 import java.sql.Timestamp;
+import java.text.SimpleDateFormat;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.LocalDateTime;
@@ -15,6 +16,9 @@ import java.time.format.DateTimeParseException;
 import java.time.temporal.ChronoField;
 import java.time.temporal.TemporalAccessor;
 import java.util.Calendar;
+import java.util.GregorianCalendar;
+import java.util.Locale;
+import java.util.TimeZone;
 
 /**
  * Times as the texts that SQLite's own functions read. Those without a zone are in UTC, as {@code
@@ -57,9 +61,24 @@ final class Times {
     }
 
     /** What a clock on the wall says in the zone of a calendar. */
-    static String at(Timestamp time, Calendar calendar) {
+    static String at(java.util.Date time, Calendar calendar) {
+        if (!(time instanceof Timestamp)) {
+            String pattern = time instanceof java.sql.Time ? "HH:mm:ss" : "yyyy-MM-dd";
+            SimpleDateFormat format = new SimpleDateFormat(pattern, Locale.US);
+            format.setTimeZone(calendar.getTimeZone());
+            return format.format(time);
+        }
         ZoneId zone = calendar.getTimeZone().toZoneId();
         return text(LocalDateTime.ofInstant(time.toInstant(), zone));
+    }
+
+    /** By the calendar of java.sql.Date, which differs from java.time before 1900. */
+    static long epochMs(LocalDateTime time, TimeZone zone) {
+        Calendar calendar = new GregorianCalendar(zone);
+        calendar.clear();
+        calendar.set(time.getYear(), time.getMonthValue() - 1, time.getDayOfMonth(),
+                time.getHour(), time.getMinute(), time.getSecond());
+        return calendar.getTimeInMillis();
     }
 
     /** The instant of a value; {@code zone} is that of a text that has none. */

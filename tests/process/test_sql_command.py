@@ -317,6 +317,58 @@ class Import(SqlCommand):
             self.assertEqual(self.rows('select p from t'),
                              database.execute('select p from t').fetchall())
 
+    def test_csv_that_could_be_misread(self) -> None:
+        for i, (text, options, rows, note) in enumerate((
+                ('x\n9.123456789012345\n0.30000000000000004\n', (),
+                 [(9.123456789012345,), (0.30000000000000004,)], ''),
+                ('Name;Preis, netto\nTee;1,50\n', ('--decimal-comma',), [('Tee', 1.5)], ''),
+                ('Name;Preis, netto\nTee;1,50\n', (), [('Tee', '1,50')], "',' would fit too"),
+                ('preis;menge\n1,50;1.200\n', (), [('1,50', '1.200')], 'menge has 1.200'),
+                ('"v","n"\n"1.10",1\n', (), [('1.10', 1)], 'v was kept as text'),
+                ('"v"\n"1.10"\n"1.1"\n', (), [('1.10',), ('1.1',)], 'kept as text'),
+                ('v\n1.10\n1.1\n', (), [(1.1,), (1.1,)], 'the same number'),
+                ('n\tt\n1\t"A" live\n2\t"B\n3\t12"\n', (),
+                 [(1, '"A" live'), (2, '"B'), (3, '12"')], 'line 2 has a double quote'),
+                ('n,t\n1,"A" live\n', (), [(1, '"A" live')], 'as written'),
+                ('a\tb\nAnn\tBath\n', ('--separator', r'\t'), [('Ann', 'Bath')], ''),
+                ('a\tb\nAnn\tBath\n', ('--separator', 'tab'), [('Ann', 'Bath')], ''),
+                ('a,b\n1,2\n,\n', (), [(1, 2)], 'line 3; --keep-empty-rows'),
+                (',name\n0,tea\n', (), [(0, 'tea')], 'column1'),
+                ('title\nHome | Shop\nAbout\n', (), [('Home | Shop',), ('About',)], 'one value'),
+                ('name\nDoe, J\n', ('--separator', 'none'), [('Doe, J',)], ''))):
+            with self.subTest(text):
+                self.assertIn(note, self.run_sql('import', *options, '-', f't{i}', stdin=text)[1])
+                self.assertEqual(self.rows(f'select * from t{i}'), rows)
+        for text, options, why in (('a||b\n', ('--separator', '||'), 'one ASCII character'),
+                                   ('a,b\n1,"x\n2,12" y\n', (), 'line 2 has a double quote'),
+                                   ('DROP TABLE t;\n', (), 'is SQL')):
+            self.assertIn(why, self.refusal('import', *options, '-', 't', stdin=text, code=2))
+
+    def test_values_of_all_types_come_back(self) -> None:
+        self.sql("create table t(i int, r real, t text, b blob); create table old as select * from "
+                 "t; insert into t values (-9223372036854775808, 1e999, quote(x'00'), x''), (null, "
+                 "null, null, null); with n(i) as (select 1 union all select i + 1 from n limit "
+                 "600) insert into t select i, pow(3.1, i - 300), 'a', randomblob(3) from n")
+        text = self.sql('-o', 'csv', 'select * from t')
+        for name in ('old', 'new'):
+            self.sql('import', '--keep-empty-rows', '-', name, stdin=text)
+            self.assertEqual(self.rows(f'select * from t except select * from {name}'), [])
+
+    def test_a_script_written_for_sqlite(self) -> None:  # kLongLiteralBytes, kLiteralPartBytes
+        blob, text = bytes(range(256)).hex() * 200, "ä''; --" * 9000
+        script = f"""DROP TABLE IF EXISTS t; PRAGMA synchronous = OFF; PRAGMA journal_mode = MEMORY;
+            CREATE TABLE t(u REFERENCES u, a); INSERT INTO t VALUES(1, zeroblob(400000));
+            SELECT * FROM t; SELECT * FROM t; SELECT * FROM t;
+            INSERT INTO t /* it's large */ VALUES(1, X'{blob}'), (1, '{text}');
+            INSERT INTO t VALUES(1, '{text}!');
+            CREATE TABLE u(id INTEGER PRIMARY KEY); INSERT INTO u VALUES(1); VACUUM;"""
+        self.sql('import', self.file('script.txt', script))
+        select = 'select u, typeof(a), hex(a) from t'
+        with sqlite3.connect(':memory:') as database:
+            database.executescript(script)
+            self.assertTrue(self.rows(select) == database.execute(select).fetchall())
+        self.assertEqual(self.sql('.tables'), 't\nu\n')
+
     def test_json_is_not_taken_for_csv(self):
         path = self.file('orders.json', '[{"item": "tea", "n": 1}]')
         self.assertIn('is JSON', self.refusal('import', path, code=2))

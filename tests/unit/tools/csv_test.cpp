@@ -102,8 +102,8 @@ TEST(CsvTable, AColumnHasTheTypeOfAllItsValues) {
             "a INTEGER|b REAL|c TEXT|d TEXT|e TEXT|2:1|1.50|007|x|~|3:-2|3|8|1|~|");
   EXPECT_EQ(types_of("a,b,c,d\n99999999999999999999,12E3,+49,1.5E+10\n"),
             "a TEXT|b TEXT|c TEXT|d REAL|2:99999999999999999999|12E3|+49|1.5E+10|");
-  EXPECT_EQ(types_of("a,b\n0.12345678901234,0.123456789012345\n"),  // kDigitsKept
-            "a REAL|b TEXT|2:0.12345678901234|0.123456789012345|");
+  EXPECT_EQ(types_of("a,b\n0.30000000000000004,0.1234567890123456789\n"),  // kDigitsKept
+            "a REAL|b TEXT|2:0.30000000000000004|0.1234567890123456789|");
   CsvTable table = table_of("n\n1\n2\nn/a\n");
   table.choose_types();
   EXPECT_EQ(table.columns()[0].type, "TEXT");

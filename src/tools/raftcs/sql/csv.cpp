@@ -2,6 +2,7 @@
 #include "raftcs/sql/csv.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/api.hpp"
 
@@ -16,15 +17,22 @@ std::string_view without_blanks(std::string_view text) {
 
 class CsvReader {
  public:
-  CsvReader(std::string_view text, char separator) : text_(text), separator_(separator) {}
+  CsvReader(std::string_view text, char separator, bool has_quoting = true)
+      : text_(text), separator_(separator), has_quoting_(has_quoting) {}
+
+  // The first line with a cell that begins with a quote and does not end with one, or 0.
+  size_t stray_quote_line() const { return stray_quote_line_; }
 
   // False at the end.
   bool next(CsvRow& row) {
     if (at_ == text_.size()) return false;
     row.line = line_;
     row.cells.clear();
+    row.are_quoted.clear();
     while (true) {
-      row.cells.push_back(cell());
+      std::optional<std::string> quoted = has_quoting_ ? quoted_cell() : std::nullopt;
+      row.are_quoted.push_back(quoted.has_value());
+      row.cells.push_back(quoted ? std::move(quoted) : plain_cell());
       if (at_ == text_.size() || text_[at_] != separator_) break;
       ++at_;
     }
@@ -38,31 +46,43 @@ class CsvReader {
            text_[at_] == '\r';
   }
 
-  std::optional<std::string> cell() {
+  std::optional<std::string> plain_cell() {
     const size_t begin = at_;
-    while (at_ < text_.size() && text_[at_] == ' ' && separator_ != ' ') ++at_;
-    if (at_ < text_.size() && text_[at_] == '"') return quoted_cell();
-    at_ = begin;
     while (!is_at_end_of_cell()) ++at_;
     const std::string_view found = without_blanks(text_.substr(begin, at_ - begin));
     if (found.empty()) return std::nullopt;
     return std::string(found);
   }
 
-  std::string quoted_cell() {
-    const size_t begun = line_;
+  void skip_blanks() {
+    while (at_ < text_.size() && text_[at_] == ' ' && separator_ != ' ') ++at_;
+  }
+
+  // Returns nullopt if the cell is not enclosed in quotes.
+  std::optional<std::string> quoted_cell() {
+    skip_blanks();
+    if (at_ == text_.size() || text_[at_] != '"') return std::nullopt;
+    const size_t begin = at_, begun = line_;
     std::string out;
     for (++at_; at_ < text_.size(); ++at_) {
       const char c = text_[at_];
       if (c == '"' && (++at_ == text_.size() || text_[at_] != '"')) {
-        // What stands behind the quotes belongs to the cell all the same.
-        const size_t rest = at_;
-        while (!is_at_end_of_cell()) ++at_;
-        out += without_blanks(text_.substr(rest, at_ - rest));
-        return out;
+        skip_blanks();
+        if (is_at_end_of_cell()) return out;
+        break;
       }
       if (c == '\n' || (c == '\r' && text_.substr(at_ + 1, 1) != "\n")) ++line_;
       out += c;
+    }
+    // "Heroes" live is taken as written. Files with tabs often have no quoting at all.
+    const bool is_one_cell =
+        at_ < text_.size() && line_ == begun && out.find(separator_) == std::string::npos;
+    if (is_one_cell || separator_ == '\t') {
+      if (stray_quote_line_ == 0) stray_quote_line_ = begun;
+      has_quoting_ = separator_ != '\t';
+      at_ = begin;
+      line_ = begun;
+      return std::nullopt;
     }
     throw Failure(kUsage, "line " + std::to_string(begun) +
                               " has a double quote that nothing ends; one that is meant is "
@@ -77,6 +97,8 @@ class CsvReader {
 
   std::string_view text_;
   char separator_;
+  bool has_quoting_;
+  size_t stray_quote_line_ = 0;
   size_t at_ = 0;
   size_t line_ = 1;
 };
@@ -89,22 +111,61 @@ std::string_view separator_line(std::string_view text) {
       0, text.find('\n') == std::string_view::npos ? text.find('\r') + 1 : text.find('\n') + 1);
 }
 
-// How many cells the first rows have, if they have the same number.
-size_t common_cells(std::string_view text, char separator) {
-  constexpr int kRowsLookedAt = 20;
+// How many cells each of the first rows has.
+std::vector<size_t> cell_counts(std::string_view text, char separator) {
+  constexpr size_t kRowsLookedAt = 20;
   CsvReader reader(text, separator);
-  CsvRow row;
-  size_t cells = 0;
+  std::vector<size_t> counts;
   try {
-    for (int i = 0; i < kRowsLookedAt && reader.next(row); ++i) {
-      if (row.is_empty()) continue;
-      if (cells != 0 && cells != row.cells.size()) return 0;
-      cells = row.cells.size();
-    }
+    for (CsvRow row; counts.size() < kRowsLookedAt && reader.next(row);)
+      if (!row.is_empty()) counts.push_back(row.cells.size());
   } catch (const Failure&) {  // a quote without an end is told when the file is read
-    return 0;
+    return {};
   }
-  return cells;
+  return counts;
+}
+
+// That number if it is the same for all of them, else 0.
+size_t common_cells(std::string_view text, char separator) {
+  const std::vector<size_t> counts = cell_counts(text, separator);
+  const auto [least, most] = std::minmax_element(counts.begin(), counts.end());
+  return counts.empty() || *least != *most ? 0 : *least;
+}
+
+std::string shown_separator(char separator) {
+  return separator == '\t' ? "tab" : std::string{'\'', separator, '\''};
+}
+
+void add_note(CsvNotes* notes, std::string note) {
+  if (notes != nullptr) notes->push_back(std::move(note));
+}
+
+// For rows of different lengths.
+char most_frequent_separator(std::string_view text, CsvNotes* notes) {
+  constexpr std::string_view kSeparators = ",;\t|";
+  constexpr size_t kBytesLookedAt = 4'000;
+  const std::string_view first = text.substr(0, kBytesLookedAt);
+  const auto rank = [&](char c) {  // one that the first row has comes first
+    const std::vector<size_t> counts = cell_counts(text, c);
+    return std::pair(!counts.empty() && counts[0] > 1, std::count(first.begin(), first.end(), c));
+  };
+  const char best = *std::max_element(kSeparators.begin(), kSeparators.end(),
+                                      [&](char a, char b) { return rank(a) < rank(b); });
+  // If most rows have it, the first line is a title rather than the name of the only column.
+  const std::vector<size_t> counts = cell_counts(text, best);
+  const auto single = static_cast<size_t>(std::count(counts.begin(), counts.end(), size_t{1}));
+  if (counts.empty() || counts[0] > 1 || 2 * single <= counts.size()) return best;
+  if (text.find_first_of(kSeparators) != std::string_view::npos)
+    add_note(notes, "the first line has no separator, so each line was read as one value");
+  return kNoSeparator;
+}
+
+std::vector<CsvRow> all_rows(CsvReader&& reader, size_t* stray_quote_line) {
+  std::vector<CsvRow> rows;
+  for (CsvRow row; reader.next(row);)
+    if (!row.is_empty() || row.cells.size() > 1) rows.push_back(std::move(row));
+  if (stray_quote_line != nullptr) *stray_quote_line = reader.stray_quote_line();
+  return rows;
 }
 
 }  // namespace
@@ -114,32 +175,57 @@ bool CsvRow::is_empty() const {
                       [](const auto& cell) { return cell.has_value(); });
 }
 
-char csv_separator(std::string_view text) {
-  constexpr std::string_view kSeparators = ",;\t|";
-  const std::string_view said = separator_line(text);
-  if (!said.empty()) return said[4];
-  const auto better = [&](char a, char b) { return common_cells(text, a) < common_cells(text, b); };
-  const char best = *std::max_element(kSeparators.begin(), kSeparators.end(), better);
-  if (common_cells(text, best) > 1) return best;
-  // Rows of different lengths: whichever is there most often.
-  constexpr size_t kBytesLookedAt = 4'000;
-  const std::string_view first = text.substr(0, kBytesLookedAt);
-  const auto fewer = [&](char a, char b) {
-    return std::count(first.begin(), first.end(), a) < std::count(first.begin(), first.end(), b);
-  };
-  return *std::max_element(kSeparators.begin(), kSeparators.end(), fewer);
+char named_separator(std::string_view name) {
+  constexpr std::pair<std::string_view, char> kNamed[] = {{"\\t", '\t'},  {"tab", '\t'},
+                                                          {"comma", ','}, {"semicolon", ';'},
+                                                          {"space", ' '}, {"none", kNoSeparator}};
+  for (const auto& [word, separator] : kNamed)
+    if (name == word) return separator;
+  if (name.size() > 1) name = without_blanks(name);
+  if (name.size() == 1 && name.find_first_of("\"\r\n") != 0) return name[0];
+  throw Failure(kUsage,
+                "--separator takes one ASCII character other than a quote or a line end, or one of "
+                "tab, comma, semicolon, space and none");
 }
 
-std::vector<CsvRow> read_csv(std::string_view text, char separator) {
+char csv_separator(std::string_view text, const CsvOptions& options, CsvNotes* notes) {
+  const std::string_view said = separator_line(text);
+  if (!said.empty()) return said[4];
+  std::string fitting = "\t;,|";  // values have a comma more often than a tab or a semicolon
+  std::erase_if(fitting, [&](char c) { return common_cells(text, c) < 2; });
+  if (fitting.empty()) return most_frequent_separator(text, notes);
+  if (options.has_decimal_comma && fitting.size() > 1) std::erase(fitting, ',');
+  const auto better = [&](char a, char b) { return common_cells(text, a) < common_cells(text, b); };
+  const char best = *std::max_element(fitting.begin(), fitting.end(), better);
+  std::erase(fitting, best);
+  if (!fitting.empty())
+    add_note(notes, "values were split at " + shown_separator(best) + ", but " +
+                        shown_separator(fitting[0]) + " would fit too; --separator chooses");
+  return best;
+}
+
+std::vector<CsvRow> read_csv(std::string_view text, char separator, const CsvOptions& options,
+                             CsvNotes* notes) {
   const std::string_view said = separator_line(text);
   text.remove_prefix(said.size());
-  std::vector<CsvRow> rows;
-  CsvReader reader(text, separator);
-  for (CsvRow row; reader.next(row);) {
-    if (row.is_empty()) continue;
-    if (!said.empty()) ++row.line;
-    rows.push_back(std::move(row));
-  }
+  const size_t lines_before = said.empty() ? 0 : 1;
+  size_t stray = 0;
+  std::vector<CsvRow> rows = all_rows(CsvReader(text, separator), &stray);
+  if (stray != 0 && separator == '\t') rows = all_rows(CsvReader(text, separator, false), nullptr);
+  if (stray != 0)
+    add_note(notes, "line " + std::to_string(stray + lines_before) +
+                        " has a double quote that does not enclose its value, so " +
+                        (separator == '\t' ? "all" : "such") + " quotes were imported as written");
+  for (CsvRow& row : rows) row.line += lines_before;
+
+  const auto is_empty = [](const CsvRow& row) { return row.is_empty(); };
+  if (options.has_header)
+    rows.erase(rows.begin(), std::find_if_not(rows.begin(), rows.end(), is_empty));
+  const auto empty = std::find_if(rows.begin(), rows.end(), is_empty);
+  if (options.keeps_empty_rows || empty == rows.end()) return rows;
+  add_note(notes, "rows without any value were left out, the first at line " +
+                      std::to_string(empty->line) + "; --keep-empty-rows imports them as NULL");
+  std::erase_if(rows, is_empty);
   return rows;
 }
 

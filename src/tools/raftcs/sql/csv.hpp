@@ -14,14 +14,28 @@ struct CsvRow {
   // Blanks around them are left out, but not those in quotes. Without a value: nothing was there,
   // not even quotes.
   std::vector<std::optional<std::string>> cells;
+  std::vector<bool> are_quoted;  // for each cell
   bool is_empty() const;
 };
 
+struct CsvOptions {
+  bool has_header = true;
+  bool has_decimal_comma = false;  // 1.234,5
+  bool keeps_empty_rows = false;   // lines of separators only
+};
+using CsvNotes = std::vector<std::string>;  // about guesses that the user should check
+
+constexpr char kNoSeparator = '\0';  // the file has one column
+// The value of --separator. Throws Failure(kUsage).
+char named_separator(std::string_view name);
+
 // Comma, semicolon, tab or bar: whichever gives the first rows the same number of cells, or what a
 // first line `sep=;` says.
-char csv_separator(std::string_view text);
+char csv_separator(std::string_view text, const CsvOptions& options = {},
+                   CsvNotes* notes = nullptr);
 
 // Empty rows are left out. Throws Failure(kUsage) with the line of a quote that nothing ends.
-std::vector<CsvRow> read_csv(std::string_view text, char separator);
+std::vector<CsvRow> read_csv(std::string_view text, char separator, const CsvOptions& options = {},
+                             CsvNotes* notes = nullptr);
 
 }  // namespace tools

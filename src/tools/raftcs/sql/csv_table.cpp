@@ -5,9 +5,12 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstdlib>
+#include <unordered_map>
 #include <utility>
 
 #include "common/api.hpp"
+#include "common/packing.hpp"
 #include "common/payload.hpp"
 #include "raftcs/sql/sql_output.hpp"
 
@@ -28,20 +31,37 @@ size_t digits_at(std::string_view text) {
   return std::min(text.find_first_not_of("0123456789"), text.size());
 }
 
+double real_of(std::string_view text) { return std::strtod(std::string(text).c_str(), nullptr); }
+
+// Whether it has no more significant digits than programs print of a REAL, or is the exact
+// expansion of one.
+bool fits_real(std::string_view text, size_t decimals) {
+  constexpr size_t kDigitsKept = 17;
+  const size_t first = text.find_first_not_of("0."), last = text.find_last_not_of("0.");
+  const size_t point = text.find('.');
+  if (last - first - (first < point && point < last ? 1 : 0) < kDigitsKept) return true;
+  std::string again(text.size() + 1, ' ');
+  const auto made = std::to_chars(again.data(), again.data() + again.size(), real_of(text),
+                                  std::chars_format::fixed, static_cast<int>(decimals));
+  return std::string_view(again.data(), made.ptr) == text;
+}
+
 // -12, 12.50 and 1.5E+10, and nothing else: no 007, +49, 12E3 or more digits than are kept.
 enum class Numeric { kNo, kInteger, kReal };
 Numeric numeric_kind(std::string_view text) {
-  constexpr size_t kDigitsKept = 15;
+  const std::string_view all = text;
   if (text.starts_with('-')) text.remove_prefix(1);
+  if (text == "1e999") return Numeric::kReal;  // infinity, as `-o csv` writes it
   const size_t whole = digits_at(text);
   if (whole == 0 || (whole > 1 && text[0] == '0')) return Numeric::kNo;
   if (whole == text.size()) {
     int64_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + whole, number);
+    const auto [end, error] = std::from_chars(all.data(), all.data() + all.size(), number);
     return error == std::errc() ? Numeric::kInteger : Numeric::kNo;
   }
   // A sign tells an exponent from what people call their products.
-  if (const size_t exponent = text.find_first_of("eE"); exponent != std::string_view::npos) {
+  const size_t exponent = text.find_first_of("eE");
+  if (exponent != std::string_view::npos) {
     const std::string_view power = text.substr(exponent + 1);
     const bool is_signed = power.size() > 1 && (power[0] == '+' || power[0] == '-');
     if (!is_signed || digits_at(power.substr(1)) + 1 != power.size()) return Numeric::kNo;
@@ -50,7 +70,8 @@ Numeric numeric_kind(std::string_view text) {
   }
   const std::string_view behind = text.substr(whole + 1);
   const bool is_real = text[whole] == '.' && !behind.empty() &&
-                       digits_at(behind) == behind.size() && whole + behind.size() <= kDigitsKept;
+                       digits_at(behind) == behind.size() &&
+                       (exponent != std::string_view::npos || fits_real(text, behind.size()));
   return is_real ? Numeric::kReal : Numeric::kNo;
 }
 
@@ -74,6 +95,12 @@ bool has_numbers(const std::string& type) {
                      [&](const char* part) { return strcasestr(type.c_str(), part) != nullptr; });
 }
 
+// Only without quotes: `-o csv` puts them around a text of this form.
+std::optional<std::string> blob_at(const CsvRow& row, size_t column) {
+  const auto& cell = row.cells[column];
+  return cell && !row.are_quoted[column] ? blob_of_literal(*cell) : std::nullopt;
+}
+
 }  // namespace
 
 CsvTable::CsvTable(std::vector<CsvRow> rows, const CsvOptions& options)
@@ -87,6 +114,14 @@ CsvTable::CsvTable(std::vector<CsvRow> rows, const CsvOptions& options)
       columns_.push_back({"column" + std::to_string(i), ""});
   }
   make_even();
+  for (const CsvRow& row : rows_)
+    for (size_t i = 0; i < row.cells.size(); ++i) {
+      const auto& cell = row.cells[i];
+      if (!cell) continue;
+      has_bare_number_ = has_bare_number_ || (!row.are_quoted[i] && is_decimal(*cell));
+      has_comma_number_ = has_comma_number_ ||
+                          (cell->find(',') != std::string::npos && is_decimal(with_point(*cell)));
+    }
   for (CsvRow& row : rows_)
     for (auto& cell : row.cells)
       // An apostrophe that kept a spreadsheet from running it.
@@ -103,6 +138,15 @@ void CsvTable::take_names(const CsvRow& header) {
       refuse_line(header.line, " has the column " + terminal_text(name) + " twice");
     columns_.push_back({name, ""});
   }
+  // pandas and R leave the column of row labels without a name.
+  const auto is_unnamed = [](const TableColumn& column) { return column.name.empty(); };
+  const auto has_label = [](const CsvRow& row) { return !row.cells[0].value_or("").empty(); };
+  if (columns_.size() > 1 && is_unnamed(columns_[0]) &&
+      std::none_of(columns_.begin() + 1, columns_.end(), is_unnamed) &&
+      std::any_of(rows_.begin() + 1, rows_.end(), has_label)) {
+    columns_[0].name = "column1";
+    notes_.emplace_back("the first column has no name, and is called column1");
+  }
   // A separator behind each line makes a column of nothing.
   for (size_t i = columns_.size(); i-- > 0;) {
     if (!columns_[i].name.empty()) continue;
@@ -117,8 +161,11 @@ void CsvTable::take_names(const CsvRow& header) {
                                    " has a value for. The first line must be the names of the "
                                    "columns, without a title above");
     columns_.erase(columns_.begin() + static_cast<std::ptrdiff_t>(i));
-    for (CsvRow& row : rows_)
-      if (i < row.cells.size()) row.cells.erase(row.cells.begin() + static_cast<std::ptrdiff_t>(i));
+    for (CsvRow& row : rows_) {
+      if (i >= row.cells.size()) continue;
+      row.cells.erase(row.cells.begin() + static_cast<std::ptrdiff_t>(i));
+      row.are_quoted.erase(row.are_quoted.begin() + static_cast<std::ptrdiff_t>(i));
+    }
   }
 }
 
@@ -128,12 +175,15 @@ void CsvTable::make_even() {
   for (CsvRow& row : rows_) {
     while (row.cells.size() > wanted && row.cells.back().value_or("").empty()) row.cells.pop_back();
     if (row.cells.size() > wanted)
-      refuse_line(row.line, " has " + std::to_string(row.cells.size()) + " values for " +
-                                std::to_string(wanted) +
-                                " columns. One with a separator in it needs double quotes around "
-                                "it, and the first line must be the names of the columns");
+      refuse_line(row.line,
+                  " has " + std::to_string(row.cells.size()) + " values for " +
+                      std::to_string(wanted) +
+                      " columns. One with a separator in it needs double quotes around "
+                      "it, and the first line must be the names of the columns" +
+                      (wanted == 1 ? ". If the file has one column, give --separator none" : ""));
     if (row.cells.size() < wanted && short_ones++ == 0) first_short = row.line;
     row.cells.resize(wanted);
+    row.are_quoted.resize(wanted);
   }
   if (short_ones > 0)
     notes_.push_back("line " + std::to_string(first_short) +
@@ -141,14 +191,63 @@ void CsvTable::make_even() {
                      " has fewer values than there are columns: the others are NULL");
 }
 
+// Whether values that look like numbers are meant as text, such as the versions "1.1" and "1.10".
+bool CsvTable::has_codes(size_t column) {
+  bool is_quoted = true;
+  std::unordered_map<double, std::string_view> padded;  // with a zero at the end
+  for (const CsvRow& row : rows_) {
+    const auto& cell = row.cells[column];
+    if (!cell || cell->empty()) continue;
+    if (cell->find(',') != std::string::npos) return false;
+    is_quoted = is_quoted && row.are_quoted[column];
+    if (cell->ends_with('0') && cell->find('.') != std::string::npos)
+      padded.emplace(real_of(*cell), *cell);
+  }
+  const std::string name = "column " + terminal_text(columns_[column].name);
+  if (is_quoted && has_bare_number_) {
+    notes_.push_back(name + " was kept as text: its values are in quotes, unlike other numbers");
+    return true;
+  }
+  for (const CsvRow& row : rows_) {
+    const auto& cell = row.cells[column];
+    if (padded.empty() || !cell || cell->find('.') == std::string::npos) continue;
+    const auto same = padded.find(real_of(*cell));
+    if (same == padded.end() || same->second == *cell) continue;
+    notes_.push_back(name + " has " + *cell + " and " + std::string(same->second) +
+                     (is_quoted ? ", and was kept as text"
+                                : ", which are the same number; to keep them apart, create the "
+                                  "table with a TEXT column"));
+    return is_quoted;
+  }
+  return false;
+}
+
+// Whether 1.200 may mean 1200: the file has decimal commas, and no point here rules that out.
+bool CsvTable::may_have_thousands(size_t column) {
+  if (options_.has_decimal_comma || !has_comma_number_) return false;
+  std::string example;
+  for (const CsvRow& row : rows_) {
+    const auto& cell = row.cells[column];
+    if (!cell || cell->find('.') == std::string::npos) continue;
+    if (numeric_kind(with_point(*cell)) != Numeric::kInteger) return false;
+    example = *cell;
+  }
+  if (example.empty()) return false;
+  notes_.push_back("column " + terminal_text(columns_[column].name) + " has " + example +
+                   ", and the file has decimal commas; if that means " + with_point(example) +
+                   ", give --decimal-comma");
+  return true;
+}
+
 std::string CsvTable::type_of(size_t column) {
-  size_t values = 0, integers = 0, reals = 0, with_commas = 0;
+  size_t values = 0, integers = 0, reals = 0, with_commas = 0, blobs = 0;
   const CsvRow* other = nullptr;  // the first whose value is no number
   for (const CsvRow& row : rows_) {
     const auto& cell = row.cells[column];
     const std::string_view text = cell ? trimmed(*cell) : "";
     if (text.empty()) continue;
     ++values;
+    if (blob_at(row, column)) ++blobs;
     const Numeric kind = numeric_kind(options_.has_decimal_comma ? with_point(text) : text);
     if (kind == Numeric::kInteger) ++integers;
     if (kind == Numeric::kReal) ++reals;
@@ -156,6 +255,8 @@ std::string CsvTable::type_of(size_t column) {
     if (numeric_kind(with_point(text)) != Numeric::kNo) ++with_commas;
   }
   if (values == 0) return "TEXT";
+  if (blobs == values) return "BLOB";
+  if (other == nullptr && (may_have_thousands(column) || has_codes(column))) return "TEXT";
   if (other == nullptr) return reals == 0 ? "INTEGER" : "REAL";
   const std::string name = "column " + terminal_text(columns_[column].name);
   if (with_commas == values)
@@ -172,14 +273,14 @@ std::string CsvTable::type_of(size_t column) {
 void CsvTable::choose_types() {
   for (size_t i = 0; i < columns_.size(); ++i) {
     columns_[i].type = type_of(i);
-    if (columns_[i].type != "TEXT") read_numbers(i);
+    if (has_numbers(columns_[i].type)) read_numbers(i);
   }
 }
 
 void CsvTable::read_numbers(size_t column) {
   for (CsvRow& row : rows_) {
     auto& cell = row.cells[column];
-    if (!cell) continue;
+    if (!cell || blob_at(row, column)) continue;
     const std::string_view text = trimmed(*cell);
     if (text.empty()) {
       cell.reset();
@@ -213,13 +314,35 @@ void CsvTable::fit(const std::vector<TableColumn>& columns) {
                                 ". The first line must be names of its columns; without such a "
                                 "line, give --no-header");
     columns_[i] = *found;
+    const auto is_number = [i](const CsvRow& row) { return is_decimal(row.cells[i].value_or("")); };
+    if (found->type.empty() && std::any_of(rows_.begin(), rows_.end(), is_number))
+      notes_.push_back("column " + terminal_text(found->name) +
+                       " has no type, so its numbers are stored as text");
     if (has_numbers(found->type)) {
+      may_have_thousands(i);  // for its note
       read_numbers(i);
     } else if (found->is_not_null) {
       for (CsvRow& row : rows_)
         if (!row.cells[i]) row.cells[i].emplace();
     }
   }
+}
+
+std::string CsvTable::packed(const CsvRow& row) const {
+  std::string out;
+  put_array(out, row.cells.size());
+  for (size_t i = 0; i < row.cells.size(); ++i) {
+    const auto& cell = row.cells[i];
+    if (!cell)
+      put_nil(out);
+    else if (const auto blob = blob_at(row, i))
+      put_blob(out, *blob);
+    else if (numeric_kind(*cell) == Numeric::kReal && has_numbers(columns_[i].type))
+      put_real(out, real_of(*cell));  // SQLite's own conversion may miss the last bit
+    else
+      put_text(out, *cell);
+  }
+  return out;
 }
 
 }  // namespace tools

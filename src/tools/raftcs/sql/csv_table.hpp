@@ -15,11 +15,6 @@ struct TableColumn {
   bool is_not_null = false;
 };
 
-struct CsvOptions {
-  bool has_header = true;
-  bool has_decimal_comma = false;  // 1.234,5
-};
-
 class CsvTable {
  public:
   // The first row has the names of the columns. All rows have as many cells then; a row with more
@@ -36,17 +31,22 @@ class CsvTable {
   const std::vector<TableColumn>& columns() const { return columns_; }
   const std::vector<CsvRow>& rows() const { return rows_; }
   const std::vector<std::string>& notes() const { return notes_; }  // sentences for people
+  // The values of a row, as a MessagePack array.
+  std::string packed(const CsvRow& row) const;
 
  private:
   void take_names(const CsvRow& header);
   void make_even();
   std::string type_of(size_t column);
+  bool has_codes(size_t column);
+  bool may_have_thousands(size_t column);
   void read_numbers(size_t column);
 
   CsvOptions options_;
   std::vector<TableColumn> columns_;
   std::vector<CsvRow> rows_;
   std::vector<std::string> notes_;
+  bool has_bare_number_ = false, has_comma_number_ = false;  // in any column
 };
 
 }  // namespace tools

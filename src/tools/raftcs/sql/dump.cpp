@@ -1,12 +1,18 @@
 // dump.cpp: see dump.hpp.
 #include "raftcs/sql/dump.hpp"
 
+#include <strings.h>
+
 #include <algorithm>
 #include <charconv>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "common/packing.hpp"
+#include "raftcs/sql/sql_output.hpp"
+#include "raftcs/sql/sql_service.hpp"
 
 namespace tools {
 
@@ -18,6 +24,7 @@ bool is_needless(const Statement& one) {
        {"PRAGMA writable_schema", "CREATE TABLE IF NOT EXISTS sqlite_sequence(",
         "INSERT INTO sqlite_stat4 "})
     if (one.text.starts_with(begin)) return true;
+  if (strcasecmp(one.text.c_str(), "vacuum") == 0) return true;
   return one.kind == StatementKind::kBegin || one.kind == StatementKind::kCommit;
 }
 
@@ -64,6 +71,26 @@ std::string without_unistr(std::string_view sql) {
   return out += sql;
 }
 
+// Behind the literal, quoted name or comment that begins there, or behind that character.
+size_t end_of_token(std::string_view sql, size_t at) {
+  const std::string_view rest = sql.substr(at);
+  if (rest.starts_with("X'") || rest.starts_with("x'")) return end_of_quoted(sql, at + 1);
+  if (rest[0] == '\'' || rest[0] == '"' || rest[0] == '`') return end_of_quoted(sql, at);
+  constexpr std::pair<std::string_view, std::string_view> kPairs[] = {
+      {"[", "]"}, {"--", "\n"}, {"/*", "*/"}};
+  for (const auto& [open, close] : kPairs)
+    if (rest.starts_with(open))
+      return std::min(sql.find(close, at + open.size()), sql.size() - close.size()) + close.size();
+  return at + 1;
+}
+
+std::optional<std::string> bytes_of_literal(std::string_view token) {
+  if (token.front() != '\'' || token.back() != '\'') return blob_of_literal(token);
+  std::string bytes;
+  for (size_t at = 1; at + 1 < token.size(); at += token[at] == '\'' ? 2 : 1) bytes += token[at];
+  return bytes;
+}
+
 }  // namespace
 
 bool has_virtual_table(const std::vector<Statement>& dump) {
@@ -78,6 +105,41 @@ std::vector<Statement> for_the_service(std::vector<Statement> dump) {
   for (Statement& one : dump)
     if (one.text.starts_with("INSERT ")) one.text = without_unistr(one.text);
   return dump;
+}
+
+std::vector<std::string> stage_literals(std::string& sql) {
+  constexpr size_t kLongLiteralBytes = 1024, kLiteralPartBytes = 16 << 10;
+  const auto begins = [&](const char* verb) { return strncasecmp(sql.c_str(), verb, 6) == 0; };
+  if (!begins("insert") && !begins("replace") && !begins("update")) return {};
+  const std::string table = "raftcs_literals";
+  std::vector<std::string> staged{pack_sql("create table if not exists " + table +
+                                           "(part integer primary key, bytes); delete from " +
+                                           table)};
+  std::string shorter;
+  for (size_t at = 0, end = 0; at < sql.size(); at = end) {
+    end = end_of_token(sql, at);
+    const std::string_view token = std::string_view(sql).substr(at, end - at);
+    const auto bytes = token.size() > kLongLiteralBytes ? bytes_of_literal(token) : std::nullopt;
+    if (!bytes) {
+      shorter += token;
+      continue;
+    }
+    const size_t first = staged.size();  // parts are numbered from 1
+    for (size_t from = 0; from < bytes->size(); from += kLiteralPartBytes) {
+      std::string& packed = staged.emplace_back();
+      put_array(packed, 2);
+      put_text(packed, "insert into " + table + "(bytes) values(?)");
+      put_array(packed, 1);
+      put_blob(packed, std::string_view(*bytes).substr(from, kLiteralPartBytes));
+    }
+    shorter += "(select cast(group_concat(bytes, '') as " +
+               std::string(token[0] == '\'' ? "text" : "blob") + ") from " + table +
+               " where part between " + std::to_string(first) + " and " +
+               std::to_string(staged.size() - 1) + ")";
+  }
+  if (staged.size() == 1) return {};
+  sql = shorter + "; drop table " + table;
+  return staged;
 }
 
 }  // namespace tools

@@ -10,10 +10,12 @@
 #include <memory>
 #include <utility>
 
+#include "common/packing.hpp"
 #include "common/text.hpp"
 #include "raftcs/sql/dump.hpp"
 #include "raftcs/sql/import_sending.hpp"
 #include "raftcs/sql/saved_text.hpp"
+#include "raftcs/sql/sql_batches.hpp"
 #include "raftcs/sql/sql_script.hpp"
 #include "raftcs/sql/sqlite_import.hpp"
 #include "raftcs/sql/statements.hpp"
@@ -48,14 +50,32 @@ bool is_sqlite(const std::string& path) {
                                             "a copy without encryption"));
 }
 
+// No CSV header begins like this.
+bool begins_with_sql(const std::string& text) {
+  const size_t at = std::min(text.find_first_not_of(" \t\r\n"), text.size());
+  for (const char* words :
+       {"PRAGMA ", "BEGIN TRANSACTION", "CREATE TABLE ", "DROP TABLE ", "DROP VIEW ", "DROP INDEX ",
+        "DROP TRIGGER ", "ALTER TABLE ", "INSERT INTO ", "REPLACE INTO ", "DELETE FROM "})
+    if (strncasecmp(text.c_str() + at, words, strlen(words)) == 0) return true;
+  return false;
+}
+
 bool is_dump(const std::string& path, const std::string& text) {
+  if (!path.ends_with(".csv") && !path.ends_with(".tsv") && begins_with_sql(text)) return true;
   for (const char* ending : {".csv", ".tsv", ".txt"})
     if (path.ends_with(ending)) return false;
-  if (path.ends_with(".sql")) return true;
+  if (path.ends_with(".sql") || path.ends_with(".dump")) return true;
   const size_t begin = std::min(text.find_first_not_of(" \r\n"), text.size());
   for (const char* word : {"PRAGMA ", "BEGIN", "CREATE ", "INSERT ", "--", "/*"})
     if (strncasecmp(text.c_str() + begin, word, strlen(word)) == 0) return true;
   return false;
+}
+
+// Only the last statement of a text gives its rows, and an import shows none.
+std::string without_rows(const Statement& one) {
+  const bool has_rows =
+      one.kind == StatementKind::kQuery || strcasestr(one.text.c_str(), "returning") != nullptr;
+  return has_rows ? one.text + "; select 1 where 0" : one.text;
 }
 
 void import_dump(const Context& context, SqlService& service, const std::string& text) {
@@ -86,13 +106,33 @@ void import_dump(const Context& context, SqlService& service, const std::string&
             service.name() + " import FILE");
   statements = for_the_service(std::move(statements));
   if (statements.empty()) throw Failure(kUsage, "the input has no statements");
+  // A dump lists tables in any order, and is written for sqlite3, which has foreign keys off.
+  const auto creates = [](const Statement& one) {
+    return strncasecmp(one.text.c_str(), "CREATE TABLE", 12) == 0;
+  };
+  if (std::any_of(statements.begin(), statements.end(), creates))
+    service.keep_setting("foreign_keys", "pragma foreign_keys = off");
+  size_t shortened = SIZE_MAX;
+  std::string shorter;
   ImportSource source{
       "",
       statements.size(),
       0,
-      [&](size_t i, bool) { return pack_sql(statements[i].text); },
+      [&](size_t i, bool) {
+        return pack_sql(i == shortened ? shorter : without_rows(statements[i]));
+      },
       [&](size_t i) { return "line " + std::to_string(statements[i].line); },
       [&](size_t first, size_t end) { keep_settings(service, statements, first, end); }};
+  source.meaning = [&](size_t i) { return pack_sql(statements[i].text); };
+  source.shorten = [&](size_t i) {
+    if (std::exchange(shortened, i) == i) return false;
+    shorter = statements[i].text;
+    const std::vector<std::string> staged = stage_literals(shorter);
+    SqlBatches(service).send({[&](size_t part, bool) { return staged[part]; },
+                              [](size_t, const std::vector<SqlResult>&) {}},
+                             0, staged.size());
+    return !staged.empty();
+  };
   source.keeps_last_id = strcasestr(text.c_str(), SqlService::kLastId) != nullptr;
   send_import(service, source);
   if (context.json())
@@ -135,17 +175,22 @@ void import_csv(const Context& context, SqlService& service, const std::string& 
   const std::string made = definition(table, csv.columns());
   const std::string create = "create table if not exists " + made;
   const auto& all = csv.rows();
-  send_import(service, {table, all.size() + 1, 1,
-                        [&](size_t i, bool is_first) {
-                          if (i == 0) return pack_sql(create);
-                          const bool repeats = i > 1 && !is_first;
-                          return repeats ? pack_sql({}, all[i - 1].cells)
-                                         : pack_sql(insert, all[i - 1].cells);
-                        },
-                        [&](size_t i) {
-                          return "line " +
-                                 std::to_string(all.empty() ? 1 : all[i == 0 ? 0 : i - 1].line);
-                        }});
+  const auto statement = [&](size_t i, bool is_first) {
+    if (i == 0) return pack_sql(create);
+    std::string out;
+    put_array(out, 2);
+    i > 1 && !is_first ? put_nil(out) : put_text(out, insert);
+    return out + csv.packed(all[i - 1]);
+  };
+  const auto place = [&](size_t i) {
+    return "line " + std::to_string(all.empty() ? 1 : all[i == 0 ? 0 : i - 1].line);
+  };
+  ImportSource source{table, all.size() + 1, 1, statement, place};
+  // As texts, so that an import that an earlier release has begun is recognized.
+  source.meaning = [&](size_t i) {
+    return i > 1 ? pack_sql({}, all[i - 1].cells) : pack_sql(insert, all[0].cells);
+  };
+  send_import(service, source);
   if (existing.empty()) tell_note("made the table " + made);
   if (context.json())
     print_json({{"table", table}, {"rows", all.size()}, {"created", existing.empty()}},
@@ -194,9 +239,17 @@ int import_file(const Context& context, SqlService& service, const ImportOptions
   }
   if (options.table.empty() && is_stream)
     throw Failure(kUsage, "say which table the rows are for: import - TABLE");
+  if (begins_with_sql(text) && options.separator.empty())
+    throw Failure(kUsage,
+                  "the input is SQL, not CSV: import it without a table name, from a file that "
+                  "ends with .sql. If it is CSV, give --separator");
+  CsvNotes notes;
+  const char separator = options.separator.empty() ? csv_separator(text, options.csv, &notes)
+                                                   : named_separator(options.separator);
+  std::vector<CsvRow> rows = read_csv(text, separator, options.csv, &notes);
+  for (const std::string& guess : notes) tell_note(guess);
   import_csv(context, service, options.table.empty() ? stem_of(options.file) : options.table,
-             read_csv(text, options.separator.empty() ? csv_separator(text) : options.separator[0]),
-             options.csv);
+             std::move(rows), options.csv);
   return kDone;
 }
 

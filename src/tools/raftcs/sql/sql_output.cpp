@@ -44,7 +44,7 @@ std::string csv_text(const std::string& text) {
   std::string cell = (looks_like_formula(text) ? "'" : "") + text;
   // An empty text is no NULL, and blanks at the ends are kept by all programs in quotes only.
   const bool is_plain = !cell.empty() && cell.find_first_of(",;\"\r\n\t") == std::string::npos &&
-                        cell.front() != ' ' && cell.back() != ' ';
+                        cell.front() != ' ' && cell.back() != ' ' && !blob_of_literal(cell);
   if (is_plain) return cell;
   std::string out = "\"";
   for (const char c : cell) out.append(c == '"' ? 2 : 1, c);
@@ -80,6 +80,19 @@ std::vector<std::string> unique_names(const std::vector<std::string>& columns) {
 }
 
 }  // namespace
+
+std::optional<std::string> blob_of_literal(std::string_view text) {
+  if (text.size() < 3 || text.size() % 2 == 0 || (text[0] | 0x20) != 'x' || text[1] != '\'' ||
+      text.back() != '\'')
+    return std::nullopt;
+  std::string bytes;
+  for (const char* at = &text[2]; at < &text.back(); at += 2) {
+    unsigned byte = 0;
+    if (std::from_chars(at, at + 2, byte, 16).ptr != at + 2) return std::nullopt;
+    bytes += static_cast<char>(byte);
+  }
+  return bytes;
+}
 
 bool is_decimal(std::string_view text) {
   if (text.starts_with('+') || text.starts_with('-')) text.remove_prefix(1);

@@ -1,6 +1,7 @@
 // sql_output.hpp: rows as a table for people, as CSV and as JSON.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,5 +34,8 @@ class SqlOutput {
 bool looks_like_formula(std::string_view cell);
 // Digits with a sign, a point and an exponent, as SQLite reads them.
 bool is_decimal(std::string_view text);
+
+// The bytes of X'00ff'; nullopt for any other text.
+std::optional<std::string> blob_of_literal(std::string_view text);
 
 }  // namespace tools

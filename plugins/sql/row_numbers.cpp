@@ -218,33 +218,49 @@ RowNumbers::Owners& RowNumbers::held(Engine& engine, const std::string& table) {
   if (version != std::exchange(schema_version_, version)) {
     held_.clear();
     sole_writers_.clear();
+    retired_.clear();
   }
   return held_[table];
 }
 
-void RowNumbers::release(uint64_t owner) {
+void RowNumbers::release(uint64_t owner, int64_t kept_turn) {
   const std::lock_guard lock(mutex_);
-  for (auto& [table, owners] : held_) owners.erase(owner);
+  for (auto& [table, owners] : held_) {
+    const auto mine = owners.find(owner);
+    if (mine != owners.end() && (kept_turn == 0 || mine->second.turn < kept_turn))
+      owners.erase(mine);
+  }
 }
 
-void RowNumbers::hold(Engine& engine, const std::string& table, uint64_t owner, int64_t number,
-                      int64_t time_ns) {
+void RowNumbers::retire(uint64_t owner, uint32_t last_change) {
   const std::lock_guard lock(mutex_);
-  Held& mine = held(engine, table)[owner];
+  for (auto& [table, owners] : held_) {
+    const auto mine = owners.extract(owner);
+    if (!mine) continue;
+    Retired& retired = retired_[table];
+    retired = {std::max(retired.most, mine.mapped().most), last_change};
+  }
+}
+
+void RowNumbers::hold(Engine& engine, const std::string& table, const Program& program,
+                      int64_t number) {
+  const std::lock_guard lock(mutex_);
+  Held& mine = held(engine, table)[program.name];
   if (mine.most == 0) mine.first = number;
   mine.most = std::max(mine.most, number);
-  mine.time_ns = time_ns;
+  mine.time_ns = program.time_ns;
+  mine.turn = std::max(mine.turn, program.turn);
 }
 
-int64_t RowNumbers::next(Engine& engine, const NumberedInsert& insert, uint64_t owner,
-                         uint64_t session, int64_t time_ns) {
+int64_t RowNumbers::next(Engine& engine, const NumberedInsert& insert, const Program& program) {
   const std::string& table = insert.table;
+  const uint64_t owner = program.name, session = program.session;
   const int64_t largest = first_value(engine, "select max(rowid) from " + quoted(table));
   const int64_t usual = std::max(largest, sequence_of(engine, table).value_or(largest)) + 1;
   int64_t number = usual;
 
   const std::lock_guard lock(mutex_);
-  const int64_t old = time_ns - kOwnedNs;
+  const int64_t old = program.time_ns - kOwnedNs;
   Owners& all = held(engine, table);
   std::erase_if(all, [old](const auto& one) { return one.second.time_ns < old; });
   if (all.size() >= kOwnersMax) all.clear();
@@ -260,11 +276,15 @@ int64_t RowNumbers::next(Engine& engine, const NumberedInsert& insert, uint64_t 
     mine.first = number += has_others ? kGap : 0;
   for (const auto& [other, theirs] : all)
     if (other != owner) number = std::max(number, theirs.most + 1);
+  if (const auto retired = retired_.find(table);
+      retired != retired_.end() && program.last_change <= retired->second.last_change)
+    number = std::max(number, retired->second.most + 1);
   if (number != usual && number == insert.ambiguous_number) ++number;
   writer = session;
   last = is_alone ? number : 0;
-  mine.most = number;
-  mine.time_ns = time_ns;
+  mine.most = std::max(mine.most, number);
+  mine.time_ns = program.time_ns;
+  mine.turn = std::max(mine.turn, program.turn);
   return number;
 }
 

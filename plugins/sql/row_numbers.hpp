@@ -33,6 +33,18 @@ bool has_row(Engine& engine, const std::string& table, int64_t number);
 // because another row may have had it.
 bool claim_number(Engine& engine, const std::string& table, int64_t number);
 
+class RowNumbers;
+
+// Whose transaction it is.
+struct Program {
+  RowNumbers* numbers;
+  uint64_t name;
+  int64_t turn;  // which of its transactions; 0 if it does not say
+  uint64_t session;
+  int64_t time_ns;
+  uint32_t last_change;  // of the database that its query sees
+};
+
 class RowNumbers {
  public:
   // Those of a service: its instances in this process share them.
@@ -40,18 +52,20 @@ class RowNumbers {
 
   // A command of this session has come.
   void written(uint64_t session, int64_t time_ns);
-  // The program has begun another transaction, or ended one.
-  void release(uint64_t owner);
+  // The program has begun another transaction, or ended one. That of `kept_turn` goes on: its
+  // queries repeat steps, and may run twice.
+  void release(uint64_t owner, int64_t kept_turn = 0);
+  // Its commit has succeeded. Queries that still see the database as it was, with this change
+  // counter or an earlier one, must not hand out its numbers.
+  void retire(uint64_t owner, uint32_t last_change);
   // The transaction has this number from before.
-  void hold(Engine& engine, const std::string& table, uint64_t owner, int64_t number,
-            int64_t time_ns);
-  // For a row that the program `owner` of this session tries to add.
-  int64_t next(Engine& engine, const NumberedInsert& insert, uint64_t owner, uint64_t session,
-               int64_t time_ns);
+  void hold(Engine& engine, const std::string& table, const Program& program, int64_t number);
+  // For a row that the program tries to add.
+  int64_t next(Engine& engine, const NumberedInsert& insert, const Program& program);
 
  private:
   struct Held {
-    int64_t first = 0, most = 0, time_ns = 0;
+    int64_t first = 0, most = 0, time_ns = 0, turn = 0;
   };
   using Owners = std::map<uint64_t, Held>;
   Owners& held(Engine& engine, const std::string& table);
@@ -59,6 +73,11 @@ class RowNumbers {
   std::mutex mutex_;
   // By table and owner. When tables were changed, all begin anew.
   std::map<std::string, Owners> held_;
+  struct Retired {
+    int64_t most = 0;
+    uint32_t last_change = 0;
+  };
+  std::map<std::string, Retired> retired_;  // by table
   // By table: the session that has got all numbers since it was empty, and the last of them.
   std::map<std::string, std::pair<uint64_t, int64_t>> sole_writers_;
   uint32_t schema_version_ = 0;

@@ -87,6 +87,9 @@ class SqlService : public raftcs_sm::FilesMachine {
       });
       recorded = std::move(changes);  // else its end was refused
     });
+    if (const auto done = std::exchange(committer_, std::nullopt))
+      version() == done->version ? numbers_->release(done->name)
+                                 : numbers_->retire(done->name, done->version);
     recorder_.stop();
     if (!recorded.changes.empty() || recorded.is_lost) {
       history_->add(command, recorded, answer);
@@ -325,14 +328,14 @@ class SqlService : public raftcs_sm::FilesMachine {
     if (fields > 3) part = read_part_from(&in, steps.size());
     if (part && before != 0) throw Malformed("a part needs all steps");
     if (!in.at_end()) throw Malformed("something follows that has no meaning");
-    Program program{numbers_, hash_of(name), query.session, query.time_ns};
+    Program program{numbers_, hash_of(name), turn, query.session, query.time_ns, version()};
     if (name.empty()) {  // then the first step, which is in all queries, tells transactions apart
       program.name = steps.empty() ? 0 : static_cast<uint64_t>(steps[0].seed.value_or(0));
       return engine_->transaction(query,
                                   [&] { try_steps(*engine_, steps, 0, program, part, out); });
     }
 
-    if (before == 0) numbers_->release(program.name);
+    if (before == 0) numbers_->release(program.name, steps.empty() ? 0 : turn);
     if (before == 0 && steps.empty()) {
       trials_.end(name);
       out->array(0);
@@ -380,7 +383,7 @@ class SqlService : public raftcs_sm::FilesMachine {
     if (fields > 2) {
       const std::string_view name = in.next(Kind::blob, "a name").bytes;
       for (Step& step : steps) step.name = name;
-      numbers_->release(hash_of(name));
+      committer_ = {hash_of(name), version()};
       if (command.apply_version >= 2) Lock(files()).give_up(name, command.time_ns);
     }
     if (!in.at_end()) throw Malformed("something follows that has no meaning");
@@ -399,6 +402,11 @@ class SqlService : public raftcs_sm::FilesMachine {
   Parts parts_;
   Trials trials_;
   std::optional<bool> trial_has_ended_;
+  struct Committer {
+    uint64_t name;
+    uint32_t version;  // of the database before its command
+  };
+  std::optional<Committer> committer_;
   RowNumbers* numbers_ = nullptr;
   uint32_t at_ = 0;  // the statement that runs
 };

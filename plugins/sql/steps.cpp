@@ -55,8 +55,7 @@ std::optional<std::string> with_its_number(Engine& engine, const Step& step,
     return std::nullopt;
   }
   engine.set_row_number(number);
-  if (program != nullptr)
-    program->numbers->hold(engine, insert->table, program->name, number, program->time_ns);
+  if (program != nullptr) program->numbers->hold(engine, insert->table, *program, number);
   return insert->sql;
 }
 
@@ -130,9 +129,7 @@ void try_new(Engine& engine, const Step& step, const Program& program, size_t by
   set_time_and_seed(engine, step);
   engine.set_row_number(std::nullopt);
   const std::optional<NumberedInsert> insert = numbered(engine, step.sql);
-  if (insert)
-    engine.set_row_number(
-        program.numbers->next(engine, *insert, program.name, program.session, program.time_ns));
+  if (insert) engine.set_row_number(program.numbers->next(engine, *insert, program));
   out->array(2);
   std::string digests;
   std::optional<Unpacker> parameters = step.parameters;

@@ -31,13 +31,6 @@ struct Step {
 
 std::vector<Step> read_steps(Unpacker* in);
 
-// Whose transaction it is.
-struct Program {
-  RowNumbers* numbers;
-  uint64_t name;
-  uint64_t session;
-  int64_t time_ns;
-};
 // Runs a step again. Throws a conflict if the program would have read something else. `program`:
 // who still tries, or NULL.
 void repeat(Engine& engine, const Step& step, int64_t at, const Program* program);

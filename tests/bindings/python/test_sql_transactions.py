@@ -3,6 +3,7 @@ import os
 import signal
 import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import raftcs
@@ -389,6 +390,25 @@ class LeaderKilled(unittest.TestCase):
                 thread.join()
             self.assertEqual(sorted(found), list(range(self.THREADS * self.EACH)))
             self.assertEqual(db.execute("select n from counter").fetchone(), (len(found),))
+
+
+class ConcurrentInserts(OneServer, unittest.TestCase):
+    def test_writers_of_parents_and_children_get_ids_of_their_own(self) -> None:
+        service = self.create()
+        db = self.connect(service)
+        db.executescript("create table parent(id integer primary key autoincrement, a);"
+                         "create table child(id integer primary key autoincrement, parent)")
+
+        def write(_: int) -> None:
+            own = self.connect(service)
+            for _ in range(15):
+                with own:
+                    parent = own.execute("insert into parent(a) values (1)").lastrowid
+                    own.executemany("insert into child(parent) values (?)", [(parent,)] * 2)
+
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(write, range(8)))
+        self.assertEqual(db.execute("select count(distinct parent) from child").fetchone(), (120,))
 
 
 if __name__ == "__main__":

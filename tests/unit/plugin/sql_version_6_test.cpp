@@ -313,6 +313,16 @@ TEST(SqlVersion6, TheFirstKeysOfANewTableHaveNoGap) {
   }
 }
 
+TEST(SqlVersion6, AQueryOfAnEarlierMomentGetsNoCommittedId) {
+  Database db;
+  db.run({kCreate});
+  const Database::Contents before = db.files.contents();
+  db.query(steps_of("try", {{kInsert}}));
+  EXPECT_EQ(commit(db, {{kInsert, 1}}), "[1, 1]");
+  db.files.set(before);
+  EXPECT_EQ(shown(db.query(steps_of("try", {{kInsert}}, "b"))), "[[[[], [], 1, 2], blob of 8]]");
+}
+
 TEST(SqlVersion6, SlowStepsDoNotOutlastTheTimeOfAQuery) {  // kStepsPerClockReading
   Database db;
   EXPECT_EQ(

@@ -25,18 +25,12 @@ struct Step {
   std::string_view sql;
   std::optional<Unpacker> parameters;  // begins with them
   std::optional<int64_t> time_ms, seed;
+  std::string_view name;  // of the client's connection, which is part of the seed
   Seen seen;
 };
 
 std::vector<Step> read_steps(Unpacker* in);
 
-// Whose transaction it is.
-struct Program {
-  RowNumbers* numbers;
-  uint64_t name;
-  uint64_t session;
-  int64_t time_ns;
-};
 // Runs a step again. Throws a conflict if the program would have read something else. `program`:
 // who still tries, or NULL.
 void repeat(Engine& engine, const Step& step, int64_t at, const Program* program);

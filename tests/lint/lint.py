@@ -4,6 +4,7 @@
     lint.py cpp [ROOT]      clang-format and clang-tidy
     lint.py python [ROOT]   flake8; mypy on the binding and on tools that have annotations
     lint.py shell [ROOT]    shellcheck
+    lint.py KIND ROOT [--format] FILE...   only these files; --format runs clang-format -i first
 
 Older files keep the form they have. One that moves takes its line in older_files.txt along.
 """
@@ -92,7 +93,13 @@ def main(stack):
     root = os.path.abspath(sys.argv[2] if len(sys.argv) > 2 else '.')
     endings = {'cpp': CPP, 'python': ('.py',), 'shell': ('.sh',)}[kind]
     new = newer(root, endings)
-    print(len(new), 'files', flush=True)
+    typed = TYPED
+    if chosen := sys.argv[3:]:
+        new = [path for path in new if path in chosen]
+        typed = [folder for folder in TYPED if any(path.startswith(folder) for path in chosen)]
+    print(f'{kind}: {len(new)} files', flush=True)
+    if kind == 'cpp' and new and '--format' in chosen:
+        run(root, ['clang-format', '-i', *new])
     commands = []
     if kind == 'cpp' and new:
         commands = [['clang-format', '--dry-run', '--Werror', *new]]
@@ -107,9 +114,9 @@ def main(stack):
                      for path in paths]
     if kind == 'python':
         commands = [['flake8', '--max-line-length=100', *new]] if new else []
-        commands += [['mypy', '--strict', '--cache-dir=/dev/null', path] for path in TYPED]
+        commands += [['mypy', '--strict', '--cache-dir=/dev/null', path] for path in typed]
     if kind == 'shell' and new:
-        commands = [['shellcheck', *new]]
+        commands = [['shellcheck', '--external-sources', *new]]
     pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(os.cpu_count()))
     return max(pool.map(lambda command: run(root, command), commands), default=0)
 

@@ -164,3 +164,32 @@ tests:
           - exp_labels: {severity: warning, job: raftcs, instance: '2', member: '3'}
             exp_annotations:
               summary: 2 cannot connect to member 3; an election may fail.
+
+  - name: the disk of one member fills up and is slow
+    interval: 1m
+    input_series:
+      - series: 'raftcs_disk_free_bytes{instance="1"}'
+        values: '1000000-1000x70'
+      - series: 'raftcs_disk_free_bytes{instance="2"}'
+        values: '1000000-100x70'
+      - series: 'raftcs_log_write_duration_seconds_bucket{instance="1", le="1"}'
+        values: '0+60x70'
+      - series: 'raftcs_log_write_duration_seconds_bucket{instance="1", le="+Inf"}'
+        values: '0+60x70'
+      - series: 'raftcs_log_write_duration_seconds_bucket{instance="2", le="0.1"}'
+        values: '0+60x70'
+      - series: 'raftcs_log_write_duration_seconds_bucket{instance="2", le="+Inf"}'
+        values: '0+60x70'
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: RaftcsDiskFillsUp
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: '1'}
+            exp_annotations:
+              summary: The disk of 1 is full within a day.
+      - eval_time: 15m
+        alertname: RaftcsSlowDisk
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: '1'}
+            exp_annotations:
+              summary: Writing the log of 1 takes 990ms.

@@ -16,6 +16,8 @@ import support
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 EXAMPLES = os.path.join(HERE, '..', '..', 'examples', 'monitoring')
+# Other programs that write to the same disk trigger these. alerts_test.yml checks them.
+OF_THE_HOSTS_DISK = {'RaftcsDiskFillsUp', 'RaftcsSlowDisk'}
 
 
 class Dashboards(unittest.TestCase):
@@ -31,6 +33,7 @@ class Dashboards(unittest.TestCase):
                 'scrape_interval: 200ms\n  evaluation_interval: 200ms').replace(
                 "['10.0.0.1:7201', '10.0.0.2:7201', '10.0.0.3:7201']", f"['{http.split('=')[1]}']")
         self.assertIn('200ms', text)
+        self.assertNotIn('10.0.0.', text)  # never scrape the example's addresses
         folder = self.cluster.folder
         with open(os.path.join(folder, 'prometheus.yml'), 'w', encoding='utf-8') as f:
             f.write(text)
@@ -51,6 +54,13 @@ class Dashboards(unittest.TestCase):
 
     def query(self, expression):
         return self.get('query?' + urllib.parse.urlencode({'query': expression}))['result']
+
+    def wait_for_series(self, expression):
+        """A scrape that takes more than 200 ms hides all series until the next one."""
+        support.wait_until(lambda: self.query(expression), expression)
+
+    def alerts(self):
+        return {alert['labels']['alertname'] for alert in self.get('alerts')['alerts']}
 
     def has_points(self):
         try:
@@ -73,7 +83,7 @@ class Dashboards(unittest.TestCase):
             for target in panel['targets']:
                 expression = target['expr'].replace('$job', 'raftcs').replace(
                     '$__rate_interval', '5s')
-                self.assertTrue(self.query(expression), expression)
+                self.wait_for_series(expression)
         rules = [r for group in self.get('rules')['groups'] for r in group['rules']]
         self.assertGreater(len(rules), 10)
         for rule in rules:
@@ -83,15 +93,15 @@ class Dashboards(unittest.TestCase):
                 compared = compared[len('absent('):-1]
             for sign in (' == ', ' > ', ' < '):
                 compared = compared.split(sign)[0]
-            self.assertTrue(self.query(compared.replace('[5m]', '[5s]').replace('[1h]', '[5s]')
-                                       .replace('[6h]', '[5s]')), compared)
+            self.wait_for_series(compared.replace('[5m]', '[5s]').replace('[1h]', '[5s]')
+                                 .replace('[6h]', '[5s]'))
         # The first evaluation may come before the first scrape, and then raises an alert for it.
-        support.wait_until(lambda: not self.get('alerts')['alerts'], 'no alert at all', 20)
+        support.wait_until(lambda: self.alerts() <= OF_THE_HOSTS_DISK, 'no alert about the server')
 
 
 if __name__ == '__main__':
     missing = [name for name in ('prometheus', 'promtool') if shutil.which(name) is None]
     if missing:
-        print('left out:', ' and '.join(missing), 'not installed')
+        print(f'needs {" and ".join(missing)}, which scripts/test.sh --full provides')
         sys.exit(77)
     unittest.main()

@@ -7,18 +7,16 @@ a headless Chromium where there is one; else what it is made of is read."""
 import json
 import os
 import re
-import shutil
-import subprocess
 import sys
 import unittest
 
+import browser
 import support
 from test_monitoring import Monitored
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'nemesis'))
 import shim  # noqa: E402  pylint: disable=wrong-import-position
 
-BROWSER = shutil.which('chromium')
 QUICK_US, SLOW_US = 5000, 200000
 AHEAD_S = 300
 
@@ -53,14 +51,11 @@ class Faults(unittest.TestCase):
         state = json.loads(self.cluster.ask(i, '/state')[1])
         if member and not next(m for m in state['members'] if m['id'] == member)[field]:
             return False
-        if BROWSER is None:
+        if browser.PROGRAM is None:
+            with self.subTest('rendered page'):
+                self.skipTest(browser.MISSING)
             return bool(member) or text in state['reason'] + state['health']
-        drawn = subprocess.run(
-            support.WITH_US + [BROWSER, '--headless', '--no-sandbox', '--disable-gpu',
-                               f'--user-data-dir={self.cluster.folder}/browser',
-                               '--virtual-time-budget=3000', '--dump-dom',
-                               f'http://127.0.0.1:{self.cluster.http_ports[i]}/'],
-            capture_output=True, text=True, timeout=120, check=True).stdout
+        drawn = browser.visit(f'http://127.0.0.1:{self.cluster.http_ports[i]}/', '--dump-dom')
         return re.search(text, drawn.split('<script>')[0]) is not None
 
     def is_told(self, by, metric, log, check, page):

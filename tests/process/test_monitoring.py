@@ -80,7 +80,9 @@ class Monitoring(unittest.TestCase):
                 self.assertNotRegex(server.text(), r'warning|error')
             self.examples_name_what_there_is(cluster.ask(leader, '/metrics')[1])
             promtool = shutil.which('promtool')
-            if promtool:
+            with self.subTest('metrics format'):
+                if not promtool:
+                    self.skipTest('needs promtool; scripts/test.sh --full provides it')
                 found = subprocess.run([promtool, 'check', 'metrics'], capture_output=True,
                                        text=True, input=cluster.ask(leader, '/metrics')[1])
                 self.assertEqual((found.returncode, found.stdout, found.stderr), (0, '', ''))
@@ -154,4 +156,4 @@ class Monitoring(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    unittest.main()
+    unittest.main(verbosity=2)

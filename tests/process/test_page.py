@@ -7,15 +7,13 @@ what a visitor sees.
 import html
 import os
 import re
-import shutil
-import subprocess
 import sys
 import unittest
 import urllib.request
 
+import browser
 import support
 
-BROWSER = shutil.which('chromium')
 HOST = '<u>host<u>'  # no name server knows it, but a member may be given such an address
 
 
@@ -36,15 +34,8 @@ class Page(unittest.TestCase):
         path = os.path.join(cluster.folder, 'frame.html')
         with open(path, 'w', encoding='utf-8') as frame:
             frame.write(FRAME % (width, html.escape(page.replace(fetched, state) + MEASURE)))
-        text = self.browse(cluster, '--dump-dom', url='file://' + path)
+        text = browser.visit('file://' + path, '--dump-dom')
         return re.search('<title>(.*?)</title>', text)[1]
-
-    def browse(self, cluster, *arguments, url=None):
-        return subprocess.run(
-            support.WITH_US + [BROWSER, '--headless', '--no-sandbox', '--disable-gpu',
-                               f'--user-data-dir={cluster.folder}/browser',
-                               '--virtual-time-budget=5000', *arguments, url or self.url],
-            capture_output=True, text=True, timeout=120, check=True).stdout
 
     def test_what_a_visitor_sees(self):
         port = support.free_ports(1)[0]
@@ -63,8 +54,8 @@ class Page(unittest.TestCase):
             support.wait_until(lambda: cluster.cli('kv', 'get', 'counter-0').returncode == 0,
                                'a load')
             if screenshot:
-                self.browse(cluster, f'--screenshot={screenshot}', '--window-size=1200,1300')
-            text = self.browse(cluster, '--dump-dom')
+                browser.visit(self.url, f'--screenshot={screenshot}', '--window-size=1200,1300')
+            text = browser.visit(self.url, '--dump-dom')
             self.assertEqual(self.overflow(cluster, 360), '0')
             load.finish(cluster)
         self.assertIn('Ready: leads and serves', text)
@@ -76,7 +67,7 @@ class Page(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    if BROWSER is None:
-        print('left out: chromium is not installed')
+    if browser.PROGRAM is None:
+        print(browser.MISSING)
         sys.exit(77)
     unittest.main()

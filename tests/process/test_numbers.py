@@ -11,7 +11,7 @@ from suite import kv, raftcs
 
 
 # The build directory of an earlier release, for members of it beside those of this one.
-EARLIER = os.environ.get('RAFTCS_EARLIER_BUILD')
+EARLIER = support.EARLIER_BUILD
 
 
 class Mixed(members.Members):
@@ -115,7 +115,7 @@ class Numbers(unittest.TestCase):
         c.leader()
         self.check_begins_above(known)
 
-    @unittest.skipUnless(EARLIER, 'RAFTCS_EARLIER_BUILD names no build of an earlier release')
+    @unittest.skipUnless(EARLIER, support.NO_EARLIER_BUILD)
     def test_members_of_an_earlier_release_go_on_alike(self):
         c = self.cluster = self.enterContext(Mixed(3))
         c.found()

@@ -1,0 +1,128 @@
+#!/usr/bin/env python3
+"""Upgrades a cluster of the previous release node by node and rolls it back, while clients of both
+releases write to kv, SQL and a user's plugin. Every command must be applied exactly once."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import unittest
+
+import support
+
+HERE = pathlib.Path(__file__).resolve().parent
+BUILDS = {'earlier': pathlib.Path(support.EARLIER_BUILD), 'current': pathlib.Path(support.BUILD)}
+BINDINGS = {'earlier': BUILDS['earlier'] / 'python', 'current': HERE / '../../bindings/python'}
+ROUNDS_PER_STEP = 5
+# A replica that repairs itself leaves no trace in the final state, only in the server's log.
+DIVERGED = re.compile('diverged|otherwise than')
+SETTINGS = ('snapshot.entries=100', 'snapshot.trailing_entries=0', 'log.segment_bytes=65536',
+            'raft.election_timeout_ms=1000')
+
+
+class Load:
+    """A mixed_load.py process that uses the client library of one release."""
+
+    def __init__(self, cluster: support.Cluster, release: str) -> None:
+        self.output = pathlib.Path(cluster.folder, release + '.counts')
+        with self.output.open('w') as output:
+            self.process = subprocess.Popen(
+                [*support.WITH_US, sys.executable, HERE / 'mixed_load.py', cluster.endpoints,
+                 release], stdin=subprocess.PIPE, stdout=output,
+                env={**os.environ, 'PYTHONPATH': str(BINDINGS[release]),
+                     'RAFTCS_LIBRARY': str(BUILDS[release] / 'libraftcs.so')})
+
+    def rounds(self) -> int:
+        assert not self.process.poll(), f'the {self.output.stem} client failed; see above'
+        return self.output.read_text().count('\n')
+
+    def finish(self) -> int:
+        self.process.communicate(timeout=60)
+        return self.rounds()
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+
+class MixedRelease(unittest.TestCase):
+    def install(self, node: int, release: str) -> None:
+        """Replaces a stopped node's programs and built-in plugins. The user's plugin stays."""
+        plugins = pathlib.Path(self.cluster.folder, f'plugins-{node}')
+        plugins.mkdir(exist_ok=True)
+        shutil.copy(BUILDS['earlier'] / 'sum.so', plugins)
+        for name in ('kv.so', 'sql.so'):
+            shutil.copy(BUILDS[release] / 'plugins-out' / name, plugins)
+        arguments = self.cluster.servers[node].arguments
+        arguments[len(support.WITH_US)] = str(BUILDS[release] / 'bin/raftcs-server')
+        arguments[arguments.index('--plugins') + 1] = str(plugins)
+
+    def make_progress(self) -> None:
+        goals = {load: load.rounds() + ROUNDS_PER_STEP for load in self.loads.values()}
+        support.wait_until(lambda: all(load.rounds() >= goal for load, goal in goals.items()),
+                           'both clients to make progress')
+
+    def status(self, node: int) -> dict:
+        nodes = json.loads(self.cluster.cli('-o', 'json', 'status').stdout)['nodes']
+        return next(each for each in nodes if each.get('id') == node)
+
+    def roll(self, release: str) -> None:
+        """Node 3 is replaced last, so each release leads the other as a majority and a minority."""
+        cluster = self.cluster
+        for node, server in cluster.servers.items():
+            print(f'node {node} changes to the {release} release', flush=True)
+            if node == 2:  # leaves log entries for the other release to replay
+                server.kill()
+            else:
+                self.assertEqual(server.stop(), 0, server.text())
+            self.assertEqual(DIVERGED.findall(server.text()), [], server.text())
+            self.make_progress()
+            if node == 1:
+                self.wait_for_compaction()
+            self.install(node, release)
+            server.start()
+            for leader in (node, 3):
+                cluster.let_lead(leader)
+                self.make_progress()
+
+    def wait_for_compaction(self) -> None:
+        """Afterwards node 1, which is down, needs a snapshot from the other release."""
+        missed = max(self.status(node)['last_index'] for node in (2, 3)) + 1
+        support.wait_until(lambda: all(self.status(n)['first_index'] > missed for n in (2, 3)),
+                           'log compaction')
+
+    def test_upgrade_and_roll_back_under_load(self) -> None:
+        cluster = self.cluster = support.Cluster(3, SETTINGS)
+        for node in cluster.servers:
+            self.install(node, 'earlier')
+        with cluster:
+            support.wait_until(lambda: 'sql' in cluster.cli('service', 'list').stdout, 'services')
+            self.loads = {}
+            for release in BUILDS:
+                cluster.must('service', 'create', release, 'org.test.sum')
+                cluster.must('sql', f'create table {release}_rows(filler)')
+                self.loads[release] = Load(cluster, release)
+                self.addCleanup(self.loads[release].kill)
+            self.make_progress()
+            self.roll('current')
+            self.roll('earlier')
+            for name, load in self.loads.items():
+                rounds = load.finish()
+                for query in (('kv', 'get', name), ('call', name, '', '--query'),
+                              ('sql', '-o', 'csv', f'select count(*) from {name}_rows')):
+                    self.assertEqual(cluster.must(*query).split()[-1], str(rounds), query)
+            self.assertEqual(len(cluster.converged()['nodes']), 3)
+            # Both releases must also compute the same state hash.
+            self.assertEqual(cluster.servers[1].stop(), 0)
+            self.install(1, 'current')
+            cluster.servers[1].start()
+            self.assertEqual(len(cluster.converged()['nodes']), 3)
+
+
+if __name__ == '__main__':
+    if not support.EARLIER_BUILD:
+        print(support.NO_EARLIER_BUILD)
+        sys.exit(77)
+    unittest.main(verbosity=2)

@@ -1,6 +1,6 @@
 # rcs_folder(name DEPS ... LINK ...): the static library rcs_<name> of src/<name>.
-# Every target gets the same warnings. They are errors in scripts/test.sh only: another compiler, or
-# -O3, has others.
+# Every target gets the same warnings. The scripts make them errors only with the compilers of CI:
+# another compiler, or -O3, has others.
 set(RAFTCS_FOLDERS "")
 option(RAFTCS_WERROR "Warnings are errors" OFF)
 add_library(rcs_flags INTERFACE)

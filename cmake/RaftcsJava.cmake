@@ -12,7 +12,6 @@ if(RAFTCS_JAVAC)
 endif()
 if(NOT EXISTS "${jdk}/include/jni.h" OR jdk_version VERSION_LESS 17 OR NOT TARGET raftcs
    OR RAFTCS_SANITIZE)
-  message(STATUS "No Java binding: it needs a JDK of Java 17 or later, and no sanitizers")
   return()
 endif()
 set(RAFTCS_JDK ${jdk})

@@ -16,7 +16,7 @@ set(RAFTCS_HUGE_PAGES GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad
 # in half the time without optimisation, and in half of that again with clang.
 option(RAFTCS_TESTS_BY_CLANG "With ccache and RAFTCS_UNITY: clang compiles the tests' own sources" OFF)
 function(rcs_compile_quickly target)
-  target_compile_options(${target} PRIVATE -O0 -g1)
+  target_compile_options(${target} PRIVATE -O0)
   if(RAFTCS_TESTS_BY_CLANG AND CCACHE AND RAFTCS_UNITY)
     set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER
       ${CMAKE_COMMAND} -E env CCACHE_COMPILER=clang++ ${CCACHE})
@@ -92,6 +92,11 @@ if(TARGET raftcs-gateway)
   rcs_gtest(unit_gateway DIR unit/gateway DEPS tools_common)
   target_sources(unit_gateway PRIVATE ${RAFTCS_GATEWAY_VALUES})
   target_link_libraries(unit_gateway PRIVATE OpenSSL::Crypto)
+else()
+  rcs_skip(gateway_tests "raftcs-gateway is not built: it needs RAFTCS_TOOLS and OpenSSL")
+endif()
+if(NOT TARGET sql)
+  rcs_skip(sql_tests "the sql plugin is not built: it needs libsqlite3.a with the preupdate hook")
 endif()
 # Reading a header costs less than making it ready where few compilations read it.
 if(NOT RAFTCS_UNITY)

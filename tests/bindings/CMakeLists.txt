@@ -2,6 +2,7 @@
 # stand-in (the bindings' own code), library (libraftcs.so, no server), cluster (raftcs-server
 # and the kv plugin). A sanitized library cannot be loaded into an ordinary Python process, so
 # such builds have the C++ tests only.
+rcs_full_tier(EXCEPT bindings.python.cluster bindings.python.sql)
 find_package(Python3 3.9 COMPONENTS Interpreter)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
@@ -9,7 +10,7 @@ function(rcs_binding_program name source library)
   add_executable(${name} ${source})
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/bindings/cpp)
   target_link_libraries(${name} PRIVATE ${library} rcs_flags GTest::gtest_main Threads::Threads)
-  target_compile_options(${name} PRIVATE -O0 -g1)  # compiles in half the time
+  target_compile_options(${name} PRIVATE -O0)  # compiles in half the time
 endfunction()
 
 # rcs_binding_python(test file library): with the environment that the helpers read.
@@ -50,7 +51,7 @@ if(Python3_FOUND AND NOT RAFTCS_SANITIZE)
     add_test(NAME bindings.python.typing COMMAND Python3::Interpreter ${here}/python/test_typing.py)
     set_tests_properties(bindings.python.typing PROPERTIES TIMEOUT 120)
   else()
-    message(STATUS "No test of the Python package's types: it needs mypy")
+    rcs_skip(bindings.python.typing "needs mypy")
   endif()
   rcs_binding_python(bindings.python.docstrings test_docstrings.py
                      $<TARGET_FILE:raftcs_standin> 60)
@@ -100,7 +101,7 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET kv AND TARGET queue)
           return()
         endif()
       endforeach()
-      message(STATUS "No test of ${framework} on raftcs: it needs ${framework} and pytest")
+      rcs_skip(bindings.python.sql_${framework} "needs ${framework} and pytest")
     endfunction()
     rcs_framework_test(sqlalchemy)
     rcs_framework_test(django)

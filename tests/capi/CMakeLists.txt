@@ -23,6 +23,8 @@ if(RAFTCS_CMOCKA AND TARGET raftcs)
       set_tests_properties(${name} PROPERTIES DISABLED TRUE)
     endif()
   endforeach()
+else()
+  rcs_skip(capi_tests "needs cmocka")
 endif()
 
 # In C++ for its own operator new, which a sanitizer has too.

@@ -1,5 +1,6 @@
 # What a command costs in instructions, allocations and bytes: a slow-down is a failed test.
 # The counts are of x86_64 code.
+rcs_full_tier()
 if(TARGET kv AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT RAFTCS_SANITIZE AND NOT RAFTCS_MUTANTS AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
   add_executable(costs costs.cpp allocations.cpp)
   target_include_directories(costs PRIVATE ${PROJECT_SOURCE_DIR})
@@ -9,4 +10,6 @@ if(TARGET kv AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT RAFTCS_SANITIZ
   add_test(NAME costs COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/costs.py
     $<TARGET_FILE:costs>)
   set_tests_properties(costs PROPERTIES TIMEOUT 300 LABELS costs)
+else()
+  rcs_skip(costs "the recorded counts apply only to the release preset on x86-64")
 endif()

@@ -1,4 +1,5 @@
 # The examples in the pages, taken out of them and run against a real one-node cluster.
+rcs_full_tier(EXCEPT documents_readme documents_plugin_guide)
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 foreach(mode check selftest)  # what is cited by a code, a number or a path
   add_test(NAME documents_references_${mode}
@@ -28,6 +29,8 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANIT
         COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/run_client_examples.py ${language})
       set_tests_properties(documents_${language}_readme PROPERTIES TIMEOUT 120 LABELS documents
         ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR}")
+    else()
+      rcs_skip(documents_${language}_readme "needs the tools for ${language}")
     endif()
   endforeach()
   add_test(NAME documents_protocol

@@ -1,6 +1,7 @@
 # Fuzz targets (README.md). rcs_fuzz(NAME LINK ...) makes of NAME_fuzz.cpp
 #  - replay_NAME and the test fuzz_NAME, in every build: seeds, corpus and mutations of them;
 #  - with the preset fuzz (clang) the libFuzzer program fuzz_NAME. scripts/fuzz.sh runs these.
+rcs_full_tier()
 option(RAFTCS_FUZZ "Build the libFuzzer programs (clang)" OFF)
 if(RAFTCS_FUZZ AND NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   message(FATAL_ERROR "RAFTCS_FUZZ needs clang: libFuzzer is part of it. Use the preset fuzz.")
@@ -8,7 +9,7 @@ endif()
 add_custom_target(fuzz_targets)
 add_library(rcs_replay_main OBJECT EXCLUDE_FROM_ALL replay_main.cpp)
 target_include_directories(rcs_replay_main PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tests)
-target_compile_options(rcs_replay_main PRIVATE -O0 -g1)
+target_compile_options(rcs_replay_main PRIVATE -O0)
 target_link_libraries(rcs_replay_main PRIVATE rcs_flags rcs_base)
 
 function(rcs_fuzz name)

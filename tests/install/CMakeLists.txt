@@ -1,5 +1,6 @@
 # Programs and plugins outside this tree, against an installation; not with sanitizers, whose
 # runtime a plain program would not have loaded first.
+rcs_full_tier()
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 
 # rcs_install_test(NAME FILE)
@@ -14,6 +15,7 @@ if(TARGET raftcs-server AND NOT RAFTCS_SANITIZE)
   rcs_install_test(install_from_source test_from_source.py)
   rcs_install_test(install_client_alone test_client_alone.py)
   rcs_install_test(install_configure_twice test_configure_twice.py)
+  rcs_install_test(install_dependencies test_dependencies.py)
   # As who only uses it may build it. With -O3 the compiler warns where nothing is wrong.
   add_test(NAME install_other_flags COMMAND ${CMAKE_CTEST_COMMAND} --build-and-test
     ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR}/other_flags --build-generator Ninja
@@ -23,7 +25,7 @@ if(TARGET raftcs-server AND NOT RAFTCS_SANITIZE)
   find_program(DPKG_SHLIBDEPS dpkg-shlibdeps)
   find_program(SYSTEMD_NSPAWN systemd-nspawn)
   if(no_mounts OR NOT DPKG_SHLIBDEPS OR NOT SYSTEMD_NSPAWN)
-    message(STATUS "No test of the Debian packages: it needs root, dpkg-dev and systemd-container")
+    rcs_skip(install_debian "needs root, dpkg-dev and systemd-container")
   else()
     rcs_install_test(install_debian test_debian.py)
   endif()

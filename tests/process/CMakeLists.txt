@@ -1,5 +1,9 @@
 # Tests that drive the real programs over loopback. They wait for conditions and run beside other
 # tests, but for two that tell how long something took.
+rcs_full_tier(EXCEPT  # an end-to-end test of each main feature
+  process_backup process_command_names process_gateway_protocol process_keys process_locks
+  process_membership process_plugins process_queue process_reads process_released process_rolling
+  process_sql_command process_state_files process_upgrade process_witness)
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 function(rcs_process_tests)  # NAME...
   foreach(name ${ARGN})
@@ -100,6 +104,10 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AN
     rcs_process_suite(process_volume ${CMAKE_CURRENT_SOURCE_DIR}/volume.py)
     rcs_process_suite(process_volume_files ${CMAKE_CURRENT_SOURCE_DIR}/volume_files.py)
     set_tests_properties(process_volume process_volume_files PROPERTIES TIMEOUT 600 COST 300)
+  endif()
+  if(TARGET sql)
+    rcs_process_suite(process_mixed_release ${CMAKE_CURRENT_SOURCE_DIR}/test_mixed_release.py)
+    set_tests_properties(process_mixed_release PROPERTIES SKIP_RETURN_CODE 77)
   endif()
   # The short form; scripts/exactly_once.sh runs the long one.
   rcs_process_suite(process_exactly_once ${CMAKE_CURRENT_SOURCE_DIR}/exactly_once_60s.py 12)

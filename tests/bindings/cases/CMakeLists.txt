@@ -1,5 +1,6 @@
 # The shared cases, run by one small runner per language against real servers. A language whose
-# tools are not there is left out, and the configuration says so.
+# tools are not there is reported as skipped.
+rcs_full_tier()
 set(bindings ${PROJECT_SOURCE_DIR}/bindings)
 set(out ${CMAKE_CURRENT_BINARY_DIR})
 
@@ -83,7 +84,7 @@ if(RAFTCS_NODE AND NOT node_lacks)
       ENVIRONMENT "${cluster_environment};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>")
   endforeach()
 else()
-  message(STATUS "No tests of the Node.js binding: they need nodejs and libnode-dev")
+  rcs_skip(bindings.node "needs nodejs and libnode-dev")
 endif()
 if(TARGET raftcs_java)
   set(here ${CMAKE_CURRENT_SOURCE_DIR})
@@ -109,6 +110,8 @@ if(TARGET raftcs_java)
   if(TARGET sql)
     rcs_java_test(jdbc JdbcTest)
   endif()
+else()
+  rcs_skip(bindings.java "needs a JDK of Java 17 or later")
 endif()
 if(RAFTCS_GO)
   rcs_runner(go ${out}/cases-go "${bindings}/go/*.go;${CMAKE_CURRENT_SOURCE_DIR}/go/*.go"
@@ -123,7 +126,7 @@ if(RAFTCS_GO)
     set_tests_properties(bindings.go.sql PROPERTIES TIMEOUT 300 ENVIRONMENT "${environment}")
   endif()
 else()
-  message(STATUS "No tests of the Go binding: they need golang-go")
+  rcs_skip(bindings.go "needs golang-go")
 endif()
 if(RAFTCS_CARGO)
   rcs_runner(rust ${out}/rust/release/cases
@@ -132,5 +135,5 @@ if(RAFTCS_CARGO)
   rcs_language_test(rust ${bindings}/rust
                     ${RAFTCS_CARGO} test --quiet --offline --locked --target-dir ${out}/rust)
 else()
-  message(STATUS "No tests of the Rust binding: they need cargo")
+  rcs_skip(bindings.rust "needs cargo")
 endif()

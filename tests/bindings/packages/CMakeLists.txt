@@ -1,10 +1,11 @@
 # Each binding installed outside the source tree, with the language's own tool. Where that is not
-# there the test is left out, and the configuration says so.
+# there the test is reported as skipped.
+rcs_full_tier()
 
 # rcs_package(LANGUAGE TOOLS CONDITION...)
 function(rcs_package language tools)
   if(NOT (${ARGN}))
-    message(STATUS "No test of the ${language} package: it needs ${tools}")
+    rcs_skip(bindings.${language}.package "needs ${tools}")
     return()
   endif()
   add_test(NAME bindings.${language}.package COMMAND ${packaging_python}

@@ -1,20 +1,24 @@
 #!/usr/bin/env bash
-# deps.sh: installs what building, running or testing needs, from Debian 12's own packages.
+# deps.sh: installs what building, running or testing needs, from Debian's own packages.
 #
-#   deps.sh [run|test]    run: build and use; test (the default): also the tests' packages
+#   deps.sh [run|test|full]    run: build and use; test (the default): also for test.sh;
+#                              full: also for test.sh --full and lint.sh
 #
 # Quick when all is there: it asks the package database only. Needs root or sudo otherwise.
+# Without apt it lists the packages and succeeds; CMake then reports any that are missing.
 set -euo pipefail
+. "$(dirname "$0")/common.sh"
 
 run_packages=(
-  g++ cmake ninja-build pkg-config make
+  g++ cmake ninja-build pkg-config make ccache
   libzmq3-dev libmsgpack-cxx-dev libboost-dev libsqlite3-dev libssl-dev
   libspdlog-dev libfmt-dev libjemalloc-dev libcli11-dev libtomlplusplus-dev nlohmann-json3-dev
   python3 dpkg-dev file
 )
-test_packages=(
-  ccache clang libgtest-dev libcmocka-dev librapidcheck-dev
-  libclang-rt-14-dev python3-pip binutils iproute2 iptables nftables
+test_packages=(clang libgtest-dev libcmocka-dev librapidcheck-dev binutils)
+full_packages=(
+  libclang-rt-dev llvm  # the sanitizers, and function names in their reports
+  python3-pip iproute2 iptables nftables
   systemd-container adduser  # the Debian packages are installed in a container
   git  # the library and the bindings are installed from a repository
   perl e2fsprogs tzdata  # an HTTP client, disks that fail, Django's time zone
@@ -24,45 +28,67 @@ test_packages=(
   python3-sqlalchemy python3-django python3-pytest  # run on the SQL driver for Python
 )
 
-# The bindings' tests need these programs, which many have from elsewhere: a package only for who
-# has none. Without them the tests of that language are left out. npm is not among them, as Debian's
-# takes minutes to install: the test of the Node.js package runs where it is there.
-language_tools=(node:nodejs node:libnode-dev go:golang-go cargo:cargo
-                javac:openjdk-17-jdk-headless)
-for tool in "${language_tools[@]}"; do
-  command -v "${tool%%:*}" >/dev/null || test_packages+=("${tool#*:}")
+# PROGRAM:PACKAGE. Many have these programs from elsewhere, so only missing ones are installed.
+tools=(node:nodejs node:libnode-dev npm:npm go:golang-go cargo:cargo javac:default-jdk-headless
+       chromium:chromium)
+for tool in "${tools[@]}"; do
+  command -v "${tool%%:*}" >/dev/null || full_packages+=("${tool#*:}")
 done
 
-case "${1:-test}" in
+tier=${1:-test}
+case "$tier" in
   run) wanted=("${run_packages[@]}") ;;
   test) wanted=("${run_packages[@]}" "${test_packages[@]}") ;;
-  *) echo "usage: deps.sh [run|test]" >&2; exit 2 ;;
+  full) wanted=("${run_packages[@]}" "${test_packages[@]}" "${full_packages[@]}") ;;
+  *) echo "usage: deps.sh [run|test|full]" >&2; exit 2 ;;
 esac
+
+if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
+  [ "$tier" != full ] || wanted+=(prometheus)
+  echo "deps: apt is not available. Install your system's equivalents of these Debian packages:"
+  echo "${wanted[*]}"
+  exit 0
+fi
+
+as_root=()
+[ "$(id -u)" -eq 0 ] || as_root=(sudo)
+
+# with_lists COMMAND...: if it fails, updates the package lists, which may be absent or old.
+with_lists() {
+  "$@" >/dev/null 2>&1 || { "${as_root[@]}" apt-get update -q && "$@"; }
+}
+
+# unpack PACKAGE: puts its programs in the cache, where test.sh finds them. Installing Prometheus
+# would start a daemon that listens on all interfaces.
+unpack() (
+  echo "deps: unpacking $1 into $cache/bin"
+  mkdir -p "$cache/bin"
+  work=$(mktemp -d "$cache/unpack.XXXXXX")
+  trap 'rm -rf "$work"' EXIT
+  cd "$work"
+  with_lists apt-get download -q "$1"
+  dpkg-deb --extract ./*.deb .
+  mv usr/bin/* "$cache/bin"
+)
 
 missing=()
 for package in "${wanted[@]}"; do
   state=$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null || true)
   [ "$state" = installed ] || missing+=("$package")
 done
-if [ ${#missing[@]} -eq 0 ]; then
-  echo "deps: all ${#wanted[@]} packages are installed"
-  exit 0
-fi
-
-as_root=()
-if [ "$(id -u)" -ne 0 ]; then
-  if ! command -v sudo >/dev/null; then
+if [ ${#missing[@]} -gt 0 ]; then
+  if [ "$(id -u)" -ne 0 ] && ! command -v sudo >/dev/null; then
     echo "deps: missing: ${missing[*]}" >&2
     echo "deps: run this as root, or install them with apt-get" >&2
     exit 1
   fi
-  as_root=(sudo)
+  echo "deps: installing ${missing[*]}"
+  with_lists "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive \
+    apt-get install -y -q --no-install-recommends "${missing[@]}"
 fi
-echo "deps: installing ${missing[*]}"
-install=("${as_root[@]}" env DEBIAN_FRONTEND=noninteractive
-         apt-get install -y -q --no-install-recommends "${missing[@]}")
-if ! "${install[@]}" >/dev/null 2>&1; then  # the package lists may be absent or old
-  "${as_root[@]}" apt-get update -q
-  "${install[@]}"
+if [ "$tier" = full ]; then
+  for program in prometheus promtool; do  # one package in Debian 12, two in Debian 13
+    PATH=$PATH:$cache/bin command -v $program >/dev/null || unpack $program
+  done
 fi
-echo "deps: done"
+echo "deps: all ${#wanted[@]} packages are installed"

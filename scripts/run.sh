@@ -14,6 +14,7 @@
 # build/release).
 set -uo pipefail
 cd "$(dirname "$0")/.."
+. scripts/common.sh
 
 keep=0
 case "${1:-}" in
@@ -104,19 +105,10 @@ client_of() { sed -n 's/^ready .*client=\([^ ]*\).*/\1/p' "$work/$1.log" | tail 
 
 step "building (the first time takes minutes)"
 scripts/deps.sh run || fail "packages are missing"
-mkdir -p "$build"
-if [ ! -f "$build/CMakeCache.txt" ]; then
-  cmake -S . -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DRAFTCS_TESTS=OFF \
-    -DRAFTCS_UNITY=ON \
-    >"$build/configure.log" 2>&1 || { cat "$build/configure.log" >&2; fail "configuring"; }
+if [ ! -f "$build/build.ninja" ]; then
+  configure release "$build" -DRAFTCS_TESTS=OFF || fail "configuring"
 fi
-targets=(raftcs-server raftcs-plugin-host raftcs-cli kv)
-if [ -t 1 ]; then  # ninja draws its own progress
-  cmake --build "$build" --target "${targets[@]}" || fail "the build"
-else
-  cmake --build "$build" --target "${targets[@]}" >"$build/build.log" 2>&1 ||
-    { tail -n 40 "$build/build.log" >&2; fail "the build"; }
-fi
+compile "$build" raftcs-server raftcs-plugin-host raftcs-cli kv || fail "the build"
 build=$(cd "$build" && pwd)
 bin=$build/bin
 work=$(mktemp -d "${TMPDIR:-/tmp}/raftcs-run.XXXXXX")

@@ -42,7 +42,7 @@ def missing():
     """What this process lacks for a bed; empty when it can make one."""
     absent = [t for t in ('ip', 'nft', 'nsenter', 'unshare') if not shutil.which(t)]
     if absent:
-        return f'{", ".join(absent)} (scripts/deps.sh installs them)'
+        return f'{", ".join(absent)} (scripts/deps.sh full installs them)'
     if os.geteuid() != 0:
         return 'root, for network namespaces'
     try:

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # test.sh: builds raftcs and tests it. The last line is "N passed, N failed, N skipped".
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit
 . scripts/common.sh
 
 default_stages=(deps build test)

@@ -93,7 +93,9 @@ class SqlFromPython(Page):
             env={**self.environment(), 'PATH': path, 'RAFTCS_ENDPOINTS': endpoint})
         said = "tea 2\nbought\nupdate stock {'item': 'tea', 'n': 3}\ntea 3\n"
         headings = ['SQL from Python', 'Transactions', 'Following tables', 'asyncio']
-        if importlib.util.find_spec('sqlalchemy'):
+        with self.subTest('SQLAlchemy'):
+            if not importlib.util.find_spec('sqlalchemy'):
+                self.skipTest(f'needs SQLAlchemy for {sys.executable}')
             headings.append('SQLAlchemy')
             said += '4\n'
         source = '\n'.join(block for heading in headings

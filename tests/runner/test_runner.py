@@ -2,7 +2,6 @@
 """Runs .ci/run and scripts/test.sh on a tiny project, and checks what they run and report."""
 import os
 import pathlib
-import shutil
 import subprocess
 import tempfile
 import unittest

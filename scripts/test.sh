@@ -69,9 +69,11 @@ build_full() {
   local target
   configure_release || return
   compile build/release -k 0 all && return
-  for target in $(ninja -C build/release -t targets all | grep -oE '^bindings_[a-z]+_cases'); do
+  for target in $(ninja -C build/release -t targets all |
+    grep -oE '^[a-z]+_(go|java|node|rust)(_cases)?:' | tr -d :); do
     compile build/release "$target" >/dev/null ||
-      echo "the $(cut -d_ -f2 <<<"$target") binding does not build" >>"$reports/$stage.failures"
+      echo "the $(cut -d_ -f2 <<<"$target") binding does not build ($target)" \
+        >>"$reports/$stage.failures"
   done
   return 1
 }

@@ -119,3 +119,14 @@ foreach(list ${more})
   get_filename_component(dir ${list} DIRECTORY)
   add_subdirectory(${dir})
 endforeach()
+
+rcs_default_tier(
+  DIRECTORIES abi capi fixtures history plugin sim support
+  # An end-to-end test of each main feature. They may need only C++ and Python's standard library.
+  TESTS process_backup process_command_names process_gateway_protocol process_keys process_locks
+    process_membership process_plugins process_queue process_reads process_released process_rolling
+    process_sql_command process_state_files process_upgrade process_witness
+    bindings.python.cluster bindings.python.sql documents_readme documents_plugin_guide tidy_text
+    typed_cluster_cpp
+  TARGETS typed_driver typed_probe typed_seats typed_checked
+  EXCEPT sim_seeds sim_regress sim_replicas raftcs-bench)

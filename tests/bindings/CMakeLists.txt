@@ -2,7 +2,6 @@
 # stand-in (the bindings' own code), library (libraftcs.so, no server), cluster (raftcs-server
 # and the kv plugin). A sanitized library cannot be loaded into an ordinary Python process, so
 # such builds have the C++ tests only.
-rcs_full_tier(EXCEPT bindings.python.cluster bindings.python.sql)
 find_package(Python3 3.9 COMPONENTS Interpreter)
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 

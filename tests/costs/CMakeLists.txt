@@ -1,6 +1,5 @@
 # What a command costs in instructions, allocations and bytes: a slow-down is a failed test.
 # The counts are of x86_64 code.
-rcs_full_tier()
 if(TARGET kv AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT RAFTCS_SANITIZE AND NOT RAFTCS_MUTANTS AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
   add_executable(costs costs.cpp allocations.cpp)
   target_include_directories(costs PRIVATE ${PROJECT_SOURCE_DIR})

@@ -1,5 +1,4 @@
 # The examples in the pages, taken out of them and run against a real one-node cluster.
-rcs_full_tier(EXCEPT documents_readme documents_plugin_guide)
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 foreach(mode check selftest)  # what is cited by a code, a number or a path
   add_test(NAME documents_references_${mode}

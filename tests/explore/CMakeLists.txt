@@ -1,5 +1,4 @@
 # Bounded exhaustive exploration of the real consensus core (README.md).
-rcs_full_tier()
 # The model is a fuzz target's too.
 add_library(rcs_explore STATIC model.cpp model_check.cpp model_witness.cpp actions_text.cpp
   messages.cpp process.cpp plans.cpp)

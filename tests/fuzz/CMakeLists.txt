@@ -1,7 +1,6 @@
 # Fuzz targets (README.md). rcs_fuzz(NAME LINK ...) makes of NAME_fuzz.cpp
 #  - replay_NAME and the test fuzz_NAME, in every build: seeds, corpus and mutations of them;
 #  - with the preset fuzz (clang) the libFuzzer program fuzz_NAME. scripts/fuzz.sh runs these.
-rcs_full_tier()
 option(RAFTCS_FUZZ "Build the libFuzzer programs (clang)" OFF)
 if(RAFTCS_FUZZ AND NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   message(FATAL_ERROR "RAFTCS_FUZZ needs clang: libFuzzer is part of it. Use the preset fuzz.")

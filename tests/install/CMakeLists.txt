@@ -1,6 +1,5 @@
 # Programs and plugins outside this tree, against an installation; not with sanitizers, whose
 # runtime a plain program would not have loaded first.
-rcs_full_tier()
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 
 # rcs_install_test(NAME FILE)

@@ -1,5 +1,4 @@
 # Linters on files newer than the first release: see lint.py.
-rcs_full_tier()
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 foreach(kind cpp python shell)
   add_test(NAME lint_${kind}

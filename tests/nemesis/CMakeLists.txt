@@ -1,6 +1,5 @@
 # Real processes under faults, judged by tests/history (README.md). The plugin is not one to
 # ship, so it is kept away from those that are.
-rcs_full_tier()
 add_library(nemesis_bank MODULE bank.cpp)
 target_include_directories(nemesis_bank PRIVATE ${PROJECT_SOURCE_DIR}/include)
 set_target_properties(nemesis_bank PROPERTIES PREFIX "" OUTPUT_NAME bank

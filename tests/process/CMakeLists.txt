@@ -1,9 +1,5 @@
 # Tests that drive the real programs over loopback. They wait for conditions and run beside other
 # tests, but for two that tell how long something took.
-rcs_full_tier(EXCEPT  # an end-to-end test of each main feature
-  process_backup process_command_names process_gateway_protocol process_keys process_locks
-  process_membership process_plugins process_queue process_reads process_released process_rolling
-  process_sql_command process_state_files process_upgrade process_witness)
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 function(rcs_process_tests)  # NAME...
   foreach(name ${ARGN})

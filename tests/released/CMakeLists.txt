@@ -1,7 +1,6 @@
 # Programs and plugins of released versions, built twice: with the headers they were written for, as a
 # binary that users have, and with the present ones. Not with sanitizers, whose runtime a plain
 # program would not have loaded first.
-rcs_full_tier()
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 if(NOT TARGET raftcs-server OR NOT TARGET raftcs-cli OR NOT TARGET kv OR RAFTCS_SANITIZE)
   return()

@@ -15,12 +15,11 @@ PROJECT = '''cmake_minimum_required(VERSION 3.22)
 project(tiny NONE)
 enable_testing()
 include(cmake/RaftcsTiers.cmake)
-add_custom_target(default_tier)
 add_test(NAME unit COMMAND true)
 add_subdirectory(slow)
+rcs_default_tier(TESTS smoke)
 '''
-SLOW = '''rcs_full_tier(EXCEPT smoke)
-add_test(NAME smoke COMMAND true)
+SLOW = '''add_test(NAME smoke COMMAND true)
 add_test(NAME slow COMMAND true)
 '''
 CASES = '''import unittest

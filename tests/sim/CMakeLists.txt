@@ -35,12 +35,11 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
     set(seeds 60)  # a share: each seed takes several times as long
   endif()
   add_test(NAME sim_seeds_first COMMAND raftcs-sim --from 1 --seeds 20)
+  set_tests_properties(sim_seeds_first PROPERTIES ENVIRONMENT "${RAFTCS_QUICK_MALLOC}" COST 200)
   add_test(NAME sim_seeds COMMAND raftcs-sim --from 21 --seeds ${seeds})
   add_test(NAME sim_regress
            COMMAND raftcs-sim --list ${CMAKE_CURRENT_SOURCE_DIR}/regress_seeds.txt)
-  set_tests_properties(sim_seeds_first sim_seeds sim_regress PROPERTIES
-    ENVIRONMENT "${RAFTCS_QUICK_MALLOC}" COST 200)
-  set_tests_properties(sim_seeds sim_regress PROPERTIES LABELS full)
+  set_tests_properties(sim_seeds sim_regress PROPERTIES ENVIRONMENT "${RAFTCS_QUICK_MALLOC}")
   # COST: the longest begins first, so that two cores end at the same time.
   set_tests_properties(sim_seeds PROPERTIES TIMEOUT 1800 COST 1000)
 endif()

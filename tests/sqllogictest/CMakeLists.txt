@@ -1,6 +1,5 @@
 # Files of SQLite's own project on sql services (README.md). A sanitized library cannot be loaded into
 # Python.
-rcs_full_tier()
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET raftcs-plugin-host AND
    TARGET sql AND NOT RAFTCS_SANITIZE)

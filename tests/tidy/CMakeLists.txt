@@ -1,5 +1,4 @@
 # Code about code: see tidy.py.
-rcs_full_tier(EXCEPT tidy_text)
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 foreach(mode text headers selftest)
   add_test(NAME tidy_${mode}

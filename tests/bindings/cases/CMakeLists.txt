@@ -1,6 +1,5 @@
 # The shared cases, run by one small runner per language against real servers. A language whose
 # tools are not there is reported as skipped.
-rcs_full_tier()
 set(bindings ${PROJECT_SOURCE_DIR}/bindings)
 set(out ${CMAKE_CURRENT_BINARY_DIR})
 

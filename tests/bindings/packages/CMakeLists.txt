@@ -1,6 +1,5 @@
 # Each binding installed outside the source tree, with the language's own tool. Where that is not
 # there the test is reported as skipped.
-rcs_full_tier()
 
 # rcs_package(LANGUAGE TOOLS CONDITION...)
 function(rcs_package language tools)

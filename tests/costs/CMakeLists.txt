@@ -9,4 +9,6 @@ if(TARGET kv AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT RAFTCS_SANITIZ
   add_test(NAME costs COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/costs.py
     $<TARGET_FILE:costs>)
   set_tests_properties(costs PROPERTIES TIMEOUT 300 LABELS costs)
+else()
+  rcs_skip(costs "the recorded counts apply only to the release preset on x86-64")
 endif()

@@ -29,6 +29,8 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANIT
         COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/run_client_examples.py ${language})
       set_tests_properties(documents_${language}_readme PROPERTIES TIMEOUT 120 LABELS documents
         ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR}")
+    else()
+      rcs_skip(documents_${language}_readme "needs the tools for ${language}")
     endif()
   endforeach()
   add_test(NAME documents_protocol

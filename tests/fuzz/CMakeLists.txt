@@ -8,7 +8,7 @@ endif()
 add_custom_target(fuzz_targets)
 add_library(rcs_replay_main OBJECT EXCLUDE_FROM_ALL replay_main.cpp)
 target_include_directories(rcs_replay_main PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tests)
-target_compile_options(rcs_replay_main PRIVATE -O0 -g1)
+target_compile_options(rcs_replay_main PRIVATE -O0)
 target_link_libraries(rcs_replay_main PRIVATE rcs_flags rcs_base)
 
 function(rcs_fuzz name)

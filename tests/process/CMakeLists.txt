@@ -102,6 +102,10 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AN
     rcs_process_suite(process_volume_files ${CMAKE_CURRENT_SOURCE_DIR}/volume_files.py)
     set_tests_properties(process_volume process_volume_files PROPERTIES TIMEOUT 600 COST 300)
   endif()
+  if(TARGET sql)
+    rcs_process_suite(process_mixed_release ${CMAKE_CURRENT_SOURCE_DIR}/test_mixed_release.py)
+    set_tests_properties(process_mixed_release PROPERTIES SKIP_RETURN_CODE 77)
+  endif()
   # The short form; scripts/exactly_once.sh runs the long one.
   rcs_process_suite(process_exactly_once ${CMAKE_CURRENT_SOURCE_DIR}/exactly_once_60s.py 12)
 endif()

@@ -155,6 +155,23 @@ raftcs_status_t Instance::query(const wire::ProgramMessage& call, const raftcs_s
   return finish(complete([&] { return ask(call, sink, launch_.call_timeout_ns); }), sink, false);
 }
 
+std::vector<rsm::QueryResult> Instance::query_batch(std::span<const raftcs_query_t> batch) {
+  std::vector<rsm::QueryResult> results;
+  if (!about_.has_queries) return results;
+  wire::ProgramQueries call{{batch.front().apply_version, batch.front().cluster_time_ns, {}}};
+  for (const raftcs_query_t& each : batch)
+    call.commands.push_back({0, each.session, {static_cast<const char*>(each.data), each.len}});
+  const Result<Word> word = complete([&] { return ask(call, nullptr, launch_.call_timeout_ns); });
+  if (!word || done_of(*word).status != RAFTCS_OK) return results;
+  for (const wire::ProgramReply& reply : done_of(*word).replies) {
+    if (reply.entry != results.size() || reply.entry >= batch.size() || reply.app_code < 0) break;
+    rsm::QueryResult& result = results.emplace_back();
+    result.app_code = reply.app_code;
+    result.data = Bytes(word->frame.owner(), reply.data.data(), reply.data.size());
+  }
+  return results;
+}
+
 uint64_t Instance::digest() {
   const Result<Word> word = complete([&] { return ask(wire::ProgramDigest{}, nullptr); });
   value_status_ = finish(word, nullptr, false);

@@ -16,6 +16,7 @@
 #include "isolated/query_lines.hpp"
 #include "isolated/saving.hpp"
 #include "raftcs_plugin.h"
+#include "rsm/machine.hpp"
 #include "rsm/supervision.hpp"
 
 namespace raftcs::isolated {
@@ -33,6 +34,7 @@ class Instance {
     uint32_t snapshot_version = 1;
     bool has_streams = false;  // the program supports stream sockets for queries
     bool saves = false;        // the program can write a snapshot concurrently with calls
+    bool has_queries = false;  // it answers batches of queries, and none concurrently
     bool has_files = false;    // state files (files/home.hpp)
   };
   Instance(Launch launch, About about, const raftcs_host_t* host, const raftcs_sm_args_t& args,
@@ -43,6 +45,7 @@ class Instance {
   raftcs_status_t create();
   virtual raftcs_status_t change(const wire::ProgramMessage& call, const raftcs_sink_t* sink);
   virtual raftcs_status_t query(const wire::ProgramMessage& call, const raftcs_sink_t* sink);
+  std::vector<rsm::QueryResult> query_batch(std::span<const raftcs_query_t> batch);
   virtual raftcs_status_t snapshot(Taken* out);
   raftcs_status_t write(const Taken& taken, const raftcs_writer_t* writer);  // [any thread]
   virtual raftcs_status_t restore(const raftcs_snapshot_info_t& info,

@@ -17,14 +17,16 @@
 #include "net/private_line.hpp"
 #include "plugin/loader.hpp"
 #include "rsm/services.hpp"
+#include "sys/clock.hpp"
 #include "wire/program_messages.hpp"
 
 namespace raftcs::isolated {
 namespace {
 
-constexpr size_t kTogetherBytes = 1 << 20;     // of replies that wait, and of a snapshot's part
-constexpr uint32_t kSessionsMax = 256;         // asked for at once
-constexpr size_t kSmallReplyBytes = 64 << 10;  // every sink takes so much
+constexpr size_t kTogetherBytes = 1 << 20;      // of replies that wait, and of a snapshot's part
+constexpr DurationNs kQueryBatchNs = kNsPerMs;  // then the replies so far leave
+constexpr uint32_t kSessionsMax = 256;          // asked for at once
+constexpr size_t kSmallReplyBytes = 64 << 10;   // every sink takes so much
 
 void write_line(std::string_view text) {
   const std::string line = std::string(text) + "\n";
@@ -139,7 +141,7 @@ class Serving {
         told.calls |= wire::kHasSessionPresence;
       if (rsm::function_of(*t, &raftcs_sm_type_t::timer) != nullptr) told.calls |= wire::kHasTimer;
       if (t->extension != nullptr) told.calls |= wire::kHasLeap;  // it is asked when it has to
-      told.calls |= wire::kHasSave;
+      told.calls |= wire::kHasSave | wire::kHasQueries;
       if ((t->flags & RAFTCS_SM_CONCURRENT_QUERY) != 0)
         told.calls |= wire::kHasBeside | wire::kHasStreams;
     }
@@ -232,6 +234,28 @@ class Serving {
     call([&](const raftcs_sm_type_t& t) -> raftcs_status_t {
       return t.query(service_.sm, &query, &sink_);
     });
+  }
+
+  // Stops before a query that fails: the node repeats that one alone to get the reason.
+  void on(const wire::ProgramQueries& m) {
+    const Mono until = sys::mono_now() + kQueryBatchNs;
+    is_query_batch_ = true;
+    call([&](const raftcs_sm_type_t& t) -> raftcs_status_t {
+      for (uint32_t i = 0; i < m.commands.size(); ++i) {
+        const wire::ProgramCommand& c = m.commands[i];
+        const raftcs_query_t query{sizeof query, m.apply_version, c.session,
+                                   m.time_ns,    c.data.data(),   c.data.size()};
+        replied_.assign(1, false);
+        const bool is_ok =
+            rsm::guarded(&text_, [&] { return t.query(service_.sm, &query, &sink_); }) == RAFTCS_OK;
+        waiting_.resize(is_ok ? i + 1 : i);  // no reply counts as an empty one
+        if (!is_ok) break;
+        waiting_[i].entry = i;
+        if (waiting_bytes_.size() > kTogetherBytes || sys::mono_now() >= until) break;
+      }
+      return RAFTCS_OK;
+    });
+    is_query_batch_ = false;
   }
 
   void on(const wire::ProgramSessionStarted& m) {
@@ -424,7 +448,8 @@ class Serving {
       return RAFTCS_ERR_INVALID_ARGUMENT;
     if (replied_[entry]) return RAFTCS_ERR_BAD_STATE;
     const std::string_view bytes(static_cast<const char*>(data), size);
-    if (size > kSmallReplyBytes || waiting_bytes_.size() + size > kTogetherBytes) {
+    if (!is_query_batch_ &&
+        (size > kSmallReplyBytes || waiting_bytes_.size() + size > kTogetherBytes)) {
       const raftcs_status_t status = ask_status(wire::ProgramReply{entry, app_code, bytes});
       replied_[entry] = status == RAFTCS_OK;
       return status;
@@ -437,6 +462,7 @@ class Serving {
 
   raftcs_status_t push(uint64_t session, const void* data, size_t size) {
     if (data == nullptr && size != 0) return RAFTCS_ERR_INVALID_ARGUMENT;
+    if (is_query_batch_) return RAFTCS_ERR_BAD_STATE;
     return ask_status(wire::ProgramPush{session, {static_cast<const char*>(data), size}});
   }
 
@@ -464,6 +490,7 @@ class Serving {
                                raftcs_live_session_t* out) {
     if (out == nullptr || out->struct_size < sizeof *out || (name == nullptr && value != nullptr))
       return RAFTCS_ERR_INVALID_ARGUMENT;
+    if (is_query_batch_) return RAFTCS_ERR_BAD_STATE;
     const std::string wanted_name(name == nullptr ? "" : name);
     const std::string wanted_value(value == nullptr ? "" : value);
     const bool goes_on = sessions_at_ > 0 && sessions_[sessions_at_ - 1].session == after &&
@@ -511,7 +538,8 @@ class Serving {
   };
   std::vector<Waiting> waiting_;
   std::string waiting_bytes_;
-  std::vector<bool> replied_;  // empty: the call has no replies
+  bool is_query_batch_ = false;  // the node answers no questions
+  std::vector<bool> replied_;    // empty: the call has no replies
   std::vector<LiveSession> sessions_;
   std::vector<std::vector<LiveSession>> fetched_;
   size_t sessions_at_ = 0;

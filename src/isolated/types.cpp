@@ -6,7 +6,7 @@
 
 #include "isolated/journaled_instance.hpp"
 #include "plugin/create_slots.hpp"
-#include "rsm/beside.hpp"
+#include "rsm/services.hpp"
 
 namespace raftcs::isolated {
 
@@ -101,6 +101,10 @@ raftcs_status_t leap(void* sm, const raftcs_leap_t* to) {
 }
 
 const void* extension(void* sm, const char* id) {
+  static constexpr rsm::QueryBatchFn kBatch = [](void* of, std::span<const raftcs_query_t> batch) {
+    return instance(of).query_batch(batch);
+  };
+  if (std::strcmp(id, rsm::kQueryBatchExtension) == 0) return &kBatch;
   if (std::strcmp(id, rsm::kBesideExtension) == 0) return instance(sm).beside();
   return std::strcmp(id, RAFTCS_SM_STATUS_EXTENSION) == 0 ? instance(sm).value_status() : nullptr;
 }
@@ -130,6 +134,8 @@ Result<const raftcs_sm_type_t*> Types::add(const Launch& launch, const Bounds& b
   // Another thread and its buffers are more than a process near its limit has.
   made->about.saves = (told.calls & wire::kHasSave) != 0 && launch.memory_bytes == 0;
   made->about.has_streams = (told.calls & wire::kHasStreams) != 0;
+  made->about.has_queries =
+      (told.calls & (wire::kHasQueries | wire::kHasBeside)) == wire::kHasQueries;
   made->about.has_files = (told.flags & RAFTCS_SM_ON_DISK) != 0;
   auto* const create = plugin::CreateSlots<Type, kTypesMax>::take(made.get());
   if (create == nullptr)

@@ -129,6 +129,27 @@ QueryResult Machine::query(ServiceNum num, SessionNum session, const Bytes& data
   return result;
 }
 
+std::vector<QueryResult> Machine::query_batch(
+    ServiceNum num, const std::vector<std::pair<SessionNum, Bytes>>& queries) {
+  std::vector<QueryResult> results;
+  const Service* service = impl_->state.service(num);
+  if (service == nullptr || service->sm == nullptr || service->type->extension == nullptr ||
+      !impl_->applier.failed().is_ok())
+    return results;
+  std::string ignored;
+  (void)guarded(&ignored, [&] {
+    const void* run = service->type->extension(service->sm, kQueryBatchExtension);
+    if (run == nullptr) return RAFTCS_OK;
+    std::vector<raftcs_query_t> batch;
+    batch.reserve(queries.size());
+    for (const auto& [session, data] : queries)
+      batch.push_back(query_of(*service, session, impl_->state.time, data));
+    results = (*static_cast<const QueryBatchFn*>(run))(service->sm, batch);
+    return RAFTCS_OK;
+  });
+  return results;
+}
+
 QueryBeside Machine::query_beside(ServiceNum num, SessionNum session, const Bytes& data) const {
   const Service* service = impl_->state.service(num);
   if (service == nullptr || service->sm == nullptr || !impl_->applier.failed().is_ok()) return {};

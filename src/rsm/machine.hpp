@@ -354,6 +354,10 @@ class Machine {
   // begin_snapshot fails with the same sentence, until restore (RC-05).
   Status apply(const raft::Entry& entry, ApplyOutput* out);
   QueryResult query(ServiceNum service, SessionNum session, const Bytes& data);
+  // The results of the first few queries, if the type answers several in one call. query() has to
+  // run the next one, which may be one that fails.
+  std::vector<QueryResult> query_batch(ServiceNum service,
+                                       const std::vector<std::pair<SessionNum, Bytes>>& queries);
   // A query for another thread, beside further calls, on this state or a later one. Empty: the type
   // has no such queries.
   QueryBeside query_beside(ServiceNum service, SessionNum session, const Bytes& data) const;

@@ -50,6 +50,10 @@ F function_of(const raftcs_sm_type_t& type, F raftcs_sm_type_t::*member) {
   return static_cast<size_t>(end - begin) <= type.struct_size ? type.*member : nullptr;
 }
 
+// An extension of instances in other processes, internal to raftcs: a const QueryBatchFn*.
+constexpr char kQueryBatchExtension[] = "raftcs.query-batch/1";
+using QueryBatchFn = std::vector<QueryResult> (*)(void* sm, std::span<const raftcs_query_t> batch);
+
 struct Service {
   Service() = default;
   ~Service();

@@ -35,6 +35,7 @@ enum ProgramCalls : uint32_t {  // optional functions that a type has
   kHasSave = 32,
   kHasBeside = 64,
   kHasStreams = 128,  // knows unix:// addresses
+  kHasQueries = 256,
 };
 
 struct ProgramType {
@@ -140,6 +141,11 @@ struct ProgramApply {
     io.number("time_ns", v.time_ns);
     io.list("commands", v.commands);
   }
+};
+
+// Several queries, listed like commands. The program may answer only the first few.
+struct ProgramQueries : ProgramApply {
+  static constexpr char kName[] = "queries";
 };
 
 struct ProgramQuery {
@@ -399,7 +405,8 @@ using ProgramMessage =
                  ProgramSessionStarted, ProgramSessionEnded, ProgramSessionPresence, ProgramTimer,
                  ProgramLeap, ProgramSnapshot, ProgramSave, ProgramDigest, ProgramBeside,
                  ProgramReply, ProgramPush, ProgramNextSession, ProgramRead, ProgramWrite,
-                 ProgramLog, ProgramDone, ProgramStatus, ProgramData, ProgramSessions>;
+                 ProgramLog, ProgramDone, ProgramStatus, ProgramData, ProgramSessions,
+                 ProgramQueries>;
 
 Bytes encode_program(const ProgramMessage& message);
 // What is in it points into the frame.

@@ -5,6 +5,7 @@
 // "odd" adds 1,000,000 only if the counter has the bug. Replies and queries return the total.
 #pragma once
 
+#include <cstdlib>
 #include <stdexcept>
 #include <string>
 
@@ -20,7 +21,9 @@ class FaultyCounter : public Base {
     called("apply");
     answer.reply(0, std::to_string(state_.total));
   }
-  void query(const raftcs_sm::Query&, raftcs_sm::Answer& answer) override {
+  void query(const raftcs_sm::Query& asked, raftcs_sm::Answer& answer) override {
+    if (asked.data == "throw") throw std::runtime_error("the query fails");
+    if (asked.data == "crash") std::abort();
     answer.reply(0, std::to_string(state_.total));
   }
   int64_t next_timer_ns() override { return state_.armed == "timer" ? 0 : INT64_MAX; }

@@ -85,6 +85,19 @@ class HungPlugins(unittest.TestCase):
         self.assertEqual(self.add(), 2)
         self.assertNotIn('unhealthy', self.server.text())
 
+    def test_bad_queries_in_a_batch_fail_alone(self):
+        self.start()
+        shutil.copy(os.path.join(support.BUILD, 'plugins-hostile', 'faulty.so'),
+                    self.cluster.plugins)
+        self.cluster.must('service', 'create', 'sum', 'org.test.faulty')
+        self.client.submit('sum', b'')
+        queries = [b''] * 100 + [b'crash'] + [b''] * 100 + [b'throw'] + [b''] * 100
+        for query, call in [(q, self.client.start_query('sum', q, timeout=30)) for q in queries]:
+            if query:
+                self.assertRaisesRegex(raftcs.Error, 'failed in query', call.result)
+            else:
+                self.assertEqual(call.result().data, b'1')
+
     def test_pipelined_commands_survive_kills(self):
         self.start('snapshot.entries=20')
         pending = []

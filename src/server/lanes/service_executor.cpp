@@ -14,6 +14,7 @@ namespace {
 
 // A service with few commands is compared this often. Equal on all members.
 constexpr DurationNs kMarkNs = 60 * kNsPerSecond;
+constexpr size_t kQueryBatchMax = 256, kQueryBatchBytesMax = 256 << 10;
 constexpr uint8_t kQueryFailuresMax = 20;
 constexpr ServiceNum kOnlyService{1};  // its number in the executor's machine
 
@@ -201,10 +202,36 @@ Status ServiceExecutor::apply(const raft::Entry& entry, ServiceDone* out) {
 
 bool ServiceExecutor::on(ApplyQueries& job, ServiceDone* out) {
   auto item = job.items.begin();
-  for (; item != job.items.end() && !is_full(*out); ++item)
-    query(std::move(*item), job.as_calls, out);
+  for (bool batches = true; item != job.items.end() && !is_full(*out);) {
+    const ptrdiff_t answered = batches ? query_batch({item, job.items.end()}, out) : 0;
+    batches = answered > 0;
+    item += answered;
+    if (!batches) query(std::move(*item++), job.as_calls, out);
+  }
   job.items.erase(job.items.begin(), item);
   return job.items.empty();
+}
+
+ptrdiff_t ServiceExecutor::query_batch(std::span<QueryItem> items, ServiceDone* out) {
+  if (items.size() < 2 || !has_instance()) return 0;
+  std::vector<std::pair<SessionNum, Bytes>> batch;
+  size_t bytes = 0;
+  for (const QueryItem& item : items.first(std::min(items.size(), kQueryBatchMax))) {
+    if (item.failures > 0 || (bytes += item.payload.size()) > kQueryBatchBytesMax) break;
+    batch.emplace_back(item.session, item.payload);
+  }
+  if (batch.empty()) return 0;
+  std::vector<rsm::QueryResult> results = machine_.query_batch(kOnlyService, batch);
+  if (is_broken()) {  // running them singly finds the one that is to blame
+    for (QueryItem& item : items.first(batch.size())) ++item.failures;
+    return 0;
+  }
+  for (size_t i = 0; i < results.size(); ++i) {
+    items[i].epoch = epoch_;
+    out->result_bytes += results[i].data.size();
+    out->queries.push_back({std::move(items[i]), std::move(results[i]), machine_.applied()});
+  }
+  return std::ssize(results);
 }
 
 void ServiceExecutor::query(QueryItem&& item, bool as_call, ServiceDone* out) {

@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -56,6 +57,7 @@ class ServiceExecutor {
 
   Status restore(const Checkpoint& from, ServiceDone* out);
   Status apply(const raft::Entry& entry, ServiceDone* out);
+  ptrdiff_t query_batch(std::span<QueryItem> items, ServiceDone* out);  // returns how many ran
   void query(QueryItem&& item, bool as_call, ServiceDone* out);
   bool is_broken();
   void fail(const Status& why, Index entry, ServiceDone* out);

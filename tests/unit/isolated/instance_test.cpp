@@ -292,6 +292,23 @@ TEST(Instance, AQueryMayFailAndTheServiceGoesOn) {
   EXPECT_EQ(node.call("6"), "11");
 }
 
+TEST(Instance, AnswersABatchOfQueriesUpToOneThatFails) {
+  Node node(built("plugins-hostile/faulty.so"), Apart());
+  node.begin("org.test.faulty");
+  EXPECT_EQ(node.call(""), "1");
+  std::vector<std::pair<SessionNum, Bytes>> batch(100);
+  batch[90].second = Bytes::copy("throw");
+  size_t calls = 0;
+  for (std::vector<rsm::QueryResult> results(1); !results.empty(); ++calls) {
+    results = node.machine.query_batch(ServiceNum(1), batch);
+    for (const rsm::QueryResult& result : results) EXPECT_EQ(result.data.str(), "1");
+    batch.erase(batch.begin(), batch.begin() + std::ssize(results));
+  }
+  EXPECT_EQ(batch.size(), 10u);
+  EXPECT_LT(calls, 45u);
+  EXPECT_EQ(node.call(""), "2");
+}
+
 // Its queries go to the program on lines of their own.
 TEST(Instance, AnswersQueriesBesideItsCalls) {
   Node apart(built("plugins-hostile/queries.so"), Apart());

@@ -254,7 +254,7 @@ struct SnapshotReadChunk {
 };
 struct SnapshotWriteChunk {
   raft::Effects::WriteChunk write;
-  std::map<ServiceNum, Index> staying;  // with the last one: see Aparts::staying()
+  std::map<ServiceNum, Index> staying;  // with the last one: see Replicas::staying()
 };
 struct ScrubRead {  // a slice: so many bytes at most, for others wait behind it
   storage::ScrubTarget target;

@@ -1,7 +1,7 @@
 // files_giver.hpp: reads the state files of services apart for other members and for backups.
 //
 // It has files open of its own, as of a state that the node has named. So the service goes on
-// beside, as long as nothing behind that state is merged (Aparts::pin).
+// beside, as long as nothing behind that state is merged (Replicas::pin).
 //
 // Threads: the snapshot lane.
 #pragma once

@@ -43,7 +43,7 @@ void FileCopies::lost(ServiceNum service, bool is_damaged, Mono now) {
 }
 
 void FileCopies::corrupt(ServiceNum service, const Status& found, Mono now) {
-  aparts_.set_corruption(service, found);
+  replicas_.set_corruption(service, found);
   corrupt_.insert(service);
   while (const auto due = repair_due()) lost(*due, true, now);
 }
@@ -76,7 +76,7 @@ void FileCopies::worked(ServiceNum service, const ServiceDone& done, Mono now) {
         wanted.again_at = now + kLaterNs;
       } else {
         wanted_.erase(it);
-        aparts_.files_are_over(service);
+        replicas_.files_are_over(service);
       }
     } else if (!taken.status.is_ok()) {
       node_.log_line(RAFTCS_LOG_WARNING, "state files of service " + to_string(service) +
@@ -85,7 +85,7 @@ void FileCopies::worked(ServiceNum service, const ServiceDone& done, Mono now) {
       wanted.again_at = now + kAnswerNs;
     } else if (!taken.ask.empty()) {
       ask(service, wanted, wire::FilesPart::pages, taken.ask, now);
-    } else if (!wanted.is_exact && wanted.at < aparts_.begins_at(service)) {
+    } else if (!wanted.is_exact && wanted.at < replicas_.begins_at(service)) {
       // The next round builds on the latest files here, which may still be the corrupt ones.
       wanted.doubts = wanted.own && wanted.at < wanted.own->at;
       begin(service, wanted, now);
@@ -98,7 +98,7 @@ void FileCopies::worked(ServiceNum service, const ServiceDone& done, Mono now) {
 void FileCopies::took(ServiceNum service, Wanted&& wanted) {
   if (!wanted.is_exact) {
     corrupt_.erase(service);
-    return aparts_.took_files(service, wanted.at, Bytes::adopt(std::move(wanted.rest)));
+    return replicas_.took_files(service, wanted.at, Bytes::adopt(std::move(wanted.rest)));
   }
   if (install_ && --install_->lacking == 0) write_chunk(SnapshotWriteChunk(install_->last).write);
 }
@@ -107,7 +107,7 @@ void FileCopies::took(ServiceNum service, Wanted&& wanted) {
 void FileCopies::work_came(Mono now) {
   for (auto& [service, wanted] : wanted_) {
     const bool is_under_way = !wanted.is_exact && wanted.bytes_all > 0;
-    if (!is_under_way || wanted.later != nullptr || !aparts_.has_much_waiting(service)) continue;
+    if (!is_under_way || wanted.later != nullptr || !replicas_.has_much_waiting(service)) continue;
     wanted.later = std::make_unique<Wanted>();
     wanted.later->is_later = true;
     begin(service, *wanted.later, now);
@@ -122,7 +122,7 @@ void FileCopies::begin(ServiceNum service, Wanted& wanted, Mono now) {
     return ask(service, wanted, wire::FilesPart::state, {}, now);
   }
   wanted.from = next_member(wanted.from);
-  wanted.at = aparts_.begins_at(service) + (wanted.is_later ? 1 : 0);
+  wanted.at = replicas_.begins_at(service) + (wanted.is_later ? 1 : 0);
   wanted.rest.clear();
   wanted.list = {};
   ask(service, wanted, wire::FilesPart::begin, {}, now);
@@ -187,7 +187,8 @@ void FileCopies::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   wanted.own = repairs ? offer(service, {}) : std::nullopt;
   const bool is_further_round = !wanted.is_exact && !wanted.own && wanted.bytes_all > 0;
   if (wanted.is_later || is_further_round)
-    aparts_.begin_later(service, {wanted.at, Bytes::copy(wanted.rest.data(), wanted.rest.size())});
+    replicas_.begin_later(service,
+                          {wanted.at, Bytes::copy(wanted.rest.data(), wanted.rest.size())});
   if (wanted.is_later) return wanted_.at(service).later.reset();
   // Which state has to stay is known when this node's own snapshot is restored, if it can be.
   if (wanted.is_exact && node_.is_restoring() && !node_.has(Trouble::halted)) {
@@ -201,10 +202,10 @@ void FileCopies::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   first.begins = true;
   first.doubts = wanted.doubts;
   // The next snapshot of this node may name it. What the last one names lies on the way to it.
-  if (wanted.is_exact) first.keep = aparts_.begins_at(service);
+  if (wanted.is_exact) first.keep = replicas_.begins_at(service);
   if (wanted.own) first.own_digest = files_digest(wanted.own->base);
   if (first.own_digest) first.keep = wanted.own->at;
-  aparts_.files_come(service);
+  replicas_.files_come(service);
   first.data = wanted.list;
   node_.out.apart.push_back({service, std::move(first)});
 }
@@ -213,7 +214,7 @@ void FileCopies::go_on(ServiceNum service, Wanted& wanted, Mono now) {
 
 void FileCopies::write_chunk(raft::Effects::WriteChunk&& write) {
   SnapshotWriteChunk job{std::move(write), {}};
-  if (job.write.chunk.last) job.staying = aparts_.staying();
+  if (job.write.chunk.last) job.staying = replicas_.staying();
   node_.out.snapshot.push_back(std::move(job));
 }
 
@@ -253,7 +254,7 @@ void FileCopies::end_install() {
     if (const auto wanted = wanted_.find(service);
         wanted != wanted_.end() && wanted->second.is_exact)
       wanted_.erase(wanted);
-    aparts_.files_are_over(service);
+    replicas_.files_are_over(service);
   }
   install_.reset();
 }

@@ -27,16 +27,16 @@
 #include <vector>
 
 #include "base/part_size.hpp"
-#include "server/services/aparts.hpp"
 #include "server/services/file_holds.hpp"
 #include "server/services/files_facts.hpp"
+#include "server/services/replicas.hpp"
 #include "wire/files_codec.hpp"
 
 namespace raftcs::server {
 
 class FileCopies {
  public:
-  FileCopies(NodeState& node, Aparts& aparts) : node_(node), aparts_(aparts) {}
+  FileCopies(NodeState& node, Replicas& replicas) : node_(node), replicas_(replicas) {}
 
   void worked(ServiceNum service, const ServiceDone& done, Mono now);  // by its lane
   void work_came(Mono now);                                            // for any service
@@ -120,7 +120,7 @@ class FileCopies {
   void send(NodeId to, const wire::PeerFiles& files);
 
   NodeState& node_;
-  Aparts& aparts_;
+  Replicas& replicas_;
   uint64_t count_ = 0;
   std::map<ServiceNum, Wanted> wanted_;
   std::optional<Install> install_;

@@ -22,7 +22,7 @@ using HoldKind = FileHolds::Kind;
 
 bool FileCopies::is_available(const std::map<ServiceNum, Index>& checkpoints) const {
   return std::all_of(checkpoints.begin(), checkpoints.end(), [this](const auto& each) {
-    return holds_.has(each.first, each.second) || !aparts_.may_be_merged(each.first, each.second);
+    return holds_.has(each.first, each.second) || !replicas_.may_be_merged(each.first, each.second);
   });
 }
 
@@ -38,8 +38,8 @@ void FileCopies::update_pins(Mono now) {
   });
   if (has_ended) node_.out.snapshot.push_back(FilesSweep{});  // open layers keep their disk space
   std::erase_if(giving_, [&](const auto& each) { return now >= each.second.until; });
-  aparts_.pin(Pin::transfer, holds_.oldest(false));
-  aparts_.pin(Pin::backup, holds_.oldest(true));
+  replicas_.pin(Pin::transfer, holds_.oldest(false));
+  replicas_.pin(Pin::backup, holds_.oldest(true));
 }
 
 bool FileCopies::chunk_read(NodeId to, const std::map<ServiceNum, Index>& checkpoints, Mono now) {
@@ -76,9 +76,9 @@ void FileCopies::backup_read(BackupPart* part, Mono now) {
 
 // A checkpoint that must be here is also not found if a layer is missing or has a corrupt trailer.
 void FileCopies::read_failed(ServiceNum service, Index at, const Status& why, Mono now) {
-  if (aparts_.may_be_merged(service, at) && !holds_.has(service, at)) return;
-  const bool must_exist = at <= aparts_.begins_at(service) && !node_.is_restoring() &&
-                          aparts_.staying().contains(service);
+  if (replicas_.may_be_merged(service, at) && !holds_.has(service, at)) return;
+  const bool must_exist = at <= replicas_.begins_at(service) && !node_.is_restoring() &&
+                          replicas_.staying().contains(service);
   if (why.code() == RAFTCS_ERR_CORRUPT || (why.code() == RAFTCS_ERR_NOT_FOUND && must_exist))
     corrupt(service, {RAFTCS_ERR_CORRUPT, why.text()}, now);
 }
@@ -89,9 +89,9 @@ std::optional<Checkpoint> FileCopies::offer(ServiceNum service, Index least) {
   const auto repair = wanted_.find(service);
   if (repair != wanted_.end() && repair->second.own) {
     const Checkpoint& own = *repair->second.own;
-    if (own.at >= least && own.at == aparts_.begins_at(service)) return own;
+    if (own.at >= least && own.at == replicas_.begins_at(service)) return own;
   }
-  return aparts_.named_state(service, least);
+  return replicas_.named_state(service, least);
 }
 
 void FileCopies::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono now) {

@@ -18,7 +18,7 @@ void LeadersPlugins::look() {
   if (!node_.view.leader) return;  // what was held is held on
   if (!node_.leads())
     for (const std::string& type : types_to_compare()) ask(type);
-  aparts_.hold_saves(unanswered_ != 0);
+  replicas_.hold_saves(unanswered_ != 0);
 }
 
 // Also those of services that wait for a plugin: it may come with any library.
@@ -46,8 +46,8 @@ void LeadersPlugins::ask(const std::string& type) {
                     }
                     const MemberOffer& leaders = offers.front();
                     if (!leaders.plugin.empty())
-                      aparts_.leader_runs(type, {leaders.plugin, leaders.max});
-                    if (--unanswered_ == 0) aparts_.hold_saves(false);
+                      replicas_.leader_runs(type, {leaders.plugin, leaders.max});
+                    if (--unanswered_ == 0) replicas_.hold_saves(false);
                   });
 }
 

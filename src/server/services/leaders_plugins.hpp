@@ -5,15 +5,15 @@
 #include <set>
 #include <string>
 
-#include "server/services/aparts.hpp"
 #include "server/services/offers.hpp"
+#include "server/services/replicas.hpp"
 
 namespace raftcs::server {
 
 class LeadersPlugins {
  public:
-  LeadersPlugins(NodeState& node, Offers& offers, Aparts& aparts)
-      : node_(node), offers_(offers), aparts_(aparts) {}
+  LeadersPlugins(NodeState& node, Offers& offers, Replicas& replicas)
+      : node_(node), offers_(offers), replicas_(replicas) {}
 
   // Another one leads, or there are other services or behaviour versions.
   void look();
@@ -26,7 +26,7 @@ class LeadersPlugins {
 
   NodeState& node_;
   Offers& offers_;
-  Aparts& aparts_;
+  Replicas& replicas_;
   uint64_t round_ = 0;
   size_t unanswered_ = 0;  // of this round
   Mono again_at_ = Mono::never();

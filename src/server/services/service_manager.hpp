@@ -3,13 +3,13 @@
 
 #include <vector>
 
-#include "server/services/aparts.hpp"
 #include "server/services/changes.hpp"
 #include "server/services/file_copies.hpp"
 #include "server/services/leaders_plugins.hpp"
 #include "server/services/levels.hpp"
 #include "server/services/lists.hpp"
 #include "server/services/offers.hpp"
+#include "server/services/replicas.hpp"
 #include "server/services/service_facts.hpp"
 #include "server/services/services.hpp"
 #include "server/services/skips.hpp"
@@ -37,7 +37,7 @@ class ServiceManager {
   Upgrades upgrades;
   Levels levels;
   ServiceChanges changes;
-  Aparts replicas;
+  Replicas replicas;
   Skips skips;
   FileCopies transfers;
   Lists lists;

@@ -108,7 +108,7 @@ void Services::try_first() {
               });
 }
 
-// Then nothing that happens to it holds up another (aparts.hpp).
+// Then nothing that happens to it holds up another (replicas.hpp).
 bool Services::runs_apart(const std::string& type, uint32_t level) const {
   return level >= rsm::kLevelServices && node_.environment.runs_apart &&
          node_.environment.runs_apart(type);

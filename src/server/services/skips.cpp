@@ -12,10 +12,10 @@ constexpr DurationNs kSkipTimeoutNs = 3 * kNsPerSecond, kSkipPollNs = 250 * kNsP
 
 }  // namespace
 
-Skips::Skips(NodeState& node, Clients& clients, Aparts& aparts)
+Skips::Skips(NodeState& node, Clients& clients, Replicas& replicas)
     : node_(node),
       clients_(clients),
-      aparts_(aparts),
+      replicas_(replicas),
       waiting_(clients, AnsweredBy::leader, kSkipsMax, "too many skips are in progress") {}
 
 Status Skips::Skip::needs_force(const std::string& reason) const {
@@ -27,9 +27,9 @@ Status Skips::Skip::needs_force(const std::string& reason) const {
 }
 
 Status Skips::check(const Skip& skip, bool force) const {
-  RCS_TRY(aparts_.check_skip(skip.service, skip.entry));
+  RCS_TRY(replicas_.check_skip(skip.service, skip.entry));
   if (force) return Status::ok();
-  if (aparts_.early().may_have_left(skip.service, skip.entry))
+  if (replicas_.early().may_have_left(skip.service, skip.entry))
     return skip.needs_force("an earlier leader may have replied to its commands");
   if (node_.raft.status().membership_index > skip.entry)
     return skip.needs_force("the membership has changed since, and former members cannot be asked");
@@ -51,14 +51,14 @@ void Skips::request(const AdminOrigin& origin, const nlohmann::json& args) {
   for (const NodeId peer : node_.peers_with_state())
     send(peer, {wire::PeerSkip::Kind::request, token, skip.service, skip.entry});
   receive(node_.identity.node,
-          {aparts_.fence_reads(skip.service, skip.entry), token, skip.service, skip.entry});
+          {replicas_.fence_reads(skip.service, skip.entry), token, skip.service, skip.entry});
 }
 
 void Skips::receive(NodeId from, const wire::PeerSkip& message) {
   using Kind = wire::PeerSkip::Kind;
   const auto [kind, token, service, entry] = message;
   if (kind == Kind::request)
-    return send(from, {aparts_.fence_reads(service, entry), token, service, entry});
+    return send(from, {replicas_.fence_reads(service, entry), token, service, entry});
   Skip* skip = waiting_.find(token);
   if (skip == nullptr || skip->service != service || skip->entry != entry) return;
   std::erase(skip->awaited, from);
@@ -73,7 +73,7 @@ void Skips::receive(NodeId from, const wire::PeerSkip& message) {
 
 void Skips::finish(const AdminOrigin& origin, const Skip& skip, bool force) {
   const Status possible = check(skip, force);  // the replica may have resumed meanwhile
-  if (possible.is_ok()) aparts_.propose_skip(skip.service, skip.entry);
+  if (possible.is_ok()) replicas_.propose_skip(skip.service, skip.entry);
   clients_.answer(origin, possible, "{}");
 }
 

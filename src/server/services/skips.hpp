@@ -13,13 +13,13 @@
 #include <vector>
 
 #include "server/core/waiting_calls.hpp"
-#include "server/services/aparts.hpp"
+#include "server/services/replicas.hpp"
 
 namespace raftcs::server {
 
 class Skips {
  public:
-  Skips(NodeState& node, Clients& clients, Aparts& aparts);
+  Skips(NodeState& node, Clients& clients, Replicas& replicas);
 
   void request(const AdminOrigin& origin, const nlohmann::json& args);  // requires: serving
   void receive(NodeId from, const wire::PeerSkip& message);
@@ -41,7 +41,7 @@ class Skips {
 
   NodeState& node_;
   Clients& clients_;
-  Aparts& aparts_;
+  Replicas& replicas_;
   WaitingCalls<Skip> waiting_;
   Mono poll_at_ = Mono::never();
 };

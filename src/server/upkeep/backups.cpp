@@ -29,12 +29,12 @@ Backups::Backups(NodeState& node, Clients& clients)
       reads_(clients, AnsweredBy::node, kPartsWaitingMax, "too many backups are read at once"),
       log_reads_(clients, AnsweredBy::node, kPartsWaitingMax, "too many read the log at once") {}
 
-void Backups::begin(const AdminOrigin& origin, const json& args, const Aparts& aparts) {
+void Backups::begin(const AdminOrigin& origin, const json& args, const Replicas& replicas) {
   BackupRead job;
   job.origin.cluster = node_.identity.cluster;
   job.origin.wall_ms = wall_ms_arg(args);
   job.with_libraries = flag_arg(args, "libraries");
-  job.sql_plugin = aparts.plugin_of(kSqlType);
+  job.sql_plugin = replicas.plugin_of(kSqlType);
   ask(origin, args, job);
 }
 
@@ -115,13 +115,13 @@ void Backups::give_log(const AdminOrigin& origin, Index after, const storage::Ar
 
 // Whoever asks again names the entry, or a service that goes on would never have a state that is
 // new enough.
-void Backups::list_files(const AdminOrigin& origin, const json& args, Aparts& aparts) {
+void Backups::list_files(const AdminOrigin& origin, const json& args, Replicas& replicas) {
   const auto service = service_named(node_, text_arg(args, "name"));
   if (!service) return clients_.answer(origin, service.status());
-  const auto given = aparts.given(service->num);
+  const auto given = replicas.given(service->num);
   if (!given) return clients_.answer(origin, given.status());
   const Index least = args.contains("index") ? Index(number_arg(args, "index")) : *given;
-  const auto state = aparts.named_state(service->num, least);
+  const auto state = replicas.named_state(service->num, least);
   if (!state) return clients_.answer(origin, Status::ok(), text_of(json{{"index", least.value}}));
   BackupRead job;
   job.service = service->num;

@@ -20,7 +20,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "server/core/waiting_calls.hpp"
-#include "server/services/aparts.hpp"
+#include "server/services/replicas.hpp"
 #include "storage/archive_format.hpp"
 
 namespace raftcs::server {
@@ -29,11 +29,11 @@ class Backups {
  public:
   Backups(NodeState& node, Clients& clients);
 
-  void begin(const AdminOrigin& origin, const nlohmann::json& args, const Aparts& aparts);
+  void begin(const AdminOrigin& origin, const nlohmann::json& args, const Replicas& replicas);
   void read(const AdminOrigin& origin, const nlohmann::json& args);
   void read_log(const AdminOrigin& origin, const nlohmann::json& args, Mono now);
   void log_timestamp(const AdminOrigin& origin, Mono now);
-  void list_files(const AdminOrigin& origin, const nlohmann::json& args, Aparts& aparts);
+  void list_files(const AdminOrigin& origin, const nlohmann::json& args, Replicas& replicas);
   void read_files(const AdminOrigin& origin, const nlohmann::json& args);
   void forget_silent_reader(Mono now);  // before the log is cut
   void was_read(BackupPart&& part);

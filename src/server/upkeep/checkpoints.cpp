@@ -19,15 +19,16 @@ constexpr char kPauseCommands[] = "pause", kResumeCommands[] = "resume";
 
 }  // namespace
 
-Checkpoints::Checkpoints(NodeState& node, Clients& clients, Aparts& aparts, Snapshots& snapshots)
+Checkpoints::Checkpoints(NodeState& node, Clients& clients, Replicas& replicas,
+                         Snapshots& snapshots)
     : node_(node),
-      aparts_(aparts),
+      replicas_(replicas),
       snapshots_(snapshots),
       calls_(clients, AnsweredBy::apply_lane, kCheckpointCallsMax,
              "too many snapshots are being asked for") {}
 
 bool Checkpoints::is_needed() const {
-  return node_.can_take_part() && node_.standstill().is_ok() && aparts_.may_need_replay();
+  return node_.can_take_part() && node_.standstill().is_ok() && replicas_.may_need_replay();
 }
 
 void Checkpoints::asked(const AdminOrigin& origin, Mono now) {
@@ -45,12 +46,12 @@ void Checkpoints::begin(Mono deadline) {
   phase_ = Phase::first;
   deadline_ = deadline;
   target_ = node_.raft.last_index();
-  failed_saves_ = aparts_.failed_saves();
+  failed_saves_ = replicas_.failed_saves();
 }
 
 bool Checkpoints::waits_for(Index index, Mono now) {
-  if (now >= deadline_ || aparts_.failed_saves() != failed_saves_) return false;
-  return node_.applied < std::min(index, node_.raft.commit_index()) || aparts_.checkpoint(index);
+  if (now >= deadline_ || replicas_.failed_saves() != failed_saves_) return false;
+  return node_.applied < std::min(index, node_.raft.commit_index()) || replicas_.checkpoint(index);
 }
 
 void Checkpoints::turn(Mono now) {
@@ -84,7 +85,7 @@ void Checkpoints::turn(Mono now) {
 
 void Checkpoints::snapshot_begun(const std::map<ServiceNum, Index>& checkpoints) {
   if (phase_ != Phase::snapshot) return;
-  needs_replay_ = aparts_.needs_replay(checkpoints);
+  needs_replay_ = replicas_.needs_replay(checkpoints);
   resume(node_.now);
 }
 
@@ -129,7 +130,7 @@ void Checkpoints::tell_leader(const char* text, Mono now) {
 bool Checkpoints::take(const wire::PeerContact& contact, Mono now) {
   const bool pauses = contact.text == kPauseCommands;
   if (!pauses && contact.text != kResumeCommands) return false;
-  aparts_.pause_until(pauses ? now + kCommandPauseLeaseNs : now, now);
+  replicas_.pause_until(pauses ? now + kCommandPauseLeaseNs : now, now);
   return true;
 }
 

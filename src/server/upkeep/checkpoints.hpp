@@ -6,14 +6,14 @@
 // checkpoint. Every wait is bounded: the recorded version protects the commands that remain.
 #pragma once
 
-#include "server/services/aparts.hpp"
+#include "server/services/replicas.hpp"
 #include "server/upkeep/snapshots.hpp"
 
 namespace raftcs::server {
 
 class Checkpoints {
  public:
-  Checkpoints(NodeState& node, Clients& clients, Aparts& aparts, Snapshots& snapshots);
+  Checkpoints(NodeState& node, Clients& clients, Replicas& replicas, Snapshots& snapshots);
 
   void asked(const AdminOrigin& origin, Mono now);
   // `is_last`: no other member can take over, so new commands are delayed until the node exits.
@@ -39,7 +39,7 @@ class Checkpoints {
   void finish(const Status& status, const raft::SnapshotMeta& snapshot, Mono now);
 
   NodeState& node_;
-  Aparts& aparts_;
+  Replicas& replicas_;
   Snapshots& snapshots_;
   WaitingCalls<> calls_;
   Phase phase_ = Phase::idle;

@@ -24,7 +24,7 @@ void FilesScrubbing::recheck(Mono now) {
   recheck_at_ = now + kScrubLaterNs;
   for (auto it = corrupt_.begin(); it != corrupt_.end();) {
     FilesScrub place = (it++)->second;
-    place.at = aparts_.begins_at(place.service);
+    place.at = replicas_.begins_at(place.service);
     place.bytes = 1;
     if (place.at) {
       ++rechecks_;
@@ -46,11 +46,11 @@ bool FilesScrubbing::is_missing(const FilesScrubbed& done) {
   const FilesScrub before = std::exchange(not_found_, {});
   const FilesScrub& slice = done.next;
   if (done.status.code() != RAFTCS_ERR_NOT_FOUND || node_.is_restoring() ||
-      !aparts_.staying().contains(slice.service))
+      !replicas_.staying().contains(slice.service))
     return false;
   not_found_ = slice;
   if (before.service != slice.service || before.at != slice.at) return false;
-  const auto current = aparts_.named_state(slice.service, slice.at);
+  const auto current = replicas_.named_state(slice.service, slice.at);
   return current && current->at == slice.at && references_files(current->base);
 }
 
@@ -63,7 +63,7 @@ void FilesScrubbing::tick(Mono now) {
       if (sizes.bytes > 0) todo_.push_back(service);
     place_ = {};
   }
-  while (!todo_.empty() && !aparts_.begins_at(todo_.back())) {  // nothing of it was named yet
+  while (!todo_.empty() && !replicas_.begins_at(todo_.back())) {  // nothing of it was named yet
     todo_.pop_back();
     place_ = {};
   }
@@ -72,7 +72,7 @@ void FilesScrubbing::tick(Mono now) {
     return;
   }
   place_.service = todo_.back();
-  place_.at = aparts_.begins_at(place_.service);
+  place_.at = replicas_.begins_at(place_.service);
   place_.bytes = kSliceBytes;
   at_ = Mono::never();
   node_.out.snapshot.push_back(place_);
@@ -97,7 +97,7 @@ std::optional<ServiceNum> FilesScrubbing::scrubbed(const FilesScrubbed& done, Mo
   }
   if (todo_.empty()) at_ = std::max(at_, pass_begun_ + node_.options.scrub_period_ns);
   // Without other members, no repair clears what a backup has reported.
-  if (done.is_over && node_.is_alone()) aparts_.set_corruption(done.next.service, Status::ok());
+  if (done.is_over && node_.is_alone()) replicas_.set_corruption(done.next.service, Status::ok());
   if (!is_damaged) return std::nullopt;
   corrupt_[done.next.service] = done.next;
   findings_.files_corrupt(done.next.service, done.status.text());

@@ -10,16 +10,16 @@
 #include <vector>
 
 #include "server/core/node_state.hpp"
-#include "server/services/aparts.hpp"
+#include "server/services/replicas.hpp"
 #include "server/upkeep/scrubbing.hpp"
 
 namespace raftcs::server {
 
 class FilesScrubbing {
  public:
-  FilesScrubbing(NodeState& node, Aparts& aparts, Scrubbing& findings, Mono now)
+  FilesScrubbing(NodeState& node, Replicas& replicas, Scrubbing& findings, Mono now)
       : node_(node),
-        aparts_(aparts),
+        replicas_(replicas),
         findings_(findings),
         at_(node.options.scrub_bytes_per_second == 0 ? Mono::never()
                                                      : now + node.options.scrub_period_ns) {}
@@ -34,7 +34,7 @@ class FilesScrubbing {
   void repaired(ServiceNum service);
 
   NodeState& node_;
-  Aparts& aparts_;
+  Replicas& replicas_;
   Scrubbing& findings_;
   std::map<ServiceNum, FilesScrub> corrupt_;  // where each service's files failed
   Mono recheck_at_;

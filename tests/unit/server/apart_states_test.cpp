@@ -4,12 +4,12 @@
 #include <algorithm>
 
 #include "part_fixture.hpp"
-#include "server/services/aparts.hpp"
+#include "server/services/replicas.hpp"
 
 namespace raftcs::test::TEST_FILE {
 namespace {
 
-// Aparts alone, with one service. The test stands in for the lanes.
+// Replicas alone, with one service. The test stands in for the lanes.
 class ApartStates : public testing::Test {
  protected:
   static constexpr ServiceNum kApart{2};
@@ -19,12 +19,12 @@ class ApartStates : public testing::Test {
     server::ServiceDone done;
     given.output.work.push_back({kApart, {}});
     given.output.work.back().entry.index = done.applied = Index(index);
-    aparts_.applied(given, part_.now);
+    replicas_.applied(given, part_.now);
     done.epoch = epoch();
     done.files.changed_bytes = part_.node.options.bounds.changed_bytes + 1;
     done.answers.push_back(answers(index));
     done.digests.push_back({kApart, Index(index), 0, 0});
-    aparts_.executed(kApart, done, part_.now);
+    replicas_.executed(kApart, done, part_.now);
   }
   static rsm::Answers answers(uint64_t index) {
     rsm::Answers made;
@@ -36,7 +36,7 @@ class ApartStates : public testing::Test {
     done.service = kApart;
     done.epoch = epoch();
     done.checkpoint.at = Index(index);
-    aparts_.checkpoint_written(std::move(done));
+    replicas_.checkpoint_written(std::move(done));
   }
   enum class Log { agrees, differs, refuses };
   void taken(uint64_t index, Log log) {
@@ -44,7 +44,7 @@ class ApartStates : public testing::Test {
     const uint64_t digest = log == Log::agrees ? rsm::digest_of(answers(index)) : 0;
     done.output.answers_taken.push_back(
         {kApart, Index(index), 0, true, log == Log::refuses, digest});
-    aparts_.applied(done, part_.now);
+    replicas_.applied(done, part_.now);
   }
   uint64_t epoch() const {
     uint64_t last = 0;
@@ -57,12 +57,12 @@ class ApartStates : public testing::Test {
     const auto digests = part_.node.digests.find(kApart);
     return digests == part_.node.digests.end() ? 0 : digests->second.back().index.value;
   }
-  uint64_t named() const { return aparts_.begins_at(kApart).value; }
+  uint64_t named() const { return replicas_.begins_at(kApart).value; }
 
   server::Part part_;
   server::Admission admission_{{}};
   server::Proposals proposals_{part_.node, admission_};
-  server::Aparts aparts_{part_.node, proposals_};
+  server::Replicas replicas_{part_.node, proposals_};
 };
 
 TEST_F(ApartStates, AStateIsNamedWhenTheLogHasAllItsAnswers) {
@@ -129,9 +129,9 @@ TEST_F(ApartStates, OneThatCouldNotReadItsStateIsWellAgainWhenItGoesOn) {
   done.epoch = epoch();
   done.failure = {server::FaultCode::plugin_unavailable,
                   {RAFTCS_ERR_VERSION_MISMATCH, "it was saved in format 2"}};
-  aparts_.executed(kApart, done, part_.now);
+  replicas_.executed(kApart, done, part_.now);
   EXPECT_TRUE(part_.node.has(server::Trouble::service));
-  aparts_.tick(part_.now = aparts_.next());
+  replicas_.tick(part_.now = replicas_.next());
   EXPECT_TRUE(part_.node.has(server::Trouble::service));
   work(3);
   EXPECT_FALSE(part_.node.has(server::Trouble::service));
@@ -142,9 +142,9 @@ TEST_F(ApartStates, ACheckpointOfADiscardedInstanceIsIgnored) {
   work(2);
   taken(2, Log::agrees);
   const uint64_t discarded = epoch();
-  aparts_.restart(kApart);
+  replicas_.restart(kApart);
   work(3);
-  aparts_.checkpoint_written({kApart, discarded, {Index(2), {}}});
+  replicas_.checkpoint_written({kApart, discarded, {Index(2), {}}});
   taken(3, Log::agrees);
   EXPECT_EQ(named(), 0u);
   saved(3);
@@ -155,12 +155,12 @@ TEST_F(ApartStates, ACheckpointOfADiscardedInstanceIsIgnored) {
 TEST_F(ApartStates, NoStateIsNamedAndNothingBeginsWhileFilesCome) {
   work(2);
   taken(2, Log::agrees);
-  aparts_.files_come(kApart);
-  aparts_.restart(kApart);
+  replicas_.files_come(kApart);
+  replicas_.restart(kApart);
   saved(2);
   EXPECT_EQ(named(), 0u);
   EXPECT_EQ(epoch(), 1u);
-  aparts_.files_are_over(kApart);
+  replicas_.files_are_over(kApart);
   EXPECT_GT(epoch(), 1u);
 }
 

@@ -1,11 +1,10 @@
 // A service apart: whatever happens to it holds up nobody else, and it goes on where it was.
-#include "server/services/aparts.hpp"
-
 #include <gtest/gtest.h>
 
 #include "membership_fixture.hpp"
 #include "part_fixture.hpp"
 #include "raftcs_plugin.hpp"
+#include "server/services/replicas.hpp"
 
 namespace raftcs::test::TEST_FILE {
 namespace {
@@ -102,12 +101,12 @@ class ApartsTest : public testing::Test {
 
 // One that began with the save would name the state before, and a restart would do all that work
 // again.
-TEST(Aparts, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
+TEST(Replicas, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
   server::Part part;
   part.lead();
   server::Admission admission{{}};
   server::Proposals proposals(part.node, admission);
-  server::Aparts aparts(part.node, proposals);
+  server::Replicas aparts(part.node, proposals);
   const ServiceNum apart(2);
   const auto work = [&](uint64_t index, uint64_t changed_bytes) {
     server::ApplyDone given;
@@ -137,14 +136,14 @@ TEST(Aparts, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
 }
 
 // Later answers would not count without it, so the service stood until another member led.
-TEST(Aparts, WhatWasAnsweredWhileTheLeaderWaitedForAPluginIsProposedAfterwards) {
+TEST(Replicas, WhatWasAnsweredWhileTheLeaderWaitedForAPluginIsProposedAfterwards) {
   server::Part part;
   part.lead();
   part.node.view.term = part.node.raft.term();
   part.node.view.leader_ready = true;
   server::Admission admission{{}};
   server::Proposals proposals(part.node, admission);
-  server::Aparts aparts(part.node, proposals);
+  server::Replicas aparts(part.node, proposals);
   const ServiceNum apart(2);
   server::ApplyDone given;
   server::ServiceDone done;
@@ -163,12 +162,12 @@ TEST(Aparts, WhatWasAnsweredWhileTheLeaderWaitedForAPluginIsProposedAfterwards) 
 }
 
 // The apply lane would only hand them on.
-TEST(Aparts, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
+TEST(Replicas, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
   server::Part part;
   part.lead();
   server::Admission admission{{}};
   server::Proposals proposals(part.node, admission);
-  server::Aparts aparts(part.node, proposals);
+  server::Replicas aparts(part.node, proposals);
   const ServiceNum apart(2), other(1);
   // How many are on the way to the apply lane, and to the service itself.
   const auto ask = [&] {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "part_fixture.hpp"
-#include "server/services/aparts.hpp"
+#include "server/services/replicas.hpp"
 
 namespace raftcs::test::TEST_FILE {
 namespace {
@@ -69,18 +69,18 @@ class ThrottledService : public testing::Test {
     given.output.work.push_back({service_, {}});
     given.output.work.back().entry.payload = Bytes::copy(std::string(command_bytes, 'x'));
     given.output.work.back().entry.index = done.applied = Index(++index_);
-    aparts_.applied(given, part_.now);
+    replicas_.applied(given, part_.now);
     done.epoch = done.files.bytes = 1;
     done.took_ns = 10 * kNsPerMs;
     done.files.changed_bytes = changed_bytes;
-    aparts_.executed(service_, done, part_.now);
+    replicas_.executed(service_, done, part_.now);
     return is_throttled();
   }
 
   server::Part part_{options()};
   server::Admission admission_{{}};
   server::Proposals proposals_{part_.node, admission_};
-  server::Aparts aparts_{part_.node, proposals_};
+  server::Replicas replicas_{part_.node, proposals_};
   const ServiceNum service_{2};
   uint64_t index_ = 1;
 };
@@ -94,7 +94,7 @@ TEST_F(ThrottledService, CommandsThatCameDuringASaveCountForTheNextOne) {
   saved.service = service_;
   saved.epoch = 1;
   saved.checkpoint.at = Index(2);
-  aparts_.checkpoint_written(std::move(saved));
+  replicas_.checkpoint_written(std::move(saved));
   EXPECT_FALSE(is_throttled_after(150, 0));  // begins the next one, with 950 kept
   EXPECT_TRUE(is_throttled_after(100, 0));
 }
@@ -106,7 +106,7 @@ class ThrottledByFollower : public ThrottledService {
     is_throttled_after(1, 0);
   }
   void hear(const std::string& text, NodeId from = NodeId(1)) {  // the only member
-    aparts_.save_lags_at(from, {"", wire::ContactReason::save_lags, Index(), text}, part_.now);
+    replicas_.save_lags_at(from, {"", wire::ContactReason::save_lags, Index(), text}, part_.now);
   }
 };
 
@@ -154,17 +154,17 @@ TEST_F(ThrottledService, AFollowerTellsItsLeaderWhileItKeepsMuch) {  // kTellLag
   is_throttled_after(300, 0);
   is_throttled_after(200, 0);
   EXPECT_EQ(told(), "2 1300;");
-  aparts_.tick(part_.now + 99 * kNsPerMs);
+  replicas_.tick(part_.now + 99 * kNsPerMs);
   EXPECT_EQ(told(), "");
-  aparts_.tick(part_.now + 100 * kNsPerMs);
+  replicas_.tick(part_.now + 100 * kNsPerMs);
   EXPECT_EQ(told(), "2 1500;");
   server::CheckpointWritten saved;
   saved.service = service_;
   saved.epoch = 1;
   saved.checkpoint.at = Index(2);
-  aparts_.checkpoint_written(std::move(saved));
-  aparts_.tick(part_.now + 200 * kNsPerMs);
-  aparts_.tick(part_.now + 300 * kNsPerMs);
+  replicas_.checkpoint_written(std::move(saved));
+  replicas_.tick(part_.now + 200 * kNsPerMs);
+  replicas_.tick(part_.now + 300 * kNsPerMs);
   EXPECT_EQ(told(), "2 0;");
 }
 
@@ -172,8 +172,8 @@ TEST_F(ThrottledService, ChangedPagesCountWhileItsSaveLags) {
   EXPECT_FALSE(is_throttled_after(0, 9 * kDueBytes)) << "no save was under way";
   EXPECT_FALSE(is_throttled_after(0, 2 * kDueBytes));
   EXPECT_TRUE(is_throttled_after(0, 3 * kDueBytes));
-  EXPECT_EQ(aparts_.next(), part_.now + 40 * kNsPerMs);
-  aparts_.tick(aparts_.next());
+  EXPECT_EQ(replicas_.next(), part_.now + 40 * kNsPerMs);
+  replicas_.tick(replicas_.next());
   EXPECT_FALSE(is_throttled());
 
   server::ServiceDone stands;
@@ -181,7 +181,7 @@ TEST_F(ThrottledService, ChangedPagesCountWhileItsSaveLags) {
   stands.took_ns = kNsPerSecond;
   stands.files.changed_bytes = 3 * kDueBytes;
   stands.failure = {server::FaultCode::call_failed, {RAFTCS_ERR_PLUGIN_FAILED, "it tries again"}};
-  aparts_.executed(service_, stands, part_.now + kNsPerSecond);
+  replicas_.executed(service_, stands, part_.now + kNsPerSecond);
   EXPECT_FALSE(is_throttled()) << "its clients are to hear the real cause";
 }
 

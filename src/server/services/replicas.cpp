@@ -1,5 +1,5 @@
-// aparts.cpp: see aparts.hpp.
-#include "server/services/aparts.hpp"
+// replicas.cpp: see replicas.hpp.
+#include "server/services/replicas.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -14,14 +14,14 @@ constexpr uint64_t kBacklogs = 4;  // a faulty replica may hold this multiple of
 
 }  // namespace
 
-const ServiceReplica* Aparts::find(ServiceNum service) const {
+const ServiceReplica* Replicas::find(ServiceNum service) const {
   const auto found = replicas_.find(service);
   return found == replicas_.end() ? nullptr : &found->second;
 }
 
 // --- events -------------------------------------------------------------------------------------
 
-void Aparts::start(const rsm::Beginning& from) {
+void Replicas::start(const rsm::Beginning& from) {
   const auto [found, is_new] = replicas_.try_emplace(from.service, context_, from);
   ServiceReplica& replica = found->second;
   if (!is_new) replica.reset(from);
@@ -30,7 +30,7 @@ void Aparts::start(const rsm::Beginning& from) {
   replica.advance();
 }
 
-void Aparts::drop(ServiceNum service) {
+void Replicas::drop(ServiceNum service) {
   if (replicas_.erase(service) == 0) return;
   node_.state_files.erase(service);
   node_.digests.erase(service);
@@ -43,7 +43,7 @@ void Aparts::drop(ServiceNum service) {
   node_.out.apart.push_back({service, DiscardInstance{++context_.epoch, true}});
 }
 
-void Aparts::restored(const std::vector<rsm::Beginning>& services) {
+void Replicas::restored(const std::vector<rsm::Beginning>& services) {
   std::set<ServiceNum> there;
   for (const rsm::Beginning& each : services) there.insert(each.service);
   for (auto next = replicas_.begin(); next != replicas_.end();)
@@ -62,7 +62,7 @@ void Aparts::restored(const std::vector<rsm::Beginning>& services) {
   }
 }
 
-void Aparts::applied(const ApplyDone& done, Mono now) {
+void Replicas::applied(const ApplyDone& done, Mono now) {
   if (replicas_.empty() && done.output.work.empty() && !done.restored) return;
   node_.now = now;
   if (done.restored) restored(done.restored->beginnings);
@@ -85,7 +85,7 @@ void Aparts::applied(const ApplyDone& done, Mono now) {
   for (const rsm::ServiceDropped& dropped : done.output.services_dropped) drop(dropped.num);
 }
 
-void Aparts::executed(ServiceNum service, ServiceDone& done, Mono now) {
+void Replicas::executed(ServiceNum service, ServiceDone& done, Mono now) {
   node_.now = now;
   const auto found = replicas_.find(service);
   const bool is_current = found != replicas_.end() && found->second.epoch() == done.epoch;
@@ -97,7 +97,7 @@ void Aparts::executed(ServiceNum service, ServiceDone& done, Mono now) {
   if (!done.unanswered.empty()) retry_or_refuse(service, done);
 }
 
-void Aparts::retry_or_refuse(ServiceNum service, ServiceDone& done) {
+void Replicas::retry_or_refuse(ServiceNum service, ServiceDone& done) {
   const ServiceReplica* replica = find(service);
   if (replica != nullptr && replica->has_instance()) return ask(std::move(done.unanswered));
   rsm::QueryResult refusal;
@@ -111,14 +111,14 @@ void Aparts::retry_or_refuse(ServiceNum service, ServiceDone& done) {
   for (QueryItem& item : done.unanswered) done.queries.push_back({std::move(item), refusal, {}});
 }
 
-void Aparts::ask(std::vector<QueryItem> items) {
+void Replicas::ask(std::vector<QueryItem> items) {
   std::map<ServiceNum, std::vector<QueryItem>> queries;
   for (QueryItem& item : items) queries[item.service].push_back(std::move(item));
   for (auto& [service, batch] : queries)
     node_.out.apart.push_back({service, ApplyQueries{std::move(batch)}});
 }
 
-void Aparts::ask_at_once() {
+void Replicas::ask_at_once() {
   if (replicas_.empty() || node_.applied < node_.raft.commit_index()) return;
   std::vector<QueryItem> direct;
   std::erase_if(node_.out.apply, [&](ApplyJob& job) {
@@ -134,47 +134,47 @@ void Aparts::ask_at_once() {
   ask(std::move(direct));
 }
 
-void Aparts::checkpoint_written(CheckpointWritten&& written) {
+void Replicas::checkpoint_written(CheckpointWritten&& written) {
   deliver(written.service, [&](ServiceReplica& r) { r.checkpoint_written(std::move(written)); });
 }
 
-void Aparts::dissent_received(NodeId from, const wire::PeerDissent& dissent) {
+void Replicas::dissent_received(NodeId from, const wire::PeerDissent& dissent) {
   deliver(dissent.service, [&](ServiceReplica& r) { r.dissent_received(from, dissent); });
 }
 
-void Aparts::condemn(ServiceNum service, Index at) {
+void Replicas::condemn(ServiceNum service, Index at) {
   if (service == condemned_) return;
   deliver(std::exchange(condemned_, service), [](ServiceReplica& r) { r.set_condemned({}); });
   deliver(service, [&](ServiceReplica& r) { r.set_condemned(at); });
 }
 
-void Aparts::save_lags_at(NodeId follower, const wire::PeerContact& contact, Mono now) {
+void Replicas::save_lags_at(NodeId follower, const wire::PeerContact& contact, Mono now) {
   const ServiceNum service = context_.lags.told(follower, contact, now);
   if (context_.lags.most_kept_bytes(service, now) == 0)
     deliver(service, [](ServiceReplica& r) { r.followers_caught_up(); });
 }
 
-void Aparts::began_serving() {
+void Replicas::began_serving() {
   for (auto& [service, replica] : replicas_) replica.began_serving();
 }
 
 // A leader may stop serving for a while, as when it waits for a plugin.
-void Aparts::turn() {
+void Replicas::turn() {
   for (auto& [service, replica] : replicas_) replica.propose_replies();
 }
 
-void Aparts::tick(Mono now) {
+void Replicas::tick(Mono now) {
   node_.now = now;
   for (auto& [service, replica] : replicas_) replica.advance();
 }
 
-Mono Aparts::next() const {
+Mono Replicas::next() const {
   Mono at = Mono::never();
   for (const auto& [service, replica] : replicas_) at = std::min(at, replica.next());
   return at;
 }
 
-Wishes Aparts::with(Wishes others) const {
+Wishes Replicas::with(Wishes others) const {
   for (const auto& [service, replica] : replicas_) {
     const Wishes own = replica.wishes();
     others = {std::min(others.next_timer, own.next_timer), others.presence || own.presence};
@@ -182,7 +182,7 @@ Wishes Aparts::with(Wishes others) const {
   return others;
 }
 
-Status Aparts::check_backlog() const {
+Status Replicas::check_backlog() const {
   const uint64_t least = node_.options.bounds.backlog_bytes_min;
   for (const auto& [service, fault] : node_.service_faults) {
     // A restart brings all of the log at once, before any other member has been asked.
@@ -199,7 +199,7 @@ Status Aparts::check_backlog() const {
 
 // --- node snapshots and other pins --------------------------------------------------------------
 
-void Aparts::pin(Pin holder, std::map<ServiceNum, Index> oldest) {
+void Replicas::pin(Pin holder, std::map<ServiceNum, Index> oldest) {
   if (pins_[holder] == oldest) return;
   for (auto& [service, replica] : replicas_) {
     replica.checkpoints().unpin(holder);
@@ -209,18 +209,18 @@ void Aparts::pin(Pin holder, std::map<ServiceNum, Index> oldest) {
   pins_[holder] = std::move(oldest);
 }
 
-void Aparts::snapshot_begins(const std::map<ServiceNum, Index>& checkpoints) {
+void Replicas::snapshot_begins(const std::map<ServiceNum, Index>& checkpoints) {
   pin(Pin::next_snapshot, checkpoints);
 }
 
-void Aparts::snapshot_written() {
+void Replicas::snapshot_written() {
   if (auto next = pins_.extract(Pin::next_snapshot))
     pins_[Pin::node_snapshot] = std::move(next.mapped());
   for (auto& [service, replica] : replicas_) replica.checkpoints().snapshot_written();
   tick(node_.now);
 }
 
-bool Aparts::wants_snapshot() const {
+bool Replicas::wants_snapshot() const {
   // No other member can install a snapshot that references the files of a dropped service.
   if (const auto last = pins_.find(Pin::node_snapshot); last != pins_.end())
     for (const auto& [service, at] : last->second)
@@ -232,7 +232,7 @@ bool Aparts::wants_snapshot() const {
 
 // --- libraries of plugins -----------------------------------------------------------------------
 
-void Aparts::leader_runs(const std::string& type, const plugin::Edition& leaders) {
+void Replicas::leader_runs(const std::string& type, const plugin::Edition& leaders) {
   context_.leaders_plugins[type] = leaders;
   const std::string own = context_.plugin_file(type).version;
   for (const auto& [name, service] : node_.services) {
@@ -246,22 +246,22 @@ void Aparts::leader_runs(const std::string& type, const plugin::Edition& leaders
   }
 }
 
-void Aparts::hold_saves(bool on) {
+void Replicas::hold_saves(bool on) {
   if (std::exchange(context_.holds_checkpoints, on) != on) tick(node_.now);
 }
 
-std::string Aparts::plugin_of(const std::string& type) const {
+std::string Replicas::plugin_of(const std::string& type) const {
   for (const auto& [service, replica] : replicas_)
     if (replica.type() == type && replica.fault()) return {};
   const std::string version = context_.plugin_file(type).version;
   return plugin::names_library(version) ? version : std::string();
 }
 
-bool Aparts::has_library(const ServiceReplica& replica) const {
+bool Replicas::has_library(const ServiceReplica& replica) const {
   return plugin::names_library(context_.plugin_file(replica.type()).version);
 }
 
-bool Aparts::checkpoint(Index index) {
+bool Replicas::checkpoint(Index index) {
   bool is_pending = false;
   for (const auto& [service, replica] : replicas_) {
     const Index needed = std::min(index, replica.backlog().last_command());
@@ -277,14 +277,14 @@ bool Aparts::checkpoint(Index index) {
   return is_pending;
 }
 
-bool Aparts::needs_replay(const std::map<ServiceNum, Index>& checkpoints) const {
+bool Replicas::needs_replay(const std::map<ServiceNum, Index>& checkpoints) const {
   return std::any_of(checkpoints.begin(), checkpoints.end(), [this](const auto& each) {
     const ServiceReplica* replica = find(each.first);
     return replica && replica->backlog().last_command() > each.second && has_library(*replica);
   });
 }
 
-bool Aparts::may_need_replay() const {
+bool Replicas::may_need_replay() const {
   const bool has_unapplied = node_.applied < node_.raft.last_index();
   for (const auto& [service, replica] : replicas_) {
     const Index last = std::max(replica.backlog().last_command(), begins_at(service));
@@ -295,7 +295,7 @@ bool Aparts::may_need_replay() const {
   return false;
 }
 
-void Aparts::pause_until(Mono until, Mono now) {
+void Replicas::pause_until(Mono until, Mono now) {
   for (auto& [service, replica] : replicas_)
     if (has_library(replica)) replica.pause_until(until);
   tick(now);
@@ -303,7 +303,7 @@ void Aparts::pause_until(Mono until, Mono now) {
 
 // --- state files --------------------------------------------------------------------------------
 
-Result<Index> Aparts::given(ServiceNum service) const {
+Result<Index> Replicas::given(ServiceNum service) const {
   const ServiceReplica* replica = find(service);
   if (replica == nullptr)
     return Status(RAFTCS_ERR_BAD_STATE,
@@ -312,19 +312,19 @@ Result<Index> Aparts::given(ServiceNum service) const {
   return replica->backlog().last();
 }
 
-Index Aparts::begins_at(ServiceNum service) const {
+Index Replicas::begins_at(ServiceNum service) const {
   const ServiceReplica* replica = find(service);
   return replica == nullptr ? Index() : replica->checkpoints().latest().at;
 }
 
-std::map<ServiceNum, Index> Aparts::staying() const {
+std::map<ServiceNum, Index> Replicas::staying() const {
   std::map<ServiceNum, Index> latest;
   for (const auto& [service, replica] : replicas_)
     if (replica.phase() != ReplicaPhase::fetching_files) latest[service] = begins_at(service);
   return latest;
 }
 
-std::optional<Checkpoint> Aparts::named_state(ServiceNum service, Index at) {
+std::optional<Checkpoint> Replicas::named_state(ServiceNum service, Index at) {
   const ServiceReplica* replica = find(service);
   if (replica == nullptr) return std::nullopt;
   // A failed call or a bad page leaves the rest of the checkpoint usable.
@@ -338,57 +338,57 @@ std::optional<Checkpoint> Aparts::named_state(ServiceNum service, Index at) {
   return std::nullopt;
 }
 
-bool Aparts::may_be_merged(ServiceNum service, Index at) const {
+bool Replicas::may_be_merged(ServiceNum service, Index at) const {
   const ServiceReplica* replica = find(service);
   return replica != nullptr && replica->checkpoints().in_snapshot() > at;
 }
 
-void Aparts::set_corruption(ServiceNum service, const Status& found) {
+void Replicas::set_corruption(ServiceNum service, const Status& found) {
   deliver(service, [&](ServiceReplica& r) { r.set_corruption(found); });
 }
 
-void Aparts::restart(ServiceNum service) {
+void Replicas::restart(ServiceNum service) {
   deliver(service, [](ServiceReplica& r) { r.restart(); });
 }
 
-void Aparts::files_come(ServiceNum service) {
+void Replicas::files_come(ServiceNum service) {
   deliver(service, [](ServiceReplica& r) { r.begin_fetch(); });
 }
 
-void Aparts::files_are_over(ServiceNum service) {
+void Replicas::files_are_over(ServiceNum service) {
   deliver(service, [](ServiceReplica& r) { r.end_fetch(); });
 }
 
-void Aparts::took_files(ServiceNum service, Index at, Bytes base) {
+void Replicas::took_files(ServiceNum service, Index at, Bytes base) {
   deliver(service, [&](ServiceReplica& r) {
     r.adopt({at, std::move(base)}, true);
     r.end_fetch();
   });
 }
 
-bool Aparts::has_much_waiting(ServiceNum service) const {
+bool Replicas::has_much_waiting(ServiceNum service) const {
   const ServiceReplica* replica = find(service);
   return replica && replica->checkpoints().entry_bytes() > node_.options.bounds.waiting_work_bytes;
 }
 
-void Aparts::begin_later(ServiceNum service, const Checkpoint& checkpoint) {
+void Replicas::begin_later(ServiceNum service, const Checkpoint& checkpoint) {
   if (checkpoint.at > begins_at(service))
     deliver(service, [&](ServiceReplica& r) { r.adopt(checkpoint, false); });
 }
 
 // --- skipping commands --------------------------------------------------------------------------
 
-Status Aparts::check_skip(ServiceNum service, Index entry) const {
+Status Replicas::check_skip(ServiceNum service, Index entry) const {
   if (const ServiceReplica* replica = find(service)) return replica->check_skip(entry);
   return {RAFTCS_ERR_NOT_FOUND,
           "there is no decoupled service '" + context_.info(service).name + "'"};
 }
 
-void Aparts::propose_skip(ServiceNum service, Index entry) {
+void Replicas::propose_skip(ServiceNum service, Index entry) {
   deliver(service, [&](ServiceReplica& r) { r.propose_skip(entry); });
 }
 
-wire::PeerSkip::Kind Aparts::fence_reads(ServiceNum service, Index entry) {
+wire::PeerSkip::Kind Replicas::fence_reads(ServiceNum service, Index entry) {
   Reads& reads = reads_[service];
   if (reads.seen >= entry) return wire::PeerSkip::Kind::read;
   if (context_.log_at_start >= entry) return wire::PeerSkip::Kind::restarted;
@@ -396,7 +396,7 @@ wire::PeerSkip::Kind Aparts::fence_reads(ServiceNum service, Index entry) {
   return wire::PeerSkip::Kind::unread;
 }
 
-void Aparts::screen(std::vector<QueryDone>& queries) {
+void Replicas::screen(std::vector<QueryDone>& queries) {
   for (QueryDone& query : queries) {
     const ServiceReplica* replica = find(query.item.service);
     if (replica == nullptr || !query.result.status.is_ok()) continue;

@@ -1,4 +1,4 @@
-// aparts.hpp: this member's replicas of the decoupled services (rsm/apart.hpp). Routes each event
+// replicas.hpp: this member's replicas of the decoupled services (rsm/apart.hpp). Routes each event
 // to the ServiceReplica that it concerns, and answers questions about all of them.
 #pragma once
 
@@ -10,9 +10,9 @@
 
 namespace raftcs::server {
 
-class Aparts {
+class Replicas {
  public:
-  Aparts(NodeState& node, Proposals& proposals) : node_(node), context_{node, proposals} {}
+  Replicas(NodeState& node, Proposals& proposals) : node_(node), context_{node, proposals} {}
 
   EarlyReplies& early() { return context_.early; }
   const ServiceReplica* find(ServiceNum service) const;

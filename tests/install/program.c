@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void check(raftcs_status_t status, raftcs_error_t *error, const char *what) {
+static void check(raftcs_status_t status, raftcs_error_t **error, const char *what) {
     if (status == RAFTCS_OK) return;
     fprintf(stderr, "%s: %s: %s\n", what, raftcs_status_name(status),
-            error != NULL ? raftcs_error_text(error) : raftcs_status_text(status));
+            error != NULL && *error ? raftcs_error_text(*error) : raftcs_status_text(status));
     exit(1);
 }
 
@@ -37,21 +37,21 @@ int main(int argc, char **argv) {
     raftcs_server_info_t info = {0};
     if (argc != 3) return 2;
     check(raftcs_config_create(&config), NULL, "settings");
-    check(raftcs_config_set(config, "server.id", "1", &error), error, "id");
-    check(raftcs_config_set(config, "server.data", argv[1], &error), error, "data");
-    check(raftcs_config_set(config, "server.plugins", argv[2], &error), error, "plugins");
-    check(raftcs_config_set(config, "server.client_listen", "tcp://127.0.0.1:0", &error), error,
+    check(raftcs_config_set(config, "server.id", "1", &error), &error, "id");
+    check(raftcs_config_set(config, "server.data", argv[1], &error), &error, "data");
+    check(raftcs_config_set(config, "server.plugins", argv[2], &error), &error, "plugins");
+    check(raftcs_config_set(config, "server.client_listen", "tcp://127.0.0.1:0", &error), &error,
           "listen");
-    check(raftcs_config_set(config, "server.peer_listen", "tcp://127.0.0.1:0", &error), error,
+    check(raftcs_config_set(config, "server.peer_listen", "tcp://127.0.0.1:0", &error), &error,
           "listen");
-    check(raftcs_server_create(config, NULL, 0, &server, &error), error, "server");
-    check(raftcs_server_start(server, &error), error, "start");
+    check(raftcs_server_create(config, NULL, 0, &server, &error), &error, "server");
+    check(raftcs_server_start(server, &error), &error, "start");
     info.struct_size = sizeof info;
     check(raftcs_server_info(server, &info), NULL, "info");
-    check(raftcs_config_set(config, "client.endpoints", info.client_address, &error), error,
+    check(raftcs_config_set(config, "client.endpoints", info.client_address, &error), &error,
           "endpoints");
     check(raftcs_queue_create(NULL, &queue), NULL, "queue");
-    check(raftcs_client_create(config, queue, 0, &client, &error), error, "client");
+    check(raftcs_client_create(config, queue, 0, &client, &error), &error, "client");
     check(raftcs_client_open(client), NULL, "open");
     check(raftcs_client_wait_connected(client, 20000), NULL, "connect");
     call(client, "\x05", 1);

@@ -157,9 +157,9 @@ void Requests::query(Connection& c, const wire::Query& m, Mono now) {
   auto service = node_.services.find(m.service);
   if (service == node_.services.end() && node_.makes_service(m.service))
     return refuse(item, RAFTCS_ERR_BUSY, kRetrySoonMs);
-  if (awaits_bootstrap(node_, m.service)) return refuse(item, RAFTCS_ERR_BUSY, kRetrySoonMs);
   const bool is_there = service != node_.services.end() || asks_leader;  // it may come until then
-  if (!is_there && !knows_services()) return refuse(item, RAFTCS_ERR_NO_LEADER);
+  if (!is_there && (!knows_services() || awaits_bootstrap(node_, m.service)))
+    return refuse(item, RAFTCS_ERR_NO_LEADER);
   if (!is_there) return refuse(item, RAFTCS_ERR_NOT_FOUND, 0, no_service(m.service));
   if (service != node_.services.end() && node_.is_wrong(service->second.num))
     return refuse(item, who_may_answer_instead());
@@ -284,7 +284,9 @@ void Requests::answer_here(std::vector<WaitingRead>&& reads) {
     if (!sees_index(read.item, read.index)) continue;
     const auto service = node_.services.find(read.service);
     if (service == node_.services.end()) {
-      refuse_accepted(read.item, RAFTCS_ERR_NOT_FOUND, no_service(read.service));
+      const bool is_early = awaits_bootstrap(node_, read.service);
+      refuse_accepted(read.item, is_early ? RAFTCS_ERR_NO_LEADER : RAFTCS_ERR_NOT_FOUND,
+                      no_service(read.service));
       continue;
     }
     if (node_.is_wrong(service->second.num)) {  // found out while it waited

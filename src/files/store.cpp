@@ -132,12 +132,13 @@ Status Store::read_page(FileId id, const File& file, uint64_t n, const PagePart&
   if (hash == 0) return out.clear(), Status::ok();
   ++activity_->misses;
   Page page;
-  RCS_TRY(read_twice([&]() -> Status {
+  const Status checked = read_twice([&]() -> Status {
     RCS_TRY(from != nullptr ? from->read(slot, &page) : main_.read(id, n, &page));
     if (hash_page(file.name_hash, n, page) == hash) return Status::ok();
     return {RAFTCS_ERR_CORRUPT, "page " + std::to_string(n) + " of the file '" + file.name +
                                     "' in " + where_.path("*") + " is damaged"};
-  }));
+  });
+  RCS_TRY(checked);
   out.copy_from(page);
   if (out.size == kPageBytes) return Status::ok();
   const std::lock_guard lock(mutex_);

@@ -97,7 +97,8 @@ std::optional<CheckVerdict> ReplicaCheck::judge(bool final, const CheckVerdict& 
     if (!one.decided) {
       split = one;
     } else if (!one.wrong.empty()) {
-      verdict.service = wrong.empty() || verdict.service == one.service ? one.service : ServiceNum();
+      verdict.service =
+          wrong.empty() || verdict.service == one.service ? one.service : ServiceNum();
       wrong.insert(one.wrong.begin(), one.wrong.end());
     }
   }

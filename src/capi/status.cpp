@@ -75,7 +75,7 @@ constexpr Row kRows[] = {
     {RAFTCS_ERR_STALE_READ_REFUSED, "STALE_READ_REFUSED", kRetriable, kNotApplied,
      "The wished consistency cannot be given here."},
     {RAFTCS_ERR_EVICTED, "EVICTED", kNo, kUnknown,
-     "The reply was given up as collected; the command never runs again."},
+     "No reply is available: it was discarded, or the service has stalled. Runs at most once."},
     {RAFTCS_ERR_MISUSE, "MISUSE", kNo, kNotApplied,
      "The same request number came with another payload."},
     {RAFTCS_ERR_SESSION_TAKEN, "SESSION_TAKEN", kFatal, kUnknown,

@@ -130,13 +130,14 @@ constexpr Setting kSettings[] = {
 
     {"plugins.isolated", Type::text, "", "", "",
      "Names of *.so files in server.plugins, commas between, or *: each of their services runs in "
-     "a process of its own, whose crash does not end the node. Each member decides for itself.",
+     "a process of its own, whose crash does not end the node. Each member decides for itself. "
+     "On the leader, it also makes new services decoupled.",
      nullptr},
     {"plugins.in_node", Type::text, "*", "", "",
      "Names of *.so files in server.plugins, commas between, or *: their new services run in the "
      "node, with kv and the queue. That is faster, and one that fails stops all. The leader's "
-     "setting counts; for services with state files, such as SQL, each member's own, from its next "
-     "start on. raftcs-server begins with none.",
+     "setting counts; for existing decoupled services, such as SQL, each member's own, from its "
+     "next start on. raftcs-server begins with none.",
      nullptr},
     {"plugins.timeout_ms", Type::duration_ms, "60000", "100..86400000", "ms",
      "A state machine's own process that has not answered for so long is ended and replaced.",

@@ -28,7 +28,7 @@ class CorruptReaders(unittest.TestCase):
 
     def pages(self, node: int) -> list[str]:
         """The merged file that contains RECORD."""
-        paths = glob.glob(os.path.join(self.cluster.data(node), 'files-*-pages-*'))
+        paths = glob.glob(f'{self.cluster.folder}/node-{node}/files-*-pages-*')
         return [path for path in paths if os.path.getsize(path) > len(RECORD)
                 and self.merges(node) >= 2]
 

@@ -27,7 +27,7 @@ class OutBuffer {
   }
   void write(const char* data, size_t size) {
     if (capacity_ - size_ < size) [[unlikely]] grow(size);
-    std::memcpy(block_.get() + size_, data, size);
+    if (size != 0) std::memcpy(block_.get() + size_, data, size);  // empty data may be null
     size_ += size;
   }
   uint8_t* data() { return block_.get(); }

@@ -49,8 +49,8 @@ class Sum : public raftcs_sm::StateMachine {
     if (c.data == "who") return answer.reply(0, std::to_string(answer.sessions().size()));
 #endif
 #ifdef SUM_LEAKS
-    static std::vector<char*> lost;
-    lost.push_back(new char[1 << 20]());
+    static std::vector<std::unique_ptr<char[]>> lost;  // freed at exit, for LeakSanitizer
+    lost.emplace_back(new char[1 << 20]());
 #endif
 #ifdef SUM_PUSHES
     answer.push(c.session, "more");

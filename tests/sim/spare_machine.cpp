@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "plugin/files_type.hpp"
+#include "rsm/supervision.hpp"
 
 namespace raftcs::sim {
 namespace {
@@ -23,10 +24,19 @@ struct Spare {
   const raftcs_files_t* files = nullptr;
   uint32_t file = 0;
   SpareKind kind = SpareKind::files;
+  rsm::Supervision* supervision = nullptr;
   uint64_t in_memory = 0;  // the number of commands, if it has no files
   raftcs_status_t death = RAFTCS_OK;
 
+  // Only a call on the service's own thread reports the death of the process.
   raftcs_status_t failure_point(const char* event) {
+    const raftcs_status_t status = concurrent_failure_point(event);
+    if (death != RAFTCS_OK && supervision != nullptr)
+      supervision->exit =
+          death == RAFTCS_ERR_CLOSED ? rsm::ProcessExit::crashed : rsm::ProcessExit::killed;
+    return status;
+  }
+  raftcs_status_t concurrent_failure_point(const char* event) {
     if (death != RAFTCS_OK) return death;
     if (spare_fault_.status == RAFTCS_OK || spare_fault_.skipped-- > 0) return RAFTCS_OK;
     spare_fault_.event = event;
@@ -96,7 +106,7 @@ template <SpareKind kKind>
 raftcs_status_t create_spare(const raftcs_host_t* host, const raftcs_sm_args_t* args, void** out) {
   Spare spare{args->service,
               static_cast<const raftcs_files_t*>(host->extension(host, RAFTCS_FILES_EXTENSION)), 0,
-              kKind};
+              kKind, rsm::supervision_of(host)};
   const raftcs_status_t status = spare.failure_point("a replica failed in create");
   if (status == RAFTCS_OK) *out = new Spare(std::move(spare));
   return status;
@@ -151,7 +161,7 @@ raftcs_status_t write_checkpoint(void* sm, void* checkpoint, const raftcs_writer
   constexpr size_t kHalf = sizeof(uint64_t) / 2;
   if (const auto status = writer->write(writer, checkpoint, kHalf)) return status;
   if (const auto status =
-          static_cast<Spare*>(sm)->failure_point("a replica failed in a checkpoint"))
+          static_cast<Spare*>(sm)->concurrent_failure_point("a replica failed in a checkpoint"))
     return status;
   return writer->write(writer, static_cast<const char*>(checkpoint) + kHalf, kHalf);
 }

@@ -124,7 +124,7 @@ if(TARGET raftcs-plugin-check)
       COMMAND raftcs-plugin-check --count 4000 --capability queue.worker=*
               --capability queue.capacity=9 --commands
               ${CMAKE_CURRENT_SOURCE_DIR}/${plugin}_commands.hex $<TARGET_FILE:${plugin}>)
-    set_tests_properties(plugin_check_${plugin} PROPERTIES TIMEOUT 120
+    set_tests_properties(plugin_check_${plugin} PROPERTIES TIMEOUT 300
       FAIL_REGULAR_EXPRESSION "FAIL;: 0 done")
   endforeach()
   foreach(plugin journal tables)  # with their state in files

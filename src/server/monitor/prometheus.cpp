@@ -143,12 +143,15 @@ void write_log(Writer& w, const Facts& f, const Surroundings& around) {
   w.family("raftcs_service_phase", "gauge",
            "1 for the phase of a service's replica on this member.");
   for (const ServiceFacts& s : f.services)
-    w.sample(label("service", s.name) + "," + label("phase", text_of(s.phase)), uint64_t{1});
+    for (const std::string phase : kReplicaPhaseNames)
+      w.sample(label("service", s.name) + "," + label("phase", phase),
+               int{phase == text_of(s.phase)});
   w.family("raftcs_service_fault", "gauge",
            "1 for the fault of each unhealthy replica on this member.");
   for (const ServiceFacts& s : f.services)
-    if (s.fault)
-      w.sample(label("service", s.name) + "," + label("code", text_of(s.fault->code)), uint64_t{1});
+    for (const std::string code : kFaultCodeNames)
+      w.sample(label("service", s.name) + "," + label("code", code),
+               int{s.fault && code == text_of(s.fault->code)});
   w.family("raftcs_service_lag_entries", "gauge",
            "Committed entries that a service's replica on this member has yet to apply.");
   for (const ServiceFacts& s : f.services) w.sample(label("service", s.name), s.lag_entries);

@@ -79,6 +79,11 @@ TEST(Metrics, TheSameSeriesFromTheStartAndForEver) {
   // Only a service that came has a series more.
   std::set<std::string> with_ledger = fresh;
   with_ledger.insert("raftcs_service_busy_seconds_total{service=\"ledger\"}");
+  with_ledger.insert("raftcs_service_lag_entries{service=\"ledger\"}");
+  for (const std::string phase : server::kReplicaPhaseNames)
+    with_ledger.insert("raftcs_service_phase{service=\"ledger\",phase=\"" + phase + "\"}");
+  for (const std::string code : server::kFaultCodeNames)
+    with_ledger.insert("raftcs_service_fault{service=\"ledger\",code=\"" + code + "\"}");
   EXPECT_EQ(series_of(busy), with_ledger);
   EXPECT_EQ(value_of(busy, "raftcs_sessions"), 100);
   EXPECT_EQ(value_of(busy, "raftcs_commands_total{outcome=\"accepted\"}"), 1);

@@ -219,7 +219,7 @@ class CatchingUp(suite.Suite):
         self.assertEqual([each.result().app_code for each in slow], [0] * 7)
         load.finish()
         for server in self.servers.values():
-            self.assertNotIn('cannot go on', server.text())
+            self.assertNotIn('is unhealthy', server.text())
 
 
 if __name__ == '__main__':

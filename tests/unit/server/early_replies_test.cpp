@@ -198,7 +198,7 @@ class RefusedAtTheLastMoment : public EarlyReplies,
                                public testing::WithParamInterface<const char*> {
  protected:
   // Two commands wait, each in an entry of its own, and this one is refused.
-  void refuse_command(uint64_t refused_id) {
+  void refuse_command(uint64_t refused_id, raftcs_status_t expected = RAFTCS_OK) {
     broken_on = {1, 2, 3};
     Index entry;
     for (const uint64_t id : {1u, 2u}) {
@@ -208,7 +208,7 @@ class RefusedAtTheLastMoment : public EarlyReplies,
     }
     for (uint64_t id = 1; id <= 3; ++id) c_.hold_apply(id);
     const json args{{"name", GetParam()}, {"index", entry.value}};
-    ASSERT_TRUE(c_.admin(leader_, "service_refuse", args.dump()).status.is_ok());
+    ASSERT_EQ(c_.admin(leader_, "service_refuse", args.dump()).status.code(), expected);
     broken_on.clear();
     c_.run(3 * kNsPerSecond);
     for (uint64_t id = 1; id <= 3; ++id) c_.hold_apply(id, false);
@@ -224,7 +224,7 @@ TEST_P(RefusedAtTheLastMoment, LaterRepliesDoNotRestOnIt) {
 }
 
 TEST_P(RefusedAtTheLastMoment, ARefusalOfALaterEntryChangesNothing) {
-  refuse_command(2);
+  refuse_command(2, RAFTCS_ERR_BAD_STATE);
   EXPECT_EQ(answers(1), once("bad;"));
   EXPECT_EQ(answers(2), once("bad;b;"));
 }

@@ -289,6 +289,7 @@ class DrainingPastAFullDisk : public testing::Test {
         client.command(1, id, 200'000);
         cluster_.run(20 * kMs);
       }
+      if (round == 1) cluster_.run(3 * kNsPerSecond);  // 2 first waits for the others' reports
     }
     ASSERT_NE(lead_, 2u);
     const raft::NodeStatus full = cluster_.node(2).raft_status();

@@ -94,12 +94,13 @@ TEST_F(Replica, AnIdleServiceIsCheckpointed) {
   reboot(1);
   connect();
   submit(std::string(500'000, 'x'));
+  submit("short");  // the counter stores its last command
   EXPECT_GT(snapshot_bytes(), 500'000u);
   c().run(11 * kNsPerSecond);
   connect();
   EXPECT_LT(snapshot_bytes(), 5'000u);
   reboot(1);
-  expect_healthy({1}, "1");
+  expect_healthy({1}, "2");
 }
 
 class Merges : public StateFilesTest {

@@ -59,7 +59,7 @@ TEST_F(StateFilesTest, ThatAreGoneAreToldOfInFewLinesAndWithoutBlamingThePlugin)
   expect_all_the_same();
   std::vector<std::string> told;
   for (const std::string& line : c().lines(lost))
-    if (line.starts_with("service 'apart' cannot go on")) told.push_back(line);
+    if (line.starts_with("service 'apart' is unhealthy")) told.push_back(line);
   ASSERT_EQ(told.size(), 2u) << testing::PrintToString(told);
   EXPECT_TRUE(told[0].ends_with("Other members are asked for its state files")) << told[0];
   EXPECT_TRUE(told[1].ends_with("its state files come from another member")) << told[1];

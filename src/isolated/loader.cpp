@@ -107,6 +107,7 @@ Result<plugin::LoadedPlugin> Loader::run(Purpose purpose, const std::string& pat
   RCS_ASSIGN(program, find_host());
   launch.host = std::move(program);
   launch.timeout_ns = options_.timeout_ns;
+  launch.is_cancelled = [flag = is_cancelled_] { return flag->load(); };
   launch.memory_bytes = options_.memory_bytes;
 
   const Say say = [host](int level, std::string_view text) {

@@ -8,7 +8,9 @@
 // Threads: calls are serialised by the caller (plugin::Registry).
 #pragma once
 
+#include <atomic>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -28,6 +30,8 @@ class Loader final : public plugin::ApartLoader {
   Result<plugin::LoadedPlugin> inspect(const std::string& path, const raftcs_host_t* host,
                                        const plugin::AcceptType& accept,
                                        std::shared_ptr<sys::Descriptor> opened) override;
+  // [any thread] Calls into the processes of these files fail from now on, instead of waiting.
+  void cancel_calls() { *is_cancelled_ = true; }
 
  private:
   enum class Purpose { run, inspect };
@@ -45,6 +49,7 @@ class Loader final : public plugin::ApartLoader {
                                    const plugin::AcceptType& accept,
                                    std::shared_ptr<sys::Descriptor> opened);
   const Options options_;
+  const std::shared_ptr<std::atomic<bool>> is_cancelled_ = std::make_shared<std::atomic<bool>>();
   std::map<std::string, Refused> refused_;  // by path
 };
 

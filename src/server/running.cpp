@@ -243,6 +243,7 @@ void RealServer::end_core() {
   if (monitor_) monitor_->stopped();
   sockets_->close();
   end_lanes_ = true;
+  plugins_.cancel_calls();
   outbox_.end_lanes();
   log_worker_->stop();
   if (runs_services_) {

@@ -29,6 +29,7 @@ class Plugins {
 
   Status load(const std::vector<plugin::EmbeddedType>& types);
   plugin::Registry& registry() { return registry_; }
+  void cancel_calls() { isolated_.cancel_calls(); }  // the server stops
 
   // A copy, for the core loop: the registry's lock is held while files are being loaded.
   std::vector<PluginFile> list() const;

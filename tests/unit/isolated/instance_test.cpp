@@ -292,6 +292,17 @@ TEST(Instance, AQueryMayFailAndTheServiceGoesOn) {
   EXPECT_EQ(node.call("6"), "11");
 }
 
+// An inline service has no replica that would kill its process when the server stops.
+TEST(Instance, ACancelledCallDoesNotWaitForItsTimeout) {
+  Node node(sum("1"), Apart());
+  node.begin("org.test.sum");
+  for (const pid_t child : children()) kill(child, SIGSTOP);
+  node.loader.cancel_calls();
+  const std::string said = node.call("1");
+  EXPECT_NE(said.find("the call was cancelled"), std::string::npos) << said;
+  EXPECT_TRUE(children().empty());
+}
+
 TEST(Instance, AnswersABatchOfQueriesUpToOneThatFails) {
   Node node(built("plugins-hostile/faulty.so"), Apart());
   node.begin("org.test.faulty");

@@ -269,7 +269,7 @@ class Daemon(unittest.TestCase):
     def server(self, folder, plugins, **keywords):
         command = [support.SERVER, '--id', '1', '--data', os.path.join(folder, 'data'),
                    '--client-listen', 'tcp://127.0.0.1:0', '--peer-listen', 'tcp://127.0.0.1:0',
-                   '--plugins', plugins]
+                   '--plugins', plugins, '--set', 'plugins.in_node=*']  # no process to kill
         process = subprocess.Popen(support.WITH_US + command, stdin=subprocess.DEVNULL,
                                    stdout=subprocess.PIPE, text=True, **keywords)
         self.addCleanup(process.stdout.close)

@@ -3,6 +3,7 @@
 
 A hung call would time out after 60 s. Every wait here ends after 30 s.
 """
+import asyncio
 import json
 import os
 import pathlib
@@ -92,11 +93,18 @@ class HungPlugins(unittest.TestCase):
         self.cluster.must('service', 'create', 'sum', 'org.test.faulty')
         self.client.submit('sum', b'')
         queries = [b''] * 100 + [b'crash'] + [b''] * 100 + [b'throw'] + [b''] * 100
-        for query, call in [(q, self.client.start_query('sum', q, timeout=30)) for q in queries]:
+
+        async def ask():
+            config = {'client.endpoints': self.cluster.endpoints()}
+            async with raftcs.AsyncClient(config) as client:
+                return await asyncio.gather(*(client.query('sum', q, timeout=30) for q in queries),
+                                            return_exceptions=True)
+
+        for query, result in zip(queries, asyncio.run(ask())):
             if query:
-                self.assertRaisesRegex(raftcs.Error, 'failed in query', call.result)
+                self.assertIn('failed in query', str(result))
             else:
-                self.assertEqual(call.result().data, b'1')
+                self.assertEqual(result.data, b'1')
 
     def test_pipelined_commands_survive_kills(self):
         self.start('snapshot.entries=20')

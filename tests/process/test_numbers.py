@@ -15,11 +15,11 @@ EARLIER = support.EARLIER_BUILD
 
 
 class Mixed(members.Members):
-    """Nodes 2 and 3 are of the earlier release, programs and plugins."""
+    """Only a restoring node runs this release, so the feature level suits the earlier one."""
 
     def server(self, node, *more):
         server = super().server(node, *more)
-        if node == 1:
+        if '--restore' in more:
             return server
         plugins = os.path.join(self.folder, f'earlier-plugins-{node}')
         os.makedirs(plugins, exist_ok=True)

@@ -61,8 +61,10 @@ enum raftcs_sm_flags {
                                           (RAFTCS_FILES_EXTENSION); refused by hosts before minor 3.
                                           The snapshot functions may be NULL, all of them */
     RAFTCS_SM_HAS_DIGEST = 8,          /* digest is set */
-    RAFTCS_SM_BEGIN_HIGHEST = 16       /* a new service begins with the highest behaviour that all
+    RAFTCS_SM_BEGIN_HIGHEST = 16,      /* a new service begins with the highest behaviour that all
                                           members have; else with apply_version_min */
+    RAFTCS_SM_EARLY_REPLIES = 32       /* a new decoupled service replies before its replies are in
+                                          the log. Only for types known to be deterministic */
 };
 
 /* Optional, an extension of a type (raftcs_sm_type_t.extension) by this name: a pointer to a

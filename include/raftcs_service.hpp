@@ -40,6 +40,7 @@ struct ServiceInfo {
   uint32_t version = 1;           // the highest behaviour version; since() raises it too
   uint32_t snapshot_version = 1;  // the format that write_snapshot writes
   bool compare = true;            // replicas compare a hash of the whole state
+  bool early_replies = false;     // RAFTCS_SM_EARLY_REPLIES
 };
 
 // A method throws it to refuse a call, before it changes anything. The typed client rethrows it.
@@ -223,6 +224,7 @@ class Service final : public raftcs_sm::StateMachine {
   static constexpr raftcs_sm::Type kType{
       .id = T::kService.id,
       .flags = RAFTCS_SM_BEGIN_HIGHEST | (T::kService.compare ? RAFTCS_SM_HAS_DIGEST : 0) |
+               (T::kService.early_replies ? RAFTCS_SM_EARLY_REPLIES : 0) |
                (kHasOwnSnapshot ? 0 : RAFTCS_SM_CONCURRENT_SNAPSHOT),
       .snapshot_version_write = T::kService.snapshot_version,
       .apply_version_max = highest_version(T::kMethods),

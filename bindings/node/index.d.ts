@@ -467,7 +467,8 @@ export interface MethodDeclaration {
 /** A replicated class. Its commands take a Context first. */
 export interface ServiceClass<S = object> {
   new (): S;
-  service: { id: string; version?: number; snapshotVersion?: number; compare?: boolean };
+  service: { id: string; version?: number; snapshotVersion?: number; compare?: boolean;
+    earlyReplies?: boolean };
   commands?: Record<string, MethodDeclaration>;
   queries?: Record<string, MethodDeclaration>;
 }

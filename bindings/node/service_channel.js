@@ -14,6 +14,7 @@ const LOG_WARNING = 3;
 const HOOKS = { onSessionStart: 1, onSessionEnd: 2, onTimer: 8, onIndexJump: 16 };
 const HAS_DIGEST = 8;
 const BEGINS_HIGHEST = 16;
+const EARLY_REPLIES = 32;
 const DIGEST_KIND = 4 * 2 ** 32;
 
 function unwrap(result) {
@@ -36,7 +37,8 @@ function offerOf({ Class, id, methods, version, snapshotVersion, compare }) {
       'define writeSnapshot and readSnapshot');
   }
   const calls = hooks.reduce((sum, name) => sum + HOOKS[name], 0);
-  const flags = BEGINS_HIGHEST | (compare ? HAS_DIGEST : 0);
+  const flags = BEGINS_HIGHEST | (compare ? HAS_DIGEST : 0) |
+    (Class.service.earlyReplies ? EARLY_REPLIES : 0);
   return [id, calls, flags, 1, version, 1, snapshotVersion, DIGEST_KIND + snapshotVersion];
 }
 

@@ -35,7 +35,8 @@ class Counter : public raftcs_sm::StateMachine {
  public:
   static constexpr raftcs_sm::Type kType{
       .id = "org.raftcs.counter",
-      .flags = RAFTCS_SM_CONCURRENT_SNAPSHOT | RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST,
+      .flags = RAFTCS_SM_CONCURRENT_SNAPSHOT | RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST |
+               RAFTCS_SM_EARLY_REPLIES,
       .apply_version_max = 2};  // since 2 a whole number may be a float, as JavaScript writes it
 
   // ["add", n] -> [total, own]

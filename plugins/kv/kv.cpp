@@ -133,7 +133,8 @@ class Kv : public raftcs_sm::StateMachine {
  public:
   static constexpr raftcs_sm::Type kType{
       .id = "org.raftcs.kv",
-      .flags = RAFTCS_SM_CONCURRENT_SNAPSHOT | RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST,
+      .flags = RAFTCS_SM_CONCURRENT_SNAPSHOT | RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST |
+               RAFTCS_SM_EARLY_REPLIES,
       .apply_version_max = 4,
       .timers = true,
       .host_minor_required = 1,

@@ -96,7 +96,8 @@ class QueueService : public raftcs_sm::StateMachine {
  public:
   static constexpr raftcs_sm::Type kType{
       .id = "org.raftcs.queue",
-      .flags = RAFTCS_SM_CONCURRENT_SNAPSHOT | RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST,
+      .flags = RAFTCS_SM_CONCURRENT_SNAPSHOT | RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST |
+               RAFTCS_SM_EARLY_REPLIES,
       .apply_version_max = 2,
       .timers = true,
       .presence = true,

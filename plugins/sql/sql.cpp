@@ -46,11 +46,11 @@ std::string words_of(const TooMuchWork& why) {
 
 class SqlService : public raftcs_sm::FilesMachine {
  public:
-  static constexpr raftcs_sm::Type kType{
-      .id = "org.raftcs.sql",
-      .flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY | RAFTCS_SM_BEGIN_HIGHEST,
-      .apply_version_max = kCorrectedFrom,
-      .leaps = true};
+  static constexpr raftcs_sm::Type kType{.id = "org.raftcs.sql",
+                                         .flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY |
+                                                  RAFTCS_SM_BEGIN_HIGHEST | RAFTCS_SM_EARLY_REPLIES,
+                                         .apply_version_max = kCorrectedFrom,
+                                         .leaps = true};
 
   void begin() override {
     StatementMemory::install();

@@ -31,7 +31,8 @@ struct Types::Type {
 namespace {
 
 constexpr size_t kTypesMax = 256;  // in the process, at any time
-constexpr uint32_t kPassedFlags = RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST;
+constexpr uint32_t kPassedFlags =
+    RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST | RAFTCS_SM_EARLY_REPLIES;
 
 Instance& instance(void* sm) { return *static_cast<Instance*>(sm); }
 

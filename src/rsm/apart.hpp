@@ -35,6 +35,8 @@ struct Writers {
   LogTime tick_at = LogTime::never();  // one tick follows its last command
 };
 
+constexpr Index kAlwaysEarly{UINT64_MAX};
+
 struct Apart {
   struct Command {
     SessionNum session;
@@ -54,6 +56,9 @@ struct Apart {
   uint64_t commands = 0;  // that it was ever given
   bool stands = false;
   std::optional<Writers> writers;  // nullopt: it receives all session events and ticks
+  // Commands up to this index may be answered before their replies are in the log. nullopt: the
+  // service is older than kLevelReplyModes; see Service::early_until().
+  std::optional<Index> early_until;
 
   // Of this member alone, and no part of any hash: from where its copy can begin.
   Bytes base;  // a snapshot of its machine; empty: it begins with its first work

@@ -134,7 +134,8 @@ void Applier::hand_out_work(const raft::Entry& entry) {
     raft::Entry work{entry.index, entry.term, entry.type, now_, apart.next.take_copy()};
     apart.next = OpsWriter();
     apart.work.push_back(work);
-    out_->work.push_back({service->num, std::move(work), askers_of(apart, entry.index)});
+    out_->work.push_back({service->num, std::move(work), askers_of(apart, entry.index),
+                          entry.index <= service->early_until()});
   }
 }
 

@@ -122,6 +122,7 @@ class Applier {
   Status on(const RaiseLevel& op, uint64_t* outcome);
   Status on(const DropService& op, uint64_t* outcome);
   Status on(const RenameService& op, uint64_t* outcome);
+  Status on(const SetReplyMode& op, uint64_t* outcome);
   Service* named(const std::string& name) const;
   void replace(std::shared_ptr<Service> service);
 

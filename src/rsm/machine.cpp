@@ -90,6 +90,7 @@ void ApplyOutput::clear() {
   levels_raised.clear();
   services_dropped.clear();
   services_renamed.clear();
+  reply_modes_set.clear();
   work.clear();
   answers_taken.clear();
   refusals_in_vain.clear();
@@ -220,6 +221,7 @@ Status Machine::try_service(CreateService* op, bool makes_apart) const {
     op->apply_version = type->apply_version_min;
   // Else each snapshot of the node would have all of its files.
   if ((type->flags & RAFTCS_SM_ON_DISK) != 0) op->apart = true;
+  if (!op->apart || (type->flags & RAFTCS_SM_EARLY_REPLIES) == 0) op->early_replies = false;
   if (op->apart && !makes_apart) return Status::ok();
   return open_service(impl_->types, op->name, op->type, op->apply_version, Index()).status();
 }
@@ -296,7 +298,9 @@ std::vector<ServiceInfo> Machine::services() const {
   std::vector<ServiceInfo> all;
   for (const auto& s : impl_->state.services)
     all.push_back({s->num, s->name, s->type_id, s->apply_version, s->apart != nullptr,
-                   s->apart != nullptr && s->apart->stands});
+                   s->apart != nullptr && s->apart->stands,
+                   s->apart != nullptr && level() >= kLevelEarly &&
+                       s->early_until() == kAlwaysEarly});
   return all;
 }
 
@@ -340,7 +344,8 @@ std::vector<Beginning> Machine::beginnings(ServiceNum only) const {
                    apart.base_at,
                    apart.base,
                    {apart.work.begin(), apart.work.end()},
-                   apart.answered});
+                   apart.answered,
+                   s->early_until()});
   }
   return all;
 }

@@ -192,6 +192,12 @@ struct ServiceRenamed {  // answers each RenameService of a service that is ther
   Index index;
 };
 
+struct ReplyModeSet {  // answers each SetReplyMode of an existing service
+  ServiceNum num;
+  bool is_decoupled = false;  // otherwise nothing has changed
+  Index index;
+};
+
 struct Asker {
   SessionNum session;
   RequestId id;
@@ -200,6 +206,7 @@ struct Work {  // for a service apart
   ServiceNum service;
   raft::Entry entry;
   std::vector<Asker> askers{};  // of its commands
+  bool early_replies = false;
 };
 struct AnswersTaken {
   ServiceNum service;
@@ -226,6 +233,7 @@ struct ApplyOutput {
   std::vector<LevelRaised> levels_raised;
   std::vector<ServiceDropped> services_dropped;
   std::vector<ServiceRenamed> services_renamed;
+  std::vector<ReplyModeSet> reply_modes_set;
   std::vector<Work> work;
   std::vector<AnswersTaken> answers_taken;
   std::vector<ServiceNum> refusals_in_vain;  // their entry was not the next to be answered
@@ -268,6 +276,7 @@ struct ServiceInfo {
   uint32_t apply_version = 1;
   bool apart = false;
   bool stands = false;  // apart, and does not answer
+  bool early_replies = false;
 };
 
 // From where a copy of a service apart begins.
@@ -277,6 +286,7 @@ struct Beginning {
   Bytes base;
   std::vector<raft::Entry> work;
   Index answered;  // the log has what it said up to here
+  Index early_until{};
 };
 
 // Over the digests of all services. Only those of equal kind can be compared: the kind follows from

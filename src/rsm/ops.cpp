@@ -21,6 +21,8 @@
 //  16 Answers         service entry part flags(u8: 1 last, 2 refused) count (app_code data)*
 //                     count (session payload)*
 //  17 NamedCommand    keep_ms same[8] owner name session id lowest_pending service payload(rest)
+//  18 CreateService   as 15, with early replies
+//  19 SetReplyMode    service early_replies(u8)
 //
 //  In the work of a service apart only:
 // 200 MeetSessions    are_all(u8) count (session connected(u8) pushes count (name value)*)*
@@ -55,6 +57,8 @@ enum class Kind : uint8_t {  // stored: do not renumber
   create_apart = 15,
   answers = 16,
   named_command = 17,
+  create_early = 18,
+  set_reply_mode = 19,
   meet_sessions = 200,
   part_session = 201,
   take_pushes = 202,
@@ -140,7 +144,13 @@ Kind body_of(const CreateService& op, ByteWriter* out) {
   out->text(op.name);
   out->text(op.type);
   out->varint(op.apply_version);
-  return op.apart ? Kind::create_apart : Kind::create_service;
+  if (!op.apart) return Kind::create_service;
+  return op.early_replies ? Kind::create_early : Kind::create_apart;
+}
+Kind body_of(const SetReplyMode& op, ByteWriter* out) {
+  out->varint(op.service.value);
+  out->u8(op.early_replies ? 1 : 0);
+  return Kind::set_reply_mode;
 }
 Kind body_of(const RaiseVersion& op, ByteWriter* out) {
   out->varint(op.service.value);
@@ -306,10 +316,19 @@ bool decode(Kind kind, Bytes body, Op* op) {
     case Kind::expire:
       *op = Expire{get_sessions(&in, &ok)};
       break;
+    case Kind::set_reply_mode: {
+      const ServiceNum service(in.varint());
+      const uint8_t mode = in.u8();
+      ok = mode <= 1;
+      *op = SetReplyMode{service, mode == 1};
+      break;
+    }
+    case Kind::create_early:
     case Kind::create_apart:
     case Kind::create_service: {
       CreateService c;
-      c.apart = kind == Kind::create_apart;
+      c.apart = kind != Kind::create_service;
+      c.early_replies = kind == Kind::create_early;
       c.name = in.text();
       c.type = in.text();
       c.apply_version = get_u32(&in, &ok);

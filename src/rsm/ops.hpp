@@ -80,6 +80,7 @@ struct CreateService {
   std::string type;            // id of a raftcs_sm_type_t
   uint32_t apply_version = 1;  // the behaviour it begins with (plugin ABI: apply_version)
   bool apart = false;          // on a lane of its own (apart.hpp)
+  bool early_replies = false;  // requires `apart` and kLevelReplyModes
 };
 // Raises the behaviour version of a service on every replica at the same entry. A replica whose
 // plugin does not cover it stops there and says so (D10). Never lowers.
@@ -114,6 +115,7 @@ constexpr uint32_t kLevelNames = 3;     // commands with a name; snapshots have 
 constexpr uint32_t kLevelWitness = 4;   // configurations with a witness; snapshots have format 5
 constexpr uint32_t kLevelEarly = 5;     // replies that leave before their answers are in the log
 constexpr uint32_t kLevelWriters = 6;   // Apart::writers; snapshots have format 6
+constexpr uint32_t kLevelReplyModes = 6;  // Apart::early_until
 constexpr uint32_t kLevelMax = kLevelWriters;
 // Members tell the levels that they know as the versions of this type.
 constexpr const char* kLevelType = "raftcs.level";
@@ -125,6 +127,10 @@ struct DropService {
 struct RenameService {
   ServiceNum service;
   std::string name;
+};
+struct SetReplyMode {  // of a decoupled service
+  ServiceNum service;
+  bool early_replies = false;
 };
 
 // What a service apart has made of its commands of an entry, as the leader's copy of it says. In
@@ -173,7 +179,7 @@ struct LeapNumbers {  // those that it gives go on there (Machine::leap)
 using Op = std::variant<CreateSession, CloseSession, Command, Acknowledge, Touch, Expire,
                         CreateService, RaiseVersion, Tick, Presence, TakeOver, RaiseLevel,
                         DropService, RenameService, Answers, MeetSessions, PartSession, TakePushes,
-                        LeapNumbers>;
+                        LeapNumbers, SetReplyMode>;
 
 // Appends operations to one payload. `command` takes the payload as a slice: this is the
 // one copy a command's bytes make on a leader.

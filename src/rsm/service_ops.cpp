@@ -46,6 +46,8 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     service->apply_version = created.apply_version = op.apply_version;
     service->num = created.num = ServiceNum(++s_.services_made);
     begin_apart(*service);
+    if (s_.level >= kLevelReplyModes)
+      service->apart->early_until = op.early_replies ? kAlwaysEarly : Index();
     s_.services.push_back(std::move(service));
   } else if (created.refused.empty() && !created.existed) {
     RCS_ASSIGN(service, open_service(types_, op.name, op.type, op.apply_version, index_));
@@ -130,6 +132,18 @@ Status Applier::on(const RenameService& op, uint64_t* outcome) {
     *outcome = op.service.value;
   }
   out_->services_renamed.push_back(std::move(renamed));
+  return Status::ok();
+}
+
+Status Applier::on(const SetReplyMode& op, uint64_t* outcome) {
+  Service* service = s_.service(op.service);
+  if (s_.level < kLevelReplyModes || service == nullptr) return Status::ok();
+  if (service->apart != nullptr) {
+    service->apart->early_until =
+        op.early_replies ? kAlwaysEarly : std::min(service->early_until(), index_);
+    *outcome = op.service.value;
+  }
+  out_->reply_modes_set.push_back({op.service, service->apart != nullptr, index_});
   return Status::ok();
 }
 

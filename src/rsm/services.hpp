@@ -70,6 +70,11 @@ struct Service {
   CallRecord* calls = nullptr;   // used on the apply lane only, so while it is there
   std::unique_ptr<Apart> apart;  // it runs elsewhere: type and sm are null here
 
+  // Requires: apart. Before reply modes, exactly the built-in types replied early.
+  Index early_until() const {
+    if (apart->early_until) return *apart->early_until;
+    return type_id.starts_with("org.raftcs.") ? kAlwaysEarly : Index();
+  }
   // When it wants its timer; LogTime::never(): not at all. A failure is this replica's alone, so
   // what was asked for is not known then: no value may stand for it.
   raftcs_status_t next_timer(LogTime* at, std::string* what) const;

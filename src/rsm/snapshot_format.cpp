@@ -98,16 +98,20 @@ void get_pushes(ChunkReader* in, const SnapshotHead& head, Session* session) {
   }
 }
 
-void put_writers(const std::optional<Writers>& writers, ByteWriter* out) {
-  out->u8(writers ? 1 : 0);
+constexpr uint8_t kHasWriters = 1, kHasReplyMode = 2;
+
+void put_optional_parts(const SnapshotApart& apart, ByteWriter* out) {
+  const std::optional<Writers>& writers = apart.writers;
+  out->u8(static_cast<uint8_t>((writers ? kHasWriters : 0) |
+                               (apart.early_until ? kHasReplyMode : 0)));
+  if (apart.early_until) out->u64(apart.early_until->value);
   if (!writers) return;
   out->u64(static_cast<uint64_t>(writers->tick_at.ns));
   out->varint(writers->sessions.size());
   for (const SessionNum session : writers->sessions) out->varint(session.value);
 }
 
-std::optional<Writers> get_writers(ChunkReader* in, const SnapshotHead& head) {
-  if (in->u8() == 0) return std::nullopt;
+Writers get_writers(ChunkReader* in, const SnapshotHead& head) {
   Writers writers;
   writers.tick_at = LogTime{static_cast<int64_t>(in->u64())};
   for (uint64_t n = in->varint(); n > 0 && in->ok(); --n) {
@@ -332,7 +336,7 @@ bool write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out) {
     piece.varint(open.commands.size());
     for (const Apart::Command& command : open.commands) put_command(command, version, &piece);
   }
-  if (version >= 6) put_writers(apart.writers, &piece);
+  if (version >= 6) put_optional_parts(apart, &piece);
   piece.varint(apart.base_at.value);
   piece.varint(apart.base.size());
   if (!out->add(piece) || !out->raw(apart.base.data(), apart.base.size())) return false;
@@ -369,7 +373,10 @@ std::unique_ptr<Apart> decode_before_base(ChunkReader* in, const SnapshotHead& h
     before = open.entry;
     apart->open.push_back(std::move(open));
   }
-  if (in->version() >= 6) apart->writers = get_writers(in, head);
+  const uint8_t parts = in->version() >= 6 ? in->u8() : uint8_t{0};
+  if (parts > (kHasWriters | kHasReplyMode)) in->fail("a service has unknown parts");
+  if ((parts & kHasReplyMode) != 0) apart->early_until = Index(in->u64());
+  if ((parts & kHasWriters) != 0) apart->writers = get_writers(in, head);
   apart->base_at = Index(in->varint());
   return apart;
 }

@@ -179,6 +179,10 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.changes.drop(from, with); }},
       {"service_rename", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.changes.rename(from, with); }},
+      {"service_set", Needs::leader, false,
+       [](Impl& n, auto& from, auto& with, Mono) {
+         n.services_.changes.set_reply_mode(from, with);
+       }},
       {"level_raise", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.levels.raise(from, with); }},
       {"service_upgrade", Needs::leader, false,

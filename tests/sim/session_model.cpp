@@ -206,6 +206,10 @@ void SessionModel::on(const rsm::RenameService& op) {
   ++kinds_["a service got another name"];
 }
 
+void SessionModel::on(const rsm::SetReplyMode&) {
+  if (level_ < rsm::kLevelReplyModes) broken_ = "an operation came before its level";
+}
+
 SessionModel::Service* SessionModel::service(ServiceNum num) {
   const bool there = num && num.value <= services_.size() && !services_[num.value - 1].name.empty();
   return there ? &services_[num.value - 1] : nullptr;

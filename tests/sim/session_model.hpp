@@ -96,6 +96,7 @@ class SessionModel {
   void on(const rsm::RaiseLevel& op);
   void on(const rsm::DropService& op);
   void on(const rsm::RenameService& op);
+  void on(const rsm::SetReplyMode& op);
   void on(const rsm::Answers& op);
   void on(const rsm::MeetSessions&) { broken_ = "the log has work of a service apart"; }
   void on(const rsm::PartSession&) { broken_ = "the log has work of a service apart"; }

@@ -24,6 +24,10 @@ void Cluster::change_services() {
   const std::string type = what == 1 ? kSpareType : kOwnSpareType;
   if (what < 4)
     return ask(*lead, "service_create", "{\"name\":" + fresh() + ",\"type\":\"" + type + "\"}");
+  if (what < 6) {
+    const std::string mode = what == 4 ? "early" : "logged";
+    return ask(*lead, "service_set", "{\"name\":" + any() + ",\"replies\":\"" + mode + "\"}");
+  }
   if (what < 9)
     return ask(*lead, "service_rename", "{\"name\":" + any() + ",\"to\":" + fresh() + "}");
   ask(*lead, "service_drop",

@@ -198,6 +198,7 @@ const raftcs_sm_type_t* spare_type(const std::string& id) {
     raftcs_sm_type_t t{};
     t.struct_size = sizeof t;
     t.flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY;
+    if (std::string_view(name) == kOwnSpareType) t.flags |= RAFTCS_SM_EARLY_REPLIES;
     t.id = name;
     t.snapshot_version_write = t.snapshot_version_read_min = 1;
     t.apply_version_min = t.apply_version_max = 1;

@@ -22,6 +22,7 @@ const (
 	digestKindGo      = 3 << 32
 	flagHasDigest     = 8
 	flagBeginsHighest = 16
+	flagEarlyReplies  = 32
 )
 
 // link sends a question to the node and returns the first field of the answer.
@@ -58,6 +59,9 @@ func (t *Type[S]) hello() []any {
 		if isWanted {
 			calls |= bit
 		}
+	}
+	if t.EarlyReplies {
+		flags |= flagEarlyReplies
 	}
 	if !t.NoCompare {
 		flags |= flagHasDigest

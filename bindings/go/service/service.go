@@ -29,6 +29,8 @@ type Type[S any] struct {
 	SnapshotVersion uint64
 	// NoCompare turns off replica comparison, which encodes the whole state.
 	NoCompare bool
+	// EarlyReplies replies after one commit instead of two; see execution-modes.md.
+	EarlyReplies bool
 
 	OnTimer        func(state *S, ctx *Context, name string)
 	OnSessionStart func(state *S, ctx *Context)

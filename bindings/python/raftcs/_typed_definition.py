@@ -64,6 +64,7 @@ class Definition(NamedTuple):
     version: int
     snapshot_version: int
     compare: bool
+    early_replies: bool
     methods: Dict[bytes, Method]  # sorted
 
     def describe(self, version: int) -> Any:
@@ -125,11 +126,12 @@ def _methods_of(cls: type) -> Dict[bytes, Method]:
 
 
 def service(type_id: str, *, version: int = 1, snapshot_version: int = 1,
-            compare: bool = True) -> Callable[[Class], Class]:
+            compare: bool = True, early_replies: bool = False) -> Callable[[Class], Class]:
     """Makes a class a replicated service whose state is its attributes.
 
     `version` is its highest behaviour version; `since` raises it too. `snapshot_version` is the
-    format that its write_snapshot writes. With `compare`, replicas compare a hash of the state."""
+    format that its write_snapshot writes. With `compare`, replicas compare a hash of the state.
+    `early_replies` replies after one commit instead of two; see execution-modes.md."""
     if not isinstance(type_id, str):
         raise TypeError('give the service a type id: @raftcs.service("org.example.name")')
 
@@ -139,7 +141,8 @@ def service(type_id: str, *, version: int = 1, snapshot_version: int = 1,
         methods = _methods_of(cls)
         highest = max([version, *(each.since for each in methods.values())])
         setattr(cls, "__raftcs_service__",
-                Definition(cls, type_id, highest, snapshot_version, compare, methods))
+                Definition(cls, type_id, highest, snapshot_version, compare, early_replies,
+                           methods))
         return cls
 
     return decorate

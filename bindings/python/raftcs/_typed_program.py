@@ -21,7 +21,7 @@ from .config import raise_error
 from .msgpack import pack
 
 HOOKS = {"on_session_start": 1, "on_session_end": 2, "on_timer": 8, "on_index_jump": 16}
-HAS_DIGEST, BEGIN_HIGHEST = 8, 16
+HAS_DIGEST, BEGIN_HIGHEST, EARLY_REPLIES = 8, 16, 32
 DIGEST_KIND = 2 << 32
 LOG_ERROR = 4
 FOREVER = -1
@@ -229,7 +229,8 @@ class Program:
 
 def _offer(service: Definition) -> List[Any]:
     calls = sum(bit for hook, bit in HOOKS.items() if hasattr(service.cls, hook))
-    return [service.id, calls, BEGIN_HIGHEST | (HAS_DIGEST if service.compare else 0),
+    flags = BEGIN_HIGHEST | (HAS_DIGEST if service.compare else 0)
+    return [service.id, calls, flags | (EARLY_REPLIES if service.early_replies else 0),
             1, service.version, 1, service.snapshot_version, DIGEST_KIND + service.snapshot_version]
 
 

@@ -38,7 +38,8 @@ ServiceChanges::ServiceChanges(NodeState& node, Clients& clients, Proposals& pro
       clients_(clients),
       proposals_(proposals),
       proposed_(clients, AnsweredBy::leader, kChangesMax, kTooManyChanges, change_was_lost()),
-      measures_(clients, AnsweredBy::leader, kChangesMax, kTooManyChanges, change_was_lost()) {}
+      measures_(clients, AnsweredBy::leader, kChangesMax, kTooManyChanges, change_was_lost()),
+      reply_modes_(clients, AnsweredBy::leader, kChangesMax, kTooManyChanges, change_was_lost()) {}
 
 void ServiceChanges::drop(const AdminOrigin& origin, const json& args) {
   const Result<rsm::ServiceInfo> service = service_named(node_, text_arg(args, "name"));
@@ -71,6 +72,37 @@ void ServiceChanges::rename(const AdminOrigin& origin, const json& args) {
     proposals_.add_alone(rsm::RenameService{service->num, to});
 }
 
+void ServiceChanges::set_reply_mode(const AdminOrigin& origin, const json& args) {
+  Result<rsm::ServiceInfo> service = service_named(node_, text_arg(args, "name"));
+  if (!service) return clients_.answer(origin, service.status());
+  const std::string mode = text_arg(args, "replies");
+  if (mode != "early" && mode != "logged")
+    return clients_.answer(
+        origin, {RAFTCS_ERR_INVALID_ARGUMENT, R"("replies" must be "early" or "logged")"});
+  if (const Status level = check_level(node_, rsm::kLevelReplyModes); !level.is_ok())
+    return clients_.answer(origin, level);
+  service->early_replies = mode == "early";
+  if (reply_modes_.add(origin, *service) != 0)
+    proposals_.add_alone(rsm::SetReplyMode{service->num, service->early_replies});
+}
+
+void ServiceChanges::reply_mode_set(const rsm::ReplyModeSet& set) {
+  bool is_first = true;  // requests are applied in their order
+  for (const auto& [origin, service] : reply_modes_.take_if([&](const rsm::ServiceInfo& each) {
+         return each.num == set.num && std::exchange(is_first, false);
+       })) {
+    if (!set.is_decoupled)
+      return clients_.answer(
+          origin, {RAFTCS_ERR_BAD_STATE,
+                   "service '" + service.name +
+                       "' has no reply mode: it is inline, and always replies after one commit"});
+    json reply = about(service);
+    reply["replies"] = service.early_replies ? "early" : "logged";
+    reply["index"] = set.index.value;
+    clients_.answer(origin, Status::ok(), text_of(reply));
+  }
+}
+
 void ServiceChanges::measured(const Measured& measured) {
   const auto asked = measures_.take(measured.token);
   if (!asked) return;
@@ -89,6 +121,9 @@ void ServiceChanges::dropped(const rsm::ServiceDropped& dropped) {
                    "service '" + gone->first + "' is dropped at entry " + to_string(dropped.index));
     node_.services.erase(gone);
   }
+  for (const auto& [origin, service] :
+       reply_modes_.take_if([&](const rsm::ServiceInfo& each) { return each.num == dropped.num; }))
+    clients_.answer(origin, {RAFTCS_ERR_NOT_FOUND, "service '" + service.name + "' was dropped"});
   for (const auto& [origin, change] :
        proposed_.take_if([&](const Change& each) { return each.service.num == dropped.num; })) {
     json reply = about(change.service);

@@ -1,4 +1,4 @@
-// changes.hpp: services are dropped and renamed, for administration (changes.cpp).
+// changes.hpp: the verbs that drop or rename a service, or set its reply mode.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -16,10 +16,12 @@ class ServiceChanges {
   // Verbs. Require: serving.
   void drop(const AdminOrigin& origin, const nlohmann::json& args);
   void rename(const AdminOrigin& origin, const nlohmann::json& args);
+  void set_reply_mode(const AdminOrigin& origin, const nlohmann::json& args);
 
   void measured(const Measured& measured);
   void dropped(const rsm::ServiceDropped& dropped);
   void renamed(const rsm::ServiceRenamed& renamed);
+  void reply_mode_set(const rsm::ReplyModeSet& set);
 
  private:
   struct Change {
@@ -31,7 +33,8 @@ class ServiceChanges {
   Clients& clients_;
   Proposals& proposals_;
   WaitingCalls<Change> proposed_;
-  WaitingCalls<rsm::ServiceInfo> measures_;  // before a drop
+  WaitingCalls<rsm::ServiceInfo> measures_;     // before a drop
+  WaitingCalls<rsm::ServiceInfo> reply_modes_;  // as requested
 };
 
 }  // namespace raftcs::server

@@ -30,8 +30,9 @@ void EarlyReplies::committed(const std::vector<raft::Entry>& entries) {
 }
 
 void EarlyReplies::given(ServiceNum service, const raft::Entry& work,
-                         std::vector<rsm::Asker> askers) {
-  services_[service].waiting.push_back({{work.index, work.term, work.time}, std::move(askers), {}});
+                         std::vector<rsm::Asker> askers, bool is_early) {
+  services_[service].waiting.push_back(
+      {{work.index, work.term, work.time}, std::move(askers), {}, is_early});
 }
 
 void EarlyReplies::propose(const rsm::Answers& answers) {
@@ -40,7 +41,7 @@ void EarlyReplies::propose(const rsm::Answers& answers) {
     return proposals_.add(answers);
   std::deque<Open>& waiting = service->second.waiting;
   const auto open = find_entry(waiting, answers.entry);
-  if (open == waiting.end()) return proposals_.add(answers);
+  if (open == waiting.end() || !open->is_early) return proposals_.add(answers);
   open->replies = answers.replies;
   send(service->first, service->second);
   const bool is_sent = waiting.empty() || waiting.front().entry.index > answers.entry;
@@ -95,7 +96,8 @@ bool EarlyReplies::may_have_left(ServiceNum service, Index entry) const {
   const auto& [sent, waiting] = found->second;
   if (find_entry(sent, entry) != sent.end()) return true;
   const auto open = find_entry(waiting, entry);
-  if (open == waiting.end() || open->entry.term == node_.raft.term()) return false;
+  if (open == waiting.end() || !open->is_early || open->entry.term == node_.raft.term())
+    return false;
   return std::none_of(term_ends_.begin(), term_ends_.end(), [&](const Stamp& end) {
     return end.term == open->entry.term && end.time - open->entry.time >= kEarlyNs;
   });

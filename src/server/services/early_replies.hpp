@@ -1,9 +1,9 @@
 // early_replies.hpp: replies of a service apart that leave before the log has them
 // (docs/decisions/0062).
 //
-// A committed command has one result, and each copy of a type that comes with a release finds it.
-// So the leader replies as soon as its copy has, and the answers go into the log with the next
-// entry. A command then waits for one entry instead of two.
+// A committed command has one result, and every replica of a deterministic type finds it. So for a
+// service with early replies, the leader replies as soon as its replica has executed the command,
+// and logs the reply with the next entry. A command then waits for one commit instead of two.
 //
 // What must hold: the log never refuses a command whose client has a reply. So
 //  - only the leader that proposed a command replies early, and only while its log has no entry
@@ -33,8 +33,9 @@ class EarlyReplies {
   // The state was restored, or the service dropped.
   void forget() { services_.clear(); }
   void forget(ServiceNum service) { services_.erase(service); }
-  // Requires: its type comes with a release. Without `askers` the replies wait for the log.
-  void given(ServiceNum service, const raft::Entry& work, std::vector<rsm::Asker> askers);
+  // Without `askers` or `is_early`, the replies wait for the log.
+  void given(ServiceNum service, const raft::Entry& work, std::vector<rsm::Asker> askers,
+             bool is_early);
   // What this leader's copy has answered, for any service apart.
   void propose(const rsm::Answers& answers);
   void taken(const rsm::AnswersTaken& taken);
@@ -55,6 +56,7 @@ class EarlyReplies {
     Stamp entry;
     std::vector<rsm::Asker> askers;
     std::vector<rsm::Answers::Reply> replies;  // as this leader has proposed them
+    bool is_early = true;  // other entries are listed because later replies wait for them
   };
   struct Service {
     std::deque<Open> sent, waiting;  // all of the first come before all of the second

@@ -5,8 +5,6 @@
 #include <iterator>
 #include <set>
 
-#include "plugin/own_types.hpp"
-
 namespace raftcs::server {
 namespace {
 
@@ -56,9 +54,9 @@ void Replicas::restored(const std::vector<rsm::Beginning>& services) {
   for (const rsm::Beginning& each : services) {
     pins_[Pin::node_snapshot][each.service] = each.at;
     start(each);
-    if (!plugin::is_own_type(find(each.service)->type())) continue;
     for (const raft::Entry& entry : each.work)
-      if (entry.index > each.answered) early().given(each.service, entry, {});
+      if (entry.index > each.answered)
+        early().given(each.service, entry, {}, entry.index <= each.early_until);
   }
 }
 
@@ -70,8 +68,8 @@ void Replicas::applied(const ApplyDone& done, Mono now) {
   for (const rsm::Work& each : done.output.work) {
     if (!replicas_.contains(each.service)) start({each.service, {}, {}, {}, {}});
     work[each.service].push_back(each.entry);
-    if (!each.askers.empty() && plugin::is_own_type(find(each.service)->type()))
-      early().given(each.service, each.entry, each.askers);
+    if (!each.askers.empty())
+      early().given(each.service, each.entry, each.askers, each.early_replies);
   }
   for (auto& each : work)
     deliver(each.first, [&](ServiceReplica& r) { r.committed(std::move(each.second)); });

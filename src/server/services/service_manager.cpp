@@ -41,6 +41,7 @@ Status ServiceManager::applied(ApplyDone& done, Mono now) {
     leaders_plugins.look();
   for (const auto& raised : output.levels_raised) levels.raised(raised);
   for (const auto& renamed : output.services_renamed) changes.renamed(renamed);
+  for (const auto& set : output.reply_modes_set) changes.reply_mode_set(set);
   for (const auto& dropped : output.services_dropped) changes.dropped(dropped);
   for (const auto& measured : done.measured) changes.measured(measured);
   replicas.applied(done, now);

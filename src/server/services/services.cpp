@@ -100,7 +100,7 @@ void Services::try_first() {
                   if (has_late_members_ && version && *version < highest_of_any(offers.at(type)))
                     unfinished_.emplace(name, type);
                   if (version)
-                    job.wanted.push_back({name, type, *version, runs_apart(type, level)});
+                    job.wanted.push_back(creation_of(name, type, *version, level));
                   else
                     not_made(name, version.status());
                 }
@@ -112,6 +112,12 @@ void Services::try_first() {
 bool Services::runs_apart(const std::string& type, uint32_t level) const {
   return level >= rsm::kLevelServices && node_.environment.runs_apart &&
          node_.environment.runs_apart(type);
+}
+
+// The trial clears `early_replies` unless the type requests them.
+rsm::CreateService Services::creation_of(const std::string& name, const std::string& type,
+                                         uint32_t version, uint32_t level) const {
+  return {name, type, version, runs_apart(type, level), level >= rsm::kLevelReplyModes};
 }
 
 // Services open some descriptors only when they are used, so the present count is not enough.
@@ -191,7 +197,7 @@ void Services::create(const AdminOrigin& origin, const std::string& name, const 
                   return clients_.answer(creations_.take(token)->origin, version.status());
                 creation->not_asked = who_was_not_asked(offers.at(type));
                 node_.out.apply.push_back(ApplyTryServices{
-                    token, {{name, type, *version, runs_apart(type, node_.cluster_level)}}});
+                    token, {creation_of(name, type, *version, node_.cluster_level)}});
               });
 }
 
@@ -260,7 +266,7 @@ void Services::await_late_members() {
       if (!offers.contains(type)) continue;
       const Result<uint32_t> version = version_for(name, type, offers.at(type));
       if (version)
-        job.wanted.push_back({name, type, *version, runs_apart(type, first_level_)});
+        job.wanted.push_back(creation_of(name, type, *version, first_level_));
       else if (!node_.services.contains(name))
         not_made(name, version.status());
     }

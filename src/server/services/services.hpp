@@ -34,6 +34,8 @@ class Services {
   void answer_lists();  // of plugins, with what is known
 
  private:
+  rsm::CreateService creation_of(const std::string& name, const std::string& type, uint32_t version,
+                                 uint32_t level) const;
   bool runs_apart(const std::string& type, uint32_t level) const;
   Status check_descriptors(const rsm::CreateService& op) const;
   void keep_named(std::map<std::string, std::string>* wanted) const;

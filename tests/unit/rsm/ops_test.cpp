@@ -30,6 +30,8 @@ std::vector<Op> all_kinds() {
           DropService{ServiceNum(300)},
           RenameService{ServiceNum(2), "other"},
           CreateService{"alone", "org.test.scribe", 1, true},
+          CreateService{"early", "org.test.scribe", 1, true, true},
+          SetReplyMode{ServiceNum(4), true},
           Answers{ServiceNum(3),
                   Index(70'000),
                   2,

@@ -15,7 +15,7 @@ const NodeHarness* cluster = nullptr;
 // Notes what it is told, and answers with all of it.
 class Notes : public raftcs_sm::StateMachine {
  public:
-  static constexpr raftcs_sm::Type kType{.id = "org.raftcs.apart"};
+  static constexpr raftcs_sm::Type kType{.id = "org.test.apart", .flags = RAFTCS_SM_EARLY_REPLIES};
   void apply(const raftcs_sm::Command& c, raftcs_sm::Answer& answer) override {
     if (broken_on.contains(cluster->at_work) && c.data == "bad") throw std::runtime_error("bad");
     notes_ += std::string(c.data) + ";";
@@ -43,7 +43,7 @@ class Notes : public raftcs_sm::StateMachine {
 };
 
 struct ForeignNotes : Notes {
-  static constexpr raftcs_sm::Type kType{.id = "org.test.foreignapart"};
+  static constexpr raftcs_sm::Type kType{.id = "org.raftcs.foreignapart"};  // no privilege
 };
 
 class EarlyReplies : public testing::Test {
@@ -93,6 +93,24 @@ class EarlyReplies : public testing::Test {
     const json args{{"name", "apart"}, {"index", entry.value}, {"force", force}};
     return c_.admin(leader_, "service_refuse", args.dump()).status;
   }
+  raftcs_status_t set_mode(const std::string& service, const std::string& mode) {
+    return c_.admin(leader_, "service_set", json{{"name", service}, {"replies", mode}}.dump())
+        .status.code();
+  }
+  json modes() {
+    json found;
+    for (const json& each : json::parse(c_.admin(leader_, "services").json))
+      found[each["name"].get<std::string>()] = each["replies"];
+    return found;
+  }
+  void restart_from_snapshots() {
+    c_.run(100 * kMs);
+    for (uint64_t id = 1; id <= 3; ++id) ASSERT_TRUE(c_.admin(id, "snapshot").status.is_ok());
+    for (uint64_t id = 1; id <= 3; ++id) c_.kill(id);
+    for (uint64_t id = 1; id <= 3; ++id) c_.start(id);
+    follow_leader();
+    c_.run(50 * kMs);
+  }
   void others_go_on_for(DurationNs time) {
     c_.run(time);
     client_->command(1, ++ledger_id_);
@@ -117,6 +135,31 @@ TEST_F(EarlyReplies, ACommandTakesOneEntryAndHasOneReply) {
   c_.run(50 * kMs);
   EXPECT_EQ(committed(), last.next()) << "the last answers follow by themselves";
   for (uint64_t id = 1; id <= 5; ++id) EXPECT_EQ(answers(id), once(all += "a;"));
+}
+
+TEST_F(EarlyReplies, TheOperatorsModeIsReplicatedAndDurable) {
+  EXPECT_EQ(modes(), (json{{"apart", "early"}, {"foreignapart", "logged"}, {"ledger", "inline"}}));
+  EXPECT_EQ(set_mode("apart", "logged"), RAFTCS_OK);
+  EXPECT_EQ(set_mode("foreignapart", "early"), RAFTCS_OK);
+  EXPECT_EQ(set_mode("ledger", "logged"), RAFTCS_ERR_BAD_STATE);
+  EXPECT_EQ(set_mode("apart", "late"), RAFTCS_ERR_INVALID_ARGUMENT);
+  EXPECT_EQ(set_mode("absent", "early"), RAFTCS_ERR_NOT_FOUND);
+  restart_from_snapshots();
+  EXPECT_EQ(modes(), (json{{"apart", "logged"}, {"foreignapart", "early"}, {"ledger", "inline"}}));
+  EXPECT_EQ(ask(1, "a"), 2u);
+  EXPECT_EQ(ask(2, "a", "foreignapart"), 1u);
+}
+
+TEST_F(EarlyReplies, ACommandFromBeforeASwitchToLoggedMayHaveBeenAnswered) {
+  broken_on = {1, 2, 3};
+  send(1, "bad");
+  c_.run(10 * kMs);
+  const Index entry = committed();
+  ASSERT_EQ(set_mode("apart", "logged"), RAFTCS_OK);
+  restart_from_snapshots();
+  const Status skipped = refuse(entry);
+  EXPECT_NE(skipped.text().find("an earlier leader may have replied"), std::string::npos)
+      << skipped.text();
 }
 
 TEST_F(EarlyReplies, OtherTypesAreNotTrustedSoFar) {

@@ -16,6 +16,7 @@ pub(crate) const PART_BYTES: usize = 1 << 20;
 pub(crate) const LOG_WARNING: i32 = 3;
 const HAS_DIGEST: u32 = 8;
 const BEGINS_HIGHEST: u32 = 16;
+const EARLY_REPLIES: u32 = 32;
 const DIGEST_KIND: u64 = 6 << 32;
 
 /// Owns a handle of the library, which any thread may use.
@@ -65,6 +66,7 @@ impl ServiceType {
             | S::ON_TIMER.map_or(0, |_| 8)
             | S::ON_INDEX_JUMP.map_or(0, |_| 16);
         let flags = BEGINS_HIGHEST | if S::COMPARE { HAS_DIGEST } else { 0 };
+        let flags = flags | if S::EARLY_REPLIES { EARLY_REPLIES } else { 0 };
         let version = S::methods().iter().map(|method| method.since).fold(S::VERSION, u32::max);
         let format = u64::from(S::SNAPSHOT_VERSION);
         let offer =

@@ -55,6 +55,8 @@ pub trait Service: Fields + Methods + 'static {
     const SNAPSHOT_VERSION: u32 = 1;
     /// False turns off replica comparison, which encodes the whole state.
     const COMPARE: bool = true;
+    /// True replies after one commit instead of two; see execution-modes.md.
+    const EARLY_REPLIES: bool = false;
     const ON_TIMER: TimerHook<Self> = None;
     const ON_SESSION_START: SessionHook<Self> = None;
     const ON_SESSION_END: SessionHook<Self> = None;

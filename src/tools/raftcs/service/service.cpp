@@ -63,7 +63,7 @@ int list_services(const Context& context) {
     if (row.contains("transfers")) row["transfers"] = transfers_cell(row["transfers"]);
   }
   write_out(table_of(rows, {"number", "name", "type", "version", "members", "phase", "lag",
-                            "size_bytes", "transfers"}));
+                            "size_bytes", "replies", "transfers"}));
   return kDone;
 }
 

@@ -1,4 +1,4 @@
-// service_changes.cpp: `raftcs service drop` and `rename`, and `raftcs level`, which they need.
+// service_changes.cpp: `raftcs service drop`, `rename`, `set`, and `raftcs level`, which they need.
 #include <unistd.h>
 
 #include <cstdio>
@@ -54,6 +54,24 @@ int rename_service(const Context& context, const std::string& name, const std::s
                   " are refused from now on");
 }
 
+void add_set_command(CLI::App& service, Context& context) {
+  CLI::App* command = service.add_subcommand("set", "Set the reply mode of a decoupled service.");
+  auto name = std::make_shared<std::string>();
+  auto mode = std::make_shared<std::string>();
+  command->add_option("NAME", *name, "The service name.")->required();
+  command
+      ->add_option("--replies", *mode,
+                   "early: reply after one commit; logged: commit the reply first.")
+      ->required()
+      ->check(CLI::IsMember({"early", "logged"}));
+  command->callback([&context, name, mode] {
+    context.action = [&context, name, mode] {
+      return tell(context, ask(context, "service_set", {{"name", *name}, {"replies", *mode}}), true,
+                  "service " + *name + " uses " + *mode + " replies");
+    };
+  });
+}
+
 int show_level(const Context& context) {
   const Json level{{"level", ask(context, "status", Json::object()).value("level", 1)}};
   if (context.json())
@@ -99,6 +117,7 @@ void add_service_change_commands(CLI::App& service, Context& context) {
   rename->callback([&context, from, to] {
     context.action = [&context, from, to] { return rename_service(context, *from, *to); };
   });
+  add_set_command(service, context);
 }
 
 void add_level_commands(CLI::App& app, Context& context) {

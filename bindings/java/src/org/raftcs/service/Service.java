@@ -20,4 +20,7 @@ public @interface Service {
 
     /** False turns off replica comparison, which encodes the whole state. */
     boolean compare() default true;
+
+    /** True replies after one commit instead of two; see execution-modes.md. */
+    boolean earlyReplies() default false;
 }

@@ -17,6 +17,7 @@ public final class ServiceType {
             Map.of("onSessionStart", 1, "onSessionEnd", 2, "onTimer", 8, "onIndexJump", 16);
     private static final int HAS_DIGEST = 8;
     private static final int BEGINS_HIGHEST = 16;
+    private static final int EARLY_REPLIES = 32;
     private static final long DIGEST_KIND = 5L << 32;
 
     final Service info;
@@ -72,6 +73,7 @@ public final class ServiceType {
     private List<Object> offer() {
         int calls = overridden.stream().mapToInt(name -> HOOKS.getOrDefault(name, 0)).sum();
         int flags = BEGINS_HIGHEST | (info.compare() ? HAS_DIGEST : 0);
+        flags |= info.earlyReplies() ? EARLY_REPLIES : 0;
         int version = info.version();
         for (Operation operation : operations.values()) {
             version = Math.max(version, operation.since);

@@ -4,6 +4,7 @@
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "capi/server_program.hpp"
+#include "isolated/call_batcher.hpp"
 #include "net/private_line.hpp"
 
 namespace raftcs::capi {
@@ -11,7 +12,7 @@ namespace raftcs::capi {
 class ChannelTransport {
  public:
   virtual ~ChannelTransport() = default;
-  virtual raftcs_status_t send(const Bytes& frame) = 0;
+  virtual raftcs_status_t send(std::span<const Bytes> frames) = 0;
   virtual raftcs_status_t receive(Mono deadline, Bytes* frame) = 0;
 };
 
@@ -21,8 +22,10 @@ class PipeTransport final : public ChannelTransport {
  public:
   explicit PipeTransport(std::shared_ptr<Pipe> pipe) : pipe_(std::move(pipe)) {}
   ~PipeTransport() override { pipe_->close(); }
-  raftcs_status_t send(const Bytes& frame) override {
-    return pipe_->to_node.put(frame, Mono::never());
+  raftcs_status_t send(std::span<const Bytes> frames) override {
+    for (const Bytes& frame : frames)
+      if (auto bad = pipe_->to_node.put(frame, Mono::never())) return bad;
+    return RAFTCS_OK;
   }
   raftcs_status_t receive(Mono deadline, Bytes* frame) override {
     return pipe_->to_program.take(deadline, frame);
@@ -36,8 +39,8 @@ class PipeTransport final : public ChannelTransport {
 class SocketTransport final : public ChannelTransport {
  public:
   explicit SocketTransport(net::PrivateLine line) : line_(std::move(line)) {}
-  raftcs_status_t send(const Bytes& frame) override {
-    return line_.send(frame, -1).is_ok() ? RAFTCS_OK : RAFTCS_ERR_CLOSED;
+  raftcs_status_t send(std::span<const Bytes> frames) override {
+    return line_.send(frames, -1).is_ok() ? RAFTCS_OK : RAFTCS_ERR_CLOSED;
   }
   raftcs_status_t receive(Mono deadline, Bytes* frame) override {
     while (!line_.receive(frame)) {
@@ -62,6 +65,7 @@ bool is_done_message(const Bytes& frame) { return frame.view().substr(1).starts_
 
 struct raftcs_channel : raftcs::capi::Handle<0x6e6e616863736372> {  // "rcschann"
   std::unique_ptr<raftcs::capi::ChannelTransport> transport;
+  raftcs::isolated::CallBatcher batcher;
   raftcs::Bytes message;  // lent to the caller
   bool in_call = false;
 
@@ -86,9 +90,11 @@ raftcs_status_t raftcs_channel_connect(const char* address, const void* hello, s
                        "' is not a node's plugin address: install this program as "
                        "NAME.run in the plugins directory, and the node starts it"},
                   out_error);
-    auto line = raftcs::net::PrivateLine::connect(where);
+    auto line = raftcs::net::PrivateLine::connect_either(where);
     if (!line) return fail(line.status(), out_error);
-    if (auto bad = fail(line->send(raftcs::Bytes::copy(hello, hello_len)), out_error)) return bad;
+    const auto amended =
+        raftcs::isolated::CallBatcher::amend_hello(raftcs::Bytes::copy(hello, hello_len));
+    if (auto bad = fail(line->send(amended), out_error)) return bad;
     auto channel = std::make_unique<raftcs_channel>();
     channel->transport = std::make_unique<raftcs::capi::SocketTransport>(std::move(*line));
     *out_channel = channel.release();
@@ -127,8 +133,13 @@ raftcs_status_t raftcs_channel_receive(raftcs_channel_t* channel, int64_t timeou
     if (!out_data || !out_len || timeout_ms < -1) return RAFTCS_ERR_INVALID_ARGUMENT;
     channel->set_in_call(false);
     channel->message = {};
-    if (auto bad = channel->transport->receive(deadline_after(timeout_ms), &channel->message))
-      return bad;
+    if (auto local = channel->batcher.take_local()) {
+      channel->message = std::move(*local);
+    } else {
+      raftcs::Bytes frame;
+      if (auto bad = channel->transport->receive(deadline_after(timeout_ms), &frame)) return bad;
+      channel->message = channel->batcher.from_node(std::move(frame), raftcs::sys::mono_now());
+    }
     channel->set_in_call(true);
     *out_data = channel->message.data();
     *out_len = channel->message.size();
@@ -143,7 +154,7 @@ raftcs_status_t raftcs_channel_send(raftcs_channel_t* channel, const void* data,
     if (len > size_t{raftcs::net::PrivateLine::kFrameBytesMax}) return RAFTCS_ERR_TOO_LARGE;
     const raftcs::Bytes frame = raftcs::Bytes::copy(data, len);
     if (raftcs::capi::is_done_message(frame)) channel->set_in_call(false);
-    return channel->transport->send(frame);
+    return channel->transport->send(channel->batcher.from_program(frame, raftcs::sys::mono_now()));
   });
 }
 

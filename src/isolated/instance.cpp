@@ -112,7 +112,7 @@ Result<Word> Instance::talk(const Bytes& frame, const Answerer& answer, Duration
       return word;
     }
     RCS_ASSIGN(reply, answer(word));
-    RCS_TRY(program_->send(reply));
+    if (!reply.empty()) RCS_TRY(program_->send(reply));
   }
 }
 

@@ -64,7 +64,7 @@ Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, W
   const bool was_named = launch.is_named();
   using Kind = net::PrivateLine::Kind;
   const bool is_foreign = launch.name.ends_with(".run");  // else raftcs-plugin-host speaks for it
-  RCS_ASSIGN(line, net::PrivateLine::listen(is_foreign ? Kind::kPair : Kind::kStream));
+  RCS_ASSIGN(line, net::PrivateLine::listen(is_foreign ? Kind::kEither : Kind::kStream));
   auto activity = std::make_unique<SharedActivity>(line.address());
   const std::vector<std::string> arguments{launch.host, line.address(), launch.path,
                                            std::to_string(::getpid()),
@@ -148,6 +148,7 @@ Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
         continue;
       }
       word.message = std::move(*message);
+      if (std::holds_alternative<wire::ProgramPost>(word.message)) return word;
       pass_on_output();  // or it would wait for the next call
       return word;
     }
@@ -162,7 +163,7 @@ Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
       return end("was ended because it had not answered for " +
                  std::to_string(timeout_ns / kNsPerMs) + " ms");
     poller.clear();
-    poller.add(line_.event_fd());
+    line_.watch(&poller);
     if (has_output_) poller.add(process_->output_fd());
     if (process_->end_fd() >= 0) poller.add(process_->end_fd());
     poller.wait(std::min(until, now + (process_->end_fd() >= 0 ? kCancelPollNs : kLookAgainNs)));

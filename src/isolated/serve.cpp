@@ -12,6 +12,7 @@
 
 #include "files/home.hpp"
 #include "isolated/answer_beside.hpp"
+#include "isolated/call_batcher.hpp"
 #include "isolated/saver.hpp"
 #include "isolated/shared_activity.hpp"
 #include "net/private_line.hpp"
@@ -23,10 +24,9 @@
 namespace raftcs::isolated {
 namespace {
 
-constexpr size_t kTogetherBytes = 1 << 20;      // of replies that wait, and of a snapshot's part
-constexpr DurationNs kQueryBatchNs = kNsPerMs;  // then the replies so far leave
-constexpr uint32_t kSessionsMax = 256;          // asked for at once
-constexpr size_t kSmallReplyBytes = 64 << 10;   // every sink takes so much
+constexpr size_t kTogetherBytes = 1 << 20;     // of replies that wait, and of a snapshot's part
+constexpr uint32_t kSessionsMax = 256;         // asked for at once
+constexpr size_t kSmallReplyBytes = 64 << 10;  // every sink takes so much
 
 void write_line(std::string_view text) {
   const std::string line = std::string(text) + "\n";
@@ -92,7 +92,7 @@ class Serving {
 
   Status send(const wire::ProgramMessage& message) {
     // For ever: the node ends this process if it has no more use for it.
-    return line_.send(wire::encode_program(message), -1);
+    return line_.send(pushes_.before(wire::encode_program(message)), -1);
   }
   Bytes receive() {
     Bytes frame;
@@ -109,6 +109,10 @@ class Serving {
     Result<wire::ProgramMessage> answer = wire::decode_program(answer_frame_);
     if (!answer) return nullptr;
     answer_ = std::move(*answer);
+    if (const auto* credit = std::get_if<wire::ProgramCredit>(&answer_)) {
+      pushes_.granted(*credit);
+      answer_ = wire::ProgramStatus{credit->status};
+    }
     return std::get_if<Answer>(&answer_);
   }
   raftcs_status_t ask_status(const wire::ProgramMessage& question) {
@@ -153,6 +157,7 @@ class Serving {
 
   void begin_call() {
     done_ = {};
+    pushes_ = {};
     text_.clear();
     last_error_.clear();
     replied_.clear();
@@ -251,7 +256,7 @@ class Serving {
         waiting_.resize(is_ok ? i + 1 : i);  // no reply counts as an empty one
         if (!is_ok) break;
         waiting_[i].entry = i;
-        if (waiting_bytes_.size() > kTogetherBytes || sys::mono_now() >= until) break;
+        if (waiting_bytes_.size() > kQueryBatchReplyBytes || sys::mono_now() >= until) break;
       }
       return RAFTCS_OK;
     });
@@ -463,7 +468,8 @@ class Serving {
   raftcs_status_t push(uint64_t session, const void* data, size_t size) {
     if (data == nullptr && size != 0) return RAFTCS_ERR_INVALID_ARGUMENT;
     if (is_query_batch_) return RAFTCS_ERR_BAD_STATE;
-    return ask_status(wire::ProgramPush{session, {static_cast<const char*>(data), size}});
+    const auto request = pushes_.push(session, {static_cast<const char*>(data), size});
+    return request ? ask_status(*request) : RAFTCS_OK;
   }
 
   struct Strings {
@@ -530,6 +536,7 @@ class Serving {
 
   // Of the call that runs.
   wire::ProgramDone done_;
+  PushBatch pushes_;
   std::string text_, last_error_;  // why the call failed, and what the plugin logged in it
   struct Waiting {
     uint32_t entry;

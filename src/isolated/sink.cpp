@@ -3,13 +3,27 @@
 
 #include <algorithm>
 
+#include "rsm/applier.hpp"
+
 namespace raftcs::isolated {
 namespace {
 
 constexpr uint32_t kSessionsAtOnce = 1024;
+constexpr uint64_t kSessionsPerRoundTrip = 1024;  // scanning them takes about as long
+constexpr uint64_t kCreditPushesMin = 64;         // fewer would not pay for the scan
+constexpr uint64_t kCreditBytesMax = 1 << 20;     // the process holds them in memory
 
 Bytes status_frame(raftcs_status_t status) {
   return wire::encode_program(wire::ProgramStatus{status});
+}
+
+Bytes answer_push(const raftcs_sink_t* sink, const wire::ProgramPush& push) {
+  const raftcs_status_t status = sink->push(sink, push.session, push.data.data(), push.data.size());
+  if (push.ordinal == 0) return status_frame(status);
+  const auto room = rsm::Applier::push_room(sink, push.ordinal * kSessionsPerRoundTrip);
+  if (room.pushes < kCreditPushesMin) return status_frame(status);
+  return wire::encode_program(
+      wire::ProgramCredit{status, room.pushes, std::min(room.bytes, kCreditBytesMax)});
 }
 
 Bytes sessions_after(const raftcs_sink_t* sink, const wire::ProgramNextSession& asked) {
@@ -52,7 +66,13 @@ Result<Bytes> ask_sink(const raftcs_sink_t* sink, const wire::ProgramMessage& qu
   if (const auto* m = std::get_if<wire::ProgramReply>(&question); m != nullptr && sink != nullptr)
     return status_frame(sink->reply(sink, m->entry, m->app_code, m->data.data(), m->data.size()));
   if (const auto* m = std::get_if<wire::ProgramPush>(&question); m != nullptr && sink != nullptr)
-    return status_frame(sink->push(sink, m->session, m->data.data(), m->data.size()));
+    return answer_push(sink, *m);
+  if (const auto* m = std::get_if<wire::ProgramPost>(&question); m != nullptr && sink != nullptr) {
+    const raftcs_status_t status = sink->push(sink, m->session, m->data.data(), m->data.size());
+    if (status == RAFTCS_OK) return Bytes();
+    return Status(RAFTCS_ERR_PLUGIN_FAILED,
+                  "a push that it posted was refused with status " + std::to_string(status));
+  }
   if (const auto* m = std::get_if<wire::ProgramNextSession>(&question);
       m != nullptr && sink != nullptr)
     return sessions_after(sink, *m);

@@ -15,6 +15,7 @@ namespace raftcs::net {
 namespace {
 
 const std::string kStreamScheme = "unix://";
+const std::string kPairScheme = "ipc://", kStreamSuffix = "-stream";
 constexpr size_t kFolderBytesMax = 64;  // with what follows it is a path that a socket can have
 constexpr size_t kFreeBlocksMin = 64;   // and as many inodes
 
@@ -56,7 +57,11 @@ Result<PrivateLine> PrivateLine::listen(Kind kind) {
     line.stream_ = std::move(stream);
     return line;
   }
-  line.address_ = "ipc://" + folder + "/line";
+  if (kind == Kind::kEither) {
+    RCS_ASSIGN(stream, StreamSocket::listen(folder + "/line" + kStreamSuffix));
+    line.stream_ = std::move(stream);
+  }
+  line.address_ = kPairScheme + folder + "/line";
   RCS_ASSIGN(socket, open_pair());
   if (is_abstract) RCS_TRY(socket.set(ZMQ_IPC_FILTER_UID, static_cast<int>(::geteuid())));
   RCS_TRY(socket.bind(line.address_));
@@ -77,9 +82,21 @@ Result<PrivateLine> PrivateLine::connect(const std::string& address) {
   return line;
 }
 
+Result<PrivateLine> PrivateLine::connect_either(const std::string& address) {
+  if (!address.starts_with(kPairScheme)) return connect(address);
+  auto line = connect(kStreamScheme + address.substr(kPairScheme.size()) + kStreamSuffix);
+  return line ? std::move(line) : connect(address);  // an earlier release has no stream
+}
+
+void PrivateLine::watch(Poller* poller) const {
+  if (stream_) poller->add(stream_->event_fd());
+  if (socket_) poller->add(socket_->event_fd());
+}
+
 void PrivateLine::take_away() {
   if (directory_.empty()) return;
   ::unlink((directory_ + "/line").c_str());
+  ::unlink((directory_ + "/line" + kStreamSuffix).c_str());
   ::rmdir(directory_.c_str());
   directory_.clear();
 }
@@ -93,9 +110,14 @@ Status PrivateLine::send(std::span<const Bytes> frames, int timeout_ms) {
 }
 
 bool PrivateLine::receive(Bytes* frame) {
-  if (stream_) return stream_->receive(frame);
+  if (stream_ && stream_->receive(frame)) {
+    socket_.reset();
+    return true;
+  }
+  if (!socket_) return false;
   bool more = false;
   if (receive_part(socket_->handle(), frame, &more) != Received::frame) return false;
+  stream_.reset();
   while (more) {  // nobody sends such; the last part would be refused for what it is
     if (receive_part(socket_->handle(), frame, &more) != Received::frame) return false;
   }

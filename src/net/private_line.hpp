@@ -27,10 +27,12 @@ class PrivateLine {
   static constexpr int64_t kFrameBytesMax = 256 << 20;  // longer ones are not taken from the line
 
   // As a ZeroMQ socket, ipc://PATH, which programs in all languages have; or as a StreamSocket,
-  // unix://PATH, for many short messages.
-  enum class Kind { kPair, kStream };
+  // unix://PATH, for many short messages. kEither has the first address, but also listens at
+  // unix://PATH-stream until a message arrives; connect_either() prefers that.
+  enum class Kind { kPair, kStream, kEither };
   static Result<PrivateLine> listen(Kind kind = Kind::kPair);
   static Result<PrivateLine> connect(const std::string& address);
+  static Result<PrivateLine> connect_either(const std::string& address);
   PrivateLine(PrivateLine&& o) noexcept
       : socket_(std::move(o.socket_)),
         stream_(std::move(o.stream_)),
@@ -48,11 +50,12 @@ class PrivateLine {
   bool receive(Bytes* frame);  // does not wait
   // See Poller: receive until there is nothing.
   int event_fd() const { return stream_ ? stream_->event_fd() : socket_->event_fd(); }
+  void watch(Poller* poller) const;  // instead of event_fd(), also for kEither
 
  private:
   PrivateLine() = default;
   std::optional<Socket> socket_;
-  std::unique_ptr<StreamSocket> stream_;  // one of the two
+  std::unique_ptr<StreamSocket> stream_;  // one of the two, after the first message
   std::string directory_, address_;
 };
 

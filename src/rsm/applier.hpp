@@ -37,6 +37,13 @@ class Applier {
   Status between_entries() const;
   void reset();  // after restore
 
+  // Pushes that the call of this sink can still make to any sessions without a refusal. None for
+  // other sinks, or if finding out would mean looking at more than `sessions_max` sessions.
+  struct PushRoom {
+    uint64_t pushes = 0, bytes = 0;
+  };
+  static PushRoom push_room(const raftcs_sink_t* sink, uint64_t sessions_max);
+
  private:
   static constexpr size_t kReadAheadMax = 32;  // commands that are read and hashed together
 

@@ -96,6 +96,23 @@ raftcs_status_t Applier::push(Service* service, SessionNum to, const void* data,
   return RAFTCS_OK;
 }
 
+Applier::PushRoom Applier::push_room(const raftcs_sink_t* sink, uint64_t sessions_max) {
+  if (sink->push != &Applier::sink_push) return {};
+  const auto* call = static_cast<const Call*>(sink->ctx);
+  const State& state = call->applier->s_;
+  if (state.sessions.size() > sessions_max) return {};
+  PushRoom used;
+  state.sessions.for_each([&used](const Session& each) {
+    used = {std::max<uint64_t>(used.pushes, each.pushes.size()),
+            std::max(used.bytes, each.push_bytes)};
+  });
+  const auto left = [](uint64_t limit, uint64_t taken) { return limit - std::min(limit, taken); };
+  const uint64_t bytes =
+      std::min({uint64_t{kAnswerBytesMax}, left(state.limits.push_bytes_max, used.bytes),
+                left(state.limits.service_push_bytes_max, call->service->push_bytes)});
+  return {bytes == 0 ? 0 : left(state.limits.pushes_max, used.pushes), bytes};
+}
+
 void Applier::store_push(Service& service, Session& to, Bytes payload) {
   out_->pushes.push_back({to.num, to.last_push().next(), payload, now_});
   to.push_bytes += payload.size();

@@ -285,11 +285,17 @@ struct ProgramPush {
   static constexpr char kName[] = "push";  // answered by ProgramStatus
   uint64_t session = 0;
   std::string_view data;
+  uint64_t ordinal = 0;  // among the pushes of the call; if given, ProgramCredit may answer
   template <class V, class Io>
   static void fields(V& v, Io& io) {
     io.number("session", v.session);
     io.data("data", v.data);
+    io.number("ordinal", v.ordinal);
   }
+};
+
+struct ProgramPost : ProgramPush {         // a push within the credit
+  static constexpr char kName[] = "post";  // not answered
 };
 
 struct ProgramNextSession {
@@ -368,6 +374,18 @@ struct ProgramStatus {
   }
 };
 
+struct ProgramCredit {
+  static constexpr char kName[] = "credit";
+  int32_t status = RAFTCS_OK;
+  uint64_t pushes = 0, bytes = 0;  // that will succeed in this call, to any sessions
+  template <class V, class Io>
+  static void fields(V& v, Io& io) {
+    io.number("status", v.status);
+    io.number("pushes", v.pushes);
+    io.number("bytes", v.bytes);
+  }
+};
+
 struct ProgramData {
   static constexpr char kName[] = "data";
   std::string_view data;  // empty: the end
@@ -406,7 +424,7 @@ using ProgramMessage =
                  ProgramLeap, ProgramSnapshot, ProgramSave, ProgramDigest, ProgramBeside,
                  ProgramReply, ProgramPush, ProgramNextSession, ProgramRead, ProgramWrite,
                  ProgramLog, ProgramDone, ProgramStatus, ProgramData, ProgramSessions,
-                 ProgramQueries>;
+                 ProgramQueries, ProgramPost, ProgramCredit>;
 
 Bytes encode_program(const ProgramMessage& message);
 // What is in it points into the frame.

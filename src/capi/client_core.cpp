@@ -185,7 +185,7 @@ raftcs_status_t ClientCore::post_and_wait(client::Runtime& runtime, Call&& call,
         std::lock_guard hold_state(lock_);
         waiters_[op_id] = &waiter;
       }
-      runtime.call(std::move(call));
+      runtime.call_blocking(std::move(call));
     } catch (...) {  // out of memory: nothing was posted
       std::lock_guard hold_state(lock_);
       waiters_.erase(op_id);
@@ -193,9 +193,11 @@ raftcs_status_t ClientCore::post_and_wait(client::Runtime& runtime, Call&& call,
       throw;
     }
   }
-  std::unique_lock hold(lock_);
-  waiter.done.wait(hold, [&] { return waiter.event != nullptr; });
-  hold.unlock();
+  const auto sleep = [&] {
+    std::unique_lock hold(lock_);
+    waiter.done.wait(hold, [&] { return waiter.event != nullptr; });
+  };
+  runtime.wait(waiter.has_event, std::cref(sleep));
   *out_event = waiter.event.release();
   account_->taken(out_event, 1);
   account_->given(out_event, 1);
@@ -313,6 +315,7 @@ bool ClientCore::give_to_waiter(std::unique_ptr<raftcs_event>& event) {
   Waiter* waiter = it->second;
   waiters_.erase(it);
   waiter->event = std::move(event);
+  waiter->has_event = true;
   waiter->done.notify_one();  // under the lock: the waiter ends as soon as it has it
   return true;
 }

@@ -100,6 +100,7 @@ class ClientCore final : public client::Receiver {
   struct Waiter {
     std::condition_variable done;
     std::unique_ptr<raftcs_event> event;
+    std::atomic<bool> has_event{false};
   };
 
   raftcs_status_t admit(Call* call);

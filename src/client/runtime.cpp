@@ -1,7 +1,8 @@
 // runtime.cpp: the client's event loop, and who starts and stops it.
 //
-// Locks, in this order where two are held: engine, inbox. `engine_lock_` guards the engine and its
-// calls and receivers, `inbox_lock_` the calls waiting for it and whether the thread sleeps.
+// Locks, in this order where two are held: turn, engine, inbox. `turn_lock_` guards the sockets;
+// the thread releases it only while it stands by (standby.hpp). `engine_lock_` guards the engine
+// and its calls and receivers, `inbox_lock_` the calls waiting for it and whether the loop sleeps.
 //
 // Memory may run out in the middle of a turn. Then whatever was under way to or from the servers is
 // lost, as with its connection; calls and events are not (call_runner.hpp), and the turn is taken
@@ -17,11 +18,13 @@
 #include <chrono>
 #include <mutex>
 #include <new>
+#include <optional>
 #include <thread>
 #include <utility>
 
 #include "client/call_runner.hpp"
 #include "client/returns.hpp"
+#include "client/standby.hpp"
 #include "net/client_links.hpp"
 #include "net/poller.hpp"
 #include "sys/clock.hpp"
@@ -71,9 +74,23 @@ class Loop : public std::enable_shared_from_this<Loop> {
 
   void post(QueuedCall&& call) {
     std::lock_guard hold(inbox_lock_);
-    inbox_.push_back(std::move(call));
-    if (!inbox_.back().is_command()) returns_.hurry();
-    if (returns_.are_enough(inbox_.size())) wake_locked();
+    enqueue(std::move(call));
+    wake_for_calls();
+  }
+
+  void post_blocking(QueuedCall&& call) {
+    std::lock_guard hold(inbox_lock_);
+    enqueue(std::move(call));
+    if (++blocked_callers_ == 1)
+      lone_caller_ = std::this_thread::get_id();
+    else
+      wake_for_calls();
+  }
+
+  void wait(const std::atomic<bool>& is_done, const std::function<void()>& sleep) {
+    if (lone_caller_ == std::this_thread::get_id()) run_as_caller(is_done);
+    sleep();
+    --blocked_callers_;
   }
 
   SessionHandle add(const SessionOptions& options, std::shared_ptr<Receiver> receiver) {
@@ -125,6 +142,49 @@ class Loop : public std::enable_shared_from_this<Loop> {
   }
 
  private:
+  // These two require inbox_lock_.
+  void enqueue(QueuedCall&& call) {
+    inbox_.push_back(std::move(call));
+    if (!inbox_.back().is_command()) returns_.hurry();
+    lone_caller_ = std::thread::id();
+  }
+  void wake_for_calls() {
+    if (returns_.are_enough(inbox_.size())) wake_locked();
+  }
+
+  void run_as_caller(const std::atomic<bool>& is_done) {
+    const pid_t pid = sys::process_id();  // a signal handler may fork
+    caller_poller_.clear();
+    while (const std::optional<Mono> until = turn_as_caller(is_done)) {
+      caller_poller_.wait(*until);
+      if (is_done || pid != sys::process_id()) return;
+    }
+  }
+
+  // Returns how long to sleep on caller_poller_, or nullopt if the loop is the thread's again.
+  std::optional<Mono> turn_as_caller(const std::atomic<bool>& is_done) {
+    const sys::BlockedSignals blocked;  // a handler that calls exit() would wait for this turn
+    const std::unique_lock turn_hold(turn_lock_, std::try_to_lock);
+    const bool has_turn = turn_hold && standby_.take_over();
+    {
+      std::lock_guard hold(inbox_lock_);
+      if (!has_turn) {
+        wake_for_calls();
+        return std::nullopt;
+      }
+      sleeping_ = false;
+    }
+    std::swap(poller_, caller_poller_);
+    has_slept_ = true;
+    spin();
+    if (falling_asleep()) {
+      if (is_done && standby_.give_back(poller_, wake_at())) return std::nullopt;
+      if (!is_done && standby_.watch(poller_, &caller_poller_)) return wake_at();
+    }
+    links_->wake();
+    return std::nullopt;
+  }
+
   void ask_for_turn() {
     std::lock_guard hold(inbox_lock_);
     has_effects_ = true;
@@ -136,17 +196,31 @@ class Loop : public std::enable_shared_from_this<Loop> {
     if (std::exchange(sleeping_, false)) links_->wake();
   }
 
-  // The runtime's thread, and all that follows.
+  // The runtime's thread. All that follows requires turn_lock_.
   void run() {
+    std::unique_lock turn_hold(turn_lock_);
+    net::Poller sleeper;
     for (bool goes_on = true; goes_on;) {
       spin();
       has_slept_ = falling_asleep();
-      if (has_slept_) poller_.wait(std::min(deadline_, links_->due()));
+      const Mono until = wake_at();
+      if (has_slept_ && lone_caller_ != std::thread::id() &&
+          standby_.begin(poller_, until, &sleeper)) {
+        turn_hold.unlock();
+        sleeper.wait(until);
+        turn_hold.lock();
+        standby_.end();
+        has_slept_ = false;
+      } else if (has_slept_) {
+        poller_.wait(until);
+      }
       std::lock_guard hold(inbox_lock_);
       sleeping_ = false;
       goes_on = !stopping_;
     }
   }
+
+  Mono wake_at() const { return std::min(deadline_, links_->due()); }
 
   // What was to be sent when memory ran out is lost, as with a connection,
   // and comes again like that: all connections are taken for lost.
@@ -271,7 +345,8 @@ class Loop : public std::enable_shared_from_this<Loop> {
       calls_.engine().taken(t->session, t->life, t->request);
   }
 
-  std::unique_ptr<net::ClientLinks> links_;  // the thread's, but wake(), as are these:
+  std::mutex turn_lock_;
+  std::unique_ptr<net::ClientLinks> links_;  // turn_lock_'s, but wake(), as are these:
   std::vector<net::LinkInput> inputs_, down_;
   std::vector<LinkId> moving_;
   bool links_lost_ = false;  // all of them are to be given up
@@ -279,6 +354,10 @@ class Loop : public std::enable_shared_from_this<Loop> {
   Mono deadline_;
   net::Poller poller_;
   bool has_slept_ = false;  // then the poller knows which links have news
+  Standby standby_;
+  std::atomic<size_t> blocked_callers_{0};
+  std::atomic<std::thread::id> lone_caller_{};  // made the last call, as the only blocking one
+  net::Poller caller_poller_;                   // the lone caller's
   std::mutex engine_lock_;
   CallRunner calls_;
   std::mutex inbox_lock_;
@@ -336,6 +415,15 @@ class Holder final : public Runtime {
   }
   void open(SessionHandle session) override { post(QueuedCall::Kind::open, session); }
   void call(Engine::Call call) override { post(QueuedCall::Kind::call, std::move(call)); }
+  void call_blocking(Engine::Call call) override {
+    QueuedCall c;
+    c.kind = QueuedCall::Kind::call;
+    c.call = std::move(call);
+    loop_->post_blocking(std::move(c));
+  }
+  void wait(const std::atomic<bool>& is_done, const std::function<void()>& sleep) override {
+    loop_->wait(is_done, sleep);
+  }
   void ack(SessionHandle session, uint32_t life, PushId up_to) override {
     QueuedCall c;
     c.kind = QueuedCall::Kind::ack;

@@ -16,10 +16,12 @@
 //  - Each call runs once and each event is delivered once, also when memory runs out in between:
 //    an operation that there is no memory for ends with NO_MEMORY.
 //
-// Threads: all functions [any]; deliver is called on the runtime's thread (rcs-client, all
-// signals blocked), and must not block.
+// Threads: all functions [any]; deliver is called on the runtime's thread (rcs-client) or inside
+// wait(), with signals blocked, and must not block.
 #pragma once
 
+#include <atomic>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -67,6 +69,11 @@ class Runtime {
   // Wakes nobody: only an export or the next command has use for it.
   virtual void taken(const Taken* replies, size_t count) = 0;
   virtual void close(SessionHandle session, bool keep) = 0;
+
+  // A blocking call is call_blocking() and then wait(). While it is the only one in the process,
+  // its thread runs the loop until `is_done`, which saves two wake-ups. `sleep` does the rest.
+  virtual void call_blocking(Engine::Call call) = 0;
+  virtual void wait(const std::atomic<bool>& is_done, const std::function<void()>& sleep) = 0;
 
   // Answered at once.
   virtual Status resume(SessionHandle session, const Bytes& token) = 0;

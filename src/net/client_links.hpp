@@ -53,7 +53,7 @@ class ClientLinks {
   // Nothing has arrived or been sent since that collect cannot have seen: one may sleep.
   virtual bool drained() const = 0;
   // Sets the descriptors to sleep on; requires drained(). Whoever slept collects again, and may
-  // find that another thread has done so.
+  // find that another thread has done so. The first descriptor is that of wake().
   virtual void watch(Poller* poller) = 0;
   // When to collect at the latest, though no descriptor is readable.
   virtual Mono due() const = 0;

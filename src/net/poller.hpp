@@ -40,6 +40,8 @@ class Poller {
  public:
   void clear() { items_.clear(); }
   void add(int fd);  // in the order that readable() counts
+  size_t size() const { return items_.size(); }
+  int fd(size_t i) const { return items_[i].fd; }
   void wait(Mono deadline);
   bool readable(size_t i) const;
   bool has_found(int fd) const;  // it was waited for, and is readable

@@ -8,6 +8,7 @@
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "capi/queue.hpp"
+#include "net/context.hpp"
 #include "server/lanes/worker.hpp"
 #include "server/members/self_join.hpp"
 #include "server/start/security.hpp"
@@ -32,6 +33,8 @@ bool join_may_retry(raftcs_status_t status) {
 Result<config::Config> local_client_settings(config::Config settings,
                                              const server::Options& options,
                                              const std::string& address) {
+  RCS_ASSIGN(context, net::Context::get());
+  context->local_routes().enable(address);
   std::string endpoints = address;
   for (const std::string& contact : options.join) endpoints += "," + contact;
   for (const server::ClusterMember& member : options.cluster)

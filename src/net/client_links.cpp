@@ -33,6 +33,7 @@ constexpr const char* kGreetingEnded =
 
 struct Link {
   Socket socket;
+  std::optional<LocalRoutes::Route> route;  // then it has no monitor
   int fd = -1;
   int monitor_fd = -1;
   Mono ends_at = Mono::never();  // its connection is gone; the last frames come until then
@@ -62,6 +63,7 @@ class ZmqClientLinks final : public ClientLinks {
   Status open(uint32_t id, const std::string& endpoint,
               const CredentialsPtr& credentials) override {
     drained_ = false;
+    if (credentials == nullptr && open_local(id, endpoint)) return Status::ok();
     if (credentials != nullptr || is_name(split_endpoint(endpoint).host)) {
       connector_.begin(id, endpoint, sys::mono_now(), credentials);
       links_[id].sought = true;
@@ -112,9 +114,13 @@ class ZmqClientLinks final : public ClientLinks {
       if (!may_end && !link.is_dirty && !news->has_found(link.fd)) continue;
       // All frames first: what arrived before the connection went is still good.
       link.is_dirty = true;
-      if (may_end) drain_monitor(link);
+      if (may_end && !link.route) drain_monitor(link);
       link.is_new = false;
       link.is_dirty = !drain_frames(id, link, out);
+      if (link.route && link.route->expired()) {  // its last frames may have come just now
+        link.ends_at = Mono();
+        link.is_dirty = !drain_frames(id, link, out);
+      }
       if (link.is_dirty) {
         drained_ = false;
       } else if (link.ends_at != Mono::never() && link.ends_at <= sys::mono_now()) {
@@ -133,7 +139,7 @@ class ZmqClientLinks final : public ClientLinks {
     for (auto& [id, link] : links_) {
       if (link.dead || link.sought) continue;
       poller->add(link.fd);
-      poller->add(link.monitor_fd);
+      if (!link.route) poller->add(link.monitor_fd);
     }
   }
 
@@ -171,9 +177,21 @@ class ZmqClientLinks final : public ClientLinks {
     return socket;
   }
 
+  bool open_local(uint32_t id, const std::string& endpoint) {
+    bool is_open = false;
+    context_->local_routes().with_route(endpoint, [&](const auto& route) {
+      Result<Socket> socket = make_socket();
+      is_open = socket && socket->connect(*route).is_ok();
+      if (!is_open) return;
+      links_[id].route = route;
+      install(&links_[id], std::move(*socket));
+    });
+    return is_open;
+  }
+
   static void install(Link* link, Socket socket) {
     link->fd = socket.event_fd();
-    link->monitor_fd = socket.monitor_fd();
+    if (!link->route) link->monitor_fd = socket.monitor_fd();
     link->socket = std::move(socket);
     link->sought = false;
     link->is_new = true;

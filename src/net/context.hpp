@@ -17,6 +17,7 @@
 #include "base/curve_key.hpp"
 #include "base/result.hpp"
 #include "base/time.hpp"
+#include "net/local_routes.hpp"
 
 namespace raftcs::net {
 
@@ -33,6 +34,7 @@ class Context {
   bool is_of_this_process() const;               // not so in a forked child
   uint64_t next_number() { return ++numbers_; }  // for names that only the process sees
   Result<Authenticator*> authenticator();        // made with its first user
+  LocalRoutes& local_routes() { return local_routes_; }
 
  private:
   explicit Context(void* handle);
@@ -41,6 +43,7 @@ class Context {
   std::atomic<uint64_t> numbers_{0};
   std::mutex authenticator_mutex_;
   std::unique_ptr<Authenticator> authenticator_;
+  LocalRoutes local_routes_;
 };
 
 class Socket {

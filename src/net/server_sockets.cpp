@@ -28,6 +28,7 @@ class ZmqServerSockets final : public ServerSockets {
  public:
   explicit ZmqServerSockets(uint64_t frame_bytes_max)
       : frame_bytes_max_(frame_bytes_max), peers_(frame_bytes_max) {}
+  ~ZmqServerSockets() override { remove_local_route(); }
 
   Status bind_all(const Options& options) {
     RCS_ASSIGN(clients, Socket::open(ZMQ_ROUTER));
@@ -41,6 +42,7 @@ class ZmqServerSockets final : public ServerSockets {
     RCS_TRY(clients_.open(std::move(clients), options.client_listen, kSpareDescriptors)
                 .with_context("client socket"));
     RCS_TRY(peers_in_.open(std::move(peers), options.peer_listen, 0).with_context("peer socket"));
+    if (!options.keys) RCS_TRY(add_local_route());
     clients_fd_ = clients_.frames_fd();
     peers_fd_ = peers_in_.frames_fd();
     RCS_TRY(peers_.status());
@@ -133,6 +135,7 @@ class ZmqServerSockets final : public ServerSockets {
 
   void wake() override { waker_.wake(); }
   void close() override {
+    remove_local_route();
     peers_.clear();
     clients_.close();
     peers_in_.close();
@@ -150,6 +153,19 @@ class ZmqServerSockets final : public ServerSockets {
   }
 
  private:
+  Status add_local_route() {
+    RCS_ASSIGN(context, Context::get());
+    const std::string address = "inproc://clients-" + std::to_string(context->next_number());
+    if (zmq_bind(clients_.handle(), address.c_str()) != 0) return Status::ok();  // TCP remains
+    context->local_routes().add(clients_.told(), address);
+    routed_in_ = std::move(context);
+    return Status::ok();
+  }
+  void remove_local_route() {
+    const std::shared_ptr<Context> context = std::exchange(routed_in_, nullptr);
+    if (context && context->is_of_this_process()) context->local_routes().remove(clients_.told());
+  }
+
   Status ask_for_keys(const ServerKeys& keys, Socket* clients, Socket* peers) {
     RCS_ASSIGN(context, Context::get());
     RCS_ASSIGN(authenticator, context->authenticator());
@@ -219,6 +235,7 @@ class ZmqServerSockets final : public ServerSockets {
   }
 
   const uint64_t frame_bytes_max_;
+  std::shared_ptr<Context> routed_in_;
   Waker waker_;
   Listener clients_;
   Listener peers_in_;

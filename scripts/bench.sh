@@ -21,6 +21,7 @@ if [ "${1-}" = sql ]; then
 fi
 dpkg -s "${packages[@]}" >/dev/null 2>&1 ||
   DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "${packages[@]}"
-cmake --preset release -DRAFTCS_UNITY=ON >/dev/null
-cmake --build --preset release --target raftcs raftcs-server raftcs-plugin-host raftcs-bench kv sql
+cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
+cmake --build --preset release --target raftcs raftcs-server raftcs-plugin-host raftcs-bench kv sql \
+  bench_embedded
 exec /usr/bin/python3 "tests/bench/$program" "$@"

@@ -36,9 +36,10 @@ class Load(NamedTuple):
     in_flight: int  # per process
 
 
-LOADS = [Load('put', 1, 1), Load('put', 1, 8), Load('put', 1, 64), Load('put', 1, 256),
-         Load('put', 1, 1024), Load('get', 1, 64), Load('get', 1, 1024), Load('put', 64, 1)]
-OURS = ('built-in kv', 'user plugin')
+LOADS = [Load('put', 1, 1), Load('put', 1, 64), Load('put', 1, 1024),
+         Load('get', 1, 64), Load('get', 1, 1024), Load('put', 64, 1)]
+OURS = {'built-in kv': [], 'user plugin': ['--replies', 'logged'],
+        'user plugin, early replies': ['--replies', 'early']}
 SYSTEMS = (*OURS, 'etcd', 'zookeeper')
 
 
@@ -92,7 +93,7 @@ def run(command: list[str]) -> str:
 
 
 def as_user_plugin(folder: str) -> str:
-    """Returns a plugins directory in which kv has a third party's type id, and so no privileges."""
+    """Returns a plugins directory in which kv has a third party's type id, and so is isolated."""
     plugins = pathlib.Path(folder, 'user-plugins')
     plugins.mkdir(parents=True, exist_ok=True)
     built_in = pathlib.Path(PLUGINS, 'kv.so').read_bytes()
@@ -100,16 +101,17 @@ def as_user_plugin(folder: str) -> str:
     return str(plugins)
 
 
-def raftcs(plugins: str, folder: str, seconds: float, loads: list[Load]) -> list[dict]:
+def raftcs(system: str, folder: str, seconds: float, loads: list[Load]) -> list[dict]:
+    plugins = PLUGINS if system == 'built-in kv' else as_user_plugin(folder)
     data = os.path.join(folder, 'raftcs')
     shutil.rmtree(data, ignore_errors=True)  # of the round before
     command = [os.path.join(BIN, 'raftcs-bench'), '--start', '3', '--dir', data, '--plugins',
-               plugins, '--seconds', str(seconds), '--repeat', '1', '-o', 'json',
+               plugins, '--seconds', str(seconds), '--repeat', '1', '-o', 'json', *OURS[system],
                *(f'{kind}:{count}:{window}:procs={count}' for kind, count, window in loads)]
     results = json.loads(run(command))
     if results['failover']:
         return [{'gap_ms': each['away_ms']} for each in results['failover']]
-    return [{'per_second': r['per_second'], 'p50_ms': r['p50_ms']} for r in results['results']]
+    return results['results']
 
 
 def peer_workload(system: str, load: Load) -> str:
@@ -133,7 +135,8 @@ def peer(system: str, folder: str, seconds: float, loads: list[Load]) -> list[di
             results.append({'gap_ms': float(value['cluster_gap_ms'])})
         elif 'ops/s' in value:
             results.append({'per_second': float(value['ops/s']),
-                            'p50_ms': float(value['p50us']) / 1000})
+                            'p50_ms': float(value['p50us']) / 1000,
+                            'p99_ms': float(value.get('p99us', 'nan')) / 1000})
     if len(results) != len(loads):
         sys.exit(f'bench: {system} gave {len(results)} results for {len(loads)} workloads')
     return results
@@ -142,8 +145,7 @@ def peer(system: str, folder: str, seconds: float, loads: list[Load]) -> list[di
 def measure(system: str, folder: str, seconds: float, loads: list[Load]) -> list[dict]:
     print(f'{system}: {len(loads)} workloads', file=sys.stderr, flush=True)
     if system in OURS:
-        plugins = as_user_plugin(folder) if system == 'user plugin' else PLUGINS
-        return raftcs(plugins, folder, seconds, loads)
+        return raftcs(system, folder, seconds, loads)
     return peer(system, folder, seconds, loads)
 
 
@@ -152,18 +154,17 @@ def median(rounds: list[list[dict]], i: int, key: str) -> float:
 
 
 def table(results: dict[str, list[list[dict]]]) -> str:
-    pairs = [(ours, other) for other in results if other not in OURS
-             for ours in results if ours in OURS]
-    head = ['workload', 'processes = connections', 'in flight in each',
-            *(f'{s}, p50' for s in results), *(f'{ours} / {other}' for ours, other in pairs)]
+    bases = [s for s in ('built-in kv', 'etcd', 'zookeeper') if s in results]
+    head = ['workload', 'processes = connections', 'in flight in each', 'system', 'per second',
+            'p50, ms', 'p99, ms', *(f'/ {base}' for base in bases)]
     lines = ['| ' + ' | '.join(head) + ' |', '|---' * len(head) + '|']
     for i, load in enumerate(LOADS):
-        row = [str(part) for part in load]
         rate = {s: median(rounds, i, 'per_second') for s, rounds in results.items()}
         for system, rounds in results.items():
-            row.append(f"{rate[system]:,.0f}/s, {median(rounds, i, 'p50_ms'):.2f} ms")
-        row += [f'{rate[ours] / rate[other]:.1f} x' for ours, other in pairs]
-        lines.append('| ' + ' | '.join(row) + ' |')
+            row = [*map(str, load), system, f'{rate[system]:,.0f}',
+                   *(f'{median(rounds, i, key):.1f}' for key in ('p50_ms', 'p99_ms')),
+                   *(f'{rate[system] / rate[base]:.2f}' for base in bases)]
+            lines.append('| ' + ' | '.join(row) + ' |')
     return '\n'.join(lines)
 
 
@@ -217,7 +218,12 @@ def main() -> None:
     for _ in range(options.rounds):
         for system in systems:
             results[system].append(measure(system, folder, options.seconds, LOADS))
-    print(table(results), flush=True)
+    print(table(results))
+    for system in [s for s in systems if s in OURS]:
+        cost_us = 10 * median(results[system], -1, 'client_cpu_s_per_100k')
+        print(f'{system}: {cost_us:.0f} microseconds of client CPU per call in the last row')
+    print(run(['env', f'TMPDIR={folder}', os.path.join(BIN, 'bench_embedded'),
+               str(options.rounds), str(options.seconds / 2)]), flush=True)
     gaps: dict[str, list[float]] = {s: [] for s in systems}
     for _ in range(options.failovers):
         for system in systems:

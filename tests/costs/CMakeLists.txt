@@ -1,11 +1,11 @@
 # What a command costs in instructions, allocations and bytes: a slow-down is a failed test.
 # The counts are of x86_64 code.
-if(TARGET kv AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT RAFTCS_SANITIZE AND NOT RAFTCS_MUTANTS AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
+if(TARGET kv AND TARGET raftcs-plugin-host AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT RAFTCS_SANITIZE AND NOT RAFTCS_MUTANTS AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
   add_executable(costs costs.cpp allocations.cpp)
   target_include_directories(costs PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(costs PRIVATE rcs_flags rcs_client rcs_plugin rcs_node_harness)
   target_compile_definitions(costs PRIVATE RAFTCS_BINARY_DIR="${PROJECT_BINARY_DIR}")
-  add_dependencies(costs kv)
+  add_dependencies(costs kv raftcs-plugin-host)
   add_test(NAME costs COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/costs.py
     $<TARGET_FILE:costs>)
   set_tests_properties(costs PROPERTIES TIMEOUT 300 LABELS costs)

@@ -1,10 +1,11 @@
 // costs.cpp: a fixed amount of work, for costs.py to count what it takes.
 //
-//   costs one|many|kv
+//   costs one|many|decoupled|kv|isolated
 //
 // one, many: a client and three nodes in virtual time, so many commands at once; kv: puts into the
 // kv service, 64 in an entry. Prints counts that any run has, `name value` on a line each; costs.py
-// adds the instructions.
+// adds the instructions. A user's plugin takes the paths `decoupled` (as many, with logged replies)
+// and `isolated` (as kv, the node's side of calls to a plugin process).
 #include <cstdio>
 #include <cstdlib>
 #include <map>
@@ -12,9 +13,11 @@
 
 #include "allocations.hpp"
 #include "client/engine.hpp"
+#include "isolated/loader.hpp"
 #include "plugin/registry.hpp"
 #include "plugins/common/msgpack_lite.hpp"
 #include "support/node_harness.hpp"
+#include "tests/plugin/faulty.hpp"
 
 namespace raftcs::costs {
 namespace {
@@ -23,9 +26,14 @@ constexpr uint64_t kCommands = 6'400;
 constexpr uint64_t kSlowCommands = 1'600;  // one after the other
 constexpr size_t kValueBytes = 256;
 
+bool never() { return false; }
+struct Decoupled : FaultyCounter<raftcs_sm::StateMachine, never> {
+  static constexpr raftcs_sm::Type kType{.id = "org.test.apart"};
+};
+
 class Load {
  public:
-  explicit Load(uint64_t at_once) : at_once_(at_once) {
+  Load(uint64_t at_once, bool is_decoupled) : at_once_(at_once), is_decoupled_(is_decoupled) {
     lead_ = cluster_.wait_for_leader();
     for (uint64_t id = 1; id <= 3; ++id) cluster_.node(id).set_invariant_checks(false);
     client::SessionOptions options;
@@ -41,7 +49,8 @@ class Load {
         uint8_t payload[kValueBytes] = {};
         const sim::LedgerOp op{1, 1, ++ids_};
         std::memcpy(payload, &op, sizeof op);
-        engine_.call({session_, ids_, 0, "ledger", Bytes::copy(payload, sizeof payload)},
+        engine_.call({session_, ids_, 0, is_decoupled_ ? "apart" : "ledger",
+                      Bytes::copy(payload, sizeof payload)},
                      cluster_.now());
       }
   }
@@ -56,6 +65,7 @@ class Load {
     for (const auto& send : effects.send) cluster_.send(lead_, lines_[send.link], send.frame);
     for (const client::Event& event : effects.events)
       if (event.kind == client::EventKind::reply) {
+        if (event.status != RAFTCS_OK) std::abort();
         ++answered_;
         engine_.taken(event.session, event.life, event.request);
       }
@@ -69,8 +79,11 @@ class Load {
   }
 
   const uint64_t at_once_;
+  const bool is_decoupled_;
+  using Types = test::NodeHarness::Types;
   // Small segments: a sync of the disk in memory costs what the file has.
-  test::NodeHarness cluster_{3, [](server::Options& o) { o.segment_bytes = 128 << 10; }};
+  test::NodeHarness cluster_{3, [](server::Options& o) { o.segment_bytes = 128 << 10; },
+                             is_decoupled_ ? Types{raftcs_sm::type_of<Decoupled>()} : Types{}};
   client::Engine engine_{{1, 2, 3, 4}};
   std::map<client::LinkId, net::ConnId> lines_;
   client::SessionHandle session_ = 0;
@@ -81,8 +94,8 @@ void tell(const char* name, uint64_t count, uint64_t commands) {
   std::printf("%s %.2f\n", name, static_cast<double>(count) / static_cast<double>(commands));
 }
 
-void run_load(uint64_t at_once) {
-  Load load(at_once);
+void run_load(uint64_t at_once, bool is_decoupled = false) {
+  Load load(at_once, is_decoupled);
   const uint64_t before[] = {allocations, load.log_bytes(), load.syncs(), load.peer_bytes()};
   const uint64_t commands = at_once == 1 ? kSlowCommands : kCommands;
   load.run(commands);
@@ -102,8 +115,13 @@ void apply_all(rsm::Machine& machine, const std::vector<raft::Entry>& entries) {
   }
 }
 
-void run_kv() {
+void run_kv(bool is_isolated) {
+  isolated::Options options;
+  options.files = {"*"};
+  isolated::Loader loader(options);
   plugin::Registry registry(nullptr);
+  if (is_isolated) registry.set_apart(&loader);
+  setenv("PATH", RAFTCS_BINARY_DIR "/bin", 1);
   if (!registry.load_file(std::string(RAFTCS_BINARY_DIR) + "/plugins-out/kv.so")) std::abort();
   rsm::Machine machine(registry, {});
   std::vector<raft::Entry> entries;
@@ -131,7 +149,8 @@ void run_kv() {
   }
   const uint64_t before = allocations;
   apply_all(machine, entries);
-  tell("allocations", allocations - before, kCommands);
+  // Waiting for a process allocates, and depends on timing.
+  if (!is_isolated) tell("allocations", allocations - before, kCommands);
 }
 
 }  // namespace
@@ -143,8 +162,10 @@ int main(int argc, char** argv) {
     raftcs::costs::run_load(1);
   else if (what == "many")
     raftcs::costs::run_load(64);
-  else if (what == "kv")
-    raftcs::costs::run_kv();
+  else if (what == "decoupled")
+    raftcs::costs::run_load(64, true);
+  else if (what == "kv" || what == "isolated")
+    raftcs::costs::run_kv(what == "isolated");
   else
     return 2;
   return 0;

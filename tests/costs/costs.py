@@ -19,11 +19,14 @@ MORE = 1.05
 # Which memcpy the C library takes must not depend on the processor: one that each of them has.
 PLAIN = {'GLIBC_TUNABLES': 'glibc.cpu.hwcaps=-AVX2,-AVX_Fast_Unaligned_Load,-AVX512F,-AVX512VL,'
                            '-AVX512BW,-ERMS,-FSRM'}
-COMMANDS = {'one': 1600, 'many': 6400, 'kv': 6400}  # as in costs.cpp
+# As in costs.cpp.
+COMMANDS = {'one': 1600, 'many': 6400, 'decoupled': 6400, 'kv': 6400, 'isolated': 6400}
 # What is counted of each load: a part, and how its functions begin.
 PARTS = {'client': 'raftcs::client::Engine::', 'core': 'raftcs::server::Node::',
-         'apply': 'raftcs::server::ApplyLane::run', 'kv': 'raftcs::rsm::Machine::apply'}
-LOADS = {'one': ('client', 'core', 'apply'), 'many': ('client', 'core', 'apply'), 'kv': ('kv',)}
+         'apply': 'raftcs::server::ApplyLane::run', 'kv': 'raftcs::rsm::Machine::apply',
+         'executor': 'raftcs::server::ServiceExecutor::run'}
+LOADS = {'one': ('client', 'core', 'apply'), 'many': ('client', 'core', 'apply'), 'kv': ('kv',),
+         'decoupled': ('core', 'apply', 'executor'), 'isolated': ('kv',)}
 
 
 def entered(lines, prefix):

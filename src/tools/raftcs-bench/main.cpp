@@ -39,6 +39,7 @@ struct Options {
   uint32_t repeat = 3;
   std::string output = "table";
   double factor = 10;
+  std::string replies;  // the reply mode of the service; empty: unchanged
   // Of a generator process (--worker).
   bool worker = false;
   bool preload = false;
@@ -79,6 +80,10 @@ void preload(const std::vector<std::string>& endpoints, const Options& options,
   child.read_line(40'000);
   child.read_line(600'000);
   child.wait_end(3'000);
+  if (options.replies.empty()) return;
+  Session session(endpoints, 5'000);
+  const Json args{{"name", kind == "put" ? "kv" : "sql"}, {"replies", options.replies}};
+  session.admin("", "service_set", args.dump()).check();
 }
 
 void sleep_until(uint64_t ns) {
@@ -382,6 +387,8 @@ void add_options(CLI::App& app, Options& options) {
   app.add_option("-o,--output", options.output)->check(CLI::IsMember({"table", "json"}));
   app.add_option("--factor", options.factor, "overload: so many times the peak is offered")
       ->check(CLI::Range(1.0, 1000.0));
+  app.add_option("--replies", options.replies, "Set the reply mode of the service first.")
+      ->check(CLI::IsMember({"early", "logged"}));
   app.add_flag("--worker", options.worker)->group("");
   app.add_option("--rate", options.rate)->group("");
   app.add_flag("--preload", options.preload)->group("");

@@ -241,7 +241,10 @@ std::shared_ptr<Saving> Instance::save(const Image& about,
   std::shared_ptr<Saving> saving;
   const Result<Word> word = complete([&]() -> Result<Word> {
     const DurationNs timeout_ns = launch_.timeout_ns * (home_ == nullptr ? 1 : kFilesTimeouts);
-    auto begun = Saving::begin(about, timeout_ns, program_->end_fd());
+    // Over ZeroMQ the parts would delay the I/O thread that carries all of the node's traffic.
+    using Kind = net::PrivateLine::Kind;
+    auto begun = Saving::begin(launch_.is_program() ? Kind::kPair : Kind::kStream, about,
+                               timeout_ns, program_->end_fd());
     saving = begun ? std::move(*begun) : nullptr;
     if (saving == nullptr) return Word{{}, wire::ProgramDone{}};  // no fault of the process
     return ask(wire::ProgramSave{saving->address(), files}, nullptr);
@@ -252,7 +255,8 @@ std::shared_ptr<Saving> Instance::save(const Image& about,
 
 raftcs_status_t Instance::write(const Taken& taken, const raftcs_writer_t* writer) {
   if (taken.saving != nullptr) {
-    const raftcs_status_t status = taken.saving->write(writer, launch_.is_cancelled);
+    const raftcs_status_t status =
+        taken.saving->write(writer, launch_.is_cancelled, keeps_snapshots());
     if (home_ != nullptr && taken.saving->found_corruption())
       home_->lost = files::Lost::damaged;
     else if (status == RAFTCS_ERR_PLUGIN_FAILED)

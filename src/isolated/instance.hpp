@@ -69,6 +69,7 @@ class Instance {
   static Status status_of(const Result<Word>& word, const char* when);
   static Result<Bytes> read_part(const raftcs_reader_t* reader);  // empty: the end
 
+  virtual bool keeps_snapshots() const { return false; }
   virtual Status start() { return start_at(apply_version_); }
   Status start_at(uint32_t apply_version);
   // Runs one exchange with the process. Any error ends the process.

@@ -29,6 +29,8 @@ class JournaledInstance final : private rsm::Supervision, public Instance {
                           const raftcs_reader_t* reader) override;
 
  private:
+  bool keeps_snapshots() const override { return true; }
+
   struct Answer {
     uint64_t question = 0;  // a hash
     Bytes frame;

@@ -63,8 +63,7 @@ Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, W
   RCS_TRY(launch.check_file());
   const bool was_named = launch.is_named();
   using Kind = net::PrivateLine::Kind;
-  const bool is_foreign = launch.name.ends_with(".run");  // else raftcs-plugin-host speaks for it
-  RCS_ASSIGN(line, net::PrivateLine::listen(is_foreign ? Kind::kEither : Kind::kStream));
+  RCS_ASSIGN(line, net::PrivateLine::listen(launch.is_program() ? Kind::kEither : Kind::kStream));
   auto activity = std::make_unique<SharedActivity>(line.address());
   const std::vector<std::string> arguments{launch.host, line.address(), launch.path,
                                            std::to_string(::getpid()),

@@ -44,6 +44,7 @@ struct Launch {
   Status check_file() const;
   // The path still leads to it: then it is run by that name, and finds what lies beside it.
   bool is_named() const;
+  bool is_program() const { return name.ends_with(".run"); }  // else raftcs-plugin-host loads it
 };
 
 constexpr raftcs_status_t kEndedItself = RAFTCS_ERR_CLOSED;

@@ -15,7 +15,7 @@
 namespace raftcs::isolated {
 namespace {
 
-constexpr size_t kSavedPartBytes = 1 << 20;
+constexpr size_t kSavedPartBytes = 512 << 10;        // fits the buffer that the node's socket keeps
 constexpr DurationNs kAnswerNs = 60 * kNsPerSecond;  // then nobody wants it any more
 
 // The node takes one part after the other, so that never more than one is on its way.

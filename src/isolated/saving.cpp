@@ -14,8 +14,9 @@
 
 namespace raftcs::isolated {
 
-Result<std::shared_ptr<Saving>> Saving::begin(Image about, DurationNs timeout_ns, int end_fd) {
-  RCS_ASSIGN(line, net::PrivateLine::listen());
+Result<std::shared_ptr<Saving>> Saving::begin(net::PrivateLine::Kind kind, Image about,
+                                              DurationNs timeout_ns, int end_fd) {
+  RCS_ASSIGN(line, net::PrivateLine::listen(kind));
   std::shared_ptr<Saving> saving(new Saving(std::move(line), std::move(about), timeout_ns, end_fd));
   RCS_TRY(saving->waker_.status());
   std::string what;  // there may be no more threads
@@ -109,7 +110,7 @@ std::shared_ptr<const Image> Saving::image() const {
 }
 
 raftcs_status_t Saving::write(const raftcs_writer_t* writer,
-                              const std::function<bool()>& is_cancelled) const {
+                              const std::function<bool()>& is_cancelled, bool keeps_parts) const {
   for (size_t at = 0;; ++at) {
     Bytes part;
     {
@@ -122,7 +123,7 @@ raftcs_status_t Saving::write(const raftcs_writer_t* writer,
         return RAFTCS_ERR_PLUGIN_FAILED;
       }
       if (at == image_->parts.size()) return RAFTCS_OK;
-      part = image_->parts[at];
+      part = keeps_parts ? image_->parts[at] : std::exchange(image_->parts[at], {});
     }
     if (const raftcs_status_t status = writer->write(writer, part.data(), part.size());
         status != RAFTCS_OK)

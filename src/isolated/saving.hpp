@@ -33,7 +33,8 @@ struct Image {
 class Saving {
  public:
   // No part may take longer than `timeout_ns`. `end_fd`: of the program's process; -1: none.
-  static Result<std::shared_ptr<Saving>> begin(Image about, DurationNs timeout_ns, int end_fd);
+  static Result<std::shared_ptr<Saving>> begin(net::PrivateLine::Kind kind, Image about,
+                                               DurationNs timeout_ns, int end_fd);
   ~Saving();
 
   const std::string& address() const { return address_; }  // where the program is to write it
@@ -41,9 +42,9 @@ class Saving {
   void give_up();
   bool is_over() const;
   std::shared_ptr<const Image> image() const;  // null: it is not complete, or never will be
-  // Waits for all parts. `is_cancelled` may be empty.
-  raftcs_status_t write(const raftcs_writer_t* writer,
-                        const std::function<bool()>& is_cancelled) const;
+  // Waits for all parts. `is_cancelled` may be empty. Without `keeps_parts`, image() loses them.
+  raftcs_status_t write(const raftcs_writer_t* writer, const std::function<bool()>& is_cancelled,
+                        bool keeps_parts) const;
   bool found_corruption() const { return found_corruption_; }
 
  private:

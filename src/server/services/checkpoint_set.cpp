@@ -17,6 +17,12 @@ constexpr uint64_t kIdleWorthBytes = 64 << 10;
 constexpr size_t kLayersPerSnapshot = 64;  // each holds a descriptor
 constexpr DurationNs kCheckpointRetryNs = kNsPerSecond;
 
+// A checkpoint costs as much as its size, so it waits for up to four times as much backlog. The
+// backlog is in memory, so it exceeds the checkpoint by at most 48 MiB.
+uint64_t backlog_worth(uint64_t checkpoint_bytes) {
+  return checkpoint_bytes + (std::min<uint64_t>(3 * (checkpoint_bytes >> 20), 48) << 20);
+}
+
 }  // namespace
 
 CheckpointSet::CheckpointSet(const Options& options, Checkpoint first)
@@ -57,7 +63,8 @@ void CheckpointSet::add_entry(uint64_t bytes) {
 
 Mono CheckpointSet::due_at(const Backlog& backlog, bool is_space_short) const {
   if (pending_) return Mono::never();
-  if (entry_bytes_ > std::max<uint64_t>(options_->bounds.apart_work_bytes, latest_.base.size()) ||
+  if (entry_bytes_ > std::max<uint64_t>(options_->bounds.apart_work_bytes,
+                                        backlog_worth(latest_.base.size())) ||
       files_.changed_bytes > options_->bounds.changed_bytes ||
       entries_ >= options_->snapshot_entries || replay_.is_above(options_->snapshot_work_ns) ||
       (is_requested_ && backlog.applied() > latest_.at))

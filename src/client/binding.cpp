@@ -6,7 +6,7 @@ namespace raftcs::client {
 
 void Core::on_push(Session& s, wire::Push& m) {
   if (!s.bound() || s.closing) return;
-  Event& e = emit(s, EventKind::push);  // before it counts as received
+  Event& e = out_.emit(s, EventKind::push);  // before it counts as received
   if (s.pushes.take(m.id.value)) {
     s.progressed = true;
     ++s.counters.pushes;
@@ -14,9 +14,9 @@ void Core::on_push(Session& s, wire::Push& m) {
     e.life = s.who.life;
     e.data = std::move(m.payload);
   } else {
-    effects_.events.pop_back();
+    out_.retract_event();
   }
-  if (s.pushes.is_due()) mark(s);
+  if (s.pushes.is_due()) out_.mark(s);
 }
 
 // Another holder of the session acknowledged what this one never had: said, not skipped.
@@ -25,7 +25,7 @@ void Core::on_push_reset(Session& s, const wire::PushReset& m) {
   if (!s.bound() || s.closing || m.last.value < first) return;
   Bytes data =
       Bytes::copy("{\"first\":" + std::to_string(first) + ",\"last\":" + to_string(m.last) + "}");
-  Event& e = emit(s, EventKind::pushes_gone);
+  Event& e = out_.emit(s, EventKind::pushes_gone);
   e.op_id = first;
   e.index = m.last.value;
   e.data = std::move(data);
@@ -33,7 +33,7 @@ void Core::on_push_reset(Session& s, const wire::PushReset& m) {
 }
 
 void Core::ack(Session& s, uint32_t life, PushId up_to) {
-  if (life == s.who.life && s.pushes.acknowledge(up_to.value)) mark(s);
+  if (life == s.who.life && s.pushes.acknowledge(up_to.value)) out_.mark(s);
 }
 
 // Requires: bound. The server begins again after what was received.
@@ -45,7 +45,7 @@ void Core::fetch_dropped(Session& s, Mono now) {
 void Core::flush_ack(Session& s, Mono now) {
   const auto up_to = s.pushes.take_due();
   if (!up_to) return;
-  send(*s.link, wire::PushAck{s.channel, *up_to});
+  out_.send(*s.link, wire::PushAck{s.channel, *up_to});
   s.contact.sent(now);
 }
 
@@ -53,8 +53,8 @@ void Core::flush_ack(Session& s, Mono now) {
 void Core::look_at_keep_alive(Session& s, Mono now) {
   if (s.contact.keep_alive_at(s.commands.answered_at()) > now) return;
   if (!s.contact.awaits_echo()) {
-    send(*s.link, wire::KeepAlive{s.channel, s.contact.ask(now)});
-    expect(*s.link, now);
+    out_.send(*s.link, wire::KeepAlive{s.channel, s.contact.ask(now)});
+    out_.expect(*s.link, now);
     return;
   }
   s.search.note(RAFTCS_ERR_UNREACHABLE, s.search.route.last + " answers no keep-alive");
@@ -64,7 +64,7 @@ void Core::look_at_keep_alive(Session& s, Mono now) {
 
 void Core::on_keep_alive_reply(Session& s, const wire::KeepAliveReply& m, Mono now) {
   if (!s.bound() || !s.contact.is_echo(m.timestamp)) return;
-  answered(*s.link);
+  s.link->answered();
   s.contact.ask_no_more();
   s.contact.heard(now);
   const int64_t rtt_us = (now.ns - static_cast<int64_t>(m.timestamp)) / 1'000;

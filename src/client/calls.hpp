@@ -16,6 +16,32 @@
 
 namespace raftcs::client {
 
+class QueryCall {
+  friend class Queries;
+  // What a member has applied may do for it.
+  bool needs_no_leader() const {
+    return consistency == wire::Consistency::stale || max_age_ms != 0 || min_index;
+  }
+
+  bool is_outside = false;  // sent to a nearby member, outside of the session
+  bool may_retry_failure = true;
+  wire::Consistency consistency = wire::Consistency::linearizable;
+  uint64_t max_age_ms = 0;
+  Index min_index = {};
+  Mono retry_at;  // waiting: of the next round over the members; sent: when it is overdue
+  DurationNs backoff_ns = 0;
+};
+
+class AdminCall {
+  friend class Admins;
+  std::string endpoint;  // where it must go; empty: to the leader
+  Route route;
+  bool hint_credit = true;  // may follow a hint at once
+  Mono retry_at;            // waiting
+  Mono attempt_until;       // linking
+  DurationNs backoff_ns = 0;
+};
+
 struct PendingCall {
   enum class Stage : uint8_t {
     free,
@@ -24,9 +50,6 @@ struct PendingCall {
     sent,
   };
   Stage stage = Stage::free;
-  bool admin = false;
-  bool is_outside = false;  // a query: sent to a nearby member, outside of the session
-  bool hint_credit = true;  // admin: may follow a hint at once; query: may retry a failure
   LinkId link = 0;          // linking, sent; waiting: where it was sent last
   SessionHandle session = 0;
   uint32_t generation = 0;
@@ -34,22 +57,11 @@ struct PendingCall {
   uint64_t op_id = 0;
   uint64_t tag = 0;
   Mono deadline;
-  Mono retry_at;       // waiting; also a sent query: when it is overdue
-  Mono attempt_until;  // admin, linking
-  DurationNs backoff_ns = 0;
-  wire::Consistency consistency = wire::Consistency::linearizable;
-  uint64_t max_age_ms = 0;
-  Index min_index = {};
   std::string service;  // or verb
   Bytes payload;
-  std::string endpoint;          // admin: where it must go; empty: to the leader
-  std::unique_ptr<Route> route;  // admin
+  QueryCall query;
+  std::unique_ptr<AdminCall> admin;  // null: it is a query
 };
-
-// What a member has applied may do for it.
-inline bool needs_no_leader(const PendingCall& c) {
-  return c.consistency == wire::Consistency::stale || c.max_age_ms != 0 || c.min_index;
-}
 
 // Queries change nothing; an admin call may have been carried out once it has left.
 inline bool may_be_done(const PendingCall& c) {

@@ -8,13 +8,6 @@
 #include "client/core.hpp"
 
 namespace raftcs::client {
-namespace {
-
-bool contains(const std::vector<std::string>& list, const std::string& item) {
-  return std::find(list.begin(), list.end(), item) != list.end();
-}
-
-}  // namespace
 
 // --- beginning ----------------------------------------------------------------------------
 
@@ -34,7 +27,7 @@ void Core::open(Session& s, Mono now) {
   s.contact.heard(now);
   s.opened_at = now;
   begin_attempt(s, now);
-  mark(s);
+  out_.mark(s);
 }
 
 Status Core::resume(Session& s, const Bytes& bytes, Mono now) {
@@ -61,7 +54,7 @@ Result<Bytes> Core::export_session(Session& s) {
   if (!s.who.is_created() || s.ended())
     return Status(RAFTCS_ERR_BAD_STATE, "there is no open session");
   RCS_TRY(s.commands.number_waiting());
-  mark(s);
+  out_.mark(s);
   Token token;
   token.session = s.who.id;
   token.proof = s.who.proof;
@@ -75,71 +68,19 @@ Result<Bytes> Core::export_session(Session& s) {
 
 // --- attempts -----------------------------------------------------------------------------
 
-Addresses Core::addresses(const Session& s) const {
-  Addresses all;
-  for (const std::string& e : s.options.endpoints) all.push_back(&e);
-  if (s.cluster != nullptr) {
-    for (const wire::MemberInfo& m : s.cluster->members) {
-      const bool known =
-          m.client_address.empty() || contains(s.options.endpoints, m.client_address);
-      if (!known) all.push_back(&m.client_address);
-    }
-    for (const std::string& address : s.cluster->former)
-      if (!contains(s.options.endpoints, address)) all.push_back(&address);
-  }
-  return all;
-}
-
-bool Core::is_own_address(const Session& s, const std::string& address) const {
-  const Addresses all = addresses(s);
-  return std::any_of(all.begin(), all.end(), [&](const std::string* a) { return *a == address; });
-}
-
-// While the session is bound (then it is an admin call that asks), whoever serves it is the leader,
-// at the address that it was reached at: the one its servers tell need not be reachable from here.
-Way Core::leader_for(const Session& s, Mono now) const {
-  if (s.bound()) return s.link->way();
-  if (s.cluster == nullptr) return {};
-  return way_to(*s.cluster, s.cluster->leader, s.options.credentials, now);
-}
-
-Link* Core::acquire(const Way& way, const Session& s, Mono now) {
-  Link* link = links_.find(way, s.options.credentials);
-  if (link == nullptr) {
-    link = links_.add(way, s.options.credentials);
-    link->idle_since = link->heard = now;
-    effects_.open.push_back({link->id, way.address, s.options.credentials});
-    wire::Hello hello;
-    hello.client_name = s.options.name;
-    hello.for_leader = way.is_relayed;
-    send(*link, std::move(hello));
-    link->silence_ns = std::max(kLinkSilenceNs, s.options.connect_timeout_ns);
-    expect(*link, now);
-  }
-  ++link->users;
-  return link;
-}
-
 void Core::attach(Session& s, Link* link, Mono now) {
   s.link = link;
   s.channel = link->allocate(s.handle, now);
 }
 
-void Core::unuse(Link& link, Mono now) {
-  if (--link.users == 0) {
-    link.idle_since = now;
-    arm(link);
-  }
-}
-
 void Core::detach(Session& s, Fate fate, Mono now) {
   if (s.link == nullptr) return;
   Link& link = *s.link;
-  for (uint32_t n = s.commands.unbound(); n > 0; --n) answered(link);
-  if (s.phase == Phase::asking) answered(link);
-  if (s.contact.awaits_echo()) answered(link);
+  for (uint32_t n = s.commands.unbound(); n > 0; --n) link.answered();
+  if (s.phase == Phase::asking) link.answered();
+  if (s.contact.awaits_echo()) link.answered();
   s.contact.ask_no_more();
-  requeue_queries(s);
+  queries_.requeue(s);
   // Nothing was said on the channel before the welcome.
   if (fate == Fate::released || s.phase == Phase::linking) {
     link.release(s.channel, s.phase == Phase::linking ? Mono() : now);
@@ -148,31 +89,24 @@ void Core::detach(Session& s, Fate fate, Mono now) {
   }
   s.link = nullptr;
   s.channel = 0;
-  unuse(link, now);
+  out_.unuse(link, now);
 }
 
 void Core::begin_attempt(Session& s, Mono now) {
-  const Way way = s.search.begin(addresses(s), leader_for(s, now));
+  const Way way = s.search.begin(s.addresses(), detours_.leader_for(s, now));
   ++s.counters.attempts;
   const SessionState state = s.who.is_created() ? SessionState::connecting_existing
                                                 : SessionState::connecting_new;
   if (s.shown != state || s.search.is_worth_telling()) tell_state(s, state);
-  attach(s, acquire(way, s, now), now);
+  attach(s, out_.acquire(way, s, now), now);
   s.link->is_own_way = true;
   s.phase = Phase::linking;
   const DurationNs full = s.attempt_ns();
-  const DurationNs connect = connect_ns(s, way, full, now);
+  const DurationNs connect = detours_.connect_ns(s, way, full, now);
   s.attempt_until = now + connect;
   s.attempt_rest_ns = full - connect;
   if (s.link->ready) ask(s, now);
-  arm(s);
-}
-
-Way Core::redirect_of(const Link& link, Mono now) const {
-  const wire::LeaderHint& leader = link.cluster->leader;
-  if (!leader.id || leader.id == link.welcome.node) return {};
-  const Way way = way_to(*link.cluster, leader, link.credentials, now);
-  return way == link.way() ? Way() : way;
+  out_.arm(s);
 }
 
 // Requires: phase linking, the link welcomed.
@@ -191,24 +125,24 @@ void Core::ask(Session& s, Mono now) {
   s.who.cluster = link.welcome.cluster;
   s.cluster = link.cluster;
   s.search.met_own_cluster();
-  if (const Way to = redirect_of(link, now); !to.empty() && s.search.has_credit()) {
+  if (const Way to = detours_.redirect_of(link, now); !to.empty() && s.search.has_credit()) {
     detach(s, Fate::released, now);
     retry(s, to, 0, now);
     return;
   }
   ++s.who.nonce;
   if (s.who.is_created()) {
-    send(link, wire::ContinueSession{s.channel, s.who.nonce, s.who.id, s.who.proof,
-                                     PushId(s.pushes.received()), s.who.holder});
+    out_.send(link, wire::ContinueSession{s.channel, s.who.nonce, s.who.id, s.who.proof,
+                                          PushId(s.pushes.received()), s.who.holder});
   } else {
     s.who.ask();
-    send(link, wire::CreateSession{s.channel, s.who.nonce, s.who.proof,
-                                   s.options.session_timeout_ms, s.options.capabilities});
+    out_.send(link, wire::CreateSession{s.channel, s.who.nonce, s.who.proof,
+                                        s.options.session_timeout_ms, s.options.capabilities});
   }
   s.phase = Phase::asking;
   s.contact.sent(now);
-  expect(link, now);
-  mark(s);
+  out_.expect(link, now);
+  out_.mark(s);
 }
 
 // Requires: detached.
@@ -221,7 +155,7 @@ void Core::retry(Session& s, const Way& hint, DurationNs not_before, Mono now) {
       s.who.is_created() ? std::max(s.contact.timeout_ns() / 8, s.search.shortest_pause())
                          : INT64_MAX;
   s.search.wait(random_, pause_max, not_before, now);
-  arm(s);
+  out_.arm(s);
 }
 
 // The server says that it leads and serves. Pauses grow during an election, and would outlast it.
@@ -229,8 +163,8 @@ void Core::leader_calls(const Link& link, Mono now) {
   for (const auto& s : sessions_) {
     if (!s || s->phase != Phase::waiting || s->cluster != link.cluster) continue;
     // The link may be that of another client of this process, with endpoints of its own.
-    const Way way = is_own_address(*s, link.endpoint) ? link.way() : leader_for(*s, now);
-    if (s->search.end_pause(way, now)) arm(*s);
+    const Way way = s->is_own_address(link.endpoint) ? link.way() : detours_.leader_for(*s, now);
+    if (s->search.end_pause(way, now)) out_.arm(*s);
   }
 }
 
@@ -247,9 +181,10 @@ void Core::leave(Session& s, const Way& hint, Fate fate, Mono now) {
 Way Core::no_answer(Session& s, Mono now) {
   const std::string why = why_no_answer(s);
   const bool is_leader = is_said_to_lead(s);
-  const Way detour = s.phase == Phase::linking ? find_detour(s.cluster, s.search.route.last_way(),
-                                                             s.options.credentials, now)
-                                               : Way();
+  const Way detour =
+      s.phase == Phase::linking
+          ? detours_.find_detour(s.cluster, s.search.route.last_way(), s.options.credentials, now)
+          : Way();
   // Whoever passes nothing on has answered; what is wrong is the way to the leader itself.
   if (s.search.route.is_relayed && s.search.trouble() != RAFTCS_OK) return detour;
   if (s.cluster != nullptr) s.cluster->doubt(s.search.route.last);
@@ -279,7 +214,7 @@ std::string Core::why_no_answer(const Session& s) const {
 void Core::refuse_server(Session& s, raftcs_status_t status, const char* text, Mono now) {
   const std::string& here = s.search.route.last;
   if (s.cluster != nullptr) s.cluster->doubt(here);  // or others lead back here, unasked
-  if (s.search.is_refused_by_all(addresses(s), s.foreign_only_ns(), now))
+  if (s.search.is_refused_by_all(s.addresses(), s.foreign_only_ns(), now))
     return lose(s, status, text, Fate::released, now);
   s.search.note(status, here + " does not serve this session: " + text);
   detach(s, Fate::released, now);
@@ -296,7 +231,7 @@ void Core::attempt_timed_out(Session& s, Mono now) {
 
 void Core::bind(Session& s, uint64_t timeout_ms, Mono now) {
   Link& link = *s.link;
-  answered(link);
+  link.answered();
   s.phase = Phase::bound;
   s.attempt_until = Mono::never();
   s.bound_since = now;
@@ -306,7 +241,8 @@ void Core::bind(Session& s, uint64_t timeout_ms, Mono now) {
   if (timeout_ms != 0) s.set_timeout(timeout_ms);
   s.commands.bound();
   s.pushes.bound();
-  s.commands_held_until = s.queries.held_until = Mono::never();
+  s.commands_held_until = Mono::never();
+  Queries::end_pause(s);
   if (s.was_bound) ++s.counters.reconnects;
   s.was_bound = true;
   wire::LeaderHint leader{link.welcome.node, {}};
@@ -316,11 +252,11 @@ void Core::bind(Session& s, uint64_t timeout_ms, Mono now) {
   if (s.topology_told != link.cluster->version) topology_dirty_ = true;
   set_state(s, SessionState::connected);
   if (s.closing) {
-    send(link, wire::CloseSession{s.channel});
+    out_.send(link, wire::CloseSession{s.channel});
   } else {
-    ready_queries(s);
+    queries_.ready_all(s);
   }
-  mark(s);
+  out_.mark(s);
 }
 
 void Core::on_created(Session& s, const wire::SessionCreated& m, Mono now) {
@@ -340,7 +276,7 @@ void Core::on_continued(Session& s, const wire::SessionContinued& m, Mono now) {
 Way Core::usable_hint(Session& s, const wire::LeaderHint& hint, const Link& here, Mono now) {
   if (s.cluster == nullptr || !hint.id) return {};
   s.cluster->advise(hint);
-  const Way way = way_to(*s.cluster, hint, s.options.credentials, now);
+  const Way way = detours_.way_to(*s.cluster, hint, s.options.credentials, now);
   return way == here.way() && !here.leads_nowhere() ? Way() : way;
 }
 

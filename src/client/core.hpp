@@ -1,15 +1,14 @@
 // core.hpp: the engine's inside: all sessions, links and calls, and the rules between them.
 //
-// What a session is and may do is for its parts to say (session.hpp). Here they are joined to
-// links, timers and events, in files by topic: connect.cpp (to a server and away from it),
-// detours.cpp (to the leader through another member), links_io.cpp (frames in, links up and down),
-// requests.cpp (commands), lookups.cpp (queries), nearby.cpp (members that answer them),
-// admins.cpp, binding.cpp (pushes, signs of life), telling.cpp (states, topology), ending.cpp (loss
-// and close) and shortage.cpp (when memory has run out); engine.cpp is the dispatcher and the
-// clockwork.
+// What a session is and may do is for its parts to say (session.hpp). Queries, Admins and Detours
+// own their state, write to Outputs and never call Core. Core passes them their inputs and runs the
+// sessions, in files by topic: connect.cpp (to a server and away from it), links_io.cpp (frames in,
+// links up and down), requests.cpp (commands, admission, deadlines), binding.cpp (pushes, signs of
+// life), telling.cpp (states, topology), ending.cpp (loss and close) and shortage.cpp (when memory
+// has run out); engine.cpp is the dispatcher and the clockwork.
 //
 // What must hold after every input
-//  - a session with something to send is in dirty_, once; take_effects empties it;
+//  - a session with something to send is marked, once; take_effects flushes it;
 //  - every session and link is armed for its due();
 //  - no function here loops over all sessions except where a link or a cluster changed.
 //
@@ -17,16 +16,15 @@
 // what it tells of changes after that, without memory. All else is repaired by recover().
 #pragma once
 
+#include "client/admins.hpp"
+#include "client/detours.hpp"
 #include "client/engine.hpp"
+#include "client/lookups.hpp"
+#include "client/outputs.hpp"
 #include "client/session.hpp"
 #include "client/timers.hpp"
 
 namespace raftcs::client {
-
-// The weight of RFC 6298; the first sample counts whole.
-inline void smooth(int64_t* average_us, int64_t sample_us) {
-  *average_us = *average_us < 0 ? sample_us : *average_us + (sample_us - *average_us) / 8;
-}
 
 // What may come is not for one welcome to say: results of queries are as large as the servers'
 // limits.payload_bytes, which may be 64 MiB, and a stored reply may be older than their limit.
@@ -36,8 +34,6 @@ inline wire::Limits decode_limits() {
   limits.frame_bytes_max = limits.payload_bytes_max + (2 << 20);  // behind small messages
   return limits;
 }
-
-constexpr const char* kLostBeforeAnswer = "the connection was lost before the answer";
 
 // What becomes of a session's channel when it leaves a link.
 enum class Fate : uint8_t {
@@ -57,7 +53,6 @@ class Core {
   Session& session(SessionHandle handle) { return *sessions_[handle - 1]; }
   bool has(SessionHandle h) const { return h != 0 && h <= sessions_.size() && sessions_[h - 1]; }
   void forget(SessionHandle handle) { sessions_[handle - 1].reset(); }
-  void mark(Session& s);  // take_effects() looks at it, and arms it
 
   // connect.cpp
   void open(Session& s, Mono now);
@@ -68,8 +63,6 @@ class Core {
   void submit(Session& s, Engine::Call&& call, Mono now);
   bool cancel(Session& s, uint64_t op_id);
   void taken(Session& s, uint32_t life, uint64_t request);
-
-  // lookups.cpp, admins.cpp
   void query(Session& s, Engine::Call&& call);
   void admin(Session& s, Engine::Call&& call, Mono now);
 
@@ -95,32 +88,8 @@ class Core {
   void on_link_timer(Link& link, Mono now);
   void expire_operations(Session& s, Mono now);
   void flush(Session& s, Mono now);
-  void arm(Session& s) { timers_.arm(Timers::Owner::session, s.handle, s.due(), &s.armed); }
-  void arm(Link& l) { timers_.arm(Timers::Owner::link, l.id, l.due(), &l.armed); }
-  template <class M>
-  void send(Link& link, M message) {
-    link.frames.add(wire::ClientMessage(std::move(message)));
-    touch(link);
-  }
-  void touch(Link& link) {
-    if (!link.dirty) dirty_links_.push_back(link.id);
-    link.dirty = true;
-  }
-  void expect(Link& link, Mono now) {
-    if (link.expected++ == 0) {
-      link.heard = now;
-      link.probed = false;
-      arm(link);
-    }
-  }
-  void answered(Link& link) {
-    RCS_CHECK(link.expected > 0);
-    --link.expected;
-  }
 
   // --- telling.cpp
-  Event& emit(const Session& s, EventKind kind);
-  Event& emit(const Session& s, EventKind kind, raftcs_status_t status, std::string text);
   void set_state(Session& s, SessionState state);
   Event& tell_state(Session& s, SessionState state);
   void warn(Session& s);
@@ -131,18 +100,9 @@ class Core {
   // --- connect.cpp
   void start_new(Session& s);
   void begin_attempt(Session& s, Mono now);
-  // All that are known of the cluster, each once, unless configured twice.
-  Addresses addresses(const Session& s) const;
-  bool is_own_address(const Session& s, const std::string& address) const;
-  // Who is said to lead. Whoever serves the session does, at the address that it was reached at:
-  // the one its servers tell need not be reachable from here.
-  Way leader_for(const Session& s, Mono now) const;
-  Link* acquire(const Way& way, const Session& s, Mono now);
   void attach(Session& s, Link* link, Mono now);
   void detach(Session& s, Fate fate, Mono now);
-  void unuse(Link& link, Mono now);
   void ask(Session& s, Mono now);
-  Way redirect_of(const Link& link, Mono now) const;
   void retry(Session& s, const Way& hint, DurationNs not_before, Mono now);
   void leader_calls(const Link& link, Mono now);
   void leave(Session& s, const Way& hint, Fate fate, Mono now);
@@ -161,77 +121,21 @@ class Core {
   Way usable_hint(Session& s, const wire::LeaderHint& hint, const Link& here, Mono now);
   bool proof_refused(Session& s, const wire::SessionRejected& m, Mono now);
 
-  // --- detours.cpp
-  Way way_through_member(const Cluster& cluster, NodeId leader,
-                         const net::CredentialsPtr& credentials, Mono now) const;
-  Way way_to(const Cluster& cluster, const wire::LeaderHint& leader,
-             const net::CredentialsPtr& credentials, Mono now) const;
-  Way find_detour(Cluster* cluster, const Way& tried, const net::CredentialsPtr& credentials,
-                  Mono now);
-  DurationNs connect_ns(const Session& s, const Way& way, DurationNs full, Mono now) const;
-  void look_at_way(Link& link, Mono now);
-  void leave_relays(const Link& straight, Mono now);
-  void try_straight(Link& link, Mono now);
-  void relay_ended(Link& link, wire::Welcome& m, Mono now);
-
   // --- requests.cpp
   struct CommandsOut;
   bool admit(Session& s, EventKind kind, const Engine::Call& call);
-  static void count_in(Session& s, Mono deadline);
   void flush_commands(Session& s, Mono now);
-  bool too_large(const Link& link, const Bytes& payload) const;
-  std::string too_large_text(const Link& link, const Bytes& payload) const;
   void on_response(Session& s, wire::Response& m, Mono now);
   void on_request_error(Session& s, const wire::RequestError& m, Mono now);
-  void hold(Session& s, Mono* until, uint64_t retry_after_ms, Mono now);
   Event& end_command(Session& s, uint64_t op_id, uint64_t tag, int32_t outcome, uint64_t request);
   Event& fail_command(Session& s, uint64_t op_id, uint64_t tag, int32_t outcome, uint64_t request,
                       raftcs_status_t status, std::string text);
   template <class IsIt>
   size_t end_commands(Session& s, IsIt&& is_it, raftcs_status_t status, const std::string& text);
   void expire_commands(Session& s, Mono now, Mono* earliest);
-
-  // --- lookups.cpp
-  void flush_queries(Session& s, Mono now);
-  void ready_queries(Session& s);    // all waiting ones, in order
-  void requeue_queries(Session& s);  // those sent on the link being left
-  void end_call(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome,
-                std::string text, Bytes data = {});
+  void end_call(Session& s, uint32_t slot, raftcs_status_t status, std::string text);
   void end_calls(Session& s, raftcs_status_t status, const char* text, bool admins_too);
   void expire_calls(Session& s, Mono now, Mono* earliest);
-  void on_query_response(Link& link, wire::QueryResponse& m, Mono now);
-
-  void send_query(Session& s, Link& link, uint32_t slot, Mono now);
-  void no_longer_sent(Session& s, const PendingCall& c);
-  void ask_again(Session& s, uint32_t slot);  // a query that was sent
-  void resend_overdue(Session& s, Mono now);
-  Link* link_for(Session& s, const PendingCall& c, Link* near, Mono now);
-  Link* any_member(const Session& s, const PendingCall& c, Mono now) const;
-  void dial_all(Session& s, Mono now);
-
-  // --- nearby.cpp
-  Nearby* nearby_of(Session& s);
-  void leave_nearby(Session& s, Mono now);
-  void let_go(const Nearby::Member& member, Mono now);
-  void connect_nearby(Session& s, Mono now);
-  Link* nearest(Session& s, Mono now);
-  void measure(Link& link, Mono now);
-  void measured(Link& link, bool is_news, Mono now);
-  void leave_alone(const Link& link, Mono now);
-  void ask_others(Link& link, Mono now);
-  void nearby_lost(LinkId id, Mono now);
-
-  // --- admins.cpp
-  void start_admin(uint32_t slot, Mono now);
-  void send_admin(uint32_t slot, Mono now);
-  void release_admin(uint32_t slot, Mono now);
-  void leave_link(const PendingCall& c, uint64_t correlation, Mono now);
-  void retry_admin(uint32_t slot, const Way& hint, Mono now);
-  void look_at_admins(Session& s, Mono now);
-  void admin_link_lost(uint32_t slot, Mono now);
-  Way cannot_ask(const PendingCall& c, Mono now);  // as no_answer
-  void on_admin_reply(Link& link, wire::AdminReply& m, Mono now);
-  void on_unsupported(Link& link, const wire::Unsupported& m);
 
   // --- binding.cpp
   void on_push(Session& s, wire::Push& m);
@@ -256,19 +160,23 @@ class Core {
   // --- links_io.cpp
   void dispatch(Link& link, wire::ServerMessage& message, Mono now);
   void on_welcome(Link& link, wire::Welcome& m, Mono now);
+  void on_query_response(Link& link, wire::QueryResponse& m, Mono now);
+  void leave_relays(const Link& straight, Mono now);
+  void try_straight(Link& link, Mono now);
+  void relay_ended(Link& link, wire::Welcome& m, Mono now);
   Session* session_on(Link& link, wire::Channel channel);
 
   Random random_;
   Timers timers_;
   Directory directory_;
   Links links_;
-  AllNearby nearby_;
   Calls calls_;
-  std::vector<std::unique_ptr<Session>> sessions_;  // [handle - 1]
-  std::vector<SessionHandle> dirty_;
-  std::vector<LinkId> dirty_links_;
+  SessionList sessions_;
+  Outputs out_{links_, timers_};
+  Detours detours_{links_, out_};
+  Queries queries_{sessions_, calls_, links_, random_, out_};
+  Admins admins_{sessions_, calls_, links_, detours_, random_, out_};
   bool topology_dirty_ = false;
-  Effects effects_;
   const wire::Limits limits_ = decode_limits();
   wire::ServerSink inbox_;
 };

@@ -9,7 +9,6 @@ namespace raftcs::client {
 namespace {
 
 constexpr size_t kFormerMax = 16;
-constexpr DurationNs kClosedNs = 10 * kNsPerSecond;
 
 }  // namespace
 
@@ -63,22 +62,6 @@ void Cluster::doubt(NodeId node) {
 
 void Cluster::doubt(const std::string& address) {
   if (address_of(leader) == address) leader = {};
-}
-
-void Cluster::close(const Way& way, NodeId to, Mono now) {
-  open(way);
-  std::erase_if(closed_, [&](const Closed& c) { return c.until <= now; });
-  closed_.push_back({way, to, now + kClosedNs});
-}
-
-void Cluster::open(const Way& way) {
-  std::erase_if(closed_, [&](const Closed& c) { return c.way == way; });
-}
-
-bool Cluster::is_closed(const Way& way, NodeId to, Mono now) const {
-  return std::any_of(closed_.begin(), closed_.end(), [&](const Closed& c) {
-    return c.way == way && c.to == to && now < c.until;
-  });
 }
 
 Bytes Cluster::json() const {

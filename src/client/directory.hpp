@@ -11,8 +11,6 @@
 #include <vector>
 
 #include "base/bytes.hpp"
-#include "base/time.hpp"
-#include "client/route.hpp"
 #include "wire/client_messages.hpp"
 
 namespace raftcs::client {
@@ -37,21 +35,11 @@ struct Cluster {
   // The link to this member broke, or nobody answers at this address: do not go there first.
   void doubt(NodeId node);
   void doubt(const std::string& address);
-  // This way to the leader was tried in vain: another one is better for some time.
-  void close(const Way& way, NodeId to, Mono now);
-  void open(const Way& way);
-  bool is_closed(const Way& way, NodeId to, Mono now) const;
   Bytes json() const;
 
  private:
-  struct Closed {
-    Way way;
-    NodeId to;
-    Mono until;
-  };
   void retire(const std::vector<wire::MemberInfo>& news);
 
-  std::vector<Closed> closed_;  // at most one for each way; who is over goes with the next
   wire::LeaderHint told_;  // the leader of the last `version`
 };
 

@@ -14,7 +14,7 @@ void Core::end_all_commands(Session& s, raftcs_status_t status, const std::strin
   s.commands.end_all(keep_unapplied, [&](uint64_t op_id, uint64_t tag, int32_t outcome) {
     fail_command(s, op_id, tag, outcome, 0, status, text);
   });
-  for (uint32_t n = inflight - s.commands.inflight(); n > 0; --n) answered(*s.link);
+  for (uint32_t n = inflight - s.commands.inflight(); n > 0; --n) s.link->answered();
 }
 
 void Core::expired(Session& s, Fate fate, Mono now) {
@@ -31,11 +31,12 @@ void Core::lose(Session& s, raftcs_status_t status, const std::string& text, Fat
   detach(s, fate, now);
   end_all_commands(s, status, text, renew);
   if (!renew) end_calls(s, status, text.c_str(), false);
-  if (!renew) leave_nearby(s, now);
-  emit(s, EventKind::session_lost, status, text);
+  if (!renew) queries_.session_lost(s, now);
+  out_.emit(s, EventKind::session_lost, status, text);
   s.phase = renew ? Phase::waiting : Phase::lost;
   s.lost_status = status;
-  s.attempt_until = s.commands_held_until = s.queries.held_until = Mono::never();
+  s.attempt_until = s.commands_held_until = Mono::never();
+  Queries::end_pause(s);
   s.commands.begin_anew();
   s.search.over();
   ++s.counters.sessions_lost;
@@ -47,7 +48,7 @@ void Core::lose(Session& s, raftcs_status_t status, const std::string& text, Fat
   set_state(s, SessionState::connecting_new);
   s.search.spend_credit();  // a cluster that expires sessions at once is met with backoff
   retry(s, {}, 0, now);
-  mark(s);
+  out_.mark(s);
 }
 
 void Core::close(Session& s, bool keep, Mono now) {
@@ -59,8 +60,8 @@ void Core::close(Session& s, bool keep, Mono now) {
   end_for_close(s);
   if (!tells)
     return finish_close(s, s.phase == Phase::linking ? Fate::released : Fate::abandoned, now);
-  if (s.bound()) send(*s.link, wire::CloseSession{s.channel});
-  mark(s);
+  if (s.bound()) out_.send(*s.link, wire::CloseSession{s.channel});
+  out_.mark(s);
 }
 
 void Core::end_for_close(Session& s) {
@@ -71,17 +72,15 @@ void Core::end_for_close(Session& s) {
 void Core::finish_close(Session& s, Fate fate, Mono now) {
   s.close_until = now;  // for recover()
   detach(s, fate, now);
-  leave_nearby(s, now);
+  queries_.session_closed(s, now);
   set_state(s, SessionState::disconnected);
-  emit(s, EventKind::closed);
+  out_.emit(s, EventKind::closed);
   s.phase = Phase::closed;
   s.closing = true;
-  s.attempt_until = s.deadline_at = s.commands_held_until = s.queries.held_until = Mono::never();
-  s.admins_at = s.close_until = Mono::never();
+  s.attempt_until = s.deadline_at = s.commands_held_until = s.close_until = Mono::never();
+  Admins::session_closed(s);
   s.search.wait_no_more();
   s.commands.clear();
-  s.queries.ready = {};
-  s.queries.overdue_at = s.queries.look_at = Mono::never();
   s.options.capabilities.clear();
 }
 

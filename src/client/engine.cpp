@@ -21,11 +21,6 @@ SessionHandle Core::add(const SessionOptions& options) {
   return handle;
 }
 
-void Core::mark(Session& s) {
-  if (!s.dirty) dirty_.push_back(s.handle);
-  s.dirty = true;
-}
-
 void Core::tick(Mono now) {
   while (!timers_.empty() && timers_.top().at <= now) {
     const Timers::Entry e = timers_.pop();
@@ -33,7 +28,7 @@ void Core::tick(Mono now) {
       if (!has(e.id) || session(e.id).armed != e.at) continue;
       session(e.id).armed = Mono::never();
       on_session_timer(session(e.id), now);
-      arm(session(e.id));
+      out_.arm(session(e.id));
     } else {
       Link* link = links_.find(e.id);
       if (link == nullptr || link->armed != e.at) continue;
@@ -64,19 +59,18 @@ void Core::on_session_timer(Session& s, Mono now) {
   }
   if (s.commands.claim_until() <= now) {
     s.commands.look_at_claims(now);
-    mark(s);  // what waits for room may have it now
+    out_.mark(s);  // what waits for room may have it now
   }
   if (s.commands.widen_at() <= now) {
     s.commands.widen();
-    mark(s);
+    out_.mark(s);
   }
-  for (Mono* held_until : {&s.commands_held_until, &s.queries.held_until, &s.queries.look_at}) {
-    if (*held_until > now) continue;
-    *held_until = Mono::never();
-    mark(s);
+  if (s.commands_held_until <= now) {
+    s.commands_held_until = Mono::never();
+    out_.mark(s);
   }
-  if (s.admins_at <= now) look_at_admins(s, now);
-  if (s.queries.overdue_at <= now) resend_overdue(s, now);
+  if (s.admins.due() <= now) admins_.tick(s, now);
+  if (s.queries.due() <= now) queries_.tick(s, now);
   if (s.phase == Phase::waiting && s.search.wake_at() <= now) {
     begin_attempt(s, now);
   } else if ((s.phase == Phase::linking || s.phase == Phase::asking) && s.attempt_until <= now) {
@@ -96,7 +90,7 @@ void Core::on_link_timer(Link& link, Mono now) {
     drop_link(link.id, true, now);
     return;
   }
-  if (link.users > 0 && link.straight_at <= now) try_straight(link, now);
+  if (link.users > 0 && link.direct.due() <= now) try_straight(link, now);
   if (link.expected > 0) {
     const DurationNs silent = now - link.heard;
     if (silent >= link.silence_ns) {
@@ -105,11 +99,11 @@ void Core::on_link_timer(Link& link, Mono now) {
     }
     if (link.ready && !link.probed && silent >= link.silence_ns / 2) {
       link.probed = true;
-      send(link, wire::TopologyRequest{});
+      out_.send(link, wire::TopologyRequest{});
     }
   }
-  if (link.ready && link.trip.next_at <= now) measure(link, now);
-  arm(link);
+  queries_.link_timer(link, now);
+  out_.arm(link);
 }
 
 void Core::expire_operations(Session& s, Mono now) {
@@ -128,26 +122,18 @@ void Core::flush(Session& s, Mono now) {
     flush_ack(s, now);
     flush_commands(s, now);
   }
-  flush_queries(s, now);
+  queries_.flush(s, now);
 }
 
 Effects Core::take_effects(Mono now) {
-  for (size_t i = 0; i < dirty_.size(); ++i) {
-    if (!has(dirty_[i])) continue;
-    Session& s = session(dirty_[i]);
+  out_.flush_marked([&](SessionHandle handle) {
+    if (!has(handle)) return;
+    Session& s = session(handle);
     flush(s, now);
-    arm(s);
-  }
-  dirty_.clear();
+    out_.arm(s);
+  });
   if (topology_dirty_) tell_topology();
-  for (LinkId id : dirty_links_) {
-    Link* link = links_.find(id);
-    if (link == nullptr) continue;
-    link->dirty = false;
-    for (Bytes& frame : link->frames.take()) effects_.send.push_back({id, std::move(frame)});
-  }
-  dirty_links_.clear();
-  return std::move(effects_);  // which leaves its lists empty
+  return out_.take();
 }
 
 // --- the public face --------------------------------------------------------------------

@@ -25,11 +25,17 @@ void Link::release(wire::Channel channel, Mono since) {
     free_channels.push_back({channel, since});
 }
 
+std::string Link::too_large_text(const Bytes& payload) const {
+  return "it has " + std::to_string(payload.size()) +
+         " bytes, and limits.payload_bytes of the servers is " +
+         std::to_string(welcome.payload_bytes_max);
+}
+
 Mono Link::due() const {
   Mono at = Mono::never();
-  at = std::min(at, users == 0 ? idle_since + kLinkGraceNs : straight_at);
+  at = std::min(at, users == 0 ? idle_since + kLinkGraceNs : direct.due());
   if (expected > 0) at = std::min(at, heard + (probed || !ready ? silence_ns : silence_ns / 2));
-  if (ready) at = std::min(at, trip.next_at);
+  if (ready) at = std::min(at, trip.due());
   return at;
 }
 

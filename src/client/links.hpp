@@ -20,9 +20,11 @@
 #include <string>
 #include <vector>
 
+#include "base/check.hpp"
 #include "base/time.hpp"
 #include "client/directory.hpp"
 #include "client/engine.hpp"
+#include "client/route.hpp"
 #include "wire/codec.hpp"
 
 namespace raftcs::client {
@@ -31,12 +33,52 @@ constexpr DurationNs kLinkGraceNs = 5 * kNsPerSecond;    // how long an unused l
 constexpr DurationNs kChannelRestNs = 10 * kNsPerSecond;  // before another session may have it
 constexpr DurationNs kLinkSilenceNs = 2 * kNsPerSecond;  // least silence that means "down"
 
+// The weight of RFC 6298; the first sample counts whole.
+inline void smooth(int64_t* average_us, int64_t sample_us) {
+  *average_us = *average_us < 0 ? sample_us : *average_us + (sample_us - *average_us) / 8;
+}
+
+// The state that the engine's parts keep on each link. Only the named part can change it.
+
 // There and back, of a frame that a server answers at once.
-struct RoundTrip {
+class RoundTrip {
+ public:
+  Mono due() const { return next_at; }
+
+ private:
+  friend class NearestReads;
   int64_t us = -1;                // smoothed; -1: not known
   Mono asked = Mono::never();     // for the one under way
   Mono next_at = Mono::never();   // never: nobody wants to know
   bool is_open() const { return asked != Mono::never(); }
+};
+
+// The member is avoided until it answers this query: the service may hang there.
+class OverdueQuery {
+ public:
+  bool is_avoided(Mono now) const { return now < avoided_until; }
+
+ private:
+  friend class Queries;
+  uint64_t correlation = 0;
+  Mono avoided_until;
+};
+
+class LinkAdmins {
+  friend class Admins;
+  std::vector<uint64_t> correlations;  // of admin calls that use the link; may be stale
+};
+
+// When a relayed link next tries a direct connection to the leader.
+class DirectProbe {
+ public:
+  Mono due() const { return at; }
+
+ private:
+  friend class Detours;
+  Mono at = Mono::never();
+  DurationNs pause_ns = 0;
+  size_t turn = 0;
 };
 
 struct Link {
@@ -61,26 +103,30 @@ struct Link {
     Mono since;
   };
   std::deque<Free> free_channels;       // oldest first
-  std::vector<uint64_t> admins;  // correlations of admin calls that use it; may be stale
+  LinkAdmins admins;
   uint32_t users = 0;
   uint32_t expected = 0;
   bool probed = false;
   RoundTrip trip;
-  // The member is avoided until it answers this query: the service may hang there.
-  uint64_t overdue_query = 0;
-  Mono avoided_until;
+  OverdueQuery overdue;
   bool is_own_way = false;  // an address of a session; else one that only a call names
   Mono heard;       // last frame, or when `expected` left 0
   Mono idle_since;  // when users became 0
   Mono armed = Mono::never();
   DurationNs silence_ns = kLinkSilenceNs;
-  Mono straight_at = Mono::never();  // the leader is tried without the member between (detours.cpp)
-  DurationNs straight_pause = 0;
-  size_t straight_turn = 0;
+  DirectProbe direct;
 
   Way way() const { return {endpoint, for_leader}; }
   bool leads_nowhere() const { return for_leader && is_past; }
   bool is_relayed() const { return static_cast<bool>(welcome.relayed_by); }
+  bool too_large(const Bytes& payload) const {
+    return welcome.payload_bytes_max != 0 && payload.size() > welcome.payload_bytes_max;
+  }
+  std::string too_large_text(const Bytes& payload) const;
+  void answered() {
+    RCS_CHECK(expected > 0);
+    --expected;
+  }
 
   SessionHandle session_of(wire::Channel channel) const {
     return channel == 0 || channel > channels.size() ? kFree : channels[channel - 1];

@@ -4,6 +4,9 @@
 // anything else is an echo of an earlier binding and is dropped (W-C9). A frame that cannot
 // be read is counted and costs the link, never the session (CLI-16): what else was in it is
 // unknown, and asking again on a fresh link is the one way to be sure of every answer.
+#include <algorithm>
+#include <utility>
+
 #include "client/core.hpp"
 
 namespace raftcs::client {
@@ -72,12 +75,23 @@ void Core::dispatch(Link& link, wire::ServerMessage& message, Mono now) {
   } else if (auto* t = std::get_if<wire::Topology>(&message)) {
     const bool is_news = link.cluster->learn(t->leader, t->members);
     if (is_news) topology_dirty_ = true;
-    measured(link, is_news, now);
+    Queries::on_topology(link, is_news, now);
     if (t->leader.id && t->leader.id == link.welcome.node) leader_calls(link, now);
   } else if (auto* a = std::get_if<wire::AdminReply>(&message)) {
-    on_admin_reply(link, *a, now);
+    admins_.on_reply(link, *a, now);
   } else if (auto* u = std::get_if<wire::Unsupported>(&message)) {
-    on_unsupported(link, *u);
+    admins_.on_unsupported(link, *u);
+  }
+}
+
+void Core::on_query_response(Link& link, wire::QueryResponse& m, Mono now) {
+  using Kind = Queries::SessionNews::Kind;
+  const auto [kind, s] = queries_.on_response(link, m, now);
+  if (kind == Kind::not_leader) {
+    s->cluster->doubt(link.welcome.node);
+    leave(*s, usable_hint(*s, m.leader, link, now), Fate::abandoned, now);
+  } else if (kind == Kind::expired) {
+    expired(*s, Fate::abandoned, now);
   }
 }
 
@@ -86,28 +100,21 @@ void Core::on_welcome(Link& link, wire::Welcome& m, Mono now) {
     if (link.is_relayed() && !m.relayed_by) relay_ended(link, m, now);
     return;
   }
-  answered(link);
+  link.answered();
   link.ready = true;
   link.welcome = std::move(m);
   link.usable =
       link.welcome.version >= wire::kVersionMin && link.welcome.version <= wire::kVersionMax;
   link.cluster = directory_.of(link.welcome.cluster);
   if (link.cluster->learn(link.welcome.leader, link.welcome.members)) topology_dirty_ = true;
-  look_at_way(link, now);
+  if (detours_.welcomed(link, now)) leave_relays(link, now);
   if (link.is_dead_end) return;
   for (size_t i = 0; i < link.channels.size(); ++i) {
     Session* s = session_on(link, static_cast<wire::Channel>(i + 1));
     if (s != nullptr && s->phase == Phase::linking) ask(*s, now);
   }
-  if (link.trip.next_at <= now) measure(link, now);
-  for (auto& s : sessions_)
-    if (s && s->queries.look_at != Mono::never()) mark(*s);
-  const std::vector<uint64_t> admins = link.admins;  // sending may change the list
-  for (uint64_t correlation : admins) {
-    const uint32_t slot = calls_.find(correlation);
-    if (slot == 0 || calls_.at(slot).link != link.id) continue;
-    if (calls_.at(slot).stage == PendingCall::Stage::linking) send_admin(slot, now);
-  }
+  queries_.link_ready(link, now);
+  admins_.link_ready(link, now);
 }
 
 // A frame that takes long on its line is a sign of life: neither the server nor an answer is missed
@@ -120,16 +127,9 @@ void Core::link_moves(LinkId id, Mono now) {
     if (!has(handle) || session(handle).link != link) continue;
     Session& s = session(handle);
     s.commands.line_moves(now);
-    s.queries.answered_at = now;
     s.contact.line_moves(now);
   }
-  for (auto& s : sessions_) {
-    if (!s || s->queries.overdue_at == Mono::never()) continue;
-    for (uint32_t slot = s->calls.first; slot != 0; slot = calls_.at(slot).after)
-      if (PendingCall& c = calls_.at(slot);
-          !c.admin && c.stage == PendingCall::Stage::sent && c.link == id)
-        c.retry_at = std::max(c.retry_at, now + kLinkSilenceNs);
-  }
+  queries_.link_moves(*link, now);
 }
 
 void Core::link_trouble(LinkId id, const std::string& text) {
@@ -143,21 +143,17 @@ void Core::link_trouble(LinkId id, const std::string& text) {
     s->search.note(RAFTCS_ERR_UNREACHABLE, why_no_answer(*s));
     tell_state(*s, s->shown);
   }
-  for (uint64_t correlation : link->admins)
-    if (const uint32_t slot = calls_.find(correlation); slot != 0 && calls_.at(slot).link == id)
-      calls_.at(slot).route->trouble = text;
+  admins_.link_trouble(*link, text);
 }
 
 // The link is gone: by the transport's word, or because we declare it dead or unused.
 void Core::drop_link(LinkId id, bool tell_transport, Mono now) {
   if (links_.find(id) == nullptr) return;
-  if (tell_transport) effects_.close.push_back(id);
+  if (tell_transport) out_.close(id);
   const std::unique_ptr<Link> link = links_.remove(id);
-  if (tell_transport)
-    for (Bytes& frame : link->frames.take()) effects_.send.push_back({id, std::move(frame)});
+  if (tell_transport) out_.send_frames(*link);
   if (link->cluster != nullptr && link->users > 0) link->cluster->doubt(link->welcome.node);
-  ask_others(*link, now);
-  nearby_lost(id, now);
+  queries_.link_lost(*link, now);
   for (size_t i = 0; i < link->channels.size(); ++i) {
     Session* s = session_on(*link, static_cast<wire::Channel>(i + 1));
     if (s == nullptr) continue;
@@ -170,10 +166,50 @@ void Core::drop_link(LinkId id, bool tell_transport, Mono now) {
       retry(*s, detour, 0, now);
     }
   }
-  for (uint64_t correlation : std::vector<uint64_t>(link->admins)) {
-    const uint32_t slot = calls_.find(correlation);
-    if (slot != 0 && calls_.at(slot).link == id) admin_link_lost(slot, now);
+  admins_.link_lost(*link, now);
+}
+
+void Core::leave_relays(const Link& straight, Mono now) {
+  std::vector<SessionHandle> moving;
+  for (const auto& link : links_.all()) {
+    if (!Detours::replaces(straight, *link)) continue;
+    for (const SessionHandle h : link->channels)
+      if (has(h) && session(h).link == link.get() && session(h).bound()) moving.push_back(h);
   }
+  const Way way = straight.way();
+  for (const SessionHandle h : moving) leave(session(h), way, Fate::abandoned, now);
+}
+
+void Core::try_straight(Link& link, Mono now) {
+  const auto user = std::find_if(link.channels.begin(), link.channels.end(), [&](SessionHandle h) {
+    return has(h) && session(h).link == &link;
+  });
+  const Session* s = user == link.channels.end() ? nullptr : &session(*user);
+  if (const Link* straight = detours_.try_straight(link, s, now)) leave_relays(*straight, now);
+}
+
+// The member between greets in its own name: from now on the link is one to that member, and what
+// was bound to the leader is lost, as with a connection.
+void Core::relay_ended(Link& link, wire::Welcome& m, Mono now) {
+  std::vector<SessionHandle> lost;
+  for (size_t i = 0; i < link.channels.size(); ++i)
+    if (const Session* s = session_on(link, static_cast<wire::Channel>(i + 1)))
+      lost.push_back(s->handle);
+  link.cluster->doubt(link.welcome.node);
+  Detours::relay_ended(link);
+  link.welcome = std::move(m);
+  if (link.cluster->learn(link.welcome.leader, link.welcome.members)) topology_dirty_ = true;
+  for (const SessionHandle h : lost) {
+    Session& s = session(h);
+    s.search.note(RAFTCS_ERR_UNREACHABLE, link.endpoint + " does not reach the leader any more");
+    if (s.bound()) {
+      leave(s, link.way(), Fate::released, now);
+    } else {
+      detach(s, Fate::released, now);
+      retry(s, link.way(), 0, now);
+    }
+  }
+  admins_.relay_ended(link);
 }
 
 }  // namespace raftcs::client

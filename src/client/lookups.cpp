@@ -1,13 +1,9 @@
-// lookups.cpp: queries. They change nothing, so the engine sends one again whenever an answer
-// may not come: on another link, or after NOT_LEADER, NO_LEADER and BUSY (QRY-05, QRY-06).
-// They go to the nearest member, if the session wants that and one is near (nearby.cpp). Else
-// linearizable ones need the bound session; while there is none, stale ones and those with bounds
-// go to any member, independently of the search for the leader.
+// lookups.cpp: see lookups.hpp.
+#include "client/lookups.hpp"
+
 #include <algorithm>
 #include <tuple>
 #include <utility>
-
-#include "client/core.hpp"
 
 namespace raftcs::client {
 
@@ -23,31 +19,31 @@ constexpr DurationNs kOverdueMinNs = 20 * kNsPerMs;
 constexpr DurationNs kAvoidedNs = 60 * kNsPerSecond;  // in case the overdue query was lost
 
 // A cluster with full disks opens no session, but its leader still answers queries.
-static bool goes_without_session(const Session& s, const PendingCall& c) {
-  return s.searching() && (needs_no_leader(c) || s.search.trouble() == RAFTCS_ERR_RESOURCE_LIMIT);
+bool Queries::goes_without_session(const Session& s, const PendingCall& c) {
+  return s.searching() &&
+         (c.query.needs_no_leader() || s.search.trouble() == RAFTCS_ERR_RESOURCE_LIMIT);
 }
 
-void Core::query(Session& s, Engine::Call&& call) {
-  if (!admit(s, EventKind::query_reply, call)) return;
+void Queries::add(Session& s, Engine::Call&& call) {
   PendingCall c;
   c.session = s.handle;
   c.op_id = call.op_id;
   c.tag = call.tag;
   c.deadline = call.deadline;
-  c.consistency = call.consistency;
-  c.max_age_ms = call.max_age_ms;
-  c.min_index = call.min_index;
+  c.query.consistency = call.consistency;
+  c.query.max_age_ms = call.max_age_ms;
+  c.query.min_index = call.min_index;
   c.service = std::move(call.service);
   c.payload = std::move(call.payload);
   const uint32_t slot = calls_.add(&s.calls, std::move(c));
-  count_in(s, call.deadline);
+  s.count_in(call.deadline);
   s.queries.ready.push_back(calls_.correlation(slot));
-  mark(s);
+  out_.mark(s);
 }
 
-void Core::flush_queries(Session& s, Mono now) {
-  if (s.queries.ready.empty() || (s.bound() && s.queries.held_until != Mono::never())) return;
-  Link* const near = nearest(s, now);
+void Queries::send_ready(Session& s, Mono now) {
+  if (s.bound() && s.queries.held_until != Mono::never()) return;
+  Link* const near = nearest_.nearest(s, now);
   bool needs_members = false;
   size_t kept = 0;
   for (uint64_t correlation : s.queries.ready) {
@@ -59,8 +55,8 @@ void Core::flush_queries(Session& s, Mono now) {
     needs_members |= (link == nullptr || c.link != 0) && goes_without_session(s, c);
     if (link == nullptr)
       s.queries.ready[kept++] = correlation;
-    else if (too_large(*link, c.payload))  // a frame over what a server reads gets no answer at all
-      end_call(s, slot, RAFTCS_ERR_TOO_LARGE, kNotApplied, too_large_text(*link, c.payload));
+    else if (link->too_large(c.payload))  // a frame over what a server reads gets no answer at all
+      end(s, slot, RAFTCS_ERR_TOO_LARGE, kNotApplied, link->too_large_text(c.payload));
     else
       send_query(s, *link, slot, now);
   }
@@ -68,12 +64,12 @@ void Core::flush_queries(Session& s, Mono now) {
   if (needs_members) dial_all(s, now);
   const DurationNs pause_ns = s.options.reads_from.empty() ? kLookForNearNs : kPinnedRetryNs;
   // Somebody may be near soon, whether a server is found for the session or not.
-  if (kept > 0 && (needs_members || s.nearby != nullptr))
+  if (kept > 0 && (needs_members || s.nearby.is_used()))
     s.queries.look_at = std::min(s.queries.look_at, now + pause_ns);
 }
 
 // Null: the query waits.
-Link* Core::link_for(Session& s, const PendingCall& c, Link* near, Mono now) {
+Link* Queries::link_for(Session& s, const PendingCall& c, Link* near, Mono now) {
   if (near != nullptr || !s.options.reads_from.empty()) return near;
   if (s.bound()) return s.link;
   if (!goes_without_session(s, c)) return nullptr;
@@ -83,9 +79,9 @@ Link* Core::link_for(Session& s, const PendingCall& c, Link* near, Mono now) {
 }
 
 // A query tries the connected members in turn, and pauses before each further round.
-Link* Core::any_member(const Session& s, const PendingCall& c, Mono now) const {
+Link* Queries::any_member(const Session& s, const PendingCall& c, Mono now) const {
   const auto rank = [&](const Link& l) {
-    return std::tuple(l.id <= c.link, now < l.avoided_until,
+    return std::tuple(l.id <= c.link, l.overdue.is_avoided(now),
                       l.cluster->leader.id != l.welcome.node);
   };
   const bool is_new = !s.was_bound && now - s.opened_at < kLeaderFirstNs;
@@ -93,10 +89,10 @@ Link* Core::any_member(const Session& s, const PendingCall& c, Mono now) const {
   for (const auto& link : links_.all()) {
     if (!link->ready || !link->usable || link->leads_nowhere()) continue;
     if (!s.who.cluster.is_zero() && s.who.cluster != link->welcome.cluster) continue;
-    if (link->id <= c.link && now < c.retry_at) continue;
+    if (link->id <= c.link && now < c.query.retry_at) continue;
     if (link.get() != s.link) {
       if (!are_equal(link->credentials, s.options.credentials)) continue;
-      if (!is_own_address(s, link->endpoint)) continue;
+      if (!s.is_own_address(link->endpoint)) continue;
       // A new client that is on its way to the leader reads there, as it will later.
       const NodeId leader = link->cluster->leader.id;
       if (is_new && leader && leader != link->welcome.node) continue;
@@ -108,17 +104,18 @@ Link* Core::any_member(const Session& s, const PendingCall& c, Mono now) const {
 
 // The links close by themselves when no query uses them. A new client first gives its search a
 // moment, which usually finds the leader.
-void Core::dial_all(Session& s, Mono now) {
+void Queries::dial_all(Session& s, Mono now) {
   Mono& dial_at = s.queries.dial_at;
   if (dial_at == Mono::never())
     dial_at = s.search.trouble() == RAFTCS_OK ? now + kLookForNearNs : now;
   if (now < dial_at) return;
   dial_at = now + kDialAgainNs;
-  for (const std::string* address : addresses(s)) unuse(*acquire({*address}, s, now), now);
+  for (const std::string* address : s.addresses())
+    out_.unuse(*out_.acquire({*address}, s, now), now);
 }
 
 // With bounds it counts as linearizable for servers that know none.
-void Core::send_query(Session& s, Link& link, uint32_t slot, Mono now) {
+void Queries::send_query(Session& s, Link& link, uint32_t slot, Mono now) {
   PendingCall& c = calls_.at(slot);
   const bool is_outside = !s.bound() || &link != s.link;
   wire::Query m;
@@ -126,15 +123,15 @@ void Core::send_query(Session& s, Link& link, uint32_t slot, Mono now) {
   m.correlation = calls_.correlation(slot);
   m.service = c.service;
   m.payload = c.payload;
-  m.max_age_ms = c.max_age_ms;
-  m.min_index = c.min_index;
+  m.max_age_ms = c.query.max_age_ms;
+  m.min_index = c.query.min_index;
   if (m.min_index) m.cluster = s.who.cluster;
-  if (!m.has_bounds()) m.consistency = c.consistency;
-  send(link, std::move(m));
+  if (!m.has_bounds()) m.consistency = c.query.consistency;
+  out_.send(link, std::move(m));
   c.stage = Stage::sent;
   c.link = link.id;
-  c.is_outside = is_outside;
-  expect(link, now);
+  c.query.is_outside = is_outside;
+  out_.expect(link, now);
   if (is_outside) {
     ++s.queries.outside;
     ++link.users;
@@ -142,15 +139,15 @@ void Core::send_query(Session& s, Link& link, uint32_t slot, Mono now) {
     if (s.queries.inflight++ == 0) s.queries.answered_at = now;
     s.contact.sent(now);
   }
-  c.retry_at = Mono::never();
-  if (!is_outside && s.nearby == nullptr) return;
-  if (c.backoff_ns == 0)  // leave another member time to answer before the deadline
-    c.backoff_ns = std::clamp((c.deadline - now) / 2, kOverdueMinNs, kOverdueNs);
-  c.retry_at = now + c.backoff_ns;
-  s.queries.overdue_at = std::min(s.queries.overdue_at, c.retry_at);
+  c.query.retry_at = Mono::never();
+  if (!is_outside && !s.nearby.is_used()) return;
+  if (c.query.backoff_ns == 0)  // leave another member time to answer before the deadline
+    c.query.backoff_ns = std::clamp((c.deadline - now) / 2, kOverdueMinNs, kOverdueNs);
+  c.query.retry_at = now + c.query.backoff_ns;
+  s.queries.overdue_at = std::min(s.queries.overdue_at, c.query.retry_at);
 }
 
-void Core::ready_queries(Session& s) {
+void Queries::ready_all(Session& s) {
   s.queries.ready.clear();
   for (uint32_t slot = s.calls.first; slot != 0; slot = calls_.at(slot).after) {
     const PendingCall& c = calls_.at(slot);
@@ -158,154 +155,181 @@ void Core::ready_queries(Session& s) {
   }
 }
 
-void Core::requeue_queries(Session& s) {
+void Queries::requeue(Session& s) {
   for (uint32_t slot = s.calls.first; slot != 0; slot = calls_.at(slot).after) {
     PendingCall& c = calls_.at(slot);
-    if (c.admin || c.is_outside || c.stage != Stage::sent) continue;
-    answered(*s.link);  // of no interest any more
-    c.retry_at = {};
+    if (c.admin || c.query.is_outside || c.stage != Stage::sent) continue;
+    s.link->answered();  // of no interest any more
+    c.query.retry_at = {};
     c.stage = Stage::waiting;
   }
   s.queries.inflight = 0;
   if (s.calls.first == 0) return;
-  ready_queries(s);
-  mark(s);
+  ready_all(s);
+  out_.mark(s);
 }
 
-void Core::no_longer_sent(Session& s, const PendingCall& c) {
-  Link* const link = c.is_outside ? links_.find(c.link) : s.link;
-  if (link != nullptr) answered(*link);  // else it is being dropped
-  if (link != nullptr && c.is_outside) unuse(*link, link->heard);
-  --(c.is_outside ? s.queries.outside : s.queries.inflight);
+void Queries::no_longer_sent(Session& s, const PendingCall& c) {
+  Link* const link = c.query.is_outside ? links_.find(c.link) : s.link;
+  if (link != nullptr) link->answered();  // else it is being dropped
+  if (link != nullptr && c.query.is_outside) out_.unuse(*link, link->heard);
+  --(c.query.is_outside ? s.queries.outside : s.queries.inflight);
 }
 
-void Core::ask_again(Session& s, uint32_t slot) {
+void Queries::ask_again(Session& s, uint32_t slot) {
   PendingCall& c = calls_.at(slot);
   no_longer_sent(s, c);
   c.stage = Stage::waiting;
-  c.retry_at = {};
+  c.query.retry_at = {};
   s.queries.ready.push_back(calls_.correlation(slot));
-  mark(s);
+  out_.mark(s);
 }
 
 // Judged query by query: a member whose replica hangs still answers for its other services.
-void Core::resend_overdue(Session& s, Mono now) {
+void Queries::resend_overdue(Session& s, Mono now) {
   Mono next = Mono::never();
   for (uint32_t slot = s.calls.first; slot != 0; slot = calls_.at(slot).after) {
     PendingCall& c = calls_.at(slot);
     if (c.admin || c.stage != Stage::sent) continue;
-    if (Link* const link = c.retry_at <= now ? links_.find(c.link) : nullptr) {
-      link->overdue_query = calls_.correlation(slot);
-      link->avoided_until = now + kAvoidedNs;
+    if (Link* const link = c.query.retry_at <= now ? links_.find(c.link) : nullptr) {
+      link->overdue.correlation = calls_.correlation(slot);
+      link->overdue.avoided_until = now + kAvoidedNs;
       if (goes_without_session(s, c)) dial_all(s, now);
-      const Link* const other = link_for(s, c, nearest(s, now), now);
-      const bool may_be_lost = c.is_outside && 2 * c.backoff_ns > kStallMinNs;
-      c.backoff_ns = std::min(2 * c.backoff_ns, kAvoidedNs);
-      c.retry_at = now + c.backoff_ns;
+      const Link* const other = link_for(s, c, nearest_.nearest(s, now), now);
+      const bool may_be_lost = c.query.is_outside && 2 * c.query.backoff_ns > kStallMinNs;
+      c.query.backoff_ns = std::min(2 * c.query.backoff_ns, kAvoidedNs);
+      c.query.retry_at = now + c.query.backoff_ns;
       if (other != link || may_be_lost) ask_again(s, slot);
     }
-    if (c.stage == Stage::sent) next = std::min(next, c.retry_at);
+    if (c.stage == Stage::sent) next = std::min(next, c.query.retry_at);
   }
   s.queries.overdue_at = std::max(next, now + kOverdueMinNs);
 }
 
-void Core::end_call(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome,
+void Queries::tick(Session& s, Mono now) {
+  for (Mono* until : {&s.queries.held_until, &s.queries.look_at}) {
+    if (*until > now) continue;
+    *until = Mono::never();
+    out_.mark(s);
+  }
+  if (s.queries.overdue_at <= now) resend_overdue(s, now);
+}
+
+Event& Queries::end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome,
                     std::string text, Bytes data) {
-  const EventKind kind = calls_.at(slot).admin ? EventKind::admin_reply : EventKind::query_reply;
-  Event& e = emit(s, kind, status, std::move(text));
-  const uint64_t correlation = calls_.correlation(slot);
-  const PendingCall c = calls_.take(&s.calls, slot);
-  --s.counters.outstanding;
-  ++s.counters.completed;
-  e.outcome = outcome;
-  e.tag = c.tag;
-  e.op_id = c.op_id;
+  Event& e = out_.complete(s, calls_.at(slot), status, outcome, std::move(text));
   e.data = std::move(data);
-  if (c.admin) {
-    leave_link(c, correlation, {});
-  } else if (c.stage == Stage::sent) {
-    no_longer_sent(s, c);
-  }
+  const PendingCall c = calls_.take(&s.calls, slot);
+  if (c.stage == Stage::sent) no_longer_sent(s, c);
+  return e;
 }
 
-void Core::end_calls(Session& s, raftcs_status_t status, const char* text, bool admins_too) {
-  for (uint32_t slot = s.calls.first; slot != 0;) {
-    const PendingCall& c = calls_.at(slot);
-    const uint32_t after = c.after;
-    if (!c.admin || admins_too)
-      end_call(s, slot, status, may_be_done(c) ? kUnknown : kNotApplied, text);
-    slot = after;
-  }
+void Queries::session_lost(Session& s, Mono now) {
   s.queries.ready.clear();
+  nearest_.leave(s, now);
 }
 
-void Core::expire_calls(Session& s, Mono now, Mono* earliest) {
-  for (uint32_t slot = s.calls.first; slot != 0;) {
-    const PendingCall& c = calls_.at(slot);
-    const uint32_t after = c.after;
-    if (c.deadline > now) {
-      *earliest = std::min(*earliest, c.deadline);
-    } else {
-      end_call(s, slot, RAFTCS_ERR_TIMED_OUT, may_be_done(c) ? kUnknown : kNotApplied,
-               late_text(s, c));
-    }
-    slot = after;
-  }
+void Queries::session_closed(Session& s, Mono now) {
+  s.queries = {};
+  nearest_.leave(s, now);
 }
 
-void Core::on_query_response(Link& link, wire::QueryResponse& m, Mono now) {
-  if (m.correlation == link.overdue_query) link.avoided_until = {};
+Queries::SessionNews Queries::on_response(Link& link, wire::QueryResponse& m, Mono now) {
+  if (m.correlation == link.overdue.correlation) link.overdue.avoided_until = {};
   const uint32_t slot = calls_.find(m.correlation);
-  if (slot == 0) return;
+  if (slot == 0) return {};
   PendingCall& c = calls_.at(slot);
-  if (c.admin) return;
+  if (c.admin) return {};
   const bool here = c.stage == Stage::sent && c.link == link.id;
   // A slow query may have gone to several members. The first result counts.
-  const bool late = c.backoff_ns != 0 || needs_no_leader(c);
-  if (!here && !(late && m.status == RAFTCS_OK)) return;
-  Session& s = session(c.session);
-  if (here && !c.is_outside) s.queries.answered_at = now;
+  const bool late = c.query.backoff_ns != 0 || c.query.needs_no_leader();
+  if (!here && !(late && m.status == RAFTCS_OK)) return {};
+  Session& s = *sessions_[c.session - 1];
+  if (here && !c.query.is_outside) s.queries.answered_at = now;
   switch (m.status) {
     case RAFTCS_ERR_NOT_LEADER:
       // So it serves nobody here.
-      if (!c.is_outside && s.bound() && c.consistency != wire::Consistency::stale) {
-        s.cluster->doubt(link.welcome.node);
-        leave(s, usable_hint(s, m.leader, link, now), Fate::abandoned, now);
-        return;
-      }
+      if (!c.query.is_outside && s.bound() && c.query.consistency != wire::Consistency::stale)
+        return {SessionNews::Kind::not_leader, &s};
       [[fallthrough]];
     case RAFTCS_ERR_NO_LEADER:
     case RAFTCS_ERR_BUSY:
     case RAFTCS_ERR_DROPPED:
       if (s.cluster != nullptr) s.cluster->advise(m.leader);
       ask_again(s, slot);
-      c.retry_at = now + std::max(kLookForNearNs, retry_after(m.retry_after_ms));
-      if (c.is_outside) return leave_alone(link, now);
-      hold(s, &s.queries.held_until, m.retry_after_ms, now);
-      return;
+      c.query.retry_at = now + std::max(kLookForNearNs, retry_after(m.retry_after_ms));
+      if (c.query.is_outside) {
+        nearest_.leave_alone(link, now);
+      } else {
+        s.hold(&s.queries.held_until, m.retry_after_ms, random_, now);
+        out_.arm(s);
+      }
+      return {};
     case RAFTCS_ERR_PLUGIN_FAILED:  // perhaps only on that member: one more is asked
-      if (!c.is_outside || !s.bound() || !std::exchange(c.hint_credit, false)) break;
+      if (!c.query.is_outside || !s.bound() || !std::exchange(c.query.may_retry_failure, false))
+        break;
       ask_again(s, slot);
-      return leave_alone(link, now);
+      nearest_.leave_alone(link, now);
+      return {};
     case RAFTCS_ERR_SESSION_EXPIRED:
-      if (!s.bound() || c.is_outside) break;
-      return expired(s, Fate::abandoned, now);
+      if (!s.bound() || c.query.is_outside) break;
+      return {SessionNews::Kind::expired, &s};
     default:
       break;
   }
   const bool ok = m.status == RAFTCS_OK;
-  const bool is_served = ok && here && !c.is_outside && s.bound();
+  const bool is_served = ok && here && !c.query.is_outside && s.bound();
   if (ok) s.pause.reset();
   std::string why;  // a server says it in the place of the result
   if (!ok) why = m.result.size() <= kReasonBytesMax ? m.result.str() : std::string();
   if (!ok && why.empty()) why = "the query was refused";
-  end_call(s, slot, m.status, ok ? kApplied : kNotApplied, std::move(why), std::move(m.result));
-  Event& e = effects_.events.back();
+  Event& e =
+      end(s, slot, m.status, ok ? kApplied : kNotApplied, std::move(why), std::move(m.result));
   e.app_code = m.app_code;
   e.index = m.index.value;
   if (is_served) {
     s.progressed = true;
     s.contact.heard(now);
+  }
+  return {};
+}
+
+void Queries::link_ready(Link& link, Mono now) {
+  nearest_.measure(link, now);
+  for (auto& s : sessions_)
+    if (s && s->queries.look_at != Mono::never()) out_.mark(*s);
+}
+
+void Queries::link_moves(const Link& link, Mono now) {
+  for (auto& s : sessions_) {
+    if (s && s->link == &link) s->queries.answered_at = now;
+    if (!s || s->queries.overdue_at == Mono::never()) continue;
+    for (uint32_t slot = s->calls.first; slot != 0; slot = calls_.at(slot).after)
+      if (PendingCall& c = calls_.at(slot); !c.admin && c.stage == Stage::sent && c.link == link.id)
+        c.query.retry_at = std::max(c.query.retry_at, now + kLinkSilenceNs);
+  }
+}
+
+// Its queries go elsewhere. They change nothing, so it does no harm if it answers them yet.
+void Queries::link_lost(const Link& link, Mono now) {
+  nearest_.leave_alone(link, now);
+  for (auto& s : sessions_) {
+    if (!s || s->queries.outside == 0) continue;
+    for (uint32_t slot = s->calls.first; slot != 0; slot = calls_.at(slot).after) {
+      PendingCall& c = calls_.at(slot);
+      if (c.query.is_outside && c.stage == Stage::sent && c.link == link.id) ask_again(*s, slot);
+    }
+  }
+  nearest_.link_lost(link.id, now);
+}
+
+void Queries::forget_links() {
+  nearest_.forget_links(sessions_);
+  for (const auto& s : sessions_) {
+    if (!s) continue;
+    s->queries.inflight = s->queries.outside = 0;
+    for (uint32_t slot = s->calls.first; slot != 0; slot = calls_.at(slot).after)
+      if (PendingCall& c = calls_.at(slot); !c.admin) c.stage = Stage::waiting;
   }
 }
 

@@ -10,8 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "client/directory.hpp"
-#include "client/links.hpp"
+#include "client/outputs.hpp"
 
 namespace raftcs::client {
 
@@ -39,6 +38,27 @@ struct Nearby {
     return nullptr;
   }
 };
-using AllNearby = std::vector<std::unique_ptr<Nearby>>;  // as many as clusters
+
+class NearestReads {
+ public:
+  NearestReads(Links& links, Outputs& out) : links_(links), out_(out) {}
+
+  Link* nearest(Session& s, Mono now);
+  void leave(Session& s, Mono now);    // the session sends no more queries
+  void measure(Link& link, Mono now);  // if a measurement is due
+  static void measured(Link& link, bool is_news, Mono now);
+  void leave_alone(const Link& link, Mono now);  // the member has refused a query
+  void link_lost(LinkId id, Mono now);
+  void forget_links(const SessionList& sessions);  // needs no memory
+
+ private:
+  Nearby* nearby_of(Session& s);
+  void connect_nearby(Session& s, Mono now);
+  void let_go(const Nearby::Member& member, Mono now);
+
+  Links& links_;
+  Outputs& out_;
+  std::vector<std::unique_ptr<Nearby>> nearby_;  // as many as clusters
+};
 
 }  // namespace raftcs::client

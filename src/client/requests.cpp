@@ -50,7 +50,7 @@ bool Core::admit(Session& s, EventKind kind, const Engine::Call& call) {
     text = "the session is lost";
   }
   if (status == RAFTCS_OK) return true;
-  Event& e = emit(s, kind, status, text);
+  Event& e = out_.emit(s, kind, status, text);
   ++s.counters.submitted;
   ++s.counters.completed;
   e.outcome = kNotApplied;
@@ -58,13 +58,6 @@ bool Core::admit(Session& s, EventKind kind, const Engine::Call& call) {
   e.op_id = call.op_id;
   if (status == RAFTCS_ERR_BUSY) e.retry_after_ms = 10;
   return false;
-}
-
-// Once it has its place: one that there was no memory for would be outstanding for ever.
-void Core::count_in(Session& s, Mono deadline) {
-  ++s.counters.submitted;
-  ++s.counters.outstanding;
-  s.deadline_at = std::min(s.deadline_at, deadline);
 }
 
 void Core::submit(Session& s, Engine::Call&& call, Mono now) {
@@ -77,8 +70,16 @@ void Core::submit(Session& s, Engine::Call&& call, Mono now) {
   c.service = std::move(call.service);
   c.payload = std::move(call.payload);
   s.commands.add(std::move(c), now);
-  count_in(s, call.deadline);
-  mark(s);
+  s.count_in(call.deadline);
+  out_.mark(s);
+}
+
+void Core::query(Session& s, Engine::Call&& call) {
+  if (admit(s, EventKind::query_reply, call)) queries_.add(s, std::move(call));
+}
+
+void Core::admin(Session& s, Engine::Call&& call, Mono now) {
+  if (admit(s, EventKind::admin_reply, call)) admins_.add(s, std::move(call), now);
 }
 
 // --- out ----------------------------------------------------------------------------------
@@ -88,35 +89,24 @@ struct Core::CommandsOut {
   Session& s;
   Mono now;
 
-  bool takes(const Bytes& payload) const { return !core.too_large(*s.link, payload); }
+  bool takes(const Bytes& payload) const { return !s.link->too_large(payload); }
   void send(uint64_t id, uint64_t lowest, const Command& c) const {
     s.link->frames.add_request(s.channel, RequestId(id), RequestId(lowest), c.service,
                                c.payload.data(), c.payload.size());
-    core.touch(*s.link);
-    core.expect(*s.link, now);
+    core.out_.touch(*s.link);
+    core.out_.expect(*s.link, now);
     if (c.resend) ++s.counters.resent;
     s.contact.sent(now);
   }
   void refuse(const Command& c) const {
     core.fail_command(s, c.op_id, c.tag, kNotApplied, 0, RAFTCS_ERR_TOO_LARGE,
-                      core.too_large_text(*s.link, c.payload));
+                      s.link->too_large_text(c.payload));
   }
 };
 
 void Core::flush_commands(Session& s, Mono now) {
   if (s.commands_held_until != Mono::never()) return;
   s.commands.flush(s.link->welcome.requests_max, s.link->expected, now, CommandsOut{*this, s, now});
-}
-
-bool Core::too_large(const Link& link, const Bytes& payload) const {
-  const uint64_t payload_max = link.welcome.payload_bytes_max;
-  return payload_max != 0 && payload.size() > payload_max;
-}
-
-std::string Core::too_large_text(const Link& link, const Bytes& payload) const {
-  return "it has " + std::to_string(payload.size()) +
-         " bytes, and limits.payload_bytes of the servers is " +
-         std::to_string(link.welcome.payload_bytes_max);
 }
 
 // --- answers ------------------------------------------------------------------------------
@@ -133,13 +123,13 @@ void Core::on_response(Session& s, wire::Response& m, Mono now) {
     smooth(&s.counters.latency_us, us);
   Event& e = end_command(s, c->op_id, c->tag, kApplied, m.id.value);
   s.commands.answered(m.id.value, now);
-  answered(*s.link);
+  s.link->answered();
   s.progressed = true;
   s.pause.reset();
   e.app_code = m.app_code;
   e.index = m.index.value;
   e.data = std::move(m.result);
-  if (s.commands.has_more()) mark(s);
+  if (s.commands.has_more()) out_.mark(s);
 }
 
 void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
@@ -157,10 +147,11 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
   const bool ask_again = m.status == RAFTCS_ERR_NO_SPACE && c->unsettled > 1;
   if (ask_again || is_retriable(m)) {
     s.commands.send_again(id, m.status != RAFTCS_ERR_DROPPED);
-    answered(*s.link);
+    s.link->answered();
     if (m.status == RAFTCS_ERR_BUSY && s.commands_held_until == Mono::never()) s.commands.narrow();
     if (m.status == RAFTCS_ERR_RESOURCE_LIMIT) s.commands.make_room(now);
-    hold(s, &s.commands_held_until, m.retry_after_ms, now);
+    s.hold(&s.commands_held_until, m.retry_after_ms, random_, now);
+    out_.arm(s);
     return;
   }
   const bool is_unaware = m.status == RAFTCS_ERR_NOT_FOUND && is_of_old_server(m, *c);
@@ -170,20 +161,8 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
   const bool is_gone = m.status == RAFTCS_ERR_EVICTED;  // the reply to it (CMD-10)
   e.outcome = s.commands.refused(id, is_gone, now);
   if (e.outcome == kNotApplied) e.life = 0, e.request = 0;
-  answered(*s.link);
-  if (s.commands.has_more()) mark(s);
-}
-
-// Pauses until the server's time or the backoff's, whichever is later.
-void Core::hold(Session& s, Mono* until, uint64_t retry_after_ms, Mono now) {
-  ++s.counters.busy;
-  const DurationNs told = retry_after(retry_after_ms);
-  if (*until == Mono::never()) {
-    *until = now + std::max(s.pause.next(random_), random_.at_least(told));
-  } else {
-    *until = std::max(*until, now + told);  // one of a batch of refusals
-  }
-  arm(s);
+  s.link->answered();
+  if (s.commands.has_more()) out_.mark(s);
 }
 
 // --- ends ---------------------------------------------------------------------------------
@@ -191,7 +170,7 @@ void Core::hold(Session& s, Mono* until, uint64_t retry_after_ms, Mono now) {
 // `request`: not 0 when the command is named in tokens until the program has this event.
 Event& Core::end_command(Session& s, uint64_t op_id, uint64_t tag, int32_t outcome,
                          uint64_t request) {
-  Event& e = emit(s, EventKind::reply);
+  Event& e = out_.emit(s, EventKind::reply);
   --s.counters.outstanding;
   ++s.counters.completed;
   e.tag = tag;
@@ -222,8 +201,8 @@ size_t Core::end_commands(Session& s, IsIt&& is_it, raftcs_status_t status,
     fail_command(s, op_id, tag, outcome, id, status, text);
     ++count;
   });
-  for (uint32_t n = inflight - s.commands.inflight(); n > 0; --n) answered(*s.link);
-  if (count > 0) mark(s);  // the window may have opened
+  for (uint32_t n = inflight - s.commands.inflight(); n > 0; --n) s.link->answered();
+  if (count > 0) out_.mark(s);  // the window may have opened
   return count;
 }
 
@@ -235,6 +214,36 @@ void Core::expire_commands(Session& s, Mono now, Mono* earliest) {
   end_commands(s, is_late, RAFTCS_ERR_TIMED_OUT, late_text(s));
 }
 
+void Core::end_call(Session& s, uint32_t slot, raftcs_status_t status, std::string text) {
+  const PendingCall& c = calls_.at(slot);
+  if (c.admin)
+    admins_.end(s, slot, status, may_be_done(c) ? kUnknown : kNotApplied, std::move(text));
+  else
+    queries_.end(s, slot, status, kNotApplied, std::move(text));
+}
+
+void Core::end_calls(Session& s, raftcs_status_t status, const char* text, bool admins_too) {
+  for (uint32_t slot = s.calls.first; slot != 0;) {
+    const PendingCall& c = calls_.at(slot);
+    const uint32_t after = c.after;
+    if (!c.admin || admins_too) end_call(s, slot, status, text);
+    slot = after;
+  }
+}
+
+void Core::expire_calls(Session& s, Mono now, Mono* earliest) {
+  for (uint32_t slot = s.calls.first; slot != 0;) {
+    const PendingCall& c = calls_.at(slot);
+    const uint32_t after = c.after;
+    if (c.deadline > now) {
+      *earliest = std::min(*earliest, c.deadline);
+    } else {
+      end_call(s, slot, RAFTCS_ERR_TIMED_OUT, late_text(s, c));
+    }
+    slot = after;
+  }
+}
+
 bool Core::cancel(Session& s, uint64_t op_id) {
   const char* text = "cancelled by the caller";
   const auto is_it = [&](const Command& c) { return c.op_id == op_id; };
@@ -242,7 +251,7 @@ bool Core::cancel(Session& s, uint64_t op_id) {
   for (uint32_t slot = s.calls.first; slot != 0; slot = calls_.at(slot).after) {
     const PendingCall& c = calls_.at(slot);
     if (c.op_id != op_id) continue;
-    end_call(s, slot, RAFTCS_ERR_CANCELLED, may_be_done(c) ? kUnknown : kNotApplied, text);
+    end_call(s, slot, RAFTCS_ERR_CANCELLED, text);
     return true;
   }
   return false;

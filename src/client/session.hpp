@@ -15,6 +15,9 @@
 #pragma once
 
 #include <algorithm>
+#include <memory>
+#include <string>
+#include <vector>
 
 #include "base/earliest.hpp"
 #include "client/backoff.hpp"
@@ -23,7 +26,6 @@
 #include "client/contact.hpp"
 #include "client/identity.hpp"
 #include "client/links.hpp"
-#include "client/nearby.hpp"
 #include "client/pushes.hpp"
 #include "client/search.hpp"
 
@@ -36,7 +38,14 @@ constexpr DurationNs kStallMinNs = 10 * kNsPerSecond;
 enum class Phase : uint8_t { idle, waiting, linking, asking, bound, lost, closed };
 
 // Queries that wait for the session's link, or for their answer on it.
-struct Queries {
+class SessionQueries {
+ public:
+  Mono due() const { return earliest(held_until, overdue_at, look_at); }
+  // never(): no query is in flight on the session's link.
+  Mono unanswered_since() const { return inflight > 0 ? answered_at : Mono::never(); }
+
+ private:
+  friend class Queries;
   std::vector<uint64_t> ready;      // correlations to send; may be stale
   uint32_t inflight = 0;            // sent and not answered
   Mono answered_at;                 // last answer, or when inflight left 0
@@ -47,15 +56,30 @@ struct Queries {
   Mono dial_at = Mono::never();     // all members, while the session has no server
 };
 
+class SessionAdmins {
+ public:
+  explicit SessionAdmins(uint64_t first_turn) : turn(first_turn) {}
+  Mono due() const { return look_at; }
+
+ private:
+  friend class Admins;
+  uint64_t turn;                 // where the next admin call begins its round
+  Mono look_at = Mono::never();  // no admin call needs attention earlier
+};
+
+struct Nearby;
+class SessionNearby {
+ public:
+  bool is_used() const { return group != nullptr; }  // else queries go where the session is served
+
+ private:
+  friend class NearestReads;
+  Nearby* group = nullptr;
+};
+
 struct Session {
   Session(SessionHandle h, const SessionOptions& o, uint64_t turn)
-      : handle(h),
-        options(o),
-        search(o, turn),
-        contact(o),
-        commands(o),
-        pushes(o),
-        admin_turn(turn) {
+      : handle(h), options(o), search(o, turn), contact(o), commands(o), pushes(o), admins(turn) {
     pause.configure(o.backoff_min_ns, o.backoff_max_ns);
     commands.set_patience(contact.timeout_ns());
     who.cluster = o.cluster;
@@ -73,12 +97,12 @@ struct Session {
   Contact contact;
   Commands commands;
   Pushes pushes;
-  Queries queries;
-  CallList calls;           // queries and admin calls without an answer
-  uint64_t admin_turn = 0;  // where the next admin call begins its round
+  SessionQueries queries;
+  SessionNearby nearby;
+  SessionAdmins admins;
+  CallList calls;  // queries and admin calls without an answer
 
   Cluster* cluster = nullptr;
-  Nearby* nearby = nullptr;  // null: its queries go where it is served
   uint64_t topology_told = 0;
 
   // the server that is asked, or that serves it
@@ -94,12 +118,22 @@ struct Session {
   Mono attempt_until = Mono::never();        // linking, asking
   DurationNs attempt_rest_ns = 0;            // more for asking
   Mono deadline_at = Mono::never();          // no operation's deadline is earlier
-  Mono admins_at = Mono::never();            // no admin call is to be looked at earlier
   Mono close_until = Mono::never();
   Mono armed = Mono::never();
   bool dirty = false;  // something is to be sent
   SessionInfo counters;
 
+  // All known addresses of the cluster, each once unless configured twice.
+  Addresses addresses() const;
+  bool is_own_address(const std::string& address) const;
+  // Call once the operation is stored: if storing failed later, it would stay outstanding for ever.
+  void count_in(Mono deadline) {
+    ++counters.submitted;
+    ++counters.outstanding;
+    deadline_at = std::min(deadline_at, deadline);
+  }
+  // Pauses until the server's time or the backoff's, whichever is later.
+  void hold(Mono* until, uint64_t retry_after_ms, Random& random, Mono now);
   void set_timeout(uint64_t ms) {
     contact.timeout_ms = ms;
     commands.set_patience(contact.timeout_ns());
@@ -119,8 +153,7 @@ struct Session {
   // alone (CMD-21).
   Mono stalled_at() const {
     const DurationNs patience = std::max(6 * contact.interval_ns(), kStallMinNs);
-    Mono at = commands.answered_at();
-    if (queries.inflight > 0) at = std::min(at, queries.answered_at);
+    const Mono at = std::min(commands.answered_at(), queries.unanswered_since());
     return at == Mono::never() ? at : at + patience;
   }
   // When pushes that were dropped are asked for again; more slowly for a caller that always keeps
@@ -140,9 +173,8 @@ struct Session {
     return who.is_created() && (searching() || bound()) ? contact.risky_at() : Mono::never();
   }
   Mono due() const {
-    Mono at = earliest(deadline_at, commands_held_until, queries.held_until, admins_at,
-                       commands.claim_until(), close_until, risky_at(), queries.overdue_at,
-                       queries.look_at);
+    Mono at = earliest(deadline_at, commands_held_until, queries.due(), admins.due(),
+                       commands.claim_until(), close_until, risky_at());
     if (phase == Phase::waiting) at = std::min(at, search.wake_at());
     if (phase == Phase::linking || phase == Phase::asking) at = std::min(at, attempt_until);
     if (!bound()) return at;
@@ -150,5 +182,7 @@ struct Session {
                     contact.keep_alive_at(commands.answered_at()));
   }
 };
+
+using SessionList = std::vector<std::unique_ptr<Session>>;  // [handle - 1]; null: forgotten
 
 }  // namespace raftcs::client

@@ -27,20 +27,6 @@ const std::string kDeadlineHasPassed = "the deadline has passed; ";
 
 }  // namespace
 
-Event& Core::emit(const Session& s, EventKind kind) {
-  Event& e = effects_.events.emplace_back();
-  e.session = s.handle;
-  e.kind = kind;
-  return e;
-}
-
-Event& Core::emit(const Session& s, EventKind kind, raftcs_status_t status, std::string text) {
-  Event& e = emit(s, kind);
-  e.status = status;
-  e.text = std::move(text);
-  return e;
-}
-
 void Core::set_state(Session& s, SessionState state) {
   if (s.shown != state) tell_state(s, state);
 }
@@ -58,8 +44,8 @@ Event& Core::tell_state(Session& s, SessionState state) {
   json += s.contact.has_warned() ? ",\"at_risk\":true}" : ",\"at_risk\":false}";
   Bytes data = Bytes::adopt(std::move(json));
   Event& e = connected || none
-                 ? emit(s, EventKind::state)
-                 : emit(s, EventKind::state, s.search.trouble(), s.search.trouble_text());
+                 ? out_.emit(s, EventKind::state)
+                 : out_.emit(s, EventKind::state, s.search.trouble(), s.search.trouble_text());
   e.app_code = static_cast<int32_t>(state);
   e.data = std::move(data);
   s.shown = state;
@@ -81,7 +67,7 @@ void Core::tell_topology() {
     if (!s || !s->bound() || s->cluster == nullptr) continue;
     if (s->topology_told == s->cluster->version) continue;
     Bytes data = s->cluster->json();
-    emit(*s, EventKind::topology).data = std::move(data);
+    out_.emit(*s, EventKind::topology).data = std::move(data);
     s->topology_told = s->cluster->version;
   }
 }
@@ -96,10 +82,7 @@ std::string Core::late_text(const Session& s) const {
 }
 
 std::string Core::late_text(const Session& s, const PendingCall& c) const {
-  if (!c.admin) return late_text(s);
-  return kDeadlineHasPassed + (c.stage == PendingCall::Stage::sent
-                                   ? "no answer came from " + c.route->last
-                                   : c.route->why_no_answer());
+  return c.admin ? kDeadlineHasPassed + Admins::why_no_answer(c) : late_text(s);
 }
 
 }  // namespace raftcs::client

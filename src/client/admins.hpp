@@ -1,0 +1,62 @@
+// admins.hpp: administration calls, to one named server or to whoever leads.
+//
+// They need no session. A call that may have been received is never sent again, except when
+// the reply itself said that a member without leadership did nothing; so a link lost while
+// waiting ends it as UNKNOWN. A call for a named server takes that server's answer as it is.
+// Others begin at the server that the session is bound to, and go back to it every other time.
+#pragma once
+
+#include <string>
+
+#include "client/detours.hpp"
+#include "client/outputs.hpp"
+
+namespace raftcs::client {
+
+class Admins {
+ public:
+  Admins(const SessionList& sessions, Calls& calls, Links& links, Detours& detours, Random& random,
+         Outputs& out)
+      : sessions_(sessions),
+        calls_(calls),
+        links_(links),
+        detours_(detours),
+        random_(random),
+        out_(out) {}
+
+  void add(Session& s, Engine::Call&& call, Mono now);
+  void end(Session& s, uint32_t slot, raftcs_status_t status, int32_t outcome, std::string text,
+           Bytes data = {});
+  void tick(Session& s, Mono now);  // when s.admins is due
+  // All links were dropped. Ends the call with `why` if it was sent; otherwise retries it.
+  void restart(Session& s, uint32_t slot, const char* why, Mono now);
+  static void session_closed(Session& s) { s.admins.look_at = Mono::never(); }
+  static std::string why_no_answer(const PendingCall& c);
+
+  void on_reply(Link& link, wire::AdminReply& m, Mono now);
+  void on_unsupported(const Link& link, const wire::Unsupported& m);
+  void link_ready(const Link& link, Mono now);
+  void link_trouble(const Link& link, const std::string& text);
+  void link_lost(const Link& link, Mono now);
+  void relay_ended(const Link& link);
+
+ private:
+  Session& session(SessionHandle handle) const { return *sessions_[handle - 1]; }
+  template <class Visit>
+  void for_each_on(const Link& link, Visit&& visit);
+  void start_admin(uint32_t slot, Mono now);
+  void send_admin(uint32_t slot, Mono now);
+  void release_admin(uint32_t slot, Mono now);
+  void leave_link(const PendingCall& c, uint64_t correlation, Mono now);
+  void retry_admin(uint32_t slot, const Way& hint, Mono now);
+  Way cannot_ask(const PendingCall& c, Mono now);
+
+  const SessionList& sessions_;
+  Calls& calls_;
+  Links& links_;
+  Detours& detours_;
+  Random& random_;
+  Outputs& out_;
+};
+
+}  // namespace raftcs::client

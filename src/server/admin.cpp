@@ -184,7 +184,7 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
       {"service_upgrade", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.upgrades.upgrade(from, with); }},
   };
-  node_.now = now;
+  node_.set_now(Owner<Node>(), now);
   bool has_fraction = false;
   const json args = parse_arguments(args_json, &has_fraction);
   if (args.is_discarded() || !args.is_object())

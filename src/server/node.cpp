@@ -45,8 +45,8 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
     services_.replicas.condemn(service, at);
     members_.second_choice.look(node_.now);
   };
-  node_.view.term = node_.raft.term();
-  members_.membership_changed(now);
+  node_.edit(Owner<Node>()).view.term = node_.raft.term();
+  membership_changed(now);
   node_.update_health();
 }
 
@@ -74,7 +74,7 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
     wire::PeerOffers offers;
     if (other && error.type == wire::kPeerOffersType &&
         wire::decode_peer_offers(frame, node_.wire_limits, &envelope, &offers, &error)) {
-      node_.now = now;
+      node_.set_now(Owner<Node>(), now);
       if (members_.takes(envelope, now))
         services_.offers.take(envelope, std::move(offers));
       return;
@@ -82,28 +82,28 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
     wire::PeerRead read;
     if (other && error.type == wire::kPeerReadsType &&
         wire::decode_peer_read(frame, node_.wire_limits, &envelope, &read, &error)) {
-      node_.now = now;
+      node_.set_now(Owner<Node>(), now);
       if (members_.takes(envelope, now)) read_indexes_.take(envelope, read);
       return;
     }
     wire::PeerFiles files;
     if (other && error.type == wire::kPeerFilesType &&
         wire::decode_peer_files(frame, node_.wire_limits, &envelope, &files, &error)) {
-      node_.now = now;
+      node_.set_now(Owner<Node>(), now);
       if (members_.takes(envelope, now)) services_.transfers.take(envelope, std::move(files), now);
       return;
     }
     wire::PeerRelay relay;
     if (other && error.type == wire::kPeerRelayType &&
         wire::decode_peer_relay(frame, node_.wire_limits, &envelope, &relay, &error)) {
-      node_.now = now;
+      node_.set_now(Owner<Node>(), now);
       if (members_.takes(envelope, now)) relays_.take(envelope, relay, now);
       return;
     }
     wire::PeerDissent dissent;
     if (other && error.type == wire::kPeerDissentType &&
         wire::decode_peer_dissent(frame, node_.wire_limits, &envelope, &dissent, &error)) {
-      node_.now = now;
+      node_.set_now(Owner<Node>(), now);
       if (members_.takes(envelope, now))
         services_.replicas.dissent_received(envelope.from, dissent);
       return members_.second_choice.look(now);
@@ -111,7 +111,7 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
     wire::PeerSkip skip;
     if (other && error.type == wire::kPeerSkipType &&
         wire::decode_peer_skip(frame, node_.wire_limits, &envelope, &skip, &error)) {
-      node_.now = now;
+      node_.set_now(Owner<Node>(), now);
       if (members_.takes(envelope, now)) services_.skips.receive(envelope.from, skip);
       return;
     }
@@ -133,9 +133,9 @@ void Node::Impl::peer_contact(const wire::PeerEnvelope& e, const wire::PeerConta
     return;
   }
   if (c.reason == wire::ContactReason::little_space) {
-    if (members_.contacts.admits(e, now)) node_.little_space[e.from] = now;
+    if (members_.contacts.admits(e, now)) members_.contacts.note_little_space(e.from, now);
   } else if (c.reason == wire::ContactReason::second_choice) {
-    if (members_.contacts.admits(e, now)) node_.second_choices[e.from] = {now, c.index.value};
+    if (members_.contacts.admits(e, now)) members_.contacts.note_second_choice(e.from, c, now);
   } else if (c.reason == wire::ContactReason::time_of_day) {
     if (members_.contacts.admits(e, now)) members_.clocks.told(e.from, c);
   } else if (c.reason == wire::ContactReason::save_lags) {
@@ -186,19 +186,19 @@ void Node::Impl::log_done(const LogDone& done, Mono now) {
 void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   if (node_.finished) return;
   sessions_.liveness.turn(now);
-  node_.now = now;
+  node_.set_now(Owner<Node>(), now);
   if (done.restored) {
     sessions_.restored(*done.restored);
     services_.restored(*done.restored);
-    node_.snapshot_index = std::max(node_.snapshot_index, done.restored->meta.index);
+    upkeep_.snapshots.restored(done.restored->meta.index);
   }
   if (done.applied > node_.applied) {
     const Index restored = done.restored ? done.restored->meta.index : Index();
     node_.counters.entries_applied += done.applied - std::max(node_.applied, restored);
     if (done.took_ns > 0) node_.timings.applies.add(done.took_ns);
-    if (!done.restored) node_.replay.add(done.took_ns);
+    if (!done.restored) node_.count_replay_time(done.took_ns);
     const bool was_restoring = node_.is_restoring();
-    node_.applied = done.applied;
+    node_.edit(Owner<Node>()).applied = done.applied;
     node_.raft.applied(node_.applied);
     if (was_restoring && !node_.is_restoring()) members_.eligibility.update();
   }
@@ -220,7 +220,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   if (upkeep_.stalls.progressed(done.halted, now))
     end_what_waits_for_lane(node_.why(Trouble::halted));
   node_.counters.pushes_dropped = done.pushes_dropped;
-  node_.names = done.names;
+  node_.edit(Owner<Node>()).names = done.names;
   services_.want_timers(now);
   members_.second_choice.look(now);
   maybe_snapshot(now);
@@ -228,20 +228,20 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
 
 void Node::Impl::read_beside(std::vector<QueryDone>&& done, Mono now) {
   if (node_.finished) return;
-  node_.now = now;
+  node_.set_now(Owner<Node>(), now);
   services_.replicas.screen(done);
   sessions_.requests.answer_queries(done);
 }
 
 void Node::Impl::service_done(ServiceNum service, ServiceDone&& done, Mono now) {
   if (node_.finished) return;
-  node_.now = now;
+  node_.set_now(Owner<Node>(), now);
   services_.executed(service, std::move(done), now);
   members_.second_choice.look(now);
 }
 
 void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
-  node_.now = now;
+  node_.set_now(Owner<Node>(), now);
   if (auto* marked = std::get_if<ReseedMarked>(&done)) return upkeep_.reseeding.marked(*marked);
   if (auto* part = std::get_if<BackupPart>(&done)) {
     services_.transfers.backup_read(part, now);
@@ -365,7 +365,7 @@ Node::~Node() = default;
 void Node::client_frame(net::ConnId conn, const Bytes& frame, Mono now, const CurveKey& key) {
   if (impl_->node_.finished) return;
   impl_->sessions_.liveness.turn(now);
-  impl_->node_.now = now;
+  impl_->node_.set_now(Owner<Node>(), now);
   if (!impl_->relays_.carrier.takes(conn, key, frame, now))
     impl_->gateway_.frame(conn, key, frame, now);
 }
@@ -408,7 +408,7 @@ void Node::service_done(ServiceNum service, ServiceDone&& done, Mono now) {
 }
 void Node::checkpoint_done(CheckpointWritten&& done, Mono now) {
   if (!impl_->node_.can_take_part()) return;
-  impl_->node_.now = now;
+  impl_->node_.set_now(Owner<Node>(), now);
   impl_->services_.replicas.checkpoint_written(std::move(done));
 }
 void Node::snapshot_done(SnapshotDone&& done, Mono now) {

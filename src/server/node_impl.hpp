@@ -57,6 +57,7 @@ struct Node::Impl {
   void maybe_snapshot(Mono now);
   Mono operations_deadline(Mono now) const;
   void roles_changed(Mono now);
+  void membership_changed(Mono now);
   void lost_leadership();
   void began_serving(Mono now);
   void history_refused(NodeId by);

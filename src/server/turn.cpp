@@ -19,7 +19,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   if (node_.environment.wall_offset_ns)
     node_.raft.set_wall_offset(node_.environment.wall_offset_ns());
   sessions_.liveness.turn(now);
-  node_.now = now;
+  node_.set_now(Owner<Node>(), now);
   if (!node_.finished) gateway_.serve_rest(now);
   if (node_.can_take_part() && check_failures() != checks_failed_)
     fail({RAFTCS_ERR_INTERNAL,
@@ -49,7 +49,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   if (node_.stopping && !node_.finished && members_.transfer.may_stop(now)) {
     sessions_.table.close_all(wire::CloseReason::shutdown);
     fail_everything({RAFTCS_ERR_CLOSED, "the server is stopping"});
-    node_.finished = true;
+    node_.edit(Owner<Node>()).finished = true;
     node_.out.stopped = true;
   }
   relays_.carrier.turn(now);
@@ -140,7 +140,7 @@ void Node::Impl::restore(const raft::SnapshotMeta& snapshot) {
 // --- roles --------------------------------------------------------------------------------------
 
 void Node::Impl::roles_changed(Mono now) {
-  View& view = node_.view;
+  View& view = node_.edit(Owner<Node>()).view;
   const raft::Role role = node_.raft.role();
   const Term term = node_.raft.term();
   const NodeId leader = node_.raft.leader();
@@ -165,7 +165,7 @@ void Node::Impl::roles_changed(Mono now) {
     view.leader_ready = true;
     view.serve_after = node_.raft.commit_index();
   }
-  if (new_members) members_.membership_changed(now);
+  if (new_members) membership_changed(now);
   const NodeId contradicts = node_.raft.contradicted_by() ? node_.raft.contradicted_by()
                                                           : members_.contacts.of_another_history();
   if (static_cast<bool>(contradicts) != node_.has(Trouble::contradicted))
@@ -179,6 +179,11 @@ void Node::Impl::roles_changed(Mono now) {
     clients_.announce_topology();
     node_.publish_state();
   }
+}
+
+void Node::Impl::membership_changed(Mono now) {
+  View& view = node_.edit(Owner<Node>()).view;
+  members_.membership_changed(std::exchange(view.members, node_.raft.membership()), now);
 }
 
 void Node::Impl::began_serving(Mono now) {
@@ -247,10 +252,11 @@ void Node::Impl::fail(const Status& status) {
   sending_.drop_all();
   members_.fail();
   upkeep_.fail();
-  node_.view.leader_ready = false;
+  View& view = node_.edit(Owner<Node>()).view;
+  view.leader_ready = false;
   fail_everything(status);
-  node_.view.role = raft::Role::follower;
-  node_.view.leader = NodeId();
+  view.role = raft::Role::follower;
+  view.leader = NodeId();
   node_.update_health();  // tells all of it
 }
 

@@ -44,6 +44,13 @@ raft::Options raft_options(const Options& o, const storage::Identity& identity,
   return r;
 }
 
+wire::Limits wire_limits_for(const Options& o) {
+  wire::Limits limits;
+  limits.frame_bytes_max = o.frame_bytes_max;
+  limits.payload_bytes_max = std::max<uint64_t>(o.payload_bytes_max, limits.payload_bytes_max);
+  return limits;
+}
+
 }  // namespace
 
 // Whatever a state machine answers can be read by every client.
@@ -54,16 +61,13 @@ NodeState::NodeState(const Options& o, const storage::Identity& i, const raft::B
     : options(o),
       identity(i),
       environment(e),
+      wire_limits(wire_limits_for(o)),
       raft(raft_options(o, i, e), image, at),
-      own{o.peer_advertise, o.client_advertise},
-      now(at),
-      serving_since(at),
-      attentive_since(at) {
-  wire_limits.frame_bytes_max = options.frame_bytes_max;
-  wire_limits.payload_bytes_max =
-      std::max<uint64_t>(options.payload_bytes_max, wire_limits.payload_bytes_max);
+      now_(at) {
+  fields_.own = {o.peer_advertise, o.client_advertise};
+  fields_.serving_since = fields_.attentive_since = at;
   set(Trouble::lost_end, environment.lost_end);
-  if (image.snapshot) snapshot_index = image.snapshot->index;
+  if (image.snapshot) fields_.snapshot_index = image.snapshot->index;
 }
 
 // --- what the node is ---------------------------------------------------------------------------
@@ -94,11 +98,12 @@ const raft::Member* NodeState::self() const {
 
 // --- what it tells ------------------------------------------------------------------------------
 
-bool NodeState::set_service_fault(ServiceNum service, const std::optional<ServiceFault>& fault) {
+bool NodeState::set_service_fault(Owner<ServiceReplica>, ServiceNum service,
+                                  const std::optional<ServiceFault>& fault) {
   if (fault) {
-    const ServiceFault before = std::exchange(service_faults[service], *fault);
+    const ServiceFault before = std::exchange(service_faults_[service], *fault);
     if (before.status.text() == fault->status.text()) return false;
-  } else if (service_faults.erase(service) == 0) {
+  } else if (service_faults_.erase(service) == 0) {
     return false;
   }
   Status first = service_faults.empty() ? Status::ok() : service_faults.begin()->second.status;
@@ -111,11 +116,11 @@ bool NodeState::set_service_fault(ServiceNum service, const std::optional<Servic
 }
 
 void NodeState::update_health() {
-  const Status* worst = &troubles.front();
-  for (const Status& trouble : troubles)
+  const Status* worst = &troubles_.front();
+  for (const Status& trouble : troubles_)
     if (!trouble.is_ok()) worst = &trouble;
   if (worst->code() == health.code() && worst->text() == health.text()) return;
-  health = *worst;
+  health_ = *worst;
   publish_state();
 }
 

@@ -18,8 +18,8 @@
 #include "server/core/access.hpp"
 #include "server/core/effects.hpp"
 #include "server/core/histogram.hpp"
+#include "server/core/node_fields.hpp"
 #include "server/core/options.hpp"
-#include "server/core/replay_time.hpp"
 #include "wire/codec.hpp"
 
 namespace raftcs::server {
@@ -72,31 +72,30 @@ struct Timings {
   Histogram snapshots;          // written by this node
 };
 
-// Who leads and who belongs, noted together at the end of a turn. Consensus itself may be further:
-// the frame that took it there can be of this very turn.
-struct View {
-  raft::Role role = raft::Role::follower;
-  Term term;
-  NodeId leader;
-  Mono leader_since;
-  raft::Membership members;
-  uint64_t membership_changes = 0;
-  bool leader_ready = false;
-  Index serve_after;  // serve once applied up to here
-};
-
 struct NodeState {
   NodeState(const Options& options, const storage::Identity& identity, const raft::BootImage& image,
             const NodeEnvironment& environment, Mono now);
+  NodeState(const NodeState&) = delete;  // it holds references to itself
+  NodeState& operator=(const NodeState&) = delete;
 
-  bool has(Trouble trouble) const { return !troubles[static_cast<size_t>(trouble)].is_ok(); }
-  const Status& why(Trouble trouble) const { return troubles[static_cast<size_t>(trouble)]; }
+  template <class Class>
+  FieldsOf<Class>& edit(Owner<Class>) {
+    return fields_;
+  }
+  void set_now(Owner<Node>, Mono at) { now_ = at; }
+  // Node does not set the time for ticks and log writes, which also advance the replicas.
+  void set_now(Owner<Replicas>, Mono at) { now_ = at; }
+  void count_replay_time(DurationNs work_ns) { fields_.replay.add(work_ns); }
+
+  bool has(Trouble trouble) const { return !troubles_[static_cast<size_t>(trouble)].is_ok(); }
+  const Status& why(Trouble trouble) const { return troubles_[static_cast<size_t>(trouble)]; }
   // Told by update_health().
   void set(Trouble trouble, Status status = {}) {
-    troubles[static_cast<size_t>(trouble)] = std::move(status);
+    troubles_[static_cast<size_t>(trouble)] = std::move(status);
   }
   // Returns whether that is a change.
-  bool set_service_fault(ServiceNum service, const std::optional<ServiceFault>& fault);
+  bool set_service_fault(Owner<ServiceReplica>, ServiceNum service,
+                         const std::optional<ServiceFault>& fault);
   void update_health();
   void publish_state();
   void log_line(int level, std::string text);
@@ -143,42 +142,54 @@ struct NodeState {
   const Options options;
   const storage::Identity identity;
   const NodeEnvironment environment;
-  wire::Limits wire_limits;
+  const wire::Limits wire_limits;
+
+  // Used by every part.
   raft::Node raft;
   NodeEffects out;
   Counters counters;
   Timings timings;
   Access access;
-  std::array<Status, kTroubles> troubles;
-  Status health;  // the worst of them, as it was told
-  View view;
-  Place own;  // what others are told
-  std::map<std::string, rsm::ServiceInfo, std::less<>> services;
-  std::map<ServiceNum, FilesState> state_files;                    // of this member's copies
-  std::map<ServiceNum, std::vector<wire::ServiceDigest>> digests;  // their last ones, to compare
-  std::map<ServiceNum, ServiceFault> service_faults;               // see set_service_fault()
-  std::set<ServiceNum> catching_up;                   // copies that get on, with old work to do
-  std::set<ServiceNum> throttled;                     // copies whose saves lag behind
-  std::set<std::string, std::less<>> first_services;  // of a new cluster: this leader makes them
-  std::set<std::string, std::less<>> first_apart;     // likewise, and no session waits for these
-  Mono first_apart_by;                                // nor does anybody else from then on
-  bool services_changed = false;                      // one was dropped or renamed
-  uint64_t services_made = 0;                         // ever, those that were dropped too
-  uint32_t cluster_level = 1;  // of the operations that the log may hold (rsm/ops.hpp)
-  rsm::NamesInfo names;        // of commands, that are known
 
-  Index applied;
-  Index restoring_to;  // the last snapshot that the apply lane was given, also at the start
-  Index snapshot_index;
-  ReplayTime replay;  // that a snapshot would spare
-  bool draining = false, stopping = false, finished = false;
-  Mono now;              // of the last input
-  Mono serving_since;    // by this node
-  Mono attentive_since;  // serving, and never asleep, since then
+ private:
+  NodeFields fields_;
+  Mono now_;
+  std::array<Status, kTroubles> troubles_;
+  Status health_;
+  std::map<ServiceNum, ServiceFault> service_faults_;
 
-  std::map<NodeId, Mono> little_space;                         // others that said so, and when
-  std::map<NodeId, std::pair<Mono, uint64_t>> second_choices;  // and their faulty services
-  std::set<NodeId> out_of_service;  // their state is wrong, found a majority
+ public:
+  const Mono& now = now_;          // of the last input
+  const Status& health = health_;  // the worst condition, as last published
+  const std::map<ServiceNum, ServiceFault>& service_faults = service_faults_;
+
+  // node_fields.hpp describes these and names their owners.
+  const View& view = fields_.view;
+  const Index& applied = fields_.applied;
+  const rsm::NamesInfo& names = fields_.names;
+  const bool& finished = fields_.finished;
+  const Place& own = fields_.own;
+  const std::map<NodeId, Mono>& little_space = fields_.little_space;
+  const SecondChoiceReports& second_choices = fields_.second_choices;
+  const bool& draining = fields_.draining;
+  const bool& stopping = fields_.stopping;
+  const Mono& serving_since = fields_.serving_since;
+  const Mono& attentive_since = fields_.attentive_since;
+  const ServicesByName& services = fields_.services;
+  const bool& services_changed = fields_.services_changed;
+  const uint64_t& services_made = fields_.services_made;
+  const ServiceNameSet& first_services = fields_.first_services;
+  const ServiceNameSet& first_apart = fields_.first_apart;
+  const Mono& first_apart_by = fields_.first_apart_by;
+  const uint32_t& cluster_level = fields_.cluster_level;
+  const std::map<ServiceNum, FilesState>& state_files = fields_.state_files;
+  const DigestsByService& digests = fields_.digests;
+  const std::set<ServiceNum>& catching_up = fields_.catching_up;
+  const std::set<ServiceNum>& throttled = fields_.throttled;
+  const Index& snapshot_index = fields_.snapshot_index;
+  const ReplayTime& replay = fields_.replay;
+  const Index& restoring_to = fields_.restoring_to;
+  const std::set<NodeId>& out_of_service = fields_.out_of_service;
 };
 
 // Why an operation of the level cannot be proposed yet; OK: it can.

@@ -326,7 +326,7 @@ void Contacts::look_for_move(const raft::Member& member, const wire::PeerContact
 void Contacts::was_moved(const wire::PeerEnvelope& e, Mono now) {
   if (!admits(e, now)) return;
   const bool is_news = moves_.was_told();
-  node_.own = moves_.own();
+  node_.edit(Owner<Contacts>()).own = moves_.own();
   if (is_news && node_.leads()) bind_at_ = std::min(bind_at_, now + kBindSoonNs);
 }
 
@@ -414,7 +414,8 @@ void Contacts::sweep(Mono now) {
     return now - p.second > kept && raft::find_member(node_.view.members, p.first) == nullptr;
   });
   std::erase_if(greeted_, [&](const auto& p) { return now - p.second > kept; });
-  std::erase_if(node_.little_space, [&](const auto& p) { return node_.has_space(p.first, now); });
+  std::erase_if(node_.edit(Owner<Contacts>()).little_space,
+                [&](const auto& p) { return node_.has_space(p.first, now); });
 }
 
 // --- who this node is connected to ------------------------------------------------------------
@@ -435,8 +436,7 @@ void Contacts::update_addresses() {
   addresses_ = std::move(wanted);
 }
 
-void Contacts::membership_changed(Mono now) {
-  const raft::Membership before = std::exchange(node_.view.members, node_.raft.membership());
+void Contacts::membership_changed(const raft::Membership& before, Mono now) {
   vouched_.clear();  // it says so itself, or is asked for again
   for (const raft::Member& old : before.members) {
     const raft::Member* m = raft::find_member(node_.view.members, old.id);
@@ -450,7 +450,7 @@ void Contacts::membership_changed(Mono now) {
   }
   for (const raft::Member& m : node_.view.members.members) guests_.erase(m.id);
   moves_.forget_settled(node_.view.members);
-  node_.own = moves_.own();
+  node_.edit(Owner<Contacts>()).own = moves_.own();
   tell_at_ = now;
   update_addresses();
   eligibility_.update();

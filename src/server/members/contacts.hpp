@@ -31,8 +31,15 @@ class Contacts {
   void refuse(const wire::PeerEnvelope& envelope, const std::string& address,
               wire::ContactReason reason, const std::string& text, Mono now);
 
-  // The configuration in force is another than node.view.members, which is renewed.
-  void membership_changed(Mono now);
+  // node.view.members has changed from `before`.
+  void membership_changed(const raft::Membership& before, Mono now);
+  // What a peer reports about itself.
+  void note_little_space(NodeId peer, Mono now) {
+    node_.edit(Owner<Contacts>()).little_space[peer] = now;
+  }
+  void note_second_choice(NodeId peer, const wire::PeerContact& contact, Mono now) {
+    node_.edit(Owner<Contacts>()).second_choices[peer] = {now, contact.index.value};
+  }
   void sweep(Mono now);
 
   const std::map<NodeId, std::string>& peers() const { return addresses_; }

@@ -118,7 +118,7 @@ void LeadershipTransfer::keep_handing_over(Mono now) {
 
 void LeadershipTransfer::drain(const AdminOrigin& origin, bool on, Mono now) {
   if (!on) {
-    node_.draining = false;
+    node_.edit(Owner<LeadershipTransfer>()).draining = false;
     eligibility_.update();
     answer_drains({RAFTCS_ERR_CANCELLED, "the node was told to drain no more"});
     return clients_.answer(origin, Status::ok(), "{\"draining\":false}");
@@ -139,7 +139,7 @@ void LeadershipTransfer::decide_drain(Mono now) {
         {RAFTCS_ERR_BAD_STATE,
          "no other voting member is there to lead: the node would serve nobody and "
          "nobody else could; see: raftcs status"});
-  node_.draining = true;
+  node_.edit(Owner<LeadershipTransfer>()).draining = true;
   eligibility_.update();
   if (!leads) return answer_drains(Status::ok());
   drains_until_ = now + kDrainWaitNs;
@@ -155,7 +155,7 @@ void LeadershipTransfer::answer_drains(const Status& status) {
 // --- stopping -----------------------------------------------------------------------------------
 
 void LeadershipTransfer::begin_stop(Mono now) {
-  node_.stopping = true;
+  node_.edit(Owner<LeadershipTransfer>()).stopping = true;
   stop_deadline_ = now + 2 * node_.options.election_timeout_ns;
   handing_over_ = hand_over(now);
 }

@@ -52,8 +52,8 @@ struct Members {
 
   MembersFacts facts(Mono now) const;
 
-  void membership_changed(Mono now) {
-    contacts.membership_changed(now);
+  void membership_changed(const raft::Membership& before, Mono now) {
+    contacts.membership_changed(before, now);
     healing.look_for_returning(now);
   }
   void leader_changed(Mono now);

@@ -80,14 +80,34 @@ void ServiceChanges::measured(const Measured& measured) {
   clients_.answer(asked->origin, measured.status, text_of(reply));
 }
 
+void ServiceChanges::restored(const Restored& state) {
+  auto& table = node_.edit(Owner<ServiceChanges>());
+  table.services.clear();
+  for (const rsm::ServiceInfo& info : state.services) table.services[info.name] = info;
+  table.services_made = state.services_made;
+  table.services_changed = state.services_changed;
+}
+
+void ServiceChanges::created(const rsm::ServiceCreated& created) {
+  if (!created.num) return;
+  auto& table = node_.edit(Owner<ServiceChanges>());
+  table.services[created.name] = {created.num, created.name, created.type, created.apply_version};
+  table.services_made = std::max(table.services_made, created.num.value);
+}
+
+void ServiceChanges::version_raised(const rsm::VersionRaised& raised) {
+  for (auto& [name, service] : node_.edit(Owner<ServiceChanges>()).services)
+    if (service.num == raised.service) service.apply_version = raised.apply_version;
+}
+
 void ServiceChanges::dropped(const rsm::ServiceDropped& dropped) {
-  node_.services_changed = true;
+  node_.edit(Owner<ServiceChanges>()).services_changed = true;
   const auto gone = std::find_if(node_.services.begin(), node_.services.end(),
                                  [&](const auto& s) { return s.second.num == dropped.num; });
   if (gone != node_.services.end()) {
     node_.log_line(RAFTCS_LOG_INFO,
                    "service '" + gone->first + "' is dropped at entry " + to_string(dropped.index));
-    node_.services.erase(gone);
+    node_.edit(Owner<ServiceChanges>()).services.erase(gone);
   }
   for (const auto& [origin, change] :
        proposed_.take_if([&](const Change& each) { return each.service.num == dropped.num; })) {
@@ -105,13 +125,13 @@ void ServiceChanges::renamed(const rsm::ServiceRenamed& renamed) {
   const auto before = std::find_if(node_.services.begin(), node_.services.end(),
                                    [&](const auto& s) { return s.second.num == renamed.num; });
   if (before != node_.services.end() && before->first != renamed.name) {
-    node_.services_changed = true;
+    node_.edit(Owner<ServiceChanges>()).services_changed = true;
     node_.log_line(RAFTCS_LOG_INFO, "service '" + before->first + "' is named '" + renamed.name +
                                         "' from entry " + to_string(renamed.index) + " on");
     rsm::ServiceInfo service = before->second;
-    node_.services.erase(before);
+    node_.edit(Owner<ServiceChanges>()).services.erase(before);
     service.name = renamed.name;
-    node_.services[renamed.name] = std::move(service);
+    node_.edit(Owner<ServiceChanges>()).services[renamed.name] = std::move(service);
   }
   // The first that waits is meant: operations on a service are applied in the order of asking.
   bool is_first = true;

@@ -18,6 +18,11 @@ class ServiceChanges {
   void rename(const AdminOrigin& origin, const nlohmann::json& args);
 
   void measured(const Measured& measured);
+
+  // These keep NodeState::services in step with the applied log.
+  void restored(const Restored& state);
+  void created(const rsm::ServiceCreated& created);
+  void version_raised(const rsm::VersionRaised& raised);
   void dropped(const rsm::ServiceDropped& dropped);
   void renamed(const rsm::ServiceRenamed& renamed);
 

@@ -109,7 +109,7 @@ void Levels::raised(const rsm::LevelRaised& raised) {
     node_.log_line(RAFTCS_LOG_INFO, "the cluster is at level " + std::to_string(raised.level) +
                                         " from entry " + to_string(raised.index) +
                                         " on: members of older releases cannot take part any more");
-  node_.cluster_level = raised.level;
+  node_.edit(Owner<Levels>()).cluster_level = raised.level;
   if (node_.cluster_level >= rsm::kLevelMax) ask_again_at_ = Mono::never();
   for (const Call& call : proposed_.take_all())
     answer(call, Status::ok(), raised.level, raised.index);

@@ -20,6 +20,7 @@ class Levels {
   void began_serving();
   // The verb level_raise. Requires: serving.
   void raise(const AdminOrigin& origin, const nlohmann::json& args);
+  void restored(uint32_t level) { node_.edit(Owner<Levels>()).cluster_level = level; }
   void raised(const rsm::LevelRaised& raised);
   void lost() { ask_again_at_ = Mono::never(); }  // leadership
   void tick();

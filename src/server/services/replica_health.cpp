@@ -71,10 +71,11 @@ void ServiceReplica::offer_digests() {
   std::deque<wire::ServiceDigest>& digests = instance_.digests;
   if (replies_.audit.divergence() != nullptr) {
     digests.clear();
-    node_.digests.erase(service_);
+    node_.edit(Owner<ServiceReplica>()).digests.erase(service_);
   }
   for (; !digests.empty() && replies_.is_settled(digests.front().index); digests.pop_front()) {
-    std::vector<wire::ServiceDigest>& offered = node_.digests[service_];
+    std::vector<wire::ServiceDigest>& offered =
+        node_.edit(Owner<ServiceReplica>()).digests[service_];
     const auto same =
         std::ranges::find(offered, digests.front().index, &wire::ServiceDigest::index);
     if (same != offered.end())  // a replay
@@ -162,7 +163,7 @@ void ServiceReplica::publish_health() {
   if (found)
     found->status = {found->status.code(), label() + " is unhealthy on this node: " +
                                                found->status.text() + advice(*found)};
-  if (!node_.set_service_fault(service_, found)) return;
+  if (!node_.set_service_fault(Owner<ServiceReplica>(), service_, found)) return;
   node_.log_line(found ? RAFTCS_LOG_ERROR : RAFTCS_LOG_INFO,
                  found ? found->status.text() : label() + " is healthy again");
 }

@@ -32,11 +32,7 @@ void Replicas::start(const rsm::Beginning& from) {
 
 void Replicas::drop(ServiceNum service) {
   if (replicas_.erase(service) == 0) return;
-  node_.state_files.erase(service);
-  node_.digests.erase(service);
-  node_.catching_up.erase(service);
-  node_.throttled.erase(service);
-  node_.set_service_fault(service, std::nullopt);
+  ServiceReplica::unpublish(node_, service);
   reads_.erase(service);
   context_.lags.forget(service);
   early().forget(service);
@@ -64,7 +60,7 @@ void Replicas::restored(const std::vector<rsm::Beginning>& services) {
 
 void Replicas::applied(const ApplyDone& done, Mono now) {
   if (replicas_.empty() && done.output.work.empty() && !done.restored) return;
-  node_.now = now;
+  node_.set_now(Owner<Replicas>(), now);
   if (done.restored) restored(done.restored->beginnings);
   std::map<ServiceNum, std::vector<raft::Entry>> work;
   for (const rsm::Work& each : done.output.work) {
@@ -86,7 +82,7 @@ void Replicas::applied(const ApplyDone& done, Mono now) {
 }
 
 void Replicas::executed(ServiceNum service, ServiceDone& done, Mono now) {
-  node_.now = now;
+  node_.set_now(Owner<Replicas>(), now);
   const auto found = replicas_.find(service);
   const bool is_current = found != replicas_.end() && found->second.epoch() == done.epoch;
   if (is_current) found->second.executed(done);
@@ -164,7 +160,7 @@ void Replicas::turn() {
 }
 
 void Replicas::tick(Mono now) {
-  node_.now = now;
+  node_.set_now(Owner<Replicas>(), now);
   for (auto& [service, replica] : replicas_) replica.advance();
 }
 

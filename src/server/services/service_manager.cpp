@@ -26,17 +26,20 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
 }
 
 void ServiceManager::restored(const Restored& state) {
-  node_.services.clear();
-  for (const rsm::ServiceInfo& info : state.services) node_.services[info.name] = info;
-  node_.services_made = state.services_made;
-  node_.services_changed = state.services_changed;
-  node_.cluster_level = state.level;
+  changes.restored(state);
+  levels.restored(state.level);
 }
 
 Status ServiceManager::applied(ApplyDone& done, Mono now) {
   const rsm::ApplyOutput& output = done.output;
-  for (const auto& created : output.services_created) catalog.created(created);
-  for (const auto& raised : output.versions_raised) upgrades.raised(raised);
+  for (const auto& created : output.services_created) {
+    changes.created(created);
+    catalog.created(created);
+  }
+  for (const auto& raised : output.versions_raised) {
+    upgrades.raised(raised);  // compares with the previous version
+    changes.version_raised(raised);
+  }
   if (done.restored || !output.services_created.empty() || !output.versions_raised.empty())
     leaders_plugins.look();
   for (const auto& raised : output.levels_raised) levels.raised(raised);

@@ -75,7 +75,7 @@ void ServiceReplica::reset(const rsm::Beginning& from) {
   backlog_.drop_through(from.at);
   add_to_backlog(from.work);
   condemned_at_ = executed_to_ = {};
-  node_.digests.erase(service_);
+  node_.edit(Owner<ServiceReplica>()).digests.erase(service_);
   restore({backlog_.last(), node_.now}, has_fault);
 }
 
@@ -157,7 +157,7 @@ void ServiceReplica::failed(ServiceFault failure) {
 void ServiceReplica::begin_fetch() {
   if (phase() == ReplicaPhase::fetching_files) return;
   discard_instance();
-  node_.digests.erase(service_);
+  node_.edit(Owner<ServiceReplica>()).digests.erase(service_);
   enter(FetchingFiles{});
   post(DiscardInstance{epoch_});
 }
@@ -235,7 +235,7 @@ void ServiceReplica::executed(ServiceDone& done) {
   checkpoints_.set_files(done.files);
   if (checkpoints_.is_in_progress() && has_progressed)
     throttle_.worked(done.took_ns, done.files.changed_bytes, node_.now);
-  FilesState& files = node_.state_files[service_];
+  FilesState& files = node_.edit(Owner<ServiceReplica>()).state_files[service_];
   done.files.pause_ns = done.checkpoint ? done.took_ns : files.pause_ns;
   files = done.files;
   if (done.checkpoint) node_.out.checkpoints.push_back(std::move(*done.checkpoint));
@@ -304,7 +304,7 @@ Mono ServiceReplica::advance_checkpoints() {
   if (phase() != ReplicaPhase::running) return Mono::never();
   const Checkpoint* written = checkpoints_.uncommitted();
   if (written != nullptr && replies_.is_settled(written->at)) {
-    node_.replay.add(checkpoints_.commit());
+    node_.count_replay_time(checkpoints_.commit());
     throttle_.saved();
     drop_backlog();
   }
@@ -352,12 +352,22 @@ Mono ServiceReplica::publish_backpressure() {
   const Backlog::Item* oldest = is_healthy ? backlog_.next() : nullptr;
   const Mono behind_at = oldest != nullptr ? oldest->since + kBehindNs : Mono::never();
   const Mono throttled_until = std::max(throttle_.until(), follower_throttle_.until());
-  set_in(&node_.catching_up, service_, now >= behind_at || now < paused_until_);
-  set_in(&node_.throttled, service_, now < throttled_until && is_healthy);
+  auto& published = node_.edit(Owner<ServiceReplica>());
+  set_in(&published.catching_up, service_, now >= behind_at || now < paused_until_);
+  set_in(&published.throttled, service_, now < throttled_until && is_healthy);
   Mono change_at = context_.lags.tell(service_, lag_bytes(), now);
   for (const Mono at : {behind_at, throttled_until, paused_until_})
     if (at > now) change_at = std::min(change_at, at);
   return change_at;
+}
+
+void ServiceReplica::unpublish(NodeState& node, ServiceNum service) {
+  auto& published = node.edit(Owner<ServiceReplica>());
+  published.state_files.erase(service);
+  published.digests.erase(service);
+  published.catching_up.erase(service);
+  published.throttled.erase(service);
+  node.set_service_fault(Owner<ServiceReplica>(), service, std::nullopt);
 }
 
 }  // namespace raftcs::server

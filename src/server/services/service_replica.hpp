@@ -40,6 +40,9 @@ struct ReplicaContext {  // shared by all replicas of the node
 
 class ServiceReplica {
  public:
+  // Removes the entries of a dropped service from NodeState.
+  static void unpublish(NodeState& node, ServiceNum service);
+
   // Every event must be followed by advance().
   ServiceReplica(ReplicaContext& context, const rsm::Beginning& from);
   void reset(const rsm::Beginning& from);  // the node has restored a snapshot

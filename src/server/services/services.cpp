@@ -64,8 +64,8 @@ Result<rsm::ServiceInfo> service_named(const NodeState& node, const std::string&
 
 // A new cluster: one service per type found here. Those that were dropped stay away.
 void Services::try_first() {
-  node_.first_services.clear();
-  node_.first_apart.clear();
+  initial().first_services.clear();
+  initial().first_apart.clear();
   held_.clear();
   unfinished_.clear();
   if (!node_.options.auto_services || node_.services_made != 0 || !node_.environment.list_plugins)
@@ -79,13 +79,13 @@ void Services::try_first() {
   std::vector<std::string> types;
   for (const auto& [name, type] : wanted) {
     types.push_back(type);
-    node_.first_services.insert(name);
+    initial().first_services.insert(name);
   }
   types.emplace_back(rsm::kLevelType);
   offers_.ask(std::move(types), kFirstPatienceNs, Offers::Absent::wait,
               [this, wanted](const OffersByType& offers, Mono) {
                 if (!node_.serving() || node_.services_made != 0)
-                  return node_.first_services.clear();  // the log had them, or another leads
+                  return initial().first_services.clear();  // the log had them, or another leads
                 const uint32_t level =
                     std::max(node_.cluster_level, level_of_all(node_, offers.at(rsm::kLevelType)));
                 if (level > node_.cluster_level) proposals_.add_alone(rsm::RaiseLevel{level});
@@ -167,8 +167,8 @@ Result<uint32_t> Services::version_for(const std::string& name, const std::strin
 }
 
 void Services::not_made(const std::string& name, const Status& why) {
-  node_.first_services.erase(name);
-  node_.first_apart.erase(name);
+  initial().first_services.erase(name);
+  initial().first_apart.erase(name);
   node_.log_line(RAFTCS_LOG_WARNING, "no service is made: " + why.text());
 }
 
@@ -207,7 +207,7 @@ void Services::turn() {
 void Services::tried_first(ServicesTried& done) {
   if (!node_.serving() || (node_.services_made != 0 && !done.in_own_process)) {
     held_.clear();
-    return node_.first_services.clear();
+    return initial().first_services.clear();
   }
   ApplyTryServices apart{kAutoServices, {}, true};
   for (auto& [op, status] : done.tried) {
@@ -223,8 +223,8 @@ void Services::tried_first(ServicesTried& done) {
     if (!status.is_ok()) {
       not_made(op.name, status);
     } else if (op.apart && !done.in_own_process) {
-      node_.first_services.erase(op.name);
-      node_.first_apart.insert(op.name);
+      initial().first_services.erase(op.name);
+      initial().first_apart.insert(op.name);
       apart.wanted.push_back(op);
     } else {
       held_.push_back(op);
@@ -233,7 +233,7 @@ void Services::tried_first(ServicesTried& done) {
   if (!done.in_own_process) await_late_members();
   if (apart.wanted.empty()) return propose_first();
   held_until_ = node_.now + kFirstHeldNs;
-  node_.first_apart_by = node_.now + kFirstPatienceNs;
+  initial().first_apart_by = node_.now + kFirstPatienceNs;
   node_.out.apart.push_back({ServiceNum(), std::move(apart)});
 }
 
@@ -316,12 +316,8 @@ void Services::tried(ServicesTried&& done) {
 }
 
 void Services::created(const rsm::ServiceCreated& created) {
-  node_.first_services.erase(created.name);
-  node_.first_apart.erase(created.name);
-  if (created.num) {
-    node_.services[created.name] = {created.num, created.name, created.type, created.apply_version};
-    node_.services_made = std::max(node_.services_made, created.num.value);
-  }
+  initial().first_services.erase(created.name);
+  initial().first_apart.erase(created.name);
   const auto asked = creations_.take_if(
       [&](const Creation& c) { return c.stage == Stage::proposed && c.name == created.name; });
   if (asked.empty()) return;

@@ -45,6 +45,7 @@ class Services {
   void tried_late(const ServicesTried& done);
   void not_made(const std::string& name, const Status& why);
   std::string plugins_json() const;
+  FieldsOf<Services>& initial() { return node_.edit(Owner<Services>()); }
 
   NodeState& node_;
   Clients& clients_;

@@ -103,7 +103,6 @@ void Upgrades::raised(const rsm::VersionRaised& raised) {
     node_.log_line(RAFTCS_LOG_INFO, "service '" + service->first + "' runs behaviour version " +
                                         std::to_string(raised.apply_version) + " from entry " +
                                         to_string(raised.index) + " on");
-  service->second.apply_version = raised.apply_version;
   for (const Call& call : proposed_.take_if([&](const Wish& wish) {
          return wish.service.num == raised.service && wish.version <= raised.apply_version;
        }))

@@ -47,12 +47,13 @@ Liveness::Liveness(NodeState& node, SessionTable& sessions, Proposals& proposals
 void Liveness::turn(Mono now) {
   const DurationNs asleep =
       node_.options.heartbeat_ns + std::max(node_.options.heartbeat_ns, kAsleepMinNs);
-  if (now - last_turn_ > asleep) node_.attentive_since = now;
+  if (now - last_turn_ > asleep) node_.edit(Owner<Liveness>()).attentive_since = now;
   last_turn_ = std::max(last_turn_, now);
 }
 
 void Liveness::began(Mono now) {
-  node_.serving_since = node_.attentive_since = now;
+  auto& times = node_.edit(Owner<Liveness>());
+  times.serving_since = times.attentive_since = now;
   const DurationNs soon = std::min(interval(), kSoonNs);
   touch_at_ = expire_at_ = now + soon;
 }

@@ -51,7 +51,7 @@ void Comparison::lost() {
 void Comparison::forget() {
   verdict_ = {};
   asked_ = {};
-  node_.out_of_service.clear();
+  node_.edit(Owner<Comparison>()).out_of_service.clear();
   condemn_service({}, {});
   node_.set(Trouble::quarantined);
   node_.set(Trouble::diverged);
@@ -216,8 +216,9 @@ std::string Comparison::in_service(const CheckVerdict& verdict) const {
 void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
   const bool news = verdict.wrong != verdict_.wrong || verdict.decided != verdict_.decided;
   verdict_ = verdict;
-  node_.out_of_service.clear();
-  if (verdict.decided) node_.out_of_service.insert(verdict.wrong.begin(), verdict.wrong.end());
+  std::set<NodeId>& out_of_service = node_.edit(Owner<Comparison>()).out_of_service;
+  out_of_service.clear();
+  if (verdict.decided) out_of_service.insert(verdict.wrong.begin(), verdict.wrong.end());
   const std::string at = " at index " + to_string(verdict.index) + in_service(verdict);
   if (news && verdict.wrong.empty())
     node_.log_line(RAFTCS_LOG_INFO, "the states of the replicas agree again" + at);

@@ -47,7 +47,7 @@ void Snapshots::take_if_due(bool mends, Mono now) {
                    mends;
   if (!due) return;
   running_ = true;
-  node_.replay.take();
+  node_.edit(Owner<Snapshots>()).replay.take();
   node_.out.apply.push_back(
       ApplyBeginSnapshot{RCS_MUTANT("SN-04") ? node_.raft.membership() : membership_});
 }
@@ -74,8 +74,8 @@ void Snapshots::written(const SnapshotWritten& done, Mono now) {
   not_before_ = now + (taken || overtaken ? 0 : kRetryNs);
   again_at_ = taken || overtaken ? Mono::never() : not_before_;
   if (taken) {
-    node_.snapshot_index = std::max(node_.snapshot_index, done.meta.index);
-    node_.replay.saved_in(done.took_ns);
+    node_.edit(Owner<Snapshots>()).snapshot_index = std::max(node_.snapshot_index, done.meta.index);
+    node_.edit(Owner<Snapshots>()).replay.saved_in(done.took_ns);
     node_.raft.snapshot_taken(done.meta, now);
     log_bytes_before_ = node_.raft.log_bytes();
   } else if (!overtaken) {
@@ -94,9 +94,13 @@ void Snapshots::written(const SnapshotWritten& done, Mono now) {
   node_.update_health();
 }
 
+void Snapshots::restored(Index index) {
+  node_.edit(Owner<Snapshots>()).snapshot_index = std::max(node_.snapshot_index, index);
+}
+
 void Snapshots::received(Index index) {
-  node_.replay.take();
-  node_.snapshot_index = std::max(node_.snapshot_index, index);
+  node_.edit(Owner<Snapshots>()).replay.take();
+  node_.edit(Owner<Snapshots>()).snapshot_index = std::max(node_.snapshot_index, index);
   node_.set(Trouble::no_snapshot);
   node_.update_health();
 }

@@ -24,6 +24,7 @@ class Snapshots {
   void written(const SnapshotWritten& done, Mono now);
   // One came from the leader: it cuts the log.
   void received(Index index);
+  void restored(Index index);  // by the apply thread
   void asked(const AdminOrigin& origin, Mono now);
   Mono again_at() const { return again_at_; }
   void forget_again() { again_at_ = Mono::never(); }

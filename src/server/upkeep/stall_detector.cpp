@@ -29,7 +29,7 @@ constexpr uint64_t kLogsOfBacklog = 4;                // each as long as one bet
 
 // Requires: all that is to be applied before was handed to the lane.
 void StallDetector::restoring(const raft::SnapshotMeta& snapshot, Mono now) {
-  node_.restoring_to = std::max(node_.restoring_to, snapshot.index);
+  node_.edit(Owner<StallDetector>()).restoring_to = std::max(node_.restoring_to, snapshot.index);
   node_.out.apply.push_back(ApplyRestore{snapshot});
   eligibility_.update();
   transfer_.look_again(now);

@@ -171,10 +171,10 @@ TEST_F(ApartStates, NoSaveBeginsWhileASnapshotIsRestored) {
         part_.node.out.apart.begin(), part_.node.out.apart.end(),
         [](const auto& each) { return std::holds_alternative<server::TakeCheckpoint>(each.job); });
   };
-  part_.node.restoring_to = part_.node.applied.next();
+  part_.edit<server::StallDetector>().restoring_to = part_.node.applied.next();
   work(2);
   EXPECT_EQ(saves(), 0);
-  part_.node.applied = part_.node.restoring_to;
+  part_.edit().applied = part_.node.restoring_to;
   work(3);
   EXPECT_EQ(saves(), 1);
 }

@@ -139,8 +139,8 @@ TEST(Replicas, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
 TEST(Replicas, WhatWasAnsweredWhileTheLeaderWaitedForAPluginIsProposedAfterwards) {
   server::Part part;
   part.lead();
-  part.node.view.term = part.node.raft.term();
-  part.node.view.leader_ready = true;
+  part.edit().view.term = part.node.raft.term();
+  part.edit().view.leader_ready = true;
   server::Admission admission{{}};
   server::Proposals proposals(part.node, admission);
   server::Replicas aparts(part.node, proposals);
@@ -194,9 +194,9 @@ TEST(Replicas, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
   aparts.applied(done, part.now);
   EXPECT_EQ(ask(), Found(1, 3));
 
-  const Index applied = std::exchange(part.node.applied, Index());
+  const Index applied = std::exchange(part.edit().applied, Index());
   EXPECT_EQ(ask(), Found(4, 0)) << "an entry may bring it work";
-  part.node.applied = applied;
+  part.edit().applied = applied;
 
   // After a skip, queries wait behind the replay in a new instance.
   done = {};

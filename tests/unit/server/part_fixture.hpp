@@ -2,6 +2,8 @@
 // a cluster of one.
 #pragma once
 
+#include <type_traits>
+
 #include "raft/membership.hpp"
 #include "server/core/clients.hpp"
 
@@ -24,18 +26,32 @@ inline raft::BootImage image_of_one() {
   return image;
 }
 
+static_assert(!std::is_default_constructible_v<Owner<Node>>, "only an owner can make its key");
+
+struct TestOwner {
+  template <class Class>
+  static Owner<Class> key() {
+    return {};
+  }
+};
+
 struct Part {
   explicit Part(const Options& options = {})
       : node(options, {.cluster = {}, .node = NodeId(1), .incarnation = {}}, image_of_one(), {},
              now),
         clients(node) {}
 
+  template <class Class = Node>
+  FieldsOf<Class>& edit() {
+    return node.edit(TestOwner::key<Class>());
+  }
+
   // As the log and apply lanes would, at once.
   void settle() {
     for (raft::Effects e = node.raft.take_effects(now); e.write_seq != 0;
          e = node.raft.take_effects(now))
       node.raft.persisted(e.write_seq, now);
-    node.applied = node.raft.commit_index();
+    edit().applied = node.raft.commit_index();
   }
   void lead() {
     while (node.raft.role() != raft::Role::leader) {

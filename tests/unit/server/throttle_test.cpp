@@ -102,7 +102,7 @@ TEST_F(ThrottledService, CommandsThatCameDuringASaveCountForTheNextOne) {
 class ThrottledByFollower : public ThrottledService {
  protected:
   ThrottledByFollower() {
-    part_.node.view.role = raft::Role::leader;
+    part_.edit().view.role = raft::Role::leader;
     is_throttled_after(1, 0);
   }
   void hear(const std::string& text, NodeId from = NodeId(1)) {  // the only member
@@ -134,8 +134,8 @@ TEST_F(ThrottledByFollower, NotByStrangersOrNonsense) {
 }
 
 TEST_F(ThrottledService, AFollowerTellsItsLeaderWhileItKeepsMuch) {  // kTellLagNs
-  part_.node.view.role = raft::Role::follower;
-  part_.node.view.leader = NodeId(2);
+  part_.edit().view.role = raft::Role::follower;
+  part_.edit().view.leader = NodeId(2);
   const auto told = [this] {
     std::string texts;
     for (const auto& sent : std::exchange(part_.node.out.peer_frames, {})) {

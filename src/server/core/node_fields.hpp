@@ -1,0 +1,146 @@
+// node_fields.hpp: the mutable fields of NodeState, grouped by the class that owns them.
+//
+// Every part of a node reads them through NodeState's const references. Writing goes through
+// NodeState::edit(), which takes a key that only the owner can construct.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "rsm/ops.hpp"
+#include "server/core/effects.hpp"
+#include "server/core/options.hpp"
+#include "server/core/replay_time.hpp"
+#include "wire/codec.hpp"
+
+namespace raftcs::server {
+
+class Comparison;
+class Contacts;
+class LeadershipTransfer;
+class Levels;
+class Liveness;
+class Node;
+class Replicas;
+class ServiceChanges;
+class ServiceReplica;
+class Services;
+class Snapshots;
+class StallDetector;
+
+template <class Class>
+class Owner {
+  friend Class;
+  friend struct TestOwner;  // lets a unit test stand in for the parts that it omits
+  Owner() = default;
+};
+
+// Who leads and who belongs, noted together at the end of a turn. Consensus itself may be further:
+// the frame that took it there can be of this very turn.
+struct View {
+  raft::Role role = raft::Role::follower;
+  Term term;
+  NodeId leader;
+  Mono leader_since;
+  raft::Membership members;
+  uint64_t membership_changes = 0;
+  bool leader_ready = false;
+  Index serve_after;  // serve once applied up to here
+};
+
+using ServicesByName = std::map<std::string, rsm::ServiceInfo, std::less<>>;
+using ServiceNameSet = std::set<std::string, std::less<>>;
+using DigestsByService = std::map<ServiceNum, std::vector<wire::ServiceDigest>>;
+using SecondChoiceReports = std::map<NodeId, std::pair<Mono, uint64_t>>;  // time, faulty services
+
+template <class Class>
+struct FieldsOf;
+
+template <>
+struct FieldsOf<Node> {
+  View view;
+  Index applied;
+  rsm::NamesInfo names;  // statistics of the stored idempotency keys
+  bool finished = false;
+};
+
+template <>
+struct FieldsOf<Contacts> {
+  Place own;                            // this node's advertised addresses
+  std::map<NodeId, Mono> little_space;  // when each peer last reported low disk space
+  SecondChoiceReports second_choices;   // see members/second_choice.hpp
+};
+
+template <>
+struct FieldsOf<LeadershipTransfer> {
+  bool draining = false;
+  bool stopping = false;
+};
+
+template <>
+struct FieldsOf<Liveness> {
+  Mono serving_since;
+  Mono attentive_since;  // serving, and never suspended, since then
+};
+
+template <>
+struct FieldsOf<ServiceChanges> {
+  ServicesByName services;
+  bool services_changed = false;  // a service was dropped or renamed
+  uint64_t services_made = 0;     // including dropped services
+};
+
+// The initial services of a new cluster that this leader has yet to create.
+template <>
+struct FieldsOf<Services> {
+  ServiceNameSet first_services;
+  ServiceNameSet first_apart;  // new sessions do not wait for these
+  Mono first_apart_by;         // after this time, nothing waits for them
+};
+
+template <>
+struct FieldsOf<Levels> {
+  uint32_t cluster_level = 1;  // of the operations that the log may hold (rsm/ops.hpp)
+};
+
+// Each replica writes the entries of its own service.
+template <>
+struct FieldsOf<ServiceReplica> {
+  std::map<ServiceNum, FilesState> state_files;
+  DigestsByService digests;          // the latest, for comparison with other members
+  std::set<ServiceNum> catching_up;  // making progress through an old backlog
+  std::set<ServiceNum> throttled;    // checkpoints lag behind
+};
+
+template <>
+struct FieldsOf<Snapshots> {
+  Index snapshot_index;
+  ReplayTime replay;  // that a snapshot would save; see NodeState::count_replay_time()
+};
+
+template <>
+struct FieldsOf<StallDetector> {
+  Index restoring_to;  // the last snapshot handed to the apply thread, also at startup
+};
+
+template <>
+struct FieldsOf<Comparison> {
+  std::set<NodeId> out_of_service;  // members whose state has diverged from the majority's
+};
+
+struct NodeFields : FieldsOf<Node>,
+                    FieldsOf<Contacts>,
+                    FieldsOf<LeadershipTransfer>,
+                    FieldsOf<Liveness>,
+                    FieldsOf<ServiceChanges>,
+                    FieldsOf<Services>,
+                    FieldsOf<Levels>,
+                    FieldsOf<ServiceReplica>,
+                    FieldsOf<Snapshots>,
+                    FieldsOf<StallDetector>,
+                    FieldsOf<Comparison> {};
+
+}  // namespace raftcs::server

@@ -19,6 +19,11 @@ class ServiceChanges {
   void set_reply_mode(const AdminOrigin& origin, const nlohmann::json& args);
 
   void measured(const Measured& measured);
+
+  // These keep NodeState::services in step with the applied log.
+  void restored(const Restored& state);
+  void created(const rsm::ServiceCreated& created);
+  void version_raised(const rsm::VersionRaised& raised);
   void dropped(const rsm::ServiceDropped& dropped);
   void renamed(const rsm::ServiceRenamed& renamed);
   void reply_mode_set(const rsm::ReplyModeSet& set);

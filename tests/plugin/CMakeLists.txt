@@ -95,7 +95,7 @@ endif()
 if(TARGET unit_isolated AND TARGET raftcs-plugin-host)
   add_dependencies(unit_isolated raftcs-plugin-host kv counter queue hostile_sum_1 hostile_sum_dies
     hostile_sum_2 hostile_sum_hurries hostile_sum_2_hangs hostile_sum_leaks hostile_wrong_magic
-    hostile_needs_beside hostile_queries hostile_steered)
+    hostile_needs_beside hostile_queries hostile_steered hostile_faulty hostile_fanout)
 endif()
 
 if(TARGET unit_plugin)

@@ -146,8 +146,10 @@ TEST_F(EarlyReplies, TheOperatorsModeIsReplicatedAndDurable) {
   EXPECT_EQ(set_mode("absent", "early"), RAFTCS_ERR_NOT_FOUND);
   restart_from_snapshots();
   EXPECT_EQ(modes(), (json{{"apart", "logged"}, {"foreignapart", "early"}, {"ledger", "inline"}}));
-  EXPECT_EQ(ask(1, "a"), 2u);
-  EXPECT_EQ(ask(2, "a", "foreignapart"), 1u);
+  ask(1, "a", "foreignapart");  // waits for the log, behind the restored backlog
+  c_.run(50 * kMs);
+  EXPECT_EQ(ask(2, "a"), 2u);
+  EXPECT_EQ(ask(3, "a", "foreignapart"), 1u);
 }
 
 TEST_F(EarlyReplies, ACommandFromBeforeASwitchToLoggedMayHaveBeenAnswered) {

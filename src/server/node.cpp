@@ -53,6 +53,7 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
 // --- inputs -------------------------------------------------------------------------------------
 
 void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
+  node_.set_now(Owner<Node>(), now);
   if (!node_.can_take_part()) return;
   sessions_.liveness.turn(now);
   wire::PeerEnvelope envelope;
@@ -74,7 +75,6 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
     wire::PeerOffers offers;
     if (other && error.type == wire::kPeerOffersType &&
         wire::decode_peer_offers(frame, node_.wire_limits, &envelope, &offers, &error)) {
-      node_.set_now(Owner<Node>(), now);
       if (members_.takes(envelope, now))
         services_.offers.take(envelope, std::move(offers));
       return;
@@ -82,28 +82,24 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
     wire::PeerRead read;
     if (other && error.type == wire::kPeerReadsType &&
         wire::decode_peer_read(frame, node_.wire_limits, &envelope, &read, &error)) {
-      node_.set_now(Owner<Node>(), now);
       if (members_.takes(envelope, now)) read_indexes_.take(envelope, read);
       return;
     }
     wire::PeerFiles files;
     if (other && error.type == wire::kPeerFilesType &&
         wire::decode_peer_files(frame, node_.wire_limits, &envelope, &files, &error)) {
-      node_.set_now(Owner<Node>(), now);
       if (members_.takes(envelope, now)) services_.transfers.take(envelope, std::move(files), now);
       return;
     }
     wire::PeerRelay relay;
     if (other && error.type == wire::kPeerRelayType &&
         wire::decode_peer_relay(frame, node_.wire_limits, &envelope, &relay, &error)) {
-      node_.set_now(Owner<Node>(), now);
       if (members_.takes(envelope, now)) relays_.take(envelope, relay, now);
       return;
     }
     wire::PeerDissent dissent;
     if (other && error.type == wire::kPeerDissentType &&
         wire::decode_peer_dissent(frame, node_.wire_limits, &envelope, &dissent, &error)) {
-      node_.set_now(Owner<Node>(), now);
       if (members_.takes(envelope, now))
         services_.replicas.dissent_received(envelope.from, dissent);
       return members_.second_choice.look(now);
@@ -111,7 +107,6 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
     wire::PeerSkip skip;
     if (other && error.type == wire::kPeerSkipType &&
         wire::decode_peer_skip(frame, node_.wire_limits, &envelope, &skip, &error)) {
-      node_.set_now(Owner<Node>(), now);
       if (members_.takes(envelope, now)) services_.skips.receive(envelope.from, skip);
       return;
     }
@@ -164,6 +159,7 @@ void Node::Impl::log_was_read(const LogWasRead& done, Mono now) {
 }
 
 void Node::Impl::log_done(const LogDone& done, Mono now) {
+  node_.set_now(Owner<Node>(), now);
   if (!node_.can_take_part()) return;
   if (done.read) return log_was_read(*done.read, now);
   if (done.log_file_bytes != 0) log_file_bytes_ = done.log_file_bytes;
@@ -175,7 +171,7 @@ void Node::Impl::log_done(const LogDone& done, Mono now) {
   if (!waits && !done.status.is_ok()) return fail(done.status);
   upkeep_.disk_space.told(waits ? done.status : done.space, waits, now);
   if (node_.has(Trouble::no_space)) {  // merging state files may free some
-    services_.replicas.tick(now);
+    services_.replicas.tick();
     if (services_.replicas.wants_snapshot()) maybe_snapshot(now);
   }
   if (waits) return sending_.hard_state_durable(done.hard_seq);
@@ -329,6 +325,7 @@ void Node::Impl::begin_stop(Mono now) {
 // --- time ---------------------------------------------------------------------------------------
 
 void Node::Impl::tick(Mono now) {
+  node_.set_now(Owner<Node>(), now);
   if (node_.finished) return;
   sessions_.liveness.turn(now);
   if (node_.can_take_part() && now >= node_.raft.next_deadline()) node_.raft.tick(now);

@@ -24,7 +24,6 @@ class LeadershipTransfer;
 class Levels;
 class Liveness;
 class Node;
-class Replicas;
 class ServiceChanges;
 class ServiceReplica;
 class Services;

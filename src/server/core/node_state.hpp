@@ -83,8 +83,6 @@ struct NodeState {
     return fields_;
   }
   void set_now(Owner<Node>, Mono at) { now_ = at; }
-  // Node does not set the time for ticks and log writes, which also advance the replicas.
-  void set_now(Owner<Replicas>, Mono at) { now_ = at; }
   void count_replay_time(DurationNs work_ns) { fields_.replay.add(work_ns); }
 
   bool has(Trouble trouble) const { return !troubles_[static_cast<size_t>(trouble)].is_ok(); }

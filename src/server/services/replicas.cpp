@@ -56,9 +56,8 @@ void Replicas::restored(const std::vector<rsm::Beginning>& services) {
   }
 }
 
-void Replicas::applied(const ApplyDone& done, Mono now) {
+void Replicas::applied(const ApplyDone& done) {
   if (replicas_.empty() && done.output.work.empty() && !done.restored) return;
-  node_.set_now(Owner<Replicas>(), now);
   if (done.restored) restored(done.restored->beginnings);
   std::map<ServiceNum, std::vector<raft::Entry>> work;
   for (const rsm::Work& each : done.output.work) {
@@ -79,8 +78,7 @@ void Replicas::applied(const ApplyDone& done, Mono now) {
   for (const rsm::ServiceDropped& dropped : done.output.services_dropped) drop(dropped.num);
 }
 
-void Replicas::executed(ServiceNum service, ServiceDone& done, Mono now) {
-  node_.set_now(Owner<Replicas>(), now);
+void Replicas::executed(ServiceNum service, ServiceDone& done) {
   const auto found = replicas_.find(service);
   const bool is_current = found != replicas_.end() && found->second.epoch() == done.epoch;
   if (is_current) found->second.executed(done);
@@ -157,8 +155,7 @@ void Replicas::turn() {
   for (auto& [service, replica] : replicas_) replica.propose_replies();
 }
 
-void Replicas::tick(Mono now) {
-  node_.set_now(Owner<Replicas>(), now);
+void Replicas::tick() {
   for (auto& [service, replica] : replicas_) replica.advance();
 }
 
@@ -211,7 +208,7 @@ void Replicas::snapshot_written() {
   if (auto next = pins_.extract(Pin::next_snapshot))
     pins_[Pin::node_snapshot] = std::move(next.mapped());
   for (auto& [service, replica] : replicas_) replica.checkpoints().snapshot_written();
-  tick(node_.now);
+  tick();
 }
 
 bool Replicas::wants_snapshot() const {
@@ -241,7 +238,7 @@ void Replicas::leader_runs(const std::string& type, const plugin::Edition& leade
 }
 
 void Replicas::hold_saves(bool on) {
-  if (std::exchange(context_.holds_checkpoints, on) != on) tick(node_.now);
+  if (std::exchange(context_.holds_checkpoints, on) != on) tick();
 }
 
 std::string Replicas::plugin_of(const std::string& type) const {
@@ -289,10 +286,10 @@ bool Replicas::may_need_replay() const {
   return false;
 }
 
-void Replicas::pause_until(Mono until, Mono now) {
+void Replicas::pause_until(Mono until) {
   for (auto& [service, replica] : replicas_)
     if (has_library(replica)) replica.pause_until(until);
-  tick(now);
+  tick();
 }
 
 // --- state files --------------------------------------------------------------------------------

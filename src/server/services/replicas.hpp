@@ -17,9 +17,9 @@ class Replicas {
   EarlyReplies& early() { return context_.early; }
   const ServiceReplica* find(ServiceNum service) const;
 
-  void applied(const ApplyDone& done, Mono now);
+  void applied(const ApplyDone& done);
   // Leaves the query results that the caller has to send in done.queries.
-  void executed(ServiceNum service, ServiceDone& done, Mono now);
+  void executed(ServiceNum service, ServiceDone& done);
   void checkpoint_written(CheckpointWritten&& written);
   void dissent_received(NodeId from, const wire::PeerDissent& dissent);
   // The verdict of upkeep/comparison.hpp on this member; service 0 clears it.
@@ -29,7 +29,7 @@ class Replicas {
   void turn();
   // Queries pass through the apply thread only while it has entries that they may need to see.
   void ask_at_once();
-  void tick(Mono now);
+  void tick();
   Mono next() const;
   Wishes with(Wishes others) const;
   Status check_backlog() const;  // not OK: a faulty replica holds too much memory
@@ -69,7 +69,7 @@ class Replicas {
   bool checkpoint(Index index);
   bool needs_replay(const std::map<ServiceNum, Index>& checkpoints) const;
   bool may_need_replay() const;            // after the last snapshot
-  void pause_until(Mono until, Mono now);  // delays new commands
+  void pause_until(Mono until);  // delays new commands
   uint64_t failed_saves() const { return context_.failed_checkpoints; }
 
   // For skips.hpp.

@@ -47,7 +47,7 @@ Status ServiceManager::applied(ApplyDone& done, Mono now) {
   for (const auto& set : output.reply_modes_set) changes.reply_mode_set(set);
   for (const auto& dropped : output.services_dropped) changes.dropped(dropped);
   for (const auto& measured : done.measured) changes.measured(measured);
-  replicas.applied(done, now);
+  replicas.applied(done);
   transfers.work_came(now);
   if (done.snapshot) replicas.snapshot_begins(done.snapshot_bases);
   if (output.ticks > 0) sessions_.timers.ticked();
@@ -60,7 +60,7 @@ Status ServiceManager::applied(ApplyDone& done, Mono now) {
 }
 
 void ServiceManager::executed(ServiceNum service, ServiceDone&& done, Mono now) {
-  replicas.executed(service, done, now);
+  replicas.executed(service, done);
   transfers.worked(service, done, now);
   for (ServicesTried& tried : done.services_tried) catalog.tried(std::move(tried));
   reply(done.queries);
@@ -83,7 +83,7 @@ void ServiceManager::tick(Mono now) {
   if (now >= offers.next()) offers.tick(now);
   if (now >= levels.next()) levels.tick();
   if (now >= catalog.next()) catalog.tick();
-  if (now >= replicas.next()) replicas.tick(now);
+  if (now >= replicas.next()) replicas.tick();
   if (now >= skips.next()) skips.tick(now);
   if (now >= leaders_plugins.next()) leaders_plugins.tick();
   if (now >= transfers.next()) transfers.tick(now);

@@ -130,7 +130,7 @@ void Checkpoints::tell_leader(const char* text, Mono now) {
 bool Checkpoints::take(const wire::PeerContact& contact, Mono now) {
   const bool pauses = contact.text == kPauseCommands;
   if (!pauses && contact.text != kResumeCommands) return false;
-  replicas_.pause_until(pauses ? now + kCommandPauseLeaseNs : now, now);
+  replicas_.pause_until(pauses ? now + kCommandPauseLeaseNs : now);
   return true;
 }
 

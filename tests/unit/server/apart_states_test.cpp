@@ -19,12 +19,14 @@ class ApartStates : public testing::Test {
     server::ServiceDone done;
     given.output.work.push_back({kApart, {}});
     given.output.work.back().entry.index = done.applied = Index(index);
-    replicas_.applied(given, part_.now);
+    part_.set_time(part_.now);
+    replicas_.applied(given);
     done.epoch = epoch();
     done.files.changed_bytes = part_.node.options.bounds.changed_bytes + 1;
     done.answers.push_back(answers(index));
     done.digests.push_back({kApart, Index(index), 0, 0});
-    replicas_.executed(kApart, done, part_.now);
+    part_.set_time(part_.now);
+    replicas_.executed(kApart, done);
   }
   static rsm::Answers answers(uint64_t index) {
     rsm::Answers made;
@@ -44,7 +46,8 @@ class ApartStates : public testing::Test {
     const uint64_t digest = log == Log::agrees ? rsm::digest_of(answers(index)) : 0;
     done.output.answers_taken.push_back(
         {kApart, Index(index), 0, true, log == Log::refuses, digest});
-    replicas_.applied(done, part_.now);
+    part_.set_time(part_.now);
+    replicas_.applied(done);
   }
   uint64_t epoch() const {
     uint64_t last = 0;
@@ -129,9 +132,11 @@ TEST_F(ApartStates, OneThatCouldNotReadItsStateIsWellAgainWhenItGoesOn) {
   done.epoch = epoch();
   done.failure = {server::FaultCode::plugin_unavailable,
                   {RAFTCS_ERR_VERSION_MISMATCH, "it was saved in format 2"}};
-  replicas_.executed(kApart, done, part_.now);
+  part_.set_time(part_.now);
+  replicas_.executed(kApart, done);
   EXPECT_TRUE(part_.node.has(server::Trouble::service));
-  replicas_.tick(part_.now = replicas_.next());
+  part_.set_time(part_.now = replicas_.next());
+  replicas_.tick();
   EXPECT_TRUE(part_.node.has(server::Trouble::service));
   work(3);
   EXPECT_FALSE(part_.node.has(server::Trouble::service));

@@ -46,6 +46,8 @@ struct Part {
     return node.edit(TestOwner::key<Class>());
   }
 
+  void set_time(Mono at) { node.set_now(TestOwner::key<Node>(), at); }
+
   // As the log and apply lanes would, at once.
   void settle() {
     for (raft::Effects e = node.raft.take_effects(now); e.write_seq != 0;

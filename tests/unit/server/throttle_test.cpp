@@ -69,11 +69,13 @@ class ThrottledService : public testing::Test {
     given.output.work.push_back({service_, {}});
     given.output.work.back().entry.payload = Bytes::copy(std::string(command_bytes, 'x'));
     given.output.work.back().entry.index = done.applied = Index(++index_);
-    replicas_.applied(given, part_.now);
+    part_.set_time(part_.now);
+    replicas_.applied(given);
     done.epoch = done.files.bytes = 1;
     done.took_ns = 10 * kNsPerMs;
     done.files.changed_bytes = changed_bytes;
-    replicas_.executed(service_, done, part_.now);
+    part_.set_time(part_.now);
+    replicas_.executed(service_, done);
     return is_throttled();
   }
 
@@ -154,17 +156,21 @@ TEST_F(ThrottledService, AFollowerTellsItsLeaderWhileItKeepsMuch) {  // kTellLag
   is_throttled_after(300, 0);
   is_throttled_after(200, 0);
   EXPECT_EQ(told(), "2 1300;");
-  replicas_.tick(part_.now + 99 * kNsPerMs);
+  part_.set_time(part_.now + 99 * kNsPerMs);
+  replicas_.tick();
   EXPECT_EQ(told(), "");
-  replicas_.tick(part_.now + 100 * kNsPerMs);
+  part_.set_time(part_.now + 100 * kNsPerMs);
+  replicas_.tick();
   EXPECT_EQ(told(), "2 1500;");
   server::CheckpointWritten saved;
   saved.service = service_;
   saved.epoch = 1;
   saved.checkpoint.at = Index(2);
   replicas_.checkpoint_written(std::move(saved));
-  replicas_.tick(part_.now + 200 * kNsPerMs);
-  replicas_.tick(part_.now + 300 * kNsPerMs);
+  part_.set_time(part_.now + 200 * kNsPerMs);
+  replicas_.tick();
+  part_.set_time(part_.now + 300 * kNsPerMs);
+  replicas_.tick();
   EXPECT_EQ(told(), "2 0;");
 }
 
@@ -173,7 +179,8 @@ TEST_F(ThrottledService, ChangedPagesCountWhileItsSaveLags) {
   EXPECT_FALSE(is_throttled_after(0, 2 * kDueBytes));
   EXPECT_TRUE(is_throttled_after(0, 3 * kDueBytes));
   EXPECT_EQ(replicas_.next(), part_.now + 40 * kNsPerMs);
-  replicas_.tick(replicas_.next());
+  part_.set_time(replicas_.next());
+  replicas_.tick();
   EXPECT_FALSE(is_throttled());
 
   server::ServiceDone stands;
@@ -181,7 +188,8 @@ TEST_F(ThrottledService, ChangedPagesCountWhileItsSaveLags) {
   stands.took_ns = kNsPerSecond;
   stands.files.changed_bytes = 3 * kDueBytes;
   stands.failure = {server::FaultCode::call_failed, {RAFTCS_ERR_PLUGIN_FAILED, "it tries again"}};
-  replicas_.executed(service_, stands, part_.now + kNsPerSecond);
+  part_.set_time(part_.now + kNsPerSecond);
+  replicas_.executed(service_, stands);
   EXPECT_FALSE(is_throttled()) << "its clients are to hear the real cause";
 }
 

@@ -240,6 +240,7 @@ typedef struct raftcs_sql_turn {
    * of raftcs_call_options_t. */
   const void* same;
   size_t same_len;
+  int64_t script_changes; /* rows that a script has changed, if it ran in MODE_PARTIAL */
 } raftcs_sql_turn_t;
 
 /* What a program has looked at. In a transaction, only that can be a conflict. */
@@ -247,7 +248,23 @@ enum raftcs_sql_saw {
   RAFTCS_SQL_SAW_END = 1,     /* that there are no more rows */
   RAFTCS_SQL_SAW_LAST_ID = 2, /* last_insert_rowid */
   RAFTCS_SQL_SAW_CHANGES = 4, /* how many rows have changed */
-  RAFTCS_SQL_SAW_ENOUGH = 8   /* it will not ask for more of a large result */
+  RAFTCS_SQL_SAW_ENOUGH = 8,  /* it will not ask for more of a large result */
+  /* Just before COMMIT or RELEASE: the program may read this value afterwards. That causes no
+   * conflict. The result of the commit has the transaction's total as its changes, and a row
+   * [result, changes, last_id] for each such result that has changed; nil is an unknown value. */
+  RAFTCS_SQL_SAW_CHANGES_LATER = 16,
+  RAFTCS_SQL_SAW_LAST_ID_LATER = 32,
+  RAFTCS_SQL_SAW_BATCH = 64 /* CHANGES and _LATER apply to `rows` consecutive results */
+};
+
+/* How statements run inside a transaction. */
+enum raftcs_sql_mode {
+  RAFTCS_SQL_MODE_ATOMIC = 0,  /* if one is refused, those before it in the call are undone */
+  RAFTCS_SQL_MODE_PARTIAL = 1, /* those before it remain */
+  /* Nothing is sent, and the turn has only the number of the first result. The results precede
+   * those of the next statement that is sent; they are lost if its turn has both a code and a
+   * `result`. An error of a deferred statement fails the transaction. */
+  RAFTCS_SQL_MODE_DEFERRED = 2
 };
 
 /* `options` may be NULL. */
@@ -256,10 +273,18 @@ RAFTCS_API raftcs_status_t raftcs_sql_protocol_create(const raftcs_sql_protocol_
 RAFTCS_API void raftcs_sql_protocol_destroy(raftcs_sql_protocol_t* protocol);
 /* `statements`: MessagePack [[sql, parameters], ...]. Outside a transaction several take effect
  * together, or none. BEGIN, COMMIT, ROLLBACK and savepoints go by themselves, but a text may have
- * BEGIN and COMMIT around all the rest. */
+ * BEGIN and COMMIT around all the rest. A nil `sql` repeats the previous one.
+ *
+ * `statements` may also be one MessagePack string: a script with any statements and no idempotency
+ * key. It may take several commands, and an error does not undo those that have committed. It has
+ * one result: that of the last statement. */
 RAFTCS_API raftcs_status_t raftcs_sql_protocol_run(raftcs_sql_protocol_t* protocol,
                                                    const void* statements, size_t len,
                                                    raftcs_sql_turn_t* out_turn);
+/* The same with a raftcs_sql_mode. */
+RAFTCS_API raftcs_status_t raftcs_sql_protocol_run_with(raftcs_sql_protocol_t* protocol,
+                                                        const void* statements, size_t len,
+                                                        int32_t mode, raftcs_sql_turn_t* out_turn);
 /* The next part of a result that has five elements; with the same number. */
 RAFTCS_API raftcs_status_t raftcs_sql_protocol_more(raftcs_sql_protocol_t* protocol,
                                                     uint64_t result, raftcs_sql_turn_t* out_turn);

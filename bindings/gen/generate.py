@@ -14,6 +14,7 @@ Usage: generate.py [--check]
 """
 import re
 import sys
+import textwrap
 from pathlib import Path
 
 import kv
@@ -28,6 +29,7 @@ JAVA_OUT = ROOT / "bindings/java/src/org/raftcs/Status.java"
 JAVA_VERSION_OUT = ROOT / "bindings/java/src/org/raftcs/internal/Version.java"
 SQL_HEADER = ROOT / "include/raftcs_sql.h"
 SQL_PART = r"raftcs_sql_(protocol_\w+|follower_\w+|first_statement)"
+PYTHON_SQL_OUT = ROOT / "bindings/python/raftcs/_sql_ffi.py"
 RUST_SQL_OUT = ROOT / "bindings/rust/src/sql/sys.rs"
 
 FORWARD = r"struct \w+|typedef int32_t raftcs_status_t"
@@ -176,7 +178,7 @@ def ffi_head():
 
 def ffi_constants(header):
     lines = []
-    for part in ("MAJOR", "MINOR", "PATCH"):
+    for part in header.version:
         lines.append(f"HEADER_VERSION_{part} = {header.version[part]}")
     for name, values in header.enums:
         lines += ["", f"# enum {name}"]
@@ -214,6 +216,7 @@ def ffi_functions(header):
         lines.append(f"    {name}: Callable[..., {python}]")
     lines += [
         "", "    def __init__(self, library: CDLL) -> None:",
+        "        self.library = library",
         "        for name, (result, arguments) in FUNCTIONS.items():",
         "            function: Any = getattr(library, name, None)",
         "            if function is not None:",
@@ -227,6 +230,16 @@ def ffi_functions(header):
 def make_ffi(header):
     lines = ffi_head() + ffi_constants(header) + ffi_types(header) + ffi_functions(header)
     return "\n".join(lines) + "\n"
+
+
+def make_sql_ffi(header: Header) -> str:
+    lines = ['"""Made by bindings/gen/generate.py from raftcs_sql.h: do not edit."""',
+             "from ctypes import (CDLL, POINTER, Structure, c_char_p, c_int32, c_int64, c_size_t,",
+             "                    c_uint32, c_uint64, c_void_p)",
+             "from typing import Any, Callable, Dict, Tuple"]
+    lines += ffi_constants(header) + ffi_types(header)[:-1] + ffi_functions(header)
+    return "".join("\n".join(textwrap.wrap(line, 100, subsequent_indent=" " * 19)) + "\n"
+                   for line in lines)
 
 
 FAMILIES = ("CallerError", "LocalError", "ReachError", "ConsensusError", "DataError",
@@ -404,6 +417,7 @@ def main(arguments):
                        (GO_OUT, make_go(header)), (RUST_OUT, make_rust(header)),
                        (JAVA_OUT, make_java(header)),
                        (JAVA_VERSION_OUT, make_java_version(header)),
+                       (PYTHON_SQL_OUT, make_sql_ffi(sql)),
                        (RUST_SQL_OUT, make_rust(sql, "raftcs_sql.h", "c_char, c_void")),
                        *((ROOT / path, make()) for path, make in kv.OUTPUTS)):
         if path.exists() and path.read_text(encoding="utf-8") == text:

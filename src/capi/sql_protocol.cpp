@@ -32,6 +32,7 @@ raftcs_status_t give(raftcs_sql_protocol_t& protocol, sql::Turn turn, raftcs_sql
   filled.in_transaction = protocol.protocol.in_transaction() ? 1 : 0;
   if (!now.same.empty()) filled.same = now.same.data();
   filled.same_len = now.same.size();
+  filled.script_changes = now.script_changes;
   return write_struct(filled, kTurnFirst, out);
 }
 
@@ -82,11 +83,19 @@ void raftcs_sql_protocol_destroy(raftcs_sql_protocol_t* protocol) {
 
 raftcs_status_t raftcs_sql_protocol_run(raftcs_sql_protocol_t* protocol, const void* statements,
                                         size_t len, raftcs_sql_turn_t* out_turn) {
+  return raftcs_sql_protocol_run_with(protocol, statements, len, RAFTCS_SQL_MODE_ATOMIC, out_turn);
+}
+
+raftcs_status_t raftcs_sql_protocol_run_with(raftcs_sql_protocol_t* protocol,
+                                             const void* statements, size_t len, int32_t mode,
+                                             raftcs_sql_turn_t* out_turn) {
   return capi::guard([&]() -> raftcs_status_t {
     if (const auto bad = capi::check_handle(protocol)) return bad;
     if (!capi::is_bytes(statements, len)) return RAFTCS_ERR_INVALID_ARGUMENT;
+    if (mode < 0 || mode > RAFTCS_SQL_MODE_DEFERRED) return RAFTCS_ERR_UNSUPPORTED;
     return capi::give(*protocol,
-                      protocol->protocol.run(Bytes::borrow(statements, len), capi::sql_moment()),
+                      protocol->connection.run(Bytes::borrow(statements, len), capi::sql_moment(),
+                                               static_cast<raftcs_sql_mode>(mode)),
                       out_turn);
   });
 }
@@ -107,7 +116,7 @@ raftcs_status_t raftcs_sql_protocol_answer(raftcs_sql_protocol_t* protocol, raft
     if (const auto bad = capi::check_handle(protocol)) return bad;
     if (!capi::is_bytes(data, len)) return RAFTCS_ERR_INVALID_ARGUMENT;
     const sql::Answer answer{status, outcome, app_code, Bytes::copy(data, len), text ? text : ""};
-    return capi::give(*protocol, protocol->protocol.answer(answer, capi::sql_moment()), out_turn);
+    return capi::give(*protocol, protocol->connection.answer(answer, capi::sql_moment()), out_turn);
   });
 }
 
@@ -115,7 +124,7 @@ raftcs_status_t raftcs_sql_protocol_saw(raftcs_sql_protocol_t* protocol, uint64_
                                         uint64_t rows, uint32_t flags) {
   return capi::guard([&]() -> raftcs_status_t {
     if (const auto bad = capi::check_handle(protocol)) return bad;
-    protocol->protocol.saw(result, rows, flags);
+    protocol->connection.saw(result, rows, flags);
     return RAFTCS_OK;
   });
 }

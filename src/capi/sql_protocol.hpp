@@ -3,7 +3,7 @@
 
 #include "capi/handle.hpp"
 #include "raftcs_sql.h"
-#include "sql/protocol.hpp"
+#include "sql/connection.hpp"
 
 namespace raftcs::capi {
 
@@ -17,5 +17,6 @@ struct raftcs_sql_protocol : raftcs::capi::Handle<0x6f746f72706c7173> {  // "sql
   explicit raftcs_sql_protocol(raftcs::sql::Protocol::Waits waits)
       : protocol(raftcs::capi::sql_name(), waits) {}
   raftcs::sql::Protocol protocol;
+  raftcs::sql::Connection connection{protocol};
   raftcs::sql::Turn turn;  // owns what the last call gave out
 };

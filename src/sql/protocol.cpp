@@ -78,15 +78,18 @@ std::optional<Turn> Protocol::refusal(const Answer& answer, size_t own) const {
 
 // ---- what is asked for
 
-Turn Protocol::run(const Bytes& statements, const Moment& now) {
+Turn Protocol::run(const Bytes& statements, const Moment& now, raftcs_sql_mode mode) {
   if (then_ != nullptr) return refuse(RAFTCS_SQL_MISUSE, "the last message has no answer yet");
   now_ = now;
+  mode_ = mode;
   std::vector<Asked> asked;
   wire::MsgpackIn in(statements);
   for (uint32_t left = in.read_array("statements"); left > 0 && !in.failed(); --left) {
     const uint32_t fields = in.read_array("statement");
     Asked one;
-    const auto statement = whole_text(in.read_str("sql", kTextMax), transaction_.has_value());
+    const auto statement = !asked.empty() && in.take_nil()
+                               ? asked.back().statement
+                               : whole_text(in.read_str("sql", kTextMax), transaction_.has_value());
     if (!statement) return refuse(RAFTCS_SQL_MISUSE, kMixedText);
     one.statement = *statement;
     const size_t begin = in.position();
@@ -335,6 +338,12 @@ Turn Protocol::try_steps(const std::vector<Asked>& asked) {
       if (is_last) break;
     }
   }
+  if (mode_ == RAFTCS_SQL_MODE_DEFERRED) {
+    now.writes = now.has_id = true;
+    Turn turn;
+    turn.result = next_result_ - asked.size();
+    return turn;
+  }
   return attempt(now.steps.are_kept() ? now.steps.known() : 0);
 }
 
@@ -422,7 +431,7 @@ Turn Protocol::take_results(const Answer& answer) {
     now.has_id = now.has_id || step.head.last_id != 0;
     now.writes = now.writes || !step.reads;
     if (step.result == 0 || in.failed()) continue;
-    if (turn.count++ == 0) turn.result = step.result;
+    turn.result = step.result - turn.count++;  // a gap can follow deferred steps
     results.packed(answer.data.view().substr(begin, size));
   }
   if (in.failed()) {
@@ -451,7 +460,8 @@ Turn Protocol::refused_in_transaction(Turn turn, const Answer& answer) {
   turn.statement = 0;
   for (size_t i = asked_; i < std::min(step, now.steps.size()); ++i)
     turn.statement += now.steps[i].result != 0 ? 1 : 0;
-  if (step < now.steps.known()) {  // one that the program takes for done
+  const bool was_deferred = step < asked_ && now.steps[step].result != 0;
+  if (step < now.steps.known() || was_deferred) {  // one that the program takes for done
     now.failed = turn;
   } else if (is_over) {
     if (now.is_locked) return unlock(std::move(turn));
@@ -463,7 +473,9 @@ Turn Protocol::refused_in_transaction(Turn turn, const Answer& answer) {
     now.steps.cut(step + 1);
     now.steps[step].refused = turn.code;
     // A member that kept the steps now has too few, so it asks for all of them again.
-    if (is_in_batch) now.steps.undo_from(asked_, step_moment());
+    if (is_in_batch && mode_ == RAFTCS_SQL_MODE_ATOMIC) now.steps.undo_from(asked_, step_moment());
+    if (mode_ == RAFTCS_SQL_MODE_PARTIAL && step > asked_) now.has_id = true;
+    turn.result = next_result_ - 1;
     now.steps.know_all();  // nothing but that those before it were done
   }
   return turn;

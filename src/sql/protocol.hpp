@@ -45,6 +45,7 @@ struct Turn {
   std::string text;        // a sentence with a code
   uint64_t result = 0;     // the number of the first one; those of one turn follow each other
   uint32_t count = 0;
+  int64_t script_changes = 0;
 };
 
 // Outside a transaction; kept while there is more of its last result.
@@ -85,7 +86,8 @@ class Protocol {
   const Waits& waits() const { return waits_; }
 
   // `statements`: MessagePack [[sql, parameters], ...]. Several take effect together.
-  Turn run(const Bytes& statements, const Moment& now);
+  Turn run(const Bytes& statements, const Moment& now,
+           raftcs_sql_mode mode = RAFTCS_SQL_MODE_ATOMIC);
   // The next part of a large result.
   Turn more(uint64_t result);
   // Of the message that the last turn gave.
@@ -96,6 +98,9 @@ class Protocol {
   bool in_transaction() const { return transaction_.has_value(); }
 
  private:
+  friend class CheckedCommit;
+  friend class Connection;
+
   using Then = Turn (Protocol::*)(const Answer&);
   struct Asked {
     Statement statement;
@@ -152,6 +157,8 @@ class Protocol {
   const std::string name_;
   Waits waits_;
   Moment now_;
+  raftcs_sql_mode mode_ = RAFTCS_SQL_MODE_ATOMIC;
+
   Then then_ = nullptr;                          // what the answer is for; none: nothing is asked
   bool is_command_ = false;                      // the last message: what only asks never happens
   std::map<std::string, std::string> settings_;  // the PRAGMA of each

@@ -542,6 +542,7 @@ class Api:
     raftcs_backup_verify: Callable[..., int]
 
     def __init__(self, library: CDLL) -> None:
+        self.library = library
         for name, (result, arguments) in FUNCTIONS.items():
             function: Any = getattr(library, name, None)
             if function is not None:

@@ -6,14 +6,15 @@ that it has met the end. That is all that a transaction is held to when it commi
 from __future__ import annotations
 
 import sqlite3
-from typing import Any, Callable, Generic, List, NoReturn, Optional, TypeVar, Union
+from typing import Any, Callable, Generic, List, NoReturn, Optional, TypeVar
 
 from ._base import BaseClient
+from ._sql_ffi import SQL_SAW_CHANGES, SQL_SAW_END, SQL_SAW_LAST_ID
+from ._sql_protocol import Talk
 from ._sql_rows import Result
-from ._sql_session import Session, next_part
-from ._sql_text import kind_of
+from ._sql_session import Session
+from ._sql_text import statement_of
 from ._sql_values import Description, Parameters, Reader, Row, plain
-from ._sql_wire import Run, Step, Talk
 
 RowFactory = Optional[Callable[[Any, Any], Any]]
 Owner = TypeVar("Owner", bound="BaseConnection")
@@ -75,7 +76,7 @@ class BaseConnection:
     @property
     def in_transaction(self) -> bool:
         """Has one begun that is not yet committed or rolled back?"""
-        return self._session.transaction is not None
+        return self._session.in_transaction
 
     @property
     def total_changes(self) -> int:
@@ -121,9 +122,9 @@ class BaseCursor(Generic[Owner]):
         self.description: Optional[Description] = None
         self._result: Optional[Result] = None
         self._at = 0  # in the rows that are here
+        self._is_at_end = False
         self._reader = Reader()
         self._sql = ""
-        self._run: Union[Run, Step, None] = None  # what to ask again for the next part
         self._id_of: Optional[Result] = None
         self._last_id = 0  # before that
         self._is_closed = False
@@ -137,7 +138,7 @@ class BaseCursor(Generic[Owner]):
         self._begin(sql)
         session = self.connection._session
         before = session.last_id
-        result, self._run = yield from session.execute(sql, plain(parameters, sql), name)
+        result = yield from session.execute(sql, plain(parameters, sql), name)
         self._id_of = result
         self._last_id = before
         self._show(result)
@@ -148,29 +149,31 @@ class BaseCursor(Generic[Owner]):
         self._begin(sql)
         self._result = yield from self.connection._session.execute_many(
             sql, (plain(each, sql) for each in many), name)
-        self._register(self._result.parts + ([self._id_of] if self._id_of else []))
+        self._register([self._result, self._id_of] if self._id_of else [self._result])
 
     def _register(self, results: List[Result]) -> None:
-        transaction = self.connection._session.transaction
-        if transaction is not None:
-            transaction.readable[self] = results
+        session = self.connection._session
+        if session.in_transaction:
+            session.readable[self] = results
 
     def _begin(self, sql: str) -> None:
         self._check()
         if not isinstance(sql, str):
             raise TypeError(f"a statement is a str, not {type(sql).__name__}")
         self._sql, self._result, self.description, self._at = sql, None, None, 0
+        self._is_at_end = False
 
     @property
     def rowcount(self) -> int:
         """How many rows the statement has changed; -1 if it is none that changes rows."""
-        if self._result is None or not kind_of(self._sql).changes:
+        if self._result is None or not statement_of(self._sql).changes:
             return -1
-        if any(each.lacks_changes for each in self._result.parts or (self._result,)):
-            raise _unknown_after_commit("rowcount")
-        if self._result.waits():
+        if self._result.lacks_changes:
+            raise _unconfirmed("rowcount")
+        if self._result.waits:
             self.connection._flush()
-        return self._result.see_changes()
+        self.connection._session.see(self._result, SQL_SAW_CHANGES)
+        return self._result.changes
 
     @property
     def lastrowid(self) -> Optional[int]:
@@ -178,10 +181,10 @@ class BaseCursor(Generic[Owner]):
         if self._id_of is None:
             return None
         if self._id_of.lacks_id:
-            raise _unknown_after_commit("lastrowid")
-        if self._id_of.waits():
+            raise _unconfirmed("lastrowid")
+        if self._id_of.waits:
             self.connection._flush()
-        self._id_of.saw_id = True
+        self.connection._session.see(self._id_of, SQL_SAW_LAST_ID)
         return self._id_of.last_id or self._last_id
 
     def _next(self, end: Any = None) -> Any:
@@ -190,16 +193,19 @@ class BaseCursor(Generic[Owner]):
         if result is None:
             return end
         if self._at == len(result.rows):
-            result.ended = result.more is None
+            if result.more is None:
+                self._is_at_end = True
+                self.connection._session.see(result, SQL_SAW_END)
             return end
         row = self._reader.row(result.rows[self._at])
         self._at += 1
         result.fetched = result.before + self._at
+        self.connection._session.see(result, 0)
         return row if self.row_factory is None else self.row_factory(self, row)
 
     def _has_ended(self) -> bool:
         """Has a fetch gone past the last row?"""
-        return self._result is None or self._result.ended
+        return self._result is None or self._is_at_end
 
     def _is_cut(self) -> bool:
         """Are there more rows, and none of them here?"""
@@ -208,11 +214,9 @@ class BaseCursor(Generic[Owner]):
 
     def _load(self) -> Talk[None]:
         """The next part of a large result."""
-        assert self._result is not None and self._run is not None
-        if isinstance(self._run, Step):
-            self._show((yield from self.connection._session.next_part(self._run)))
-        else:
-            self._show((yield from next_part(self._run, self._result)))
+        assert self._result is not None
+        yield from self.connection._session.next_part(self._result)
+        self._show(self._result)
 
     def _show(self, result: Result) -> None:
         self._result, self._at = result, 0
@@ -236,9 +240,9 @@ class BaseCursor(Generic[Owner]):
         """Does nothing, as PEP 249 allows."""
 
 
-def _unknown_after_commit(attribute: str) -> Exception:
-    return sqlite3.ProgrammingError("the transaction was committed, but the service did not "
-                                    f"confirm this {attribute}: read it before commit()")
+def _unconfirmed(attribute: str) -> Exception:
+    return sqlite3.ProgrammingError(f"the service did not confirm this {attribute}: read it right "
+                                    "after the statement, before commit()")
 
 
 def pause_s(attempt: int) -> float:

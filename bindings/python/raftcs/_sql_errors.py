@@ -7,7 +7,7 @@ by running the transaction again.
 from __future__ import annotations
 
 import sqlite3
-from typing import Dict, Mapping, Type
+from typing import Dict, Mapping, Optional, Type
 
 from . import _ffi, errors
 
@@ -34,12 +34,11 @@ _CLASSES: Mapping[str, Type[Exception]] = {
     **dict.fromkeys(("ERROR", "PERM", "ABORT", "BUSY", "LOCKED", "READONLY", "INTERRUPT", "IOERR",
                      "FULL", "CANTOPEN", "PROTOCOL", "EMPTY", "SCHEMA"), sqlite3.OperationalError),
     **dict.fromkeys(("CONSTRAINT", "MISMATCH"), sqlite3.IntegrityError),
-    "MISUSE": sqlite3.InterfaceError,
+    "MISUSE": sqlite3.ProgrammingError,
     "RANGE": sqlite3.ProgrammingError,  # too many parameters, or too few
     "TOOBIG": sqlite3.DataError,
 }
 BUSY = _PRIMARY.index("BUSY")
-INTERRUPTED = _PRIMARY.index("INTERRUPT")
 
 
 class Conflict(sqlite3.OperationalError):
@@ -67,6 +66,21 @@ def of_client(error: errors.RaftcsError, command: bool) -> sqlite3.DatabaseError
     return (OutcomeUnknown if unknown else ServiceError)(
         str(error.args[0]), status=error.status, retry_after_ms=error.retry_after_ms,
         outcome=error.outcome if command else _ffi.OUTCOME_NOT_APPLIED)
+
+
+def of_library(code: int, outcome: int, sentence: str,
+               failure: Optional[errors.RaftcsError]) -> Exception:
+    """The exception for a code of the C library. `failure` is what the client has raised."""
+    if code > 0:
+        is_conflict = code == Conflict.sqlite_errorcode
+        return Conflict(sentence) if is_conflict else of_sqlite(code, sentence)
+    if failure is None or failure.status != code:
+        failure = errors.make(code, sentence)
+    # APPLIED: the reply to a command was unreadable.
+    error = (ServiceError if outcome == _ffi.OUTCOME_NOT_APPLIED else OutcomeUnknown)(
+        str(failure.args[0]), status=code, retry_after_ms=failure.retry_after_ms, outcome=outcome)
+    error.__cause__ = failure
+    return error
 
 
 def of_sqlite(code: int, sentence: str) -> Exception:

@@ -4,7 +4,7 @@ takes half the time of the general one.
 from __future__ import annotations
 
 import struct
-from typing import Callable, List, Optional, Sequence, Tuple, Union
+from typing import Any, Callable, List, Mapping, Optional, Sequence, Tuple, Union
 
 from .msgpack import unpack_at
 
@@ -20,39 +20,50 @@ class NotUtf8(bytes):
 
 
 class Result:
-    """What a statement gave, and what the program has looked at of that."""
+    """What a statement or a batch returned, and what the program has read of it."""
 
-    __slots__ = ("columns", "rows", "changes", "last_id", "more", "is_known", "fetched", "ended",
-                 "saw_id", "saw_changes", "parts", "is_utf8", "before", "lacks_id", "lacks_changes")
+    columns: Sequence[Column] = ()
+    rows: Sequence[Row] = ()
+    before = 0  # rows that came in earlier parts
+    changes = 0
+    last_id = 0
+    more: Optional[List[int]] = None  # where the next part begins
+    is_utf8 = True
+    writes = False
+    waits = False  # the statement is deferred
+    fetched = 0
+    saw = 0  # flags of raftcs_sql_saw
+    lacks_id = lacks_changes = False  # the service has not confirmed the value
 
-    def __init__(self) -> None:
-        self.columns: Sequence[Column] = ()
-        self.rows: List[Row] = []
-        self.before = 0  # rows that came in earlier parts, within a transaction
-        self.changes = 0
-        self.last_id = 0
-        self.more: Optional[List[int]] = None  # where the next part begins
-        self.is_utf8 = True
-        self.is_known = False  # has the service said it?
-        self.fetched = 0
-        self.ended = False  # the program knows that there are no more rows
-        self.saw_id = False
-        self.saw_changes = False
-        self.lacks_id = self.lacks_changes = False  # the committed value is unknown
-        self.parts: List[Result] = []  # whose changes these are, if of several
+    def __init__(self, number: int = 0, count: int = 0) -> None:
+        self.number = number  # the library's, of the first statement
+        self.count = count  # of statements
+        self._counts: List[int] = []  # the changes of each
 
-    def waits(self) -> bool:
-        """Is it one of a statement that was not sent yet?"""
-        return not all(each.is_known for each in self.parts or (self,))
-
-    def see_changes(self) -> int:
-        """How many rows it has changed. The program knows that from now on."""
-        for each in self.parts or (self,):
-            each.saw_changes = True
-        return sum(each.changes for each in self.parts or (self,))
+    def correct(self, committed: Mapping[Any, Sequence[Any]]) -> int:
+        """Applies (changes, last_id) by result number; returns by how much `changes` has grown."""
+        before = self.changes
+        for i in range(self.count):
+            if self.number + i not in committed:
+                continue
+            changes, last_id = committed[self.number + i]
+            self.lacks_id, self.last_id = last_id is None, last_id or 0
+            self.lacks_changes |= changes is None
+            if not self.lacks_changes:
+                self.changes += changes - self._counts[i]
+        return self.changes - before
 
     def read(self, raw: bytes, at: int) -> int:
-        """Reads it; where it ends."""
+        """Reads the results of its statements, and returns where they end."""
+        last_id = 0
+        for _ in range(self.count):
+            at = self._read_one(raw, at)
+            self._counts.append(self.changes)
+            last_id = self.last_id or last_id
+        self.changes, self.last_id, self.waits = sum(self._counts), last_id, False
+        return at
+
+    def _read_one(self, raw: bytes, at: int) -> int:
         size, at = array_at(raw, at)
         self.columns, at = unpack_at(raw, at)
         count, at = array_at(raw, at)
@@ -66,7 +77,6 @@ class Result:
         self.more = None
         if size > 4:
             self.more, at = unpack_at(raw, at)
-        self.is_known = True
         return at
 
 

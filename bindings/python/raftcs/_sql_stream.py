@@ -1,25 +1,19 @@
-"""Where a follower of tables is among their changes, and what it asks next. Without a client: for
-both kinds.
-
-What must hold: each change is told once and in order. Where some cannot be told the reader hears of
-it, and all that follow come after that.
-"""
+"""The C library's change feed (raftcs_sql_follower_t), for blocking and asyncio subscribers."""
 from __future__ import annotations
 
-import math
-import time
 from collections import deque
-from enum import Enum
+from ctypes import byref, c_void_p, sizeof, string_at
 from sqlite3 import NotSupportedError
 from typing import Deque, Dict, NamedTuple, Optional, Sequence
 
-from . import msgpack, _sql_wire as wire
+from . import _ffi, _sql_ffi as ffi, errors, msgpack
 from ._events import Reply
+from ._library import text
+from ._sql_errors import of_library
+from ._sql_protocol import Ask, api, check
 from ._sql_rows import Value, array_at, row_at
-from ._sql_wire import Ask
 
-ASK_AFTER_S = 60.0  # without news, so that the service knows that somebody follows
-PAUSE_S = 0.05  # between two commands: while much changes, many changes go with one
+_KINDS = ("", "insert", "update", "delete", "lost")  # by raftcs_sql_change_kind
 
 
 class Change(NamedTuple):
@@ -33,105 +27,93 @@ class Change(NamedTuple):
     last: int  # the version of the last change of the same transaction
 
 
-class Next(Enum):
-    """What a follower does next."""
-
-    FOLLOW = 1  # asks to be told of the next change
-    WAIT = 2  # for that
-    READ = 3
-
-
 class Stream:
-    """What a follower asks, and what it makes of the answers."""
+    """The changes that have arrived, and the next message to send."""
 
     def __init__(self, tables: Sequence[str], since: Optional[int], service: str) -> None:
+        self._destroy = api.raftcs_sql_follower_destroy
+        self._handle = c_void_p()
         self.ready: Deque[Change] = deque()
-        self.has_begun = False  # no change will be missed
-        self._tables = list(tables) or None
-        self._service = service
-        self._version = since  # that it has read up to
-        self._taken = since  # that the reader has
-        self._is_lost = False
-        self._next = Next.FOLLOW
-        self._asked_at = -math.inf  # to be told
+        self._taken = since  # the version that the program has
+        self._step = ffi.SqlFollowerStep(sizeof(ffi.SqlFollowerStep))
+        self._ask: Optional[Ask] = None  # kept until it is answered
+        names = msgpack.pack(tables)
+        check(api.raftcs_sql_follower_create(service.encode(), names, len(names),
+                                             -1 if since is None else since, byref(self._handle)))
+        self._advance()
+
+    def __del__(self) -> None:
+        self._destroy(self._handle)
 
     @property
     def version(self) -> Optional[int]:
-        """To go on from later."""
-        return self._taken if self.ready else self._version
+        """Where to resume later."""
+        if self.ready:
+            return self._taken
+        return None if self._step.version < 0 else int(self._step.version)
 
-    def ask(self) -> Optional[Ask]:
-        """The next message. None: wait for the word of the service, for `wait_s` seconds."""
-        if self._next is Next.READ:
-            return Ask(False, msgpack.pack(["changes", self._tables, self._version]))
-        if self._next is Next.WAIT and self.wait_s > 0:
-            return None
-        since = [] if self._version is None else [self._version]
-        return Ask(True, msgpack.pack(["follow", self._tables, *since]),
-                   max(self._asked_at + PAUSE_S - time.monotonic(), 0.0))
+    @property
+    def has_begun(self) -> bool:
+        """True once no change can be missed."""
+        return bool(self._step.has_begun)
 
     @property
     def wait_s(self) -> float:
-        """Then the service is asked again."""
-        return self._asked_at + ASK_AFTER_S - time.monotonic()
+        """How long to wait for a notification."""
+        return int(self._step.wait_ms) / 1000
 
-    def answer(self, ask: Ask, reply: Reply) -> None:
-        """What came of it."""
-        if reply.app_code == wire.LOST:
-            self._version, self._is_lost, self._next = None, True, Next.FOLLOW
-        elif reply.app_code == wire.MALFORMED:
-            raise NotSupportedError("tables can be followed since version 2 of the service: see "
-                                    f"raftcs service upgrade {self._service}")
-        elif ask.command:
-            self._begin(*wire.value(reply))
-        else:
-            self._read(reply.data)
+    def ask(self) -> Optional[Ask]:
+        """The next message. None: changes are ready, or else wait for a notification."""
+        if self._ask is None:
+            self._advance()
+        return self._ask
 
-    def _begin(self, version: int, has_more: bool) -> None:
-        self._version = version
-        self._next = Next.READ if has_more else Next.WAIT
-        self._asked_at = time.monotonic()
-        self.has_begun = True
-        if self._is_lost:  # what is read from here on has it all
-            self.ready.append(Change("lost", "", {}, version, version))
-            self._is_lost = False
+    def answer(self, reply: Reply) -> None:
+        """The reply to the message."""
+        check(api.raftcs_sql_follower_answer(self._handle, _ffi.OK, _ffi.OUTCOME_NONE,
+                                             reply.app_code, reply.data, len(reply.data), None))
+        self._advance()
 
-    def _read(self, raw: bytes) -> None:
-        if not self.ready:
-            self._taken = self._version
-        self._version, at = msgpack.unpack_at(raw, 1)
-        has_more, at = msgpack.unpack_at(raw, at)
-        self._next = Next.READ if has_more else Next.FOLLOW
-        groups, at = array_at(raw, at)
-        for _ in range(groups):
-            table, at = msgpack.unpack_at(raw, at + 1)
-            columns, at = msgpack.unpack_at(raw, at)
-            keys, at = msgpack.unpack_at(raw, at)
-            count, at = array_at(raw, at)
-            for _ in range(count):
-                version, at = msgpack.unpack_at(raw, at + 1)
-                last, at = msgpack.unpack_at(raw, at)
-                kind, at = msgpack.unpack_at(raw, at)
-                row, at = row_at(raw, at)
-                names = keys if kind == "delete" else columns
-                self.ready.append(Change(kind, table or "", dict(zip(names, row)), version, last))
+    def fail(self, error: errors.RaftcsError) -> None:
+        """Raises unless the error is temporary, such as full disks or a missing leader."""
+        if error.status == _ffi.ERR_SESSION_EXPIRED:
+            check(api.raftcs_sql_follower_lost(self._handle))
+        elif self._ask is None:
+            raise of_library(error.status, _ffi.OUTCOME_NOT_APPLIED, "", error)
+        check(api.raftcs_sql_follower_answer(self._handle, error.status, error.outcome, 0, None, 0,
+                                             None))
+        self._advance(error)
 
     def hear(self) -> None:
-        """The service says that there is something to read. That may be an old word."""
-        if self._next is Next.WAIT:
-            self._next = Next.READ
-
-    def pause(self) -> None:
-        """The command was refused for now, as while the disks are full: it goes again later."""
-        self._asked_at, self._next = time.monotonic(), Next.FOLLOW
-
-    def lose(self) -> None:
-        """The session was lost, and with it who is to be told."""
-        if self._next is Next.WAIT:
-            self._next = Next.FOLLOW
+        """A notification has arrived."""
+        check(api.raftcs_sql_follower_heard(self._handle))
 
     def take(self) -> Change:
-        """The next one that is ready."""
+        """The next change that is ready."""
         change = self.ready.popleft()
         self._taken = change.version
         return change
+
+    def _advance(self, failure: Optional[errors.RaftcsError] = None) -> None:
+        step, self._ask, self._taken = self._step, None, self.version
+        check(api.raftcs_sql_follower_next(self._handle, byref(step)))
+        data = string_at(step.data, step.data_len)
+        if step.next == ffi.SQL_FOLLOWER_CHANGES:
+            self._read(data)
+        elif step.next == ffi.SQL_FOLLOWER_FAILED:
+            if step.code == _ffi.ERR_UNSUPPORTED and failure is None:
+                raise NotSupportedError(text(step.text))
+            raise of_library(step.code, step.outcome, text(step.text), failure)
+        elif step.next != ffi.SQL_FOLLOWER_NEWS:
+            self._ask = Ask(step.next == ffi.SQL_FOLLOWER_COMMAND, data, self.wait_s)
+
+    def _read(self, raw: bytes) -> None:
+        count, at = array_at(raw, 0)
+        for _ in range(count):
+            kind = _KINDS[raw[at + 1]]
+            table, at = msgpack.unpack_at(raw, at + 2)
+            version, at = msgpack.unpack_at(raw, at)
+            last, at = msgpack.unpack_at(raw, at)
+            names, at = row_at(raw, at)
+            row, at = row_at(raw, at)
+            self.ready.append(Change(kind, table, dict(zip(map(str, names), row)), version, last))

@@ -10,8 +10,8 @@ from typing import (Any, Callable, Dict, Iterator, List, Mapping, Optional, Sequ
                     cast)
 
 from ._sql_rows import Column, NotUtf8, Value
-from ._sql_wire import Plain
 
+Plain = Union[List[Value], Dict[str, Value]]  # parameters as they are sent
 Parameters = Union[Sequence[Any], Mapping[str, Any]]
 Converter = Callable[[bytes], Any]
 Description = Tuple[Tuple[str, None, None, None, None, None, None], ...]

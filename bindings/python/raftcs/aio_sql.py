@@ -17,18 +17,17 @@ from typing import (Any, Awaitable, Callable, Coroutine, Dict, Generator, Generi
                     Optional, Type, TypeVar, Union, cast)
 from weakref import WeakKeyDictionary
 
-from . import errors
 from ._base import Source
 from ._events import Reply
 from ._sql_clients import Shared, name_of, with_renewal
 from ._sql_cursor import (ATTEMPTS, LOCK_TIMEOUT_S, BaseConnection, BaseCursor, checked_level,
                           pause_s)
-from ._sql_errors import Conflict, of_client
+from ._sql_errors import Conflict
+from ._sql_protocol import Ask, Talk
 from ._sql_values import Parameters
-from ._sql_wire import Ask, Talk
 from .aio import AsyncClient
 from .config import Config
-from .sql import DatabaseError, ProgrammingError
+from .sql import ProgrammingError
 from .sql_followers import AsyncFollower
 
 __all__ = ["AsyncConnection", "AsyncCursor", "AsyncFollower", "connect"]
@@ -142,7 +141,7 @@ class AsyncConnection(BaseConnection):
                 while True:
                     try:
                         reply = await self._send(ask)
-                    except DatabaseError as error:
+                    except BaseException as error:
                         ask = talk.throw(error)
                     else:
                         ask = talk.send(reply)
@@ -252,17 +251,14 @@ _shared: "WeakKeyDictionary[asyncio.AbstractEventLoop, Dict[str, Shared[AsyncCli
 
 async def send(connection: BaseConnection, client: AsyncClient, ask: Ask) -> Reply:
     """The answer to a message of a connection."""
-    service, timeout = connection.service, connection.timeout
+    service, timeout = connection.service, ask.timeout_s or connection.timeout
     if ask.pause_s:
         await asyncio.sleep(ask.pause_s)
-    try:
-        if ask.command:
-            return await client.submit(service, ask.payload, timeout=timeout, name=ask.name,
-                                       same=ask.same)
-        stale = connection.stale and not connection.in_transaction
-        return await client.query(service, ask.payload, timeout=timeout, stale=stale)
-    except errors.RaftcsError as error:
-        raise of_client(error, ask.command) from error
+    if ask.command:
+        return await client.submit(service, ask.payload, timeout=timeout, name=ask.name,
+                                   same=ask.same)
+    stale = connection.stale and not connection.in_transaction
+    return await client.query(service, ask.payload, timeout=timeout, stale=stale)
 
 
 def take(source: Source) -> AsyncClient:

@@ -4,7 +4,7 @@
         db.execute("update stock set n = n - 1 where item = ? and n > 0", ["tea"])
 
 The service is one of org.raftcs.sql (plugins/sql/README.md). raftcs.aio_sql has the same for
-asyncio. _sql_session.py says how transactions work.
+asyncio.
 """
 from __future__ import annotations
 
@@ -18,16 +18,15 @@ from sqlite3 import (PARSE_COLNAMES, PARSE_DECLTYPES, Binary, DatabaseError, Dat
 from types import TracebackType
 from typing import (Any, Callable, Iterable, Iterator, List, Optional, Type, TypeVar, Union, cast)
 
-from . import errors
 from ._base import Source
 from ._events import Reply
 from ._sql_clients import clients
 from ._sql_cursor import (ATTEMPTS, LOCK_TIMEOUT_S, BaseConnection, BaseCursor, checked_level,
                           pause_s)
-from ._sql_errors import Conflict, OutcomeUnknown, ServiceError, of_client
+from ._sql_errors import Conflict, OutcomeUnknown, ServiceError
+from ._sql_protocol import Ask, Talk
 from ._sql_stream import Change
 from ._sql_values import Parameters, Row
-from ._sql_wire import Ask, Talk
 from .client import Client
 from .sql_followers import Follower
 
@@ -171,7 +170,7 @@ class Connection(BaseConnection):
                 while True:
                     try:
                         reply = self._send(ask)
-                    except DatabaseError as error:
+                    except BaseException as error:
                         ask = talk.throw(error)
                     else:
                         ask = talk.send(reply)
@@ -183,14 +182,12 @@ class Connection(BaseConnection):
         assert self._client is not None
         if ask.pause_s:
             time.sleep(ask.pause_s)
-        try:
-            if ask.command:
-                return self._client.submit(self.service, ask.payload, timeout=self.timeout,
-                                           name=ask.name, same=ask.same)
-            return self._client.query(self.service, ask.payload, timeout=self.timeout,
-                                      stale=self.stale and not self.in_transaction)
-        except errors.RaftcsError as error:
-            raise of_client(error, ask.command) from error
+        timeout = ask.timeout_s or self.timeout
+        if ask.command:
+            return self._client.submit(self.service, ask.payload, timeout=timeout, name=ask.name,
+                                       same=ask.same)
+        return self._client.query(self.service, ask.payload, timeout=timeout,
+                                  stale=self.stale and not self.in_transaction)
 
     def _flush(self) -> None:
         self._talk(self._session.flush())

@@ -64,19 +64,16 @@ class Follower:
                 return None
             try:
                 self._step(left)
-            except errors.SessionExpired:
-                self._stream.lose()
-                self._client.reopen()
-            except errors.TimedOut:
-                pass  # there may be no leader for a while
             except errors.RaftcsError as error:
-                if error.status != _ffi.ERR_NO_SPACE:
-                    raise of_client(error, False) from error
-                self._stream.pause()
+                self._stream.fail(error)
+                if error.status == _ffi.ERR_SESSION_EXPIRED:
+                    self._client.reopen()
         return self._stream.take()
 
     def _step(self, left: float) -> None:
         ask = self._stream.ask()
+        if self._stream.ready:
+            return
         if ask is None:
             wait_s = min(left, max(self._stream.wait_s, 0))
             request = next(self._client.server_requests(wait_s), None)
@@ -92,7 +89,7 @@ class Follower:
             reply = self._client.submit(self._service, ask.payload, timeout=timeout)
         else:
             reply = self._client.query(self._service, ask.payload, timeout=timeout)
-        self._stream.answer(ask, reply)
+        self._stream.answer(reply)
 
     def close(self) -> None:
         """Ends the stream, and waits for nothing."""
@@ -149,19 +146,16 @@ class AsyncFollower:
         while not self._stream.ready:
             try:
                 await self._step()
-            except errors.SessionExpired:
-                self._stream.lose()
-                self._client.reopen()
-            except errors.TimedOut:
-                pass  # there may be no leader for a while
             except errors.RaftcsError as error:
-                if error.status != _ffi.ERR_NO_SPACE:
-                    raise of_client(error, False) from error
-                self._stream.pause()
+                self._stream.fail(error)
+                if error.status == _ffi.ERR_SESSION_EXPIRED:
+                    self._client.reopen()
         return self._stream.take()
 
     async def _step(self) -> None:
         ask = self._stream.ask()
+        if self._stream.ready:
+            return
         if ask is None:
             try:
                 request = await asyncio.wait_for(self._news(), self._stream.wait_s)
@@ -176,7 +170,7 @@ class AsyncFollower:
             reply = await self._client.submit(self._service, ask.payload)
         else:
             reply = await self._client.query(self._service, ask.payload)
-        self._stream.answer(ask, reply)
+        self._stream.answer(reply)
 
     async def _news(self) -> ServerRequest:
         async for request in self._client.server_requests():

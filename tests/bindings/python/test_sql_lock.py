@@ -1,12 +1,11 @@
 """BEGIN IMMEDIATE of raftcs.sql: one after the other, whatever becomes of who has the lock."""
-import os
 import threading
 import time
 import unittest
 from unittest import mock
 
 from cluster import Cluster
-from raftcs import _sql_lock, aio_sql, sql
+from raftcs import _sql_protocol, aio_sql, sql
 from raftcs._events import Reply
 from sql_service import OneServer
 
@@ -15,7 +14,7 @@ SHORT_MS = 600
 
 def with_hold_ms(hold_ms):
     """How long the programs of this test may have the lock."""
-    return mock.patch.object(_sql_lock, "HOLD_MS", hold_ms)
+    return mock.patch.object(_sql_protocol, "HOLD_MS", hold_ms)
 
 
 def add_one(db):
@@ -116,6 +115,7 @@ class Locks(OneServer, unittest.TestCase):
 
     def test_a_holder_that_is_too_slow(self):
         with with_hold_ms(SHORT_MS):
+            self.other = self.connect(self.db.service)
             self.other.execute("begin immediate")
             add_one(self.other)
             self.db.execute("begin immediate")  # after that time
@@ -159,11 +159,10 @@ class Locks(OneServer, unittest.TestCase):
         self.assertEqual((len(attempts), self.counted()), (5, 5))
 
     def test_a_service_of_before_has_no_lock(self):
-        talk = _sql_lock.take(os.urandom(16), 5)
-        self.assertTrue(next(talk).command)
-        with self.assertRaises(StopIteration) as ended:
-            talk.send(Reply(b"\x91\xbcthere is no such command", 4, 1, 1))
-        self.assertIs(ended.exception.value, False)
+        unknown = Reply(b"\x91\xb8there is no such command", 4, 1, 1)
+        with mock.patch.object(self.db, "_send", return_value=unknown):
+            self.db.execute("begin immediate")
+        self.assertTrue(self.db.in_transaction)
 
 
 class Asyncio(OneServer, unittest.IsolatedAsyncioTestCase):

@@ -5,10 +5,12 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
+from unittest import mock
 
 import raftcs
 from cluster import Cluster
 from raftcs import sql
+from raftcs._events import Reply
 from sql_service import OneServer
 
 
@@ -139,6 +141,31 @@ class Transactions(OneServer, unittest.TestCase):
         buyers[2].commit()
         self.assertEqual([cursor.rowcount for cursor in cursors], [1, 0, 1])
         self.assertEqual(self.stock(), {"tea": 0, "milk": 2})
+
+    def test_unread_rows_of_returning_are_the_committed_ones(self) -> None:
+        cursor = self.db.execute("update stock set n = n + 1 where item = 'tea' returning n")
+        self.other.execute("update stock set n = 50")
+        self.assertRaises(sql.Conflict, self.db.commit)
+        cursor = self.db.execute("insert into log(text) values ('x') returning id")
+        self.db.commit()
+        self.assertEqual(cursor.fetchall(), self.db.execute("select id from log").fetchall())
+
+    def test_an_interrupted_statement_leaves_the_transaction_usable(self) -> None:
+        self.db.execute("update stock set n = 1")
+        with mock.patch.object(self.db, "_send", side_effect=KeyboardInterrupt):
+            self.assertRaises(KeyboardInterrupt, self.db.execute, "delete from stock")
+        # As a signal handler does, in the middle of a statement.
+        with mock.patch.object(self.client, "query", lambda *_, **__: self.db.commit() or Reply(
+                b"", 0, 1, 1)):
+            self.assertRaises(sql.ServiceError, self.db.execute, "delete from stock")
+        self.assertEqual(self.stock(), {"tea": 1, "milk": 1})
+
+    def test_a_failed_block_of_a_script_leaves_no_transaction(self) -> None:
+        self.assertRaises(sql.IntegrityError, self.db.executescript,
+                          "update stock set n = 1; begin immediate; update stock set n = 2;"
+                          "savepoint a; update stock set n = -1; commit")
+        self.assertFalse(self.db.in_transaction)
+        self.assertEqual(self.stock(), {"tea": 1, "milk": 1})
 
     def test_a_rowcount_that_was_read_still_conflicts(self) -> None:
         unread = self.db.execute("update stock set n = 0")

@@ -18,7 +18,7 @@ from sqlalchemy.util import await_only  # type: ignore[import]
 
 from .. import _ffi, aio_sql, sql
 from .._events import Reply
-from .._sql_wire import Ask
+from .._sql_protocol import Ask
 
 GONE = (_ffi.ERR_FORKED, _ffi.ERR_CLOSED)
 

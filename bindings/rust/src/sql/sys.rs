@@ -33,6 +33,12 @@ pub const SQL_SAW_END: i32 = 1;
 pub const SQL_SAW_LAST_ID: i32 = 2;
 pub const SQL_SAW_CHANGES: i32 = 4;
 pub const SQL_SAW_ENOUGH: i32 = 8;
+pub const SQL_SAW_CHANGES_LATER: i32 = 16;
+pub const SQL_SAW_LAST_ID_LATER: i32 = 32;
+pub const SQL_SAW_BATCH: i32 = 64;
+pub const SQL_MODE_ATOMIC: i32 = 0;
+pub const SQL_MODE_PARTIAL: i32 = 1;
+pub const SQL_MODE_DEFERRED: i32 = 2;
 pub const SQL_FOLLOWER_COMMAND: i32 = 1;
 pub const SQL_FOLLOWER_QUERY: i32 = 2;
 pub const SQL_FOLLOWER_NEWS: i32 = 3;
@@ -86,6 +92,7 @@ pub struct SqlTurn {
     pub in_transaction: i32,
     pub same: *const c_void,
     pub same_len: usize,
+    pub script_changes: i64,
 }
 
 #[repr(C)]
@@ -126,6 +133,13 @@ extern "C" {
         _: *mut c_void,
         _: *const c_void,
         _: usize,
+        _: *mut SqlTurn,
+    ) -> i32;
+    pub fn raftcs_sql_protocol_run_with(
+        _: *mut c_void,
+        _: *const c_void,
+        _: usize,
+        _: i32,
         _: *mut SqlTurn,
     ) -> i32;
     pub fn raftcs_sql_protocol_more(_: *mut c_void, _: u64, _: *mut SqlTurn) -> i32;

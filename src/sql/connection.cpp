@@ -1,0 +1,130 @@
+// connection.cpp: see connection.hpp.
+#include "sql/connection.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace raftcs::sql {
+
+Turn Connection::run(const Bytes& statements, const Moment& now, raftcs_sql_mode mode) {
+  if (commit_ || protocol_.then_ != nullptr)
+    return protocol_.refuse(RAFTCS_SQL_MISUSE, "the last message has no answer yet");
+  running_.reset();
+  wire::MsgpackIn in(statements);
+  if (in.next_is_str()) {
+    const std::string_view text = in.read_str("script", UINT32_MAX);
+    if (!in.at_end()) return protocol_.refuse(RAFTCS_SQL_MISUSE, "a script must be one string");
+    // One text needs no result for each statement, so it may have more of them.
+    if (mode == RAFTCS_SQL_MODE_ATOMIC && !mentions(text, "foreign_keys") &&
+        whole_text(text, protocol_.in_transaction()))
+      return run(Message().array(1).array(2).text(text).array(0).take(), now);
+    wanted_.clear();
+    running_.emplace(text, mode);
+    return continue_script(run_batch(now), now);
+  }
+  const auto wanted = std::exchange(wanted_, {});
+  if (wanted.empty() || !commits(statements)) return protocol_.run(statements, now, mode);
+  protocol_.now_ = now;
+  CheckedCommit commit(protocol_, wanted);
+  Turn turn = commit.start();
+  if (turn.next != RAFTCS_SQL_NEXT_DONE) commit_.emplace(std::move(commit));
+  return turn;
+}
+
+Turn Connection::answer(const Answer& answer, const Moment& now) {
+  Turn turn = commit_ ? commit_->answer(answer, now) : protocol_.answer(answer, now);
+  if (turn.next == RAFTCS_SQL_NEXT_DONE) commit_.reset();
+  if (running_) return continue_script(std::move(turn), now);
+  return turn;
+}
+
+void Connection::saw(uint64_t result, uint64_t rows, uint32_t flags) {
+  const uint32_t later = flags & (RAFTCS_SQL_SAW_CHANGES_LATER | RAFTCS_SQL_SAW_LAST_ID_LATER);
+  if ((flags & RAFTCS_SQL_SAW_BATCH) == 0) {
+    if (later != 0 && result != 0) wanted_[result] |= later;
+    if (flags != later || rows != 0) protocol_.saw(result, rows, flags);
+    return;
+  }
+  if (!protocol_.transaction_) return;
+  Steps& steps = protocol_.transaction_->steps;
+  for (size_t i = steps.size(); i-- > 0;) {
+    Step& step = steps[i];
+    if (step.result == 0) continue;
+    if (step.result < result) break;
+    if (step.result - result >= rows) continue;
+    if (later != 0) wanted_[step.result] |= later;
+    if ((flags & RAFTCS_SQL_SAW_CHANGES) != 0 && !step.digests.empty()) step.saw_changes = true;
+  }
+}
+
+// True if running `statements` would send the transaction as a command.
+bool Connection::commits(const Bytes& statements) const {
+  const std::optional<Transaction>& open = protocol_.transaction_;
+  if (!open || open->failed || !open->writes) return false;
+  wire::MsgpackIn in(statements);
+  if (in.read_array("statements") != 1 || in.read_array("statement") != 2) return false;
+  const auto statement = whole_text(in.read_str("sql", UINT32_MAX), true);
+  if (!statement) return false;
+  if (statement->kind != Kind::kRelease) return statement->kind == Kind::kCommit;
+  const auto& names = open->savepoints;
+  return open->of_savepoint &&
+         names.rend() - std::find(names.rbegin(), names.rend(), folded(statement->name)) == 1;
+}
+
+void Connection::RunningScript::add(Turn& turn) {
+  if (turn.count == 0) return;
+  wire::MsgpackIn in(turn.data);
+  ResultHead head;
+  size_t last = 0;
+  for (uint32_t i = 0; i < turn.count; ++i) {
+    last = in.position();
+    head = read_result(in, turn.data);
+    changes += head.changes;
+    if (head.last_id != 0) last_id = head.last_id;
+  }
+  const Bytes result = turn.data.slice(last, turn.data.size() - last);
+  wire::MsgpackIn fields(result);
+  fields.read_array("result");
+  fields.skip("columns");
+  fields.skip("rows");
+  Message out;
+  out.packed(result.view().substr(0, fields.position())).number(head.changes).number(last_id);
+  turn.data = out.packed(head.more).take();
+  count += turn.count;
+  turn.result += std::exchange(turn.count, 1) - 1;
+}
+
+Turn Connection::run_batch(const Moment& now) {
+  const bool has_set_keys = protocol_.settings_.contains("foreign_keys");
+  return protocol_.run(running_->script.next(protocol_.in_transaction(), has_set_keys), now,
+                       running_->mode);
+}
+
+Turn Connection::continue_script(Turn turn, const Moment& now) {
+  RunningScript& running = *running_;
+  while (turn.next == RAFTCS_SQL_NEXT_DONE) {
+    if (running.failure) {
+      turn = std::move(*running.failure);
+    } else if (turn.code != RAFTCS_SQL_OK) {
+      turn.statement += running.count;
+      // As for a block that is one command: nothing of it remains.
+      if (running.script.is_in_block() && protocol_.in_transaction()) {
+        running.failure = std::exchange(turn, protocol_.rollback());
+        continue;
+      }
+    } else {
+      running.add(turn);
+      if (!running.script.at_end()) {
+        turn = run_batch(now);
+        continue;
+      }
+    }
+    turn.script_changes = running.changes;
+    running_.reset();
+    break;
+  }
+  turn.same = {};  // an idempotency key covers one command, and a script may be several
+  return turn;
+}
+
+}  // namespace raftcs::sql

@@ -76,7 +76,7 @@ int exec(raftcs_sql_t& db, const char* sql, int (*row)(void*, int, char**, char*
 
 using namespace raftcs;
 
-raftcs_sql::raftcs_sql() { protocol.emplace(capi::sql_name(), capi::sql_waits({})); }
+raftcs_sql::raftcs_sql() : connection_(protocol.emplace(capi::sql_name(), capi::sql_waits({}))) {}
 
 int raftcs_sql::fail(int32_t why, std::string sentence, int32_t effect) {
   code = why;
@@ -140,14 +140,34 @@ sql::Turn raftcs_sql::talk(sql::Turn turn) {
     if (turn.wait_ms > 0) capi::pause_us(int64_t{1000} * turn.wait_ms);
     const sql::Answer answer = send(turn);
     if (!turn.same.empty()) name.clear();
-    turn = protocol->answer(answer, capi::sql_moment());
+    turn = connection_.answer(answer, capi::sql_moment());
   }
   if (turn.code != RAFTCS_SQL_OK) fail(turn.code, turn.text, turn.outcome);
   return turn;
 }
 
 sql::Turn raftcs_sql::run(const Bytes& packed) {
-  return talk(protocol->run(packed, capi::sql_moment()));
+  const bool was_open = protocol->in_transaction();
+  if (was_open) connection_.saw(changed_by, 0, RAFTCS_SQL_SAW_CHANGES_LATER);
+  sql::Turn turn = talk(connection_.run(packed, capi::sql_moment()));
+  if (was_open && !protocol->in_transaction() && turn.code == RAFTCS_SQL_OK) read_commit(turn);
+  return turn;
+}
+
+// Takes the committed values from the result, whose rows are not for the program.
+void raftcs_sql::read_commit(sql::Turn& turn) {
+  wire::MsgpackIn in(turn.data);
+  in.read_array("result");
+  in.skip("columns");
+  if (in.read_array("corrections") == 1) {
+    in.read_array("correction");
+    in.skip("result");
+    if (!in.take_nil()) changes = in.read_int("changes", 0, INT64_MAX);
+    in.skip("last_id");
+  }
+  in.skip("changes");
+  if (const int64_t id = in.read_int("last_id", INT64_MIN, INT64_MAX)) last_id = id;
+  turn.data = sql::Message().array(4).array(0).array(0).number(0).number(0).take();
 }
 
 sql::Turn raftcs_sql::more(uint64_t result) { return talk(protocol->more(result)); }

@@ -11,7 +11,7 @@
 #include "capi/handle.hpp"
 #include "capi/sql_follow.hpp"
 #include "raftcs_sql.h"
-#include "sql/protocol.hpp"
+#include "sql/connection.hpp"
 
 struct raftcs_sql : raftcs::capi::Handle<0x657361626c7173> {  // "sqlbase"
   raftcs_sql();
@@ -45,6 +45,9 @@ struct raftcs_sql : raftcs::capi::Handle<0x657361626c7173> {  // "sqlbase"
  private:
   raftcs::sql::Turn talk(raftcs::sql::Turn turn);
   raftcs::sql::Answer send(const raftcs::sql::Turn& turn);
+  void read_commit(raftcs::sql::Turn& turn);
+
+  raftcs::sql::Connection connection_;
 };
 
 namespace raftcs::capi {

@@ -25,15 +25,17 @@ Turn Connection::run(const Bytes& statements, const Moment& now, raftcs_sql_mode
   const auto wanted = std::exchange(wanted_, {});
   if (wanted.empty() || !commits(statements)) return protocol_.run(statements, now, mode);
   protocol_.now_ = now;
-  CheckedCommit commit(protocol_, wanted);
-  Turn turn = commit.start();
-  if (turn.next != RAFTCS_SQL_NEXT_DONE) commit_.emplace(std::move(commit));
+  auto commit = std::make_unique<CheckedCommit>(protocol_, wanted);
+  Turn turn = commit->start();
+  if (turn.next != RAFTCS_SQL_NEXT_DONE) commit_ = std::move(commit);
   return turn;
 }
 
 Turn Connection::answer(const Answer& answer, const Moment& now) {
-  Turn turn = commit_ ? commit_->answer(answer, now) : protocol_.answer(answer, now);
-  if (turn.next == RAFTCS_SQL_NEXT_DONE) commit_.reset();
+  // Moved out, so that running out of memory leaves no commit in progress.
+  auto commit = std::move(commit_);
+  Turn turn = commit ? commit->answer(answer, now) : protocol_.answer(answer, now);
+  if (commit && turn.next != RAFTCS_SQL_NEXT_DONE) commit_ = std::move(commit);
   if (running_) return continue_script(std::move(turn), now);
   return turn;
 }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string_view>
 
@@ -42,7 +43,7 @@ class Connection {
 
   Protocol& protocol_;
   std::map<uint64_t, uint32_t> wanted_;  // by result: what may be read after the next statement
-  std::optional<CheckedCommit> commit_;
+  std::unique_ptr<CheckedCommit> commit_;
   std::optional<RunningScript> running_;
 };
 

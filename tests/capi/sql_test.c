@@ -286,6 +286,19 @@ static void servers_of_the_environment(void** state) {
   raftcs_sql_close(db);
 }
 
+static void changes_after_commit(void** state) {
+  raftcs_sql_t* db = database();
+  raftcs_sql_t* other = database();
+  (void)state;
+  run(db, "create table seats(owner); insert into seats values (null)");
+  run(db, "begin; update seats set owner = 1 where owner is null");
+  run(other, "update seats set owner = 2");
+  run(db, "commit");
+  assert_int_equal(raftcs_sql_changes(db), 0);
+  raftcs_sql_close(other);
+  raftcs_sql_close(db);
+}
+
 static void mistakes(void** state) {
   raftcs_sql_t* db = NULL;
   raftcs_sql_stmt_t* stmt = NULL;
@@ -314,6 +327,7 @@ int main(void) {
       cmocka_unit_test(what_cannot_be_followed),
       cmocka_unit_test(a_client_of_the_program),
       cmocka_unit_test(servers_of_the_environment),
+      cmocka_unit_test(changes_after_commit),
       cmocka_unit_test(mistakes),
   };
   return cmocka_run_group_tests(tests, start, stop);

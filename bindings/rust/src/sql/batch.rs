@@ -2,7 +2,7 @@
 
 use crate::msgpack::{pack_bytes, STR};
 use crate::sql::protocol::changes_of;
-use crate::sql::{Params, Result};
+use crate::sql::{sys, Params, Result};
 
 /// Statements that take effect together, or not at all:
 ///
@@ -24,12 +24,22 @@ pub struct Batch {
     pub(crate) count: u32,
     pub(crate) changes_rows: bool,
     pub(crate) changes_anything: bool,
+    pub(crate) may_commit: bool,
+    /// The packed text, if the batch is one text of several statements without parameters.
+    pub(crate) script: Option<Vec<u8>>,
 }
 
 impl Default for Batch {
     fn default() -> Batch {
         let packed = vec![0xdd, 0, 0, 0, 0];
-        Batch { packed, count: 0, changes_rows: false, changes_anything: false }
+        Batch {
+            packed,
+            count: 0,
+            changes_rows: false,
+            changes_anything: false,
+            may_commit: false,
+            script: None,
+        }
     }
 }
 
@@ -42,6 +52,12 @@ impl Batch {
     pub(crate) fn of(sql: &str, params: impl Params) -> Result<Batch> {
         let mut batch = Batch::new();
         batch.add(sql, params)?;
+        if sql.contains(';') {
+            let mut script = Vec::new();
+            pack_bytes(&mut script, STR, sql.as_bytes());
+            let values = &batch.packed[6 + script.len()..]; // after two array headers and the text
+            batch.script = (values == [0x90]).then_some(script);
+        }
         Ok(batch)
     }
 
@@ -56,8 +72,9 @@ impl Batch {
         }
         self.count += 1;
         self.packed[1..5].copy_from_slice(&self.count.to_be_bytes());
-        let (changes_rows, changes_anything) = changes_of(sql);
-        self.changes_rows |= changes_rows;
+        let (kind, changes_anything) = changes_of(sql);
+        self.changes_rows |= kind == sys::SQL_KIND_COMMAND;
+        self.may_commit = kind == sys::SQL_KIND_COMMIT || kind == sys::SQL_KIND_RELEASE;
         self.changes_anything |= changes_anything;
         Ok(())
     }

@@ -76,7 +76,8 @@ impl Connection {
         self.start(sql, params).map(drop)
     }
 
-    /// Runs all statements of a text. They take effect together, or not at all.
+    /// Runs all statements of a text. They take effect together, or not at all, unless the text
+    /// begins or ends transactions itself.
     pub fn execute_batch(&self, sql: &str) -> Result<()> {
         self.execute(sql, [])
     }

@@ -161,9 +161,8 @@ impl Drop for Protocol {
     }
 }
 
-/// Is the first of these one after which SQLite says how many rows have changed? Does any of them
-/// change something?
-pub(crate) fn changes_of(sql: &str) -> (bool, bool) {
+/// The kind of the first statement, and whether any statement changes something.
+pub(crate) fn changes_of(sql: &str) -> (i32, bool) {
     let is_change = |text: &sys::SqlText| text.text_len > 0 && text.kind == sys::SQL_KIND_COMMAND;
     let first = first_statement(sql.as_bytes());
     let (mut next, mut rest) = (first, sql.as_bytes());
@@ -171,7 +170,7 @@ pub(crate) fn changes_of(sql: &str) -> (bool, bool) {
         rest = &rest[next.behind..];
         next = first_statement(rest);
     }
-    (first.kind == sys::SQL_KIND_COMMAND, is_change(&next))
+    (first.kind, is_change(&next))
 }
 
 fn first_statement(sql: &[u8]) -> sys::SqlText {

@@ -38,7 +38,7 @@ impl Column {
 #[derive(Debug)]
 pub struct Row<'a> {
     columns: &'a [Column],
-    values: Vec<ValueRef<'a>>,
+    pub(crate) values: Vec<ValueRef<'a>>,
 }
 
 /// A column by its number, from 0, or by its name.

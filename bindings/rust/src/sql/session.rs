@@ -4,9 +4,8 @@ use crate::msgpack::Reader;
 use crate::sql::pause::{pause, pause_after};
 use crate::sql::protocol::Protocol;
 use crate::sql::rows::{Found, Row};
-use crate::sql::{sys, Batch, Error, Follower, Result};
+use crate::sql::{sys, Batch, Error, Follower, Result, ValueRef};
 use crate::{status, Call, Client, Options, Outcome, Reply};
-use std::ops::Range;
 
 const ATTEMPTS: u32 = 30; // of a transaction that meets conflicts
 pub(crate) const FROM_NOW_ON: i64 = -1; // instead of a version, for who follows tables
@@ -21,8 +20,9 @@ pub(crate) struct Session {
     has_conflict: bool,
     /// A `Transaction` exists whose program has not ended it, though an error may have.
     expects_transaction: bool,
-    changes: u64,
-    changed_by: Range<u64>, // results
+    /// Of each statement of the last batch that changed rows.
+    changes: Vec<u64>,
+    changed_by: u64, // the first result of that batch
     last_id: i64,
     id_by: u64,
     farewell: Option<Call<Reply>>, // nobody waits for its end
@@ -42,8 +42,8 @@ impl Session {
             name: None,
             has_conflict: false,
             expects_transaction: false,
-            changes: 0,
-            changed_by: 0..0,
+            changes: Vec::new(),
+            changed_by: 0,
             last_id: 0,
             id_by: 0,
             farewell: None,
@@ -65,9 +65,20 @@ impl Session {
             let text = "a name is for a statement that changes something, outside of a transaction";
             return Err(Error::Sqlite { code: sys::SQL_MISUSE, statement: 0, text: text.into() });
         }
-        self.protocol.run(&statements.packed)?;
+        if statements.may_commit {
+            self.saw_changes(sys::SQL_SAW_CHANGES_LATER);
+        }
+        let script = statements.script.as_ref().filter(|_| name.is_none());
+        self.protocol.run(script.unwrap_or(&statements.packed))?;
         self.talk(name.as_deref()).await?;
-        let found = self.read(statements.changes_rows)?;
+        let mut found = self.read(statements.changes_rows)?;
+        if statements.may_commit && found.columns.is_empty() {
+            while let Some(row) = found.next() {
+                if let [ValueRef::Integer(result), ValueRef::Integer(changes), _] = row.values[..] {
+                    self.changes[(result as u64 - self.changed_by) as usize] = changes as u64;
+                }
+            }
+        }
         self.expects_transaction &= self.in_transaction(); // the program may run COMMIT itself
         Ok(found)
     }
@@ -119,10 +130,12 @@ impl Session {
     }
 
     pub fn changes(&mut self) -> u64 {
-        for result in self.changed_by.clone() {
-            self.protocol.saw(result, 0, sys::SQL_SAW_CHANGES);
-        }
-        self.changes
+        self.saw_changes(sys::SQL_SAW_CHANGES);
+        self.changes.iter().sum()
+    }
+
+    fn saw_changes(&mut self, flag: i32) {
+        self.protocol.saw(self.changed_by, self.changes.len() as u64, sys::SQL_SAW_BATCH | flag);
     }
 
     pub fn last_id(&mut self) -> i64 {
@@ -197,8 +210,8 @@ impl Session {
             numbers.clone().map(|number| Found::read(&mut reader, number)).collect();
         let mut found = found.unwrap_or_default();
         if changes_rows {
-            self.changes = found.iter().map(|result| result.changes).sum();
-            self.changed_by = numbers;
+            self.changes = found.iter().map(|result| result.changes).collect();
+            self.changed_by = numbers.start;
         }
         for result in &found {
             let is_new = changes_rows || result.last_id != self.last_id;

@@ -132,8 +132,23 @@ fn add_after_rollback(db: &mut Database) -> Result<()> {
     })
 }
 
+/// `changes()` after the commit is the committed count, not that of the trial run.
+fn count_after_commit(db: &mut Database) -> Result<()> {
+    let seat = i64::from(std::process::id());
+    db.blocking.execute("create table if not exists free_seats(seat)", [])?;
+    db.blocking.execute("insert into free_seats values (?)", [seat])?;
+    let take = "delete from free_seats where seat = ?";
+    let tx = db.blocking.begin()?;
+    tx.execute(take, [seat])?;
+    block_on(db.asynchronous.execute(take, [seat]))?;
+    tx.commit()?;
+    assert_eq!(db.blocking.changes(), 0);
+    Ok(())
+}
+
 fn add(db: &mut Database, count: usize) -> Result<()> {
     add_after_rollback(db)?;
+    count_after_commit(db)?;
     let mut added = 0;
     while added < count {
         let one = match added % 2 {

@@ -64,8 +64,8 @@ class Protocol {
    * back is a raftcs_sql_turn_t.
    */
   run(statements, options, within) {
-    const packed = packStatements(statements);
     const hasName = options?.name !== undefined;
+    const packed = packStatements(statements, hasName);
     return this.#inTurn(() => {
       if (hasName) this.#checkName(statements);
       return native.sqlRun(this.#handle, packed, Number(hasName));

@@ -49,8 +49,14 @@ function writeParameters(out, parameters) {
 }
 
 /** Statements for the library. Each is a text, or an array of a text and its parameters. */
-function packStatements(statements) {
+function packStatements(statements, hasName) {
   const out = new Writer();
+  const [text, values = []] = [statements[0]].flat();
+  if (statements.length === 1 && !hasName && typeof text === 'string' && text.includes(';') &&
+      Array.isArray(values) && values.length === 0) {
+    out.text(text); // a script, which may begin and end transactions
+    return out.take();
+  }
   out.array(statements.length);
   for (const statement of statements) {
     const [sql, parameters = []] = typeof statement === 'string' ? [statement] : statement;

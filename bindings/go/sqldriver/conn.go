@@ -6,6 +6,8 @@ import (
 	"context"
 	"database/sql/driver"
 	"errors"
+
+	"raftcs/internal/msgpack"
 )
 
 // conn costs the cluster nothing: it is a state of the library, and the client is shared.
@@ -62,6 +64,9 @@ func (c *conn) run(ctx context.Context, text string, values []driver.NamedValue)
 	message, err := messageOf(text, found, values)
 	if err != nil {
 		return answer{}, err
+	}
+	if len(found) > 1 && len(values) == 0 && nameIn(ctx) == "" {
+		message = msgpack.Append(nil, text) // a script, which may begin and end transactions
 	}
 	wasOpen := c.protocol.transaction != 0
 	results, err := c.protocol.run(ctx, message)

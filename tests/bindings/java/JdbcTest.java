@@ -228,6 +228,29 @@ final class JdbcTest {
         }
     }
 
+    private static void textKeys() throws SQLException {
+        String insert = "insert or ignore into codes(n, note) values (?, 'returning'); -- end";
+        try (Connection connection = connect(); Statement each = connection.createStatement();
+                PreparedStatement add = connection.prepareStatement(insert, new String[] {"id"})) {
+            each.execute("create table codes(n unique, note,"
+                    + " id text primary key default (hex(randomblob(8)))) without rowid");
+            connection.setAutoCommit(false);
+            for (int n : new int[] {1, 1, 2}) {
+                add.setInt(1, n);
+                add.addBatch();
+            }
+            Tests.equal(new int[] {1, 0, 1}, add.executeBatch());
+            List<Object> keys = new ArrayList<>(all(add.getGeneratedKeys()));
+            connection.setAutoCommit(true);
+            Tests.equal(false, each.execute("insert into codes(n) values (3), (4)", new int[] {3}));
+            Tests.equal(2, each.getUpdateCount());
+            keys.addAll(all(each.getGeneratedKeys()));
+            Tests.equal(all(each.executeQuery("select id from codes order by n")), keys);
+            each.execute("insert into codes(n) values (5)", Statement.RETURN_GENERATED_KEYS);
+            Tests.equal(List.of(), all(each.getGeneratedKeys()));
+        }
+    }
+
     private static void batchesAndKeys() throws SQLException {
         try (Connection connection = connect()) {
             run(connection, "create table items(id integer primary key, name text unique)");
@@ -440,6 +463,7 @@ final class JdbcTest {
         Tests.test("a date is that of its calendar", JdbcTest::datesWithACalendar);
         Tests.test("ignored rows have no key, and RETURNING has a count",
                 JdbcTest::ignoredAndReturnedRows);
+        Tests.test("requested key columns may be text", JdbcTest::textKeys);
         Tests.end();
     }
 }

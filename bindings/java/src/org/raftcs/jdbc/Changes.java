@@ -38,7 +38,25 @@ final class Changes {
         return look(i, LAST_ID, Protocol.SAW_LAST_ID);
     }
 
+    /** The columns of the statements' RETURNING clause. */
+    List<?> columns() throws SQLException {
+        return (List<?>) result(0).get(0);
+    }
+
+    /** The rows that the statement {@code i} has returned. */
+    List<?> rows(int i) throws SQLException {
+        List<?> rows = (List<?>) result(i).get(1);
+        protocol.saw(answer.result() + i, rows.size(), Protocol.SAW_END);
+        return rows;
+    }
+
     private long look(int i, int what, int flag) throws SQLException {
+        long value = (long) result(i).get(what);
+        protocol.saw(answer.result() + i, 0, flag);
+        return value;
+    }
+
+    private List<?> result(int i) throws SQLException {
         if (transaction != 0 && transaction != protocol.transaction()) {
             throw new SQLException(
                     "ask for changes and generated keys before the transaction ends", "24000");
@@ -50,7 +68,6 @@ final class Changes {
                 results.add((List<?>) in.value());
             }
         }
-        protocol.saw(answer.result() + i, 0, flag);
-        return (long) results.get(i).get(what);
+        return results.get(i);
     }
 }

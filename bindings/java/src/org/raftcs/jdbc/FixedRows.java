@@ -12,10 +12,15 @@ final class FixedRows implements Cursor {
 
     /** {@code names} are those of the columns, with blanks between. */
     FixedRows(String names, List<List<Object>> rows) {
-        columns =
+        this(
                 Arrays.stream(names.split(" "))
                         .map(name -> new Column(name, "", Column.Kind.ANY))
-                        .toList();
+                        .toList(),
+                rows);
+    }
+
+    FixedRows(List<Column> columns, List<List<Object>> rows) {
+        this.columns = columns;
         this.rows = rows;
     }
 

@@ -40,14 +40,6 @@ abstract class PlainConnection extends Wrapped implements Connection {
     @Override public PreparedStatement prepareStatement(String sql, int keys) throws SQLException {
         return prepareStatement(sql);
     }
-    @Override public PreparedStatement prepareStatement(String sql, int[] keys)
-            throws SQLException {
-        return prepareStatement(sql);
-    }
-    @Override public PreparedStatement prepareStatement(String sql, String[] keys)
-            throws SQLException {
-        return prepareStatement(sql);
-    }
 
     private static void checkKind(int type, int concurrency) throws SQLException {
         if (type != ResultSet.TYPE_FORWARD_ONLY || concurrency != ResultSet.CONCUR_READ_ONLY) {

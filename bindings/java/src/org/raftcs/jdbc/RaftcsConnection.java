@@ -59,7 +59,19 @@ final class RaftcsConnection extends PlainConnection {
     @Override
     public PreparedStatement prepareStatement(String sql) throws SQLException {
         checkOpen();
-        return new RaftcsPreparedStatement(this, sql);
+        return new RaftcsPreparedStatement(this, sql, null);
+    }
+
+    @Override
+    public PreparedStatement prepareStatement(String sql, int[] keys) throws SQLException {
+        checkOpen();
+        return new RaftcsPreparedStatement(this, sql, KeyColumns.of(sql, keys));
+    }
+
+    @Override
+    public PreparedStatement prepareStatement(String sql, String[] keys) throws SQLException {
+        checkOpen();
+        return new RaftcsPreparedStatement(this, sql, KeyColumns.of(sql, keys));
     }
 
     private void checkWritable(List<Piece> pieces) throws SQLException {

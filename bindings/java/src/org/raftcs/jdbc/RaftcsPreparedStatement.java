@@ -20,14 +20,16 @@ public final class RaftcsPreparedStatement extends Parameters {
     private static final Object UNSET = new Object();
 
     private final String sql;
+    private final KeyColumns keys; // null: row ids
     private final List<Piece> pieces;
     private final List<Object> batch = new ArrayList<>();
     private List<Object> values = new ArrayList<>();
     private Map<String, Object> named = new LinkedHashMap<>();
 
-    RaftcsPreparedStatement(RaftcsConnection connection, String sql) {
+    RaftcsPreparedStatement(RaftcsConnection connection, String sql, KeyColumns keys) {
         super(connection);
         this.sql = sql;
+        this.keys = keys;
         this.pieces = Piece.of(sql);
     }
 
@@ -79,8 +81,7 @@ public final class RaftcsPreparedStatement extends Parameters {
 
     @Override
     public boolean execute() throws SQLException {
-        Object bound = bound();
-        return run(pieces, message(1, i -> new Packed(sql, bound)));
+        return run(sql, pieces, bound(), keys);
     }
 
     @Override
@@ -112,8 +113,9 @@ public final class RaftcsPreparedStatement extends Parameters {
     public int[] executeBatch() throws SQLException {
         List<Object> rows = List.copyOf(batch);
         batch.clear();
+        String text = withKeys(sql, keys);
         return runBatch(
-                pieces, rows.size(), message(rows.size(), i -> new Packed(sql, rows.get(i))));
+                pieces, rows.size(), message(rows.size(), i -> new Packed(text, rows.get(i))));
     }
 
     /** Known after it has run. */
@@ -134,7 +136,9 @@ public final class RaftcsPreparedStatement extends Parameters {
         return new SQLException("this statement has a text: call the method without one", "07005");
     }
 
-    @Override public boolean execute(String other) throws SQLException { throw hasText(); }
+    @Override boolean runText(String other, KeyColumns wanted) throws SQLException {
+        throw hasText();
+    }
     @Override public ResultSet executeQuery(String other) throws SQLException { throw hasText(); }
     @Override public int executeUpdate(String other) throws SQLException { throw hasText(); }
     @Override public void addBatch(String other) throws SQLException { throw hasText(); }

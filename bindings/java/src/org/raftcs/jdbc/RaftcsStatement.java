@@ -23,6 +23,7 @@ class RaftcsStatement extends Wrapped implements Statement {
     private final List<String> batch = new ArrayList<>();
     private RaftcsResultSet result; // of the last run; null: it has no rows, or they were read
     private Changes changes; // null: nobody may ask
+    private KeyColumns keyColumns; // of the last run; null: row ids
     private boolean hasCount; // and it was not read yet
     private String commandName; // of the next run; null: none
     private int timeoutSeconds;
@@ -38,7 +39,11 @@ class RaftcsStatement extends Wrapped implements Statement {
 
     @Override
     public boolean execute(String sql) throws SQLException {
-        return run(Piece.of(sql), message(1, i -> new Packed(sql, NO_VALUES)));
+        return runText(sql, null);
+    }
+
+    boolean runText(String sql, KeyColumns keys) throws SQLException {
+        return run(sql, Piece.of(sql), NO_VALUES, keys);
     }
 
     @Override
@@ -69,6 +74,7 @@ class RaftcsStatement extends Wrapped implements Statement {
     @Override
     public int[] executeBatch() throws SQLException {
         List<String> texts = List.copyOf(batch);
+        keyColumns = null;
         batch.clear();
         List<Piece> pieces = texts.stream().flatMap(sql -> Piece.of(sql).stream()).toList();
         byte[] message = message(texts.size(), i -> new Packed(texts.get(i), NO_VALUES));
@@ -92,11 +98,27 @@ class RaftcsStatement extends Wrapped implements Statement {
         return out.toBytes();
     }
 
+    /**
+     * The text to send for the next run. Under an idempotency key it stays as it is, because every
+     * retry must send the same text.
+     */
+    final String withKeys(String sql, KeyColumns keys) {
+        keyColumns = commandName == null ? keys : null;
+        return keyColumns == null ? sql : keyColumns.addTo(sql);
+    }
+
     /** Does the result have rows? */
-    final boolean run(List<Piece> pieces, byte[] message) throws SQLException {
+    final boolean run(String sql, List<Piece> pieces, Object values, KeyColumns keys)
+            throws SQLException {
+        String text = withKeys(sql, keys);
+        boolean isScript = pieces.size() > 1 && commandName == null && NO_VALUES.equals(values);
+        byte[] message =
+                isScript
+                        ? new Packer().value(text).toBytes()
+                        : message(1, i -> new Packed(text, values));
         Turn answer = send(pieces, message);
         Rows rows = new Rows(connection.protocol(), options(), answer);
-        hasCount = rows.columns().isEmpty();
+        hasCount = keyColumns != null || rows.columns().isEmpty();
         if (hasCount) {
             rows.close();
         } else {
@@ -196,13 +218,17 @@ class RaftcsStatement extends Wrapped implements Statement {
         return getMoreResults();
     }
 
-    /** The number of the new row, for each statement of the last run that has changed a row. */
+    /** The requested columns of all new rows, or else the last row id of each statement. */
     @Override
     public ResultSet getGeneratedKeys() throws SQLException {
         checkOpen();
+        if (changes != null && keyColumns != null) {
+            return new RaftcsResultSet(this, keyColumns.read(changes), 0);
+        }
         List<List<Object>> keys = new ArrayList<>();
         for (int i = 0; changes != null && i < changes.statements(); i++) {
-            if (changes.count(i) > 0) { // else the number is that of an earlier row
+            // Without a change the id is that of an earlier row; 0 means that there is none.
+            if (changes.count(i) > 0 && changes.lastId(i) != 0) {
                 keys.add(List.of(changes.lastId(i)));
             }
         }
@@ -290,25 +316,27 @@ class RaftcsStatement extends Wrapped implements Statement {
         return closesOnCompletion;
     }
 
-    // ---- keys are there without asking
+    // ---- row ids are available without asking, other keys on request
 
     @Override public boolean execute(String sql, int keys) throws SQLException {
         return execute(sql);
     }
     @Override public boolean execute(String sql, int[] keys) throws SQLException {
-        return execute(sql);
+        return runText(sql, KeyColumns.of(sql, keys));
     }
     @Override public boolean execute(String sql, String[] keys) throws SQLException {
-        return execute(sql);
+        return runText(sql, KeyColumns.of(sql, keys));
     }
     @Override public int executeUpdate(String sql, int keys) throws SQLException {
         return executeUpdate(sql);
     }
     @Override public int executeUpdate(String sql, int[] keys) throws SQLException {
-        return executeUpdate(sql);
+        execute(sql, keys);
+        return changed();
     }
     @Override public int executeUpdate(String sql, String[] keys) throws SQLException {
-        return executeUpdate(sql);
+        execute(sql, keys);
+        return changed();
     }
 
     // ---- the same for all statements

@@ -12,6 +12,12 @@ function(rcs_cases language)
       PYTHONDONTWRITEBYTECODE=1)
   set_tests_properties(bindings.${language}.cases PROPERTIES TIMEOUT 300
                        ENVIRONMENT "${environment}")
+  if(TARGET sql AND NOT language MATCHES "cpp|python")  # bindings.python.sql_differential has both
+    add_test(NAME bindings.${language}.sql_differential COMMAND Python3::Interpreter
+      ${CMAKE_CURRENT_SOURCE_DIR}/../python/test_sql_differential.py --runner ${ARGN})
+    set_tests_properties(bindings.${language}.sql_differential PROPERTIES TIMEOUT 120
+                         ENVIRONMENT "${environment};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>")
+  endif()
 endfunction()
 
 # rcs_runner(LANGUAGE PROGRAM SOURCES COMMAND...): builds a runner with the language's own tool.

@@ -1,17 +1,23 @@
 """Generated programs give the same results, errors and final contents on raftcs as on SQLite.
 
-They run through the Python driver, and through the C library, on which the other drivers are built.
+They run through the Python drivers and the C library, or with `--runner COMMAND...` through the
+driver of that language's runner (see ../cases).
 They avoid the differences listed in docs/use/sql.md. RAFTCS_SEED and RAFTCS_PROGRAMS choose more.
 """
+import asyncio
 import ctypes
 import ctypes.util
 import os
 import random
 import sqlite3
+import subprocess
+import sys
 import unittest
 from contextlib import closing
 from typing import Any, List, Tuple
+from urllib.parse import unquote
 
+from raftcs import aio_sql
 from sql_service import OneServer
 
 FIRST_SEED = int(os.environ.get("RAFTCS_SEED", 1))
@@ -59,6 +65,10 @@ SCRIPTS = (
     "begin; delete from c; rollback; insert into c(n) values ({a})",
     "begin; pragma foreign_keys = {on}; delete from p where n = {a}; commit",
     "pragma foreign_keys = {on}; pragma synchronous = off; delete from p where n = {a}",
+    "pragma foreign_keys = 0; begin; delete from p where n = {a}; commit; pragma foreign_keys = 1",
+    "begin; savepoint a; delete from c; rollback to a; insert into c(n) values ({a}); end; /* open",
+    "begin immediate; delete from w where n = {a}; commit; begin; delete from c where n = {b}; end",
+    "savepoint a; insert into c(n) values ({a}); release a; insert into missing values (1)",
     "insert into c(n) values ({a}); begin; update c set n = {b}")
 
 
@@ -83,6 +93,23 @@ class PythonDriver:
             return 0, rows, cursor.rowcount, adds_row and cursor.lastrowid
         except sqlite3.Error as error:
             return type(error).__name__, str(error)
+
+
+class Awaited:
+    """Makes a connection or cursor of raftcs.aio_sql blocking."""
+
+    def __init__(self, target: Any, loop: asyncio.AbstractEventLoop) -> None:
+        self.target, self.loop = target, loop
+
+    def __getattr__(self, name: str) -> Any:
+        member = getattr(self.target, name)
+
+        def call(*arguments: Any, **options: Any) -> Any:
+            found = self.loop.run_until_complete(member(*arguments, **options))
+            is_async = isinstance(found, (aio_sql.AsyncConnection, aio_sql.AsyncCursor))
+            return Awaited(found, self.loop) if is_async else found
+
+        return call if callable(member) else member
 
 
 class CDriver:
@@ -113,12 +140,57 @@ class CDriver:
         add = self.ROW(lambda _, count, row, __: rows.append(row[:count]) or 0)
         if self.function("exec")(self.db, text.encode(), add, None, None):
             return (self.function("extended_errcode")(self.db),)
-        if not text.startswith(("insert into c", "replace")):
+        if how == "executescript" or not text.startswith(("insert into c", "replace")):
             return 0, rows
         return 0, rows, *(self.function(name)(self.db) for name in ("changes", "last_insert_rowid"))
 
 
-class Differential(OneServer, unittest.TestCase):
+class RunnerDriver:
+    """A connection in the runner of a language, with the results in the form of CDriver's."""
+
+    def __init__(self, runner: Any, service: str) -> None:
+        self.runner, self.service = runner, service
+        print("open", file=runner.stdin, flush=True)
+        assert runner.stdout.readline() == "ok\n"
+        assert self.ask("sqlopen", service) == ["ok"]
+
+    def ask(self, verb: str, text: str = "") -> List[str]:
+        words = text.replace("%", "%25").replace(";", "%3B").split()
+        print(verb, self.service, *words, file=self.runner.stdin, flush=True)
+        answer = self.runner.stdout.readline().split()
+        assert answer and answer[0] != "error", answer
+        return list(answer)
+
+    def in_transaction(self) -> bool:
+        """Not every driver can be asked."""
+        return self.ask("sql", "begin")[0] == "refused" or not self.ask("sql", "rollback")
+
+    def call(self, how: str, text: str, *values: Any) -> Tuple[Any, ...]:
+        if how == "executemany":
+            batch = " | ".join(text.replace("?", str(value)) for value, in values[0])
+            return (0, []) if not batch or self.ask("sqltogether", batch) == ["ok"] else (1,)
+        if how == "executescript" and self.in_transaction():
+            text = "commit;" + text
+        # Some runners read rows only if the text has this word.
+        has_rows = how == "execute" and text.startswith("pragma")
+        answer = self.ask("sql", text + " -- returning rows" * has_rows)
+        if answer[0] == "refused":
+            return (int(answer[1]),)
+        rows = [] if answer[0] in ("changes", "none") else [
+            [None if value == "-" else unquote(value[2:]).encode() for value in row.split(",")]
+            for row in answer]
+        if how == "executescript" or not text.startswith(("insert into c", "replace")):
+            return 0, rows
+        if rows:  # of RETURNING id, where not every driver has a count
+            return 0, rows, len(rows), int(rows[-1][0] or 0)
+        return 0, rows, int(answer[1]), int(self.ask("sqlid")[0])
+
+
+def plain_sqlite() -> CDriver:
+    return CDriver(ctypes.util.find_library("sqlite3"), "sqlite3_", ":memory:")
+
+
+class Programs(OneServer, unittest.TestCase):
     def compare(self, seed: int, ours: Any, theirs: Any) -> None:
         draw = random.Random(seed)
         calls: List[str] = []
@@ -152,10 +224,20 @@ class Differential(OneServer, unittest.TestCase):
         for statement in ("commit", *CONTENTS):
             both("execute", statement)
 
+
+class Differential(Programs):
     def test_python(self) -> None:
+        self.compare_python(self.connect)
+
+    def test_asyncio(self) -> None:
+        with closing(asyncio.new_event_loop()) as loop:
+            self.compare_python(lambda **options: Awaited(aio_sql, loop).connect(
+                self.cluster.endpoints, self.create(), **options))
+
+    def compare_python(self, connect: Any) -> None:
         for seed in range(FIRST_SEED, FIRST_SEED + PROGRAMS):
             level: Any = (None, "", "IMMEDIATE")[seed % 3]
-            ours = PythonDriver(self.connect(isolation_level=level))
+            ours = PythonDriver(connect(isolation_level=level))
             theirs = PythonDriver(sqlite3.connect(":memory:", isolation_level=level))
             with self.subTest(seed), closing(ours), closing(theirs):
                 self.compare(seed, ours, theirs)
@@ -164,10 +246,24 @@ class Differential(OneServer, unittest.TestCase):
         for seed in range(FIRST_SEED, FIRST_SEED + PROGRAMS):
             ours = CDriver(os.environ["RAFTCS_LIBRARY"], "raftcs_sql_", self.cluster.endpoints,
                            self.create())
-            theirs = CDriver(ctypes.util.find_library("sqlite3"), "sqlite3_", ":memory:")
+            theirs = plain_sqlite()
             with self.subTest(seed), closing(ours), closing(theirs):
                 self.compare(seed, ours, theirs)
 
 
+class OtherLanguage(Programs):
+    def test_runner(self) -> None:
+        environment = {**os.environ, "RAFTCS_ENDPOINTS": self.cluster.endpoints,
+                       "LD_LIBRARY_PATH": os.path.dirname(os.environ["RAFTCS_LIBRARY"])}
+        for seed in range(FIRST_SEED, FIRST_SEED + PROGRAMS):
+            with self.subTest(seed), closing(plain_sqlite()) as theirs, subprocess.Popen(
+                    sys.argv[2:], env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                    text=True) as runner:
+                self.compare(seed, RunnerDriver(runner, self.create()), theirs)
+
+
 if __name__ == "__main__":
-    unittest.main()
+    if sys.argv[1:2] == ["--runner"]:
+        unittest.main(defaultTest="OtherLanguage", argv=sys.argv[:1])
+    else:
+        unittest.main(defaultTest="Differential")

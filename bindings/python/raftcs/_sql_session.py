@@ -66,18 +66,25 @@ class Session:
         statement = statement_of(sql)
         if statement.kind not in (ffi.SQL_KIND_COMMAND, ffi.SQL_KIND_SETTING):
             raise ProgrammingError("executemany() can only execute DML statements.")
-        is_split = not self.in_transaction and (name is not None or not self._begins(statement))
+        if self.in_transaction or name is None and self._begins(statement):
+            result = yield from self._execute(statement, map(msgpack.pack, all_values), name)
+        else:
+            result = yield from self._execute_in_parts(statement, all_values, name)
+        result.columns = result.rows = ()
+        return result
+
+    def _execute_in_parts(self, statement: Statement, all_values: Iterable[Plain],
+                          name: Optional[str]) -> Talk[Result]:
         batch: List[bytes] = []
         size, part, before = 0, 1, 0
         for values in all_values:
             batch.append(msgpack.pack(values))
             size += len(batch[-1]) + 2
-            if is_split and size + len(statement.packed) > BATCH_BYTES:
+            if size + len(statement.packed) > BATCH_BYTES:
                 done = yield from self._execute(statement, batch, name_of_part(name, part))
                 batch, size, part, before = [], 0, part + 1, before + done.changes
         result = yield from self._execute(statement, batch, name_of_part(name, part))
         result.changes += before
-        result.rows = []
         return result
 
     def execute_script(self, script: str, name: Optional[str] = None) -> Talk[None]:
@@ -102,7 +109,7 @@ class Session:
     def _begins(self, statement: Statement) -> bool:
         return self.isolation_level is not None and statement.changes and not self.in_transaction
 
-    def _execute(self, statement: Statement, all_values: List[bytes],
+    def _execute(self, statement: Statement, packed: Iterable[bytes],
                  name: Optional[str]) -> Talk[Result]:
         if name is not None and (self.in_transaction or statement.kind != ffi.SQL_KIND_COMMAND):
             raise ProgrammingError("a name is for a statement that changes something, outside of a "
@@ -110,6 +117,7 @@ class Session:
         begins = name is None and self._begins(statement)
         if begins:
             yield from self.begin(str(self.isolation_level).upper() in LOCKING)
+        all_values = list(packed)  # after BEGIN, because a generator may read the database
         if not all_values:
             return Result()
         batch = _batch(statement, all_values)

@@ -69,7 +69,7 @@ class Reader:
                 converter = _converters.get(bracketed[1].upper()) if bracketed else None
                 name = name.split(" [")[0]
             if converter is None and detect_types & PARSE_DECLTYPES and declared:
-                converter = _converters.get(re.split(r"[ (]", declared, 1)[0].upper())
+                converter = _converters.get(re.split(r"[ (]", declared, maxsplit=1)[0].upper())
             self._converters.append(converter)
             names.append(name)
         self._simple = is_utf8 and self._text is None and not any(self._converters)

@@ -112,6 +112,19 @@ class Transactions(TransactionTestCase):
         os.waitpid(child, 0)
         self.assertEqual(Group.objects.filter(name__in=["parent", "child"]).count(), 2)
 
+    def test_options_of_the_sqlite_backend(self) -> None:
+        other = connection.copy()
+        self.addCleanup(other.close)
+        other.settings_dict["OPTIONS"] = {
+            "transaction_mode": "immediate",
+            "init_command": "PRAGMA journal_mode = WAL; PRAGMA recursive_triggers = on;"}
+        other.set_autocommit(False, force_begin_transaction_with_broken_autocommit=True)
+        self.assertEqual(other.connection.execute("PRAGMA recursive_triggers").fetchone(), (1,))
+        with raftcs.sql.connect(cluster.endpoints, other.settings_dict["NAME"],
+                                lock_timeout=0) as third:
+            self.assertRaisesRegex(raftcs.sql.OperationalError, "locked", third.execute,
+                                   "BEGIN IMMEDIATE")
+
     def test_tables_change(self):
         with connection.schema_editor() as editor:
             editor.alter_unique_together(Group, set(), {("id", "name")})

@@ -256,6 +256,11 @@ class Transactions(OneServer, unittest.TestCase):
         self.db.commit()  # what came before it was done, as in sqlite3
         self.assertEqual(self.stock(), {"tea": 5, "milk": 7, "a": 1})
 
+    def test_executemany_begins_before_it_takes_parameters(self) -> None:
+        self.db.executemany("update stock set n = ?", ([self.db.in_transaction] for _ in range(1)))
+        self.db.commit()
+        self.assertEqual(self.stock(), {"tea": 1, "milk": 1})
+
     def test_time_and_chance_are_the_same_at_the_end(self):
         self.db.execute("begin")
         values = self.db.execute("select random(), strftime('%f', 'now')").fetchone()

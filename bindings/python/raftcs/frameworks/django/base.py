@@ -22,20 +22,32 @@ class DatabaseWrapper(base.DatabaseWrapper):  # type: ignore[misc]
     creation_class = DatabaseCreation
     features_class = DatabaseFeatures
     ops_class = DatabaseOperations
-    transaction_mode = None  # Django 5.1 asks for it
+    transaction_mode: Optional[str] = None
 
     def get_connection_params(self) -> Dict[str, Any]:
         """Those of raftcs.sql.connect()."""
         settings = self.settings_dict
         if not settings["NAME"]:
             raise ImproperlyConfigured("settings.DATABASES needs the NAME of a service.")
+        options = dict(settings["OPTIONS"])
+        options.pop("init_command", None)
+        self.transaction_mode = (options.pop("transaction_mode", None) or "").upper() or None
+        if self.transaction_mode not in (None, "DEFERRED", "IMMEDIATE", "EXCLUSIVE"):
+            raise ImproperlyConfigured(f"Unknown transaction_mode {self.transaction_mode!r}: use "
+                                       "DEFERRED, IMMEDIATE, EXCLUSIVE or None.")
         return {"config": settings["HOST"] or None, "service": str(settings["NAME"]),
                 "detect_types": sql.PARSE_DECLTYPES | sql.PARSE_COLNAMES,
-                "check_same_thread": False, **settings["OPTIONS"]}
+                "check_same_thread": False, **options}
 
     def get_new_connection(self, conn_params: Dict[str, Any]) -> sql.Connection:
         """Functions are the service's own, and foreign keys are checked."""
-        return sql.connect(**conn_params)
+        connection = sql.connect(**conn_params)
+        connection.executescript(self.settings_dict["OPTIONS"].get("init_command", ""))
+        return connection
+
+    def _start_transaction_under_autocommit(self) -> None:
+        """Django before 5.1 ignores transaction_mode."""
+        self.cursor().execute(f"BEGIN {self.transaction_mode or ''}".rstrip())
 
     def create_cursor(self, name: Optional[str] = None) -> "Cursor":
         """Takes Django's placeholders."""

@@ -33,6 +33,8 @@ class Tokens {
     } else {
       const bool is_quote = c == '\'' || c == '"' || c == '`' || c == '[';
       at_ = is_quote ? behind(c == '[' ? "]" : std::string_view(&text_[at_], 1), at_ + 1) : at_ + 1;
+      while (is_quote && c != '[' && at_ < text_.size() && text_[at_] == c)  // a doubled quote
+        at_ = behind(text_.substr(at_, 1), at_ + 1);
     }
     return true;
   }
@@ -202,8 +204,9 @@ void read_kind(Statement& statement) {
   } else if (tokens.is_any({"commit", "end"})) {
     statement.kind = Kind::kCommit;
   } else if (tokens.is("savepoint")) {
+    if (!tokens.next()) return;  // the service reports the syntax error
     statement.kind = Kind::kSavepoint;
-    if (tokens.next()) statement.name = tokens.name();
+    statement.name = tokens.name();
   } else if (tokens.is("release")) {
     statement.kind = Kind::kRelease;
     read_savepoint(tokens, statement);

@@ -42,6 +42,8 @@ TEST(Statements, HaveKinds) {
   EXPECT_EQ(kind_of("rollback transaction"), Kind::kRollback);
   EXPECT_EQ(kind_of("rollback transaction to savepoint a"), Kind::kRollbackTo);
   EXPECT_EQ(first_statement("release \"A b\"").name, "A b");
+  EXPECT_EQ(first_statement("release 'a''b'").name, "a''b");
+  EXPECT_EQ(kind_of("savepoint"), Kind::kCommand);
   EXPECT_EQ(first_statement("savepoint savepoint").name, "savepoint");
   EXPECT_EQ(first_statement("release savepoint savepoint").name, "savepoint");
 }

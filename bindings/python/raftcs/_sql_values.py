@@ -10,8 +10,8 @@ from typing import (Any, Callable, Dict, Iterator, List, Mapping, Optional, Sequ
                     cast)
 
 from ._sql_rows import Column, NotUtf8, Value
-from ._sql_wire import Plain
 
+Plain = Union[List[Value], Dict[str, Value]]  # parameters as they are sent
 Parameters = Union[Sequence[Any], Mapping[str, Any]]
 Converter = Callable[[bytes], Any]
 Description = Tuple[Tuple[str, None, None, None, None, None, None], ...]
@@ -69,7 +69,7 @@ class Reader:
                 converter = _converters.get(bracketed[1].upper()) if bracketed else None
                 name = name.split(" [")[0]
             if converter is None and detect_types & PARSE_DECLTYPES and declared:
-                converter = _converters.get(re.split(r"[ (]", declared, 1)[0].upper())
+                converter = _converters.get(re.split(r"[ (]", declared, maxsplit=1)[0].upper())
             self._converters.append(converter)
             names.append(name)
         self._simple = is_utf8 and self._text is None and not any(self._converters)

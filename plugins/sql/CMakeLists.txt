@@ -13,6 +13,11 @@ if(RAFTCS_SQLITE_STATIC AND RAFTCS_SQLITE_INCLUDE)
   endif()
 endif()
 if(RAFTCS_SQLITE_HAS_HOOK)
+  find_library(RAFTCS_MPFR mpfr)
+  find_path(RAFTCS_MPFR_INCLUDE mpfr.h)
+  if(NOT RAFTCS_MPFR OR NOT RAFTCS_MPFR_INCLUDE)
+    message(FATAL_ERROR "The plugin sql needs MPFR 4: install libmpfr-dev, or run scripts/deps.sh")
+  endif()
   add_library(sql_objects OBJECT sql.cpp dates.cpp digests.cpp engine.cpp functions.cpp
     held_pages.cpp history.cpp lock.cpp memory.cpp no_draws.cpp parts.cpp recorder.cpp regexp.cpp
     results.cpp row_numbers.cpp sharing.cpp skipped_ids.cpp steps.cpp tuning.cpp)
@@ -23,7 +28,14 @@ if(RAFTCS_SQLITE_HAS_HOOK)
     CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
   target_include_directories(sql_objects PRIVATE
     $<TARGET_PROPERTY:raftcs::raftcs,INTERFACE_INCLUDE_DIRECTORIES>)
-  target_include_directories(sql_objects SYSTEM PRIVATE ${RAFTCS_SQLITE_INCLUDE})
+  target_include_directories(sql_objects SYSTEM PRIVATE ${RAFTCS_SQLITE_INCLUDE}
+    ${RAFTCS_MPFR_INCLUDE})
+  # Results must not depend on the processor (portable_math.hpp).
+  target_sources(sql_objects PRIVATE fingerprint.cpp portable_math.cpp)
+  target_compile_options(sql_objects PRIVATE -ffp-contract=off)
+  set(wrapped_math acos acosh asin asinh atan atan2 atanh cos cosh exp log log10 log2 pow sin sinh
+    tan tanh)
+  list(TRANSFORM wrapped_math PREPEND -Wl,--wrap=)
   set(first_counts -Wl,--allow-multiple-definition)  # no_draws.cpp comes before SQLite
 
   # Odd versions from 3 on are left for this: they have the rules of the version before.
@@ -39,7 +51,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
       set(object ${CMAKE_CURRENT_BINARY_DIR}/${name}_${which}.o)
       add_custom_command(OUTPUT ${object}
         COMMAND ${CMAKE_CXX_COMPILER} -r -nostdlib -o ${object} $<TARGET_OBJECTS:sql_objects>
-          -Wl,--force-group-allocation ${first_counts} ${library}
+          -Wl,--force-group-allocation ${first_counts} ${wrapped_math} ${library}
         COMMAND ${CMAKE_OBJCOPY} --redefine-sym raftcs_plugin_entry_v1=sql_${which} ${object}
         COMMAND ${CMAKE_OBJCOPY} --wildcard --weaken-symbol=_Z* ${object}
         COMMAND ${CMAKE_OBJCOPY} --keep-global-symbol=sql_${which} ${object}
@@ -48,7 +60,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
       set_source_files_properties(${object} PROPERTIES EXTERNAL_OBJECT ON GENERATED ON)
       target_sources(${name} PRIVATE ${object})
     endforeach()
-    target_link_libraries(${name} PRIVATE ${CMAKE_DL_LIBS} m)
+    target_link_libraries(${name} PRIVATE ${RAFTCS_MPFR} ${CMAKE_DL_LIBS} m)
   endfunction()
 
   set(RAFTCS_SQLITE_NEXT "" CACHE FILEPATH
@@ -57,7 +69,8 @@ if(RAFTCS_SQLITE_HAS_HOOK)
     sql_moving(sql ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_NEXT})
   else()
     raftcs_add_plugin(sql $<TARGET_OBJECTS:sql_objects>)
-    target_link_libraries(sql PRIVATE ${first_counts} ${RAFTCS_SQLITE_STATIC} ${CMAKE_DL_LIBS} m)
+    target_link_libraries(sql PRIVATE ${first_counts} ${wrapped_math} ${RAFTCS_SQLITE_STATIC}
+      ${RAFTCS_MPFR} ${CMAKE_DL_LIBS} m)
   endif()
   set(RAFTCS_SQLITE_TESTED_NEXT "" CACHE FILEPATH
     "another libsqlite3.a for the tests of a move; without it they have the same one twice")
@@ -65,6 +78,11 @@ if(RAFTCS_SQLITE_HAS_HOOK)
     set(RAFTCS_SQLITE_NEXT_FROM 7)  # whatever the cache has
     if(RAFTCS_SQLITE_TESTED_NEXT)
       sql_moving(sql_moving ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_TESTED_NEXT})
+      raftcs_add_plugin(sql_next $<TARGET_OBJECTS:sql_objects>)
+      target_link_libraries(sql_next PRIVATE ${first_counts} ${wrapped_math}
+        ${RAFTCS_SQLITE_TESTED_NEXT} ${RAFTCS_MPFR} ${CMAKE_DL_LIBS} m)
+      set_target_properties(sql_next PROPERTIES
+        LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/plugins-next)
     else()
       sql_moving(sql_moving ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_STATIC})
     endif()

@@ -111,7 +111,7 @@ const raftcs_sm_type_t* type_at(uint32_t number) {
 }  // namespace
 
 extern "C" RAFTCS_PLUGIN_EXPORT const raftcs_plugin_entry_t* raftcs_plugin_entry_v1(void) {
-  static char version[100];
+  static char version[160];
   static const raftcs_plugin_entry_t entry = [] {
     raftcs_plugin_entry_t e = *sql_next();
     std::snprintf(version, sizeof version, "%s, before version %u %s", e.version, kNextFrom,

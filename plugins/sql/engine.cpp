@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <vector>
 
+#include "portable_math.hpp"
 #include "tuning.hpp"
 
 namespace sql {
@@ -276,6 +277,7 @@ void Engine::bind(const Prepared& one, int number, const Item& value) {
 void Engine::use_version(uint32_t apply_version) {
   const bool was_strict = is_strict();
   version_ = apply_version;
+  use_portable_math(is_corrected());
   if (is_strict() != was_strict) forget();
   db_.let_pass_as_before(!is_strict());
   db_.use_revision(revision_of(apply_version));

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <optional>
 
+#include "fingerprint.hpp"
 #include "history.hpp"
 #include "lock.hpp"
 #include "parts.hpp"
@@ -112,7 +113,7 @@ class SqlService : public raftcs_sm::FilesMachine {
       engine_->transaction(query, [&] { run(in, fields, &query, out); });
     });
   }
-  // The host calls this when a new cluster opens the data with another SQLite version, which may
+  // The host calls this when the service continues under another SQLite version, which may
   // compute other keys. A failure halts the service: a stale index would give wrong results.
   void leap(const raftcs_sm::Leap& to) override {
     const Command command{to.index, 0, 0, to.apply_version, {}};
@@ -130,8 +131,7 @@ class SqlService : public raftcs_sm::FilesMachine {
         engine_->transaction(command, [&] { engine_->db().exec("reindex main." + name); });
       } catch (const raftcs_sm::Sqlite::Refused& why) {
         throw std::runtime_error("cannot rebuild index " + name + ": " + why.what() +
-                                 ". Restore with the original SQLite version, drop the index and "
-                                 "take a new backup");
+                                 ". Drop the index under the original SQLite and try again");
       }
     }
   }
@@ -416,8 +416,10 @@ class SqlService : public raftcs_sm::FilesMachine {
 
 // Members that have another SQLite are found by it.
 static const char* version() {
-  static char text[40];
+  static char text[64];
   std::snprintf(text, sizeof text, "1.4.0 (SQLite %s)", sqlite3_libversion());
+  const size_t size = std::string_view(text).size();
+  std::snprintf(text + size, sizeof text - size, " fingerprint %08x", sql::engine_fingerprint());
   return text;
 }
 

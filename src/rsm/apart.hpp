@@ -53,7 +53,8 @@ struct Apart {
   uint32_t part = 0;      // ... in so many parts
   uint64_t commands = 0;  // that it was ever given
   bool stands = false;
-  std::optional<Writers> writers;  // nullopt: it receives all session events and ticks
+  std::optional<Writers> writers;     // nullopt: it receives all session events and ticks
+  std::vector<EngineChange> engines;  // oldest first
 
   // Of this member alone, and no part of any hash: from where its copy can begin.
   Bytes base;  // a snapshot of its machine; empty: it begins with its first work

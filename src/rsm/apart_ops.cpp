@@ -236,6 +236,7 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
 
 // A copy that begins again does not run what was refused.
 void Applier::forget_commands(Apart& apart, Index entry) {
+  if (!apart.engines.empty() && apart.engines.back().at == entry) apart.engines.pop_back();
   for (raft::Entry& work : apart.work)
     if (work.index == entry) work.payload = without_commands(work.payload);
 }
@@ -244,7 +245,8 @@ Bytes without_commands(const Bytes& work) {
   OpsReader reader(work);
   OpsWriter rest;
   for (Op op; reader.next(&op);)
-    if (!std::holds_alternative<Command>(op)) rest.add(op);
+    if (!std::holds_alternative<Command>(op) && !std::holds_alternative<ChangeEngine>(op))
+      rest.add(op);
   return rest.take();
 }
 
@@ -347,6 +349,23 @@ Status Applier::on(const LeapNumbers& op, uint64_t*) {
     if (status != RAFTCS_OK && status != RAFTCS_ERR_UNSUPPORTED)
       return service->failure("leap", index_, status, what);
   }
+  return Status::ok();
+}
+
+Status Applier::on(const ChangeEngine& op, uint64_t* outcome) {
+  if (s_.alone) return on(LeapNumbers{index_}, outcome);  // which rebuilds computed indexes
+  Service* service = s_.service(op.service);
+  if (s_.level < kLevelEngines || service == nullptr || service->apart == nullptr)
+    return Status::ok();
+  Apart& apart = *service->apart;
+  if (!apart.next.empty() || apart.engines.size() >= kEngineChangesMax) return Status::ok();
+  if (!apart.engines.empty() && (apart.engines.back().plugin == op.plugin ||
+                                 (apart.engines.back().at > apart.answered && !s_.replays)))
+    return Status::ok();
+  apart.engines.push_back({index_, op.apply_version, op.plugin});
+  apart.open.push_back({index_, now_, {}});
+  give(*service, ChangeEngine{ServiceNum(1), op.apply_version, op.plugin});
+  *outcome = apart.engines.size();
   return Status::ok();
 }
 

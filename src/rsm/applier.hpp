@@ -150,6 +150,7 @@ class Applier {
   Status on(const PartSession& op, uint64_t* outcome);
   Status on(const TakePushes& op, uint64_t* outcome);
   Status on(const LeapNumbers& op, uint64_t* outcome);
+  Status on(const ChangeEngine& op, uint64_t* outcome);
 
   TypeSource& types_;
   State& s_;

@@ -340,7 +340,8 @@ std::vector<Beginning> Machine::beginnings(ServiceNum only) const {
                    apart.base_at,
                    apart.base,
                    {apart.work.begin(), apart.work.end()},
-                   apart.answered});
+                   apart.answered,
+                   apart.engines});
   }
   return all;
 }
@@ -395,6 +396,7 @@ static raftcs_status_t leap_apart(TypeSource& types, const State& state, Service
   if (made && (*made)->leap({}, to, &what) == RAFTCS_ERR_UNSUPPORTED) return RAFTCS_ERR_UNSUPPORTED;
   OpsWriter work;
   work.add(LeapNumbers{to});
+  service.apart->engines.clear();  // the new cluster records its own
   service.apart->work.push_back(
       {to, state.term, raft::EntryType::ops, state.time, work.take()});
   return RAFTCS_OK;

@@ -277,6 +277,7 @@ struct Beginning {
   Bytes base;
   std::vector<raft::Entry> work;
   Index answered;  // the log has what it said up to here
+  std::vector<EngineChange> engines{};
 };
 
 // Over the digests of all services. Only those of equal kind can be compared: the kind follows from

@@ -21,6 +21,7 @@
 //  16 Answers         service entry part flags(u8: 1 last, 2 refused) count (app_code data)*
 //                     count (session payload)*
 //  17 NamedCommand    keep_ms same[8] owner name session id lowest_pending service payload(rest)
+//  20 ChangeEngine    service apply_version plugin
 //
 //  In the work of a service apart only:
 // 200 MeetSessions    are_all(u8) count (session connected(u8) pushes count (name value)*)*
@@ -55,6 +56,7 @@ enum class Kind : uint8_t {  // stored: do not renumber
   create_apart = 15,
   answers = 16,
   named_command = 17,
+  change_engine = 20,
   meet_sessions = 200,
   part_session = 201,
   take_pushes = 202,
@@ -146,6 +148,12 @@ Kind body_of(const RaiseVersion& op, ByteWriter* out) {
   out->varint(op.service.value);
   out->varint(op.apply_version);
   return Kind::raise_version;
+}
+Kind body_of(const ChangeEngine& op, ByteWriter* out) {
+  out->varint(op.service.value);
+  out->varint(op.apply_version);
+  out->text(op.plugin);
+  return Kind::change_engine;
 }
 Kind body_of(const TakeOver& op, ByteWriter* out) {
   out->varint(op.session.value);
@@ -321,6 +329,9 @@ bool decode(Kind kind, Bytes body, Op* op) {
       *op = RaiseVersion{service, get_u32(&in, &ok)};
       break;
     }
+    case Kind::change_engine:
+      *op = ChangeEngine{ServiceNum(in.varint()), get_u32(&in, &ok), in.text()};
+      break;
     case Kind::tick:
       *op = Tick{};
       break;
@@ -373,6 +384,15 @@ bool decode(Kind kind, Bytes body, Op* op) {
 }
 
 }  // namespace
+
+std::optional<EngineChange> engine_change_of(Index at, const Bytes& work) {
+  if (work.empty() || *work.data() != static_cast<uint8_t>(Kind::change_engine))
+    return std::nullopt;
+  Op op;
+  if (!OpsReader(work).next(&op)) return std::nullopt;
+  const auto& change = std::get<ChangeEngine>(op);
+  return EngineChange{at, change.apply_version, change.plugin};
+}
 
 void OpsWriter::add(const Op& op) {
   if (const auto* c = std::get_if<Command>(&op)) {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -127,6 +128,23 @@ struct RenameService {
   std::string name;
 };
 
+// A decoupled service continues under the SQLite of this plugin (server/core/engine_plan.hpp). Like
+// a command, the change can be skipped until the log has its (empty) Answers.
+struct ChangeEngine {
+  ServiceNum service;
+  uint32_t apply_version = 0;  // of the service at that time
+  std::string plugin;          // the plugin's version string
+};
+struct EngineChange {  // one that has been applied
+  Index at;
+  uint32_t apply_version = 0;
+  std::string plugin;
+};
+constexpr uint32_t kLevelEngines = 6;
+constexpr size_t kEngineChangesMax = 1'000;  // in the life of a service
+// The change in this entry of a backlog, where it is always the first operation.
+std::optional<EngineChange> engine_change_of(Index at, const Bytes& work);
+
 // What a service apart has made of its commands of an entry, as the leader's copy of it says. In
 // parts, so that an entry of the log is no larger than members take.
 struct Answers {
@@ -173,7 +191,7 @@ struct LeapNumbers {  // those that it gives go on there (Machine::leap)
 using Op = std::variant<CreateSession, CloseSession, Command, Acknowledge, Touch, Expire,
                         CreateService, RaiseVersion, Tick, Presence, TakeOver, RaiseLevel,
                         DropService, RenameService, Answers, MeetSessions, PartSession, TakePushes,
-                        LeapNumbers>;
+                        LeapNumbers, ChangeEngine>;
 
 // Appends operations to one payload. `command` takes the payload as a slice: this is the
 // one copy a command's bytes make on a leader.

@@ -54,7 +54,8 @@ class StateSnapshot final : public Snapshot {
                          apart->base,
                          apart->base_at,
                          {apart->work.begin(), apart->work.end()},
-                         apart->writers};
+                         apart->writers,
+                         apart->engines};
       parts_.push_back({service, nullptr, service->apply_version, service->name, std::move(copy)});
       return Status::ok();
     }

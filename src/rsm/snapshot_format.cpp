@@ -98,16 +98,37 @@ void get_pushes(ChunkReader* in, const SnapshotHead& head, Session* session) {
   }
 }
 
+constexpr uint8_t kHasWriters = 1, kHasEngines = 2;
+
+void put_engines(const std::vector<EngineChange>& engines, ByteWriter* out) {
+  if (engines.empty()) return;
+  out->varint(engines.size());
+  for (const EngineChange& change : engines) {
+    out->varint(change.at.value);
+    out->varint(change.apply_version);
+    out->text(change.plugin);
+  }
+}
+
+std::vector<EngineChange> get_engines(ChunkReader* in, const SnapshotHead& head) {
+  std::vector<EngineChange> engines;
+  for (uint64_t n = in->varint(); n > 0 && in->ok(); --n) {
+    const Index before = engines.empty() ? Index() : engines.back().at;
+    engines.push_back({Index(in->varint()), get_u32(in), in->blob().str()});
+    if (engines.back().at <= before || engines.back().at > head.applied)
+      in->fail("the engine changes of a service are not in order");
+  }
+  return engines;
+}
+
 void put_writers(const std::optional<Writers>& writers, ByteWriter* out) {
-  out->u8(writers ? 1 : 0);
   if (!writers) return;
   out->u64(static_cast<uint64_t>(writers->tick_at.ns));
   out->varint(writers->sessions.size());
   for (const SessionNum session : writers->sessions) out->varint(session.value);
 }
 
-std::optional<Writers> get_writers(ChunkReader* in, const SnapshotHead& head) {
-  if (in->u8() == 0) return std::nullopt;
+Writers get_writers(ChunkReader* in, const SnapshotHead& head) {
   Writers writers;
   writers.tick_at = LogTime{static_cast<int64_t>(in->u64())};
   for (uint64_t n = in->varint(); n > 0 && in->ok(); --n) {
@@ -332,7 +353,12 @@ bool write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out) {
     piece.varint(open.commands.size());
     for (const Apart::Command& command : open.commands) put_command(command, version, &piece);
   }
-  if (version >= 6) put_writers(apart.writers, &piece);
+  if (version >= 6) {
+    piece.u8(static_cast<uint8_t>((apart.writers ? kHasWriters : 0) |
+                                  (apart.engines.empty() ? 0 : kHasEngines)));
+    put_writers(apart.writers, &piece);
+    put_engines(apart.engines, &piece);
+  }
   piece.varint(apart.base_at.value);
   piece.varint(apart.base.size());
   if (!out->add(piece) || !out->raw(apart.base.data(), apart.base.size())) return false;
@@ -369,7 +395,9 @@ std::unique_ptr<Apart> decode_before_base(ChunkReader* in, const SnapshotHead& h
     before = open.entry;
     apart->open.push_back(std::move(open));
   }
-  if (in->version() >= 6) apart->writers = get_writers(in, head);
+  const uint8_t flags = in->version() >= 6 ? in->u8() : 0;
+  if ((flags & kHasWriters) != 0) apart->writers = get_writers(in, head);
+  if ((flags & kHasEngines) != 0) apart->engines = get_engines(in, head);
   apart->base_at = Index(in->varint());
   return apart;
 }

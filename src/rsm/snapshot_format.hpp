@@ -134,6 +134,7 @@ struct SnapshotApart {
   Index base_at;
   std::vector<raft::Entry> work;
   std::optional<Writers> writers;  // from format 6 on
+  std::vector<EngineChange> engines{};
 };
 bool write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out);
 std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head);

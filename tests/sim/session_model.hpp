@@ -100,6 +100,7 @@ class SessionModel {
   void on(const rsm::MeetSessions&) { broken_ = "the log has work of a service apart"; }
   void on(const rsm::PartSession&) { broken_ = "the log has work of a service apart"; }
   void on(const rsm::TakePushes&) { broken_ = "the log has work of a service apart"; }
+  void on(const rsm::ChangeEngine&) { broken_ = "no simulated operator changes an engine"; }
   void on(const rsm::LeapNumbers&) { broken_ = "the log has work of a service apart"; }
   void on(const rsm::TakeOver& op);
   rsm::Reply decide(Session& s, const rsm::Command& op);

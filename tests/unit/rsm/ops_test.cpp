@@ -41,6 +41,7 @@ std::vector<Op> all_kinds() {
           MeetSessions{{{SessionNum(300), false, {{"a", "1"}}, 5}}, true},
           PartSession{SessionNum(3), 2},
           TakePushes{SessionNum(3), 300},
+          ChangeEngine{ServiceNum(3), 6, "1.4.0 (SQLite 3.46.1)"},
           LeapNumbers{Index(1'000'000'000'000)},
           with_name(cmd(3, 4, "payload", 2, 1))};
 }

@@ -8,11 +8,14 @@ namespace {
 
 constexpr std::string_view kBeginning = "(SQLite ";
 constexpr std::string_view kBefore = ", before version ";
+constexpr std::string_view kFingerprint = " fingerprint ";
+constexpr size_t kFingerprintDigits = 8;
+constexpr uint32_t kFingerprintFrom = 6;
 constexpr size_t kVersionBytesMax = 256;
 
 }  // namespace
 
-std::string_view library_of(const Edition& plugin, uint32_t apply_version) {
+std::string library_of(const Edition& plugin, uint32_t apply_version) {
   if (apply_version > plugin.apply_version_max) return {};
   std::string_view text = plugin.version;
   if (const size_t other = text.find(kBefore); other != std::string_view::npos) {
@@ -24,7 +27,20 @@ std::string_view library_of(const Edition& plugin, uint32_t apply_version) {
   const size_t begin = text.find(kBeginning);
   const size_t end = text.find(')', begin);
   if (begin == std::string_view::npos || end == std::string_view::npos) return {};
-  return text.substr(begin + 1, end - begin - 1);
+  std::string library(text.substr(begin + 1, end - begin - 1));
+  if (apply_version >= kFingerprintFrom && text.substr(end + 1).starts_with(kFingerprint))
+    library += text.substr(end + 1, kFingerprint.size() + kFingerprintDigits);
+  return library;
+}
+
+bool has_fingerprint(std::string_view text) {
+  return text.find(kFingerprint) != std::string_view::npos;
+}
+
+bool are_unlike(std::string_view library, std::string_view other) {
+  if (library.empty() || other.empty()) return false;
+  if (has_fingerprint(library) && has_fingerprint(other)) return library != other;
+  return library.substr(0, library.find(kFingerprint)) != other.substr(0, other.find(kFingerprint));
 }
 
 bool names_library(std::string_view plugin_version) {

@@ -2,7 +2,9 @@
 //
 //   1.1.0 (SQLite 3.40.1)
 //   1.1.0 (SQLite 3.53.2), before version 3 1.1.0 (SQLite 3.40.1)
+//   1.4.0 (SQLite 3.40.1) fingerprint 0123abcd
 //
+// A fingerprint counts from behaviour version 6 on: earlier versions were released without it.
 // Other words in a version say nothing: members whose plugins differ in them run together.
 #pragma once
 
@@ -18,15 +20,16 @@ struct Edition {
   uint32_t apply_version_max = 0;
 };
 
-// "SQLite 3.40.1"; empty: it names none, or does not have this behaviour version.
-std::string_view library_of(const Edition& plugin, uint32_t apply_version);
+// "SQLite 3.40.1" or "SQLite 3.40.1 fingerprint 0123abcd". Empty if the plugin names no library or
+// lacks this behaviour version.
+std::string library_of(const Edition& plugin, uint32_t apply_version);
 
 // Does the version of a plugin name any? What is longer is no version.
 bool names_library(std::string_view plugin_version);
 
-// Do both name one, and not the same?
-inline bool are_unlike(std::string_view library, std::string_view other) {
-  return !library.empty() && !other.empty() && library != other;
-}
+bool has_fingerprint(std::string_view text);
+
+// Do both name one, and not the same? Fingerprints are compared only if both have one.
+bool are_unlike(std::string_view library, std::string_view other);
 
 }  // namespace raftcs::plugin

@@ -7,6 +7,7 @@
 #include "server/core/admin_json.hpp"
 #include "server/node_impl.hpp"
 #include "server/server.hpp"
+#include "server/services/engines.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -179,6 +180,16 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.changes.drop(from, with); }},
       {"service_rename", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.changes.rename(from, with); }},
+      {"sql_replicas", Needs::data, true,
+       [](Impl& n, auto& from, auto&, Mono) {
+         n.clients_.answer(from, Status::ok(), sql_replicas_json(n.node_, n.services_.replicas));
+       }},
+      {"sql_engine_change", Needs::leader, false,
+       [](Impl& n, auto& from, auto& with, Mono) {
+         const Status proposed =
+             propose_engine_change(n.node_, n.services_.replicas, n.sessions_.proposals, with);
+         n.clients_.answer(from, proposed, "{}");
+       }},
       {"level_raise", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.levels.raise(from, with); }},
       {"service_upgrade", Needs::leader, false,

@@ -39,7 +39,8 @@ Status write_library_record(sys::FileSystem& fs, const files::Where& where,
 bool uses_library(const raft::Entry& work) {
   rsm::OpsReader reader(work.payload);
   for (rsm::Op op; reader.next(&op);)
-    if (std::holds_alternative<rsm::Command>(op) || std::holds_alternative<rsm::LeapNumbers>(op))
+    if (std::holds_alternative<rsm::Command>(op) || std::holds_alternative<rsm::LeapNumbers>(op) ||
+        std::holds_alternative<rsm::ChangeEngine>(op))
       return true;
   return false;
 }

@@ -23,10 +23,12 @@ enum class FaultCode : uint8_t {
   files_corrupt,
   files_in_transfer,
   diverged,
+  engine_mismatch,  // see engine_plan.hpp
 };
 constexpr const char* kFaultCodeNames[] = {
-    "call_failed", "process_crashed", "process_killed", "plugin_unavailable", "stalled",
-    "disk_error",  "files_missing",   "files_corrupt",  "files_in_transfer",  "diverged"};
+    "call_failed",       "process_crashed", "process_killed", "plugin_unavailable",
+    "stalled",           "disk_error",      "files_missing",  "files_corrupt",
+    "files_in_transfer", "diverged",        "engine_mismatch"};
 
 inline const char* text_of(ReplicaPhase phase) {
   return kReplicaPhaseNames[static_cast<size_t>(phase)];

@@ -8,6 +8,7 @@
 #include <functional>
 
 #include "server/core/audit_record.hpp"
+#include "server/core/engine_plan.hpp"
 #include "server/core/jobs.hpp"
 #include "server/core/service_health.hpp"
 
@@ -25,6 +26,7 @@ struct RestoreInstance {  // replaces the instance
   plugin::Edition leaders;      // the leader's plugin; no version: unknown
   Index stored;                 // the last log index when the node started
   bool reloads_plugin = false;  // use the file that has replaced the loaded one, if there is one
+  EnginePlan engines{};
 };
 struct DiscardInstance {
   uint64_t epoch = 0;

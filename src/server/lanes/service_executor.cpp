@@ -117,10 +117,14 @@ void ServiceExecutor::fail(const Status& why, Index entry, ServiceDone* out) {
     if (why.code() == RAFTCS_ERR_PLUGIN_FAILED) return FaultCode::call_failed;
     const bool is_of_disk = why.code() == RAFTCS_ERR_IO || why.code() == RAFTCS_ERR_CORRUPT ||
                             why.code() == RAFTCS_ERR_NO_SPACE;
-    return is_of_disk ? FaultCode::disk_error : FaultCode::plugin_unavailable;
+    if (is_of_disk) return FaultCode::disk_error;
+    return home_.verdict() == EngineVerdict::Kind::mismatch ? FaultCode::engine_mismatch
+                                                            : FaultCode::plugin_unavailable;
   };
   report(out);
   out->files_lost = home_.home().lost;
+  if (home_.verdict() == EngineVerdict::Kind::needs_checkpoint)
+    out->files_lost = files::Lost::absent;
   out->failure = {classify(), why, entry};
   discard();
 }
@@ -144,7 +148,7 @@ bool ServiceExecutor::on(const RestoreInstance& job, ServiceDone* out) {
   files.next = files.durable = {};
   files.lost = files::Lost::no;
   home_.supervision().exit = rsm::ProcessExit::none;
-  home_.begins(job.leaders, job.stored);
+  home_.begins(job.leaders, job.stored, job.engines);
   if (const raftcs_sm_type_t* loaded = job.reloads_plugin ? home_.find(job.type) : nullptr)
     (void)home_.find_for(job.type, {loaded->apply_version_max, 0, loaded});
   if (const Status restored = restore(job.from, out); !restored.is_ok()) fail(restored, {}, out);
@@ -191,6 +195,11 @@ Status ServiceExecutor::apply(const raft::Entry& entry, ServiceDone* out) {
   for (const rsm::Push& push : output_.pushes) out->result_bytes += push.payload.size();
   for (rsm::Answers& part : rsm::answers_of(output_, service_, entry.index))
     out->answers.push_back(std::move(part));
+  if (output_.replies.empty() && rsm::engine_change_of(entry.index, entry.payload)) {
+    rsm::Answers& confirmation = out->answers.emplace_back();
+    confirmation.service = service_;
+    confirmation.entry = entry.index;
+  }
   output_.clear();
   if (!is_mark || entry.index <= fatal_digest_at_) return Status::ok();
   if (const auto digest = machine_.digest())

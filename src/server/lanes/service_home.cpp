@@ -7,11 +7,13 @@
 
 namespace raftcs::server {
 
-void ServiceHome::begins(plugin::Edition leaders, Index stored) {
+void ServiceHome::begins(plugin::Edition leaders, Index stored, EnginePlan engines) {
   leaders_ = std::move(leaders);
   stored_ = stored;
+  engines_ = std::move(engines);
+  verdict_ = EngineVerdict::Kind::runs;
   // A record that was a wrong guess would reject the right plugin for ever.
-  if (is_guess_ && recorded_ &&
+  if (is_guess_ && recorded_ && engines_.changes.empty() &&
       plugin::are_unlike(library_of(*recorded_, recorded_->apply_version_max),
                          library_of(leaders_, recorded_->apply_version_max)))
     (void)home_.fs->remove(home_.where.path(kLibraryRecordName));
@@ -48,12 +50,12 @@ Status ServiceHome::note_library() {
 }
 
 Status ServiceHome::record(Index at) {
-  const std::string_view own = library_of(runs_, apply_version_);
-  if (own.empty() || (recorded_ && !library_of(*recorded_, apply_version_).empty()))
-    return Status::ok();
+  if (recorded_ && recorded_->apply_version_max >= apply_version_) return Status::ok();
+  const std::string own = library_of(runs_, apply_version_);
+  if (own.empty() || engines_.in_force() != nullptr) return Status::ok();
   if (!recorded_ && at && at <= stored_ && !std::exchange(has_warned_, true)) {
     const std::string text =
-        "the data of a service has no recorded SQLite version; assuming " + std::string(own) +
+        "the data of a service has no recorded SQLite version; assuming " + own +
         ". If another version wrote it, rows and indexes may now be wrong: end this server with "
         "SIGKILL, delete " +
         home_.where.path(kLibraryRecordName) + " and start it with the original " + file_;
@@ -78,6 +80,7 @@ const raftcs_sm_type_t* ServiceHome::find_for(const std::string& type_id,
 bool ServiceHome::may_run(const std::string& type_id, const raftcs_sm_type_t* type,
                           uint32_t apply_version) {
   other_library_.clear();
+  verdict_ = EngineVerdict::Kind::runs;
   if (type == nullptr) return true;
   const rsm::TypeOrigin origin = types_.origin(type_id);
   runs_ = {origin.version, type->apply_version_max};
@@ -87,21 +90,18 @@ bool ServiceHome::may_run(const std::string& type_id, const raftcs_sm_type_t* ty
 
 bool ServiceHome::accepts(uint32_t apply_version) {
   apply_version_ = apply_version;
-  const std::string_view own = library_of(runs_, apply_version);
+  const std::string own = library_of(runs_, apply_version);
   if (own.empty()) return true;
   const auto read = read_library_record(*home_.fs, home_.where);
   other_library_ = read ? std::string() : read.status().text();
   if (!read) return false;
   recorded_ = *read;
-  const std::string_view leaders = library_of(leaders_, apply_version);
-  const std::string_view recorded = recorded_ ? library_of(*recorded_, apply_version) : "";
-  if (plugin::are_unlike(own, leaders))
-    other_library_ = "the leader runs it with " + std::string(leaders);
-  else if (plugin::are_unlike(own, recorded))
-    other_library_ = "its state here was made with " + std::string(recorded);
-  if (other_library_.empty()) return true;
-  other_library_ = file_ + " has " + std::string(own) + ", and " + other_library_ +
-                   ", so the members could come to different results";
+  const EngineVerdict judged = judge_engine(engines_, apply_version, runs_, leaders_, recorded_);
+  verdict_ = judged.kind;
+  if (verdict_ == EngineVerdict::Kind::runs) return true;
+  const std::string version = own.substr(0, own.find(" fingerprint"));
+  const bool is_same_version = judged.reason.find(version) != std::string::npos;
+  other_library_ = file_ + " has " + (is_same_version ? own : version) + ", and " + judged.reason;
   return false;
 }
 

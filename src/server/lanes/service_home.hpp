@@ -15,6 +15,7 @@
 #include "plugin/library.hpp"
 #include "rsm/machine.hpp"
 #include "rsm/supervision.hpp"
+#include "server/core/engine_plan.hpp"
 #include "server/core/state_files.hpp"
 #include "server/lanes/difference_note.hpp"
 
@@ -36,12 +37,13 @@ class ServiceHome final : public rsm::TypeSource {
   rsm::Supervision& supervision() { return supervision_; }
   DifferenceNote& difference() { return difference_; }
   // The replica starts. `leaders`: the leader's plugin. `stored`: the last log index at startup.
-  void begins(plugin::Edition leaders, Index stored);
+  void begins(plugin::Edition leaders, Index stored, EnginePlan engines);
   void restored(Index at);  // a checkpoint
   // Records the library before the first command runs. On an error the entry must not be applied.
   Status before(const raft::Entry& work);
   // Its state is about to be saved.
   Status note_library();
+  EngineVerdict::Kind verdict() const { return verdict_; }  // on the plugin that was found last
 
   const raftcs_sm_type_t* find(const std::string& type_id) override { return types_.find(type_id); }
   const raftcs_sm_type_t* find_for(const std::string& type_id,
@@ -69,6 +71,8 @@ class ServiceHome final : public rsm::TypeSource {
   plugin::Edition leaders_;     // no version: not known
   std::optional<plugin::Edition> recorded_;
   Index stored_;
+  EnginePlan engines_;
+  EngineVerdict::Kind verdict_ = EngineVerdict::Kind::runs;
   bool is_guess_ = false;  // recorded without knowing the leader's library, and no checkpoint since
   bool has_warned_ = false;
   std::string other_library_;  // why what was found last may not run; empty: it may

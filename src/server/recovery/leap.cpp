@@ -7,6 +7,7 @@
 
 #include "base/byte_io.hpp"
 #include "base/crc32c.hpp"
+#include "server/core/engine_plan.hpp"
 #include "server/core/library_record.hpp"
 #include "server/recovery/recovery.hpp"
 #include "storage/identity_file.hpp"
@@ -115,20 +116,22 @@ Result<SqlServices> sql_services(sys::FileSystem& fs, const std::string& directo
   SqlServices found;
   for (const rsm::ServiceInfo& s : machine.services()) {
     if (s.type != kSqlType || !s.apart) continue;
-    const std::vector<raft::Entry> work = machine.beginnings(s.num).at(0).work;
-    const bool replays = std::any_of(work.begin(), work.end(), uses_library);
+    const rsm::Beginning from = machine.beginnings(s.num).at(0);
+    const bool replays = std::any_of(from.work.begin(), from.work.end(), uses_library);
     const files::Where where = files_of(directory, s.num);
     RCS_ASSIGN(record, read_library_record(fs, where));
     if (replays && (!record || library_of(*record, s.apply_version).empty())) {
       RCS_ASSIGN(of_backup, read_library_record(fs, files_of(directory, ServiceNum())));
-      if (of_backup && (!record || record->version == of_backup->version))
+      if (of_backup && (!record || record->version == of_backup->version) &&
+          (from.engines.empty() || !has_engine(of_backup->version, from.engines.front())))
         RCS_TRY(write_library_record(fs, where, {of_backup->version, s.apply_version}));
     }
     const raftcs_sm_type_t* type = types.find(s.type);
     const plugin::Edition here{types.origin(s.type).version, type ? type->apply_version_max : 0};
-    const std::string_view own = library_of(here, s.apply_version);
-    const std::string_view recorded =
+    const std::string own = library_of(here, s.apply_version);
+    std::string recorded =
         record ? library_of(*record, std::min(s.apply_version, record->apply_version_max)) : "";
+    if (!from.engines.empty()) recorded = engine_of(from.engines.back(), s.apply_version);
     if (replays || !plugin::are_unlike(own, recorded))
       found.unchanged.push_back(s.num);
     else

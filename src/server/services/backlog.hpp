@@ -71,6 +71,14 @@ class Backlog {
       if (item.entry.index > index && uses_library(item.entry)) return item.entry.index;
     return {};
   }
+  Index last_command_before(Index index) const {  // 0: the checkpoint has them all
+    auto item = std::partition_point(items_.begin(), items_.end(), [index](const Item& each) {
+      return each.entry.index < index;
+    });
+    while (item != items_.begin())
+      if (uses_library((--item)->entry)) return item->entry.index;
+    return {};
+  }
 
  private:
   std::deque<Item> items_;

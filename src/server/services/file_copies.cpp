@@ -123,6 +123,8 @@ void FileCopies::begin(ServiceNum service, Wanted& wanted, Mono now) {
   }
   wanted.from = next_member(wanted.from);
   wanted.at = replicas_.begins_at(service) + (wanted.is_later ? 1 : 0);
+  if (const ServiceReplica* replica = replicas_.find(service))
+    wanted.at = std::max(wanted.at, replica->checkpoint_to_fetch());
   wanted.rest.clear();
   wanted.list = {};
   ask(service, wanted, wire::FilesPart::begin, {}, now);

@@ -130,6 +130,8 @@ ServiceFault ServiceReplica::divergence() const {
 
 std::string ServiceReplica::advice(const ServiceFault& found) const {
   if (found.code == FaultCode::files_in_transfer || found.code == FaultCode::disk_error) return {};
+  if (found.code == FaultCode::files_missing && instance_.barrier && node_.is_alone())
+    return ". Run the previous plugin file until the service halts, and then this one again";
   if (found.needs_files())
     return node_.is_alone() ? ". No other member has its state files: restore a backup"
                             : ". Other members are asked for its state files";
@@ -147,6 +149,8 @@ std::string ServiceReplica::advice(const ServiceFault& found) const {
   }
   // Released clients look for the first words.
   std::string replace = ". Rename a file of its plugin that can run it over the old one";
+  if (found.code == FaultCode::engine_mismatch)
+    return replace + ", or see 'raftcs sql upgrade-engine --help'";
   // If the log has replies, another member has executed the command.
   if (found.entry <= replies_.answered() || found.code == FaultCode::plugin_unavailable)
     return replace;

@@ -104,7 +104,8 @@ void Replicas::retry_or_refuse(ServiceNum service, ServiceDone& done) {
   refusal.status = {RAFTCS_ERR_BUSY, "the service is being dropped"};
   if (replica != nullptr) {
     const ServiceFault fault = replica->fault().value();
-    const bool is_repairable = fault.needs_files() && !node_.is_alone();
+    const bool is_repairable =
+        (fault.needs_files() && !node_.is_alone()) || replica->is_changing_engine();
     refusal.status = {is_repairable ? RAFTCS_ERR_BUSY : RAFTCS_ERR_PLUGIN_FAILED,
                       fault.status.text()};
   }
@@ -226,7 +227,8 @@ bool Replicas::wants_snapshot() const {
     for (const auto& [service, at] : last->second)
       if (at && !replicas_.contains(service)) return true;
   return std::any_of(replicas_.begin(), replicas_.end(), [this](const auto& each) {
-    return each.second.checkpoints().wants_snapshot(node_.has(Trouble::no_space));
+    return each.second.checkpoints().wants_snapshot(node_.has(Trouble::no_space)) ||
+           each.second.engine_needs_snapshot();
   });
 }
 
@@ -404,7 +406,8 @@ void Replicas::screen(std::vector<QueryDone>& queries) {
     Reads& reads = reads_[query.item.service];
     const bool is_settled =
         query.applied <= replica->backlog().applied() && replies.is_settled(query.applied);
-    if (query.item.epoch != replica->epoch() || (reads.fence > replies.answered() && !is_settled))
+    if (query.item.epoch != replica->epoch() || query.applied < replica->engine_changed_at() ||
+        (reads.fence > replies.answered() && !is_settled))
       query.result.status = {RAFTCS_ERR_BUSY, "the service is recovering; retry the query"};
     else
       reads.seen = std::max(reads.seen, query.applied);

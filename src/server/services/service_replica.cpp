@@ -71,6 +71,7 @@ void ServiceReplica::reset(const rsm::Beginning& from) {
   const bool has_fault = fault().has_value();
   checkpoints_ = CheckpointSet(node_.options, {from.at, from.base});
   replies_ = ReplyLedger(from.answered, context_.log_at_start);
+  engines_ = from.engines;
   backlog_ = {};
   backlog_.drop_through(from.at);
   add_to_backlog(from.work);
@@ -114,6 +115,13 @@ void ServiceReplica::restore(Restoring restoring, bool reloads_plugin) {
   discard_instance();
   const Checkpoint& from = checkpoints_.latest();
   restoring.until = std::max({restoring.until, from.at, Index(1)});
+  EnginePlan plan = engine_plan();
+  std::vector<raft::Entry> entries = backlog_.rewind(from.at, node_.now);
+  if (plan.barrier) {
+    instance_.barrier = plan.barrier;
+    std::erase_if(entries, [&](const raft::Entry& entry) { return entry.index >= plan.barrier; });
+    restoring.until = std::min(restoring.until, entries.back().index);
+  }
   enter(std::move(restoring));
   instance_.progress_at = node_.now;
   if (CallWatch* const calls = node_.environment.calls) {
@@ -121,8 +129,8 @@ void ServiceReplica::restore(Restoring restoring, bool reloads_plugin) {
     if (instance_.plugin_on_trial != 0) calls->has_state(instance_.plugin_on_trial);
   }
   post(RestoreInstance{epoch_, from, type_, context_.leaders_plugins[type_], context_.log_at_start,
-                       reloads_plugin});
-  post(ApplyEntries{backlog_.rewind(from.at, node_.now)});
+                       reloads_plugin, std::move(plan)});
+  post(ApplyEntries{std::move(entries)});
 }
 
 void ServiceReplica::restart() {
@@ -181,7 +189,9 @@ void ServiceReplica::advance() {
   if (node_.now >= retry_at()) restart();
   judge();
   offer_digests();
+  request_engine_checkpoint();
   const Mono checkpoint_at = advance_checkpoints();
+  pass_engine_barrier();
   next_ = Mono::never();
   for (const Mono at : {retry_at(), checkpoint_at, send_dissent(), stalls_at()})
     if (at > node_.now) next_ = std::min(next_, at);
@@ -196,18 +206,22 @@ void ServiceReplica::add_to_backlog(const std::vector<raft::Entry>& entries) {
   for (const raft::Entry& entry : entries) {
     backlog_.add(entry, node_.now);
     checkpoints_.add_entry(entry.payload.size());
+    if (auto change = rsm::engine_change_of(entry.index, entry.payload))
+      if (change->at > engine_changed_at()) engines_.push_back(std::move(*change));
   }
 }
 
 void ServiceReplica::committed(std::vector<raft::Entry> entries) {
   if (backlog_.lag() == 0) instance_.progress_at = node_.now;
   const uint64_t bytes_before = backlog_.bytes();
+  const Index changed_before = engine_changed_at();
   add_to_backlog(entries);
   const uint64_t bytes = backlog_.bytes() - bytes_before;
   throttle_.given(bytes, lag_bytes(), node_.now);
   follower_throttle_.given_to_follower(bytes, context_.lags.most_kept_bytes(service_, node_.now),
                                        node_.now);
-  if (has_instance()) post(ApplyEntries{std::move(entries)});
+  if (engine_changed_at() != changed_before) return restart();
+  if (has_instance() && !instance_.barrier) post(ApplyEntries{std::move(entries)});
 }
 
 void ServiceReplica::executed(ServiceDone& done) {
@@ -265,6 +279,7 @@ void ServiceReplica::logged(const rsm::AnswersTaken& taken) {
   if (!taken.refused) return;
   skip_ended();
   backlog_.skip_commands(taken.entry);
+  if (engine_changed_at() == taken.entry) engines_.pop_back();
   if (phase() != ReplicaPhase::fetching_files)  // the instance may have executed the commands
     restore({backlog_.last(), node_.now}, fault().has_value());
 }
@@ -352,7 +367,7 @@ Mono ServiceReplica::publish_backpressure() {
   const Backlog::Item* oldest = is_healthy ? backlog_.next() : nullptr;
   const Mono behind_at = oldest != nullptr ? oldest->since + kBehindNs : Mono::never();
   const Mono throttled_until = std::max(throttle_.until(), follower_throttle_.until());
-  set_in(&node_.catching_up, service_, now >= behind_at || now < paused_until_);
+  set_in(&node_.catching_up, service_, now >= behind_at || now < paused_until_ || awaits_engine());
   set_in(&node_.throttled, service_, now < throttled_until && is_healthy);
   Mono change_at = context_.lags.tell(service_, lag_bytes(), now);
   for (const Mono at : {behind_at, throttled_until, paused_until_})

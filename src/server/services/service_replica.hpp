@@ -85,6 +85,13 @@ class ServiceReplica {
   Wishes wishes() const;
   DurationNs busy_ns() const { return busy_ns_; }
 
+  // replica_engine.cpp
+  const std::vector<rsm::EngineChange>& engines() const { return engines_; }
+  Index engine_changed_at() const { return engines_.empty() ? Index() : engines_.back().at; }
+  bool is_changing_engine() const { return engine_changed_at() > replies_.answered(); }
+  Index checkpoint_to_fetch() const;  // the oldest one from which this member can continue
+  bool engine_needs_snapshot() const;
+
  private:
   struct Restoring {
     Index until;  // applying this entry ends the phase
@@ -118,6 +125,12 @@ class ServiceReplica {
   uint64_t lag_bytes() const;
   Mono publish_backpressure();
 
+  // replica_engine.cpp
+  EnginePlan engine_plan() const;
+  void request_engine_checkpoint();
+  void pass_engine_barrier();
+  bool awaits_engine() const;
+
   // replica_health.cpp
   void judge();
   Mono send_dissent();
@@ -138,6 +151,7 @@ class ServiceReplica {
   CheckpointSet checkpoints_;
   Backlog backlog_;
   ReplyLedger replies_;
+  std::vector<rsm::EngineChange> engines_;
   Status corruption_;
   Index condemned_at_;
   Index executed_to_;  // by any instance
@@ -150,6 +164,7 @@ class ServiceReplica {
   struct Instance {  // discarded with it
     Mono progress_at;
     Wishes wishes;
+    Index barrier;  // it receives only the entries before this engine change; 0: all
     std::deque<wire::ServiceDigest> digests;  // of states that are not settled yet
     uint64_t plugin_on_trial = 0;             // its file, until a reply has matched the log
     bool has_unproposed = false;

@@ -21,6 +21,13 @@ int64_t wall_ms_arg(const json& args) {
   return static_cast<int64_t>(std::min<uint64_t>(number_arg(args, "wall_time_ms"), INT64_MAX));
 }
 
+// Its checkpoint is intact and has all commands, so an export needs no plugin.
+bool is_halted_at_checkpoint(const ServiceReplica& replica) {
+  const auto fault = replica.fault();
+  return fault && !fault->needs_files() && fault->code != FaultCode::diverged &&
+         !replica.backlog().first_command_after({});
+}
+
 }  // namespace
 
 Backups::Backups(NodeState& node, Clients& clients)
@@ -118,13 +125,17 @@ void Backups::give_log(const AdminOrigin& origin, Index after, const storage::Ar
 void Backups::list_files(const AdminOrigin& origin, const json& args, Replicas& replicas) {
   const auto service = service_named(node_, text_arg(args, "name"));
   if (!service) return clients_.answer(origin, service.status());
+  BackupRead job;
+  job.service = service->num;
+  job.index = replicas.begins_at(service->num);
+  if (job.index &&
+      (flag_arg(args, "checkpoint") || is_halted_at_checkpoint(*replicas.find(job.service))))
+    return ask(origin, args, job);
   const auto given = replicas.given(service->num);
   if (!given) return clients_.answer(origin, given.status());
   const Index least = args.contains("index") ? Index(number_arg(args, "index")) : *given;
   const auto state = replicas.named_state(service->num, least);
   if (!state) return clients_.answer(origin, Status::ok(), text_of(json{{"index", least.value}}));
-  BackupRead job;
-  job.service = service->num;
   job.index = state->at;
   ask(origin, args, job);
 }

@@ -24,6 +24,15 @@ TEST(Library, MayBeAnotherOneFromABehaviourVersionOn) {  // plugins/sql/moving.c
   EXPECT_EQ(library(moving, 3), "SQLite 3.53.2");
 }
 
+TEST(Library, HasAFingerprintFromVersion6On) {
+  const std::string version = "1.4.0 (SQLite 3.40.1) fingerprint 0123abcd";
+  EXPECT_EQ(library(version, 5, 6), "SQLite 3.40.1");
+  EXPECT_EQ(library(version, 6, 6), "SQLite 3.40.1 fingerprint 0123abcd");
+  EXPECT_TRUE(are_unlike(library(version, 6, 6), "SQLite 3.40.1 fingerprint 0123abce"));
+  EXPECT_FALSE(are_unlike(library(version, 6, 6), "SQLite 3.40.1"));
+  EXPECT_TRUE(are_unlike(library(version, 6, 6), "SQLite 3.40.11"));
+}
+
 TEST(Library, AreUnlikeOnlyWhereBothAreNamed) {
   EXPECT_TRUE(are_unlike("SQLite 3.40.1", "SQLite 3.53.2"));
   EXPECT_FALSE(are_unlike("SQLite 3.40.1", "SQLite 3.40.1"));

@@ -1,5 +1,6 @@
 // A member whose plugin has another library than the cluster runs a service with takes no part in
 // it.
+#include "server/core/engine_plan.hpp"
 #include "state_files_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -101,6 +102,26 @@ TEST_F(LeadersPlugins, AllAtOnceStandToo) {
   restart_with({1, 2, 3}, "1.2.0 (SQLite 3.53.2), before version 3 1.1.0 (SQLite 3.40.1)");
   ask(20);
   expect_all_the_same();
+}
+
+TEST(EnginePlan, ACommandRunsOnlyUnderTheEngineOfItsIndex) {
+  using Kind = server::EngineVerdict::Kind;
+  const plugin::Edition before{kOld + " fingerprint 00000001", 6};
+  const plugin::Edition after{kNew + " fingerprint 00000002", 6};
+  const auto verdict = [&](const plugin::Edition& own, uint64_t checkpoint, bool has_commands,
+                           const std::optional<plugin::Edition>& record) {
+    const server::EnginePlan plan{
+        {{Index(10), 6, after.version}}, Index(checkpoint), Index(has_commands ? 10 : 0)};
+    return judge_engine(plan, 6, own, after, record).kind;
+  };
+  EXPECT_EQ(verdict(before, 5, true, before), Kind::runs) << "whatever the leader has";
+  EXPECT_EQ(verdict(before, 5, true, {}), Kind::mismatch);
+  EXPECT_EQ(verdict(before, 5, false, before), Kind::mismatch);
+  EXPECT_EQ(verdict(after, 5, true, before), Kind::needs_checkpoint);
+  EXPECT_EQ(verdict(after, 5, false, before), Kind::runs);
+  EXPECT_EQ(verdict(after, 5, false, after), Kind::needs_checkpoint) << "it ran commands too early";
+  EXPECT_EQ(verdict(after, 10, false, after), Kind::runs);
+  EXPECT_EQ(verdict({kNew, 6}, 5, false, before), Kind::mismatch) << "it may not rebuild indexes";
 }
 
 }  // namespace

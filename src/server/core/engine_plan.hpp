@@ -1,0 +1,41 @@
+// engine_plan.hpp: decides whether this member's SQLite may run a service from a checkpoint.
+//
+// A command runs only under the engine that was in force at its log index. The member's record
+// (library_record.hpp) names the first engine, and the log names each later one. At a change,
+// replicas with the old engine take a checkpoint and halt. Those with the new engine continue from
+// such a checkpoint, which they fetch from another member if necessary.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "plugin/library.hpp"
+#include "rsm/ops.hpp"
+
+namespace raftcs::server {
+
+struct EnginePlan {
+  std::vector<rsm::EngineChange> changes;
+  Index checkpoint;
+  Index barrier;  // the first change that follows commands after the checkpoint; 0: none
+
+  // The change whose engine runs the next commands. Null: the recorded engine does.
+  const rsm::EngineChange* in_force() const;
+};
+
+struct EngineVerdict {
+  enum class Kind : uint8_t { runs, mismatch, needs_checkpoint };
+  Kind kind = Kind::runs;
+  std::string reason{};  // continues "sql.so has SQLite 3.46.1, and "
+};
+
+std::string engine_of(const rsm::EngineChange& change, uint32_t apply_version);
+bool has_engine(const std::string& plugin_version, const rsm::EngineChange& change);
+
+EngineVerdict judge_engine(const EnginePlan& plan, uint32_t apply_version,
+                           const plugin::Edition& own, const plugin::Edition& leaders,
+                           const std::optional<plugin::Edition>& record);
+
+}  // namespace raftcs::server

@@ -333,6 +333,12 @@ class Import(SqlCommand):
                 ('a\tb\nAnn\tBath\n', ('--separator', r'\t'), [('Ann', 'Bath')], ''),
                 ('a\tb\nAnn\tBath\n', ('--separator', 'tab'), [('Ann', 'Bath')], ''),
                 ('a,b\n1,2\n,\n', (), [(1, 2)], 'line 3; --keep-empty-rows'),
+                ('a\n1\n\n2\n\n', (), [(1,), (2,)], 'line 3; --keep-empty-rows'),
+                ('a\n1\n\n2\n\n', ('--keep-empty-rows',), [(1,), (None,), (2,)], ''),
+                ('a;menge\nx;1.200\n', (), [('x', 1.2)], 'if that means 1200'),
+                ('x,y\n.5,.\n-.25,.e+1\n', (), [(0.5, '.'), (-0.25, '.e+1')], ''),
+                ('x\n9.1234567890123456789\n', (), [('9.1234567890123456789',)], 'a REAL column'),
+                ("'@id,'-x\n1,2\n", (), [(1, 2)], '("@id" INTEGER, "-x" INTEGER)'),
                 (',name\n0,tea\n', (), [(0, 'tea')], 'column1'),
                 ('title\nHome | Shop\nAbout\n', (), [('Home | Shop',), ('About',)], 'one value'),
                 ('name\nDoe, J\n', ('--separator', 'none'), [('Doe, J',)], ''))):
@@ -341,6 +347,7 @@ class Import(SqlCommand):
                 self.assertEqual(self.rows(f'select * from t{i}'), rows)
         for text, options, why in (('a||b\n', ('--separator', '||'), 'one ASCII character'),
                                    ('a,b\n1,"x\n2,12" y\n', (), 'line 2 has a double quote'),
+                                   ('-- a dump\n/* of t */ BEGIN;\nCOMMIT;\n', (), 'is SQL'),
                                    ('DROP TABLE t;\n', (), 'is SQL')):
             self.assertIn(why, self.refusal('import', *options, '-', 't', stdin=text, code=2))
 

@@ -162,8 +162,12 @@ char most_frequent_separator(std::string_view text, CsvNotes* notes) {
 
 std::vector<CsvRow> all_rows(CsvReader&& reader, size_t* stray_quote_line) {
   std::vector<CsvRow> rows;
-  for (CsvRow row; reader.next(row);)
-    if (!row.is_empty() || row.cells.size() > 1) rows.push_back(std::move(row));
+  for (CsvRow row; reader.next(row);) rows.push_back(std::move(row));
+  // Among values of a single column, an empty line is how sqlite3 and psql write NULL.
+  const auto is_blank = [](const CsvRow& row) { return row.is_empty() && row.cells.size() == 1; };
+  while (!rows.empty() && is_blank(rows.back())) rows.pop_back();
+  if (std::any_of(rows.begin(), rows.end(), [](const CsvRow& row) { return row.cells.size() > 1; }))
+    std::erase_if(rows, is_blank);
   if (stray_quote_line != nullptr) *stray_quote_line = reader.stray_quote_line();
   return rows;
 }

@@ -22,6 +22,7 @@ struct CsvOptions {
   bool has_header = true;
   bool has_decimal_comma = false;  // 1.234,5
   bool keeps_empty_rows = false;   // lines of separators only
+  bool has_semicolons = false;     // usual where 1.200 means 1200
 };
 using CsvNotes = std::vector<std::string>;  // about guesses that the user should check
 

@@ -46,14 +46,14 @@ bool fits_real(std::string_view text, size_t decimals) {
   return std::string_view(again.data(), made.ptr) == text;
 }
 
-// -12, 12.50 and 1.5E+10, and nothing else: no 007, +49, 12E3 or more digits than are kept.
+// -12, 12.50, .5 and 1.5E+10, and nothing else: no 007, +49, 12E3 or more digits than are kept.
 enum class Numeric { kNo, kInteger, kReal };
 Numeric numeric_kind(std::string_view text) {
   const std::string_view all = text;
   if (text.starts_with('-')) text.remove_prefix(1);
   if (text == "1e999") return Numeric::kReal;  // infinity, as `-o csv` writes it
   const size_t whole = digits_at(text);
-  if (whole == 0 || (whole > 1 && text[0] == '0')) return Numeric::kNo;
+  if ((whole == 0 && !text.starts_with('.')) || (whole > 1 && text[0] == '0')) return Numeric::kNo;
   if (whole == text.size()) {
     int64_t number = 0;
     const auto [end, error] = std::from_chars(all.data(), all.data() + all.size(), number);
@@ -106,6 +106,10 @@ std::optional<std::string> blob_at(const CsvRow& row, size_t column) {
 CsvTable::CsvTable(std::vector<CsvRow> rows, const CsvOptions& options)
     : options_(options), rows_(std::move(rows)) {
   if (rows_.empty()) throw Failure(kUsage, "the input has no rows");
+  for (CsvRow& row : rows_)
+    for (auto& cell : row.cells)
+      // An apostrophe that kept a spreadsheet from running it.
+      if (cell && cell->starts_with('\'') && looks_like_formula(*cell)) cell->erase(0, 1);
   if (options_.has_header) {
     take_names(rows_.front());
     rows_.erase(rows_.begin());
@@ -122,10 +126,6 @@ CsvTable::CsvTable(std::vector<CsvRow> rows, const CsvOptions& options)
       has_comma_number_ = has_comma_number_ ||
                           (cell->find(',') != std::string::npos && is_decimal(with_point(*cell)));
     }
-  for (CsvRow& row : rows_)
-    for (auto& cell : row.cells)
-      // An apostrophe that kept a spreadsheet from running it.
-      if (cell && cell->starts_with('\'') && looks_like_formula(*cell)) cell->erase(0, 1);
 }
 
 void CsvTable::take_names(const CsvRow& header) {
@@ -223,8 +223,9 @@ bool CsvTable::has_codes(size_t column) {
 }
 
 // Whether 1.200 may mean 1200: the file has decimal commas, and no point here rules that out.
+// Semicolons alone only cause a note.
 bool CsvTable::may_have_thousands(size_t column) {
-  if (options_.has_decimal_comma || !has_comma_number_) return false;
+  if (options_.has_decimal_comma || !(has_comma_number_ || options_.has_semicolons)) return false;
   std::string example;
   for (const CsvRow& row : rows_) {
     const auto& cell = row.cells[column];
@@ -234,13 +235,13 @@ bool CsvTable::may_have_thousands(size_t column) {
   }
   if (example.empty()) return false;
   notes_.push_back("column " + terminal_text(columns_[column].name) + " has " + example +
-                   ", and the file has decimal commas; if that means " + with_point(example) +
-                   ", give --decimal-comma");
-  return true;
+                   ", and the file has " + (has_comma_number_ ? "decimal commas" : "semicolons") +
+                   "; if that means " + with_point(example) + ", give --decimal-comma");
+  return has_comma_number_;
 }
 
 std::string CsvTable::type_of(size_t column) {
-  size_t values = 0, integers = 0, reals = 0, with_commas = 0, blobs = 0;
+  size_t values = 0, integers = 0, reals = 0, with_commas = 0, fractions = 0, blobs = 0;
   const CsvRow* other = nullptr;  // the first whose value is no number
   for (const CsvRow& row : rows_) {
     const auto& cell = row.cells[column];
@@ -252,6 +253,8 @@ std::string CsvTable::type_of(size_t column) {
     if (kind == Numeric::kInteger) ++integers;
     if (kind == Numeric::kReal) ++reals;
     if (kind == Numeric::kNo && other == nullptr) other = &row;
+    if (kind == Numeric::kNo && is_decimal(text) && text.find('.') != std::string_view::npos)
+      ++fractions;
     if (numeric_kind(with_point(text)) != Numeric::kNo) ++with_commas;
   }
   if (values == 0) return "TEXT";
@@ -263,6 +266,10 @@ std::string CsvTable::type_of(size_t column) {
     notes_.push_back(name +
                      " may be numbers with decimal commas, and was kept as text; to have numbers, "
                      "give --decimal-comma");
+  else if (integers + reals + fractions == values)
+    notes_.push_back(name + " was kept as text, because a REAL would not keep " +
+                     terminal_text(*other->cells[column]) +
+                     " as written; to have numbers, create the table with a REAL column");
   else if (2 * (integers + reals) >= values)
     notes_.push_back(name + " was kept as text: most of it are numbers, but line " +
                      std::to_string(other->line) + " has \"" +

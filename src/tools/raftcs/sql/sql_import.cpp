@@ -50,12 +50,40 @@ bool is_sqlite(const std::string& path) {
                                             "a copy without encryption"));
 }
 
+size_t after_sql_comments(std::string_view text) {
+  for (size_t at = 0;;) {
+    at = std::min(text.find_first_not_of(" \t\r\n", at), text.size());
+    const std::string_view open = text.substr(at, 2), close = open == "--" ? "\n" : "*/";
+    if (open != "--" && open != "/*") return at;
+    at = std::min(text.find(close, at + 2), text.size()) + close.size();
+  }
+}
+
 // No CSV header begins like this.
 bool begins_with_sql(const std::string& text) {
-  const size_t at = std::min(text.find_first_not_of(" \t\r\n"), text.size());
-  for (const char* words :
-       {"PRAGMA ", "BEGIN TRANSACTION", "CREATE TABLE ", "DROP TABLE ", "DROP VIEW ", "DROP INDEX ",
-        "DROP TRIGGER ", "ALTER TABLE ", "INSERT INTO ", "REPLACE INTO ", "DELETE FROM "})
+  const size_t at = after_sql_comments(text);
+  for (const char* words : {"PRAGMA ",
+                            "BEGIN;\n",
+                            "BEGIN;\r",
+                            "BEGIN TRANSACTION",
+                            "BEGIN IMMEDIATE",
+                            "BEGIN EXCLUSIVE",
+                            "CREATE TABLE ",
+                            "CREATE VIRTUAL TABLE ",
+                            "CREATE VIEW ",
+                            "CREATE INDEX ",
+                            "CREATE UNIQUE INDEX ",
+                            "CREATE TRIGGER ",
+                            "DROP TABLE ",
+                            "DROP VIEW ",
+                            "DROP INDEX ",
+                            "DROP TRIGGER ",
+                            "ALTER TABLE ",
+                            "INSERT INTO ",
+                            "INSERT OR IGNORE ",
+                            "INSERT OR REPLACE ",
+                            "REPLACE INTO ",
+                            "DELETE FROM "})
     if (strncasecmp(text.c_str() + at, words, strlen(words)) == 0) return true;
   return false;
 }
@@ -248,8 +276,10 @@ int import_file(const Context& context, SqlService& service, const ImportOptions
                                                    : named_separator(options.separator);
   std::vector<CsvRow> rows = read_csv(text, separator, options.csv, &notes);
   for (const std::string& guess : notes) tell_note(guess);
+  CsvOptions csv = options.csv;
+  csv.has_semicolons = separator == ';';
   import_csv(context, service, options.table.empty() ? stem_of(options.file) : options.table,
-             std::move(rows), options.csv);
+             std::move(rows), csv);
   return kDone;
 }
 

@@ -155,6 +155,23 @@ Json state_of(const Context& context, const std::string& source, const std::stri
   throw Failure(kUnavailable, source + " has not saved the state of service " + service);
 }
 
+Json read_state_file(const Context& context, const std::string& source, const std::string& service,
+                     const Json& state, const std::string& name, SourceHold& hold,
+                     BackupTarget& target) {
+  uint64_t begin = 0;
+  for (const Json& file : state.value("files", Json::array())) {
+    const uint64_t bytes = file.value("bytes", uint64_t{0});
+    if (file["name"] == name) {
+      read_parts(context, source, "service_files_read",
+                 {{"name", service}, {"index", state["index"]}}, begin, begin + bytes, hold,
+                 target);
+      return {{"index", state["index"]}, {"bytes", bytes}};
+    }
+    begin += bytes;
+  }
+  return {{"index", state["index"]}, {"bytes", 0}};
+}
+
 }  // namespace
 
 Json check_backup_file(const std::string& path) {
@@ -244,19 +261,17 @@ Json fetch_state_file(const Context& context, const std::string& service, const 
   return fetch_from_any(context, target, [&](const std::string& source, uint64_t least) {
     SourceHold hold(context, source);
     const Json state = state_of(context, source, service, least, hold);
-    uint64_t begin = 0;
-    for (const Json& file : state.value("files", Json::array())) {
-      const uint64_t bytes = file.value("bytes", uint64_t{0});
-      if (file["name"] == name) {
-        read_parts(context, source, "service_files_read",
-                   {{"name", service}, {"index", state["index"]}}, begin, begin + bytes, hold,
-                   target);
-        return Json{{"index", state["index"]}, {"bytes", bytes}};
-      }
-      begin += bytes;
-    }
-    return Json{{"index", state["index"]}, {"bytes", 0}};
+    return read_state_file(context, source, service, state, name, hold, target);
   });
+}
+
+Json fetch_checkpoint_file(const Context& context, const std::string& source,
+                           const std::string& service, const std::string& name,
+                           BackupTarget& target) {
+  SourceHold hold(context, source);
+  const Json which{{"name", service}, {"reader", hold.id()}, {"checkpoint", true}};
+  const Json state = ask_patiently(context, source, "service_files", which.dump());
+  return read_state_file(context, source, service, state, name, hold, target);
 }
 
 Json fetch_backup_file(const Context& context, NewFile& file) {

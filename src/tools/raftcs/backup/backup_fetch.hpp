@@ -22,6 +22,10 @@ Json fetch_backup_file(const Context& context, NewFile& file);
 // before. Gives its `index` and `bytes`; without any, there is no such file.
 Json fetch_state_file(const Context& context, const std::string& service, const std::string& name,
                       BackupTarget& target);
+// The same from the last checkpoint of one member, whatever the health of the service.
+Json fetch_checkpoint_file(const Context& context, const std::string& source,
+                           const std::string& service, const std::string& name,
+                           BackupTarget& target);
 // What the library says of a backup, of an archive, or of a log in one.
 Json check_backup_file(const std::string& path);
 

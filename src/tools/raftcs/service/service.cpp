@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "raftcs/context.hpp"
+#include "raftcs/sql/sql_engine.hpp"
 
 namespace tools {
 
@@ -104,6 +105,7 @@ int upgrade_service(const Context& context, const Upgrade& wish) {
   }
   Json answer = wish.dry_run || !changes ? plan : raise_version(context, args);
   answer["from"] = plan["from"];
+  if (!wish.dry_run) rebuild_math_indexes(context, answer);
   if (context.json()) {
     print_json(answer, wish.dry_run ? After::kAsking : After::kDoing);
     return kDone;

@@ -6,6 +6,7 @@
 
 #include "raftcs/context.hpp"
 #include "raftcs/sql/saved_text.hpp"
+#include "raftcs/sql/sql_engine.hpp"
 #include "raftcs/sql/sql_export.hpp"
 #include "raftcs/sql/sql_follow.hpp"
 #include "raftcs/sql/sql_import.hpp"
@@ -103,6 +104,8 @@ void add_export(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
       sql.add_subcommand("export", "all of the database as an SQLite file, while others write");
   command->add_option("FILE", options->to.file, "a new file")->required();
   command->add_flag("--force", options->to.replaces, "replace a file of this name");
+  command->add_flag("--checkpoint", options->to.takes_checkpoint,
+                    "Export the last checkpoint, which may lack recent commands. Needs no leader.");
   command->callback([&context, options] {
     context.action = [&context, options] {
       return export_service(context, options->service, options->to);
@@ -147,10 +150,12 @@ void add_sql_command(CLI::App& app, Context& context) {
   add_import(*sql, context, options);
   add_export(*sql, context, options);
   add_follow(*sql, context, options);
+  add_upgrade_engine_command(*sql, context);
   // Behind a statement, "import" is a value as any other.
   sql->validate_positionals();  // which calls this while it reads on
   text->each([sql](const std::string&) {
-    for (const char* name : {"import", "export", "follow"}) sql->get_subcommand(name)->disabled();
+    for (const char* name : {"import", "export", "follow", "upgrade-engine"})
+      sql->get_subcommand(name)->disabled();
   });
 }
 

@@ -4,12 +4,15 @@
 // backup. So the cluster goes on, and no memory is needed for a large database.
 #include "raftcs/sql/sql_export.hpp"
 
+#include <algorithm>
+#include <cstdio>
 #include <filesystem>
 
 #include "common/payload.hpp"
 #include "common/text.hpp"
 #include "raftcs/backup/backup_fetch.hpp"
 #include "raftcs/process/interrupt.hpp"
+#include "raftcs/sql/sql_replicas.hpp"
 
 namespace tools {
 
@@ -49,6 +52,59 @@ void check_type(const Context& context, const std::string& service) {
   throw Failure(kFailed, "there is no service " + service + "; see: raftcs service list");
 }
 
+Json export_current(const Context& context, const std::string& service, NewFile& file) {
+  try {
+    return fetch_state_file(context, service, "main.db", file);
+  } catch (const LocalFailure&) {
+    throw;
+  } catch (const Failure& failure) {
+    if (interrupted()) throw;
+    throw Failure(
+        failure.exit_code(),
+        failure.what() + std::string(". To export the last checkpoint instead, add --checkpoint"));
+  }
+}
+
+void warn_of_checkpoint(const SqlMember& member, const SqlReplica& replica, uint64_t index) {
+  std::string text =
+      "this is the checkpoint of " + member.label() + " at log index " + std::to_string(index);
+  text += replica.replay_index > index
+              ? "; it lacks the commands up to index " + std::to_string(replica.replay_index)
+              : "; that member has applied no later command";
+  if (replica.fault == "diverged") text += ". Its replica has diverged, so rows may be wrong";
+  std::fprintf(stderr, "raftcs: warning: %s\n", text.c_str());
+}
+
+// The newest readable checkpoint of any member. A diverged replica is the last resort.
+Json export_checkpoint(const Context& context, const std::string& service, NewFile& file) {
+  std::vector<SqlMember> members = sql_members(context);
+  for (const SqlMember& member : members)
+    if (!member.error.empty())
+      std::fprintf(stderr, "raftcs: cannot ask %s: %s\n", member.label().c_str(),
+                   member.error.c_str());
+  std::erase_if(members, [&](const SqlMember& member) {
+    return !member.replicas.contains(service) || member.replicas.at(service).checkpoint_index == 0;
+  });
+  std::ranges::sort(members, std::greater(), [&](const SqlMember& member) {
+    const SqlReplica& replica = member.replicas.at(service);
+    return std::pair(replica.fault != "diverged", replica.checkpoint_index);
+  });
+  for (const SqlMember& member : members) {
+    try {
+      Json got = fetch_checkpoint_file(context, member.address, service, "main.db", file);
+      warn_of_checkpoint(member, member.replicas.at(service), got.value("index", uint64_t{0}));
+      return got;
+    } catch (const LocalFailure&) {
+      throw;
+    } catch (const Failure& failure) {
+      if (interrupted() || !file.restart()) throw;
+      std::fprintf(stderr, "raftcs: %s: %s\n", member.label().c_str(), failure.what());
+    }
+  }
+  throw Failure(kFailed, "no reachable member has a readable checkpoint of an SQL service named " +
+                             service + "; see: raftcs service list");
+}
+
 }  // namespace
 
 int export_service(const Context& context, const std::string& service,
@@ -59,9 +115,10 @@ int export_service(const Context& context, const std::string& service,
     throw Failure(kUsage, "an export needs the name of a new file, not a pipe or standard output");
   check_free(to.path, options.replaces);
   check_beside(to.path);
-  check_type(context, service);
+  if (!options.takes_checkpoint) check_type(context, service);
   NewFile file(to.path + ".part");
-  const Json got = fetch_state_file(context, service, "main.db", file);
+  const Json got = options.takes_checkpoint ? export_checkpoint(context, service, file)
+                                            : export_current(context, service, file);
   if (got["bytes"] == 0)
     throw Failure(kFailed, "service " + service + " is empty: it has had no command yet");
   file.sync();

@@ -1,0 +1,13 @@
+// sql_engine.hpp: `raftcs sql upgrade-engine` moves the SQL services to another SQLite.
+#pragma once
+
+#include "raftcs/context.hpp"
+
+namespace tools {
+
+void add_upgrade_engine_command(CLI::App& sql, Context& context);
+
+// After `raftcs service upgrade`: behaviour version 6 changes the last bit of some math results.
+void rebuild_math_indexes(const Context& context, const Json& upgrade);
+
+}  // namespace tools

@@ -156,13 +156,13 @@ class Moves(Case):
         self.assert_intact(engines=2)
 
     def test_a_new_member_discards_what_it_replayed_before_the_change(self) -> None:
-        self.c.settings.append('log.segment_bytes=67108864')  # so that it receives the whole log
         self.begin()
-        for _ in range(15):
-            self.c.must('kv', 'put', 'filler', '-', stdin='x' * 900_000)
-        self.c.start(1, NEW)
-        self.c.move()
         self.c.join(2, NEW)
+        for _ in range(12):  # so that the change arrives well after the first commands
+            self.c.must('kv', 'put', 'filler', '-', stdin='x' * 900_000)
+        self.assertEqual(self.c.move(), ['sql'])
+        self.c.install(1, NEW)
+        self.c.join(3, NEW)
         self.assert_intact(engines=2)
 
     def test_commands_after_the_checkpoint_need_the_old_engine(self) -> None:

@@ -227,6 +227,7 @@ class OsUpgrade(unittest.TestCase):
         cluster.must('status', '--converged')
         node = cluster.leader() % 3 + 1
         cluster.servers[node].kill()
+        cluster.must('kv', 'put', 'key', 'value')  # with a shorter log it cannot win an election
         record, = glob.glob(os.path.join(cluster.data(node), 'files-*-library'))
         os.remove(record)  # as an earlier release leaves it
         others = [server for n, server in cluster.servers.items() if n != node]

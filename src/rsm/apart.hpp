@@ -55,7 +55,8 @@ struct Apart {
   uint32_t part = 0;      // ... in so many parts
   uint64_t commands = 0;  // that it was ever given
   bool stands = false;
-  std::optional<Writers> writers;  // nullopt: it receives all session events and ticks
+  std::optional<Writers> writers;     // nullopt: it receives all session events and ticks
+  std::vector<EngineChange> engines;  // oldest first
   // Commands up to this index may be answered before their replies are in the log. nullopt: the
   // service is older than kLevelReplyModes; see Service::early_until().
   std::optional<Index> early_until;

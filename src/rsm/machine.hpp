@@ -286,6 +286,7 @@ struct Beginning {
   Bytes base;
   std::vector<raft::Entry> work;
   Index answered;  // the log has what it said up to here
+  std::vector<EngineChange> engines{};
   Index early_until{};
 };
 

@@ -23,6 +23,7 @@
 //  17 NamedCommand    keep_ms same[8] owner name session id lowest_pending service payload(rest)
 //  18 CreateService   as 15, with early replies
 //  19 SetReplyMode    service early_replies(u8)
+//  20 ChangeEngine    service apply_version plugin
 //
 //  In the work of a service apart only:
 // 200 MeetSessions    are_all(u8) count (session connected(u8) pushes count (name value)*)*
@@ -59,6 +60,7 @@ enum class Kind : uint8_t {  // stored: do not renumber
   named_command = 17,
   create_early = 18,
   set_reply_mode = 19,
+  change_engine = 20,
   meet_sessions = 200,
   part_session = 201,
   take_pushes = 202,
@@ -156,6 +158,12 @@ Kind body_of(const RaiseVersion& op, ByteWriter* out) {
   out->varint(op.service.value);
   out->varint(op.apply_version);
   return Kind::raise_version;
+}
+Kind body_of(const ChangeEngine& op, ByteWriter* out) {
+  out->varint(op.service.value);
+  out->varint(op.apply_version);
+  out->text(op.plugin);
+  return Kind::change_engine;
 }
 Kind body_of(const TakeOver& op, ByteWriter* out) {
   out->varint(op.session.value);
@@ -340,6 +348,9 @@ bool decode(Kind kind, Bytes body, Op* op) {
       *op = RaiseVersion{service, get_u32(&in, &ok)};
       break;
     }
+    case Kind::change_engine:
+      *op = ChangeEngine{ServiceNum(in.varint()), get_u32(&in, &ok), in.text()};
+      break;
     case Kind::tick:
       *op = Tick{};
       break;
@@ -392,6 +403,15 @@ bool decode(Kind kind, Bytes body, Op* op) {
 }
 
 }  // namespace
+
+std::optional<EngineChange> engine_change_of(Index at, const Bytes& work) {
+  if (work.empty() || *work.data() != static_cast<uint8_t>(Kind::change_engine))
+    return std::nullopt;
+  Op op;
+  if (!OpsReader(work).next(&op)) return std::nullopt;
+  const auto& change = std::get<ChangeEngine>(op);
+  return EngineChange{at, change.apply_version, change.plugin};
+}
 
 void OpsWriter::add(const Op& op) {
   if (const auto* c = std::get_if<Command>(&op)) {

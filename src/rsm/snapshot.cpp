@@ -55,6 +55,7 @@ class StateSnapshot final : public Snapshot {
                          apart->base_at,
                          {apart->work.begin(), apart->work.end()},
                          apart->writers,
+                         apart->engines,
                          apart->early_until};
       parts_.push_back({service, nullptr, service->apply_version, service->name, std::move(copy)});
       return Status::ok();

@@ -98,13 +98,30 @@ void get_pushes(ChunkReader* in, const SnapshotHead& head, Session* session) {
   }
 }
 
-constexpr uint8_t kHasWriters = 1, kHasReplyMode = 2;
+constexpr uint8_t kHasWriters = 1, kHasEngines = 2, kHasReplyMode = 4;
 
-void put_optional_parts(const SnapshotApart& apart, ByteWriter* out) {
-  const std::optional<Writers>& writers = apart.writers;
-  out->u8(static_cast<uint8_t>((writers ? kHasWriters : 0) |
-                               (apart.early_until ? kHasReplyMode : 0)));
-  if (apart.early_until) out->u64(apart.early_until->value);
+void put_engines(const std::vector<EngineChange>& engines, ByteWriter* out) {
+  if (engines.empty()) return;
+  out->varint(engines.size());
+  for (const EngineChange& change : engines) {
+    out->varint(change.at.value);
+    out->varint(change.apply_version);
+    out->text(change.plugin);
+  }
+}
+
+std::vector<EngineChange> get_engines(ChunkReader* in, const SnapshotHead& head) {
+  std::vector<EngineChange> engines;
+  for (uint64_t n = in->varint(); n > 0 && in->ok(); --n) {
+    const Index before = engines.empty() ? Index() : engines.back().at;
+    engines.push_back({Index(in->varint()), get_u32(in), in->blob().str()});
+    if (engines.back().at <= before || engines.back().at > head.applied)
+      in->fail("the engine changes of a service are not in order");
+  }
+  return engines;
+}
+
+void put_writers(const std::optional<Writers>& writers, ByteWriter* out) {
   if (!writers) return;
   out->u64(static_cast<uint64_t>(writers->tick_at.ns));
   out->varint(writers->sessions.size());
@@ -336,7 +353,14 @@ bool write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out) {
     piece.varint(open.commands.size());
     for (const Apart::Command& command : open.commands) put_command(command, version, &piece);
   }
-  if (version >= 6) put_optional_parts(apart, &piece);
+  if (version >= 6) {
+    piece.u8(static_cast<uint8_t>((apart.writers ? kHasWriters : 0) |
+                                  (apart.engines.empty() ? 0 : kHasEngines) |
+                                  (apart.early_until ? kHasReplyMode : 0)));
+    put_writers(apart.writers, &piece);
+    put_engines(apart.engines, &piece);
+    if (apart.early_until) piece.u64(apart.early_until->value);
+  }
   piece.varint(apart.base_at.value);
   piece.varint(apart.base.size());
   if (!out->add(piece) || !out->raw(apart.base.data(), apart.base.size())) return false;
@@ -373,10 +397,11 @@ std::unique_ptr<Apart> decode_before_base(ChunkReader* in, const SnapshotHead& h
     before = open.entry;
     apart->open.push_back(std::move(open));
   }
-  const uint8_t parts = in->version() >= 6 ? in->u8() : uint8_t{0};
-  if (parts > (kHasWriters | kHasReplyMode)) in->fail("a service has unknown parts");
-  if ((parts & kHasReplyMode) != 0) apart->early_until = Index(in->u64());
-  if ((parts & kHasWriters) != 0) apart->writers = get_writers(in, head);
+  const uint8_t flags = in->version() >= 6 ? in->u8() : 0;
+  if ((flags & kHasWriters) != 0) apart->writers = get_writers(in, head);
+  if ((flags & kHasEngines) != 0) apart->engines = get_engines(in, head);
+  if ((flags & kHasReplyMode) != 0) apart->early_until = Index(in->u64());
+  if (flags > (kHasWriters | kHasEngines | kHasReplyMode)) in->fail("a service has unknown parts");
   apart->base_at = Index(in->varint());
   return apart;
 }

@@ -7,6 +7,7 @@
 #include "server/core/admin_json.hpp"
 #include "server/node_impl.hpp"
 #include "server/server.hpp"
+#include "server/services/engines.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -182,6 +183,16 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
       {"service_set", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) {
          n.services_.changes.set_reply_mode(from, with);
+       }},
+      {"sql_replicas", Needs::data, true,
+       [](Impl& n, auto& from, auto&, Mono) {
+         n.clients_.answer(from, Status::ok(), sql_replicas_json(n.node_, n.services_.replicas));
+       }},
+      {"sql_engine_change", Needs::leader, false,
+       [](Impl& n, auto& from, auto& with, Mono) {
+         const Status proposed =
+             propose_engine_change(n.node_, n.services_.replicas, n.sessions_.proposals, with);
+         n.clients_.answer(from, proposed, "{}");
        }},
       {"level_raise", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.levels.raise(from, with); }},

@@ -68,7 +68,7 @@ class Replicas {
   // Requests checkpoints of all commands up to `index`. Returns whether any is still to come.
   bool checkpoint(Index index);
   bool needs_replay(const std::map<ServiceNum, Index>& checkpoints) const;
-  bool may_need_replay() const;            // after the last snapshot
+  bool may_need_replay() const;  // after the last snapshot
   void pause_until(Mono until);  // delays new commands
   uint64_t failed_saves() const { return context_.failed_checkpoints; }
 

@@ -24,9 +24,19 @@ from pages import BUILD, CC, CXX, ROOT, Page, blocks, cluster, run, tool
 
 
 class Readme(Page):
+    def test_seats(self) -> None:
+        self.write('seats.py', blocks('README.md', 'raftcs', 'python')[0])
+        free = set(cluster.free_ports(100))
+        first = min(port for port in free if free.issuperset(range(port, port + 10)))
+        script = blocks('README.md', 'raftcs', 'sh')[1].replace('7001', str(first))
+        path = tool('') + os.pathsep + os.environ['PATH']
+        out = run(['bash', '-ec', "trap 'kill $!; wait' EXIT\n" + script], cwd=self.folder,
+                  env={**self.environment(), 'PATH': path, 'PYTHONDONTWRITEBYTECODE': '1'})
+        self.assertIn('"ann"\n', out)
+
     def test_shell(self):
         """A cluster of one, by hand: the daemon and the command line."""
-        block = blocks('README.md', 'A cluster of one, by hand', 'sh')[0]
+        block = blocks('README.md', 'A single node', 'sh')[0]
         client, peer = cluster.free_ports(2)
         self.assertIn('--id 1', block)
         script = (block.replace('build/release', BUILD)

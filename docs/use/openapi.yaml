@@ -4,7 +4,7 @@ info:
   version: '1'
   description: >-
     A raftcs cluster over HTTP. Each outcome has its own status: 2xx done, 4xx refused, 503 not
-    applied (ask again), 504 unknown (it may have happened, at most once).
+    applied (retry), 504 unknown (it may have happened, at most once).
 servers:
   - url: http://localhost:7080
 security:
@@ -87,16 +87,16 @@ paths:
       - $ref: '#/components/parameters/service'
     post:
       operationId: incrementKey
-      summary: Adds to the number in a key; one that is not there counts as 0.
+      summary: Adds to the number in a key; a missing key counts as 0.
       parameters:
         - $ref: '#/components/parameters/idempotencyKey'
         - name: by
           in: query
-          description: What is added; 1 unless given.
+          description: The increment; 1 by default.
           schema: {type: integer, format: int64}
       responses:
         '200':
-          description: The number after it.
+          description: The new value.
           headers:
             ETag: {$ref: '#/components/headers/ETag'}
           content:
@@ -121,7 +121,7 @@ paths:
       - name: prefix
         in: path
         required: true
-        description: All keys that begin with it and a slash.
+        description: Selects the keys that begin with this prefix and a slash.
         schema: {type: string}
       - $ref: '#/components/parameters/service'
     get:
@@ -135,7 +135,7 @@ paths:
           schema: {type: integer, minimum: 1, maximum: 10000}
         - name: after
           in: query
-          description: The last key of the answer before, where `more` was true.
+          description: The last key of the previous page, if `more` was true.
           schema: {type: string}
         - name: watch
           in: query
@@ -143,11 +143,11 @@ paths:
           schema: {type: integer, enum: [0, 1]}
         - name: from
           in: query
-          description: With watch, the version from which on changes are told.
+          description: With watch, the first version to stream.
           schema: {type: integer, format: int64}
         - name: Last-Event-ID
           in: header
-          description: With watch, the id of the last event that has come.
+          description: With watch, the id of the last event received.
           schema: {type: string}
       responses:
         '200':
@@ -343,17 +343,17 @@ components:
     service:
       name: service
       in: query
-      description: Another service for keys than `kv`.
+      description: The key-value service; `kv` by default.
       schema: {type: string}
     maxAge:
       name: max_age_ms
       in: query
-      description: The answer may be so old. Any server that is new enough gives it, without the leader.
+      description: Maximum staleness. Any server within the bound can respond without the leader.
       schema: {type: integer, format: int64, minimum: 1}
     minIndex:
       name: min_index
       in: query
-      description: The answer has at least this version, the ETag of a write. It may be older than now.
+      description: Minimum version to read, such as the ETag of a write. The result may be stale.
       schema: {type: integer, format: int64, minimum: 0}
     ifMatch:
       name: If-Match
@@ -382,9 +382,9 @@ components:
       required: [key, value, version]
       properties:
         key: {type: string}
-        key_encoding: {type: string, enum: [base64], description: Only if it is no UTF-8.}
+        key_encoding: {type: string, enum: [base64], description: Only if it is not valid UTF-8.}
         value: {type: string}
-        value_encoding: {type: string, enum: [base64], description: Only if it is no UTF-8.}
+        value_encoding: {type: string, enum: [base64], description: Only if it is not valid UTF-8.}
         version: {type: integer, format: int64}
     Statement:
       type: object
@@ -422,16 +422,16 @@ components:
         status: {type: integer}
         detail: {type: string}
         outcome: {type: string, enum: [done, refused, not_applied, unknown]}
-        code: {type: integer, description: The service's own number for it.}
-        reply: {type: string, description: What the service says of it.}
+        code: {type: integer, description: The service's result code.}
+        reply: {type: string, description: The service's reply.}
         reply_encoding: {type: string, enum: [base64]}
   responses:
     Done:
-      description: It was done. The version is the ETag.
+      description: The write was applied. The version is the ETag.
       headers:
         ETag: {$ref: '#/components/headers/ETag'}
     Changed:
-      description: It was done, where JSON is accepted.
+      description: The write was applied, where JSON is accepted.
       headers:
         ETag: {$ref: '#/components/headers/ETag'}
       content:
@@ -454,15 +454,15 @@ components:
               reply: {type: string}
               reply_encoding: {type: string, enum: [base64]}
     BadRequest:
-      description: The request is wrong, and the answer says where.
+      description: The request is invalid.
       content: &problem
         application/problem+json:
           schema: {$ref: '#/components/schemas/Problem'}
     Unauthorized:
-      description: A token is needed that the gateway knows.
+      description: The token is missing or unknown.
       content: *problem
     Forbidden:
-      description: The token has not the role, or the request comes from a page of another origin.
+      description: The token lacks the role, or the request is cross-origin.
       content: *problem
     NotFound:
       description: There is no such key or service.
@@ -483,10 +483,10 @@ components:
       description: The service failed. With the outcome `done`, the method ran but has no valid result.
       content: *problem
     NotApplied:
-      description: Nothing has happened and nothing will. Ask again after the time in Retry-After.
+      description: The request was not applied. Retry after the time in Retry-After.
       content: *problem
     Unknown:
       description: >-
-        It may have happened, or may yet, at most once. With an Idempotency-Key ask again with the
+        It may have happened, or may yet, at most once. With an Idempotency-Key retry with the
         same one.
       content: *problem

@@ -79,20 +79,18 @@ int run_backup(const Context& context, const std::string& name) {
 }  // namespace
 
 void add_backup_commands(CLI::App& app, Context& context) {
-  CLI::App* backup = app.add_subcommand("backup", "all data of the running cluster into one file");
+  CLI::App* backup = app.add_subcommand("backup", "back up the running cluster");
   auto file = std::make_shared<std::string>();
   auto follow = std::make_shared<FollowOptions>();
   CLI::Option* path = backup->add_option(
-      "FILE", *file,
-      "where to; a file of this name is replaced when all is there; - is the standard output");
+      "FILE", *file, "output file, replaced once the backup is complete; - is standard output");
   CLI::Option* directory =
       backup
           ->add_option("--follow", follow->directory,
-                       "keep backups and the log behind them in this directory, until it is ended")
+                       "archive backups and the log in this directory, until interrupted")
           ->option_text("DIR")
           ->excludes(path);
-  add_number(backup, "--keep", follow->keep_days,
-             "with --follow: delete what is not needed to go back so many days")
+  add_number(backup, "--keep", follow->keep_days, "with --follow: retention in days")
       ->option_text("DAYS")
       ->needs(directory);
   backup->require_subcommand(0, 1);

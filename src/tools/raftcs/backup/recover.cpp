@@ -70,13 +70,13 @@ int run(const Context& context, const std::string& data_dir, bool yes) {
 
 void add_recover_command(CLI::App& app, Context& context) {
   CLI::App* command = app.add_subcommand(
-      "force-new-cluster", "a new cluster from one survivor, when the majority is lost for good");
+      "force-new-cluster", "create a new cluster from one survivor, after permanent quorum loss");
   auto data_dir = std::make_shared<std::string>();
   auto yes = std::make_shared<bool>(false);
   command->add_option("--data", *data_dir, "data directory of the stopped survivor")
       ->required()
       ->type_name("DIR");
-  command->add_flag("--yes", *yes, "do it; without it only tell what would be");
+  command->add_flag("--yes", *yes, "make the change; the default is a dry run");
   command->callback([&context, data_dir, yes] {
     context.action = [&context, data_dir, yes] { return run(context, *data_dir, *yes); };
   });

@@ -149,10 +149,10 @@ void add_kv_watch_command(CLI::App& kv, Context& context) {
   command->add_option("KEY", watch->key)->required();
   command->add_flag("--prefix", watch->prefix, "every key that begins with KEY");
   add_number(command, "--from", watch->from,
-             "each change since this version, instead of the keys that are there")
+             "start from this version instead of listing the existing keys")
       ->type_name("VERSION");
-  add_number(command, "--count", watch->count, "end after so many changes");
-  command->add_option("--for", watch->seconds, "end after so many seconds")
+  add_number(command, "--count", watch->count, "exit after this many changes");
+  command->add_option("--for", watch->seconds, "exit after this many seconds")
       ->type_name("SECONDS")
       ->check(CLI::Range(0.0, 1e9));
   command->callback([&context, watch] {

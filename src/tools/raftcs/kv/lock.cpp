@@ -148,19 +148,19 @@ class Holder {
 void add_lock_command(CLI::App& app, Context& context) {
   CLI::App* command = app.add_subcommand("lock", "run a program while it holds a lock");
   command->footer(
-      "Exit codes: the program's; 124 another held the lock for too long, 125 the lock "
-      "was lost.\nThe program finds its fencing number in RAFTCS_FENCE.");
+      "Exit codes: the program's; 124 if the wait timed out; 125 if the lock was lost.\n"
+      "The fencing token is in RAFTCS_FENCE.");
   auto lock = std::make_shared<LockOptions>();
   command->add_option("-s,--service", lock->service, "name of the kv service");
-  command->add_option("--wait", lock->wait_seconds, "for the lock at most so long; 0: not at all")
+  command->add_option("--wait", lock->wait_seconds, "maximum wait for the lock; 0: do not wait")
       ->type_name("SECONDS")
       ->check(CLI::Range(0.0, 1e9));
   add_number(command, "--session-timeout", lock->session_timeout_ms,
-             "after so long without contact others get the lock")
+             "release the lock after this long without contact")
       ->type_name("MS")
       ->check(CLI::Range(1, 86'400'000));
-  command->add_option("NAME", lock->name, "of the lock")->required();
-  command->add_option("COMMAND", lock->command, "after --")->required();
+  command->add_option("NAME", lock->name, "name of the lock")->required();
+  command->add_option("COMMAND", lock->command, "the program to run, after --")->required();
   command->callback([&context, lock] {
     context.action = [&context, lock] {
       const bool in_terminal = isatty(STDIN_FILENO) != 0;

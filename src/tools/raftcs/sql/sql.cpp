@@ -74,15 +74,14 @@ int run_sql(const Context& context, const SqlOptions& options) {
 
 void add_import(CLI::App& sql, Context& context, const std::shared_ptr<SqlOptions>& options) {
   CLI::App* command =
-      sql.add_subcommand("import", "an SQLite file, a dump with SQL, or rows of a CSV file");
+      sql.add_subcommand("import", "import an SQLite file, an SQL dump or a CSV file");
   ImportOptions& import = options->import;
   command->add_option("FILE", import.file, "the file, or - for standard input")->required();
   command->add_option("TABLE", import.table,
-                      "where the rows go, and made if it is not there; without it: as the file is "
-                      "called");
-  command->add_option("--encoding", import.encoding, "of the file, if it is found out wrongly")
+                      "target table for CSV, created if missing; default: the file's name");
+  command->add_option("--encoding", import.encoding, "override the detected encoding")
       ->type_name("NAME");
-  command->add_option("--separator", import.separator, "between values, if it is found out wrongly")
+  command->add_option("--separator", import.separator, "override the detected separator")
       ->type_name("CHARACTER");
   command->add_flag("--decimal-comma", import.csv.has_decimal_comma, "1.234,5 is a number");
   command->add_flag("--keep-empty-rows", import.csv.keeps_empty_rows,
@@ -99,10 +98,9 @@ void add_import(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
 }
 
 void add_export(CLI::App& sql, Context& context, const std::shared_ptr<SqlOptions>& options) {
-  CLI::App* command =
-      sql.add_subcommand("export", "all of the database as an SQLite file, while others write");
+  CLI::App* command = sql.add_subcommand("export", "export the live database as an SQLite file");
   command->add_option("FILE", options->to.file, "a new file")->required();
-  command->add_flag("--force", options->to.replaces, "replace a file of this name");
+  command->add_flag("--force", options->to.replaces, "overwrite an existing file");
   command->callback([&context, options] {
     context.action = [&context, options] {
       return export_service(context, options->service, options->to);
@@ -114,11 +112,10 @@ void add_follow(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
   CLI::App* command =
       sql.add_subcommand("follow", "print the changes of rows, one per line, until interrupted");
   SqlFollowOptions& follow = options->follow;
-  command->add_option("TABLE", follow.tables, "without one: all tables");
-  add_number(command, "--from", follow.from, "each change after this version, not only new ones")
-      ->type_name("VERSION");
-  add_number(command, "--count", follow.count, "end after so many changes");
-  command->add_option("--for", follow.seconds, "end after so many seconds")
+  command->add_option("TABLE", follow.tables, "default: all tables");
+  add_number(command, "--from", follow.from, "resume after this version")->type_name("VERSION");
+  add_number(command, "--count", follow.count, "exit after this many changes");
+  command->add_option("--for", follow.seconds, "exit after this many seconds")
       ->type_name("SECONDS")
       ->check(CLI::Range(0.0, 1e9));
   command->callback([&context, options] {
@@ -132,12 +129,11 @@ void add_follow(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
 
 void add_sql_command(CLI::App& app, Context& context) {
   auto options = std::make_shared<SqlOptions>();
-  CLI::App* sql = app.add_subcommand("sql", "an SQLite database as a service");
+  CLI::App* sql = app.add_subcommand("sql", "run SQL on a replicated SQLite database");
   sql->add_option("-s,--service", options->service, "name of the sql service");
   CLI::Option* text = sql->add_option(
-      "SQL", options->sql,
-      "statements; without them: standard input, which is a shell when it is a terminal");
-  sql->add_option("VALUE", options->parameters, "values for the question marks in it");
+      "SQL", options->sql, "statements; default: standard input, or a shell on a terminal");
+  sql->add_option("VALUE", options->parameters, "values for the ? parameters");
   add_name(sql, &options->name);
   add_freshness(sql, &options->fresh);
   sql->callback([&context, options, sql] {

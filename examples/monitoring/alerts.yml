@@ -11,13 +11,13 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: Nobody leads {{ $labels.job }}; commands and queries wait.
+          summary: There is no leader in {{ $labels.job }}; commands and queries wait.
       - alert: RaftcsNotWatched
         expr: absent(up{job=~".*raftcs.*"})
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: Prometheus asks no server of raftcs, so no other alert can be raised.
+          summary: Prometheus scrapes no raftcs server, so no other alert can be raised.
       - alert: RaftcsTwoLeaders
         expr: sum by (job) (raftcs_serving * raftcs_quorum) > 1
         for: 30s
@@ -39,12 +39,12 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not do its part."
+          summary: "{{ $labels.instance }} is unhealthy."
       - alert: RaftcsMemberLost
         expr: max by (job, member) (raftcs_member_silent_seconds) > 30
         labels: {severity: warning}
         annotations:
-          summary: Member {{ $labels.member }} of {{ $labels.job }} is not heard by the leader.
+          summary: Member {{ $labels.member }} of {{ $labels.job }} is unreachable from the leader.
       - alert: RaftcsMembersCutOff
         expr: >-
           raftcs_member_unconnected_seconds > 60
@@ -69,7 +69,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does its part, but something is wrong."
+          summary: "{{ $labels.instance }} reports a health warning."
       - alert: RaftcsMemberBehind
         expr: max by (job, member) (raftcs_member_lag_entries) > 10000
         for: 10m
@@ -81,7 +81,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The disk of {{ $labels.instance }} is full within a day.
+          summary: The disk of {{ $labels.instance }} will be full within a day.
       - alert: RaftcsSlowDisk
         expr: histogram_quantile(0.99, rate(raftcs_log_write_duration_seconds_bucket[5m])) > 0.25
         for: 10m
@@ -93,7 +93,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} tells clients to come again later."
+          summary: "{{ $labels.job }} is overloaded and refuses requests."
       - alert: RaftcsLeaderChanges
         expr: max by (job) (increase(raftcs_leader_changes_total[1h])) > 6
         labels: {severity: warning}

@@ -73,237 +73,219 @@ Status check_first_services(std::string_view v) {
 
 constexpr Setting kSettings[] = {
     {"server.id", Type::integer, "0", "0..18446744073709551615", "",
-     "Number of this member, unique in the cluster for ever; 0 is none and must be replaced.",
+     "This member's id, from 1, unique over the cluster's lifetime. Required for a server.",
      nullptr},
     {"server.data", Type::text, "", "", "",
-     "Directory with the member's log and snapshots; made when absent. Needed by a server.",
-     nullptr},
+     "Directory for the log and snapshots; created if missing. Required for a server.", nullptr},
     {"server.client_listen", Type::text, "tcp://127.0.0.1:7001", "", "",
-     "Where clients connect; port 0 or * takes a free one.", check_listen},
+     "Listen address for clients; port 0 or * picks a free port.", check_listen},
     {"server.peer_listen", Type::text, "tcp://127.0.0.1:7101", "", "",
-     "Where the other members connect; port 0 or * takes a free one.", check_listen},
+     "Listen address for other members; port 0 or * picks a free port.", check_listen},
     {"server.client_advertise", Type::text, "", "", "",
-     "The address clients are told; empty: the one in server.cluster, else the one listened on.",
+     "Address advertised to clients. Empty: the one in server.cluster, else the listen address.",
      check_advertise},
     {"server.peer_advertise", Type::text, "", "", "",
-     "The address the other members are told; empty: the one in server.cluster, else the one "
-     "listened on.",
+     "Address advertised to members. Empty: the one in server.cluster, else the listen address.",
      check_advertise},
     {"server.http_listen", Type::text, "", "", "",
-     "HOST:PORT for monitoring systems and browsers: /metrics for Prometheus, /healthz, /readyz "
-     "and a page for people; * is every address, port 0 a free one. Empty: none.",
+     "HOST:PORT for /metrics, /healthz, /readyz and the status page. Host * is all addresses, port "
+     "0 a free port. Empty: off.",
      check_http_listen},
     {"server.plugins", Type::text, "", "", "",
-     "Directory whose state machine plugins are loaded; empty: no plugin is loaded.", nullptr},
+     "Directory of state machine plugins. Empty: none are loaded.", nullptr},
     {"server.cluster", Type::text, "", "", "",
-     "First members of a new cluster, ID=PEER_ADDRESS/CLIENT_ADDRESS with commas between, equal on "
-     "all of them; one may end in /witness. Empty on an empty data directory: a cluster of this "
-     "server alone.",
+     "Comma-separated initial members, ID=PEER_ADDRESS/CLIENT_ADDRESS, the same on all of them; "
+     "one may end in /witness. Empty: a new data directory bootstraps a single-node cluster.",
      check_cluster},
     {"server.join", Type::text, "", "", "",
-     "Client addresses (tcp://host:port, commas between) of a running cluster. A server with an "
-     "empty data directory takes the cluster's identity from there and waits to be added.",
+     "Comma-separated client addresses of a running cluster. A server with an empty data directory "
+     "adopts that cluster's id and waits to be added.",
      check_endpoints},
     {"server.witness", Type::boolean, "false", "", "",
-     "This member votes and keeps no data. It is for an empty data directory, which remembers it.",
-     nullptr},
+     "Initialize an empty data directory as a witness, which votes but stores no data.", nullptr},
     {"server.restore", Type::text, "", "", "",
-     "A backup's file, or a directory that raftcs backup --follow keeps. An empty data directory "
-     "begins a new cluster of one with what is in it.",
+     "Backup file, or archive of raftcs backup --follow, to restore into an empty data directory "
+     "as a new single-node cluster.",
      nullptr},
     {"server.restore_until", Type::text, "", "", "",
-     "How far a directory in server.restore is followed: the number of an entry, or a time such as "
-     "2026-12-20 14:03:10 (UTC) or 2026-12-20T15:03:10+01:00. Empty: to its end.",
+     "Recovery target for an archive in server.restore: a log index, or a time such as 2026-12-20 "
+     "14:03:10 (UTC) or 2026-12-20T15:03:10+01:00. Empty: the whole archive.",
      check_moment},
     {"server.log_level", Type::text, "debug", "debug|info|warning|error", "",
-     "raftcs-server writes lines of this level and above. Read again on SIGHUP.", nullptr},
+     "Minimum level that raftcs-server logs. Reloaded on SIGHUP.", nullptr},
     {"server.log_format", Type::text, "text", "text|json", "",
-     "Lines of raftcs-server: text, or a JSON object each with time, level and message. Read again "
-     "on SIGHUP.",
+     "Log format of raftcs-server; JSON lines have time, level and message. Reloaded on SIGHUP.",
      nullptr},
     {"server.auto_services", Type::boolean, "true", "", "",
-     "A new cluster gets one service for each state machine type found; or only those whose names "
-     "are listed here, with commas between: kv, queue.",
+     "Create a service for each state machine type in a new cluster. Also accepts a list of "
+     "service names, such as: kv, queue.",
      check_first_services},
     {"cluster.name", Type::text, "raftcs", "", "",
-     "Part of a new cluster's identity; servers of unlike names do not talk.", nullptr},
+     "Part of a new cluster's id; servers with different names reject each other.", nullptr},
 
     {"plugins.isolated", Type::text, "", "", "",
-     "Names of *.so files in server.plugins, commas between, or *: each of their services runs in "
-     "a process of its own, whose crash does not end the node. Each member decides for itself. "
-     "On the leader, it also makes new services decoupled.",
+     "Comma-separated *.so files in server.plugins, or *, whose services each run in a child "
+     "process on this member. On the leader, it also makes new services decoupled.",
      nullptr},
     {"plugins.in_node", Type::text, "*", "", "",
-     "Names of *.so files in server.plugins, commas between, or *: their new services run in the "
-     "node, with kv and the queue. That is faster, and one that fails stops all. The leader's "
-     "setting counts; for existing decoupled services, such as SQL, each member's own, from its "
-     "next start on. raftcs-server begins with none.",
+     "Comma-separated *.so files in server.plugins, or *, whose new services run inline: faster, "
+     "but a failure halts all services. The leader's setting decides. Existing decoupled services, "
+     "such as SQL, run in-process if this member lists them. Empty by default in raftcs-server.",
      nullptr},
     {"plugins.timeout_ms", Type::duration_ms, "60000", "100..86400000", "ms",
-     "A state machine's own process that has not answered for so long is ended and replaced.",
+     "Timeout of a call to a plugin process, after which the process is killed and replaced.",
      nullptr},
     {"plugins.query_timeout_ms", Type::duration_ms, "60000", "100..86400000", "ms",
-     "A query that runs beside commands and takes longer than this is ended.", nullptr},
+     "Timeout of a query that runs concurrently with commands.", nullptr},
     {"plugins.files_memory_bytes", Type::bytes, "67108864", "65536..1099511627776", "bytes",
-     "Most memory of a service for changed pages of its state files; more are put on the disk. And "
-     "the same for pages as they were, which queries beside commands still need.",
+     "Memory limit per service for dirty pages of state files; the rest spill to disk. Applies "
+     "separately to the old page versions that concurrent queries need.",
      nullptr},
     {"plugins.memory_bytes", Type::bytes, "0", "0..1099511627776", "bytes",
-     "Most memory of a state machine's own process; one that needs more is replaced. 0: no limit.",
-     nullptr},
+     "Memory limit of a plugin process, which is replaced if it needs more. 0: no limit.", nullptr},
 
     {"security.key", Type::text, "", "", "",
-     "File with the own secret key, made by 'raftcs keygen'. A server with one asks all clients "
-     "and members for theirs, and everything is encrypted; a client needs one there. Empty: no "
-     "keys.",
+     "Secret key file from 'raftcs keygen'. On a server, it enables encryption and requires a key "
+     "from every client and member. Empty: no encryption or authentication.",
      nullptr},
     {"security.server_keys", Type::text, "", "", "",
-     "Public keys of the servers, or files with such (commas between); others are not believed. A "
-     "server believes those, too, that security.allow gives the role peer.",
+     "Comma-separated public keys of trusted servers, or files that contain them. A server also "
+     "trusts the keys with the role peer in security.allow.",
      nullptr},
     {"security.allow", Type::text, "", "", "",
-     "File that says who may do what, a line for each: PUBLIC_KEY NAME ROLE[,ROLE...], the roles "
-     "being read, write, admin and peer. Needed by a server with a key.",
+     "Allow list file, with lines PUBLIC_KEY NAME ROLE[,ROLE...]. The roles are read, write, admin "
+     "and peer. Required for a server with a key.",
      nullptr},
     {"security.stage", Type::text, "done", "prepare|switch|done", "",
-     "While a running cluster gets keys: prepare (a server asks nobody for a key yet), switch (it "
-     "does); in both, servers without a key are still believed.",
+     "Stage of enabling keys in a running cluster: prepare (servers require no keys yet) or switch "
+     "(they do). Both still trust servers without a key.",
      nullptr},
 
     {"raft.heartbeat_ms", Type::duration_ms, "50", "1..60000", "ms",
-     "How often a leader with nothing to send is heard.", nullptr},
+     "Interval between the heartbeats of an idle leader.", nullptr},
     {"raft.election_timeout_ms", Type::duration_ms, "500", "10..600000", "ms",
-     "Silence after which a follower seeks election; the real value is drawn between it and its "
-     "double.",
+     "Time without a leader before a follower starts an election; randomized up to twice this.",
      nullptr},
     {"raft.spare_interval_ms", Type::duration_ms, "10", "0..1000", "ms",
-     "A voter that the last commit did not need gets the entries of this time in one batch, which "
-     "saves processor time and syncs. When another member stalls, a write or read waits at most so "
-     "much longer. 0: all members get each message at once.",
+     "Batching interval for voters that the last commit did not need; saves CPU time and syncs. "
+     "Adds at most this latency when another member stalls. 0: no batching.",
      nullptr},
     {"raft.append_bytes", Type::bytes, "1048576", "4096..67108864", "bytes",
-     "Most log bytes in one message to a follower.", nullptr},
+     "Maximum size of the entries in one message to a follower.", nullptr},
     {"batch.bytes", Type::bytes, "1048576", "4096..67108864", "bytes",
-     "Most command bytes gathered into one log entry.", nullptr},
+     "Maximum size of the commands batched into one log entry.", nullptr},
     {"batch.commands", Type::integer, "4096", "1..1000000", "",
-     "Most commands gathered into one log entry.", nullptr},
+     "Maximum number of commands batched into one log entry.", nullptr},
     {"log.segment_bytes", Type::bytes, "67108864", "65536..4294967296", "bytes",
-     "Size of one file of the log.", nullptr},
+     "Size of a log segment file.", nullptr},
     {"log.direct_io", Type::boolean, "true", "", "",
-     "On ext4 and XFS the log is written past the kernel's cache, which saves memory and processor "
-     "time. It is synced either way.",
+     "Write the log with direct I/O on ext4 and XFS, which saves memory and CPU time. The log is "
+     "synced either way.",
      nullptr},
     {"log.disk_reserve_bytes", Type::bytes, "33554432", "0..1099511627776", "bytes",
-     "Below this much free disk space commands are refused until there is more; queries are "
-     "answered.",
-     nullptr},
+     "Free disk space below which commands are refused. Queries continue.", nullptr},
     {"storage.on_damage", Type::text, "heal", "heal|refuse", "",
-     "When log or snapshot are found damaged at the start: set them aside, begin with an empty log "
-     "and get the data from the other members (heal), or do not start (refuse).",
+     "Action on a corrupt log or snapshot at startup: set the data aside and copy it from other "
+     "members (heal), or do not start (refuse).",
      nullptr},
     {"storage.reseed", Type::boolean, "false", "", "",
-     "Give it for one start: all data of this server is set aside as if it were damaged, and comes "
-     "from the other members. For a server whose state differs from theirs.",
+     "Set this member's data aside and copy it from the others. Use it for one start of a diverged "
+     "member.",
      nullptr},
     {"storage.scrub_mib_per_s", Type::integer, "1", "0..1024", "MiB/s",
-     "Log, snapshots and state files are read again while the server runs, to find damage before "
-     "it is needed, no faster than this; 0: never.",
+     "Rate limit for background verification of the log, snapshots and state files. 0: off.",
      nullptr},
     {"storage.scrub_period_ms", Type::duration_ms, "3600000", "10..2592000000", "ms",
-     "All files are read again once in this time, or as often as storage.scrub_mib_per_s allows.",
-     nullptr},
+     "Interval between verifications of all files, subject to storage.scrub_mib_per_s.", nullptr},
     {"snapshot.entries", Type::integer, "100000", "1..1000000000000", "",
-     "A snapshot is made after this many log entries...", nullptr},
+     "Take a snapshot after this many log entries.", nullptr},
     {"snapshot.log_bytes", Type::bytes, "268435456", "65536..1099511627776", "bytes",
-     "...or after this many log bytes...", nullptr},
+     "Take a snapshot after this many log bytes.", nullptr},
     {"snapshot.work_ms", Type::duration_ms, "5000", "1..86400000", "ms",
-     "...or when commands have run this long, and ten times as long as the last snapshot took. A "
-     "restart runs them again.",
+     "Take a snapshot when commands have run this long, and ten times as long as the last snapshot "
+     "took. Limits the replay time of a restart.",
      nullptr},
     {"snapshot.trailing_entries", Type::integer, "1024", "0..1000000000", "",
-     "Log entries kept behind a snapshot for followers that are a little late.", nullptr},
+     "Log entries before a snapshot that compaction keeps for lagging followers.", nullptr},
 
     {"limits.payload_bytes", Type::bytes, "1048576", "1..67108864", "bytes",
-     "Largest command and query; results of queries may be as large, or 16 MiB. Replies and "
-     "server-started requests: 16 MiB.",
+     "Maximum size of a command or query. Query results may have this size or 16 MiB, whichever is "
+     "larger; replies and pushes 16 MiB.",
      nullptr},
     {"limits.frame_bytes", Type::bytes, "67108864", "65536..1073741824", "bytes",
-     "Largest message on the network.", nullptr},
+     "Maximum size of a network message.", nullptr},
     {"limits.sessions", Type::integer, "100000", "1..10000000", "",
-     "Most client sessions of a cluster.", nullptr},
+     "Maximum number of client sessions in the cluster.", nullptr},
     {"limits.requests_per_session", Type::integer, "1024", "1..1000000", "",
-     "Most unanswered requests of one session.", nullptr},
+     "Maximum number of requests in flight per session.", nullptr},
     {"limits.inflight_bytes", Type::bytes, "67108864", "65536..68719476736", "bytes",
-     "Most bytes of requests accepted and not yet answered; more are told to wait. Commands and "
-     "queries count apart, each with 256 bytes more than it has.",
+     "Maximum size of all commands in flight, and separately of all queries; further requests get "
+     "BUSY. Each request counts 256 extra bytes.",
      nullptr},
     {"limits.queue_delay_ms", Type::duration_ms, "250", "0..60000", "ms",
-     "Accepted requests wait about this long at most: what the cluster does not get done in it is "
-     "told to wait at once. 0: only limits.inflight_bytes counts.",
+     "Target queueing delay; requests that would wait longer get BUSY. 0: only "
+     "limits.inflight_bytes applies.",
      nullptr},
     {"limits.commands_per_second", Type::integer, "0", "0..10000000", "",
-     "Most commands of one session in a second; 0: any number.", nullptr},
+     "Rate limit for the commands of each session. 0: no limit.", nullptr},
     {"limits.queries_per_second", Type::integer, "0", "0..10000000", "",
-     "Most queries of one session in a second; 0: any number.", nullptr},
+     "Rate limit for the queries of each session. 0: no limit.", nullptr},
     {"limits.sessions_per_second", Type::integer, "0", "0..10000000", "",
-     "Most sessions opened at one server in a second; 0: any number.", nullptr},
+     "Rate limit for new sessions at each server. 0: no limit.", nullptr},
     {"limits.name_keep_ms", Type::duration_ms, "86400000", "1000..31622400000", "ms",
-     "How long the reply to a command with a name is known. The setting of the leader counts. The "
-     "cluster knows 1,000,000 names and 512 MiB of them at most, and refuses more.",
+     "Retention of idempotency keys and their replies; the leader's setting applies. New keys are "
+     "refused beyond 1,000,000 keys or 512 MiB.",
      nullptr},
     {"limits.uncommitted_bytes", Type::bytes, "67108864", "65536..68719476736", "bytes",
-     "Most log bytes a leader holds before a majority has them.", nullptr},
+     "Maximum size of the leader's uncommitted log entries.", nullptr},
     {"session.timeout_min_ms", Type::duration_ms, "1000", "10..3600000", "ms",
-     "Shortest session timeout a client may have.", nullptr},
+     "Minimum session timeout of a client.", nullptr},
     {"session.timeout_max_ms", Type::duration_ms, "600000", "10..86400000", "ms",
-     "Longest session timeout a client may have.", nullptr},
+     "Maximum session timeout of a client.", nullptr},
 
     {"client.endpoints", Type::text, "", "", "",
-     "Client addresses (tcp://host:port, commas between) of some or all servers. Needed by a "
-     "client.",
+     "Comma-separated client addresses of some or all servers. Required for a client.",
      check_endpoints},
-    {"client.name", Type::text, "", "", "", "A name for people, shown in lists of sessions.",
-     check_client_name},
+    {"client.name", Type::text, "", "", "", "Label shown in session lists.", check_client_name},
     {"client.capabilities", Type::text, "client=raftcs", "", "",
-     "name=value with commas between; state machines see them when the session begins.",
+     "Comma-separated name=value pairs that state machines see when the session opens.",
      check_capabilities},
     {"client.session_timeout_ms", Type::duration_ms, "10000", "10..86400000", "ms",
-     "The session ends when the cluster has not heard of the client for this long.", nullptr},
+     "Time without contact after which the session expires.", nullptr},
     {"client.connect_timeout_ms", Type::duration_ms, "2000", "10..600000", "ms",
-     "Time for one server to answer before the next one is tried; to continue a session at most a "
-     "quarter of its timeout, times the number of the attempt.",
+     "Time to wait for one server before trying the next. When resuming a session, at most a "
+     "quarter of the session timeout times the attempt number.",
      nullptr},
     {"client.close_timeout_ms", Type::duration_ms, "2000", "0..600000", "ms",
-     "Time to tell the cluster that a session ends, when no leader is there to hear it.", nullptr},
+     "Time to wait for a leader when closing the session.", nullptr},
     {"client.request.timeout_ms", Type::duration_ms, "30000", "-1..86400000", "ms",
-     "Time for an operation to end when the call does not say; -1 or 0: no limit.", nullptr},
+     "Default deadline of an operation. -1 or 0: none.", nullptr},
     {"client.request.outstanding_max", Type::integer, "10000", "1..10000000", "",
-     "Most operations whose event has not been taken; more are refused with BUSY.", nullptr},
+     "Maximum number of operations whose event has not been taken; further calls return BUSY.",
+     nullptr},
     {"client.request.window", Type::integer, "1024", "1..1000000", "",
-     "Most requests sent and unanswered; the others wait in the client.", nullptr},
+     "Maximum number of requests in flight; the rest queue in the client.", nullptr},
     {"client.backoff.min_ms", Type::duration_ms, "20", "1..600000", "ms",
-     "First pause between attempts to reach the cluster.", nullptr},
+     "Initial delay between attempts to reach the cluster.", nullptr},
     {"client.backoff.max_ms", Type::duration_ms, "1000", "1..600000", "ms",
-     "Longest pause between attempts to reach the cluster.", nullptr},
+     "Maximum delay between attempts to reach the cluster.", nullptr},
     {"client.push.ack", Type::text, "auto", "auto|manual", "",
-     "Server-started requests are acknowledged when taken from the queue (auto) or by "
-     "raftcs_client_ack (manual).",
+     "Acknowledge pushes when taken from the queue (auto), or with raftcs_client_ack (manual).",
      nullptr},
     {"client.expiry", Type::text, "report", "report|renew", "",
-     "When the session has ended: stay lost and say so (report), or say so and open a new one "
-     "(renew).",
+     "Action on session loss: only report it (report), or also open a new session (renew).",
      nullptr},
     {"client.reads", Type::text, "leader", "leader|nearest", "",
-     "Queries go to the leader, or to the member with the shortest measured round trip. They see "
-     "the same: a member that does not lead asks the leader how far it has to be.",
+     "Send queries to the leader, or to the member with the shortest round-trip time. Both are "
+     "linearizable.",
      nullptr},
     {"client.reads_from", Type::text, "", "", "",
      "Client address of the one member that answers all queries; overrides client.reads. Queries "
      "wait while that member is down.",
      check_advertise},
     {"client.cluster_id", Type::text, "", "", "",
-     "Identity of the cluster, 32 hexadecimal digits; servers of another are refused. Empty: the "
-     "first one met.",
+     "Expected cluster id, 32 hexadecimal digits; other clusters are rejected. Empty: the first "
+     "cluster reached.",
      check_cluster_id},
 };
 

@@ -26,10 +26,10 @@ METRIC = re.compile(r'\b(?:family|gauge|counter|histogram|write_outcomes)\((?:w,
                     rf'(?:"(gauge|counter|histogram)",\s*)?((?:{STRING}\s*)+)[,)]')
 VERB = re.compile(r'^      \{"(\w+)", Needs::(\w+), (?:true|false),', re.M)
 CODE = re.compile(r'^  k\w+ = (\d+),', re.M)
-FAMILIES = {0: 'success', -1: 'the caller did something wrong; nothing happened',
-            -100: 'the server lacks memory, disk space, files or room for more',
+FAMILIES = {0: 'success', -1: 'caller errors',
+            -100: 'resource limits and system errors',
             -200: 'reaching the cluster', -300: 'sessions and consensus',
-            -400: 'stored data is not what it should be', -500: 'state machines and plugins'}
+            -400: 'invalid data', -500: 'state machines and plugins'}
 OUTCOMES = {'kApplied': 'applied', 'kNotApplied': 'not applied', 'kUnknown': 'unknown'}
 
 STATUSES = '''# Statuses
@@ -50,7 +50,7 @@ METRICS = '''# Metrics
 
 Printed from `src/server/monitor/prometheus.cpp`; a test compares the two.
 
-A server has these at [`/metrics`](monitoring.md#over-http). Times are in seconds, sizes in bytes.
+A server exports these at [`/metrics`](monitoring.md#over-http). Times are in seconds, sizes in bytes.
 
 | metric | type | meaning |
 |---|---|---|'''

@@ -46,7 +46,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: raftcs, member: '3'}
             exp_annotations:
-              summary: Member 3 of raftcs is not heard by the leader.
+              summary: Member 3 of raftcs is unreachable from the leader.
       - eval_time: 8m
         alertname: RaftcsNoVoterToSpare
         exp_alerts:
@@ -58,7 +58,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: raftcs}
             exp_annotations:
-              summary: Nobody leads raftcs; commands and queries wait.
+              summary: There is no leader in raftcs; commands and queries wait.
 
   - name: all servers are lost at once, and what they told goes with them
     interval: 15s
@@ -79,7 +79,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: my-raftcs}
             exp_annotations:
-              summary: Nobody leads my-raftcs; commands and queries wait.
+              summary: There is no leader in my-raftcs; commands and queries wait.
       - eval_time: 14m
         alertname: RaftcsServerDown
         exp_alerts:
@@ -101,7 +101,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: Prometheus asks no server of raftcs, so no other alert can be raised.
+              summary: Prometheus scrapes no raftcs server, so no other alert can be raised.
 
   - name: a server that founded a cluster of its own, with a full disk
     interval: 15s
@@ -186,7 +186,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: '1'}
             exp_annotations:
-              summary: The disk of 1 is full within a day.
+              summary: The disk of 1 will be full within a day.
       - eval_time: 15m
         alertname: RaftcsSlowDisk
         exp_alerts:

@@ -317,22 +317,22 @@ runs; every 50th seed runs twice to prove it. The first failure ends the campaig
 as a sentence, with the command that replays it.
 
 Seeds
-  --seeds N            so many, from 1 or from --from S
-  --seed S             one
-  --list FILE          one per line, with fields as for --set behind it; # begins a comment
-  --replay FILE        what --shrink has written; it is a list too
+  --seeds N            run N seeds, from 1 or from --from S
+  --seed S             run one seed
+  --list FILE          one seed per line, followed by fields as for --set; # begins a comment
+  --replay FILE        replay the output of --shrink, which is also a list
   --seconds MAX        stop after the seed in which this time has passed
-  --set FIELD=VALUE    with another profile than the seed's; a wrong field lists them all
-  --shrink             looks for less that fails with the same sentence
+  --set FIELD=VALUE    override the seed's profile; an unknown field lists them all
+  --shrink             minimize a scenario while it fails with the same message
   --out FILE           where --shrink writes the scenario it ends with
-  --verbose            tells on stderr what happens
+  --verbose            trace events on stderr
 
 Your own state machine
   --plugin FILE.so     loaded as a server loads it; a service of its type is hosted by all nodes,
                        and most of what clients ask is for it
   --type ID            which of the plugin's types (the workload's, or the first)
-  --commands FILE      real commands, one per line in hexadecimal; some are sent damaged
-  --capability N=V     that the clients' sessions have; may be repeated
+  --commands FILE      real commands, one per line in hexadecimal; some are mutated
+  --capability N=V     a capability of the clients' sessions; may be repeated
   Instead of a file the plugin may have a workload: see raftcs_sim.h. A plugin fails when two
   instances given the same log differ in replies, pushes, digest or snapshot; when an instance
   restored from a snapshot differs from the one that wrote it; when a query changes the state;

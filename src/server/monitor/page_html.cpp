@@ -38,11 +38,11 @@ svg text { fill: var(--soft); font-size: 11px; } svg line { stroke: var(--line);
 polyline { fill: none; stroke-width: 1.6; vector-effect: non-scaling-stroke; }
 </style>
 <h1 id="title">raftcs</h1>
-<p id="state" role="status">asking the server</p>
+<p id="state" role="status">Loading</p>
 <p id="hint" class="soft"></p>
 <div class="numbers" id="numbers"></div>
 <h2>Members</h2>
-<table><thead><tr><th>Member<th>Role<th>Address of clients<th>Behind<th>Heard</thead>
+<table><thead><tr><th>Member<th>Role<th>Client address<th>Lag<th>Reachable</thead>
 <tbody id="members"></tbody></table>
 <h2>The last five minutes</h2>
 <div class="plots" id="plots"></div>
@@ -102,7 +102,7 @@ function plot(title, unit, lines) {
     name.append(node('b', short(line.values.at(-1) || 0) + ' ' + unit));
     caption.append(name);
   }
-  figure.append(caption, drawing, node('span', `full height: ${short(top)} ${unit}`, 'soft'));
+  figure.append(caption, drawing, node('span', `axis maximum: ${short(top)} ${unit}`, 'soft'));
   return figure;
 }
 
@@ -113,19 +113,19 @@ function show(s) {
   at('state').className = s.ready ? kinds[s.health_level] : 'bad';
   const leads = s.leader === s.id;
   at('hint').textContent = s.health && s.health !== s.reason ? s.health
-    : leads || !s.leader ? '' : `Node ${s.leader} leads; its page knows who is behind.`;
+    : leads || !s.leader ? '' : `Node ${s.leader} is the leader; its page shows replication lag.`;
   const spare = s.voters_to_spare < 0 ? 'no majority' : s.voters_to_spare;
   at('numbers').replaceChildren(...[['Role', s.role], ['Term', s.term], ['Committed', s.commit],
     ['Applied', s.applied], ['Sessions', s.sessions], ['Connections', s.connections],
-    ['Voters to spare', leads ? spare : '–'], ['Log', bytes(s.log_file_bytes)],
+    ['Failures tolerated', leads ? spare : '–'], ['Log', bytes(s.log_file_bytes)],
     ['Snapshot', bytes(s.snapshot_bytes)]].map(([name, value]) => {
       const made = node('div', name, 'soft'), number = node('b', value);
       made.prepend(number);
       return made;
     }));
   at('members').replaceChildren(...s.members.map(m => row([
-    `${m.id}${m.id === s.id ? ' (this)' : ''}`, m.leads ? 'leads' : m.role, m.address,
-    leads ? (m.lag ? `${m.lag} entries` : 'no') : '–',
+    `${m.id}${m.id === s.id ? ' (this)' : ''}`, m.leads ? 'leader' : m.role, m.address,
+    leads ? (m.lag ? `${m.lag} entries` : 'none') : '–',
     !leads ? '–' : m.silent_ms ? node('td', `not for ${Math.round(m.silent_ms / 1000)} s`, 'bad')
       : m.clock_ahead_ms ? node('td', `yes; its clock is ${apart(m.clock_ahead_ms)}`, 'warning')
       : node('td', 'yes', 'good')])));
@@ -139,18 +139,18 @@ function show(s) {
   at('plots').replaceChildren(
     plot('Throughput', '/s', [{ name: 'commands', values: h.commands_per_s, color: '--a' },
       { name: 'queries', values: h.queries_per_s, color: '--b' }]),
-    plot('Latency of commands', 'ms', [{ name: 'median', values: h.command_p50_ms, color: '--a' },
-      { name: '99 %', values: h.command_p99_ms, color: '--b' }]),
+    plot('Command latency', 'ms', [{ name: 'median', values: h.command_p50_ms, color: '--a' },
+      { name: 'p99', values: h.command_p99_ms, color: '--b' }]),
     plot('Log entries applied', '/s', [{ name: 'entries', values: h.entries_per_s, color: '--a' }]),
-    plot('Latency, 99 %', 'ms', [{ name: 'queries', values: h.query_p99_ms, color: '--a' },
-      { name: 'writing the log', values: h.log_write_p99_ms, color: '--b' }]));
+    plot('Latency, p99', 'ms', [{ name: 'queries', values: h.query_p99_ms, color: '--a' },
+      { name: 'log writes', values: h.log_write_p99_ms, color: '--b' }]));
 }
 
 async function turn() {
   try {
     show(await (await fetch('state')).json());
   } catch (error) {
-    at('state').textContent = 'The server does not answer. What is shown is old.';
+    at('state').textContent = 'The server is unreachable. This page is out of date.';
     at('state').className = 'bad';
   }
   setTimeout(turn, 2000);

@@ -61,30 +61,31 @@ std::string label(const char* name, const std::string& value) {
 }
 
 void write_state(Writer& w, const Facts& f, const Surroundings& around) {
-  w.family("raftcs_build_info", "gauge", "Always 1; the labels say what runs.");
+  w.family("raftcs_build_info", "gauge", "Always 1; the labels identify the build.");
   w.sample(label("version", f.version) + "," + label("commit", f.version_commit), 1);
-  w.gauge("raftcs_node_id", "The number of this member.", f.id.value);
-  w.gauge("raftcs_live", "1: the process does its part; a restart would make nothing better.",
+  w.gauge("raftcs_node_id", "This member's id.", f.id.value);
+  w.gauge("raftcs_live", "1 if the liveness probe passes; 0 if the process needs a restart.",
           int{around.is_live});
-  w.gauge("raftcs_ready", "1: leads and serves, or follows a leader.", int{around.is_ready});
-  w.gauge("raftcs_health_level", "0: good, 1: warning, 2: this member does not do its part.",
+  w.gauge("raftcs_ready", "1 if this member is a serving leader or follows a leader.",
+          int{around.is_ready});
+  w.gauge("raftcs_health_level", "Health of this member: 0 healthy, 1 warning, 2 critical.",
           static_cast<int>(f.severity));
-  w.family("raftcs_trouble", "gauge", "1: this is wrong at the moment.");
+  w.family("raftcs_trouble", "gauge", "1 for each active health condition.");
   for (size_t i = 0; i < kTroubles; ++i)
     w.sample(label("kind", kind_of(static_cast<Trouble>(i)).name), int{f.troubles[i]});
-  w.family("raftcs_role", "gauge", "1 for the role that this member has in consensus.");
+  w.family("raftcs_role", "gauge", "1 for this member's Raft role.");
   const std::pair<const char*, raft::Role> roles[] = {{"follower", raft::Role::follower},
                                                       {"pre_candidate", raft::Role::pre_candidate},
                                                       {"candidate", raft::Role::candidate},
                                                       {"leader", raft::Role::leader}};
   for (const auto& [name, role] : roles) w.sample(label("role", name), int{f.role == role});
-  w.gauge("raftcs_serving", "1: this member leads and answers clients.", int{f.is_serving});
-  w.gauge("raftcs_leader_id", "The member that leads, as this one knows it; 0: none.",
-          f.leader.value);
-  w.gauge("raftcs_quorum", "1: the leader hears a majority; elsewhere: a leader is known.",
+  w.gauge("raftcs_serving", "1 if this member is the leader and serves clients.",
+          int{f.is_serving});
+  w.gauge("raftcs_leader_id", "Id of the known leader; 0 if there is none.", f.leader.value);
+  w.gauge("raftcs_quorum", "1 if this leader reaches a majority, or this follower knows a leader.",
           int{f.has_quorum});
-  w.gauge("raftcs_term", "Term of consensus.", f.term.value);
-  w.counter("raftcs_leader_changes_total", "How often another leader was found.",
+  w.gauge("raftcs_term", "Current Raft term.", f.term.value);
+  w.counter("raftcs_leader_changes_total", "Leader changes seen by this member.",
             f.counters.leader_changes);
 }
 
@@ -94,51 +95,48 @@ void write_members(Writer& w, const Facts& f) {
   w.gauge("raftcs_members", "Members of the cluster.", f.members.size());
   w.gauge("raftcs_voters", "Members that vote.", voters);
   w.gauge("raftcs_voters_to_spare",
-          "How many more voters may be lost, as the leader knows it; 0 elsewhere.",
+          "Further voter failures that the cluster tolerates; 0 except on the leader.",
           f.voters_to_spare);
   w.family("raftcs_member_lag_entries", "gauge",
-           "Log entries that a member lacks, as the leader knows it; 0 elsewhere.");
+           "Replication lag of each member; 0 except on the leader.");
   for (const MemberFacts& m : f.members) w.sample(label("member", to_string(m.id)), m.lag);
   w.family("raftcs_member_silent_seconds", "gauge",
-           "Since when the leader has not heard a member; 0: it is heard, and elsewhere.");
+           "Time for which each member has been unreachable; 0 except on the leader.");
   for (const MemberFacts& m : f.members)
     w.sample(label("member", to_string(m.id)), seconds(m.silent_ns));
   w.family("raftcs_member_unconnected_seconds", "gauge",
-           "Since when this server cannot connect to a member; 0: it has a connection.");
+           "Time for which this server has been unable to connect to each member.");
   for (const MemberFacts& m : f.members)
     w.sample(label("member", to_string(m.id)), seconds(m.unconnected_ns));
   w.family("raftcs_member_clock_offset_seconds", "gauge",
-           "How far a member's time of day is ahead of the others'; 0: by less than 2 s, and "
-           "where this one does not lead.");
+           "Clock skew of each member, positive if ahead; 0 below 2 s and on followers.");
   for (const MemberFacts& m : f.members)
     w.sample(label("member", to_string(m.id)), static_cast<double>(m.clock_ahead_ms) / 1e3);
 }
 
 void write_log(Writer& w, const Facts& f, const Surroundings& around) {
-  w.gauge("raftcs_commit_index", "The last entry known to be committed.", f.commit.value);
-  w.gauge("raftcs_applied_index", "The last entry that the state machines have run.",
-          f.applied.value);
+  w.gauge("raftcs_commit_index", "Highest log index known to be committed.", f.commit.value);
+  w.gauge("raftcs_applied_index", "Highest log index applied.", f.applied.value);
   w.gauge("raftcs_log_first_index", "The first entry in the log.", f.first.value);
   w.gauge("raftcs_log_last_index", "The last entry in the log.", f.last.value);
-  w.gauge("raftcs_log_durable_index", "The last entry that is safe on the disk.", f.durable.value);
+  w.gauge("raftcs_log_durable_index", "Highest log index synced to disk.", f.durable.value);
   w.gauge("raftcs_snapshot_index", "The last entry in the newest snapshot.", f.snapshot.value);
   w.gauge("raftcs_log_memory_bytes", "Size of the log in memory.", f.log_memory_bytes);
   w.gauge("raftcs_log_disk_bytes", "Size of the log's files.", f.log_file_bytes);
   w.gauge("raftcs_snapshot_disk_bytes", "Size of the newest snapshot.", f.snapshot_bytes);
-  w.gauge("raftcs_disk_free_bytes", "Free space where the data directory is.",
+  w.gauge("raftcs_disk_free_bytes", "Free space on the data directory's file system.",
           around.disk_free_bytes);
-  w.counter("raftcs_entries_applied_total", "Log entries run by the state machines.",
-            f.counters.entries_applied);
+  w.counter("raftcs_entries_applied_total", "Log entries applied.", f.counters.entries_applied);
   w.counter("raftcs_entries_read_total", "Log entries read from the disk for members and backups.",
             f.counters.entries_read);
-  w.counter("raftcs_timer_entries_total", "Log entries made because of timers.", f.counters.ticks);
-  w.histogram("raftcs_log_write_duration_seconds",
-              "To write and sync all that waited for the log at once.", f.timings.log_writes);
-  w.histogram("raftcs_apply_duration_seconds", "To run all committed entries that waited at once.",
+  w.counter("raftcs_timer_entries_total", "Log entries proposed for timers.", f.counters.ticks);
+  w.histogram("raftcs_log_write_duration_seconds", "Time to write and sync a batch of log entries.",
+              f.timings.log_writes);
+  w.histogram("raftcs_apply_duration_seconds", "Time to apply a batch of committed entries.",
               f.timings.applies);
-  w.histogram("raftcs_snapshot_duration_seconds", "To write a snapshot.", f.timings.snapshots);
+  w.histogram("raftcs_snapshot_duration_seconds", "Time to write a snapshot.", f.timings.snapshots);
   w.family("raftcs_service_busy_seconds_total", "counter",
-           "Time that a service's state machine has worked on this member.");
+           "Time spent in a service's state machine on this member.");
   for (const ServiceFacts& s : f.services) w.sample(label("service", s.name), seconds(s.busy_ns));
   w.family("raftcs_service_phase", "gauge",
            "1 for the phase of a service's replica on this member.");
@@ -156,7 +154,7 @@ void write_log(Writer& w, const Facts& f, const Surroundings& around) {
   for (const auto& [service, files] : f.service_files())
     w.sample(label("service", service), files.bytes);
   w.family("raftcs_service_files_changed_bytes", "gauge",
-           "Pages of a service's state files that changed since its state was last saved.");
+           "Size of the state-file pages changed since the last checkpoint.");
   for (const auto& [service, files] : f.service_files())
     w.sample(label("service", service), files.changed_bytes);
 }
@@ -167,20 +165,20 @@ void write_files(Writer& w, const Facts& f) {  // beside their sizes
       w.sample(label("service", service), files.*value);
   };
   w.family("raftcs_service_files_hits_total", "counter",
-           "Pages of state files that were in the service's memory when it read them.");
+           "State-file pages read from the service's memory.");
   each(&FilesFacts::hits);
   w.family("raftcs_service_files_misses_total", "counter",
-           "Pages of state files that it read from a file, which the system may have in memory.");
+           "State-file pages read from disk or the system's page cache.");
   each(&FilesFacts::misses);
   w.family("raftcs_service_files_pause_seconds", "gauge",
-           "How long a service's commands waited when its last save began.");
+           "Time for which the last checkpoint paused a service's commands.");
   for (const auto& [service, files] : f.service_files())
     w.sample(label("service", service), seconds(files.pause_ns));
   w.family("raftcs_service_files_merges_total", "counter",
-           "Saved states whose changed pages were brought to their places.");
+           "Checkpoints merged into the state files.");
   each(&FilesFacts::merges);
   w.family("raftcs_service_files_merge_bytes", "gauge",
-           "Changed pages that are being brought to their places; 0: none.");
+           "Total size of the state-file merge in progress; 0 if there is none.");
   each(&FilesFacts::merge_bytes);
   w.family("raftcs_service_files_merged_bytes", "gauge",
            "Bytes written so far by the state-file merge in progress.");
@@ -193,7 +191,7 @@ void write_files(Writer& w, const Facts& f) {  // beside their sizes
                  copy.*value);
   };
   w.family("raftcs_service_files_copy_bytes", "gauge",
-           "Size of state files that go to another member, or come from it.");
+           "Total size of each state-file transfer in progress.");
   each_copy(&FilesCopy::bytes_all);
   w.family("raftcs_service_files_copied_bytes", "gauge",
            "Bytes completed of each state-file transfer in progress.");
@@ -212,20 +210,20 @@ void write_clients(Writer& w, const Facts& f) {
   const Counters& c = f.counters;
   w.gauge("raftcs_sessions", "Client sessions of the cluster.", f.sessions);
   w.gauge("raftcs_connections", "Connections of clients to this member.", f.connections);
-  w.gauge("raftcs_relayed_connections",
-          "Connections of clients that this member carries to the leader.", f.relayed_connections);
-  w.counter("raftcs_relayed_bytes_total", "What it has carried for them, both ways.",
+  w.gauge("raftcs_relayed_connections", "Client connections that this member relays to the leader.",
+          f.relayed_connections);
+  w.counter("raftcs_relayed_bytes_total", "Bytes relayed between clients and the leader.",
             c.relayed_bytes);
   w.gauge("raftcs_services", "Services of the cluster.", f.services.size());
   write_outcomes(w, "raftcs_commands_total",
-                 "Commands by what became of them at the door: accepted, or told to come again "
-                 "because the cluster is full, the session has its share, or over its rate or "
-                 "window.",
+                 "Commands, by admission result: accepted, or refused because the cluster is full "
+                 "or the session exceeds its share, rate or window.",
                  f.commands);
-  write_outcomes(w, "raftcs_queries_total", "Queries, likewise.", f.queries);
-  write_outcomes(w, "raftcs_session_opens_total", "Wishes for a new session, likewise.",
-                 f.sessions_opened);
-  w.family("raftcs_refusals_total", "counter", "Refused for another reason.");
+  write_outcomes(w, "raftcs_queries_total", "Queries, by admission result.", f.queries);
+  write_outcomes(w, "raftcs_session_opens_total",
+                 "Requests to open a session, by admission result.", f.sessions_opened);
+  w.family("raftcs_refusals_total", "counter",
+           "Requests and connections refused outside admission control, by reason.");
   const std::pair<const char*, uint64_t> refusals[] = {{"too_large", c.too_large},
                                                        {"no_space", c.no_space},
                                                        {"sessions_limit", c.sessions_limit},
@@ -234,27 +232,28 @@ void write_clients(Writer& w, const Facts& f) {
                                                        {"keys", c.keys_refused},
                                                        {"permission", f.permission_refused}};
   for (const auto& [reason, count] : refusals) w.sample(label("reason", reason), count);
-  w.counter("raftcs_replies_total", "Answers to commands.", c.replies);
-  w.counter("raftcs_server_requests_total", "Requests sent to clients.", c.pushes);
-  w.counter("raftcs_server_requests_dropped_total", "Requests to sessions that were not there.",
-            c.pushes_dropped);
-  w.gauge("raftcs_names", "Commands with a name whose reply is known.", f.names.count);
-  w.gauge("raftcs_name_bytes", "Their names and replies; 256 bytes more for each.", f.names.bytes);
-  w.counter("raftcs_sessions_expired_total", "Sessions that ended because nobody was heard.",
-            c.sessions_expired);
-  w.family("raftcs_inflight_bytes", "gauge", "Accepted and not answered; 256 bytes more for each.");
+  w.counter("raftcs_replies_total", "Replies to commands.", c.replies);
+  w.counter("raftcs_server_requests_total", "Pushes sent to clients.", c.pushes);
+  w.counter("raftcs_server_requests_dropped_total",
+            "Pushes dropped because their session did not exist.", c.pushes_dropped);
+  w.gauge("raftcs_names", "Idempotency keys retained.", f.names.count);
+  w.gauge("raftcs_name_bytes",
+          "Size of the idempotency keys and their replies, plus 256 bytes each.", f.names.bytes);
+  w.counter("raftcs_sessions_expired_total", "Sessions that timed out.", c.sessions_expired);
+  w.family("raftcs_inflight_bytes", "gauge",
+           "Size of the requests in flight, plus 256 bytes each.");
   w.sample(label("class", "commands"), f.commands_inflight);
   w.sample(label("class", "queries"), f.queries_inflight);
-  w.family("raftcs_inflight_budget_bytes", "gauge", "How much of that is let in at present.");
+  w.family("raftcs_inflight_budget_bytes", "gauge", "Current admission limit for bytes in flight.");
   w.sample(label("class", "commands"), f.commands_budget);
   w.sample(label("class", "queries"), f.queries_budget);
   w.histogram("raftcs_command_duration_seconds",
-              "From letting a command in to its answer; all that share a log entry count as the "
-              "first of them.",
+              "Command latency, from admission of the log entry's first command to the reply.",
               f.timings.commands);
-  w.histogram("raftcs_query_duration_seconds", "From letting a query in to its answer.",
+  w.histogram("raftcs_query_duration_seconds", "Query latency, from admission to the reply.",
               f.timings.queries);
-  w.family("raftcs_frames_dropped_total", "counter", "Messages that nobody should have sent.");
+  w.family("raftcs_frames_dropped_total", "counter",
+           "Malformed or unexpected messages dropped, by reason.");
   const std::pair<const char*, uint64_t> frames[] = {{"malformed_client", c.malformed_client},
                                                      {"malformed_peer", c.malformed_peer},
                                                      {"foreign_peer", c.foreign_peer},
@@ -264,13 +263,14 @@ void write_clients(Writer& w, const Facts& f) {
 
 // Named as every exporter names them.
 void write_process(Writer& w, const sys::ProcessStats& p) {
-  w.family("process_cpu_seconds_total", "counter", "Processor time of this process.");
+  w.family("process_cpu_seconds_total", "counter", "CPU time of this process.");
   w.sample("", p.cpu_seconds);
-  w.gauge("process_start_time_seconds", "When it started, since 1970.", p.start_time_seconds);
-  w.gauge("process_resident_memory_bytes", "Memory in use.", p.resident_bytes);
-  w.gauge("process_virtual_memory_bytes", "Memory reserved.", p.virtual_bytes);
+  w.gauge("process_start_time_seconds", "Start time of this process, in Unix time.",
+          p.start_time_seconds);
+  w.gauge("process_resident_memory_bytes", "Resident memory size.", p.resident_bytes);
+  w.gauge("process_virtual_memory_bytes", "Virtual memory size.", p.virtual_bytes);
   w.gauge("process_open_fds", "Open file descriptors.", p.open_descriptors);
-  w.gauge("process_max_fds", "Most of them that there may be.", p.descriptors_max);
+  w.gauge("process_max_fds", "Maximum number of open file descriptors.", p.descriptors_max);
 }
 
 }  // namespace

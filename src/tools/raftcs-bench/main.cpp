@@ -357,11 +357,11 @@ void add_options(CLI::App& app, Options& options) {
                  "put:SESSIONS:IN_FLIGHT, get:SESSIONS:IN_FLIGHT, overload:SESSIONS:IN_FLIGHT, "
                  "failover:SESSIONS:IN_FLIGHT, sqlinsert, sqlselect or "
                  "sqlupdate:SESSIONS:IN_FLIGHT, overload or standard (the default)");
-  app.add_option("-e,--endpoints", options.endpoints, "a running cluster")
+  app.add_option("-e,--endpoints", options.endpoints, "addresses of a running cluster")
       ->envname("RAFTCS_ENDPOINTS");
-  app.add_option("--start", options.start, "start so many servers for the run")
+  app.add_option("--start", options.start, "number of servers to start for the run")
       ->check(CLI::Range(1, 9));
-  app.add_option("--dir", options.cluster.directory, "where their data goes; on a real disk");
+  app.add_option("--dir", options.cluster.directory, "their data directory; use a real disk");
   app.add_option("--server", options.cluster.server, "path of raftcs-server");
   app.add_option("--plugins", options.cluster.plugins, "directory with kv.so, and sql.so for SQL");
   app.add_option("--server-set", options.cluster.settings, "a setting for the servers, KEY=VALUE")
@@ -371,16 +371,16 @@ void add_options(CLI::App& app, Options& options) {
   app.add_option("--server-pid", options.server_pids,
                  "with -e: processes whose CPU time counts as the servers'")
       ->take_all()->expected(1);
-  app.add_option("--keys", options.data.keys, "so many keys, or rows of SQL, loaded before")
+  app.add_option("--keys", options.data.keys, "number of keys or SQL rows to preload")
       ->check(CLI::Range(1, 100'000'000));
-  app.add_option("--value-bytes", options.data.value_bytes, "of each value")
+  app.add_option("--value-bytes", options.data.value_bytes, "size of each value")
       ->check(CLI::Range(1, 1 << 20));
   app.add_option("--procs", options.processes, "generator processes")->check(CLI::Range(1, 64));
   app.add_option("--seconds", options.seconds)->check(CLI::Range(0.1, 3600.0));
   app.add_option("--warmup", options.warmup)->check(CLI::Range(0.0, 600.0));
   app.add_option("--repeat", options.repeat)->check(CLI::Range(1, 100));
   app.add_option("-o,--output", options.output)->check(CLI::IsMember({"table", "json"}));
-  app.add_option("--factor", options.factor, "overload: so many times the peak is offered")
+  app.add_option("--factor", options.factor, "overload: offered load as a multiple of the peak")
       ->check(CLI::Range(1.0, 1000.0));
   app.add_flag("--worker", options.worker)->group("");
   app.add_option("--rate", options.rate)->group("");

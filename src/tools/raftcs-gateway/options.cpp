@@ -23,34 +23,34 @@ void add_options(CLI::App& app, Options& options) {
                  "client addresses of some or all servers, HOST:PORT[,HOST:PORT...]")
       ->envname("RAFTCS_ENDPOINTS")
       ->type_name("ENDPOINTS");
-  app.add_option("--listen", options.listen, "where to answer; 127.0.0.1:7080 unless given")
+  app.add_option("--listen", options.listen, "listen address; default: 127.0.0.1:7080")
       ->type_name("ADDRESS:PORT");
-  app.add_option("--tokens", options.tokens, "who may do what: lines TOKEN NAME ROLE[,ROLE...]")
+  app.add_option("--tokens", options.tokens,
+                 "file of bearer tokens, with lines TOKEN NAME ROLE[,ROLE...]")
       ->type_name("FILE");
   app.add_option("--host", options.names,
-                 "a name under which the gateway is reached, besides addresses and localhost; may "
-                 "be repeated")
+                 "an accepted host name, besides IP addresses and localhost; may be repeated")
       ->delimiter(',')
       ->type_name("NAME");
-  app.add_option("--certificate", options.certificate, "for TLS: the chain of certificates, PEM")
+  app.add_option("--certificate", options.certificate, "TLS certificate chain (PEM)")
       ->type_name("FILE");
-  app.add_option("--certificate-key", options.certificate_key, "its secret key, PEM")
+  app.add_option("--certificate-key", options.certificate_key, "TLS private key (PEM)")
       ->type_name("FILE");
-  app.add_option("--timeout", options.timeout_ms, "how long a request may take; 10000 unless given")
+  app.add_option("--timeout", options.timeout_ms, "request timeout; default: 10000")
       ->type_name("MS")
       ->check(CLI::Range(100, 3'600'000));
-  app.add_option("--key", options.key, "file with the own secret key; see raftcs keygen")
+  app.add_option("--key", options.key, "the gateway's secret key file; see raftcs keygen")
       ->envname("RAFTCS_KEY")
       ->type_name("FILE");
   app.add_option("--server-key", options.server_keys,
-                 "public keys of the servers, or files with such")
+                 "the servers' public keys, or files that contain them")
       ->envname("RAFTCS_SERVER_KEY")
       ->type_name("FILE,...");
   app.add_option("--stage", options.stage,
-                 "while a cluster gets keys: prepare or switch, as its servers")
+                 "security.stage, while keys are rolled out: prepare or switch")
       ->envname("RAFTCS_STAGE")
       ->check(CLI::IsMember({"prepare", "switch", "done"}));
-  app.add_option("--reads", options.reads, "who answers queries: the leader, or the nearest member")
+  app.add_option("--reads", options.reads, "where to send queries: leader or nearest")
       ->envname("RAFTCS_READS")
       ->check(CLI::IsMember({"leader", "nearest"}));
 }
@@ -58,12 +58,12 @@ void add_options(CLI::App& app, Options& options) {
 }  // namespace
 
 bool parse_command_line(int argc, char** argv, Options& options, int& exit_code) {
-  CLI::App app("raftcs-gateway: a raftcs cluster for whatever speaks HTTP");
+  CLI::App app("raftcs-gateway: HTTP gateway to a raftcs cluster");
   app.footer(
       "Example:\n"
       "  raftcs-gateway -e 127.0.0.1:7001\n"
       "  curl -X PUT localhost:7080/v1/kv/colour -d blue\n"
-      "What it answers: /openapi.yaml");
+      "API description: /openapi.yaml");
   add_options(app, options);
   bool version = false;
   app.add_flag("--version", version, "print the version");

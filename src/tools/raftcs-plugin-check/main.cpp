@@ -29,13 +29,12 @@ constexpr char kUsage[] =
     "usage: raftcs-plugin-check [--seed N] [--count N] [--commands FILE] [--capability N=V]...\n"
     "                           [--timeout MS] PLUGIN.so\n"
     "       raftcs-plugin-check --against OLD.so NEW.so --data DIR [--timeout MS]\n"
-    "  --seed N         of the random commands (1)\n"
-    "  --count N        how many commands (2000)\n"
-    "  --commands FILE  real commands, one per line in hexadecimal; damaged ones are made of "
-    "them\n"
-    "  --capability N=V what the sessions bring\n"
-    "  --timeout MS     a call into the plugin that takes longer is taken for a hang (10000)\n"
-    "  --against FILE   the plugin's file until now: names the first entry at which they differ\n"
+    "  --seed N         seed for the random commands (default: 1)\n"
+    "  --count N        number of commands (default: 2000)\n"
+    "  --commands FILE  sample commands to run and mutate, one per line in hexadecimal\n"
+    "  --capability N=V a capability of the test sessions\n"
+    "  --timeout MS     time after which a call counts as hung (default: 10000)\n"
+    "  --against FILE   the previous plugin file: report the first entry that diverges\n"
     "  --data DIR       data directory of a stopped node, or a backup\n";
 
 int digit(char c) {

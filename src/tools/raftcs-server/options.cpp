@@ -21,27 +21,27 @@ struct Flag {
 
 constexpr Flag kFlags[] = {
     {"--id", "server.id", "N", "this node's id, from 1, unique in the cluster"},
-    {"--data", "server.data", "DIR", "data directory; made when absent"},
-    {"--client-listen", "server.client_listen", "tcp://HOST:PORT", "where clients connect"},
-    {"--peer-listen", "server.peer_listen", "tcp://HOST:PORT", "where other nodes connect"},
+    {"--data", "server.data", "DIR", "data directory; created if missing"},
+    {"--client-listen", "server.client_listen", "tcp://HOST:PORT", "listen address for clients"},
+    {"--peer-listen", "server.peer_listen", "tcp://HOST:PORT", "listen address for other nodes"},
     {"--client-advertise", "server.client_advertise", "tcp://HOST:PORT",
-     "what clients are told, when it is not what was bound"},
+     "address advertised to clients, if not the listen address"},
     {"--peer-advertise", "server.peer_advertise", "tcp://HOST:PORT",
-     "what other nodes are told, when it is not what was bound"},
+     "address advertised to other nodes, if not the listen address"},
     {"--http-listen", "server.http_listen", "HOST:PORT",
-     "metrics, health and a page for browsers; off unless given"},
+     "listen address for metrics, probes and the status page; default: off"},
     {"--plugins", "server.plugins", "DIR",
-     "directory of state machine plugins (*.so); that of the installation unless given"},
+     "plugin directory (*.so, *.run); default: the installed plugins"},
     {"--log-level", "server.log_level", "LEVEL", "debug, info, warning or error"},
     {"--log-format", "server.log_format", "FORMAT", "text or json"},
     {"--cluster", "server.cluster", "ID=PEER/CLIENT,...",
-     "all first members, one perhaps with /witness behind it; without it a fresh data directory "
-     "becomes a one-node cluster"},
-    {"--join", "server.join", "ENDPOINTS", "join the running cluster found there"},
+     "initial members; one may end in /witness. Default: an empty data directory bootstraps a "
+     "single-node cluster"},
+    {"--join", "server.join", "ENDPOINTS", "client addresses of a running cluster to join"},
     {"--restore", "server.restore", "FILE|DIR",
-     "begin a new cluster from a backup; the data directory must be empty"},
+     "restore a backup as a new cluster; the data directory must be empty"},
     {"--until", "server.restore_until", "TIME|INDEX",
-     "go back to this moment of the directory in --restore"},
+     "restore the archive in --restore up to this time or log index"},
 };
 
 // A cell of a markdown table: a bar would end it.
@@ -76,10 +76,11 @@ std::string installed_plugins() {
 
 bool parse_command_line(int argc, char** argv, ServerOptions& options, int& exit_code) {
   CLI::App app("raftcs-server: one node of a raftcs cluster");
-  app.footer("Example, a cluster of one:\n"
-             "  raftcs-server --id 1 --data ./n1 --client-listen tcp://127.0.0.1:7001 "
-             "--plugins ./plugins\n"
-             "All settings: raftcs-server --print-settings");
+  app.footer(
+      "Example, a single-node cluster:\n"
+      "  raftcs-server --id 1 --data ./n1 --client-listen tcp://127.0.0.1:7001 --plugins "
+      "./plugins\n"
+      "All settings: raftcs-server --print-settings");
   std::vector<std::string> values(std::size(kFlags));
   for (size_t i = 0; i < std::size(kFlags); ++i) {
     app.add_option(kFlags[i].flag, values[i], kFlags[i].text)->type_name(kFlags[i].what);
@@ -90,10 +91,10 @@ bool parse_command_line(int argc, char** argv, ServerOptions& options, int& exit
       ->expected(1)
       ->take_all();
   app.add_flag("--check-config", options.check_config,
-               "say whether a server would start with these settings, and as what; start none");
+               "validate the settings, report what a start would do, and exit");
   app.add_flag("--print-settings", options.print_settings, "print all settings (markdown)");
   bool witness = false;
-  app.add_flag("--witness", witness, "vote, and keep no data: beside two members that do");
+  app.add_flag("--witness", witness, "run as a witness, which votes but stores no data");
   bool version = false;
   app.add_flag("--version", version, "print the version");
   try {

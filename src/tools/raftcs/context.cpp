@@ -104,9 +104,9 @@ std::string table_of(const Json& list, const std::vector<std::string>& columns, 
 
 void add_name(CLI::App* command, std::string* name) {
   command
-      ->add_option("--name", *name,
-                   "run it once under this name, such as order-4711-pay: who submits the name "
-                   "again gets the first answer")
+      ->add_option(
+          "--name", *name,
+          "idempotency key, such as order-4711-pay: a retry with the same key gets the first reply")
       ->check(CLI::Validator(
           [](const std::string& text) {
             return text.empty() || text.size() > 128 ? "a name has 1 to 128 bytes" : "";
@@ -115,12 +115,12 @@ void add_name(CLI::App* command, std::string* name) {
 }
 
 void add_freshness(CLI::App* command, Freshness* fresh) {
-  command->add_flag("--stale", fresh->stale, "of queries: whatever the asked server has");
+  command->add_flag("--stale", fresh->stale, "allow a stale read from any server");
   add_number(command, "--max-age", fresh->max_age_ms,
-             "of queries: not linearizable, but no older than so many milliseconds")
+             "allow a stale read that is at most this many milliseconds old")
       ->check(CLI::Range(int64_t{1}, int64_t{1} << 40));
   add_number(command, "--min-index", fresh->min_index,
-             "of queries: not linearizable, but with all up to this index or version");
+             "allow a stale read that includes this log index or version");
 }
 
 }  // namespace tools

@@ -4,10 +4,10 @@
 namespace tools {
 
 void add_keygen_command(CLI::App& app, Context& context) {
-  CLI::App* command = app.add_subcommand(
-      "keygen", "make a pair of keys: FILE.key, which is secret, and FILE.pub for the others");
+  CLI::App* command =
+      app.add_subcommand("keygen", "generate a key pair: FILE.key (secret) and FILE.pub (public)");
   auto path = std::make_shared<std::string>();
-  command->add_option("FILE", *path, "where, without the endings")->required();
+  command->add_option("FILE", *path, "output path, without the extension")->required();
   command->callback([&context, path] {
     context.action = [path] {
       raftcs_error_t* error = nullptr;

@@ -49,10 +49,10 @@ void add(CLI::App& log, Context& context, const char* name, const char* text, Lo
 }  // namespace
 
 void add_log_commands(CLI::App& app, Context& context) {
-  CLI::App* log = app.add_subcommand("log", "the files of a stopped node");
+  CLI::App* log = app.add_subcommand("log", "inspect the files of a stopped node");
   log->require_subcommand(1);
-  add(*log, context, "dump", "every entry, one JSON object per line", raftcs_log_dump);
-  add(*log, context, "verify", "check every file; exit 1 when something is damaged",
+  add(*log, context, "dump", "print every entry, one JSON object per line", raftcs_log_dump);
+  add(*log, context, "verify", "check every file; exit with 1 if any is corrupt",
       raftcs_log_verify);
 }
 

@@ -42,7 +42,7 @@ void parse(CLI::App& app, int argc, char** argv) {
 
 int parse_and_run(int argc, char** argv) {
   tools::Context context;
-  CLI::App app("raftcs: commands for a raftcs cluster");
+  CLI::App app("raftcs: command-line client for a raftcs cluster");
   app.fallthrough();
   app.require_subcommand(0, 1);
   app.footer(
@@ -61,19 +61,20 @@ int parse_and_run(int argc, char** argv) {
       ->check(CLI::Range(1, 86'400'000))
       ->take_last();
   std::string key, server_keys, stage, reads;
-  app.add_option("--key", key, "file with the own secret key; see raftcs keygen")
+  app.add_option("--key", key, "this client's secret key file; see raftcs keygen")
       ->envname("RAFTCS_KEY")
       ->type_name("FILE")
       ->take_last();
-  app.add_option("--server-key", server_keys, "public keys of the servers, or files with such")
+  app.add_option("--server-key", server_keys,
+                 "the servers' public keys, or files that contain them")
       ->envname("RAFTCS_SERVER_KEY")
       ->type_name("FILE,...")
       ->take_last();
-  app.add_option("--stage", stage, "while a cluster gets keys: prepare or switch, as its servers")
+  app.add_option("--stage", stage, "security.stage, while keys are rolled out: prepare or switch")
       ->envname("RAFTCS_STAGE")
       ->check(CLI::IsMember({"prepare", "switch", "done"}))
       ->take_last();
-  app.add_option("--reads", reads, "who answers queries: the leader, or the nearest member")
+  app.add_option("--reads", reads, "where to send queries: leader or nearest")
       ->envname("RAFTCS_READS")
       ->check(CLI::IsMember({"leader", "nearest"}))
       ->take_last();

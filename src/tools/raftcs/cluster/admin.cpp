@@ -53,14 +53,14 @@ int show_leader(const Context& context) {
 }
 
 void add_leader_commands(CLI::App& app, Context& context) {
-  CLI::App* leader = app.add_subcommand("leader", "who leads");
+  CLI::App* leader = app.add_subcommand("leader", "show or transfer leadership");
   leader->require_subcommand(1);
-  leader->add_subcommand("show", "id and client address of the leader")->callback([&context] {
+  leader->add_subcommand("show", "print the leader's id and client address")->callback([&context] {
     context.action = [&context] { return show_leader(context); };
   });
-  CLI::App* transfer = leader->add_subcommand("transfer", "make another member lead");
+  CLI::App* transfer = leader->add_subcommand("transfer", "transfer leadership to another member");
   auto id = std::make_shared<uint64_t>(0);
-  add_number(transfer, "ID", *id, "the member that shall lead; without it the best one");
+  add_number(transfer, "ID", *id, "the new leader; default: the best candidate");
   transfer->callback([&context, id] {
     context.action = [&context, id] {
       // The server answers before this client gives up, so that the answer is the outcome.
@@ -73,14 +73,15 @@ void add_leader_commands(CLI::App& app, Context& context) {
 }
 
 void add_service_commands(CLI::App& app, Context& context) {
-  CLI::App* service = app.add_subcommand("service", "instances of state machines");
+  CLI::App* service =
+      app.add_subcommand("service", "manage services (instances of state machines)");
   service->require_subcommand(1);
   add_service_list_command(*service, context);
   add_service_describe_command(*service, context);
   add_service_upgrade_command(*service, context);
   add_service_skip_command(*service, context);
   add_service_change_commands(*service, context);
-  CLI::App* create = service->add_subcommand("create", "make a service on all nodes");
+  CLI::App* create = service->add_subcommand("create", "create a service on all nodes");
   auto name = std::make_shared<std::string>();
   auto type = std::make_shared<std::string>();
   create->add_option("NAME", *name, "the service's name")->required();
@@ -115,9 +116,9 @@ Json sessions_of(const Context& context) {
 }
 
 void add_session_commands(CLI::App& app, Context& context) {
-  CLI::App* session = app.add_subcommand("session", "open sessions");
+  CLI::App* session = app.add_subcommand("session", "inspect client sessions");
   session->require_subcommand(1);
-  session->add_subcommand("list", "open sessions")->callback([&context] {
+  session->add_subcommand("list", "list the open sessions")->callback([&context] {
     context.action = [&context] {
       const Json all = sessions_of(context);
       if (context.json())
@@ -130,12 +131,12 @@ void add_session_commands(CLI::App& app, Context& context) {
 }
 
 void add_plugin_commands(CLI::App& app, Context& context) {
-  const char* text = "state machine types loaded by the leader";
+  const char* text = "list the state machine types loaded by the leader";
   CLI::App* plugin = app.add_subcommand("plugin", text);
   plugin->require_subcommand(1);
   CLI::App* list = plugin->add_subcommand("list", text);
   auto here = std::make_shared<bool>(false);
-  list->add_flag("--here", *here, "those of the first endpoint given");
+  list->add_flag("--here", *here, "ask the first endpoint instead of the leader");
   list->callback([&context, here] {
     context.action = [&context, here] {
       const std::string endpoint = *here ? context.endpoint_list().front() : "";
@@ -158,9 +159,9 @@ void add_admin_commands(CLI::App& app, Context& context) {
     };
   });
   CLI::App* drain = app.add_subcommand(
-      "drain", "the first endpoint's node hands leadership over and keeps away from it");
+      "drain", "move leadership away from the first endpoint's node, for maintenance");
   auto off = std::make_shared<bool>(false);
-  drain->add_flag("--off", *off, "it may lead again");
+  drain->add_flag("--off", *off, "let the node lead again");
   drain->callback([&context, off] {
     context.action = [&context, off] {
       Json answer = ask(context, context.endpoint_list().front(), "drain", {{"on", !*off}});

@@ -28,9 +28,9 @@ struct Flags {
   bool wait = false;
 
   void add_to(CLI::App* command) {
-    command->add_flag("--dry-run", dry_run, "show what it would mean, change nothing");
-    command->add_flag("--force", force, "also when too few voters would be up");
-    command->add_flag("--wait", wait, "give members that vote time to catch up (see --timeout)");
+    command->add_flag("--dry-run", dry_run, "show the effect without making the change");
+    command->add_flag("--force", force, "proceed even if the cluster would lose its quorum");
+    command->add_flag("--wait", wait, "wait up to --timeout for new voters to catch up");
   }
 };
 
@@ -153,15 +153,14 @@ struct AddOptions {
 };
 
 void add_add(CLI::App* member, Context& context) {
-  CLI::App* command = member->add_subcommand("add", "a new member, as a learner or witness");
+  CLI::App* command = member->add_subcommand("add", "add a learner or a witness");
   auto o = std::make_shared<AddOptions>();
-  add_number(command, "ID", o->id, "its id")->required();
+  add_number(command, "ID", o->id, "id of the new member")->required();
   command->add_option("PEER", o->peer, "its peer address, HOST:PORT")->required();
   command->add_option("CLIENT", o->client, "its client address, HOST:PORT")->required();
-  add_number(command, "--priority", o->priority, "who should lead: higher is better")
+  add_number(command, "--priority", o->priority, "leader priority; the highest is preferred")
       ->check(CLI::Range(0, 255));
-  command->add_flag("--witness", o->witness,
-                    "it votes and keeps no data: beside an even number of voters that do");
+  command->add_flag("--witness", o->witness, "add a witness; needs an even number of full voters");
   o->flags.add_to(command);
   command->callback([&context, o] {
     context.action = [&context, o] {
@@ -176,13 +175,13 @@ void add_add(CLI::App* member, Context& context) {
 
 void add_replace(CLI::App* member, Context& context) {
   CLI::App* command = member->add_subcommand(
-      "replace", "NEW votes in the place of OLD; OLD again: the same member with a new disk");
+      "replace", "replace voter OLD with NEW; use the same id twice after a lost disk");
   auto o = std::make_shared<AddOptions>();
   add_number(command, "OLD", o->id, "a voter")->required();
   add_number(command, "NEW", o->with, "a learner, or a new member with its addresses")->required();
   auto* peer = command->add_option("PEER", o->peer, "peer address of a new member");
   command->add_option("CLIENT", o->client, "client address of a new member")->needs(peer);
-  command->add_flag("--witness", o->witness, "OLD is the witness, and NEW the next one");
+  command->add_flag("--witness", o->witness, "OLD and NEW are witnesses");
   o->flags.add_to(command);
   command->callback([&context, o] {
     context.action = [&context, o] {
@@ -200,9 +199,7 @@ void add_simple(CLI::App* member, Context& context, const char* verb, const char
   CLI::App* command = member->add_subcommand(verb, text);
   auto ids = std::make_shared<std::vector<uint64_t>>();
   auto flags = std::make_shared<Flags>();
-  command->add_option("ID", *ids, "one or several members, together")
-      ->required()
-      ->check(decimal<uint64_t>());
+  command->add_option("ID", *ids, "one or more member ids")->required()->check(decimal<uint64_t>());
   flags->add_to(command);
   command->callback([&context, ids, flags, verb] {
     context.action = [&context, ids, flags, verb] {
@@ -214,10 +211,11 @@ void add_simple(CLI::App* member, Context& context, const char* verb, const char
 }
 
 void add_priority(CLI::App* member, Context& context) {
-  CLI::App* command = member->add_subcommand("priority", "who should lead: higher is better");
+  CLI::App* command = member->add_subcommand(
+      "priority", "set a member's leader priority; the highest is preferred");
   auto o = std::make_shared<AddOptions>();
   add_number(command, "ID", o->id, "a member")->required();
-  add_number(command, "PRIORITY", o->priority, "0 to 255; 100 unless given")
+  add_number(command, "PRIORITY", o->priority, "0 to 255; members start with 100")
       ->required()
       ->check(CLI::Range(0, 255));
   o->flags.add_to(command);
@@ -230,12 +228,12 @@ void add_priority(CLI::App* member, Context& context) {
 }
 
 void add_address(CLI::App* member, Context& context) {
-  CLI::App* command =
-      member->add_subcommand("address", "where a member is; one that runs is found without it");
+  CLI::App* command = member->add_subcommand(
+      "address", "set a member's addresses; a running member announces them itself");
   auto o = std::make_shared<AddOptions>();
   add_number(command, "ID", o->id, "a member")->required();
-  command->add_option("PEER", o->peer, "where other nodes reach it, HOST:PORT")->required();
-  command->add_option("CLIENT", o->client, "where clients reach it, HOST:PORT")->required();
+  command->add_option("PEER", o->peer, "peer address, HOST:PORT")->required();
+  command->add_option("CLIENT", o->client, "client address, HOST:PORT")->required();
   o->flags.add_to(command);
   command->callback([&context, o] {
     context.action = [&context, o] {
@@ -292,11 +290,12 @@ struct ReseedOptions {
 
 void add_reseed(CLI::App* member, Context& context) {
   CLI::App* command = member->add_subcommand(
-      "reseed", "a member gives up its data at its next start and gets that of the others");
+      "reseed", "make a member replace its data with a copy of the others' at its next start");
   auto o = std::make_shared<ReseedOptions>();
   add_number(command, "ID", o->id, "a member; it must be up")->required();
-  auto* dry = command->add_flag("--dry-run", o->dry_run, "show what it would mean, change nothing");
-  command->add_flag("--off", o->off, "it keeps its data after all")->excludes(dry);
+  auto* dry =
+      command->add_flag("--dry-run", o->dry_run, "show the effect without making the change");
+  command->add_flag("--off", o->off, "cancel a pending reseed")->excludes(dry);
   command->callback([&context, o] {
     context.action = [&context, o] { return reseed(context, o->id, o->dry_run, o->off); };
   });
@@ -350,7 +349,7 @@ Json parse_change(const std::string& text) {
 
 void add_change(CLI::App* member, Context& context) {
   CLI::App* command = member->add_subcommand(
-      "change", "several changes at once, each in quotes: 'promote 4' 'remove 2'");
+      "change", "make several changes at once, each in quotes: 'promote 4' 'remove 2'");
   auto texts = std::make_shared<std::vector<std::string>>();
   auto flags = std::make_shared<Flags>();
   command->add_option("CHANGE", *texts, "VERB ID ...")->required();
@@ -399,18 +398,17 @@ int show_change(const Context& context) {
 }  // namespace
 
 void add_member_commands(CLI::App& app, Context& context) {
-  CLI::App* member = app.add_subcommand("member", "the cluster's members");
+  CLI::App* member = app.add_subcommand("member", "manage cluster membership");
   member->require_subcommand(1);
-  member->add_subcommand("list", "all members, as the leader sees them")->callback([&context] {
+  member->add_subcommand("list", "list the members, as the leader sees them")->callback([&context] {
     context.action = [&context] { return list_members(context); };
   });
-  member->add_subcommand("status", "the change under way, or the last one")->callback([&context] {
-    context.action = [&context] { return show_change(context); };
-  });
+  member->add_subcommand("status", "show the current or the last membership change")
+      ->callback([&context] { context.action = [&context] { return show_change(context); }; });
   add_add(member, context);
-  add_simple(member, context, "promote", "learners become voters, when they are caught up");
-  add_simple(member, context, "demote", "voters become learners");
-  add_simple(member, context, "remove", "members leave the cluster");
+  add_simple(member, context, "promote", "promote learners that have caught up to voters");
+  add_simple(member, context, "demote", "demote voters to learners");
+  add_simple(member, context, "remove", "remove members from the cluster");
   add_replace(member, context);
   add_reseed(member, context);
   add_priority(member, context);

@@ -208,15 +208,15 @@ int run_top(const Context& context, const Top& top) {
 }  // namespace
 
 void add_status_command(CLI::App& app, Context& context) {
-  CLI::App* command = app.add_subcommand("status", "all nodes side by side");
+  CLI::App* command = app.add_subcommand("status", "show the status of all nodes");
   auto wait = std::make_shared<bool>(false);
   command->add_flag("--converged", *wait,
-                    "wait (up to --timeout) until a leader serves that all members follow, and all "
-                    "have one state at one index, in every service");
+                    "wait up to --timeout until all members follow one leader and have the same "
+                    "state at the same index, in every service");
   auto check = std::make_shared<bool>(false);
   command
       ->add_flag("--check", *check,
-                 "one line for monitoring; exit code 0: all is well, 1: warning, 2: critical")
+                 "print one line for monitoring; exit code 0: healthy, 1: warning, 2: critical")
       ->excludes("--converged");
   command->callback([&context, wait, check] {
     context.action = [&context, wait, check] {
@@ -225,10 +225,10 @@ void add_status_command(CLI::App& app, Context& context) {
   });
 
   auto top = std::make_shared<Top>();
-  command = app.add_subcommand("top", "what status shows, refreshed until interrupted");
-  add_number(command, "--interval", top->interval_s, "seconds between two looks")
+  command = app.add_subcommand("top", "show the status, refreshed until interrupted");
+  add_number(command, "--interval", top->interval_s, "seconds between refreshes")
       ->check(CLI::Range(1, 3'600));
-  add_number(command, "--times", top->times, "0: until interrupted");
+  add_number(command, "--times", top->times, "number of refreshes; 0: until interrupted");
   command->callback(
       [&context, top] { context.action = [&context, top] { return run_top(context, *top); }; });
 }

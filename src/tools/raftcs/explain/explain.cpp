@@ -126,12 +126,12 @@ int run_explain(const Context& context, const Question& question) {
 
 void add_explain_command(CLI::App& app, Context& context) {
   CLI::App* command = app.add_subcommand(
-      "explain", "why there is no leader, a session waits, or a member does not catch up");
+      "explain", "diagnose a missing leader, a blocked session or a lagging member");
   auto question = std::make_shared<Question>();
-  command->add_option("ABOUT", question->about, "leader, session or member; without: all of them")
+  command->add_option("ABOUT", question->about, "leader, session or member; default: all")
       ->check(CLI::IsMember({"leader", "session", "member"}));
   command->add_option("WHICH", question->which,
-                      "the member's id; the number or id of a session, without: a new one");
+                      "member id, or session number or id; default: a new session");
   command->callback([&context, question] {
     context.action = [&context, question] { return run_explain(context, *question); };
   });

@@ -125,10 +125,10 @@ void add_writes(CLI::App& parent, Context& context) {
   for (const char* name : {"put", "append"}) {
     auto kv = std::make_shared<KvOptions>();
     bool is_put = std::string(name) == "put";
-    CLI::App* command = add(parent, name, is_put ? "set a value" : "add to the end of a value", kv);
+    CLI::App* command = add(parent, name, is_put ? "set a value" : "append to a value", kv);
     add_name(command, &kv->name);
     command->add_option("KEY", kv->key)->required();
-    CLI::Option* value = command->add_option("VALUE", kv->value, "without it: standard input");
+    CLI::Option* value = command->add_option("VALUE", kv->value, "default: standard input");
     finish(command, context, [&context, kv, value, name] {
       kv->value_given = value->count() > 0;
       std::string bytes = value_of(*kv);
@@ -137,17 +137,17 @@ void add_writes(CLI::App& parent, Context& context) {
     });
   }
   auto del = std::make_shared<KvOptions>();
-  CLI::App* command = add(parent, "del", "remove a key", del);
+  CLI::App* command = add(parent, "del", "delete a key", del);
   add_name(command, &del->name);
   command->add_option("KEY", del->key)->required();
   finish(command, context,
          [&context, del] { return run_command(context, *del, pack("del", del->key)); });
 
   auto incr = std::make_shared<KvOptions>();
-  command = add(parent, "incr", "add to a number; prints the new one", incr);
+  command = add(parent, "incr", "increment a number and print the result", incr);
   add_name(command, &incr->name);
   command->add_option("KEY", incr->key)->required();
-  add_number(command, "DELTA,--by", incr->delta, "how much, 1 without it; --by=-5 takes away");
+  add_number(command, "DELTA,--by", incr->delta, "default: 1; --by=-5 subtracts");
   finish(command, context, [&context, incr] {
     return run_command(context, *incr, pack("incr", incr->key, incr->delta), true);
   });
@@ -155,13 +155,14 @@ void add_writes(CLI::App& parent, Context& context) {
 
 void add_cas(CLI::App& parent, Context& context) {
   auto kv = std::make_shared<KvOptions>();
-  CLI::App* command = add(parent, "cas", "set a value only if the key holds another", kv);
+  CLI::App* command =
+      add(parent, "cas", "compare and swap: set a key only if it has the expected value", kv);
   add_name(command, &kv->name);
   command->add_option("KEY", kv->key)->required();
-  CLI::Option* expected = command->add_option("--expect", kv->expected, "what it must hold");
+  CLI::Option* expected = command->add_option("--expect", kv->expected, "the expected value");
   command->add_flag("--absent", kv->expect_absent, "the key must not exist")->excludes(expected);
   CLI::Option* value = command->add_option("--value", kv->value, "the new value");
-  command->add_flag("--remove", kv->remove, "remove the key instead")->excludes(value);
+  command->add_flag("--remove", kv->remove, "delete the key instead")->excludes(value);
   finish(command, context, [&context, kv, expected, value] {
     if (expected->count() == 0 && !kv->expect_absent) {
       throw Failure(kUsage, "kv cas: say what the key must hold: --expect TEXT or --absent");
@@ -181,13 +182,13 @@ void add_reads(CLI::App& parent, Context& context) {
   CLI::App* command = add(parent, "get", "read a value (linearizable)", get);
   command->add_option("KEY", get->key)->required();
   add_freshness(command, &get->fresh);
-  command->add_flag("--raw", get->raw, "the value's bytes alone, without a line end behind them");
+  command->add_flag("--raw", get->raw, "print only the value, without a newline");
   finish(command, context, [&context, get] { return run_get(context, *get); });
 
   auto range = std::make_shared<KvOptions>();
-  command = add(parent, "range", "keys from FROM up to, without, TO", range);
-  command->add_option("FROM", range->key, "first key; without it: from the beginning");
-  CLI::Option* to = command->add_option("TO", range->to, "without it: to the end");
+  command = add(parent, "range", "list the keys from FROM up to, but excluding, TO", range);
+  command->add_option("FROM", range->key, "default: the first key");
+  CLI::Option* to = command->add_option("TO", range->to, "default: no upper bound");
   add_number(command, "--limit", range->limit)->check(CLI::Range(1, 1'000'000));
   add_freshness(command, &range->fresh);
   finish(command, context, [&context, range, to] {
@@ -199,7 +200,7 @@ void add_reads(CLI::App& parent, Context& context) {
 }  // namespace
 
 void add_kv_commands(CLI::App& app, Context& context) {
-  CLI::App* kv = app.add_subcommand("kv", "the reference key-value service");
+  CLI::App* kv = app.add_subcommand("kv", "use the key-value service");
   kv->require_subcommand(1);
   add_writes(*kv, context);
   add_cas(*kv, context);

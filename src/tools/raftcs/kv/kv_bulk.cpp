@@ -307,23 +307,24 @@ CLI::App* add(CLI::App& kv, Context& context, const char* name, const char* text
 void add_kv_bulk_commands(CLI::App& kv, Context& context) {
   auto bulk = std::make_shared<BulkOptions>();
   CLI::App* load =
-      add(kv, context, "load", "put every line KEY<TAB>VALUE of standard input, then compare",
+      add(kv, context, "load", "store KEY<TAB>VALUE lines from standard input, then verify them",
           run_load, bulk);
-  add_number(load, "--rate", bulk->rate, "at most so many a second; 0: no limit");
-  load->add_option("--mark", bulk->mark, "file to make when half of the answers are there")
+  add_number(load, "--rate", bulk->rate, "maximum commands per second; 0: no limit");
+  load->add_option("--mark", bulk->mark, "file to create when half of the replies have arrived")
       ->type_name("FILE");
   load->add_flag("--verify-none", bulk->no_verify, "do not read back and compare");
-  add(kv, context, "verify", "compare every line KEY<TAB>VALUE of standard input", run_verify,
-      std::make_shared<BulkOptions>());
+  add(kv, context, "verify", "compare the store with KEY<TAB>VALUE lines from standard input",
+      run_verify, std::make_shared<BulkOptions>());
   auto counting = std::make_shared<BulkOptions>();
   CLI::App* count =
       add(kv, context, "count", "add 1 to a number many times in one session", run_count, counting);
   count->add_option("KEY", counting->key)->required();
-  add_number(count, "--times", counting->times, "0: until interrupted")
+  add_number(count, "--times", counting->times, "number of increments; 0: until interrupted")
       ->check(CLI::Range(0, 100'000'000));
-  add_number(count, "--rate", counting->rate, "at most so many a second; 0: no limit");
+  add_number(count, "--rate", counting->rate, "maximum commands per second; 0: no limit");
   auto dumping = std::make_shared<BulkOptions>();
-  add_freshness(add(kv, context, "dump", "all keys as TSV", run_dump, dumping), &dumping->fresh);
+  add_freshness(add(kv, context, "dump", "print all keys as TSV", run_dump, dumping),
+                &dumping->fresh);
 }
 
 }  // namespace tools

@@ -176,12 +176,13 @@ void finish(CLI::App* command, Context& context, std::function<int()> action) {
 void add_settings(CLI::App* command, QueueOptions& q) {
   command->add_option("--policy", q.policy, "round_robin or least_loaded")
       ->check(CLI::IsMember({"round_robin", "least_loaded"}));
-  add_number(command, "--visibility", q.visibility_ms, "time a worker has for a job")
+  add_number(command, "--visibility", q.visibility_ms,
+             "visibility timeout: the time a worker has for a job")
       ->type_name("MS");
   add_number(command, "--grace", q.grace_ms, "time a disconnected worker keeps its jobs")
       ->type_name("MS");
-  add_number(command, "--attempts", q.attempts_max, "then a job is a dead letter");
-  add_number(command, "--max-jobs", q.jobs_max, "more are refused");
+  add_number(command, "--attempts", q.attempts_max, "attempts before a job becomes a dead letter");
+  add_number(command, "--max-jobs", q.jobs_max, "maximum number of jobs in the queue");
 }
 
 void add_queues(CLI::App& parent, Context& context) {
@@ -189,8 +190,8 @@ void add_queues(CLI::App& parent, Context& context) {
     auto q = std::make_shared<QueueOptions>();
     CLI::App* command = add(parent, verb,
                             verb == std::string("create")
-                                ? "make a queue"
-                                : "change a queue; what is not given goes back to its default",
+                                ? "create a queue"
+                                : "reconfigure a queue; omitted options revert to their defaults",
                             q);
     add_settings(command, *q);
     finish(command, context, [&context, q, verb] {
@@ -199,8 +200,8 @@ void add_queues(CLI::App& parent, Context& context) {
     });
   }
   const std::pair<const char*, const char*> verbs[] = {{"remove", "remove an empty queue"},
-                                                       {"pause", "give out no more jobs"},
-                                                       {"resume", "give out jobs again"}};
+                                                       {"pause", "stop dispatching jobs"},
+                                                       {"resume", "resume dispatching jobs"}};
   for (const auto& [verb, text] : verbs) {
     auto q = std::make_shared<QueueOptions>();
     finish(add(parent, verb, text, q), context, [&context, q, verb = verb] {
@@ -208,8 +209,8 @@ void add_queues(CLI::App& parent, Context& context) {
     });
   }
   auto q = std::make_shared<QueueOptions>();
-  CLI::App* command = add(parent, "purge", "forget the jobs that no worker has", q);
-  command->add_flag("--dead", q->dead, "the dead letters instead");
+  CLI::App* command = add(parent, "purge", "delete the waiting and delayed jobs", q);
+  command->add_flag("--dead", q->dead, "delete the dead letters instead");
   finish(command, context, [&context, q] {
     return run_command(context, *q, pack(q->dead ? "purge_dead" : "purge", q->name),
                        "purged");
@@ -218,33 +219,35 @@ void add_queues(CLI::App& parent, Context& context) {
 
 void add_jobs(CLI::App& parent, Context& context) {
   auto put = std::make_shared<QueueOptions>();
-  CLI::App* command = add(parent, "put", "put a job into a queue; prints its number", put);
-  CLI::Option* payload = command->add_option("PAYLOAD", put->payload, "without it: standard input");
+  CLI::App* command = add(parent, "put", "enqueue a job and print its number", put);
+  CLI::Option* payload = command->add_option("PAYLOAD", put->payload, "default: standard input");
   add_name(command, &put->command_name);
   add_number(command, "--priority", put->priority, "0 to 9, higher ones first");
-  add_number(command, "--delay", put->delay_ms, "do not give it out before")->type_name("MS");
+  add_number(command, "--delay", put->delay_ms, "delay before the job is dispatched")
+      ->type_name("MS");
   finish(command, context, [&context, put, payload] {
     if (payload->count() == 0) put->payload = read_in();
     return run_command(context, *put,
                        pack("put", put->name, put->payload, put->priority, put->delay_ms), "job");
   });
   auto done = std::make_shared<QueueOptions>();
-  command = add(parent, "done", "end a job as done, whoever has it", done, false);
+  command = add(parent, "done", "complete a job, whichever worker holds it", done, false);
   add_number(command, "JOB", done->job)->required();
   finish(command, context, [&context, done] {
     return run_command(context, *done, pack("done", done->job, std::nullopt));
   });
   auto fail = std::make_shared<QueueOptions>();
-  command = add(parent, "fail", "take a job from its worker, as failed", fail, false);
+  command = add(parent, "fail", "fail a job, whichever worker holds it", fail, false);
   add_number(command, "JOB", fail->job)->required();
-  command->add_option("--reason", fail->reason, "kept with the job");
-  add_number(command, "--retry", fail->delay_ms, "give it out again not before")->type_name("MS");
+  command->add_option("--reason", fail->reason, "failure reason, stored with the job");
+  add_number(command, "--retry", fail->delay_ms, "delay before the job is retried")
+      ->type_name("MS");
   finish(command, context, [&context, fail] {
     return run_command(context, *fail,
                        pack("fail", fail->job, std::nullopt, fail->reason, fail->delay_ms));
   });
   auto again = std::make_shared<QueueOptions>();
-  command = add(parent, "requeue", "put dead letters back, all or one", again);
+  command = add(parent, "requeue", "requeue one dead letter, or all", again);
   CLI::Option* one = add_number(command, "JOB", again->job);
   finish(command, context, [&context, again, one] {
     std::optional<int64_t> job;
@@ -255,22 +258,22 @@ void add_jobs(CLI::App& parent, Context& context) {
 
 void add_reads(CLI::App& parent, Context& context) {
   auto list = std::make_shared<QueueOptions>();
-  finish(add(parent, "list", "queues and how many jobs they have", list, false), context,
+  finish(add(parent, "list", "list the queues and their job counts", list, false), context,
          [&context, list] { return run_list(context, *list); });
   auto stats = std::make_shared<QueueOptions>();
-  finish(add(parent, "stats", "settings and counters of a queue", stats), context,
+  finish(add(parent, "stats", "show a queue's settings and counters", stats), context,
          [&context, stats] { return run_stats(context, *stats); });
   auto workers = std::make_shared<QueueOptions>();
-  finish(add(parent, "workers", "sessions that take jobs", workers, false), context,
+  finish(add(parent, "workers", "list the workers", workers, false), context,
          [&context, workers] { return run_workers(context, *workers); });
   auto jobs = std::make_shared<QueueOptions>();
-  CLI::App* command = add(parent, "jobs", "jobs of a queue, by number", jobs);
+  CLI::App* command = add(parent, "jobs", "list a queue's jobs", jobs);
   command->add_option("--state", jobs->state, "waiting, delayed, assigned or dead")
       ->check(CLI::IsMember({"waiting", "delayed", "assigned", "dead"}));
   add_number(command, "--limit", jobs->limit)->check(CLI::Range(1, 1'000'000));
   finish(command, context, [&context, jobs] { return run_jobs(context, *jobs, jobs->state); });
   auto dead = std::make_shared<QueueOptions>();
-  command = add(parent, "dead", "dead letters of a queue", dead);
+  command = add(parent, "dead", "list a queue's dead letters", dead);
   add_number(command, "--limit", dead->limit)->check(CLI::Range(1, 1'000'000));
   finish(command, context, [&context, dead] { return run_jobs(context, *dead, "dead"); });
 }
@@ -278,7 +281,7 @@ void add_reads(CLI::App& parent, Context& context) {
 }  // namespace
 
 void add_queue_commands(CLI::App& app, Context& context) {
-  CLI::App* queue = app.add_subcommand("queue", "the reference queue service");
+  CLI::App* queue = app.add_subcommand("queue", "use the job queue service");
   queue->require_subcommand(1);
   add_queues(*queue, context);
   add_jobs(*queue, context);

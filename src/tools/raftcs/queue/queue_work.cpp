@@ -238,25 +238,26 @@ int run_work(const Context& context, const WorkOptions& options) {
 }  // namespace
 
 void add_queue_work_command(CLI::App& queue, Context& context) {
-  CLI::App* command = queue.add_subcommand("work", "be a worker: take jobs until interrupted");
+  CLI::App* command = queue.add_subcommand("work", "run a worker until interrupted");
   auto work = std::make_shared<WorkOptions>();
   command->add_option("-s,--service", work->service, "name of the queue service");
   command->add_option("QUEUES", work->queues, "names of queues, or '*'")->required();
   command->add_option("--exec", work->exec, "run this for each job; the payload is its input")
       ->type_name("COMMAND");
-  add_number(command, "--retry", work->retry_ms, "a failed job is given out again not before")
+  add_number(command, "--retry", work->retry_ms, "delay before a failed job is retried")
       ->type_name("MS");
-  add_number(command, "--capacity", work->capacity, "jobs held at once, done one by one")
+  add_number(command, "--capacity", work->capacity,
+             "number of jobs to hold; they run one at a time")
       ->check(CLI::Range(1, 10'000));
-  add_number(command, "--count", work->count, "end after so many jobs");
-  command->add_option("--for", work->seconds, "end after so many seconds")
+  add_number(command, "--count", work->count, "exit after this many jobs");
+  command->add_option("--for", work->seconds, "exit after this many seconds")
       ->type_name("SECONDS")
       ->check(CLI::Range(0.0, 1e9));
-  command->add_option("--idle", work->idle, "end when no job came for so long")
+  command->add_option("--idle", work->idle, "exit after this long without a job")
       ->type_name("SECONDS")
       ->check(CLI::Range(0.0, 1e9));
   add_number(command, "--session-timeout", work->session_timeout_ms,
-             "after so long without contact other workers get the jobs")
+             "reassign the jobs after this long without contact")
       ->type_name("MS");
   command->callback(
       [&context, work] { context.action = [&context, work] { return run_work(context, *work); }; });

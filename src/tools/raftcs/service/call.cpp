@@ -78,7 +78,7 @@ int run_call(const Context& context, const CallOptions& call) {
 
 void add_call_command(CLI::App& app, Context& context) {
   CLI::App* command = app.add_subcommand(
-      "call", "one command to a service; the payload is an argument, --hex or standard input");
+      "call", "send a raw command to a service, from an argument, --hex or standard input");
   auto call = std::make_shared<CallOptions>();
   command->add_option("SERVICE", call->service, "name of the service")->required();
   CLI::Option* payload = command->add_option("PAYLOAD", call->payload, "payload as text");

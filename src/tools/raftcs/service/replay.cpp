@@ -42,7 +42,7 @@ void print_json_step(const raftcs_replay_step_t& s) {
 
 void add_replay_command(CLI::App& app, Context& context) {
   CLI::App* command = app.add_subcommand(
-      "replay", "run a plugin over the log of a stopped node; --timeout is for one call into it");
+      "replay", "replay the log of a stopped node with a plugin; --timeout limits each call");
   auto what = std::make_shared<Rehearsal>();
   command->add_option("--data", what->data, "data directory of a stopped node, or a backup")
       ->required()
@@ -50,10 +50,10 @@ void add_replay_command(CLI::App& app, Context& context) {
   command->add_option("--plugin", what->plugin, "the file to run")->required()->type_name("FILE");
   command
       ->add_option("--against", what->against,
-                   "the file that ran before it: print only the first entry at which they differ")
+                   "the previous plugin file: print only the first entry at which the two diverge")
       ->type_name("FILE");
-  add_number(command, "--to", what->to, "the last entry")->type_name("INDEX");
-  command->add_option("-s,--service", what->service, "print the commands of this one only")
+  add_number(command, "--to", what->to, "last log index to replay")->type_name("INDEX");
+  command->add_option("-s,--service", what->service, "print only this service's commands")
       ->type_name("NAME");
   command->callback([&context, what] {
     context.action = [&context, what] {

@@ -184,12 +184,11 @@ int skip_entry(const Context& context, const std::string& name, uint64_t index, 
 
 void add_service_skip_command(CLI::App& service, Context& context) {
   CLI::App* command = service.add_subcommand(
-      "skip", "go past an entry at which a plugin ends the process on all members; a last resort");
+      "skip", "discard a service's commands in a log entry that it cannot apply; a last resort");
   auto name = std::make_shared<std::string>();
   auto index = std::make_shared<uint64_t>(0);
   command->add_option("NAME", *name, "the service's name")->required();
-  add_number(command, "INDEX", *index, "the entry, as the health of the nodes names it")
-      ->required();
+  add_number(command, "INDEX", *index, "the log index, as raftcs status reports it")->required();
   auto force = std::make_shared<bool>(false);
   command->add_flag("--force", *force, "skip the commands even if a client may have seen them");
   command->callback([&context, name, index, force] {
@@ -206,12 +205,13 @@ void add_service_list_command(CLI::App& service, Context& context) {
 
 void add_service_upgrade_command(CLI::App& service, Context& context) {
   CLI::App* command = service.add_subcommand(
-      "upgrade", "a higher version of a service's behaviour, when all members have it; final");
+      "upgrade", "upgrade to a behaviour version that all members support; cannot be undone");
   auto wish = std::make_shared<Upgrade>();
   command->add_option("NAME", wish->name, "the service's name")->required();
-  add_number(command, "VERSION", wish->version, "without it the highest that all members have");
-  command->add_flag("--dry-run", wish->dry_run, "say what would be done, or who lacks what");
-  command->add_flag("--yes", wish->yes, "do not ask first, as is done at a terminal");
+  add_number(command, "VERSION", wish->version, "default: the highest that all members support");
+  command->add_flag("--dry-run", wish->dry_run,
+                    "show the plan, or the members that lack the version");
+  command->add_flag("--yes", wish->yes, "do not ask for confirmation");
   command->callback([&context, wish] {
     context.action = [&context, wish] { return upgrade_service(context, *wish); };
   });

@@ -27,8 +27,8 @@ struct Wish {
 };
 
 void add_wish(CLI::App* command, Wish* wish) {
-  command->add_flag("--dry-run", wish->dry_run, "say what would be done");
-  command->add_flag("--yes", wish->yes, "do not ask first");
+  command->add_flag("--dry-run", wish->dry_run, "show the effect without making the change");
+  command->add_flag("--yes", wish->yes, "do not ask for confirmation");
 }
 
 int drop_service(const Context& context, const std::string& name, const Wish& wish) {
@@ -83,7 +83,8 @@ int raise_level(const Context& context, const Wish& wish) {
 }  // namespace
 
 void add_service_change_commands(CLI::App& service, Context& context) {
-  CLI::App* drop = service.add_subcommand("drop", "remove a service and all that it holds; final");
+  CLI::App* drop =
+      service.add_subcommand("drop", "delete a service and all its data; cannot be undone");
   auto name = std::make_shared<std::string>();
   auto wish = std::make_shared<Wish>();
   drop->add_option("NAME", *name, "the service's name")->required();
@@ -91,25 +92,24 @@ void add_service_change_commands(CLI::App& service, Context& context) {
   drop->callback([&context, name, wish] {
     context.action = [&context, name, wish] { return drop_service(context, *name, *wish); };
   });
-  CLI::App* rename = service.add_subcommand("rename", "give a service another name");
+  CLI::App* rename = service.add_subcommand("rename", "rename a service");
   auto from = std::make_shared<std::string>();
   auto to = std::make_shared<std::string>();
   rename->add_option("NAME", *from, "the service's name")->required();
-  rename->add_option("NEW", *to, "the name that it gets")->required();
+  rename->add_option("NEW", *to, "the new name")->required();
   rename->callback([&context, from, to] {
     context.action = [&context, from, to] { return rename_service(context, *from, *to); };
   });
 }
 
 void add_level_commands(CLI::App& app, Context& context) {
-  CLI::App* level =
-      app.add_subcommand("level", "what the log may hold, for all members to know it");
+  CLI::App* level = app.add_subcommand("level", "show or raise the cluster feature level");
   level->require_subcommand(1);
-  level->add_subcommand("show", "the level in force")->callback([&context] {
+  level->add_subcommand("show", "print the current level")->callback([&context] {
     context.action = [&context] { return show_level(context); };
   });
-  CLI::App* raise =
-      level->add_subcommand("raise", "go to the highest level that all members know; final");
+  CLI::App* raise = level->add_subcommand(
+      "raise", "raise the level to the highest that all members support; cannot be undone");
   auto wish = std::make_shared<Wish>();
   add_wish(raise, wish.get());
   raise->callback([&context, wish] {

@@ -83,9 +83,9 @@ void RealServer::tell_openness() {
   for (const net::Listener* each : {&sockets_->clients(), &sockets_->peers()})
     if (!each->is_local()) open += (open.empty() ? "" : " or ") + each->told();
   if (!open.empty())
-    log(RAFTCS_LOG_WARNING, "nobody is asked for a key: whoever reaches " + open +
-                                " may read and write everything and remove members. "
-                                "security.key ends that");
+    log(RAFTCS_LOG_WARNING,
+        "authentication is off: whoever reaches " + open +
+            " may read and write everything and remove members. Set security.key to prevent that");
 }
 
 // What others are told, unless a setting says it.

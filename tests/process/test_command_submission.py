@@ -155,7 +155,7 @@ class CommandLine(suite.Suite):
             # One that is stopped here is missed, as it should be.
             bad = [x for x in server.text().splitlines()
                    if any(word in x.lower() for word in ('warning', 'error', 'critical'))
-                   and 'is lost: not heard for' not in x]
+                   and 'is lost: unreachable for' not in x]
             self.assertEqual(bad, [], os.path.basename(server.log))
             server.start()
 

@@ -52,8 +52,8 @@ class Explained(unittest.TestCase):
             cluster.servers[first].kill()
             cluster.servers[leader].says(f'member {first} is lost')
             told = self.explain(cluster, 'member', first)
-            self.assertEqual(told['answer'], f'member {first} is not heard')
-            self.assertIn(f'the leader, member {leader}, has not heard it for', told['facts'][0])
+            self.assertEqual(told['answer'], f'member {first} is unreachable')
+            self.assertIn(f'the leader, member {leader}, has had no contact with it for', told['facts'][0])
             self.assertEqual(told['where'], f'member {first}')
 
             cluster.servers[second].kill()
@@ -63,7 +63,7 @@ class Explained(unittest.TestCase):
             self.assertIn('sessions wait', self.explain(cluster, 'session')['answer'])
             cluster.servers[leader].kill()
             self.assertEqual(self.explain(cluster, code=4)['answer'],
-                             'no server can be asked: 3 of 3 addresses give no answer')
+                             'no server is reachable: 3 of 3 addresses give no answer')
 
     def test_a_host_without_the_list_of_the_others(self):
         cluster = support.Cluster(3)
@@ -77,9 +77,9 @@ class Explained(unittest.TestCase):
             self.assertIsNone(alone.process)
             return result.stdout
 
-        self.assertIn('node 3 founds cluster ', planned())
+        self.assertIn('node 3 bootstraps cluster ', planned())
         del alone.arguments[at:at + 2]
-        self.assertIn('node 3 founds a cluster of its own', planned())
+        self.assertIn('node 3 bootstraps a single-node cluster', planned())
         wrong = support.run_server('--id', 3, '--data', 'x', '--check-config', '--set',
                                    'security.key=/nowhere')
         self.assertEqual(wrong.returncode, 2, wrong.stdout)

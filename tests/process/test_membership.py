@@ -118,7 +118,7 @@ class Membership(unittest.TestCase):
                 for m in json.loads(c.must('-o', 'json', 'member', 'list').stdout)))
             promote = c.cli('member', 'promote', 4, timeout_ms=20000)
             self.assertEqual(promote.returncode, 1, promote.stderr)
-            self.assertIn('not heard of', promote.stderr)
+            self.assertIn('is unreachable', promote.stderr)
             c.must('kv', 'put', 'k', '1')  # MB-09: it did not count
             plan = c.cli('-o', 'json', 'member', 'remove', up, '--dry-run')
             self.assertEqual(plan.returncode, 1, plan.stderr)

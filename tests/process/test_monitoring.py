@@ -88,7 +88,7 @@ class Monitoring(unittest.TestCase):
                 self.assertEqual((found.returncode, found.stdout, found.stderr), (0, '', ''))
 
             cluster.servers[first].kill()
-            cluster.servers[leader].says(f'member {first} is lost: not heard for ')
+            cluster.servers[leader].says(f'member {first} is lost: unreachable for ')
             silent = f'raftcs_member_silent_seconds{{member="{first}"}}'
             self.assertGreater(cluster.metric(leader, silent), 0)
             unconnected = 'raftcs_member_unconnected_seconds{{member="{}"}}'.format
@@ -96,7 +96,7 @@ class Monitoring(unittest.TestCase):
             self.assertEqual(cluster.metric(second, unconnected(leader)), 0)
             code, line = cluster.check()
             self.assertEqual(code, 1, line)
-            self.assertRegex(line, f'^WARNING: .*member {first} is not heard')
+            self.assertRegex(line, f'^WARNING: .*member {first} is unreachable')
             self.assertIn('one more loss stops the cluster', line)
 
             cluster.servers[second].kill()
@@ -106,12 +106,12 @@ class Monitoring(unittest.TestCase):
             # For a moment it leads without a majority.
             support.wait_until(lambda: cluster.ask(leader, '/readyz')[1] == 'no leader is known\n',
                                'a leader that has stepped down')
-            cluster.servers[leader].says('too few voters are heard for a majority')
+            cluster.servers[leader].says('it cannot reach a majority')
             begun = time.monotonic()
             code, line = cluster.check()
             self.assertEqual(code, 2, line)
             self.assertGreater(time.monotonic() - begun, 2.5)  # kElectionMs
-            self.assertIn('nobody leads; 1 of 3 members answer', line)
+            self.assertIn('no leader; 1 of 3 members answer', line)
 
             for i in (first, second):
                 cluster.servers[i].launch()

@@ -49,7 +49,7 @@ class Rolling(unittest.TestCase):
         with support.Cluster(1) as cluster:
             refused = cluster.cli('drain')
             self.assertEqual(refused.returncode, 1, refused.stderr)
-            self.assertIn('nobody else could', refused.stderr)
+            self.assertIn('is available to lead', refused.stderr)
             self.assertEqual(cluster.cli('kv', 'put', 'k', 'v').returncode, 0)
 
 

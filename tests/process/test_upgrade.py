@@ -105,7 +105,7 @@ class Upgrade(unittest.TestCase):
         self.assertEqual(self.service(), (1, [(1, 2)] * 3))
         self.assertEqual(self.call('reset')['app_code'], 1, 'it behaves as it did')
         planned = self.cluster.must('service', 'upgrade', 'sum', '--dry-run').stderr
-        self.assertIn('would run version 2 in the place of 1. That is final', planned)
+        self.assertIn('would run version 2 instead of 1. That is final', planned)
         self.assertEqual(self.at_a_terminal(b'\n'), 1)
         self.assertEqual(self.service()[0], 1)
         self.assertEqual(self.at_a_terminal(b'y\n'), 0)

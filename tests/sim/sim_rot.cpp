@@ -113,7 +113,7 @@ void Cluster::rot_line(SimNode& n, const std::string& line) {
     if (!n.rots && !rotted) fail("node " + to_string(n.id) + " gives a false alarm: " + line);
     hit("scrubbing found a rotten record");
   }
-  if (line.find("is made good") == std::string::npos) return;
+  if (line.find("is repaired") == std::string::npos) return;
   hit("a rotten record was written anew");
   n.rots = false;
 }

@@ -50,8 +50,7 @@ Status Access::to_administer(const CurveKey& key, const std::string& verb, bool 
 Status Access::refuse(const config::Grant* grant, const std::string& what) {
   ++refused_;
   refused_name_ = grant == nullptr ? "" : grant->name;
-  const std::string who =
-      grant == nullptr ? "a key that was taken back" : "the key '" + grant->name + "'";
+  const std::string who = grant == nullptr ? "a revoked key" : "the key '" + grant->name + "'";
   const std::string has = grant == nullptr ? "" : ": security.allow gives it " + grant->text();
   line_ = who + " may not " + what + has;
   return {RAFTCS_ERR_PERMISSION_DENIED, line_};

@@ -33,7 +33,7 @@ void Absences::lost(Mono now) {
       if (silent_ns(m.id, now) > 0) missing += (missing.empty() ? "" : ", ") + to_string(m.id);
     node_.log_line(
         RAFTCS_LOG_WARNING,
-        "this node leads no more: too few voters are heard for a majority. Missing: " + missing);
+        "this node stepped down as leader: it cannot reach a majority. Missing: " + missing);
   }
   leads_since_ = look_at_ = Mono::never();
   lost_.clear();
@@ -79,8 +79,9 @@ void Absences::tick(Mono now) {
     if (told == lost_.end() &&
         silent >= kLostElectionTimeouts * node_.options.election_timeout_ns) {
       lost_[m.id] = Mono{now.ns - silent};
-      node_.log_line(RAFTCS_LOG_WARNING, "member " + to_string(m.id) + " is lost: not heard for " +
-                                             seconds_text(silent) + "; " + spare_text(now));
+      node_.log_line(RAFTCS_LOG_WARNING, "member " + to_string(m.id) +
+                                             " is lost: unreachable for " + seconds_text(silent) +
+                                             "; " + spare_text(now));
     } else if (told != lost_.end() && silent == 0) {
       const DurationNs away = now - told->second;
       lost_.erase(told);

@@ -78,8 +78,8 @@ void Clocks::compare() {
     if (is_off)
       node_.log_line(RAFTCS_LOG_WARNING,
                      whose + " is " + apart_text(clock.off_ms) +
-                         " those of the others. No command suffers; times in its log lines and "
-                         "backups are wrong until it is set: timedatectl");
+                         " those of the others. Commands are unaffected, but times in its log "
+                         "lines and backups are wrong until it is set: timedatectl");
     else
       node_.log_line(RAFTCS_LOG_INFO, whose + " agrees with those of the others again");
   }

@@ -148,7 +148,7 @@ void Contacts::refuse_disk(const wire::PeerEnvelope& e, Mono now) {
     node_.log_line(
         RAFTCS_LOG_WARNING,
         "node " + id + " came back with another disk (incarnation " + e.incarnation.hex() +
-            "); its messages are refused until it is admitted anew (raftcs member replace " + id +
+            "); its messages are refused until it is readmitted (raftcs member replace " + id +
             " " + id + "), or another member says that it was");
   seen.incarnation = e.incarnation;
   if (now - seen.told < kRefusalPauseNs) return;
@@ -199,7 +199,7 @@ void Contacts::disk_is_known(const wire::PeerEnvelope& e, const wire::PeerContac
     node_.log_line(RAFTCS_LOG_INFO, "node " + to_string(c.about) +
                                         " has another disk by the configuration at index " +
                                         to_string(c.index) + ", says node " + to_string(e.from) +
-                                        "; its messages are taken");
+                                        "; its messages are accepted");
 }
 
 // --- contacts -----------------------------------------------------------------------------------

@@ -62,10 +62,9 @@ void Eligibility::update() {
   if (!votes && came_late_ && !other_disk_)
     node_.set(Trouble::nameless,
               {RAFTCS_ERR_NOT_MEMBER,
-               "the cluster was founded and this node has nothing of it: it may have lost its "
-               "disk, so it votes when a leader knows its disk. Start the members that are "
-               "missing; if they are lost for good: raftcs force-new-cluster, with the data of "
-               "the member that has most"});
+               "the cluster exists but this node has no data: it may have lost its disk, so it "
+               "votes only after a leader admits it. Start the members that are missing; if they "
+               "are permanently lost: raftcs force-new-cluster, on the most up-to-date member"});
   node_.update_health();
 }
 
@@ -134,11 +133,11 @@ void Eligibility::tick(Mono now) {
 void Eligibility::tell_unasked() {
   std::string ids;
   for (NodeId peer : waits_for_) ids += (ids.empty() ? "" : ", ") + to_string(peer);
-  node_.log_line(RAFTCS_LOG_WARNING,
-                 "this node has no data and may found a cluster without having heard member " +
-                     ids +
-                     ". If the cluster was at work before, stop this node and start first who has "
-                     "its data");
+  node_.log_line(
+      RAFTCS_LOG_WARNING,
+      "this node has no data and may bootstrap a cluster without having reached member " + ids +
+          ". If the cluster already exists, stop this node and first start the members that have "
+          "its data");
 }
 
 void Eligibility::heard(NodeId peer, Mono now) {

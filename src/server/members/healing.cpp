@@ -76,18 +76,17 @@ void Healing::asked(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mon
   if (contacts_.is_heard(e.from, now))
     return tell(wire::ContactReason::other_disk,
                 "member " + to_string(e.from) +
-                    " is at work with the disk that the cluster knows; "
-                    "only one process may run under an id");
+                    " is running with its registered disk; only one process may run under an id");
   if (changes_.running()) return;  // it asks again
   if (now < op_again_) {
     const auto& op = changes_.last();
     if (op && op->heals == e.from && op->stage == MemberOp::Stage::failed)
-      tell(wire::ContactReason::other_disk, "it cannot be taken in yet: " + op->text);
+      tell(wire::ContactReason::other_disk, "it cannot be readmitted yet: " + op->text);
     return;
   }
   node_.log_line(RAFTCS_LOG_WARNING, "the data of member " + to_string(e.from) +
-                                         " was damaged and it begins anew (" + c.text +
-                                         "); it is taken in again");
+                                         " was corrupt and was set aside (" + c.text +
+                                         "); readmitting the member");
   // As the first step of `raftcs member replace ID ID`, asked for by the member itself.
   MemberChange readmit;
   readmit.verb = MemberVerb::readmit;

@@ -31,7 +31,7 @@ void Leaderless::tell(Mono now) {
   std::string silent;
   for (const auto& [id, address] : contacts_.peers()) {
     if (contacts_.is_heard(id, now)) continue;
-    silent += (silent.empty() ? "; not heard: " : ", ") + std::string("member ") + to_string(id) +
+    silent += (silent.empty() ? "; unreachable: " : ", ") + std::string("member ") + to_string(id) +
               " at " + address;
   }
   // Told apart from a disk that was lost by a leader only, and that one went before it could.
@@ -39,7 +39,7 @@ void Leaderless::tell(Mono now) {
                        !node_.has(Trouble::nameless) && !node_.raft.disk_is_named();
   const std::string text = "the cluster has had no leader for " +
                            std::to_string(alone / kNsPerSecond) + " s" +
-                           (silent.empty() ? "; all members are heard" : silent) +
+                           (silent.empty() ? "; all members are reachable" : silent) +
                            (unnamed ? "; this node does not vote, as no configuration names its "
                                       "disk yet: start the members that are missing; if they are "
                                       "lost for good: raftcs force-new-cluster"

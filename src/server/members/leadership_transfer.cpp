@@ -120,7 +120,7 @@ void LeadershipTransfer::drain(const AdminOrigin& origin, bool on, Mono now) {
   if (!on) {
     node_.draining = false;
     eligibility_.update();
-    answer_drains({RAFTCS_ERR_CANCELLED, "the node was told to drain no more"});
+    answer_drains({RAFTCS_ERR_CANCELLED, "the drain was cancelled"});
     return clients_.answer(origin, Status::ok(), "{\"draining\":false}");
   }
   if (drains_.add(origin) == 0) return;
@@ -136,9 +136,7 @@ void LeadershipTransfer::decide_drain(Mono now) {
   if (drain_is_open_) return;
   if (leads && !best_successor())
     return answer_drains(
-        {RAFTCS_ERR_BAD_STATE,
-         "no other voting member is there to lead: the node would serve nobody and "
-         "nobody else could; see: raftcs status"});
+        {RAFTCS_ERR_BAD_STATE, "no other voting member is available to lead; see: raftcs status"});
   node_.draining = true;
   eligibility_.update();
   if (!leads) return answer_drains(Status::ok());
@@ -187,7 +185,7 @@ void LeadershipTransfer::asked(const AdminOrigin& origin, const json& args, Mono
                            text_of(json{{"leader", to.value}, {"note", "it leads already"}}));
   if (op_ && op_->to != to)
     return refuse({RAFTCS_ERR_CONFIG_IN_PROGRESS,
-                   "a transfer to " + to_string(op_->to) + " is under way already"});
+                   "a transfer to " + to_string(op_->to) + " is already in progress"});
   if (transfers_.add(origin) == 0 || op_) return;
   Transfer op;
   op.to = to;
@@ -212,8 +210,7 @@ void LeadershipTransfer::drive_transfer(Mono now) {
                                                      to_string(op.to)});
     if (now >= op.deadline)
       end_transfer({RAFTCS_ERR_TIMED_OUT,
-                    "this node does not lead any more, and who does is "
-                    "not known yet"});
+                    "this node is no longer the leader, and the new leader is not known yet"});
     return;
   }
   const raft::NodeStatus status = node_.raft.status();
@@ -222,19 +219,19 @@ void LeadershipTransfer::drive_transfer(Mono now) {
                                  [&](const raft::PeerProgress& p) { return p.id == op.to; });
   if (!attempt_runs && (peer == status.peers.end() || !peer->recently_active)) {
     if (now < std::min(op.heard_by, op.deadline)) return;
-    return end_transfer(
-        {RAFTCS_ERR_BAD_STATE, "node " + to_string(op.to) + " is not heard of, so node " +
-                                   to_string(node_.identity.node) +
-                                   " leads on; start it, or name another: raftcs member list"});
+    return end_transfer({RAFTCS_ERR_BAD_STATE,
+                         "node " + to_string(op.to) + " is unreachable, so node " +
+                             to_string(node_.identity.node) +
+                             " remains the leader; start it, or name another: raftcs member list"});
   }
   if (now >= op.deadline && !attempt_runs) {
     const std::string why =
         peer->match < status.last
             ? "it is " + std::to_string(status.last - peer->match) + " entries behind"
-            : "it does not take it: it drains or is out of service, see its status";
-    return end_transfer(
-        {RAFTCS_ERR_BAD_STATE, "node " + to_string(op.to) + " did not take over in time (" + why +
-                                   "); node " + to_string(node_.identity.node) + " leads on"});
+            : "it declined: it is draining or out of service, see its status";
+    return end_transfer({RAFTCS_ERR_BAD_STATE,
+                         "node " + to_string(op.to) + " did not take over in time (" + why +
+                             "); node " + to_string(node_.identity.node) + " remains the leader"});
   }
   if (attempt_runs || now < again_ || now >= op.deadline) return;
   // Another attempt that fails would end behind the deadline, when nobody waits for the outcome.

@@ -277,8 +277,7 @@ void MemberChanges::drive(Mono now) {
     if (propose(op, *plan, now)) return;
   }
   if (now >= op.deadline || (op.stage == MemberOp::Stage::catching_up && now >= op.catch_up_until))
-    end({RAFTCS_ERR_BAD_STATE,
-         op.text + (op.wait ? "; the time is over" : "; --wait gives it time")});
+    end({RAFTCS_ERR_BAD_STATE, op.text + (op.wait ? "; timed out" : "; --wait gives it time")});
 }
 
 bool MemberChanges::propose(MemberOp& op, const MemberPlan& plan, Mono now) {
@@ -315,12 +314,12 @@ bool MemberChanges::caught_up(MemberOp& op, const std::vector<NodeId>& who, Mono
     const std::string name = "member " + to_string(id);
     if (p == status.peers.end() || member == nullptr || !p->recently_active) {
       op.text =
-          name + " is not heard of: is it running at " + (member ? member->peer_address : "") + "?";
+          name + " is unreachable: is it running at " + (member ? member->peer_address : "") + "?";
       op.round_end = Index();
       return false;
     }
     if (member->incarnation.is_zero()) {
-      op.text = name + " was heard, its disk is not bound yet";
+      op.text = name + " is reachable, but its disk is not registered yet";
       return false;
     }
     // The configuration that names its disk must be on that disk: else it would be needed for a

@@ -95,8 +95,7 @@ Status promote(Membership& m, NodeId id, MemberPlan* plan) {
 Status demote(Membership& m, NodeId id) {
   RCS_ASSIGN(member, existing(m, id));
   if (member->witness)
-    return bad_plan(name_of(id) +
-                    " is a witness, and keeps nothing that it could learn: remove it");
+    return bad_plan(name_of(id) + " is a witness and cannot become a learner: remove it");
   if (member->role == MemberRole::learner && !member->returning)
     return {RAFTCS_ERR_ALREADY_EXISTS, name_of(id) + " is a learner already"};
   member->role = MemberRole::learner;
@@ -122,7 +121,7 @@ Status readmit(Membership& m, const MemberChange& c) {
   RCS_ASSIGN(member, existing(m, c.id));
   if (member->witness)  // it asks to heal, as a member with the data would
     return bad_plan(name_of(c.id) +
-                    " is a witness, whose disk is not mended by itself: start it with an empty "
+                    " is a witness, which is not repaired automatically: start it with an empty "
                     "directory and --witness, and then: raftcs member replace " +
                     to_string(c.id) + " " + to_string(c.id));
   if (!c.peer_address.empty()) member->peer_address = c.peer_address;
@@ -262,7 +261,7 @@ void judge(const Membership& current, NodeId leader, MemberPlan* plan) {
                           (copies % 2 == 0 ? "" : " that helps no more: remove it too"));
   }
   for (NodeId id : plan->down)
-    plan->notes.push_back("voter " + to_string(id) + " is not heard of at the moment");
+    plan->notes.push_back("voter " + to_string(id) + " is unreachable at the moment");
   if (after.up < after.needed) {
     plan->refusal = {RAFTCS_ERR_BAD_STATE,
                      "this would leave " + std::to_string(after.up) + " of " +
@@ -272,7 +271,8 @@ void judge(const Membership& current, NodeId leader, MemberPlan* plan) {
                          "first, or give --force"};
     plan->notes.push_back("the change would lose the quorum");
   } else if (const size_t spare = spare_with_new_voters(current, *plan); spare > 0) {
-    plan->notes.push_back("once the new voter is heard, " + std::to_string(spare) + " may fail");
+    plan->notes.push_back("once the new voter is reachable, " + std::to_string(spare) +
+                          " may fail");
   } else if (after.up == after.needed && after.voters > 1) {
     plan->notes.push_back("no voter may fail then: all that are up are needed");
   }
@@ -294,7 +294,7 @@ Electorate electorate(const Membership& membership, const std::set<NodeId>& up) 
 Result<MemberPlan> plan_members(const Membership& current, const MemberStep& step,
                                 const std::set<NodeId>& up, NodeId leader) {
   if (current.joint)
-    return {RAFTCS_ERR_CONFIG_IN_PROGRESS, "the change before is not finished yet"};
+    return {RAFTCS_ERR_CONFIG_IN_PROGRESS, "the previous change is not finished yet"};
   if (step.empty()) return bad_plan("no change is given");
   RCS_TRY(check_named_once(step));
   MemberPlan plan;
@@ -310,7 +310,7 @@ Result<MemberPlan> plan_members(const Membership& current, const MemberStep& ste
   if (!raft::is_valid_change(current, plan.next)) plan.next = joint_of(current, plan.result);
   if (plan.next.members.size() > raft::kMembersMax) return too_many_members();
   if (plan.next.joint && has_readmit(step))
-    return bad_plan("a member whose disk was lost is taken in by a change of its own");
+    return bad_plan("a member whose disk was lost must be readmitted in a separate change");
   if (!raft::is_valid_change(current, plan.next))
     return {RAFTCS_ERR_INTERNAL, "this change of members cannot be expressed"};
   for (const Member& m : plan.result.members)

@@ -45,12 +45,13 @@ void SlowDisk::tell() {
   const NodeId quicker = pace_.quickest();
   slow_ns_ = pace_.typical_ns(node_.identity.node);
   quick_writes_ = 0;
-  node_.set(Trouble::slow_disk,
-            {RAFTCS_ERR_IO, "the disk of this node is slow: it takes " + ms_text(slow_ns_) +
-                                " to store an entry, and member " + to_string(quicker) + " takes " +
-                                ms_text(pace_.typical_ns(quicker)) +
-                                "; others lead where they can. Look who else writes to that disk, "
-                                "or replace it"});
+  node_.set(
+      Trouble::slow_disk,
+      {RAFTCS_ERR_IO,
+       "the disk of this node is slow: it takes " + ms_text(slow_ns_) +
+           " to store an entry, and member " + to_string(quicker) + " takes " +
+           ms_text(pace_.typical_ns(quicker)) +
+           "; other members lead if they can. Check what else writes to that disk, or replace it"});
   node_.log_line(RAFTCS_LOG_WARNING, node_.why(Trouble::slow_disk).text());
   node_.update_health();
   eligibility_.update();

@@ -112,19 +112,18 @@ void Standing::ask_to_be_taken_in(NodeId peer) {
 void Standing::taken_in(const wire::PeerEnvelope& e) {
   if (e.cluster != node_.identity.cluster || !node_.is_healing() || taken_in_) return;
   taken_in_ = true;
-  node_.log_line(RAFTCS_LOG_INFO,
-                 "node " + to_string(e.from) +
-                     " has taken this node in again; the data comes from the leader");
+  node_.log_line(RAFTCS_LOG_INFO, "node " + to_string(e.from) +
+                                      " has readmitted this node; the data comes from the leader");
   update();
 }
 
 std::string Standing::healing_text() const {
-  std::string text = "the data of this node was damaged (" + node_.environment.healing->damage +
+  std::string text = "the data of this node was corrupt (" + node_.environment.healing->damage +
                      ") and is set aside; ";
-  if (taken_in_) return text + "it is taken in again and gets its data from the leader";
+  if (taken_in_) return text + "it was readmitted and gets its data from the leader";
   text +=
-      "it counts for nothing until the leader takes it in again, which needs a majority of the "
-      "voters without it";
+      "it does not vote until the leader readmits it, which needs a majority of the voters without "
+      "it";
   return refused_text_.empty() ? text : text + ". " + refused_text_;
 }
 

@@ -13,7 +13,7 @@ Probe is_live(Phase phase, const Facts& f, Mono now) {
   if (phase == Phase::stopped) return {false, "the server has stopped"};
   if (f.has_failed) return {false, "takes no part until it is restarted: " + f.health};
   if (now - f.at >= kStandsAfterNs)
-    return {false, "the event loop has not turned for " +
+    return {false, "the event loop has been stalled for " +
                        std::to_string((now - f.at) / kNsPerSecond) + " s"};
   return {true, "live"};
 }
@@ -21,12 +21,12 @@ Probe is_live(Phase phase, const Facts& f, Mono now) {
 Probe is_ready(Phase phase, const Facts& f, Mono now) {
   if (const Probe live = is_live(phase, f, now); phase != Phase::running || !live.good)
     return {false, live.reason};
-  if (f.is_draining) return {false, "drains or stops"};
+  if (f.is_draining) return {false, "draining or stopping"};
   if (!f.unready.empty()) return {false, f.unready};
   const std::string progress =
       "applied " + to_string(f.applied) + " of " + to_string(f.commit) + " entries";
   if (f.role == raft::Role::leader) {
-    if (!f.has_quorum) return {false, "leads, but hears no majority of the voters"};
+    if (!f.has_quorum) return {false, "leads, but reaches no majority of the voters"};
     return f.is_serving ? Probe{true, "leads and serves"} : Probe{false, "leads soon: " + progress};
   }
   if (!f.leader) return {false, "no leader is known"};

@@ -146,7 +146,7 @@ Status reseed(sys::FileSystem& fs, const Options& options, sys::RandomSource& ra
                                (marked ? "" : " (take the setting away after one start)")},
       notes);
   if (done.is_ok() || !marked) return done;
-  return {done.code(), done.text() + ". To go on with the data that is there, remove the file " +
+  return {done.code(), done.text() + ". To keep the existing data, remove the file " +
                            storage::join_path(options.data_dir, storage::kReseedName)};
 }
 
@@ -207,8 +207,8 @@ Result<std::unique_ptr<storage::DataDir>> open_data_dir(sys::FileSystem& fs, con
     dir = make_and_open(fs, options, random, notes, true);
   if (dir.status().code() == RAFTCS_ERR_CORRUPT && is_witness(fs, options))
     return dir.status().with_context(
-        "a witness whose position is lost cannot begin anew by itself, for what it has confirmed "
-        "would not count. Start it with an empty directory, and then: raftcs member replace " +
+        "a witness that has lost its log position cannot recover automatically. Start it with an "
+        "empty directory, and then: raftcs member replace " +
         to_string(options.id) + " " + to_string(options.id));
   if (dir.status().code() == RAFTCS_ERR_CORRUPT) {
     RCS_TRY(heal_or_refuse(fs, options, random, dir.status(), notes));
@@ -229,7 +229,7 @@ Result<raft::BootImage> boot_image(storage::DataDir& dir, const Options& options
     return {RAFTCS_ERR_BAD_STATE,
             "the data directory '" + options.data_dir + "' is empty and was made for cluster " +
                 dir.identity().cluster.hex() +
-                ", which these settings do not found; give server.join, or the server.cluster "
+                ", which these settings do not bootstrap; give server.join, or the server.cluster "
                 "it was made with, or another directory"};
   RCS_ASSIGN(first, first_image(options, dir.identity().witness));
   storage::WriteBatch batch;

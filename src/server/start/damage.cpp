@@ -12,7 +12,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr char kLook[] = "'raftcs log verify --data DIR' lists all that is damaged";
+constexpr char kLook[] = "'raftcs log verify --data DIR' lists all corruption";
 
 Status refuse(const Status& damage, const std::string& why) {
   return {damage.code(), damage.text() + ". " + why};
@@ -80,9 +80,9 @@ Status heal_or_refuse(sys::FileSystem& fs, const Options& options, sys::RandomSo
   if (Status done = storage::heal_directory(fs, options.data_dir, healing); !done.is_ok())
     return refuse(damage, "It was not set aside: " + done.text());
   notes->push_back("damage: " + healing.damage);
-  notes->push_back("what there was is kept in " + options.data_dir + "/" + storage::kDamagedName +
-                   "; this node begins anew with an empty log, counts for nothing until the "
-                   "leader has taken it in again, and gets its data from the others");
+  notes->push_back("the old data is kept in " + options.data_dir + "/" + storage::kDamagedName +
+                   "; this node starts with an empty log, does not vote until the leader readmits "
+                   "it, and gets its data from the others");
   return Status::ok();
 }
 
@@ -100,8 +100,8 @@ Status told_lost_end(const storage::DataDir& dir) {
   if (shortened.is_ok()) return shortened;
   return {shortened.code(),
           "the log has lost its end: " + shortened.text() +
-              ". This node is the only member and goes on with what is there; whatever was stored "
-              "behind that entry may be missing, acknowledged or not"};
+              ". This node is the only member and continues with the remaining entries; anything "
+              "stored after that entry may be missing, acknowledged or not"};
 }
 
 }  // namespace raftcs::server

@@ -54,7 +54,7 @@ Result<Security> read_security(const Options& options) {
             "security.allow needs security.key, the server's own; 'raftcs keygen' makes one"};
   if (files.allow.empty())
     return {RAFTCS_ERR_INVALID_ARGUMENT,
-            "security.key needs security.allow: the keys of those who may come, and their roles"};
+            "security.key needs security.allow: the list of authorized keys and their roles"};
   RCS_ASSIGN(secret, config::read_key(files.key));
   const auto own = net::key_pair_of(secret);
   if (!own) return own.status().with_context(files.key);

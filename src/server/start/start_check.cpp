@@ -31,7 +31,7 @@ Result<std::string> future_of(sys::FileSystem& fs, const Options& o) {
   if (is_made) {
     RCS_ASSIGN(identity, storage::read_identity(fs, o.data_dir));
     RCS_TRY(check_owner(o, identity));
-    return node + " goes on with the data in " + o.data_dir + ", as a " +
+    return node + " resumes with the data in " + o.data_dir + ", as a " +
            (identity.witness ? "witness" : "member") + " of cluster " + identity.cluster.hex();
   }
   const std::string empty =
@@ -40,12 +40,12 @@ Result<std::string> future_of(sys::FileSystem& fs, const Options& o) {
   if (!o.join.empty()) return empty + " joins the cluster that it finds at " + o.join.front();
   RCS_ASSIGN(cluster, founded_cluster(o, Uuid()));
   if (o.cluster.size() > 1)
-    return empty + " founds cluster " + cluster.hex() + " with " +
+    return empty + " bootstraps cluster " + cluster.hex() + " with " +
            std::to_string(o.cluster.size() - 1) +
            " others. All of them need the same list in server.cluster";
   return empty +
-         " founds a cluster of its own. To be one of several it needs the list of all members, "
-         "server.cluster, or the address of one that runs, server.join";
+         " bootstraps a single-node cluster. For more members, list them all in server.cluster, or "
+         "give the address of a running one in server.join";
 }
 
 }  // namespace
@@ -64,8 +64,9 @@ Result<std::vector<std::string>> check_start(sys::FileSystem& fs, const Options&
   RCS_ASSIGN(security, read_security(options));
   std::vector<std::string> lines;
   for (const std::string& doubt : security.doubts) lines.push_back("warning: " + doubt);
-  lines.push_back(security.keys ? "keys are asked for"
-                                : "no keys are asked for: who reaches a port may do everything");
+  lines.push_back(security.keys
+                      ? "keys are required"
+                      : "no keys are required: anyone who reaches a port has full access");
   RCS_ASSIGN(plugins, plugins_text(fs, options.plugins_dir));
   lines.push_back(std::move(plugins));
   RCS_ASSIGN(future, future_of(fs, options));

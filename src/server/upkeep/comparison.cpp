@@ -228,10 +228,10 @@ void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
             ": a plugin is not deterministic, its versions differ, or memory is bad; what "
             "differs is out of service until it is re-seeded");
   else if (news)
-    node_.log_line(RAFTCS_LOG_ERROR,
-                   "the states of nodes " + names_of(verdict.wrong) + " differ" + at +
-                       " and no majority of the voters agrees: it is not known who is "
-                       "right, so all serve on");
+    node_.log_line(RAFTCS_LOG_ERROR, "the states of nodes " + names_of(verdict.wrong) + " differ" +
+                                         at +
+                                         " and no majority of the voters agrees: the correct state "
+                                         "is unknown, so all keep serving");
   tell_whole_cluster(verdict);
   const bool is_named = verdict.condemns(node_.identity.node);
   const bool may_clear = answered_.index == verdict.index && verdict.decided;
@@ -271,11 +271,11 @@ void Comparison::tell_whole_cluster(const CheckVerdict& verdict) {
               {RAFTCS_ERR_CORRUPT,
                "the states of members " + names_of(verdict.wrong) + " differ" +
                    in_service(verdict) + " at entry " + to_string(verdict.index) +
-                   " or before, and no majority agrees: nobody knows who is right, and answers "
-                   "depend on who gives them. A plugin is not deterministic, or its files differ. "
-                   "Stop what writes; compare 'raftcs plugin list --here' of all members; "
-                   "raftcs-plugin-check finds the command. Then choose a member whose state is "
-                   "right, and 'raftcs member reseed' the others one after the other"});
+                   " or before, and no majority agrees: replies depend on which member gives them. "
+                   "A plugin is not deterministic, or its files differ. Stop the writers; compare "
+                   "'raftcs plugin list --here' of all members; raftcs-plugin-check finds the "
+                   "command. Then choose a member whose state is right, and 'raftcs member reseed' "
+                   "the others one after the other"});
   node_.update_health();
 }
 

@@ -39,7 +39,7 @@ void DiskSpace::told(const Status& space, bool writes_wait, Mono now) {
               {space.code(), space.text() +
                                  (writes_wait ? ": nothing more is stored"
                                               : ": commands are refused, queries are answered") +
-                                 " until there is space; it goes on by itself"});
+                                 " until there is space; the node resumes automatically"});
     node_.log_line(RAFTCS_LOG_ERROR, node_.why(Trouble::no_space).text());
   }
   look_at_ = space.is_ok() ? now + kLookNowAndThenNs : now;

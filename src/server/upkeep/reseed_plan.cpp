@@ -10,9 +10,9 @@ Result<ReseedPlan> plan_reseed(const raft::Membership& current, NodeId id,
   if (member == nullptr)
     return {RAFTCS_ERR_NOT_MEMBER, "there is no " + name + "; see: raftcs member list"};
   if (member->witness)
-    return {RAFTCS_ERR_BAD_STATE, name + " is a witness: it has no data that it could give up"};
+    return {RAFTCS_ERR_BAD_STATE, name + " is a witness: it has no data to reseed"};
   if (current.joint)
-    return {RAFTCS_ERR_CONFIG_IN_PROGRESS, "the change before is not finished yet"};
+    return {RAFTCS_ERR_CONFIG_IN_PROGRESS, "the previous change is not finished yet"};
   ReseedPlan plan;
   plan.before = plan.meanwhile = electorate(current, up);
   const bool votes = member->role == raft::MemberRole::voter;
@@ -24,26 +24,25 @@ Result<ReseedPlan> plan_reseed(const raft::Membership& current, NodeId id,
   for (const raft::Member& m : current.members) {
     if (m.id == id || m.role != raft::MemberRole::voter) continue;
     if (!up.contains(m.id)) {
-      plan.notes.push_back("voter " + to_string(m.id) + " is not heard of at the moment");
+      plan.notes.push_back("voter " + to_string(m.id) + " is unreachable at the moment");
     } else if (permitted.contains(m.id)) {
       --plan.meanwhile.up;
       others_begin_anew = true;
-      plan.notes.push_back("voter " + to_string(m.id) +
-                           " may begin anew at its next start too and counts as failed; 'raftcs "
-                           "member reseed " +
-                           to_string(m.id) + " --off' takes that back");
+      plan.notes.push_back(
+          "voter " + to_string(m.id) +
+          " may be reseeded at its next start too and counts as failed; 'raftcs member reseed " +
+          to_string(m.id) + " --off' cancels that");
     }
   }
   if (plan.meanwhile.up < plan.meanwhile.needed) {
-    plan.refusal = {RAFTCS_ERR_BAD_STATE,
-                    "without " + name + " " + std::to_string(plan.meanwhile.up) + " of " +
-                        std::to_string(plan.meanwhile.voters) + " voters are up, and " +
-                        std::to_string(plan.meanwhile.needed) +
-                        " are needed to take it in again: " +
-                        (others_begin_anew
-                             ? "others may begin anew at their next start too: restart them first, "
-                               "or take it back (raftcs member reseed ID --off)"
-                             : "start the others first")};
+    plan.refusal = {
+        RAFTCS_ERR_BAD_STATE,
+        "without " + name + " " + std::to_string(plan.meanwhile.up) + " of " +
+            std::to_string(plan.meanwhile.voters) + " voters are up, and " +
+            std::to_string(plan.meanwhile.needed) + " are needed to readmit it: " +
+            (others_begin_anew ? "others may be reseeded at their next start too: restart them "
+                                 "first, or cancel that (raftcs member reseed ID --off)"
+                               : "start the others first")};
     plan.notes.push_back("the others have no majority without it");
   } else if (votes && plan.meanwhile.tolerates() == 0) {
     plan.notes.push_back("no voter may fail until it has its vote back");

@@ -61,7 +61,7 @@ void Reseeding::plan(const AdminOrigin& origin, const json& args) {
   if (dry)
     checked->notes.push_back(
         "permits of an earlier leader are not known to this one: 'reseed' in the status of a "
-        "member says that it begins anew at its next start");
+        "member shows a pending reseed");
   json reply{{"id", id.value},
              {"client_address", member.client_address},
              {"before", told(checked->before)},
@@ -90,7 +90,7 @@ void Reseeding::mark(const AdminOrigin& origin, const json& args) {
   const bool permitted = permit.is_object() && node_.view.leader &&
                          NodeId(number_arg(permit, "leader")) == node_.view.leader &&
                          Term(number_arg(permit, "term")) == node_.view.term;
-  if (!off && node_.is_healing()) return refuse("this node begins anew already");
+  if (!off && node_.is_healing()) return refuse("this node is already being reseeded");
   if (!off && node_.has(Trouble::contradicted))
     return refuse(node_.why(Trouble::contradicted).text());
   if (!off && !(node_.can_take_part() && permitted))
@@ -107,8 +107,7 @@ void Reseeding::marked(const ReseedMarked& done) {
     marked_ = on;
     node_.log_line(
         RAFTCS_LOG_WARNING,
-        on ? "an operator wants this node's data from the others: it begins anew at its next "
-             "start"
+        on ? "an operator requested a reseed: this node copies the others' data at its next start"
            : "this node keeps its data at its next start");
   }
   if (const auto asked = marks_.take(done.job.token))  // else the node has stopped meanwhile

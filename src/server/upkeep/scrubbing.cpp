@@ -58,7 +58,7 @@ bool Scrubbing::found(const storage::ScrubFinding& finding, Mono now) {
 void Scrubbing::damage_is_known(const storage::ScrubFinding& found) {
   ++found_;
   std::string text = "damage: scrubbing found: " + found.text;
-  text += node_.options.heal_damage ? "; it is written anew from what this node has in memory"
+  text += node_.options.heal_damage ? "; it is rewritten from this node's state in memory"
                                     : "; nothing is done about it (storage.on_damage is refuse)";
   node_.log_line(RAFTCS_LOG_ERROR, std::move(text));
   update_health();
@@ -91,11 +91,10 @@ void Scrubbing::update_health() {
     node_.set(Trouble::damaged,
               {RAFTCS_ERR_CORRUPT,
                "damage on the disk: " + damage->found.text + "; the node takes part as before" +
-                   (node_.options.heal_damage
-                        ? ", and a new snapshot is to take the place of what is damaged: do not "
-                          "restart the node before"
-                        : "; it is not mended (storage.on_damage is refuse), and the next start "
-                          "is refused")});
+                   (node_.options.heal_damage ? ", and a new snapshot will replace the corrupt "
+                                                "data: do not restart the node before that"
+                                              : "; it is not repaired (storage.on_damage is "
+                                                "refuse), and the next start is refused")});
   node_.update_health();
 }
 
@@ -122,7 +121,7 @@ void Scrubbing::mended(const std::vector<MendPlan::Damage>& gone) {
   for (const MendPlan::Damage& d : gone) {
     ++mended_;
     node_.log_line(RAFTCS_LOG_WARNING,
-                   "the damage of " + d.found.file + " is made good: the snapshot at entry " +
+                   "the damage of " + d.found.file + " is repaired: the snapshot at entry " +
                        to_string(node_.snapshot_index) + " has taken its place");
   }
   if (!gone.empty()) update_health();

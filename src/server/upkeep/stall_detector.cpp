@@ -59,10 +59,9 @@ Mono StallDetector::name_slow(Mono since, Mono now) {
   const std::optional<RunningCall> call = node_.environment.calls->running();
   if (!call || call->took < kSlowCallNs) return now + kSlowCallNs;
   slow_ = call->text;
-  node_.set(Trouble::slow_service,
-            {RAFTCS_ERR_BUSY, slow_ + " and has not come back for " +
-                                  std::to_string(call->took / kNsPerMs) +
-                                  " ms: all services that run in the node wait for it"});
+  node_.set(Trouble::slow_service, {RAFTCS_ERR_BUSY, slow_ + " and has not returned for " +
+                                                         std::to_string(call->took / kNsPerMs) +
+                                                         " ms: all inline services wait for it"});
   node_.update_health();
   return since + bound();
 }
@@ -71,11 +70,11 @@ void StallDetector::not_slow(Mono now) {
   if (slow_.empty()) return;
   node_.set(Trouble::slow_service);
   node_.update_health();
-  const std::string told = slow_calls_.tell(
-      "",
-      std::exchange(slow_, {}) + " for " + std::to_string((now - progressed_at_) / kNsPerMs) +
-          " ms: all services that run in the node waited for it",
-      now);
+  const std::string told = slow_calls_.tell("",
+                                            std::exchange(slow_, {}) + " for " +
+                                                std::to_string((now - progressed_at_) / kNsPerMs) +
+                                                " ms: all inline services waited for it",
+                                            now);
   if (!told.empty()) node_.log_line(RAFTCS_LOG_WARNING, told);
 }
 
@@ -83,7 +82,7 @@ bool StallDetector::progressed(const Status& halted, Mono now) {
   not_slow(now);
   progressed_at_ = now;
   if (node_.has(Trouble::stalled)) {
-    node_.log_line(RAFTCS_LOG_INFO, "the state machine gets on again");
+    node_.log_line(RAFTCS_LOG_INFO, "the state machine is making progress again");
     node_.set(Trouble::stalled);
     changed(now);
   }
@@ -104,7 +103,7 @@ bool StallDetector::progressed(const Status& halted, Mono now) {
   if (halted.is_ok())
     node_.log_line(RAFTCS_LOG_INFO, "applying again");
   else
-    node_.log_line(RAFTCS_LOG_ERROR, "applying stands still: " + node_.why(Trouble::halted).text());
+    node_.log_line(RAFTCS_LOG_ERROR, "applying has halted: " + node_.why(Trouble::halted).text());
   changed(now);
   return !halted.is_ok();
 }
@@ -129,11 +128,11 @@ bool StallDetector::tick(Mono now) {
   const std::optional<RunningCall> call = calls == nullptr ? std::nullopt : calls->running();
   node_.set(Trouble::stalled,
             {RAFTCS_ERR_PLUGIN_FAILED,
-             "the state machine has not come back for " +
+             "the state machine has not returned for " +
                  std::to_string((now - since) / kNsPerSecond) + " s at entry " +
                  to_string(node_.applied.next()) + (call ? ": " + call->text : std::string()) +
-                 ": a plugin waits for something, or works too long in one call. Others lead "
-                 "meanwhile; if it does not end, restart this node" +
+                 ": a plugin call is blocked or slow. Another member leads meanwhile; if the call "
+                 "does not return, restart this node" +
                  way_past()});
   node_.log_line(RAFTCS_LOG_ERROR, node_.why(Trouble::stalled).text());
   changed(now);
@@ -149,7 +148,7 @@ Status StallDetector::check_backlog(uint64_t bytes) const {
   const uint64_t entries_max =
       std::max(o.bounds.backlog_entries_min, kLogsOfBacklog * o.snapshot_entries);
   if (bytes <= bytes_max && entries <= entries_max) return Status::ok();
-  return {RAFTCS_ERR_RESOURCE_LIMIT, "nothing is applied, so the log cannot be cut, and " +
+  return {RAFTCS_ERR_RESOURCE_LIMIT, "nothing is applied, so the log cannot be compacted, and " +
                                          std::to_string(entries) + " entries wait (" +
                                          std::to_string(bytes >> 20) +
                                          " MiB of log): " + node_.standstill().text()};

@@ -208,7 +208,7 @@ static void wait_for_cluster(raftcs::Client& client, const std::vector<std::stri
     lookout.check_hope();
     std::string text = "no session with the cluster within " + std::to_string(timeout_ms) +
                        " ms: " + describe(error.status(), why_not_connected(client)) +
-                       " What stands in the way: raftcs explain";
+                       " To diagnose it: raftcs explain";
     // Nothing was sent, and the library would go on trying: only a refusal for good has failed.
     const bool later = error.status() == RAFTCS_ERR_TIMED_OUT || error.retriable();
     throw Failure(later ? kUnavailable : exit_code_of_refusal(error.status()), text);

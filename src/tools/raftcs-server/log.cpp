@@ -55,7 +55,7 @@ class Sink final : public spdlog::sinks::base_sink<std::mutex> {
   void sink_it_(const spdlog::details::log_msg& line) override {
     if (lost_ > 0 && output_.has_room()) {
       const std::string text = std::to_string(std::exchange(lost_, 0)) +
-                               " lines are missing here: nobody has read this log for a while";
+                               " lines are missing here: the reader of this log fell behind";
       print({line.logger_name, spdlog::level::warn, is_json ? '"' + text + '"' : text});
     }
     print(line);

@@ -57,10 +57,11 @@ std::string cell(const char* text) {
 // What a missing setting of the command line is, before the library says so in its own words.
 void check_needed(const raftcs::Config& config) {
   if (const std::string id = config.get("server.id"); id.empty() || id == "0") {
-    throw Failure(kUsage, "which node is this? Give --id N (from 1, unique in the cluster)");
+    throw Failure(kUsage, "the node id is missing: pass --id N (from 1, unique in the cluster)");
   }
   if (config.get("server.data").empty()) {
-    throw Failure(kUsage, "where is the data to live? Give --data DIR (it is made when absent)");
+    throw Failure(kUsage,
+                  "the data directory is missing: pass --data DIR (it is created if necessary)");
   }
 }
 

@@ -24,7 +24,8 @@ void write_out(std::string_view bytes, After after) {
   }
   const std::string text = std::string("cannot write to standard output: ") + strerror(errno);
   if (after == After::kAsking) throw Failure(kFailed, text);
-  throw Failure(kUnknown, "it was done, do not repeat it unseen, but its answer is lost: " + text);
+  throw Failure(kUnknown,
+                "it was done, so do not repeat it, but the reply could not be printed: " + text);
 }
 
 void print_json(const Json& document, After after) {

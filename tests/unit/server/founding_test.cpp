@@ -139,7 +139,7 @@ TEST_P(FoundedTwice, CM_04_WhoHasTheOnlyCopyKeepsItAndSaysSo) {
   EXPECT_EQ(*c().node(1).raft().entry(last), before);
   EXPECT_TRUE(status(leader())["divergence"]["wrong"].empty());
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_FALSE(says(id, "reseed")) << id;
-  EXPECT_TRUE(says(2, "without having heard member 1"));
+  EXPECT_TRUE(says(2, "without having reached member 1"));
   const server::AdminResult reseed = c().admin(1, "reseed", json{{"id", 1}}.dump());
   EXPECT_NE(reseed.status.text().find("force-new-cluster"), std::string::npos)
       << reseed.status.text();

@@ -163,7 +163,7 @@ TEST_F(StandstillTest, OneThatNeverComesBackIsNoticed) {
   EXPECT_EQ(health(lead_), "ok") << "it may take its time";
   const uint64_t was = lead_;
   ASSERT_TRUE(c_.run_until([&] { return c_.wait_for_leader() != was; }, 20 * kNsPerSecond));
-  EXPECT_NE(health(was).find("has not come back"), std::string::npos) << health(was);
+  EXPECT_NE(health(was).find("has not returned"), std::string::npos) << health(was);
   EXPECT_FALSE(client.all<wire::SessionClosed>().empty());
   EXPECT_FALSE(c_.admin(was, "services").status.is_ok());
   c_.hold_apply(was, false);
@@ -204,14 +204,13 @@ TEST_F(SlowCall, IsNamedWhileOthersWait) {  // kSlowCallNs
   EXPECT_EQ(health(slow), "ok");
   c_.run(600 * kMs);
   EXPECT_EQ(status(slow)["troubles"][0]["kind"], "slow_service");
-  EXPECT_EQ(health(slow).find("service 'sum' worked in apply and has not come back for 600 ms"), 0u)
+  EXPECT_EQ(health(slow).find("service 'sum' worked in apply and has not returned for 600 ms"), 0u)
       << health(slow);
   c_.hold_apply(slow, false);
   runs = false;
   c_.run(100 * kMs);
   EXPECT_EQ(health(slow), "ok");
-  EXPECT_NE(c_.lines(slow).back().find("ms: all services that run in the node waited for it"),
-            std::string::npos);
+  EXPECT_NE(c_.lines(slow).back().find("ms: all inline services waited for it"), std::string::npos);
 }
 
 // A lane with nothing to do does not stand.
@@ -262,9 +261,9 @@ TEST_F(StandstillTest, WhatWaitsIsBounded) {  // kLogsOfBacklog, backlog_bytes_m
   halt(one);
   constexpr size_t kBytes = 800 << 10;
   commands(client, 1, 70, kBytes);
-  EXPECT_EQ(health(one).find("cannot be cut"), std::string::npos) << health(one);
+  EXPECT_EQ(health(one).find("cannot be compacted"), std::string::npos) << health(one);
   commands(client, 71, 20, kBytes);
-  EXPECT_NE(health(one).find("cannot be cut"), std::string::npos) << health(one);
+  EXPECT_NE(health(one).find("cannot be compacted"), std::string::npos) << health(one);
   const size_t waiting = c_.held_apply_jobs(one);
   commands(client, 91, 20, kBytes);
   EXPECT_EQ(c_.held_apply_jobs(one), waiting);
@@ -278,9 +277,9 @@ TEST_F(StandstillTest, EntriesThatWaitAreCounted) {  // backlog_entries_min
   const uint64_t one = other_than({lead_});
   halt(one);
   commands(client, 1, 490);
-  EXPECT_EQ(health(one).find("cannot be cut"), std::string::npos) << health(one);
+  EXPECT_EQ(health(one).find("cannot be compacted"), std::string::npos) << health(one);
   commands(client, 491, 50);
-  EXPECT_NE(health(one).find("cannot be cut"), std::string::npos) << health(one);
+  EXPECT_NE(health(one).find("cannot be compacted"), std::string::npos) << health(one);
 }
 
 TEST_F(StandstillTest, SnapshotsThatFailShowInHealth) {

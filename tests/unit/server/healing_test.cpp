@@ -94,7 +94,7 @@ TEST_F(HealTest, PS_06_AFollowerWithABadRecordIsFilledByTheOthers) {
   EXPECT_TRUE(told(bad, "/data/damaged"));
   expect_healed(bad, old);
   EXPECT_TRUE(c().disk(bad).contents("/data/damaged/log-0000000000000001"));
-  EXPECT_TRUE(told(leader(), "was damaged and it begins anew"));
+  EXPECT_TRUE(told(leader(), "was corrupt and was set aside"));
   // It is a voter as any other: with it the cluster survives another loss.
   const uint64_t other = followers()[0] == bad ? followers()[1] : followers()[0];
   c().kill(other);
@@ -322,7 +322,7 @@ class HealCutOff : public HealTest {
 
 TEST_F(HealCutOff, WhoWasToldSoAsksTheNextLeader) {
   ASSERT_TRUE(
-      c().run_until([&] { return told(bad_, "has taken this node in again"); }, 3 * kNsPerSecond));
+      c().run_until([&] { return told(bad_, "has readmitted this node"); }, 3 * kNsPerSecond));
   ASSERT_FALSE(is_named_at(bad_)) << "too late to see anything";
   others_go_on();
   expect_not_kept_and_healed();

@@ -252,7 +252,7 @@ TEST(Draining, HandsOverKeepsAwayAndEnds) {
   const server::AdminResult back = cluster.admin(
       second, "transfer", "{\"timeout_ms\":1000,\"to\":" + std::to_string(leader) + "}");
   EXPECT_FALSE(back.status.is_ok());
-  EXPECT_NE(back.status.text().find("drains"), std::string::npos) << back.status.text();
+  EXPECT_NE(back.status.text().find("is draining"), std::string::npos) << back.status.text();
   cluster.run(3 * kNsPerSecond);
   EXPECT_FALSE(cluster.node(leader).serving());
   ASSERT_NE(cluster.wait_for_leader(), leader);

@@ -90,7 +90,7 @@ TEST(MemberPlan, AWitnessVotesAtOnceBesideAnEvenNumberOfVoters) {
   EXPECT_TRUE(plan->next.members.back().witness);
   EXPECT_EQ(plan->after.tolerates(), 1u);
   const auto unheard = plan_members(cluster(2), {witness}, ids(2), NodeId(1));
-  EXPECT_EQ(unheard->notes.back(), "once the new voter is heard, 1 may fail");
+  EXPECT_EQ(unheard->notes.back(), "once the new voter is reachable, 1 may fail");
   EXPECT_EQ(refusal(cluster(1), {witness}), RAFTCS_ERR_INVALID_ARGUMENT);
   witness.id = NodeId(4);
   EXPECT_EQ(refusal(cluster(3), {witness}), RAFTCS_ERR_INVALID_ARGUMENT);

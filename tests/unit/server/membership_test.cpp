@@ -26,7 +26,7 @@ TEST_F(MembershipTest, MB_09_WhoIsNotHeardOfIsNotPromotedAndCostsNothing) {
   must({addresses(one("add", 9), 9)});
   const server::AdminResult r = change(leader(), {one("promote", 9)}, 1'000);
   EXPECT_EQ(r.status.code(), RAFTCS_ERR_BAD_STATE);
-  EXPECT_NE(r.status.text().find("not heard of"), std::string::npos) << r.status.text();
+  EXPECT_NE(r.status.text().find("is unreachable"), std::string::npos) << r.status.text();
   c().isolate(follower());
   TestClient client(c(), leader());
   EXPECT_TRUE(client.create(1, 1)) << "two of three voters suffice still";

@@ -141,7 +141,7 @@ TEST(Absences, TheLeaderSaysWhoIsLostAndBack) {
   EXPECT_FALSE(says(cluster, leader, "lost"));
   cluster.isolate(other);
   cluster.run(3 * kNsPerSecond);
-  EXPECT_TRUE(says(cluster, leader, member + " is lost: not heard for 1."));
+  EXPECT_TRUE(says(cluster, leader, member + " is lost: unreachable for 1."));
   EXPECT_TRUE(says(cluster, leader, "one more voter lost, and nothing can be committed"));
   const std::string series = "raftcs_member_silent_seconds{member=\"" + std::to_string(other);
   EXPECT_GT(value_of(metrics(cluster, leader), series + "\"}"), 2);
@@ -150,7 +150,7 @@ TEST(Absences, TheLeaderSaysWhoIsLostAndBack) {
   EXPECT_TRUE(says(cluster, leader, member + " is back after "));
   for (uint64_t id : {other, third}) cluster.isolate(id);
   cluster.run(3 * kNsPerSecond);
-  EXPECT_TRUE(says(cluster, leader, "too few voters are heard for a majority. Missing: "));
+  EXPECT_TRUE(says(cluster, leader, "it cannot reach a majority. Missing: "));
 }
 
 // A leader of long standing remembers when it heard a member that is silent for long.

@@ -136,7 +136,7 @@ TEST_F(Released, ASnapshotTakesThePlaceOfWhatTheDiskHasLost) {
   expect_caught_up();
   EXPECT_GT(status(late_)["snapshot_index"], 0);
   EXPECT_TRUE(has_said("a record is damaged"));
-  EXPECT_TRUE(c_.run_until([&] { return has_said("is made good"); }, 15 * kNsPerSecond));
+  EXPECT_TRUE(c_.run_until([&] { return has_said("is repaired"); }, 15 * kNsPerSecond));
   EXPECT_EQ(c_.node(lead_).raft().term(), term);
 }
 
@@ -164,7 +164,7 @@ TEST_F(Released, AReaderOfTheLogGetsThemOrHearsThatTheyAreGone) {
 
   damage_leaders_log();
   EXPECT_EQ(ask(first.value).status.code(), RAFTCS_ERR_COMPACTED);
-  EXPECT_TRUE(c_.run_until([&] { return has_said("is made good"); }, 15 * kNsPerSecond));
+  EXPECT_TRUE(c_.run_until([&] { return has_said("is repaired"); }, 15 * kNsPerSecond));
 }
 
 }  // namespace

@@ -66,7 +66,7 @@ class ScrubbingTest : public testing::Test {
   void expect_mended(uint64_t id, const std::string& file, const json& before) {
     ASSERT_TRUE(c().run_until([&] { return times(id, "scrubbing found: " + file) > 0; },
                               5 * kNsPerSecond));
-    const std::string done = "the damage of " + file + " is made good";
+    const std::string done = "the damage of " + file + " is repaired";
     EXPECT_TRUE(c().run_until([&] { return times(id, done) > 0; }, 15 * kNsPerSecond))
         << status(id).dump(1);
     c().run(kNsPerSecond);
@@ -139,7 +139,7 @@ TEST_F(ScrubbingTest, HealthAndStatusNameItWhileItLasts) {
   EXPECT_GT(now["scrub"]["damage"][0]["offset"], 0);
   EXPECT_GT(now["scrub"]["damage"][0]["last_good"], 0);
   c().hold_apply(1, false);
-  EXPECT_TRUE(c().run_until([&] { return times(1, "is made good") > 0; }, 15 * kNsPerSecond));
+  EXPECT_TRUE(c().run_until([&] { return times(1, "is repaired") > 0; }, 15 * kNsPerSecond));
 }
 
 TEST_F(ScrubbingTest, SN_12_ADamagedSnapshotIsWrittenAnewOfTheSameIndex) {
@@ -151,7 +151,7 @@ TEST_F(ScrubbingTest, SN_12_ADamagedSnapshotIsWrittenAnewOfTheSameIndex) {
   ASSERT_EQ(before["applied"], before["snapshot_index"]) << "there is nothing new to snapshot";
   const std::string file = files(1, "snapshot-")[0];
   ASSERT_TRUE(c().disk(1).flip(file, c().disk(1).contents(file)->size() - 50, 1));
-  ASSERT_TRUE(c().run_until([&] { return times(1, "is made good") > 0; }, 5 * kNsPerSecond));
+  ASSERT_TRUE(c().run_until([&] { return times(1, "is repaired") > 0; }, 5 * kNsPerSecond));
   expect_mended(1, file, before);
 }
 
@@ -168,7 +168,7 @@ TEST_F(ScrubbingTest, AMendedSnapshotBringsOthersUp) {
   c().run(kNsPerSecond);
   const std::string file = files(lead, "snapshot-")[0];
   ASSERT_TRUE(c().disk(lead).flip(file, c().disk(lead).contents(file)->size() - 50, 1));
-  ASSERT_TRUE(c().run_until([&] { return times(lead, "is made good") > 0; }, 5 * kNsPerSecond));
+  ASSERT_TRUE(c().run_until([&] { return times(lead, "is repaired") > 0; }, 5 * kNsPerSecond));
   c().start(late);
   EXPECT_TRUE(c().run_until(
       [&] { return status(late)["state_hash"] == status(lead)["state_hash"]; }, 20 * kNsPerSecond));
@@ -195,7 +195,7 @@ TEST_F(ScrubbingTest, AReadThatFailsIsToldAndMended) {
   work(100);
   const size_t at_start = times(1, "damage:");
   c().disk(1).fail_nth(Call::read, 3);
-  ASSERT_TRUE(c().run_until([&] { return times(1, "is made good") > 0; }, 10 * kNsPerSecond));
+  ASSERT_TRUE(c().run_until([&] { return times(1, "is repaired") > 0; }, 10 * kNsPerSecond));
   EXPECT_EQ(times(1, "input/output error"), at_start + 1);
   EXPECT_EQ(status(1)["health"], "ok");
 }
@@ -208,9 +208,9 @@ TEST_F(ScrubbingTest, WithAFullDiskItIsToldAndMendedLater) {
   c().disk(1).set_capacity(c().disk(1).used_bytes());
   ASSERT_TRUE(c().run_until([&] { return times(1, "scrubbing found") > 0; }, 5 * kNsPerSecond));
   c().run(30 * kNsPerSecond);
-  EXPECT_EQ(times(1, "is made good"), 0u);
+  EXPECT_EQ(times(1, "is repaired"), 0u);
   c().disk(1).set_capacity(std::nullopt);
-  EXPECT_TRUE(c().run_until([&] { return times(1, "is made good") > 0; }, 30 * kNsPerSecond));
+  EXPECT_TRUE(c().run_until([&] { return times(1, "is repaired") > 0; }, 30 * kNsPerSecond));
 }
 
 // Segments are recycled and snapshots replaced all the time.

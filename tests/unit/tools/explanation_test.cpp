@@ -90,7 +90,7 @@ TEST(Explanation, NoServerAnswers) {
     for (const Explanation& e :
          {why_no_leader(facts_of(nodes)), why_member_lags(facts_of(nodes), 2),
           what_is_wrong(facts_of(nodes))}) {
-      EXPECT_EQ(e.answer, "no server can be asked: 3 of 3 addresses give no answer");
+      EXPECT_EQ(e.answer, "no server is reachable: 3 of 3 addresses give no answer");
       EXPECT_EQ(e.facts.front(), address(1) + " " + each.why);
       EXPECT_EQ(e.command, each.command);
       EXPECT_EQ(e.where, each.where);
@@ -119,7 +119,7 @@ TEST(Explanation, ALeaderThatCannotBeReachedFromHere) {
   silence(nodes[0]);
   for (const Explanation& e : {why_no_leader(facts_of(nodes)), what_is_wrong(facts_of(nodes))}) {
     EXPECT_EQ(e.answer, "there is a leader, member 1, but it cannot be reached from here");
-    EXPECT_EQ(e.facts.front(), "2 of 2 members that answer here hear it");
+    EXPECT_EQ(e.facts.front(), "2 of 2 members that answer here follow it");
     EXPECT_EQ(e.command, "nc -vz 127.0.0.1 7001");
   }
 }
@@ -289,7 +289,7 @@ TEST(Explanation, ASessionWithoutItsClient) {
                        {"acked_push", 2}};
   const Explanation e = why_session_waits(facts);
   EXPECT_TRUE(says(e, "not connected to the leader")) << all_of(e);
-  EXPECT_TRUE(says(e, "7 requests of the server wait")) << all_of(e);
+  EXPECT_TRUE(says(e, "7 pushes wait")) << all_of(e);
 }
 
 TEST(Explanation, Overload) {
@@ -316,10 +316,10 @@ TEST(Explanation, AMemberThatIsBehind) {  // kLagNone
   progress(facts.before, 1'000, 9'000);
   progress(facts.nodes, 3'000, 10'000);
   const Explanation e = why_member_lags(facts, 3);
-  EXPECT_EQ(e.answer, "member 3 is behind or unwell");
+  EXPECT_EQ(e.answer, "member 3 is lagging or unhealthy");
   EXPECT_EQ(e.facts[0],
             "it lacks 7000 of 10000 entries; it gets 2000 a second while the log grows by 1000");
-  EXPECT_EQ(e.facts[1], "at that pace it has caught up in 8 s");
+  EXPECT_EQ(e.facts[1], "at that rate it will catch up in 8 s");
   EXPECT_TRUE(why_member_lags(facts, 2).facts[0].starts_with("it lacks 5000"));
 }
 
@@ -382,9 +382,9 @@ TEST(Explanation, AMemberThatIsNotHeard) {
   auto nodes = cluster();
   nodes[0].status["peers"][1]["silent_ms"] = 12'000;
   Explanation e = why_member_lags(facts_of(nodes), 3);
-  EXPECT_EQ(e.facts[0], "the leader, member 1, has not heard it for 12 s");
+  EXPECT_EQ(e.facts[0], "the leader, member 1, has had no contact with it for 12 s");
   EXPECT_EQ(e.facts[1],
-            "it answers here, so it runs: the way between the two is cut, at tcp://10.0.0.3:7101");
+            "it is running, so check the network path from the leader to tcp://10.0.0.3:7101");
   EXPECT_EQ(e.command, "nc -vz 10.0.0.3 7101");
   silence(nodes[2]);
   e = why_member_lags(facts_of(nodes), 3);
@@ -399,9 +399,9 @@ TEST(Explanation, AMemberThatLostItsDisk) {
           "node 1 refuses this one: member 3 is known with another disk; if the old one is lost: "
           "raftcs member replace 3 3");
   const Explanation e = why_member_lags(facts_of(nodes), 3);
-  EXPECT_EQ(e.facts[1], "it runs, and the others do not take its messages");
+  EXPECT_EQ(e.facts[1], "it is running, but the others reject its messages");
   EXPECT_TRUE(says(e, "known with another disk")) << all_of(e);
-  EXPECT_FALSE(says(e, "is cut")) << all_of(e);
+  EXPECT_FALSE(says(e, "network path")) << all_of(e);
   EXPECT_EQ(e.command, "raftcs -e 127.0.0.1:7001 member replace 3 3");
 }
 

@@ -17,11 +17,12 @@ TEST(Judgement, AllIsWell) {
 TEST(Judgement, AMemberThatIsNotHeard) {
   auto nodes = healthy(5);
   lose(nodes, 3, 12'500);
-  EXPECT_EQ(judge(nodes).line(), "WARNING: member 3 is not heard by the leader for 12 s");
+  EXPECT_EQ(judge(nodes).line(), "WARNING: member 3 is unreachable from the leader for 12 s");
   lose(nodes, 4, 900);
-  EXPECT_EQ(judge(nodes).line(),
-            "WARNING: member 3 is not heard by the leader for 12 s; member 4 is not heard by the "
-            "leader; 3 of 5 voters do their part: one more loss stops the cluster");
+  EXPECT_EQ(
+      judge(nodes).line(),
+      "WARNING: member 3 is unreachable from the leader for 12 s; member 4 is unreachable from the "
+      "leader; 3 of 5 voters are healthy: one more loss stops the cluster");
 }
 
 TEST(Judgement, AClusterWithAWitness) {
@@ -32,10 +33,10 @@ TEST(Judgement, AClusterWithAWitness) {
             "OK: 3 of 3 voters, member 1 leads in term 4; any one may be lost");
   nodes[0].status["minority_may_fail"] = false;
   EXPECT_EQ(judge(nodes).line(),
-            "WARNING: no other member may be lost now: one may be the only copy of what is new");
+            "WARNING: no other member may be lost now: recent writes may have only one copy");
   lose(nodes, 2, 1'200);
   EXPECT_EQ(judge(nodes).line(),
-            "WARNING: member 2 is not heard by the leader for 1 s; 2 of 3 voters do their part: "
+            "WARNING: member 2 is unreachable from the leader for 1 s; 2 of 3 voters are healthy: "
             "one more loss stops the cluster");
 }
 
@@ -63,7 +64,7 @@ TEST(Judgement, NoLossIsPromisedOnTheWordOfTheLeaderAlone) {
   };
   EXPECT_EQ(said([](NodeAnswer& node) { node.status["health_level"] = 1; }), "any one may be lost");
   EXPECT_EQ(said([](NodeAnswer& node) { node.status["health_level"] = 2; }),
-            "no other member may be lost now: member 2 does not do its part");
+            "no other member may be lost now: member 2 is unhealthy");
   EXPECT_EQ(said([](NodeAnswer& node) { node.reachable = false; }),
             "it is not known whether a member may be lost: member 2 does not answer here");
   const auto cut = [](NodeAnswer& node) {
@@ -104,7 +105,7 @@ TEST(Judgement, NobodyLeadsOrAnswers) {
   nodes[0] = {address(1), false, "no answer", Json::object(), false};
   Judgement found = judge(nodes);
   EXPECT_EQ(found.level, Level::critical);
-  EXPECT_NE(found.line().find("nobody leads; 2 of 3 members answer"), std::string::npos);
+  EXPECT_NE(found.line().find("no leader; 2 of 3 members answer"), std::string::npos);
   for (NodeAnswer& node : nodes) node.reachable = false;
   EXPECT_EQ(judge(nodes).line(), "CRITICAL: no server answers");
 }
@@ -114,7 +115,7 @@ TEST(Judgement, ALeaderThatDoesNotAnswerHere) {
   nodes[0] = {address(1), false, "no answer", Json::object(), false};
   nodes[1].status["leader"] = nodes[2].status["leader"] = 1;
   EXPECT_EQ(judge(nodes).line(),
-            "CRITICAL: member 1 leads, as members 2, 3 hear, but does not answer here; "
+            "CRITICAL: member 1 leads, as members 2, 3 report, but does not answer here; "
             "tcp://127.0.0.1:7001 does not answer");
 }
 
@@ -131,7 +132,7 @@ TEST(Judgement, AFullDisk) {
   nodes[2].status["health"] = "/data has 5 bytes free\nand more";
   nodes[2].status["health_level"] = 2;
   EXPECT_EQ(judge(nodes).line(),
-            "WARNING: 2 of 3 voters do their part: one more loss stops the cluster; member 3: "
+            "WARNING: 2 of 3 voters are healthy: one more loss stops the cluster; member 3: "
             "/data has 5 bytes free and more");
   nodes[1].status["health_level"] = 2;
   nodes[1].status["health"] = "full";
@@ -145,7 +146,7 @@ TEST(Judgement, AServerOfAnEarlierRelease) {
   nodes[1].status["health"] = "damaged";
   EXPECT_EQ(judge(nodes).line(), "WARNING: member 2: damaged");
   nodes[0].status["peers"] = Json::array({Json{{"id", 2}, {"active", false}}});
-  EXPECT_NE(judge(nodes).line().find("member 2 is not heard by the leader"), std::string::npos);
+  EXPECT_NE(judge(nodes).line().find("member 2 is unreachable from the leader"), std::string::npos);
 }
 
 // The gate of rolling restarts.

@@ -92,7 +92,7 @@ void add_service_commands(CLI::App& app, Context& context) {
       Json answer = ask(context, {}, "service_create", {{"name", *name}, {"type", *type}});
       std::string text = "service " + *name + " is there";
       if (const std::string silent = answer.value("not_asked", ""); !silent.empty())
-        text += ". Members without the plugin of its type stand still, and not all were asked: " +
+        text += ". It cannot run on members that lack its plugin, and not all could be checked: " +
                 silent;
       return print_answer(context, answer, text);
     };

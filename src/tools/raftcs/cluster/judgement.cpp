@@ -109,7 +109,7 @@ class Judge {
     else if (const std::string unreached = unreached_leader(); !unreached.empty())
       say(Level::critical, unreached);
     else
-      say(Level::critical, "nobody leads; " + std::to_string(answered_.size()) + " of " +
+      say(Level::critical, "no leader; " + std::to_string(answered_.size()) + " of " +
                                std::to_string(std::max(answered_.size(), known_members())) +
                                " members answer");
   }
@@ -127,7 +127,7 @@ class Judge {
     }
     if (leader == 0) return {};
     return "member " + std::to_string(leader) + " leads, as members " + hearing +
-           " hear, but does not answer here";
+           " report, but does not answer here";
   }
 
   size_t known_members() const {
@@ -161,7 +161,7 @@ class Judge {
       }
       if (silent > 0)
         say(Level::warning,
-            name + " is not heard by the leader" +
+            name + " is unreachable from the leader" +
                 (silent >= 1000 ? " for " + std::to_string(silent / 1000) + " s" : std::string()));
       else if (answer == answered_.end())
         say(Level::warning, name + " does not answer clients");
@@ -175,7 +175,7 @@ class Judge {
       }
     const size_t majority = voters / 2 + 1;
     const std::string count =
-        std::to_string(well) + " of " + std::to_string(voters) + " voters do their part";
+        std::to_string(well) + " of " + std::to_string(voters) + " voters are healthy";
     if (well < majority)
       say(Level::critical, count + ", and " + std::to_string(majority) + " are needed");
     else if (well == majority && well < voters)
@@ -197,7 +197,7 @@ class Judge {
     for (const auto& [id, node] : answered_)
       if (health_of(node->status) != Level::good)
         say(Level::warning, "member " + std::to_string(id) + ": " +
-                                field_or<std::string>(node->status, "health", "is not well"));
+                                field_or<std::string>(node->status, "health", "is unhealthy"));
   }
 
   // Given on the command line, silent, and no member that was told of above.
@@ -262,7 +262,7 @@ std::string endurance_of(const std::vector<NodeAnswer>& nodes, const Json& leade
   const auto voters = std::count_if(members.begin(), members.end(), votes);
   const std::string none = "no other member may be lost now: ";
   if (!field_or(leader, "minority_may_fail", false))
-    return voters < 5 ? none + "one may be the only copy of what is new"
+    return voters < 5 ? none + "recent writes may have only one copy"
                       : "a member is missing or catching up: another loss may stop the cluster";
   for (const Json& member : members) {
     if (!votes(member)) continue;
@@ -270,7 +270,7 @@ std::string endurance_of(const std::vector<NodeAnswer>& nodes, const Json& leade
     const std::string name = "member " + std::to_string(id_of(member));
     if (node == nullptr)
       return "it is not known whether a member may be lost: " + name + " does not answer here";
-    if (health_of(node->status) == Level::critical) return none + name + " does not do its part";
+    if (health_of(node->status) == Level::critical) return none + name + " is unhealthy";
   }
   if (const auto cut = cut_links(nodes, leader); !cut.empty()) return none + cut.front().text;
   return voters < 5 ? "any one may be lost" : "any " + std::to_string(voters / 2) + " may be lost";

@@ -277,7 +277,7 @@ int reseed(const Context& context, uint64_t id, bool dry_run, bool off) {
   if (context.json()) {
     print_json(answer, After::kDoing);
   } else {
-    const std::string text = off ? "keeps its data" : "begins anew at its next start: restart it";
+    const std::string text = off ? "keeps its data" : "is reseeded at its next start: restart it";
     std::fprintf(stderr, "node %llu %s\n", static_cast<unsigned long long>(id), text.c_str());
   }
   return kDone;
@@ -325,21 +325,21 @@ Json parse_change(const std::string& text) {
   };
   const std::string verb = words.empty() ? std::string() : words[0];
   if (verb == "promote" || verb == "demote" || verb == "remove") {
-    expect_words({2}, "VERB ID is wanted, and each further member in quotes of its own");
+    expect_words({2}, "expected VERB ID, with each further member in its own quotes");
     return {{"do", verb}, {"id", number(1)}};
   }
   if (verb == "priority") {
-    expect_words({3}, "priority ID PRIORITY is wanted");
+    expect_words({3}, "expected priority ID PRIORITY");
     return {{"do", verb}, {"id", number(1)}, {"priority", number(2)}};
   }
   if (verb == "add" && words.size() == 5 && words[4] == "--witness")
     return with_addresses({{"do", verb}, {"id", number(1)}, {"witness", true}}, words[2], words[3]);
   if (verb == "add" || verb == "address") {
-    expect_words({4}, "VERB ID PEER CLIENT is wanted");
+    expect_words({4}, "expected VERB ID PEER CLIENT");
     return with_addresses({{"do", verb}, {"id", number(1)}}, words[2], words[3]);
   }
   if (verb == "replace") {
-    expect_words({3, 5}, "replace OLD NEW [PEER CLIENT] is wanted");
+    expect_words({3, 5}, "expected replace OLD NEW [PEER CLIENT]");
     words.resize(5);
     return with_addresses({{"do", verb}, {"id", number(1)}, {"with", number(2)}}, words[3],
                           words[4]);

@@ -99,7 +99,7 @@ int run_explain(const Context& context, const Question& question) {
         facts.session_try = try_session(context);
       else if (!(facts.session = find_session(context, question.which)))
         throw Failure(kFailed, "there is no session " + question.which +
-                                   ": it has ended, or never was; see: raftcs session list");
+                                   ": it has ended or never existed; see: raftcs session list");
     }
     explanation = question.about.empty() ? what_is_wrong(facts) : why_session_waits(facts);
   }

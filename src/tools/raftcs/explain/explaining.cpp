@@ -82,7 +82,7 @@ uint64_t per_second(const Facts& facts, const NodeAnswer& node, const char* name
 
 Explanation explain_silence(const Facts& facts) {
   Explanation e;
-  e.answer = say("no server can be asked: ", facts.nodes.size(), " of ", facts.nodes.size(),
+  e.answer = say("no server is reachable: ", facts.nodes.size(), " of ", facts.nodes.size(),
                  facts.nodes.size() == 1 ? " address gives" : " addresses give", " no answer");
   for (const NodeAnswer& node : facts.nodes) {
     e.facts.push_back(say(cause_of(node, Others::silent)));

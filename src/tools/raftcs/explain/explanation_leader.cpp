@@ -33,8 +33,7 @@ void add_vain_elections(Explanation& e, const Facts& facts, const ClusterView& v
     if (member.votes && silent == nullptr && member.answers()) silent = &member;
   if (silent == nullptr) return;
   e.facts.push_back(
-      "the voters answer here, so if nothing above says why: do they reach the peer "
-      "addresses of one another?");
+      "the voters are running: check that they can reach one another's peer addresses");
   suggest(e, "nc -vz " + host_and_port(silent->peer_address), "each other member");
 }
 
@@ -62,8 +61,8 @@ bool add_missing_writes(Explanation& e, const ClusterView& view) {
                         ", and the log of ", best->name(), " ends at ", end_of_log(*best).second));
   add_silent_voters(e, view);
   e.facts.push_back(
-      "a member that is away has these writes. If it is lost for good, raftcs force-new-cluster "
-      "goes on without them");
+      "a member that is down has these writes. If it is permanently lost, raftcs force-new-cluster "
+      "continues without them");
   return true;
 }
 
@@ -72,8 +71,7 @@ void add_detour(Explanation& e, const NodeAnswer& leader) {
   e.answer += ", and commands from here reach it through another member";
   e.facts.push_back(say(cause_of(leader, Others::answer)));
   e.facts.push_back(
-      "that takes longer: is this the right address for this network (--client-advertise), and "
-      "does a firewall let it through?");
+      "relaying adds latency: check the address (--client-advertise) and the firewall");
   suggest(e, "nc -vz " + host_and_port(leader.endpoint));
 }
 
@@ -117,13 +115,13 @@ Explanation why_no_leader(const Facts& facts) {
     });
     e.answer =
         say("there is a leader, member ", view.named, ", but it cannot be reached from here");
-    e.facts.push_back(say(hearing, " of ", view.here.size(), " members that answer here hear it"));
+    e.facts.push_back(
+        say(hearing, " of ", view.here.size(), " members that answer here follow it"));
     e.facts.push_back(leader != nullptr && leader->asked != nullptr
                           ? say(cause_of(*leader->asked, Others::answer))
                           : say(address, " does not answer"));
     e.facts.push_back(
-        "clients go to that address: is it right for this network (--client-advertise"
-        "), and does a firewall let it through?");
+        "clients connect to that address: check it (--client-advertise) and the firewall");
     suggest(e, "nc -vz " + host_and_port(address));
     return e;
   }

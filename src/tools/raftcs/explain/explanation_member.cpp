@@ -36,8 +36,8 @@ void add_progress(Explanation& e, const Facts& facts, const ClusterView& view,
                           snapshots > 1 ? " so far by this leader" : " so far"));
   if (snapshots >= kSnapshotsMany) {
     e.facts.push_back(say("the log goes back to entry ", number(leader, "first_index"),
-                          " only, so each time it has a snapshot it needs the next one: let the "
-                          "log keep more behind a snapshot (snapshot.trailing_entries)"));
+                          " only, so the member needs one snapshot after another: retain more of "
+                          "the log (snapshot.trailing_entries)"));
     suggest(e,
             say("raftcs-server --set snapshot.trailing_entries=",
                 std::max<uint64_t>(100'000, 60 * growth), " ..."),
@@ -54,7 +54,7 @@ void add_progress(Explanation& e, const Facts& facts, const ClusterView& view,
   e.facts.push_back(say("it lacks ", last - match, " of ", last, " entries; it gets ", gain,
                         " a second while the log grows by ", growth));
   if (gain > growth)
-    e.facts.push_back(say("at that pace it has caught up in ",
+    e.facts.push_back(say("at that rate it will catch up in ",
                           (last - match) / std::max<uint64_t>(gain - growth, 1) + 1, " s"));
 }
 
@@ -90,12 +90,12 @@ Explanation explain_only_copy(const ClusterView& view, const MemberView& member)
   for (const NodeTrouble& trouble : troubles_of(*member.asked))
     if (trouble.kind == "contradicted") e.facts.push_back(say(member.name(), ": ", trouble.text));
   if (e.facts.empty())
-    e.facts.push_back(say("it knows entry ", number(member.asked->status, "commit"),
-                          " to be committed, and the leader, member ", id_of(view.leader->status),
-                          ", has ", number(view.leader->status, "commit"),
-                          " only: the others were founded again without its data. To keep that "
-                          "data stop them, make this member a new cluster, and let them join it "
-                          "with empty directories"));
+    e.facts.push_back(
+        say("it knows entry ", number(member.asked->status, "commit"),
+            " to be committed, and the leader, member ", id_of(view.leader->status), ", has ",
+            number(view.leader->status, "commit"),
+            " only: the others were bootstrapped again without its data. To keep that data stop "
+            "them, make this member a new cluster, and let them join it with empty directories"));
   suggest(e, "raftcs force-new-cluster --data DIR", member.name());
   return e;
 }
@@ -114,11 +114,11 @@ void add_reason_for_silence(Explanation& e, const ClusterView& view, const Membe
   const bool is_refused = std::any_of(troubles.begin(), troubles.end(),
                                       [](const auto& each) { return each.kind == "standing"; });
   if (is_refused) {
-    e.facts.push_back("it runs, and the others do not take its messages");
+    e.facts.push_back("it is running, but the others reject its messages");
     return add_troubles(e, view, member, 1);
   }
   e.facts.push_back(
-      say("it answers here, so it runs: the way between the two is cut, at ", member.peer_address));
+      say("it is running, so check the network path from the leader to ", member.peer_address));
   add_troubles(e, view, member, 1);
   suggest(e, "nc -vz " + host_and_port(member.peer_address),
           say("member ", id_of(view.leader->status)));
@@ -165,7 +165,7 @@ Explanation why_member_lags(const Facts& facts, uint64_t id) {
                      field_or(*member->progress, "active", true) ? uint64_t{0} : uint64_t{1});
   if (silent_ms > 0) {
     e.facts.push_back(say("the leader, member ", id_of(view.leader->status),
-                          ", has not heard it for ", seconds_text(silent_ms)));
+                          ", has had no contact with it for ", seconds_text(silent_ms)));
     add_reason_for_silence(e, view, *member);
   }
   add_troubles(e, view, *member, 1);
@@ -175,11 +175,11 @@ Explanation why_member_lags(const Facts& facts, uint64_t id) {
   if (member->answers() && !member->witness) add_applying(e, facts, view, *member);
   e.is_well = e.facts.empty() && files.empty();
   if (silent_ms > 0)
-    e.answer = say(member->name(), " is not heard");
+    e.answer = say(member->name(), " is unreachable");
   else if (!files.empty())
     e.answer = files;
   else if (!e.is_well)
-    e.answer = say(member->name(), member->witness ? " is unwell" : " is behind or unwell");
+    e.answer = say(member->name(), member->witness ? " is unhealthy" : " is lagging or unhealthy");
   else if (member->witness)
     e.answer = say(member->name(), " is a witness: it votes, and has no data to catch up with");
   else

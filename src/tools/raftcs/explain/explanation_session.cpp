@@ -51,8 +51,7 @@ void add_load(Explanation& e, const Facts& facts, const ClusterView& view) {
     e.facts.push_back(say("the leader has told clients ", fresh, " times in the last ",
                           std::llround(std::max(facts.seconds, 1.0)), " s to send their ", kind,
                           " later: ", number(*load, say(kind, "_inflight").c_str()), " of ",
-                          number(*load, say(kind, "_budget").c_str()),
-                          " bytes are being worked on"));
+                          number(*load, say(kind, "_budget").c_str()), " bytes are in flight"));
     suggest(e, command_at(view, "top"));
   }
 }
@@ -70,17 +69,14 @@ void add_table(Explanation& e, const ClusterView& view) {
 void add_row(Explanation& e, const ClusterView& view, const Json& row) {
   const uint64_t pushed = number(row, "last_push"), acked = number(row, "acked_push");
   if (!field_or(row, "connected_here", true)) {
-    e.facts.push_back(
-        say("its client is not connected to the leader; without a sign of life the "
-            "session ends after ",
-            seconds_text(number(row, "timeout_ms"))));
+    e.facts.push_back(say("its client is not connected to the leader; the session expires after ",
+                          seconds_text(number(row, "timeout_ms"))));
     suggest(e, command_at(view, "session list"));
   }
   if (pushed > acked)
-    e.facts.push_back(say(pushed - acked,
-                          " requests of the server wait until its client has "
-                          "acknowledged those before; the last was ",
-                          acked));
+    e.facts.push_back(
+        say(pushed - acked,
+            " pushes wait until its client has acknowledged earlier ones; the last was ", acked));
 }
 
 // One silent address can use up a shortened try. Only a server's refusal is evidence then.

@@ -92,7 +92,7 @@ int upgrade_service(const Context& context, const Upgrade& wish) {
   args["version"] = plan["version"];
   args["dry_run"] = false;
   const bool changes = plan["version"] != plan["from"];
-  const std::string is_final = " in the place of " + cell_of(plan["from"]) +
+  const std::string is_final = " instead of " + cell_of(plan["from"]) +
                                ". That is final: from then on no node can go back to a plugin, or "
                                "to a release of raftcs, without version " +
                                cell_of(plan["version"]);
@@ -132,7 +132,7 @@ int refuse_entry(const Context& context, Session& session, const std::string& na
     print_json(args, After::kDoing);
   else
     std::fprintf(stderr,
-                 "service %s goes on without its commands of entry %llu. They are answered "
+                 "service %s continues without its commands of entry %llu. They are answered "
                  "NOT_FOUND: not applied\n",
                  name.c_str(), static_cast<unsigned long long>(index));
   return kDone;
@@ -154,10 +154,12 @@ int skip_entry(const Context& context, const std::string& name, uint64_t index, 
   };
   // A call without an end may still come back. It must not count on one member alone.
   const Step steps[] = {
-      {{{"dry_run", true}}, kFailed, "Nothing was done: all members must stand at that entry"},
+      {{{"dry_run", true}},
+       kFailed,
+       "Nothing was done: all members must have halted at that entry"},
       {{{"dry_run", true}, {"hold", true}},
        kFailed,
-       "Nothing is skipped. Restart the members that do not get on"},
+       "Nothing is skipped. Restart the members that make no progress"},
       {{{"dry_run", false}}, kUnknown, "Others will skip the entry: give the same command again"}};
   for (const Step& step : steps)
     for (const Json& member : members) {
@@ -174,8 +176,8 @@ int skip_entry(const Context& context, const std::string& name, uint64_t index, 
     print_json({{"name", name}, {"index", index}}, After::kDoing);
   else
     std::fprintf(stderr,
-                 "restart all servers: they go on without service %s at entry %llu. Its commands "
-                 "there are answered NOT_FOUND: not applied\n",
+                 "restart all servers: they skip service %s at entry %llu. Its commands there are "
+                 "answered NOT_FOUND: not applied\n",
                  name.c_str(), static_cast<unsigned long long>(index));
   return kDone;
 }

@@ -38,8 +38,9 @@ int drop_service(const Context& context, const std::string& name, const Wish& wi
                            cell_of(plan["bytes"]) + " bytes";
   if (wish.dry_run) return tell(context, plan, false, what);
   if (!wish.yes) {
-    if (isatty(STDIN_FILENO) == 0) throw Failure(kUsage, what + ". Give --yes to drop it for good");
-    if (!is_wanted(what + ", which will be gone for good. Drop it?"))
+    if (isatty(STDIN_FILENO) == 0)
+      throw Failure(kUsage, what + ". Pass --yes to drop it permanently");
+    if (!is_wanted(what + ", which will be deleted permanently. Drop it?"))
       throw Failure(kFailed, "nothing was changed");
     context.restart_timeout();
   }

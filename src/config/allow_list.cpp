@@ -40,7 +40,7 @@ Status add_role(std::string_view word, Grant* grant) {
                                   [&](Role each) { return wanted == role_name(each); });
   if (role == std::end(kRoles))
     return {RAFTCS_ERR_MALFORMED, "'" + std::string(word.substr(0, 80)) +
-                                      "' is no role; there are read, write, admin and peer"};
+                                      "' is not a role; there are read, write, admin and peer"};
   const auto bit = static_cast<uint8_t>(*role);
   if (colon == std::string_view::npos) {
     grant->roles |= bit;
@@ -113,7 +113,7 @@ Result<std::vector<std::string>> lines_of(std::string_view text) {
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
   if (text.find('\0') != std::string_view::npos || text.starts_with("\xff\xfe") ||
       text.starts_with("\xfe\xff"))
-    return {RAFTCS_ERR_MALFORMED, "it is no text in UTF-8; save it as UTF-8"};
+    return {RAFTCS_ERR_MALFORMED, "it is not UTF-8 text; save it as UTF-8"};
   std::vector<std::string> lines;
   while (!text.empty()) {
     const size_t end = std::min(text.find('\n'), text.size());

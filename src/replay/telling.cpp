@@ -23,9 +23,9 @@ const char* outcome_text(rsm::ReplyKind kind) {
     case rsm::ReplyKind::unknown_service:
       return "not run: there is no such service";
     case rsm::ReplyKind::service_stands:
-      return "not run: the service does not go on";
+      return "not run: the service is halted or stalled";
     case rsm::ReplyKind::in_doubt:
-      return "the service does not go on; it may run later";
+      return "the service is halted or stalled; it may run later";
     case rsm::ReplyKind::name_misuse:
       return "not run: another command had its name";
     case rsm::ReplyKind::too_many_names:

@@ -178,7 +178,7 @@ Result<WitnessPosition> read_position(sys::FileSystem& fs, const std::string& pa
   for (size_t copy = 0; copy < kCopies; ++copy)
     if (!copies[copy])
       damage->emplace_back(copy * kPositionCopyBytes,
-                           "this copy is damaged or half written; the next start mends it");
+                           "this copy is damaged or half written; the next start repairs it");
   Kept& kept = *copies[newest_of(copies)];
   return WitnessPosition{kept.hard_state, std::move(kept.position)};
 }

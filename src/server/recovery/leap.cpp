@@ -189,9 +189,9 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
     notes->push_back(line);
   }
   for (const rsm::ServiceInfo& s : *unaware)
-    notes->push_back("service '" + s.name + "' (" + s.type +
-                     ") goes on with the numbers of its data: if it gives any, it may give some "
-                     "again that the old cluster gave");
+    notes->push_back(
+        "service '" + s.name + "' (" + s.type +
+        ") does not support index jumps: it may reissue numbers that the old cluster issued");
   notes->push_back("the log of the new cluster begins at entry " + to_string(snapshot->index) +
                    ", above all of the old one");
   return unmark(fs, directory);

@@ -86,11 +86,10 @@ Status go_on(sys::FileSystem& fs, const Options& options, std::vector<std::strin
   RCS_ASSIGN(head, storage::read_small_file(fs, storage::join_path(options.data_dir, kRestoredName),
                                             kHeadBytesMax));
   if (!is_from(fs, head, options.restore))
-    return {RAFTCS_ERR_BAD_STATE,
-            "the data directory '" + options.data_dir + "' was restored from another backup than " +
-                options.restore +
-                ": nothing was changed. Take server.restore away to go on with its data, or give "
-                "an empty directory"};
+    return {RAFTCS_ERR_BAD_STATE, "the data directory '" + options.data_dir +
+                                      "' was restored from another backup than " + options.restore +
+                                      ": nothing was changed. Remove server.restore to keep its "
+                                      "data, or give an empty directory"};
   notes->push_back("server.restore is done since an earlier start; take it away");
   return Status::ok();
 }
@@ -217,10 +216,10 @@ Status restore_if_asked(sys::FileSystem& fs, const Options& options, sys::Random
   RCS_ASSIGN(place, look_at(fs, directory));
   if (place.found == Found::restored) return go_on(fs, options, notes);
   if (place.found == Found::other)
-    return {RAFTCS_ERR_BAD_STATE,
-            "the data directory '" + directory + "' is not empty, it holds " + place.file +
-                ": nothing was changed. server.restore needs an empty one; take it away to go on "
-                "with the data that is there"};
+    return {RAFTCS_ERR_BAD_STATE, "the data directory '" + directory + "' is not empty, it holds " +
+                                      place.file +
+                                      ": nothing was changed. server.restore needs an empty one; "
+                                      "remove the setting to keep the existing data"};
   RCS_ASSIGN(source, open_source(fs, options, notes));
   const storage::BackupFile& backup = source.plan.backup.file;
   storage::Identity identity;

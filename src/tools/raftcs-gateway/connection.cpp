@@ -133,7 +133,7 @@ Answer answer_to(const Error& error) {
   if (error == http::error::body_limit) return problem(413, "A body has at most 9 MiB.");
   if (error == http::error::header_limit || error == http::error::buffer_overflow)
     return problem(431, "The headers have more than 16 KiB.");
-  return problem(400, "This is no HTTP/1.1 request: " + error.message() + ".");
+  return problem(400, "This is not an HTTP/1.1 request: " + error.message() + ".");
 }
 
 template <class Stream>

@@ -103,7 +103,7 @@ class ConditionalWrite : public std::enable_shared_from_this<ConditionalWrite> {
 std::optional<Answer> Gateway::refuse(const Grant* grant, Role role, const std::string& service) {
   if (grant == nullptr || grant->has(role, service)) return std::nullopt;
   const std::string wanted = role == Role::read ? "read" : "write";
-  return problem(403, "The token of '" + grant->name + "' has not the role " + wanted + " or " +
+  return problem(403, "The token of '" + grant->name + "' lacks the role " + wanted + " or " +
                           wanted + ":" + service + ".");
 }
 

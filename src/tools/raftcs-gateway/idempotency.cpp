@@ -39,7 +39,7 @@ std::variant<std::string, Answer> idempotency_key_of(const Head& head) {
   const bool is_read = written.starts_with('"') ? unquote(written, key) : (key = written, true);
   if (!is_read || key.empty() || key.size() > kKeyBytesMax || !is_visible(key))
     return problem(400,
-                   "The Idempotency-Key is no string of 1 to 1,024 visible characters, as "
+                   "The Idempotency-Key must be 1 to 1,024 visible characters, such as "
                    "\"8e03978e-40d5-43e8-bc93-6894a57f9324\".");
   return key;
 }

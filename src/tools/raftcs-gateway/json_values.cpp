@@ -34,7 +34,7 @@ class Inspector : public nlohmann::json_sax<Json> {
   bool start_array(size_t) override { return deeper(); }
   bool end_array() override { return higher(); }
   bool parse_error(size_t position, const std::string&, const Json::exception&) override {
-    return complain("the body is no JSON: see byte " + std::to_string(position));
+    return complain("the body is not valid JSON: see byte " + std::to_string(position));
   }
 
  private:

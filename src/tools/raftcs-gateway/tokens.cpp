@@ -59,7 +59,7 @@ std::optional<std::string> Tokens::add(std::string_view line) {
   for (std::string_view word; !(word = take_word(line, ", \t\r")).empty(); ++roles)
     if (!add_role(word, grant))
       return "'" + std::string(word.substr(0, 80)) +
-             "' is no role here; there are read and write, also for one service, as write:kv";
+             "' is not a role here; there are read and write, also for one service, as write:kv";
   if (roles == 0) return "TOKEN NAME ROLE[,ROLE...] is expected: it has no role";
   if (!grants_.emplace(digest(token), std::make_shared<Grant>(std::move(grant))).second)
     return "the token has a line already";
@@ -77,7 +77,7 @@ std::variant<Tokens, std::string> Tokens::parse(std::string_view text) {
     if (const auto wrong = tokens.add(line))
       return "line " + std::to_string(number) + ": " + *wrong;
   }
-  if (tokens.empty()) return "it has no token, so nobody could ask for anything";
+  if (tokens.empty()) return "it has no token, so every request would be refused";
   return tokens;
 }
 

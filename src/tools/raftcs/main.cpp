@@ -42,7 +42,7 @@ void parse(CLI::App& app, int argc, char** argv) {
 
 int parse_and_run(int argc, char** argv) {
   tools::Context context;
-  CLI::App app("raftcs: command-line client for a raftcs cluster");
+  CLI::App app("raftcs: commands for a raftcs cluster");
   app.fallthrough();
   app.require_subcommand(0, 1);
   app.footer(

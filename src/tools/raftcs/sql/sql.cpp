@@ -100,7 +100,7 @@ void add_import(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
 void add_export(CLI::App& sql, Context& context, const std::shared_ptr<SqlOptions>& options) {
   CLI::App* command = sql.add_subcommand("export", "export the live database as an SQLite file");
   command->add_option("FILE", options->to.file, "a new file")->required();
-  command->add_flag("--force", options->to.replaces, "overwrite an existing file");
+  command->add_flag("--force", options->to.replaces, "replace a file of this name");
   command->callback([&context, options] {
     context.action = [&context, options] {
       return export_service(context, options->service, options->to);

@@ -53,7 +53,8 @@ class Explained(unittest.TestCase):
             cluster.servers[leader].says(f'member {first} is lost')
             told = self.explain(cluster, 'member', first)
             self.assertEqual(told['answer'], f'member {first} is unreachable')
-            self.assertIn(f'the leader, member {leader}, has had no contact with it for', told['facts'][0])
+            self.assertIn(f'the leader, member {leader}, has had no contact with it for',
+                          told['facts'][0])
             self.assertEqual(told['where'], f'member {first}')
 
             cluster.servers[second].kill()

@@ -69,7 +69,8 @@ class Faults(unittest.TestCase):
 
     def is_lost(self, member, by):
         self.is_told(by, f'raftcs_member_silent_seconds{{member="{member}"}}',
-                     f'member {member} is lost: unreachable for ', f'member {member} is unreachable',
+                     f'member {member} is lost: unreachable for ',
+                     f'member {member} is unreachable',
                      (r'not for \d+ s', member, 'silent_ms'))
 
     def test_a_killed_follower(self):

@@ -93,7 +93,7 @@ int upgrade_service(const Context& context, const Upgrade& wish) {
   args["version"] = plan["version"];
   args["dry_run"] = false;
   const bool changes = plan["version"] != plan["from"];
-  const std::string is_final = " in the place of " + cell_of(plan["from"]) +
+  const std::string is_final = " instead of " + cell_of(plan["from"]) +
                                ". That is final: from then on no node can go back to a plugin, or "
                                "to a release of raftcs, without version " +
                                cell_of(plan["version"]);
@@ -134,7 +134,7 @@ int refuse_entry(const Context& context, Session& session, const std::string& na
     print_json(args, After::kDoing);
   else
     std::fprintf(stderr,
-                 "service %s goes on without its commands of entry %llu. They are answered "
+                 "service %s continues without its commands of entry %llu. They are answered "
                  "NOT_FOUND: not applied\n",
                  name.c_str(), static_cast<unsigned long long>(index));
   return kDone;
@@ -156,10 +156,12 @@ int skip_entry(const Context& context, const std::string& name, uint64_t index, 
   };
   // A call without an end may still come back. It must not count on one member alone.
   const Step steps[] = {
-      {{{"dry_run", true}}, kFailed, "Nothing was done: all members must stand at that entry"},
+      {{{"dry_run", true}},
+       kFailed,
+       "Nothing was done: all members must have halted at that entry"},
       {{{"dry_run", true}, {"hold", true}},
        kFailed,
-       "Nothing is skipped. Restart the members that do not get on"},
+       "Nothing is skipped. Restart the members that make no progress"},
       {{{"dry_run", false}}, kUnknown, "Others will skip the entry: give the same command again"}};
   for (const Step& step : steps)
     for (const Json& member : members) {
@@ -176,8 +178,8 @@ int skip_entry(const Context& context, const std::string& name, uint64_t index, 
     print_json({{"name", name}, {"index", index}}, After::kDoing);
   else
     std::fprintf(stderr,
-                 "restart all servers: they go on without service %s at entry %llu. Its commands "
-                 "there are answered NOT_FOUND: not applied\n",
+                 "restart all servers: they skip service %s at entry %llu. Its commands there are "
+                 "answered NOT_FOUND: not applied\n",
                  name.c_str(), static_cast<unsigned long long>(index));
   return kDone;
 }
@@ -186,12 +188,11 @@ int skip_entry(const Context& context, const std::string& name, uint64_t index, 
 
 void add_service_skip_command(CLI::App& service, Context& context) {
   CLI::App* command = service.add_subcommand(
-      "skip", "go past an entry at which a plugin ends the process on all members; a last resort");
+      "skip", "discard a service's commands in a log entry that it cannot apply; a last resort");
   auto name = std::make_shared<std::string>();
   auto index = std::make_shared<uint64_t>(0);
   command->add_option("NAME", *name, "the service's name")->required();
-  add_number(command, "INDEX", *index, "the entry, as the health of the nodes names it")
-      ->required();
+  add_number(command, "INDEX", *index, "the log index, as raftcs status reports it")->required();
   auto force = std::make_shared<bool>(false);
   command->add_flag("--force", *force, "skip the commands even if a client may have seen them");
   command->callback([&context, name, index, force] {
@@ -208,12 +209,13 @@ void add_service_list_command(CLI::App& service, Context& context) {
 
 void add_service_upgrade_command(CLI::App& service, Context& context) {
   CLI::App* command = service.add_subcommand(
-      "upgrade", "a higher version of a service's behaviour, when all members have it; final");
+      "upgrade", "upgrade to a behaviour version that all members support; cannot be undone");
   auto wish = std::make_shared<Upgrade>();
   command->add_option("NAME", wish->name, "the service's name")->required();
-  add_number(command, "VERSION", wish->version, "without it the highest that all members have");
-  command->add_flag("--dry-run", wish->dry_run, "say what would be done, or who lacks what");
-  command->add_flag("--yes", wish->yes, "do not ask first, as is done at a terminal");
+  add_number(command, "VERSION", wish->version, "default: the highest that all members support");
+  command->add_flag("--dry-run", wish->dry_run,
+                    "show the plan, or the members that lack the version");
+  command->add_flag("--yes", wish->yes, "do not ask for confirmation");
   command->callback([&context, wish] {
     context.action = [&context, wish] { return upgrade_service(context, *wish); };
   });

@@ -13,6 +13,13 @@
 #include <cstring>
 #include <system_error>
 
+#ifndef SYS_pidfd_open  // older headers; the numbers are those of x86-64 and aarch64
+#define SYS_pidfd_open 434
+#endif
+#ifndef SYS_pidfd_send_signal
+#define SYS_pidfd_send_signal 424
+#endif
+
 namespace raftcs::sys {
 namespace {
 

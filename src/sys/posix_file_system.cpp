@@ -24,6 +24,7 @@
 #include <algorithm>
 #include <functional>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "sys/descriptors.hpp"
@@ -39,9 +40,7 @@ constexpr size_t kPiecesMax = 512;                     // of one call; the kerne
 
 Status failure(int error, const char* call, const std::string& path) {
   const bool full = error == ENOSPC || error == EDQUOT;
-  char text[128];
-  // The GNU strerror_r gives back the text, in `text` or elsewhere.
-  const char* what = ::strerror_r(error, text, sizeof text);
+  const std::string what = std::generic_category().message(error);
   return {full ? RAFTCS_ERR_NO_SPACE : RAFTCS_ERR_IO, std::string(call) + " " + path + ": " + what};
 }
 

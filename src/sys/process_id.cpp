@@ -40,7 +40,8 @@ pid_t process_id() {
 // In programs of this project only, never in the library: libzmq asks each time that one of its
 // threads wakes another or looks whether it was woken, sixty times for a durable write.
 #ifdef RAFTCS_REPLACES_GETPID
-extern "C" __attribute__((visibility("default"))) pid_t getpid() noexcept {
+constexpr bool kGetpidIsNoexcept = noexcept(getpid());  // in glibc, but not in musl
+extern "C" __attribute__((visibility("default"))) pid_t getpid() noexcept(kGetpidIsNoexcept) {
   return raftcs::sys::process_id();
 }
 #endif

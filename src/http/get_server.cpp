@@ -135,7 +135,7 @@ class GetServer::Impl {
     if (error) return cannot_listen(address, error.message());
     ::fcntl(acceptor_.native_handle(), F_SETFD, FD_CLOEXEC);
     sys::close_in_children(acceptor_.native_handle());
-    const std::string ip = endpoint.address().to_string(error);
+    const std::string ip = endpoint.address().to_string();
     address_ =
         (endpoint.address().is_v6() ? "[" + ip + "]" : ip) + ":" + std::to_string(endpoint.port());
     accept();

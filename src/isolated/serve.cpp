@@ -4,6 +4,7 @@
 // here. Everything else is asked for, as a plugin sees the answer.
 #include "isolated/serve.hpp"
 
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -437,7 +438,7 @@ class Serving {
 
   // Threads: any. The line is for one.
   void log(int32_t level, std::string_view text) {
-    if (::gettid() != thread_) return write_line(text);
+    if (::syscall(SYS_gettid) != thread_) return write_line(text);
     if (level >= RAFTCS_LOG_ERROR) last_error_ = text;
     (void)send(wire::ProgramLog{level, text});
   }
@@ -518,7 +519,7 @@ class Serving {
 
   const plugin::LoadedPlugin& plugin_;
   net::PrivateLine line_;
-  const pid_t thread_ = ::gettid();
+  const long thread_ = ::syscall(SYS_gettid);
   raftcs_host_t host_{};
   raftcs_sink_t sink_{};
   const std::unique_ptr<sys::FileSystem> disk_ = sys::posix_file_system();

@@ -2,7 +2,7 @@
 #include "plugin/embedded_type.hpp"
 
 #include <dlfcn.h>
-#include <link.h>
+#include <sys/auxv.h>
 
 #include <filesystem>
 
@@ -14,12 +14,14 @@ namespace raftcs::plugin {
 CodeFile code_file_of(const EmbeddedType& embedded) {
   const std::string executable = "/proc/self/exe";
   if (!embedded.program.empty()) return {executable, embedded.program};
-  Dl_info info{};
-  void* object = nullptr;
-  if (dladdr1(reinterpret_cast<void*>(embedded.type->apply), &info, &object, RTLD_DL_LINKMAP) !=
-      0) {
-    const std::filesystem::path library = static_cast<const link_map*>(object)->l_name;
-    if (!library.empty()) return {library, library.filename()};
+  Dl_info code{};
+  Dl_info program{};
+  // NOLINTNEXTLINE(performance-no-int-to-ptr)
+  dladdr(reinterpret_cast<void*>(getauxval(AT_ENTRY)), &program);
+  if (dladdr(reinterpret_cast<void*>(embedded.type->apply), &code) != 0 &&
+      code.dli_fbase != program.dli_fbase) {
+    const std::filesystem::path library = code.dli_fname;
+    return {library, library.filename()};
   }
   std::error_code error;
   return {executable, std::filesystem::read_symlink(executable, error).filename()};

@@ -1,14 +1,18 @@
 // backtrace.hpp: programs that run plugins write a backtrace to stderr when they crash.
 #pragma once
 
-#include <execinfo.h>
 #include <signal.h>
 #include <unistd.h>
 
 #include <initializer_list>
 
+#ifdef __GLIBC__
+#include <execinfo.h>
+#endif
+
 namespace tools {
 
+#ifdef __GLIBC__
 inline void write_backtrace_and_die(int fault) {
   constexpr int kFramesMax = 32;
   constexpr char kPrefix[] = "  at ";  // isolated::Program knows it
@@ -50,5 +54,8 @@ inline void write_backtrace_on_crash() {
     sigaction(fault, &action, nullptr);
   }
 }
+#else
+inline void write_backtrace_on_crash() {}  // musl has no backtrace()
+#endif
 
 }  // namespace tools

@@ -67,10 +67,17 @@ using plugin_check::kHost;
 using plugin_check::Surroundings;
 using plugin_check::usual;
 
+constexpr bool kLibcNoexcept = noexcept(getpid());  // in glibc, but not in musl
+#if defined(__GLIBC__) && __GLIBC__ == 2 && __GLIBC_MINOR__ < 31
+using TimeZone = struct timezone;
+#else
+using TimeZone = void;
+#endif
+
 #pragma GCC visibility push(default)
 extern "C" {
 
-int clock_gettime(clockid_t clock, struct timespec* out) noexcept {
+int clock_gettime(clockid_t clock, struct timespec* out) noexcept(kLibcNoexcept) {
   static const auto real = usual<int(clockid_t, struct timespec*)>("clock_gettime");
   const int result = real(clock, out);
   if (result != 0 || !Surroundings::elsewhere("clock_gettime()")) return result;
@@ -81,14 +88,15 @@ int clock_gettime(clockid_t clock, struct timespec* out) noexcept {
   return result;
 }
 
-time_t time(time_t* out) noexcept {
+time_t time(time_t* out) noexcept(kLibcNoexcept) {
   static const auto real = usual<time_t(time_t*)>("time");
   const time_t now = real(nullptr) - (Surroundings::elsewhere("time()") ? kBehindS : 0);
   if (out != nullptr) *out = now;
   return now;
 }
 
-int gettimeofday(struct timeval* __restrict out, void* __restrict zone) noexcept {
+int gettimeofday(struct timeval* __restrict out,
+                 TimeZone* __restrict zone) noexcept(kLibcNoexcept) {
   static const auto real = usual<int(struct timeval*, void*)>("gettimeofday");
   const int result = real(out, zone);
   if (Surroundings::elsewhere("gettimeofday()")) out->tv_sec -= kBehindS;
@@ -96,23 +104,24 @@ int gettimeofday(struct timeval* __restrict out, void* __restrict zone) noexcept
 }
 
 // In another time zone.
-struct tm* localtime_r(const time_t* __restrict at, struct tm* __restrict out) noexcept {
+struct tm* localtime_r(const time_t* __restrict at,
+                       struct tm* __restrict out) noexcept(kLibcNoexcept) {
   static const auto real = usual<struct tm*(const time_t*, struct tm*)>("localtime_r");
   const time_t there = *at + (Surroundings::elsewhere("localtime()") ? 9 * 3'600 : 0);
   return real(&there, out);
 }
 
-struct tm* localtime(const time_t* at) noexcept {
+struct tm* localtime(const time_t* at) noexcept(kLibcNoexcept) {
   static struct tm result;
   return localtime_r(at, &result);
 }
 
-pid_t getpid() noexcept {
+pid_t getpid() noexcept(kLibcNoexcept) {
   static const auto real = usual<pid_t()>("getpid");
   return real() + (Surroundings::elsewhere("getpid()") ? 1 : 0);
 }
 
-int gethostname(char* out, size_t size) noexcept {
+int gethostname(char* out, size_t size) noexcept(kLibcNoexcept) {
   static const auto real = usual<int(char*, size_t)>("gethostname");
   const int result = real(out, size);
   if (result == 0 && Surroundings::elsewhere("gethostname()"))
@@ -120,7 +129,7 @@ int gethostname(char* out, size_t size) noexcept {
   return result;
 }
 
-int uname(struct utsname* out) noexcept {
+int uname(struct utsname* out) noexcept(kLibcNoexcept) {
   static const auto real = usual<int(struct utsname*)>("uname");
   const int result = real(out);
   if (result == 0 && Surroundings::elsewhere("uname()"))
@@ -129,7 +138,7 @@ int uname(struct utsname* out) noexcept {
 }
 
 // "1" where there is none, and what there is with a "1" behind it: numbers stay numbers.
-char* getenv(const char* name) noexcept {
+char* getenv(const char* name) noexcept(kLibcNoexcept) {
   static const auto real = usual<char*(const char*)>("getenv");
   char* value = real(name);
   if (!Surroundings::elsewhere("getenv(" + std::string(name) + ")")) return value;
@@ -139,13 +148,13 @@ char* getenv(const char* name) noexcept {
 }
 
 // These need no other machine to give another answer: they are only named.
-int rand() noexcept {
+int rand() noexcept(kLibcNoexcept) {
   static const auto real = usual<int()>("rand");
   Surroundings::elsewhere("rand()");
   return real();
 }
 
-long random() noexcept {
+long random() noexcept(kLibcNoexcept) {
   static const auto real = usual<long()>("random");
   Surroundings::elsewhere("random()");
   return real();

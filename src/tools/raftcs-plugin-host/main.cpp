@@ -21,9 +21,14 @@
 #include <fstream>
 #include <string>
 
+#include "common/close_descriptors.hpp"
 #include "daemon/backtrace.hpp"
 #include "daemon/huge_pages.hpp"
 #include "raftcs.h"
+
+#ifndef SYS_pidfd_open
+#define SYS_pidfd_open 434  // on x86-64 and aarch64; older headers lack it
+#endif
 
 namespace {
 
@@ -32,7 +37,7 @@ constexpr char kUsage[] =
     "(the setting plugins.isolated, and *.run files in the plugins directory):\n"
     "  raftcs-plugin-host ADDRESS PATH NODE_PID MEMORY_BYTES\n";
 constexpr char kFile[] = "/proc/self/fd/3";
-constexpr unsigned kFirstUnwanted = 4;
+constexpr int kFirstUnwanted = 4;
 constexpr int kFailed = 1, kWrongUse = 2;
 
 bool end_with(pid_t node) {
@@ -51,7 +56,7 @@ void end_group_with(pid_t node) {
   if (between == 0) {
     if (fork() != 0) _exit(0);
     dup2(end, STDIN_FILENO);
-    syscall(SYS_close_range, STDIN_FILENO + 1, ~0U, 0);
+    tools::close_descriptors_from(STDIN_FILENO + 1);
     pollfd gone{STDIN_FILENO, POLLIN, 0};
     while (poll(&gone, 1, -1) < 0 && errno == EINTR) {
     }
@@ -109,7 +114,7 @@ int main(int argc, char** argv) {
   const char* path = argv[2];
   const auto node = static_cast<pid_t>(std::strtol(argv[3], nullptr, 10));
   if (!end_with(node)) return kFailed;
-  syscall(SYS_close_range, kFirstUnwanted, ~0U, 0);
+  tools::close_descriptors_from(kFirstUnwanted);
   leave_stopping_to_the_node();
   bound_memory(std::strtoull(argv[4], nullptr, 10));
   if (std::strcmp(address, "--probe") == 0) probe(path);

@@ -13,6 +13,7 @@
 #include <cstring>
 
 #include "common/api.hpp"
+#include "common/close_descriptors.hpp"
 
 namespace tools {
 
@@ -139,7 +140,7 @@ KeptCommand::KeptCommand(const std::vector<std::string>& words) {
     if (command < 0) _exit(126);
     setpgid(command, command);
     if (write(told[1], &command, sizeof command) != sizeof command) kill(command, SIGKILL);
-    close_range(STDERR_FILENO + 1, ~0U, 0);  // the parent's connections and pipes
+    close_descriptors_from(STDERR_FILENO + 1);  // the parent's connections and pipes
     keep(parent, command, foreground);
   }
   const int error = errno;

@@ -20,6 +20,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "common/close_descriptors.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/process/interrupt.hpp"
 #include "raftcs_queue.hpp"
@@ -108,7 +109,7 @@ class JobChild {
     signal(SIGTERM, SIG_DFL);
     close(STDIN_FILENO);
     close(STDOUT_FILENO);
-    close_range(STDERR_FILENO + 1, ~0U, 0);  // the worker's connections and pipes
+    close_descriptors_from(STDERR_FILENO + 1);  // the worker's connections and pipes
     int status = 0;
     while (waitpid(command, &status, 0) < 0 && errno == EINTR) {
     }

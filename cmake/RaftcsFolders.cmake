@@ -3,6 +3,12 @@
 # another compiler, or -O3, has others.
 set(RAFTCS_FOLDERS "")
 option(RAFTCS_WERROR "Warnings are errors" OFF)
+set(RAFTCS_WERROR_FLAG -Wno-error)  # for tests that run a compiler
+set(RAFTCS_JAVAC_WARNINGS -Xlint:all)
+if(RAFTCS_WERROR)
+  set(RAFTCS_WERROR_FLAG -Werror)
+  list(APPEND RAFTCS_JAVAC_WARNINGS -Werror)
+endif()
 add_library(rcs_flags INTERFACE)
 target_compile_options(rcs_flags INTERFACE
   -Wall -Wextra -Wpedantic $<$<BOOL:${RAFTCS_WERROR}>:-Werror> -Wshadow

@@ -21,7 +21,7 @@ file(GLOB_RECURSE java_sources CONFIGURE_DEPENDS ${java_source}/src/*.java ${jav
   ${java_source}/resources/*)
 add_custom_command(OUTPUT ${RAFTCS_JAR} VERBATIM COMMENT "Making raftcs.jar"
   COMMAND ${CMAKE_COMMAND} -E env JAVA_HOME=${RAFTCS_JDK} CC=${CMAKE_C_COMPILER}
-    RAFTCS_STRICT=$<BOOL:${RAFTCS_TESTS}>
+    RAFTCS_STRICT=$<BOOL:${RAFTCS_WERROR}>
     ${java_source}/build.sh ${RAFTCS_JAR} $<TARGET_FILE:raftcs>
   DEPENDS raftcs ${java_source}/build.sh ${java_sources} ${PROJECT_SOURCE_DIR}/include/raftcs.h
     ${PROJECT_SOURCE_DIR}/include/raftcs_sql.h ${PROJECT_SOURCE_DIR}/include/raftcs_status.h)

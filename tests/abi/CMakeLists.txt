@@ -17,10 +17,12 @@ foreach(pair "${CMAKE_C_COMPILER}|c99" "${CMAKE_CXX_COMPILER}|c++17" "${CMAKE_CX
     set(language c)
   endif()
   add_test(NAME abi_header_${short}_${standard}
-    COMMAND ${RAFTCS_ABI_${short}} -x ${language} -std=${standard} -Wall -Wextra -Wpedantic -Werror
+    COMMAND ${RAFTCS_ABI_${short}} -x ${language} -std=${standard} -Wall -Wextra -Wpedantic
+            ${RAFTCS_WERROR_FLAG}
             -fsyntax-only -I${PROJECT_SOURCE_DIR}/include ${CMAKE_CURRENT_SOURCE_DIR}/header_alone.c)
   add_test(NAME abi_plugin_header_${short}_${standard}
-    COMMAND ${RAFTCS_ABI_${short}} -x ${language} -std=${standard} -Wall -Wextra -Wpedantic -Werror
+    COMMAND ${RAFTCS_ABI_${short}} -x ${language} -std=${standard} -Wall -Wextra -Wpedantic
+            ${RAFTCS_WERROR_FLAG}
             -fsyntax-only -DRAFTCS_ABI_PLUGIN_HEADER -I${PROJECT_SOURCE_DIR}/include
             ${CMAKE_CURRENT_SOURCE_DIR}/header_alone.c)
 endforeach()

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from pages import BUILD, CC, ROOT, Page, blocks, run, tool
 
+WERROR = os.environ.get('RAFTCS_WERROR_FLAG', '-Werror')
 DEBUGGING = 'docs/extend/debugging.md'
 
 
@@ -21,7 +22,7 @@ class Embedding(Page):
         section = ('docs/extend/embedding.md', 'Three nodes in one program')
         self.write('nodes.c', blocks(*section, 'c')[0])
         self.write('raftcs.pc', 'Name: raftcs\nDescription: built\nVersion: 0\n'
-                   f'Libs: -L{BUILD} -lraftcs\nCflags: -I{ROOT}/include -Wall -Werror\n')
+                   f'Libs: -L{BUILD} -lraftcs\nCflags: -I{ROOT}/include -Wall {WERROR}\n')
         os.symlink(f'{ROOT}/examples', f'{self.folder}/examples')
         done = self.shell(blocks(*section, 'sh')[0])
         self.assertEqual((done.returncode, done.stdout), (0, 'took 1\ntook 2\nlast 2\n'))

@@ -22,6 +22,8 @@ from embedding import Embedding
 from first_hour import GettingStarted, Installation, Migration
 from pages import BUILD, CC, CXX, ROOT, Page, blocks, cluster, run, tool
 
+WERROR = os.environ.get('RAFTCS_WERROR_FLAG', '-Werror')
+
 
 class Readme(Page):
     def test_shell(self):
@@ -44,7 +46,7 @@ class Readme(Page):
         self.assertIn('127.0.0.1:7001', source)
         source = self.write('main.c', source.replace('127.0.0.1:7001', endpoint))
         program = os.path.join(self.folder, 'main')
-        run([CC, '-std=c99', '-Wall', '-Wextra', '-Werror', source, '-o', program,
+        run([CC, '-std=c99', '-Wall', '-Wextra', WERROR, source, '-o', program,
              f'-I{ROOT}/include', f'-L{BUILD}', '-lraftcs'])
         for number in '12':
             self.assertEqual(run([program], env=self.environment()), f'visit {number}\n')
@@ -119,7 +121,7 @@ class SqlFromC(Page):
         run(['sh', '-ec', service], env=self.variables)
         self.source = blocks(self.page, 'SQL from C', 'c')[0]
         self.write('raftcs.pc', f'Name: raftcs\nDescription: x\nVersion: 0\nLibs: -L{BUILD} -lraftcs\n'
-                                f'Cflags: -I{ROOT}/include -Wall -Werror\n')
+                                f'Cflags: -I{ROOT}/include -Wall {WERROR}\n')
 
     def program(self, source):
         self.write('shop.c', source)
@@ -225,7 +227,7 @@ class PluginGuide(Page):
     def build(self, source):
         """By the line of the page; the file it gives."""
         path = self.write('sum.c', source)
-        run([CC, '-std=c99', '-Wall', '-Wextra', '-Werror', '-fsyntax-only', '-Iinclude', path],
+        run([CC, '-std=c99', '-Wall', '-Wextra', WERROR, '-fsyntax-only', '-Iinclude', path],
             cwd=self.folder)
         run(['sh', '-ec', blocks(self.page, 'The smallest one, in C', 'sh')[0]], cwd=self.folder)
         return os.path.join(self.folder, 'sum.so')
@@ -346,7 +348,7 @@ class PluginGuide(Page):
     def test_sqlite(self):
         path = self.write('orders.cpp', blocks(self.page, 'An SQLite database', 'cpp')[0])
         built = os.path.join(self.folder, 'orders.so')
-        run([CXX, '-std=c++20', '-Wall', '-Wextra', '-Werror', '-Iinclude', '-shared', '-fPIC',
+        run([CXX, '-std=c++20', '-Wall', '-Wextra', WERROR, '-Iinclude', '-shared', '-fPIC',
              '-fvisibility=hidden', '-Wl,-z,defs', '-o', built, path, '-lsqlite3'],
             cwd=self.folder)
         self.check(built)
@@ -358,7 +360,7 @@ class PluginGuide(Page):
 
     def test_cpp_frame(self):
         source = blocks('docs/extend/plugin-guide.md', 'In C++', 'cpp')[0]
-        run([CXX, '-std=c++20', '-Wall', '-Wextra', '-Werror', '-fsyntax-only',
+        run([CXX, '-std=c++20', '-Wall', '-Wextra', WERROR, '-fsyntax-only',
              f'-I{ROOT}/include', self.write('frame.cpp', source)])
 
 

@@ -12,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 
+WERROR = os.environ.get('RAFTCS_WERROR_FLAG', '-Werror')
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 EXAMPLES = os.path.join(ROOT, 'examples')
@@ -105,10 +106,10 @@ def main():
         flags = run('pkg-config', '--cflags', '--libs', 'raftcs', env=environment).split()
         library = os.path.dirname(next(f for f in found if '/libraftcs.so' in f))
         program = os.path.join(folder, 'program')
-        run(os.environ.get('CC', 'cc'), '-std=c99', '-Wall', '-Wextra', '-Wpedantic', '-Werror',
+        run(os.environ.get('CC', 'cc'), '-std=c99', '-Wall', '-Wextra', '-Wpedantic', WERROR,
             os.path.join(HERE, 'program.c'), '-o', program, *flags, f'-Wl,-rpath,{library}')
         cpp = os.path.join(folder, 'cpp')
-        run(os.environ.get('CXX', 'c++'), '-std=c++17', '-Wall', '-Wextra', '-Werror',
+        run(os.environ.get('CXX', 'c++'), '-std=c++17', '-Wall', '-Wextra', WERROR,
             os.path.join(HERE, 'program.cpp'), '-o', cpp, *flags, '-pthread',
             f'-Wl,-rpath,{library}')
         if run(cpp) != 'closed':

@@ -17,6 +17,7 @@ import subprocess
 import sys
 import tempfile
 
+WERROR = os.environ.get('RAFTCS_WERROR_FLAG', '-Werror')
 LINE_MAX = 100
 FILE_WARN = 500
 FILE_MAX = 800
@@ -303,7 +304,7 @@ def check_headers(root):
             command = [os.environ.get('CC', 'gcc'), '-std=c99', '-x', 'c', '-Wpedantic']
         else:
             command = [compiler, '-std=c++20', '-x', 'c++']
-        command += ['-Wall', '-Wextra', '-Werror', '-fsyntax-only', '-DMSGPACK_NO_BOOST',
+        command += ['-Wall', '-Wextra', WERROR, '-fsyntax-only', '-DMSGPACK_NO_BOOST',
                     '-I' + os.path.join(root, 'src'), '-I' + os.path.join(root, 'include'),
                     '-I' + os.path.join(root, 'src', 'tools'),
                     '-I' + os.path.join(root, 'bindings', 'cpp'), '-']

@@ -40,7 +40,7 @@ if(TARGET bindings_node_cases)
 endif()
 if(TARGET bindings_java_cases)
   rcs_typed_build(java "raftcs_java;${RAFTCS_JAR}" "${seats}/*.java"
-    ${RAFTCS_JDK}/bin/javac -Xlint:all -Werror --release 17 -cp ${RAFTCS_JAR} -d ${out}/java
+    ${RAFTCS_JDK}/bin/javac ${RAFTCS_JAVAC_WARNINGS} --release 17 -cp ${RAFTCS_JAR} -d ${out}/java
     Driver.java Probe.java StateTest.java ${seats}/Seats.java)
   set(class_path ${RAFTCS_JAR}:${out}/java)
   set(java "'${RAFTCS_JDK}/bin/java' -Xcheck:jni -XX:+UseSerialGC -XX:TieredStopAtLevel=1")

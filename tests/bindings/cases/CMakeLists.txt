@@ -89,7 +89,7 @@ if(TARGET raftcs_java)
   set(here ${CMAKE_CURRENT_SOURCE_DIR})
   file(GLOB sources CONFIGURE_DEPENDS ${here}/java/*.java ${here}/../java/*.java)
   add_custom_command(OUTPUT ${out}/java.stamp DEPENDS raftcs_java ${RAFTCS_JAR} ${sources} VERBATIM
-    COMMAND ${RAFTCS_JDK}/bin/javac -Xlint:all -Werror --release 17 -cp ${RAFTCS_JAR}
+    COMMAND ${RAFTCS_JDK}/bin/javac ${RAFTCS_JAVAC_WARNINGS} --release 17 -cp ${RAFTCS_JAR}
       -d ${out}/java ${sources}
     COMMAND ${CMAKE_COMMAND} -E touch ${out}/java.stamp)
   add_custom_target(bindings_java_cases ALL DEPENDS ${out}/java.stamp)

@@ -8,9 +8,12 @@ from cluster import OneCluster, free_ports
 
 # The child leaves by sys.exit(), below whatever is open there; the parent goes on.
 PROGRAM = """
-import asyncio, os, signal, sys, threading, time
+import asyncio, os, signal, sys, threading, time, warnings
 import raftcs
 from raftcs import kv, queue
+
+# Since 3.12, Python warns of the very thing that is tested here.
+warnings.filterwarnings("ignore", "This process .* is multi-threaded", DeprecationWarning)
 
 def fork():
     sys.stdout.flush()  # or the child prints the buffered lines again when it exits

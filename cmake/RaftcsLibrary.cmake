@@ -46,7 +46,9 @@ endfunction()
 # only the names of raftcs.h are global: a program may use other versions of the same header
 # libraries, or names such as those inside. Plugins need no name of the program that loads them, so
 # nothing has to be exported for them.
-set(RAFTCS_STATIC_LIBRARIES ${ZMQ_LIBRARIES} ${TOML_LIBRARIES} stdc++ m pthread ${CMAKE_DL_LIBS})
+# Dependencies are named by path: for -lzmq, Meson would take libzmq.a without what that needs.
+set(RAFTCS_STATIC_LIBRARIES ${ZMQ_LINK_LIBRARIES} ${TOML_LINK_LIBRARIES}
+  stdc++ m pthread ${CMAKE_DL_LIBS})
 function(rcs_static target from)
   set(object ${PROJECT_BINARY_DIR}/${target}.o)
   list(TRANSFORM ARGN REPLACE "(.+)" "$<TARGET_FILE:\\1>" OUTPUT_VARIABLE archives)
@@ -101,7 +103,7 @@ target_compile_definitions(raftcs_client PRIVATE RAFTCS_CLIENT_ALONE)
 set_target_properties(raftcs_client PROPERTIES OUTPUT_NAME raftcs-client UNITY_BUILD_MODE GROUP)
 target_link_libraries(raftcs_client PRIVATE PkgConfig::ZMQ PkgConfig::TOML Threads::Threads)
 
-if(NOT RAFTCS_SANITIZE)
+if(RAFTCS_STATIC AND NOT RAFTCS_SANITIZE)
   rcs_static(raftcs_static raftcs ${RAFTCS_FOLDERS})
   set_target_properties(raftcs_static PROPERTIES OUTPUT_NAME raftcs)
   add_library(raftcs::raftcs_static ALIAS raftcs_static)

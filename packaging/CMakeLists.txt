@@ -54,13 +54,19 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/bindings/python/raftcs DESTINATION lib/p
 # Python looks in one folder for what came with the system and in another for what was built here;
 # under a prefix that it does not know the first name serves as well.
 set(python_folder lib/python3/dist-packages)
-if(Python3_FOUND)
-  execute_process(OUTPUT_VARIABLE python_folder OUTPUT_STRIP_TRAILING_WHITESPACE
-    COMMAND ${Python3_EXECUTABLE} -c "import site, sys
+# The first Python in PATH may be pyenv's, which searches only its own prefix.
+foreach(python ${Python3_EXECUTABLE} /usr/bin/python3)
+  execute_process(OUTPUT_VARIABLE searched OUTPUT_STRIP_TRAILING_WHITESPACE
+    COMMAND ${python} -c "import site, sys
 prefix = sys.argv[1].rstrip('/') + '/'
 known = [x[len(prefix):] for x in site.getsitepackages() if x.startswith(prefix)]
-print((known + sys.argv[2:])[0])" ${CMAKE_INSTALL_PREFIX} ${python_folder})
-endif()
+print(*known[:1])" ${CMAKE_INSTALL_PREFIX})
+  if(searched)
+    set(python_folder ${searched})
+    break()
+  endif()
+endforeach()
+message(STATUS "raftcs: Python package: ${CMAKE_INSTALL_PREFIX}/${python_folder}")
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/bindings/python/raftcs DESTINATION ${python_folder}
   COMPONENT built_here PATTERN __pycache__ EXCLUDE)
 

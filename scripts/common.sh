@@ -18,7 +18,8 @@ configure() {
     flags+=' --param=ggc-min-heapsize=2097152'
   fi
   if [[ $compiler == *'(Debian 12.2.'* && $(uname -m) == x86_64 &&
-        $(clang++ -dumpversion 2>/dev/null || echo 14.) == 14.* ]]; then
+        $(clang++ -dumpversion 2>/dev/null || echo 14.) == 14.* &&
+        $(javac -version 2>/dev/null || echo javac 17.) == 'javac 17.'* ]]; then
     werror=ON
   fi
   mkdir -p "$directory"
@@ -33,3 +34,39 @@ compile() {
   CCACHE_DEPEND=1 GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216 \
     NINJA_STATUS='[%f/%t, %es] ' ninja -j "${RAFTCS_JOBS:-$(nproc)}" -C "$@"
 }
+
+# conda_environment DIRECTORY PACKAGE...: from conda-forge; reused while the list stays the same.
+conda_environment() {
+  [ "$(cat "$1/.requested" 2>/dev/null)" != "${*:2}" ] || return 0
+  command -v micromamba >/dev/null ||
+    { echo "${0##*/}: micromamba is needed to install ${*:2}; add it to PATH" >&2; return 1; }
+  micromamba create --yes --quiet --override-channels --channel conda-forge --prefix "$@" &&
+    echo "${*:2}" >"$1/.requested"
+}
+
+# debian_mirror: prints RAFTCS_MIRROR, or the mirror that apt uses on this host.
+debian_mirror() {
+  # shellcheck disable=SC2016
+  echo "${RAFTCS_MIRROR:-$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian')}" |
+    sed -n 1p | grep . ||
+    { echo "${0##*/}: no Debian mirror; run apt-get update or set RAFTCS_MIRROR" >&2; return 1; }
+}
+
+# bookworm_apt DIRECTORY ARCHITECTURE ARGUMENT...: apt-get for Debian 12, with all its state and
+# downloads in DIRECTORY. Needs no root and leaves the host's packages alone.
+bookworm_apt() (
+  mkdir -p "$1"/{lists,archives}/partial "$1/none"
+  cd "$1" || exit
+  options=(-qq -o APT::Architecture="$2" -o APT::Architectures="$2" -o Acquire::Languages=none
+    -o APT::Sandbox::User="$(id -un)" -o Dir::Cache="$PWD" -o Dir::State="$PWD"
+    -o Dir::State::status="$PWD/status" -o Dir::Etc::SourceList="$PWD/sources.list"
+    -o Dir::Etc::SourceParts="$PWD/none")
+  if [ ! -e updated ]; then
+    mirror=$(debian_mirror) || exit
+    printf '%s [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] %s bookworm main\n' \
+      deb "$mirror" deb-src "$mirror" >sources.list
+    touch status
+    apt-get "${options[@]}" update --error-on=any && touch updated || exit
+  fi
+  apt-get "${options[@]}" "${@:3}"
+)

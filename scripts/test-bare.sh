@@ -13,6 +13,8 @@
 # Needs root and debootstrap. The mirror is RAFTCS_MIRROR, or the one that apt uses on this host.
 set -euo pipefail
 source=$(cd "$(dirname "$0")/.." && pwd)
+# shellcheck source=scripts/common.sh
+. "$source/scripts/common.sh"
 
 fail() { echo "test-bare.sh: $*" >&2; exit 2; }
 
@@ -40,9 +42,7 @@ fi
 # Every mount is in a private namespace, so none is left behind after a failure.
 bootstrap() {
   local mirror
-  # shellcheck disable=SC2016
-  mirror=${RAFTCS_MIRROR:-$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)}
-  [ -n "$mirror" ] || fail "apt knows no Debian mirror; run apt-get update or set RAFTCS_MIRROR"
+  mirror=$(debian_mirror) || exit 2
   echo "test-bare.sh: installing Debian $suite in $root"
   install -d -m 755 "$root"
   unshare --mount debootstrap --variant=minbase "$suite" "$root" "$mirror" | sed '/^I: /d'

@@ -6,6 +6,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import venv
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 
@@ -42,6 +43,13 @@ class Dependencies(unittest.TestCase):
         done = self.configure()
         self.assertNotEqual(done.returncode, 0)
         self.assertIn('msgpack-cxx 4 or later', done.stderr)
+
+    def test_a_private_python_does_not_hide_the_package_from_the_system(self) -> None:
+        venv.create(self.prefix, symlinks=True)
+        done = self.configure(f'-DPython3_EXECUTABLE={self.prefix}/bin/python3')
+        searched = subprocess.check_output(
+            ['/usr/bin/python3', '-c', 'import site; print(*site.getsitepackages())'], text=True)
+        self.assertIn(done.stdout.split('Python package: ')[1].split()[0], searched.split())
 
     def test_without_apt_the_packages_are_listed(self) -> None:
         for program in ('bash', 'dirname', 'uname'):

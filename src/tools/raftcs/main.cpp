@@ -29,8 +29,15 @@ void remove_marks(CLI::App& app) {
   for (CLI::App* command : app.get_subcommands({})) remove_marks(*command);
 }
 
+// Call this last: with fallthrough, CLI11 2.7 treats a parent's options as the subcommand's own.
+void accept_parent_options(CLI::App& app) {
+  for (CLI::App* command : app.get_subcommands({})) accept_parent_options(*command);
+  app.fallthrough();
+}
+
 void parse(CLI::App& app, int argc, char** argv) {
   remove_marks(app);
+  accept_parent_options(app);
   std::vector<std::string> marked(argv, argv + argc);
   std::vector<const char*> arguments;
   for (std::string& argument : marked) {
@@ -43,7 +50,6 @@ void parse(CLI::App& app, int argc, char** argv) {
 int parse_and_run(int argc, char** argv) {
   tools::Context context;
   CLI::App app("raftcs: commands for a raftcs cluster");
-  app.fallthrough();
   app.require_subcommand(0, 1);
   app.footer(
       "Exit codes: 0 done, 1 definitely failed, 2 usage, 3 outcome unknown,\n"

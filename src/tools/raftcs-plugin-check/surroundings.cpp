@@ -168,7 +168,8 @@ ssize_t getrandom(void* out, size_t size, unsigned flags) {
 
 // What std::random_device asks; its name cannot be written in C++.
 #define RANDOM_DEVICE_GETVAL "_ZNSt13random_device9_M_getvalEv"
-unsigned random_device_getval(void* self) __asm__(RANDOM_DEVICE_GETVAL);
+// Weak, because a static libstdc++ defines it too. Then reports do not name the cause.
+[[gnu::weak]] unsigned random_device_getval(void* self) __asm__(RANDOM_DEVICE_GETVAL);
 unsigned random_device_getval(void* self) {
   static const auto real = usual<unsigned(void*)>(RANDOM_DEVICE_GETVAL);
   Surroundings::elsewhere("std::random_device");

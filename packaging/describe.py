@@ -56,6 +56,15 @@ class Command:
         return self.sections.get(section, [])
 
 
+def in_old_layout(program: str, text: str) -> str:
+    """CLI11 2.5 dropped the label of the usage line, and changed headings and columns."""
+    if '\nOPTIONS:\n' not in text:
+        return text
+    text = re.sub(rf'\n+(?={re.escape(program)} )', '\nUsage: ', text, count=1)
+    text = re.sub(r'^[A-Z]+:$', lambda heading: heading[0].title(), text, flags=re.M)
+    return re.sub(r'^  (-\w,)? {1,8}--', r'  \1--', text, flags=re.M)
+
+
 def parse(path: str, text: str) -> Command:
     about, _, rest = text.strip().partition('\nUsage: ')
     if not rest:  # a program that says it in its own form
@@ -82,7 +91,7 @@ def read(program: str, words: tuple[str, ...] = ()) -> Iterator[Command]:
     """The program, then all its commands, each before those below it."""
     name = os.path.basename(program)
     said = subprocess.run([program, *words, '--help'], capture_output=True, text=True, check=False)
-    command = parse(' '.join((name, *words)), said.stdout or said.stderr)
+    command = parse(' '.join((name, *words)), in_old_layout(program, said.stdout or said.stderr))
     yield command
     for entry in command.entries('Subcommands'):
         yield from read(program, (*words, entry.name))

@@ -15,7 +15,7 @@ fi
 here=$(cd "$(dirname "$0")" && pwd)
 jdk=${JAVA_HOME:-$(dirname "$(dirname "$(readlink -f "$(command -v javac)")")")}
 if [ ! -f "$jdk/include/jni.h" ]; then
-  echo "build.sh: $jdk is no JDK. On Debian: apt-get install openjdk-17-jdk-headless" >&2
+  echo "build.sh: $jdk is no JDK. On Debian: apt-get install default-jdk-headless" >&2
   exit 1
 fi
 
@@ -41,7 +41,7 @@ native=$classes/org/raftcs/internal/linux-$architecture
 mkdir -p "$native"
 "${CC:-cc}" -std=gnu11 -O2 "${c_flags[@]}" -fPIC -fvisibility=hidden -shared -s \
   -I"$jdk/include" -I"$jdk/include/linux" -I"$here/../../include" \
-  "$here/native/raftcs_java.c" -o "$native/libraftcs_java.so"
+  "$here/native/raftcs_java.c" -o "$native/libraftcs_java.so" -pthread -ldl
 if [ $# -gt 1 ]; then
   strip --strip-unneeded "$2" -o "$native/libraftcs.so"
 fi

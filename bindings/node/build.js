@@ -2,7 +2,8 @@
 // package.
 //
 // Not node-gyp, which would fetch headers from elsewhere: they are where Node.js is installed, in
-// Debian in the package libnode-dev. With --check this only says what is missing.
+// Debian in the package libnode-dev. With --check this only says what is missing. With
+// --with-library it also builds libraftcs if none is found and its source is there.
 'use strict';
 
 const { spawnSync } = require('node:child_process');
@@ -29,9 +30,18 @@ const flags = ['-std=gnu11', '-O2', '-Wall', '-Wextra', '-fPIC', '-shared', '-DN
   `-I${headers}`, `-I${path.join(__dirname, '..', '..', 'include')}`];
 fs.mkdirSync(out, { recursive: true });
 const source = path.join(__dirname, 'addon.c');
-const { status, error } = spawnSync(compiler, [...flags, source, '-o', made], { stdio: 'inherit' });
+const { status, error } = spawnSync(compiler, [...flags, source, '-o', made, '-pthread', '-ldl'],
+  { stdio: 'inherit' });
 if (status !== 0) {
   const reason = error ? `: ${error.message}` : '';
   fail(`${compiler} failed${reason}. A C compiler is needed; CC names it.`);
 }
 fs.renameSync(made, path.join(out, 'raftcs.node')); // a process that has the old one keeps it
+
+// For a git URL, npm runs this in the clone first, and then packs the result.
+const builder = path.join(__dirname, '..', '..', 'packaging', 'build-library.sh');
+if (process.argv[2] === '--with-library' && fs.existsSync(builder) && !process.env.RAFTCS_LIBRARY &&
+    spawnSync(process.execPath, [path.join(__dirname, 'library.js')]).status !== 0) {
+  const built = spawnSync('bash', [builder, path.join(__dirname, 'native')], { stdio: 'inherit' });
+  if (built.status !== 0) fail('libraftcs is not installed, and building it failed; see above.');
+}

@@ -1,7 +1,7 @@
 // library.js: finds libraftcs.so and loads it, once, when the package is loaded.
 //
-// Order: the file named by RAFTCS_LIBRARY; the build folders of the source tree, when the package
-// is used from there; what the system's loader knows.
+// Order: the file named by RAFTCS_LIBRARY; the library bundled in the package; the build folders of
+// the source tree, when the package is used from there; what the system's loader knows.
 'use strict';
 
 const fs = require('node:fs');
@@ -21,6 +21,8 @@ function addon() {
 
 function find() {
   if (process.env.RAFTCS_LIBRARY) return process.env.RAFTCS_LIBRARY;
+  const bundled = path.join(__dirname, 'native', 'lib', `libraftcs.so.${MAJOR}`);
+  if (fs.existsSync(bundled)) return bundled;
   const root = path.join(__dirname, '..', '..');
   const builds = path.join(root, 'build');
   if (fs.existsSync(path.join(root, 'CMakeLists.txt')) && fs.existsSync(builds)) {

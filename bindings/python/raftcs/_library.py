@@ -1,9 +1,10 @@
 """Finds and loads libraftcs, once, when the package is imported.
 
-Order: the file named by RAFTCS_LIBRARY; the build folders next to this package (only when the
-package is used from a source tree; build/release first); LD_LIBRARY_PATH; the one that was
-installed under the same prefix as this package; what else the system's loader finds. A file that
-was named but cannot be loaded is an error: another library is never taken in its place.
+Order: the file named by RAFTCS_LIBRARY; the library bundled in this package; the build folders next
+to this package (only when the package is used from a source tree; build/release first);
+LD_LIBRARY_PATH; the one that was installed under the same prefix as this package; what else the
+system's loader finds. A file that was named but cannot be loaded is an error: another library is
+never taken in its place.
 
 What must hold: the library has the major version of the declarations and at least their minor
 version, so that every declared function is there.
@@ -25,6 +26,9 @@ def _find() -> str:
     if named:
         return named
     above = Path(__file__).resolve().parents
+    bundled = above[0] / "native" / "lib" / INSTALLED
+    if bundled.exists():
+        return str(bundled)
     root = above[min(3, len(above) - 1)]  # a package may be as near to / as in /app/raftcs
     built = {}
     if (root / "include" / "raftcs.h").is_file():

@@ -1,0 +1,38 @@
+"""Adds libraftcs to the Python package where none is installed. pyproject.toml has the metadata."""
+import ctypes
+import os
+import subprocess
+import sys
+
+from setuptools import Distribution, setup
+from setuptools.command.build_ext import build_ext
+
+LIBRARY = 'libraftcs.so.0'
+
+
+def is_library_installed() -> bool:
+    if os.environ.get('RAFTCS_LIBRARY') or os.path.exists(f'{sys.prefix}/lib/{LIBRARY}'):
+        return True
+    try:
+        ctypes.CDLL(LIBRARY)
+    except OSError:
+        return False
+    return True
+
+
+class NativeDistribution(Distribution):
+    def has_ext_modules(self) -> bool:
+        return True
+
+
+class BuildLibrary(build_ext):
+    def run(self) -> None:
+        subprocess.run(['bash', 'packaging/build-library.sh', f'{self.build_lib}/raftcs/native'],
+                       check=True)
+
+
+# An editable installation uses the build directories of the source tree.
+if is_library_installed() or {'editable_wheel', 'develop'} & set(sys.argv):
+    setup()
+else:
+    setup(distclass=NativeDistribution, cmdclass={'build_ext': BuildLibrary})

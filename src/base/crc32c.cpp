@@ -9,7 +9,7 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
-#define RCS_CRC_TARGET __attribute__((target("sse4.2")))
+#define RCS_CRC_TARGET __attribute__((target("sse4.2,crc32")))
 #elif defined(__aarch64__) && defined(__AARCH64EL__)
 #include <sys/auxv.h>
 #define RCS_CRC_TARGET

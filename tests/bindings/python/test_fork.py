@@ -83,7 +83,7 @@ class ForkedChild(OneCluster, unittest.TestCase):
                               text=True, timeout=60, check=False,
                               env={**os.environ, "RAFTCS_ENDPOINTS": self.cluster.endpoints,
                                    "PYTHONUNBUFFERED": ""})
-        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.assertEqual((done.returncode, done.stderr), (0, ""), done.stderr)
         return done.stdout
 
     def setUp(self):
@@ -97,6 +97,7 @@ class ForkedChild(OneCluster, unittest.TestCase):
     def test_in_a_signal_handler(self):
         self.assertEqual(self.run_program(HANDLER), 10 * "child 7 True\n" + "counted 1\n")
 
+    @unittest.skipIf(sys.version_info >= (3, 14), "asyncio resumes no task in a forked child")
     def test_below_an_asyncio_client(self):
         self.assertEqual(self.run_program(ASYNCIO),
                          "child 7 True\nreplied 0 held True\ncounted 2 True\n")

@@ -531,7 +531,8 @@ class Work(unittest.TestCase):
     """Queue.work() on requests as the queue service sends them."""
 
     def setUp(self):
-        self.client = self.enterContext(client())
+        self.client = client().__enter__()  # Python 3.9 has no enterContext()
+        self.addCleanup(self.client.__exit__, None, None, None)
         self.queue = queue.Queue(self.client)
         self.sent = []
         self.queue._run = lambda items, timeout=None: self.sent.append(items[:2])

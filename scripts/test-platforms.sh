@@ -1,0 +1,96 @@
+#!/usr/bin/env bash
+# test-platforms.sh: the checks behind the platform table in docs/operate/installation.md.
+#
+#   test-platforms.sh [CHECK...]     by default all, which takes over an hour; CI runs none of them
+#
+#   build      package.sh, with current GCC, CMake and Boost; the next three checks use its output
+#   packages   the packages and the container's command lines, in a minimal root with glibc 2.28
+#   aarch64    a cross build under qemu, in one cluster with x86-64 nodes
+#   musl       compiles every source of the product, without linking
+#   git        pip and npm install from a git URL where no library is installed
+#   runtimes   the bindings' tests with the newest Python, Node.js, JDK, Go and Rust, and Python 3.9
+#   trixie     the README's commands on Debian 13
+#
+# Needs root on Debian 12 for x86-64, `deps.sh full`, micromamba, debootstrap, qemu-user and
+# g++-aarch64-linux-gnu. Works in RAFTCS_BUILD (default: build/package).
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+. scripts/common.sh
+work=$(realpath -m "${RAFTCS_BUILD:-build/package}")
+export PYTHONDONTWRITEBYTECODE=1 RAFTCS_PLATFORMS_DIR=$work
+
+install_interpreters() { conda_environment "$work/runtimes" python pip pyzmq nodejs openjdk; }
+
+# run_isolated FILE: in namespaces of its own, so ports are free and no process outlives the test.
+run_isolated() {
+  # shellcheck disable=SC2016
+  unshare --net --pid --fork --mount-proc \
+    sh -ec 'ip link set lo up; /usr/bin/python3 "$0" -v' "tests/platforms/$1"
+}
+
+check_build() { scripts/package.sh "$work"; }
+
+check_packages() {
+  install_interpreters
+  run_isolated test_packages.py
+}
+
+make_aarch64_root() {
+  local package link
+  bookworm_apt "$work/aarch64/apt" arm64 install --yes --download-only --no-install-recommends \
+    lib{c6,zmq3,spdlog,tomlplusplus}-dev
+  for package in "$work"/aarch64/apt/archives/*.deb; do dpkg-deb --extract "$package" "$1"; done
+  find "$1" -type l -lname '/*' | while read -r link; do
+    ln -sfnr "$1$(readlink "$link")" "$link"
+  done
+  ln -s /usr/include/{boost,msgpack,msgpack.hpp,nlohmann,CLI} "$1/usr/include"
+}
+
+check_aarch64() {
+  local root=$work/aarch64/root
+  [ -e "$root/usr/include/CLI" ] || make_aarch64_root "$root"
+  PKG_CONFIG_SYSROOT_DIR=$root PKG_CONFIG_LIBDIR=$root/usr/lib/aarch64-linux-gnu/pkgconfig \
+    CC=aarch64-linux-gnu-gcc CXX=aarch64-linux-gnu-g++ \
+    configure release "$work/aarch64/build" -DCMAKE_BUILD_TYPE=None -DCMAKE_SYSROOT="$root" \
+    -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DRAFTCS_{TESTS,INSTALL,JAVAC}=OFF
+  compile "$work/aarch64/build" -k 0 raftcs-server kv
+  run_isolated test_aarch64.py
+}
+
+check_musl() {
+  conda_environment "$work/zig" zig=0.15
+  python3 tests/platforms/compile_for_musl.py
+}
+
+check_git() { /usr/bin/python3 tests/platforms/test_git_install.py -v; }
+
+check_runtimes() {
+  local build=$work/bindings
+  install_interpreters
+  conda_environment "$work/compilers" go-nocgo rust
+  conda_environment "$work/python3.9" python=3.9
+  export PATH=$work/runtimes/bin:$work/compilers/bin:$PATH CGO_ENABLED=1 CC=cc
+  unset GOROOT JAVA_HOME
+  configure release "$build" -DPython3_EXECUTABLE="$work/runtimes/bin/python3"
+  compile "$build"
+  ctest --test-dir "$build" --output-on-failure -R '^bindings\.(python|node|java|go|rust)'
+  configure release "$build" -DPython3_EXECUTABLE="$work/python3.9/bin/python3"
+  ctest --test-dir "$build" --output-on-failure -R '^bindings\.python'
+}
+
+check_trixie() { scripts/test-bare.sh trixie; }
+
+[ $# -gt 0 ] || set -- build packages aarch64 musl git runtimes trixie
+for check; do
+  declare -F "check_$check" >/dev/null ||
+    { echo "test-platforms.sh: unknown check '$check'; see the top of this script" >&2; exit 2; }
+done
+failed=()
+for check; do
+  echo "== $check"
+  (set -e; "check_$check")  # not in a condition, which would disable set -e
+  status=$?
+  [ $status -eq 0 ] || failed+=("$check")
+done
+echo "failed checks: ${failed[*]:-none}"
+[ ${#failed[@]} -eq 0 ]

@@ -8,9 +8,12 @@ from cluster import OneCluster, free_ports
 
 # The child leaves by sys.exit(), below whatever is open there; the parent goes on.
 PROGRAM = """
-import asyncio, os, signal, sys, threading, time
+import asyncio, os, signal, sys, threading, time, warnings
 import raftcs
 from raftcs import kv, queue
+
+# Since 3.12, Python warns of the very thing that is tested here.
+warnings.filterwarnings("ignore", "This process .* is multi-threaded", DeprecationWarning)
 
 def fork():
     sys.stdout.flush()  # or the child prints the buffered lines again when it exits
@@ -80,7 +83,7 @@ class ForkedChild(OneCluster, unittest.TestCase):
                               text=True, timeout=60, check=False,
                               env={**os.environ, "RAFTCS_ENDPOINTS": self.cluster.endpoints,
                                    "PYTHONUNBUFFERED": ""})
-        self.assertEqual((done.returncode, done.stderr), (0, ""))
+        self.assertEqual((done.returncode, done.stderr), (0, ""), done.stderr)
         return done.stdout
 
     def setUp(self):
@@ -94,6 +97,7 @@ class ForkedChild(OneCluster, unittest.TestCase):
     def test_in_a_signal_handler(self):
         self.assertEqual(self.run_program(HANDLER), 10 * "child 7 True\n" + "counted 1\n")
 
+    @unittest.skipIf(sys.version_info >= (3, 14), "asyncio resumes no task in a forked child")
     def test_below_an_asyncio_client(self):
         self.assertEqual(self.run_program(ASYNCIO),
                          "child 7 True\nreplied 0 held True\ncounted 2 True\n")

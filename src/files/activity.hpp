@@ -17,12 +17,14 @@ struct Activity {
   Number merges{0};  // states that were merged
   // Changed pages of the merge that is under way, in bytes, and those of them that are done.
   Number merge_bytes{0}, merged_bytes{0};
+  Number heartbeats{0};  // reports that a long command is making progress
 
   // As if it had done what `before` did. Requires: nobody has begun to use it.
   void go_on_from(const Activity& before) {
     hits = before.hits.load();
     misses = before.misses.load();
     merges = before.merges.load();
+    heartbeats = before.heartbeats.load();
   }
 };
 

@@ -21,7 +21,7 @@ std::string path_beside(const std::string& line_address) {
   constexpr std::string_view kBehindScheme = "://";
   const size_t scheme = line_address.find(kBehindScheme);
   if (scheme == std::string::npos || line_address[scheme + kBehindScheme.size()] == '@') return {};
-  return line_address.substr(scheme + kBehindScheme.size()) + ".activity-1";
+  return line_address.substr(scheme + kBehindScheme.size()) + ".activity-2";
 }
 
 // Null: it cannot be.

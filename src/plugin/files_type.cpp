@@ -66,10 +66,13 @@ class Instance {
   Instance(const TypeWithFiles& type, const raftcs_host_t* host)
       : type_(*type.plugins),
         files_([this](const Status& status) { return lose(status); }),
-        host_(host, RAFTCS_FILES_EXTENSION, files_.functions()),
         outer_(host),
         place_(files::home_of(host)),
         home_(place_ == nullptr || place_->to_read ? nullptr : place_),
+        long_calls_(
+            host, home_ == nullptr ? ScratchDirectory{} : ScratchDirectory{home_->fs, home_->where},
+            home_ == nullptr ? nullptr : home_->activity),
+        host_(long_calls_.host(), RAFTCS_FILES_EXTENSION, files_.functions()),
         opening_(home_ == nullptr ? 0 : ++home_->openings) {}
   ~Instance() {
     if (readers_ != nullptr) readers_->end();
@@ -122,7 +125,7 @@ class Instance {
   void offer_readers() {
     if ((type_.flags & RAFTCS_SM_CONCURRENT_QUERY) == 0) return;
     if (readers_ != nullptr) readers_->end();
-    readers_ = std::make_shared<Readers>(type_, outer_, service_, store_);
+    readers_ = std::make_shared<Readers>(type_, outer_, service_, store_, long_calls_.directory());
     beside_ = readers_;
   }
 
@@ -179,11 +182,12 @@ class Instance {
   std::string service_;
   uint32_t apply_version_ = 0;
   StoreFiles files_;
-  const HostWith host_;
   const raftcs_host_t* const outer_;
   files::Home* const place_;  // null: there is none
   files::Home* const home_;   // null: what changes is in memory
-  const uint64_t opening_;    // a snapshot of an earlier one is not wanted any more
+  const LongCalls long_calls_;
+  const HostWith host_;
+  const uint64_t opening_;  // a snapshot of an earlier one is not wanted any more
   std::shared_ptr<Store> store_;
   std::shared_ptr<Readers> readers_;  // null: queries are calls
   std::shared_ptr<rsm::Beside> beside_;

@@ -11,13 +11,14 @@ namespace raftcs::plugin {
 
 class Readers::Reader {
  public:
-  Reader(const raftcs_sm_type_t& type, const raftcs_host_t* host)
+  Reader(const raftcs_sm_type_t& type, const raftcs_host_t* host, const ScratchDirectory& scratch)
       : type_(type),
         files_([this](const Status& status) {
           trouble_ = status;
           return RAFTCS_ERR_PLUGIN_FAILED;
         }),
-        host_(host, RAFTCS_FILES_EXTENSION, files_.functions()),
+        long_calls_(host, scratch, nullptr),
+        host_(long_calls_.host(), RAFTCS_FILES_EXTENSION, files_.functions()),
         store_(files::Store::above_views({})) {
     files_.use(store_.get());
   }
@@ -61,14 +62,19 @@ class Readers::Reader {
   const raftcs_sm_type_t& type_;
   Status trouble_;  // of the files: it is not used again
   StoreFiles files_;
+  const LongCalls long_calls_;
   const HostWith host_;
   const std::unique_ptr<files::Store> store_;
   void* sm_ = nullptr;
 };
 
 Readers::Readers(const raftcs_sm_type_t& type, const raftcs_host_t* host, std::string service,
-                 std::shared_ptr<files::Store> store)
-    : type_(type), host_(host), service_(std::move(service)), store_(std::move(store)) {}
+                 std::shared_ptr<files::Store> store, ScratchDirectory scratch)
+    : type_(type),
+      host_(host),
+      service_(std::move(service)),
+      scratch_(std::move(scratch)),
+      store_(std::move(store)) {}
 
 Readers::~Readers() = default;
 
@@ -96,7 +102,7 @@ Status Readers::query(const raftcs_query_t& query, const raftcs_sink_t& sink,
       idle_.pop_back();
     }
   }
-  if (reader == nullptr) reader = std::make_unique<Reader>(type_, host_);
+  if (reader == nullptr) reader = std::make_unique<Reader>(type_, host_, scratch_);
   Status done = reader->query(service_, std::move(moment), query, sink, patience);
   if (!done.is_ok()) return done;
   const std::lock_guard lock(mutex_);

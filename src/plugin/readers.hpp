@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "files/view.hpp"
+#include "plugin/long_calls.hpp"
 #include "raftcs_plugin.h"
 #include "rsm/beside.hpp"
 
@@ -21,7 +22,7 @@ class Readers final : public rsm::Beside {
  public:
   // The type and the host outlive it, also where somebody still has a query.
   Readers(const raftcs_sm_type_t& type, const raftcs_host_t* host, std::string service,
-          std::shared_ptr<files::Store> store);
+          std::shared_ptr<files::Store> store, ScratchDirectory scratch);
   ~Readers() override;
 
   // For each call of the instance: no query begins in the middle of one.
@@ -39,6 +40,7 @@ class Readers final : public rsm::Beside {
   const raftcs_sm_type_t& type_;
   const raftcs_host_t* const host_;
   const std::string service_;
+  const ScratchDirectory scratch_;
   std::mutex calls_;
   std::shared_ptr<files::Store> store_;  // null: it has ended
   std::mutex mutex_;                     // of idle_

@@ -136,7 +136,8 @@ Status ProcessProgram::send(const Bytes& frame) {
 
 Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
   if (timeout_ns == 0) timeout_ns = timeout_ns_;
-  const Mono until = sys::mono_now() + timeout_ns;
+  Mono until = sys::mono_now() + timeout_ns;
+  uint64_t heartbeats = activity()->heartbeats;
   net::Poller poller;
   for (bool has_waited = false;; has_waited = true) {
     Word word;
@@ -158,6 +159,8 @@ Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
         return Status(kEndedByOthers, end("was killed because the call was cancelled").text());
     }
     const Mono now = sys::mono_now();
+    if (const uint64_t seen = activity()->heartbeats; std::exchange(heartbeats, seen) != seen)
+      until = now + timeout_ns;
     if (now >= until)
       return end("was ended because it had not answered for " +
                  std::to_string(timeout_ns / kNsPerMs) + " ms");

@@ -91,6 +91,15 @@ Mono ServiceReplica::stalls_at() const {
   return has_instance() && backlog_.lag() > 0 ? instance_.progress_at + kNoSignNs : Mono::never();
 }
 
+// A long command whose plugin reports progress is not a stall.
+void ServiceReplica::check_heartbeats() {
+  const auto files = node_.state_files.find(service_);
+  if (files == node_.state_files.end() || files->second.activity == nullptr) return;
+  const uint64_t heartbeats = files->second.activity->heartbeats;
+  if (heartbeats != instance_.heartbeats) instance_.progress_at = node_.now;
+  instance_.heartbeats = heartbeats;
+}
+
 std::optional<ServiceFault> ServiceReplica::fault() const {
   if (const auto* halted = std::get_if<Halted>(&phase_)) return halted->fault;
   if (phase() == ReplicaPhase::diverged) return divergence();

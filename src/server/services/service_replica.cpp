@@ -179,6 +179,7 @@ void ServiceReplica::advance() {
     return halted != nullptr ? halted->retry_at : Mono::never();
   };
   if (node_.now >= retry_at()) restart();
+  check_heartbeats();
   judge();
   offer_digests();
   const Mono checkpoint_at = advance_checkpoints();

@@ -124,6 +124,7 @@ class ServiceReplica {
   void offer_digests();
   void pass_trial();
   Mono stalls_at() const;
+  void check_heartbeats();
   ServiceFault divergence() const;
   std::string advice(const ServiceFault& found) const;
   void publish_health();
@@ -149,6 +150,7 @@ class ServiceReplica {
   uint64_t epoch_ = 0;
   struct Instance {  // discarded with it
     Mono progress_at;
+    uint64_t heartbeats = 0;  // of its plugin, as last seen
     Wishes wishes;
     std::deque<wire::ServiceDigest> digests;  // of states that are not settled yet
     uint64_t plugin_on_trial = 0;             // its file, until a reply has matched the log

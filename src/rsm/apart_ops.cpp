@@ -30,6 +30,12 @@ std::vector<Asker> askers_of(const Apart& apart, Index entry) {
   return askers;
 }
 
+// The SQL service's reply [0, SQLITE_BUSY, message]: another client holds the write lock. The
+// command has not run and will be sent again, so it must not use up its idempotency key.
+bool is_sql_lock_refusal(int32_t app_code, const Bytes& data) {
+  return app_code == 1 && data.view().starts_with(std::string_view("\x93\x00\x05", 3));
+}
+
 }  // namespace
 
 // --- what it is given ---------------------------------------------------------------------------
@@ -158,7 +164,9 @@ void Applier::answer(const Service& service, const Apart::Command& command, Inde
   answer_one(command, entry, kind, app_code, data);
   if (at < out_->replies.size()) out_->replies[at].apart = service.num;
   if (command.name == 0) return;
-  for (const Apart::Command& other : settle_name(command.name, entry, kind, app_code, data))
+  const bool frees_name = tracks_writers(service) && is_sql_lock_refusal(app_code, data);
+  const ReplyKind for_name = frees_name ? ReplyKind::unknown_service : kind;
+  for (const Apart::Command& other : settle_name(command.name, entry, for_name, app_code, data))
     answer_one(other, entry, kind, app_code, data);
 }
 

@@ -173,6 +173,18 @@ class Sqlite {
   }
   bool has_written() const { return files_.has_written(); }
 
+  // Rebuilds the file without its free pages. Call it in a command, between transactions; the
+  // limits for rows and temporary files apply. Afterwards c() is another connection.
+  void vacuum() {
+    const SqliteUtcScope utc;
+    reopen();  // so that the pages cannot depend on what this member has cached
+    controls_ = true;
+    const int code = sqlite3_exec(db_, "vacuum", nullptr, nullptr, nullptr);
+    controls_ = false;
+    check(code);
+    reopen();
+  }
+
   // What was refused last has ended the transaction, as OR ROLLBACK does.
   bool has_ended() const { return has_ended_; }
   // The last refusal was of a row that is in the table: only the end of the transaction undoes it.
@@ -182,8 +194,13 @@ class Sqlite {
   // the statement with SQLITE_INTERRUPT; one that ends before it is for you to refuse.
   int64_t changed_rows() const { return changed_rows_; }
   void limit_rows(int64_t most) { rows_max_ = most; }
+  // How much later transactions may add to the file: at least this, and up to 512 MiB more.
+  void limit_growth_mib(uint64_t most) { growth_mib_ = most; }
+  // The size of each journal or sort. Beyond either limit a statement ends with SQLITE_FULL.
+  void limit_temporary_mib(uint64_t most) { files_.limit_temporary_bytes(most << 20); }
+  bool has_exceeded_temporary_limit() { return files_.was_too_large(); }  // since the last call
   // Is told of each row that changes, in place of sqlite3_update_hook, which this class uses.
-  void watch_rows(std::function<void(const char* table, int64_t row)> watcher) {
+  void watch_rows(std::function<void(const char* table, int64_t row, bool is_new)> watcher) {
     row_watcher_ = std::move(watcher);
   }
 
@@ -293,8 +310,11 @@ class Sqlite {
     if (kind == SQLITE_AUTH && !denied_.empty()) text = std::exchange(denied_, {});
     if (kind == SQLITE_FULL && !files_.has_failed())
       throw Refused(code, files_.was_too_large()
-                              ? "it changes or sorts more than 256 MiB at once: do it in parts"
-                              : "it adds more than 512 MiB at once, or no row numbers are left");
+                              ? "it changes or sorts more than " +
+                                    std::to_string(files_.temporary_bytes_max() >> 20) +
+                                    " MiB at once: do it in parts"
+                              : "it adds more than " + std::to_string(growth_mib_) +
+                                    " MiB at once, or no row numbers are left");
     switch (kind) {
       case SQLITE_NOMEM:
         throw Error(RAFTCS_ERR_NO_MEMORY, text);
@@ -365,9 +385,9 @@ class Sqlite {
     sqlite3_set_authorizer(db_, &may, this);
     sqlite3_update_hook(
         db_,
-        [](void* self, int, const char*, const char* table, sqlite3_int64 row) {
+        [](void* self, int what, const char*, const char* table, sqlite3_int64 row) {
           Sqlite& db = *static_cast<Sqlite*>(self);
-          if (db.row_watcher_) db.row_watcher_(table, row);
+          if (db.row_watcher_) db.row_watcher_(table, row, what == SQLITE_INSERT);
           if (row == INT64_MAX) db.has_last_row_ = true;
           if (++db.changed_rows_ > db.rows_max_) sqlite3_interrupt(db.db_);
         },
@@ -465,11 +485,13 @@ class Sqlite {
     }
     renew();
   }
-  // By about 512 MiB in a transaction. SQLite has a limit for the whole file, which is moved on
+  // By growth_mib_ in a transaction. SQLite has a limit for the whole file, which is moved on
   // here by steps that depend on the file alone.
   void limit_growth() {
     constexpr uint32_t kStep = 65'536;
-    const uint32_t most = (files_.pages() / kStep + 3) * kStep;
+    const uint64_t steps = files_.pages() / kStep + 1 + (growth_mib_ + 255) / 256;
+    const auto most =
+        static_cast<uint32_t>(std::min<uint64_t>(steps * kStep, files_.reachable_pages()));
     if (most == std::exchange(pages_max_, most)) return;
     // Pages in memory have bytes where the file has zeros, and from now on those would be written.
     if (!files_.cleans_pages()) sqlite3_db_release_memory(db_);
@@ -647,7 +669,7 @@ class Sqlite {
   const std::function<void(Sqlite&)> opened_;
   Revision revision_;
   std::function<uint64_t()> generator_;
-  std::function<void(const char*, int64_t)> row_watcher_;
+  std::function<void(const char*, int64_t, bool)> row_watcher_;
   std::function<bool(const char*, const char*)> ignores_pragma_;
   sqlite3* db_ = nullptr;
   uint64_t connections_ = 0, alterations_ = 0, altered_before_ = 0;
@@ -655,6 +677,7 @@ class Sqlite {
                *rollback_ = nullptr, *no_changes_ = nullptr, *read_statistics_ = nullptr;
   sqlite3_int64 changes_before_ = 0;
   uint32_t pages_max_ = 0;
+  uint64_t growth_mib_ = 512;
   int64_t changed_rows_ = 0, rows_max_ = INT64_MAX;
   uint64_t random_ = 0, index_ = 0, same_index_ = 0;
   std::string denied_;             // why the last statement may not be

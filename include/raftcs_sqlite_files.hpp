@@ -42,6 +42,11 @@ class SqliteFiles {
   uint32_t pages() const { return pages_; }
   bool cleans_pages() const { return pages_ < kCleanedPagesMax; }  // see clean()
   void zero_padding(bool zeroes) { zeroes_padding_ = zeroes; }     // see clean_padding()
+  // The page count that one transaction must not pass: see kCleanedPagesMax.
+  uint32_t reachable_pages() const { return cleans_pages() ? (1u << 25) - 1 : UINT32_MAX - 1; }
+  // Of each journal or sort.
+  void limit_temporary_bytes(uint64_t most) { temporary_bytes_max_ = most; }
+  uint64_t temporary_bytes_max() const { return temporary_bytes_max_; }
   // Another number whenever tables have changed; as it is in the file.
   uint32_t schema_version() { return in_head(40); }
   uint32_t last_change() { return in_head(24); }     // the counter, as it is in the file
@@ -65,7 +70,7 @@ class SqliteFiles {
     uint32_t file;
   };
   static constexpr size_t kInMemoryMax = 4 << 20;     // of a passing file; whole pages
-  static constexpr uint64_t kPassingMax = 256 << 20;  // so much may one of them have
+  static constexpr uint64_t kPassingMax = 256 << 20;  // of each, by default
   // A page of a long value begins with the number of the next one. From 2^25 on that can look like
   // the head of a page of a tree. One transaction adds less than is left until there.
   static constexpr uint32_t kCleanedPagesMax = (1u << 25) - 3 * 65'536;
@@ -198,7 +203,7 @@ class SqliteFiles {
     return n == size ? SQLITE_OK : SQLITE_IOERR_SHORT_READ;
   }
   int write_passing(Passing* to, const void* data, size_t size, uint64_t offset) {
-    if (offset + size > kPassingMax) {
+    if (offset + size > temporary_bytes_max_) {
       was_too_large_ = true;
       return SQLITE_FULL;
     }
@@ -336,6 +341,7 @@ class SqliteFiles {
   const std::string name_;
   sqlite3_vfs vfs_{};
   sqlite3_int64 now_ms_ = 0;
+  uint64_t temporary_bytes_max_ = kPassingMax;
   uint32_t main_ = 0;
   uint32_t change_counter_ = 0, pages_ = 0;
   bool has_failed_ = false, has_written_ = false, was_too_large_ = false;

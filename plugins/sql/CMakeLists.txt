@@ -16,6 +16,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   add_library(sql_objects OBJECT sql.cpp dates.cpp digests.cpp engine.cpp functions.cpp
     held_pages.cpp history.cpp lock.cpp memory.cpp no_draws.cpp parts.cpp recorder.cpp regexp.cpp
     results.cpp row_numbers.cpp sharing.cpp skipped_ids.cpp steps.cpp tuning.cpp)
+  target_sources(sql_objects PRIVATE limits.cpp local_files.cpp)
   rcs_unity(sql_objects)
   set_source_files_properties(regexp.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # another Step
   target_compile_definitions(sql_objects PRIVATE SQLITE_ENABLE_PREUPDATE_HOOK)  # for sqlite3.h

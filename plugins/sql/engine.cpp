@@ -17,6 +17,8 @@ constexpr size_t kKeptBytesMax = 10'000;  // of one statement
 constexpr int kValueBytesMax = 64 << 20;  // as raftcs_sm::Sqlite has it
 constexpr uint32_t kParametersMax = 32'766;
 constexpr int kStepsPerClockReading = 500;
+// Far more than the statements that SQLite runs only on a cold connection, which must not count.
+constexpr int64_t kStepsPerCount = 1'000'000;
 
 raftcs_sm::Sqlite::Revision revision_of(uint32_t apply_version) {
   using Revision = raftcs_sm::Sqlite::Revision;
@@ -68,28 +70,83 @@ bool changes_rows(std::string_view sql) {
 
 }  // namespace
 
-Engine::Engine(const raftcs_sm::Files& files, uint32_t apply_version, Recorder* recorder)
-    : files_(files),
+Engine::Engine(const Host& host, uint32_t apply_version, Recorder* recorder)
+    : files_(host),
       recorder_(recorder),
       version_(apply_version),
       db_(
-          files, "main.db", 8'000, [this](raftcs_sm::Sqlite& db) { add_functions(db); },
+          files_.files(), "main.db", 8'000, [this](raftcs_sm::Sqlite& db) { add_functions(db); },
           revision_of(apply_version)) {
-  db_.ignore_pragmas([this](const char* name, const char* value) {
-    if (is_corrected()) tuning_reply_ = tuning_reply(name, value);
-    return tuning_reply_.has_value();
-  });
-  db_.watch_rows([this](const char* table, int64_t row) {
+  db_.ignore_pragmas(
+      [this](const char* name, const char* value) { return ignores_pragma(name, value); });
+  db_.watch_rows([this](const char* table, int64_t row, bool is_new) {
     try {
       if (SkippedIds* const ids = skipped_ids()) ids->use(table, row);
+      if (is_timed() && is_new && row != row_number_) unnumbered_.insert(table);
     } catch (const std::bad_alloc&) {
       StatementMemory::report_shortage();
     }
   });
 }
 
+bool Engine::ignores_pragma(const char* name, const char* value) {
+  if (!is_corrected()) return false;
+  const Limits::Field limit = Limits::of_pragma(name);
+  if (limit == nullptr) {
+    tuning_reply_ = tuning_reply(name, value);
+    return tuning_reply_.has_value();
+  }
+  const Limits& latest = maintenance_ && maintenance_->limits ? *maintenance_->limits : limits_;
+  if (value != nullptr)
+    limit_change_ = {limit, value};
+  else
+    tuning_reply_ = "select " + std::to_string(latest.*limit) + " as " + name;
+  return true;
+}
+
+// Such a statement is not run: `one` becomes an empty one.
+void Engine::note_maintenance(std::string_view statement, Prepared* one) {
+  const bool sets_limit = limit_change_ && begins_with(statement, "pragma");
+  if (!sets_limit && !(maintenance_ && begins_with(statement, "vacuum"))) return;
+  sqlite3_finalize(std::exchange(one->made, nullptr));
+  ++writes_;
+  if (!maintenance_) throw Refused(SQLITE_ERROR, "a limit cannot be set within a transaction");
+  if (sets_limit) {
+    if (!maintenance_->limits) maintenance_->limits = limits_;
+    return maintenance_->limits->set(limit_change_->field, limit_change_->value);
+  }
+  if (contains(statement, "into"))
+    throw Refused(SQLITE_AUTH, "VACUUM INTO is not supported: use 'raftcs sql export'");
+  maintenance_->vacuums = true;
+}
+
+void Engine::store_limits(const Limits& limits) {
+  limits.write(files_.host().files);
+  limits_ = limits;
+}
+
+// The size of the database bounds its work, so no limit applies.
+void Engine::vacuum() {
+  const Ending ending{this};
+  forget();
+  db_.limit_rows(INT64_MAX);
+  db_.limit_temporary_mib(UINT32_MAX);
+  db_.vacuum();
+}
+
+void Engine::allow_large_statements() {
+  is_large_ = true;
+  deadline_.at.reset();
+}
+
+void Engine::renew_budget() {
+  steps_left_ = limits_.steps;
+  last_allowed_row_ =
+      is_timed() ? std::min(limits_.rows, kQueryRowsMax) : db_.changed_rows() + limits_.rows;
+  db_.limit_rows(last_allowed_row_);
+}
+
 void Engine::add_functions(raftcs_sm::Sqlite& db) {
-  db.limit_rows(kRowsMax);
   if (recorder_ != nullptr) recorder_->attach(db.c());
   const auto add = [&](const char* name, auto function) {
     db.check(sqlite3_create_function(db.c(), name, 0, SQLITE_UTF8 | SQLITE_INNOCUOUS, this,
@@ -113,7 +170,8 @@ void Engine::add_functions(raftcs_sm::Sqlite& db) {
 }
 
 void Engine::start(const raftcs_sm::Command& command) {
-  steps_left_ = kStepsMax;
+  renew_budget();
+  writes_ = 0;
   row_number_.reset();
   deadline_.at.reset();
   origin_ = {command.index, db_.seed()};
@@ -122,9 +180,9 @@ void Engine::start(const raftcs_sm::Command& command) {
 }
 
 void Engine::start(const raftcs_sm::Query& query) {
-  steps_left_ = kStepsMax;
+  renew_budget();
   row_number_.reset();
-  deadline_.at = Clock::now() + kQueryMax;
+  deadline_.at = Clock::now() + std::chrono::milliseconds(limits_.query_ms);
   origin_ = {};
   random_.restart(origin_, 0, query.time_ns);
 }
@@ -157,11 +215,12 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
     return kept_.front();
   }
   if (sql.find('\0') != std::string_view::npos) throw Malformed("a statement has a zero byte");
-  if (is_strict() && begins_with(begin_of(sql), "vacuum"))
+  if (is_strict() && !is_corrected() && begins_with(begin_of(sql), "vacuum"))
     throw Refused(SQLITE_AUTH, "VACUUM is not supported: the space of deleted rows is used again");
   const char* tail = nullptr;
   Prepared one;
   tuning_reply_.reset();
+  limit_change_.reset();
   one.made = db_.compile(sql, &tail);
   const std::optional<std::string> tuning = std::exchange(tuning_reply_, std::nullopt);
   if (tuning && !tuning->empty()) {
@@ -177,6 +236,7 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
   const auto size = static_cast<size_t>(tail - sql.data());
   if (is_recorded()) recorder_->runs(begin_of(sql.substr(0, size)));
   *rest = begin_of(sql.substr(size));
+  note_maintenance(begin_of(sql.substr(0, size)), &one);
   if (one.made != nullptr) {
     one.width = sqlite3_column_count(one.made);
     one.reads = sqlite3_stmt_readonly(one.made) != 0;
@@ -195,7 +255,8 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
   }
   // Those of PRAGMAs stay as they are when tables change.
   const bool is_pragma = begins_with(begin_of(sql), "pragma");
-  if (alters || explains || is_pragma || db_.is_setting() || one.made == nullptr ||
+  const bool is_vacuum = begins_with(begin_of(sql), "vacuum");
+  if (alters || explains || is_pragma || is_vacuum || db_.is_setting() || one.made == nullptr ||
       !rest->empty() || sql.size() > kKeptBytesMax) {
     once_ = std::move(one);
     return once_;
@@ -279,7 +340,17 @@ void Engine::use_version(uint32_t apply_version) {
   if (is_strict() != was_strict) forget();
   db_.let_pass_as_before(!is_strict());
   db_.use_revision(revision_of(apply_version));
-  if (is_command_ && is_corrected() && !skipped_ids_) skipped_ids_.emplace(files_);
+  if (is_command_ && is_corrected() && !skipped_ids_) skipped_ids_.emplace(files_.host().files);
+  is_large_ = false;
+  maintenance_.reset();
+  // The instance that runs commands is the only one that changes the limits.
+  if (!is_corrected())
+    limits_ = kLimitsBeforeVersion6;
+  else if (!is_command_ || !has_read_limits_)
+    limits_ = Limits::read(files_.host().files);
+  has_read_limits_ = is_corrected();
+  db_.limit_growth_mib(static_cast<uint64_t>(limits_.growth_mib));
+  db_.limit_temporary_mib(static_cast<uint64_t>(limits_.temp_mib));
 }
 
 // SQLite counts for each statement, also for those that FTS5 and others keep for themselves. So all
@@ -287,44 +358,91 @@ void Engine::use_version(uint32_t apply_version) {
 void Engine::begin(const Prepared& one) {
   memory_ = is_corrected() ? StatementMemory(kLargeBlocksBytesMax) : StatementMemory();
   if (one.is_setting) return;
-  if (!is_command_) {
-    if (deadline_.has_passed()) throw TooMuchWork();
-    const auto is_late = [](void* self) {
-      return static_cast<Engine*>(self)->deadline_.has_passed() ? 1 : 0;
+  if (is_timed()) {
+    if (deadline_.has_passed()) exceed(&Limits::query_ms);
+    const int64_t temp_mib = one.reads || !is_corrected() ? limits_.temp_mib : kQueryChangesMibMax;
+    db_.limit_temporary_mib(static_cast<uint64_t>(std::min(temp_mib, limits_.temp_mib)));
+    const auto must_end = [](void* self) {
+      const auto& engine = *static_cast<Engine*>(self);
+      return engine.deadline_.has_passed() || engine.has_changed_too_much() ? 1 : 0;
     };
-    return sqlite3_progress_handler(db_.c(), kStepsPerClockReading, is_late, this);
+    return sqlite3_progress_handler(db_.c(), kStepsPerClockReading, must_end, this);
   }
-  if (steps_left_ <= 0) throw TooMuchWork();
+  if (is_large_) renew_budget();
+  if (steps_left_ <= 0) exceed(&Limits::steps);
   for (sqlite3_stmt* s = nullptr; has_others_ && (s = sqlite3_next_stmt(db_.c(), s)) != nullptr;)
     sqlite3_stmt_status(s, SQLITE_STMTSTATUS_VM_STEP, 1);
-  if (is_strict() && one.is_recursive)
-    return sqlite3_progress_handler(db_.c(), kRecursiveLookSteps, shorten_values, this);
-  const auto is_too_much = [](void*) { return 1; };
-  sqlite3_progress_handler(db_.c(), steps_left_, is_too_much, nullptr);
+  counting_.shortens_values = is_strict() && one.is_recursive;
+  counting_.period =
+      static_cast<int>(is_corrected() ? std::min(steps_left_, kStepsPerCount) : steps_left_);
+  if (counting_.shortens_values || !is_command_) counting_.period = kRecursiveLookSteps;
+  sqlite3_progress_handler(db_.c(), counting_.period, count_steps, this);
 }
 
-int Engine::shorten_values(void* self) {
+int Engine::count_steps(void* self) {
   auto& engine = *static_cast<Engine*>(self);
-  engine.recursive_steps_ += kRecursiveLookSteps;
-  const int64_t most = kRecursiveByteSteps / engine.recursive_steps_;
-  sqlite3_limit(engine.db_.c(), SQLITE_LIMIT_LENGTH,
-                static_cast<int>(std::min<int64_t>(most, kValueBytesMax)));
-  return engine.recursive_steps_ >= engine.steps_left_ ? 1 : 0;
+  Counting& counting = engine.counting_;
+  counting.steps += counting.period;
+  engine.files_.add_work(static_cast<uint64_t>(counting.period));
+  if (counting.shortens_values) {
+    const int64_t least = engine.is_corrected() ? kRecursiveValueBytesMin : 0;
+    const auto most =
+        std::clamp<int64_t>(kRecursiveByteSteps / counting.steps, least, kValueBytesMax);
+    sqlite3_limit(engine.db_.c(), SQLITE_LIMIT_LENGTH, static_cast<int>(most));
+  }
+  if (!engine.is_command_ && engine.files_.is_cancelled()) return 1;
+  return counting.steps >= engine.steps_left_ ? 1 : 0;
+}
+
+bool Engine::has_changed_too_much() const {
+  return is_timed() && files_.overlay_bytes() > uint64_t{kQueryChangesMibMax} << 20;
+}
+
+void Engine::exceed(Limits::Field limit) const {
+  if (is_corrected()) throw TooMuchWork{limits_.exceeded(limit)};
+  throw TooMuchWork{
+      "it would take more than 50000000 steps of SQLite's machine, change more than 200000 rows, "
+      "or take a query more than 8 s"};
+}
+
+void Engine::check_limits(const Prepared& one, int stepped) {
+  const bool has_too_many_rows = db_.changed_rows() > last_allowed_row_;
+  const bool is_full = stepped == SQLITE_FULL && is_corrected();
+  const bool has_filled_temp = is_full && db_.has_exceeded_temporary_limit();
+  if (has_changed_too_much() ||
+      (is_timed() && ((has_too_many_rows && limits_.rows > kQueryRowsMax) ||
+                      (has_filled_temp && !one.reads && limits_.temp_mib > kQueryChangesMibMax))))
+    throw TooMuchWork{"an optimistic transaction can change at most " +
+                      std::to_string(kQueryRowsMax) + " rows and " +
+                      std::to_string(kQueryChangesMibMax) +
+                      " MiB: upgrade the client library and the service, or run the statement "
+                      "outside a transaction"};
+  if (has_too_many_rows) exceed(&Limits::rows);
+  if (has_filled_temp) exceed(&Limits::temp_mib);
+  if (is_full)
+    throw Refused(SQLITE_FULL, "no row ids are left, or " + limits_.exceeded(&Limits::growth_mib));
+  if (stepped == SQLITE_INTERRUPT && !is_command_ && files_.is_cancelled())
+    throw raftcs_sm::Error(RAFTCS_ERR_CANCELLED, "the query was cancelled");
+  if (stepped == SQLITE_INTERRUPT) exceed(is_timed() ? &Limits::query_ms : &Limits::steps);
 }
 
 bool Engine::step(const Prepared& one) {
   const int stepped = memory_.step(one.made);
   if (memory_.failure() == StatementMemory::Failure::kShortage) throw std::bad_alloc();
   if (memory_.failure() == StatementMemory::Failure::kOverLimit)
-    throw TooMuchWork{TooMuchWork::Cause::kMemory};
+    throw TooMuchWork{"the statement needs more than " +
+                      std::to_string(kLargeBlocksBytesMax >> 20) +
+                      " MiB for large values at once: handle fewer of them in one statement"};
   if (stepped == SQLITE_NOMEM)  // although no allocation has failed
     throw Refused(
         SQLITE_ERROR,
         "a function cannot use its arguments: check for NULL, as in snippet(), and for huge sizes");
   if (is_shared_ && skipped_ids_ && skipped_ids_->has_changes()) throw NotPlain();
-  if (stepped == SQLITE_TOOBIG && recursive_steps_ > 0)
-    throw TooMuchWork{TooMuchWork::Cause::kRecursion};
-  if (stepped == SQLITE_INTERRUPT || db_.changed_rows() > kRowsMax) throw TooMuchWork();
+  if (stepped == SQLITE_TOOBIG && counting_.shortens_values && counting_.steps > 0)
+    throw TooMuchWork{
+        "a recursive query takes too many steps for values as long as these: do its rows form a "
+        "cycle?"};
+  check_limits(one, stepped);
   db_.check(stepped);
   return stepped == SQLITE_ROW;
 }
@@ -336,9 +454,13 @@ void Engine::end(const Prepared& one, int64_t changes_before) {
   if (one.made == nullptr) return;  // blanks, or a comment
   // Else it would count BEGIN and COMMIT too, whose steps add up since this member began.
   sqlite3_progress_handler(db_.c(), 0, nullptr, nullptr);
-  if (std::exchange(recursive_steps_, 0) > 0)
-    sqlite3_limit(db_.c(), SQLITE_LIMIT_LENGTH, kValueBytesMax);
-  steps_left_ -= sqlite3_stmt_status(one.made, SQLITE_STMTSTATUS_VM_STEP, 1);
+  const Counting counted = std::exchange(counting_, {});
+  if (counted.shortens_values) sqlite3_limit(db_.c(), SQLITE_LIMIT_LENGTH, kValueBytesMax);
+  const auto steps =
+      static_cast<uint32_t>(sqlite3_stmt_status(one.made, SQLITE_STMTSTATUS_VM_STEP, 1));
+  steps_left_ -=
+      counted.steps > INT32_MAX ? counted.steps : int64_t{steps};  // SQLite's count wraps
+  files_.add_work(steps);
   sqlite3_reset(one.made);
   if (&one == &once_) sqlite3_finalize(std::exchange(once_.made, nullptr));
 }

@@ -10,6 +10,8 @@
 #include <unordered_map>
 
 #include "functions.hpp"
+#include "limits.hpp"
+#include "local_files.hpp"
 #include "memory.hpp"
 #include "packing.hpp"
 #include "raftcs_sqlite.hpp"
@@ -19,26 +21,23 @@
 
 namespace sql {
 
-// What the statements of a command may do together, in steps of SQLite's machine and in rows that
-// change. Other clients wait meanwhile: mostly less than a second, with many indexes some. It is
-// the same on all members.
-constexpr int kStepsMax = 50'000'000;
-constexpr int kRowsMax = 200'000;
+// What a query may change, unless it belongs to a large transaction. An optimistic transaction
+// repeats its steps, so beyond this its client takes the write lock.
+constexpr int64_t kQueryRowsMax = 200'000, kQueryChangesMibMax = 64;
 // A step costs more if its values are long, and a recursive query may make them longer for ever, as
 // a path through rows that form a cycle. So there a value has at most this many bytes, divided by
 // the steps that the statement has taken: 64 MiB at first, 1 MiB after 32,768 steps.
 constexpr int64_t kRecursiveByteSteps = int64_t{1} << 35;
 constexpr int kRecursiveLookSteps = 1'024;
+constexpr int64_t kRecursiveValueBytesMin = 4'096;  // from kCorrectedFrom on
 // From this behaviour version on that holds, and raftcs_sm::Sqlite lets nothing pass as before.
 constexpr uint32_t kStrictFrom = 4;
 // From this one on, the corrections that README.md lists under "Behaviour versions" apply.
 constexpr uint32_t kCorrectedFrom = 6;
-// No two members need answer a query alike, so time ends it.
-constexpr std::chrono::seconds kQueryMax{8};
 
-// The statements of the command would do more than that.
+// The statements would exceed a limit.
 struct TooMuchWork {
-  enum class Cause { kWork, kRecursion, kMemory } cause = Cause::kWork;
+  std::string message;
 };
 
 // In a transaction of several commands: this one might do something else than it does alone.
@@ -60,12 +59,13 @@ struct Prepared {
 class Engine {
  public:
   // `recorder`: gets what commands change, or is NULL.
-  Engine(const raftcs_sm::Files& files, uint32_t apply_version, Recorder* recorder = nullptr);
+  Engine(const Host& host, uint32_t apply_version, Recorder* recorder = nullptr);
   ~Engine() { forget(); }
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
 
   raftcs_sm::Sqlite& db() { return db_; }
+  LocalFiles& files() { return files_; }
   uint32_t version() const { return version_; }
   bool is_corrected() const { return version_ >= kCorrectedFrom; }
   // NULL except in commands from kCorrectedFrom on.
@@ -75,6 +75,7 @@ class Engine {
   void transaction(const Call& call, F&& f) {
     const Ending ending{this};
     is_command_ = std::is_same_v<Call, raftcs_sm::Command>;
+    if (!is_command_) files_.begin_overlay();
     use_version(call.apply_version);
     const uint32_t schema_before = skipped_ids() != nullptr ? db_.schema_version() : 0;
     db_.transaction(call, [&] {
@@ -84,7 +85,16 @@ class Engine {
     });
     if (SkippedIds* const ids = skipped_ids())
       db_.schema_version() == schema_before ? ids->commit() : ids->clear();
+    if (maintenance_ && maintenance_->limits) store_limits(*maintenance_->limits);
   }
+
+  // These two hold for the rest of the command or query.
+  // Each statement may do as much as a whole command, however long that takes.
+  void allow_large_statements();
+  // VACUUM and PRAGMAs that set limits are accepted, and take effect after the transaction.
+  void allow_maintenance() { maintenance_.emplace(); }
+  bool wants_vacuum() const { return maintenance_ && maintenance_->vacuums; }
+  void vacuum();
 
   // One transaction for several commands (raftcs_sm::Sqlite::together). Throws NotPlain.
   template <class F>
@@ -107,6 +117,7 @@ class Engine {
   // One transaction for several queries (raftcs_sm::Sqlite::hold).
   template <class F>
   void hold(const raftcs_sm::Query& query, F&& f) {
+    files_.begin_overlay();
     use_version(query.apply_version);
     db_.hold(query, [&] {
       start(query);
@@ -123,10 +134,15 @@ class Engine {
   // What next_row_number() gives from here on (row_numbers.hpp); at first NULL.
   void set_row_number(std::optional<int64_t> number) { row_number_ = number; }
 
+  // This query's transaction has added rows to the table without next_row_number().
+  bool has_unnumbered_rows(const std::string& table) const { return unnumbered_.contains(table); }
+
   // How many rows the last statement has changed.
   int64_t changes() const { return changes_; }
   // After a refusal: SQLite has ended the transaction, or must, as with OR ROLLBACK.
   bool is_over() const;
+  // After a refusal: the transaction's only write has kept some rows, as with OR FAIL.
+  bool has_kept_rows() const { return changes_ > 0 && writes_ == 1 && !is_shared_ && !is_over(); }
 
   // Runs one statement, or several without parameters. `in` has the parameters, or is NULL. Calls
   // each_row(const Prepared&) for the rows of the last one, until that gives false. Gives the last
@@ -134,9 +150,12 @@ class Engine {
   template <class F>
   const Prepared& run(std::string_view sql, Unpacker* in, F&& each_row) {
     for (;;) {
+      changes_ = 0;
       std::string_view rest;
       const Prepared& one = prepare(sql, &rest);
       const bool is_last = rest.empty();
+      if (one.made != nullptr && !one.reads)
+        writes_ += is_last ? 1 : 2;  // a script is no single write
       const Use use{this, &one, sqlite3_total_changes64(db_.c())};
       if (!is_last && in != nullptr) refuse_parameters();
       if (is_shared_ && !one.is_plain) throw NotPlain();
@@ -161,6 +180,8 @@ class Engine {
     Engine* engine;
     ~Ending() {
       engine->is_shared_ = false;
+      engine->files_.end_overlay();
+      engine->unnumbered_.clear();
       engine->earlier_changes_.reset();
       if (engine->db_.connections() != engine->connection_) engine->forget();
     }
@@ -173,6 +194,23 @@ class Engine {
     ~Use() { engine->end(*one, changes_before); }
   };
 
+  struct Maintenance {
+    std::optional<Limits> limits;
+    bool vacuums;
+  };
+  struct LimitChange {
+    Limits::Field field;
+    std::string value;
+  };
+
+  bool ignores_pragma(const char* name, const char* value);
+  void note_maintenance(std::string_view statement, Prepared* one);
+  void store_limits(const Limits& limits);
+  void renew_budget();
+  bool is_timed() const { return !is_command_ && !is_large_; }
+  bool has_changed_too_much() const;
+  [[noreturn]] void exceed(Limits::Field limit) const;
+  void check_limits(const Prepared& one, int stepped);
   void add_functions(raftcs_sm::Sqlite& db);
   const Prepared& prepare(std::string_view sql, std::string_view* rest);
   void bind(const Prepared& one, Unpacker* in);
@@ -183,7 +221,7 @@ class Engine {
   void start(const raftcs_sm::Query& query);
   void apply_setting();
   void begin(const Prepared& one);
-  static int shorten_values(void* self);
+  static int count_steps(void* self);
   bool step(const Prepared& one);
   void end(const Prepared& one, int64_t changes_before);
   bool is_strict() const { return version_ >= kStrictFrom; }
@@ -193,7 +231,7 @@ class Engine {
   bool has_plain_tables();
   bool has_row(const char* select);
 
-  const raftcs_sm::Files files_;
+  LocalFiles files_;
   Recorder* const recorder_;
   uint32_t version_;
   Deadline deadline_;
@@ -203,19 +241,29 @@ class Engine {
   std::optional<SkippedIds> skipped_ids_;
   std::optional<std::string> tuning_reply_;  // for the statement that was compiled last
   std::optional<int64_t> earlier_changes_;   // what changes() gives until rows change
+  std::optional<LimitChange> limit_change_;  // of the statement that was compiled last
+  std::optional<Maintenance> maintenance_;   // nullopt: not allowed
+  Limits limits_;
+  bool has_read_limits_ = false;
+  TableNames unnumbered_;
   raftcs_sm::Sqlite db_;
   std::list<Prepared> kept_;  // the last one that was used is the first
   std::unordered_map<std::string_view, std::list<Prepared>::iterator> found_;
   Prepared once_;  // one that is not kept
   uint64_t connection_ = 0, alterations_ = 0;
   std::optional<int64_t> row_number_;
-  bool is_command_ = false, is_shared_ = false;
+  bool is_command_ = false, is_shared_ = false, is_large_ = false;
   std::optional<bool> has_plain_tables_;
   bool schema_may_ask_changes_ = true;  // in a view, trigger or default; known with the one above
   bool has_others_ = true;              // statements of virtual tables, perhaps
   int64_t changes_ = 0;
-  int steps_left_ = 0;
-  int recursive_steps_ = 0;  // of the statement that runs, if it is such a one
+  int64_t writes_ = 0;  // statements of this command
+  int64_t steps_left_ = 0, last_allowed_row_ = 0;
+  struct Counting {  // of the statement that runs
+    int64_t steps = 0;
+    int period = 0;
+    bool shortens_values = false;
+  } counting_;
 };
 
 }  // namespace sql

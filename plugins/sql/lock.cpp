@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cstring>
 
-#include "results.hpp"
+#include "staged_steps.hpp"
 
 namespace sql {
 namespace {
@@ -39,8 +39,10 @@ void check_end(const Unpacker& in) {
 struct Lock::Place {
   char name[kNameBytes];
   int64_t until_ns;  // the first one has the lock for so long, the others their place
-  int64_t hold_ns;
+  int64_t hold;      // in ns; for a write lock, with all bits inverted
 
+  bool writes() const { return hold < 0; }
+  int64_t hold_ns() const { return writes() ? ~hold : hold; }
   bool is(std::string_view other) const { return std::string_view(name, kNameBytes) == other; }
 };
 
@@ -51,18 +53,28 @@ void Lock::settle(Places* places, int64_t now_ns) {
   places->erase(std::remove_if(places->begin() + 1, places->end(), is_gone), places->end());
   if (places->front().until_ns > now_ns) return;
   places->erase(places->begin());
-  if (!places->empty()) places->front().until_ns = now_ns + places->front().hold_ns;
+  if (!places->empty()) places->front().until_ns = now_ns + places->front().hold_ns();
 }
 
-void Lock::answer(const Places& places, std::string_view name, int64_t now_ns, Packer* out) {
+void Lock::answer(const Places& places, bool verdict, int64_t now_ns, Packer* out) {
   const int64_t left_ns = places.empty() ? 0 : std::max<int64_t>(places[0].until_ns - now_ns, 0);
   out->array(2);
-  out->boolean(!places.empty() && places[0].is(name));
+  out->boolean(verdict);
   out->integer((left_ns + kNsPerMs - 1) / kNsPerMs);
 }
 
-// ["lock", name, wait_ms, hold_ms]
-void Lock::ask(Unpacker in, int64_t now_ns, Packer* out) {
+// Hosts recognize its first three bytes: such a command does not use up its idempotency key.
+Refusal Lock::busy(std::string_view why) {
+  Packer reply;
+  reply.array(3);
+  reply.integer(0);
+  reply.integer(SQLITE_BUSY);
+  reply.text("database is locked: " + std::string(why));
+  return {kRefused, reply.str()};
+}
+
+// ["lock" or "write_lock", name, wait_ms, hold_ms]
+void Lock::ask(Mode mode, Unpacker in, int64_t now_ns, Packer* out) {
   const std::string_view name = read_name(&in);
   const int64_t wait_ns = read_ns(&in, "the time to wait", kWaitMsMax);
   const int64_t hold_ns = read_ns(&in, "the time to have the lock", kHoldMsMax);
@@ -71,29 +83,48 @@ void Lock::ask(Unpacker in, int64_t now_ns, Packer* out) {
   settle(&places, now_ns);
   auto mine = std::find_if(places.begin(), places.end(), [&](const auto& p) { return p.is(name); });
   if (mine == places.end()) {
-    if (places.size() >= kPlacesMax) {
-      Packer why;
-      why.array(3);
-      why.integer(0);
-      why.integer(SQLITE_BUSY);
-      why.text("database is locked: " + std::to_string(kPlacesMax) + " programs wait for it");
-      throw Refusal{kRefused, why.str()};
-    }
+    if (places.size() >= kPlacesMax)
+      throw busy(std::to_string(kPlacesMax) + " programs wait for it");
     mine = places.insert(places.end(), Place{});
     std::memcpy(mine->name, name.data(), kNameBytes);
     if (places.size() == 1) mine->until_ns = now_ns + hold_ns;
   }
-  mine->hold_ns = hold_ns;
+  mine->hold = mode == Mode::kWrite ? ~hold_ns : hold_ns;
+  if (mode == Mode::kWrite) mine->until_ns = now_ns + hold_ns;  // the holder renews its lease
   if (mine != places.begin()) mine->until_ns = now_ns + wait_ns;
   write(places);
-  answer(places, name, now_ns, out);
+  answer(places, places[0].is(name), now_ns, out);
 }
 
 // ["lock", name]
 void Lock::look(Unpacker in, int64_t now_ns, Packer* out) {
   const std::string_view name = read_name(&in);
   check_end(in);
-  answer(read(), name, now_ns, out);
+  const Places places = read();
+  answer(places, !places.empty() && places[0].is(name), now_ns, out);
+}
+
+// ["writable"]
+void Lock::look_for_writer(int64_t now_ns, Packer* out) {
+  const Places places = read();
+  answer(places, places.empty() || !places[0].writes(), now_ns, out);
+}
+
+bool Lock::is_wanted_for_writing() {
+  const Places places = read();
+  return std::any_of(places.begin(), places.end(), [](const Place& one) { return one.writes(); });
+}
+
+std::string Lock::writer() {
+  const Places places = read();
+  return !places.empty() && places[0].writes() ? std::string(places[0].name, kNameBytes) : "";
+}
+
+void Lock::expire(int64_t now_ns) {
+  Places places = read();
+  const size_t before = places.size();
+  settle(&places, now_ns);
+  if (places.size() != before) write(places);
 }
 
 void Lock::give_up(std::string_view name, int64_t now_ns) {
@@ -118,10 +149,12 @@ Lock::Places Lock::read() {
 }
 
 void Lock::write(const Places& places) {
+  const std::string before = writer();
   raftcs_sm::File file = files_.open(kLockFile);
   const size_t size = places.size() * sizeof(Place);
   if (size > 0) file.write(0, {reinterpret_cast<const char*>(places.data()), size});
   file.truncate(size);
+  if (!before.empty() && writer() != before) StagedSteps(files_).clear();
 }
 
 }  // namespace sql

@@ -1,26 +1,37 @@
 // lock.hpp: whose turn it is among the programs that say BEGIN IMMEDIATE ("A lock" in README.md).
-// It keeps nobody else from writing.
+// A write lock keeps all others from writing; an advisory one only keeps them from the lock.
 //
 // It is in a state file of its own, which is empty while nobody has it: the holder, and behind it
 // those who wait, in the order of the log. Time passes with commands only, so all members agree.
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "packing.hpp"
 #include "raftcs_plugin.hpp"
+#include "results.hpp"
 
 namespace sql {
 
 class Lock {
  public:
+  enum class Mode { kAdvisory, kWrite };
+
   explicit Lock(const raftcs_sm::Files& files) : files_(files) {}
 
   // These read what follows in the message, and add the reply.
-  void ask(Unpacker in, int64_t now_ns, Packer* out);
+  void ask(Mode mode, Unpacker in, int64_t now_ns, Packer* out);
   void look(Unpacker in, int64_t now_ns, Packer* out);
+  void look_for_writer(int64_t now_ns, Packer* out);
+
+  bool is_wanted_for_writing();  // a write lock is held or waited for
+  std::string writer();          // the holder of a write lock, or ""
+  void expire(int64_t now_ns);
+  static Refusal busy(std::string_view why = "another transaction holds the write lock");
+
   // The lock, or the place in the queue; if it has none nothing happens.
   void give_up(std::string_view name, int64_t now_ns);
 
@@ -28,7 +39,7 @@ class Lock {
   struct Place;
   using Places = std::vector<Place>;  // the first one has the lock
   static void settle(Places* places, int64_t now_ns);
-  static void answer(const Places& places, std::string_view name, int64_t now_ns, Packer* out);
+  static void answer(const Places& places, bool verdict, int64_t now_ns, Packer* out);
   Places read();
   void write(const Places& places);
 

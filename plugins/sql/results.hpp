@@ -18,6 +18,7 @@ enum AppCode : int32_t {
   kTooMuchWork = 6,
   kForgotten = 7,
   kLost = 8,
+  kRunning = 9,
 };
 
 // Ends a command or query with this answer. Nothing has changed then.

@@ -10,6 +10,7 @@ namespace sql {
 namespace {
 
 constexpr int64_t kOwnedNs = 10'000'000'000;
+constexpr int64_t kContendedNs = 3'600'000'000'000;  // after a conflict
 constexpr size_t kOwnersMax = 1'000;
 // Left free for rows that others add without a trial, when there are others.
 constexpr int64_t kGap = 16;
@@ -172,7 +173,8 @@ std::optional<NumberedInsert> numbered(Engine& engine, std::string_view sql) {
   at.next();
   if (at.is(",")) return std::nullopt;  // more rows
   const int64_t last = sqlite3_last_insert_rowid(db);
-  if (engine.is_corrected() && (ignores || at.is("on") || last == 0)) out.ambiguous_number = last;
+  out.may_add_none = ignores || at.is("on");
+  if (engine.is_corrected() && (out.may_add_none || last == 0)) out.ambiguous_number = last;
   out.sql = std::string(sql.substr(0, columns)) + ", rowid" +
             std::string(sql.substr(columns, values - columns)) + ", next_row_number()" +
             std::string(sql.substr(values));
@@ -197,6 +199,33 @@ bool claim_number(Engine& engine, const std::string& table, int64_t number) {
   return true;
 }
 
+bool can_reserve_number(Engine& engine, const NumberedInsert& insert) {
+  return engine.is_corrected() && !insert.may_add_none &&
+         !engine.has_unnumbered_rows(insert.table) && sequence_of(engine, insert.table);
+}
+
+std::optional<int64_t> reserve_number(Engine& engine, const std::string& table, int64_t wanted) {
+  const std::optional<int64_t> sequence = sequence_of(engine, table);
+  if (!sequence) return std::nullopt;
+  const int64_t last = std::max<int64_t>(
+      {*sequence, first_value(engine, "select max(rowid) from " + quoted(table)), 0});
+  if (std::max(last, wanted) > INT64_MAX / 2)
+    return std::nullopt;  // a rollback must not use up all
+  const int64_t number = std::max(wanted, last + 1);
+  Packer values;
+  values.array(2);
+  values.integer(number);
+  values.text(table);
+  first_value(engine, "update sqlite_sequence set seq = ? where name = ? collate nocase", values);
+  if (engine.changes() == 0)
+    first_value(engine,
+                "insert into sqlite_sequence select name, ? from sqlite_schema where type = "
+                "'table' and name = ? collate nocase",
+                values);
+  engine.skipped_ids()->skip(table, last + 1, number);
+  return number;
+}
+
 RowNumbers& RowNumbers::of(const std::string& service) {
   static std::mutex mutex;
   static std::map<std::string, std::unique_ptr<RowNumbers>> all;
@@ -211,6 +240,11 @@ void RowNumbers::written(uint64_t session, int64_t time_ns) {
   if (session != writer_) others_ns_ = written_ns_;
   writer_ = session;
   written_ns_ = time_ns;
+}
+
+void RowNumbers::conflicted(int64_t time_ns) {
+  const std::lock_guard lock(mutex_);
+  conflict_ns_ = time_ns;
 }
 
 RowNumbers::Owners& RowNumbers::held(Engine& engine, const std::string& table) {
@@ -252,7 +286,8 @@ void RowNumbers::hold(Engine& engine, const std::string& table, const Program& p
   mine.turn = std::max(mine.turn, program.turn);
 }
 
-int64_t RowNumbers::next(Engine& engine, const NumberedInsert& insert, const Program& program) {
+RowNumbers::Next RowNumbers::next(Engine& engine, const NumberedInsert& insert,
+                                  const Program& program) {
   const std::string& table = insert.table;
   const uint64_t owner = program.name, session = program.session;
   const int64_t largest = first_value(engine, "select max(rowid) from " + quoted(table));
@@ -285,7 +320,7 @@ int64_t RowNumbers::next(Engine& engine, const NumberedInsert& insert, const Pro
   mine.most = std::max(mine.most, number);
   mine.time_ns = program.time_ns;
   mine.turn = std::max(mine.turn, program.turn);
-  return number;
+  return {number, has_others || conflict_ns_ >= program.time_ns - kContendedNs};
 }
 
 }  // namespace sql

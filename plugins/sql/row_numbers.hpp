@@ -25,6 +25,7 @@ struct NumberedInsert {
   std::string sql;    // the same, where next_row_number() gives the number
   // As the step's last_id, this one may mean that it added no row. It is never forced on a row.
   std::optional<int64_t> ambiguous_number{};
+  bool may_add_none = false;  // OR IGNORE, or an upsert
 };
 std::optional<NumberedInsert> numbered(Engine& engine, std::string_view sql);
 
@@ -32,6 +33,12 @@ bool has_row(Engine& engine, const std::string& table, int64_t number);
 // A command is about to give a new row this number. Returns false if AUTOINCREMENT forbids that,
 // because another row may have had it.
 bool claim_number(Engine& engine, const std::string& table, int64_t number);
+
+// Whether a transaction can reserve its new row's number without renumbering its other rows.
+bool can_reserve_number(Engine& engine, const NumberedInsert& insert);
+// A command moves the table's sequence past `wanted`, or else past the next free number, which only
+// a commit can then use. Returns that number; nullopt without AUTOINCREMENT.
+std::optional<int64_t> reserve_number(Engine& engine, const std::string& table, int64_t wanted);
 
 class RowNumbers;
 
@@ -43,6 +50,7 @@ struct Program {
   uint64_t session;
   int64_t time_ns;
   uint32_t last_change;  // of the database that its query sees
+  bool has_write_lock = false;
 };
 
 class RowNumbers {
@@ -52,6 +60,8 @@ class RowNumbers {
 
   // A command of this session has come.
   void written(uint64_t session, int64_t time_ns);
+  // A transaction has had a conflict. That also reveals other writers that share its session.
+  void conflicted(int64_t time_ns);
   // The program has begun another transaction, or ended one. That of `kept_turn` goes on: its
   // queries repeat steps, and may run twice.
   void release(uint64_t owner, int64_t kept_turn = 0);
@@ -61,7 +71,11 @@ class RowNumbers {
   // The transaction has this number from before.
   void hold(Engine& engine, const std::string& table, const Program& program, int64_t number);
   // For a row that the program tries to add.
-  int64_t next(Engine& engine, const NumberedInsert& insert, const Program& program);
+  struct Next {
+    int64_t number;
+    bool is_contended;  // other clients write, and may take it
+  };
+  Next next(Engine& engine, const NumberedInsert& insert, const Program& program);
 
  private:
   struct Held {
@@ -81,6 +95,7 @@ class RowNumbers {
   // By table: the session that has got all numbers since it was empty, and the last of them.
   std::map<std::string, std::pair<uint64_t, int64_t>> sole_writers_;
   uint32_t schema_version_ = 0;
+  int64_t conflict_ns_ = INT64_MIN / 2;
   uint64_t writer_ = 0;
   int64_t written_ns_ = INT64_MIN / 2;  // by that one
   int64_t others_ns_ = INT64_MIN / 2;   // by others than that one

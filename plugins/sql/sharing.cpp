@@ -25,9 +25,10 @@ bool may_share(const raftcs_sm::CommandBatch& batch, size_t at) {
   const raftcs_sm::Command command = batch.command(at);
   if (command.apply_version < kStrictFrom || command.data.size() > kSharingCommandBytesMax)
     return false;
-  // ["run", ...], as every packer writes it. Who writes it otherwise runs alone.
+  // ["run", ...], as every packer writes it. Who writes it otherwise runs alone, as does
+  // a command with a sixth value, which changes the lock.
   return command.data.size() > 5 && (command.data[0] & 0xf0) == 0x90 &&
-         command.data.substr(1, 4) == "\xa3run";
+         (command.data[0] & 0x0f) <= 5 && command.data.substr(1, 4) == "\xa3run";
 }
 
 }  // namespace

@@ -15,10 +15,14 @@ std::optional<int64_t> number_or_nil(Unpacker* in, const char* what) {
   return item.integer;
 }
 
-Seen read_seen(Unpacker* in) {
+Seen read_seen(Unpacker* in, bool is_try) {
   const Item all = in->next();
   if (all.kind == Kind::nil) return {};
   Seen seen;
+  if (is_try && all.kind == Kind::integer) {
+    seen.reserved_id = all.integer;
+    return seen;
+  }
   seen.is_new = false;
   if (all.kind != Kind::array || all.count == 2 || all.count == 4 || all.count > 5)
     throw Malformed("what was seen is [], [code] or [rows, end, digest, last_id, changes]");
@@ -89,7 +93,7 @@ bool is_same(Engine& engine, const Step& step, const Program* program) {
 
 }  // namespace
 
-std::vector<Step> read_steps(Unpacker* in) {
+std::vector<Step> read_steps(Unpacker* in, bool is_try) {
   const uint32_t count = in->next(Kind::array, "an array of steps").count;
   if (count > kStepsOfOneMax) throw Malformed("there are more than 65536 steps");
   std::vector<Step> steps(count);
@@ -105,7 +109,7 @@ std::vector<Step> read_steps(Unpacker* in) {
     }
     if (fields > 2) step.time_ms = number_or_nil(in, "the time of a step");
     if (fields > 3) step.seed = number_or_nil(in, "the seed of a step");
-    if (fields > 4) step.seen = read_seen(in);
+    if (fields > 4) step.seen = read_seen(in, is_try);
   }
   return steps;
 }
@@ -128,13 +132,24 @@ void try_new(Engine& engine, const Step& step, const Program& program, size_t by
              Packer* out) {
   set_time_and_seed(engine, step);
   engine.set_row_number(std::nullopt);
-  const std::optional<NumberedInsert> insert = numbered(engine, step.sql);
-  if (insert) engine.set_row_number(program.numbers->next(engine, *insert, program));
+  // Under the write lock nobody else adds rows, so SQLite's own numbers hold.
+  const auto insert = program.has_write_lock ? std::nullopt : numbered(engine, step.sql);
+  bool should_reserve = false;
+  if (insert && step.seen.reserved_id && !has_row(engine, insert->table, *step.seen.reserved_id)) {
+    engine.set_row_number(step.seen.reserved_id);
+  } else if (insert) {
+    const RowNumbers::Next next = program.numbers->next(engine, *insert, program);
+    engine.set_row_number(next.number);
+    should_reserve = next.is_contended;
+  }
   out->array(2);
   std::string digests;
   std::optional<Unpacker> parameters = step.parameters;
   add_result(engine, insert ? insert->sql : step.sql, parameters ? &*parameters : nullptr,
              bytes_max, out, &digests);
+  // Older clients ignore a byte after the last digest.
+  if (should_reserve && engine.changes() == 1 && can_reserve_number(engine, *insert))
+    digests += '\1';
   out->blob(digests);
 }
 

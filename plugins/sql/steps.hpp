@@ -19,6 +19,7 @@ struct Seen {
   bool end = false;         // that there were no more
   std::string_view digest;  // of the rows; empty: it has not looked at all
   std::optional<int64_t> last_id, changes;
+  std::optional<int64_t> reserved_id;  // for the row of a new step
 };
 
 struct Step {
@@ -29,7 +30,7 @@ struct Step {
   Seen seen;
 };
 
-std::vector<Step> read_steps(Unpacker* in);
+std::vector<Step> read_steps(Unpacker* in, bool is_try = false);
 
 // Runs a step again. Throws a conflict if the program would have read something else. `program`:
 // who still tries, or NULL.

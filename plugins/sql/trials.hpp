@@ -2,11 +2,18 @@
 // so that they need not run again each time. Only while nobody else changes the database.
 #pragma once
 
+#include <chrono>
+#include <condition_variable>
 #include <list>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "engine.hpp"
+#include "results.hpp"
 
 namespace sql {
 
@@ -18,30 +25,36 @@ struct Trial {
   int64_t time_ns;     // of the last query
   uint32_t steps = 0;  // that it has run
 
-  Trial(std::string_view name_, int64_t turn_, const raftcs_sm::Files& files, uint32_t version_,
+  Trial(std::string_view name_, int64_t turn_, const Host& host, uint32_t version_,
         const raftcs_sm::Query& query)
       : name(name_),
         turn(turn_),
-        engine(files, query.apply_version),
+        engine(host, query.apply_version),
         version(version_),
         time_ns(query.time_ns) {}
+  ~Trial() { engine.files().detach(); }
+
+  bool is_at(std::string_view other_name, int64_t other_turn, uint32_t other_steps,
+             uint32_t other_version) const {
+    return name == other_name && turn == other_turn && steps == other_steps &&
+           version == other_version;
+  }
 };
 
 class Trials {
  public:
   // One without steps, in place of the one with this name.
-  Trial& begin(std::string_view name, int64_t turn, const raftcs_sm::Files& files, uint32_t version,
+  Trial& begin(std::string_view name, int64_t turn, const Host& host, uint32_t version,
                const raftcs_sm::Query& query) {
     end(name);
     if (all_.size() >= kMost) all_.pop_back();
-    return all_.emplace_front(name, turn, files, version, query);
+    return all_.emplace_front(name, turn, host, version, query);
   }
   // NULL: it is not here, or not in this state.
   Trial* find(std::string_view name, int64_t turn, uint32_t steps, uint32_t version,
               int64_t now_ns) {
     for (auto one = all_.begin(); one != all_.end(); ++one) {
-      if (one->name != name || one->turn != turn || one->steps != steps || one->version != version)
-        continue;
+      if (!one->is_at(name, turn, steps, version)) continue;
       all_.splice(all_.begin(), all_, one);
       one->time_ns = now_ns;
       return &*one;
@@ -64,6 +77,68 @@ class Trials {
   static constexpr int64_t kForgottenNs = 60'000'000'000;
 
   std::list<Trial> all_;  // the last one that was used is the first
+};
+
+// The trial of the write lock's holder, which may have gigabytes in scratch files. Any instance of
+// the service may get its next query, so they share it, and a query borrows it.
+class LargeTrial {
+ public:
+  struct Loan {
+    std::unique_ptr<Trial> trial;  // NULL: there is none
+    uint64_t number;
+    std::optional<Refusal> reply;  // instead of a loan, for a query that came before
+  };
+
+  // By connection, since one process may host services of the same name in several clusters.
+  static std::shared_ptr<LargeTrial> of(std::string_view name) {
+    static std::mutex mutex;
+    static std::map<std::string, std::weak_ptr<LargeTrial>> all;
+    const std::lock_guard lock(mutex);
+    std::erase_if(all, [](const auto& one) { return one.second.expired(); });
+    std::weak_ptr<LargeTrial>& known = all[std::string(name)];
+    std::shared_ptr<LargeTrial> found = known.lock();
+    if (!found) known = found = std::make_shared<LargeTrial>();
+    return found;
+  }
+
+  // Clients send a slow query again. The copy must neither run nor occupy a thread for long.
+  Loan borrow(std::string_view query) {
+    std::unique_lock lock(mutex_);
+    if (query == query_) {
+      const uint64_t first = loans_;
+      ended_.wait_for(lock, kCopyWait, [&] { return reply_ || loans_ != first; });
+      if (reply_ && loans_ == first) return {nullptr, 0, reply_};
+      return {nullptr, 0, refusal(kRunning, "the statement is still running: ask again")};
+    }
+    query_ = query;
+    reply_.reset();
+    return {std::move(trial_), ++loans_, {}};
+  }
+  // After a later loan the client has given up on this query, so its trial is dropped.
+  void give_back(Loan loan, const Refusal& reply) {
+    const std::lock_guard lock(mutex_);
+    if (loan.number != loans_) return;
+    trial_ = std::move(loan.trial);
+    reply_ = reply;
+    ended_.notify_all();
+  }
+  void drop() {
+    const std::lock_guard lock(mutex_);
+    trial_.reset();
+    query_.clear();
+    reply_.reset();
+    ++loans_;
+  }
+
+ private:
+  static constexpr std::chrono::seconds kCopyWait{2};
+
+  std::mutex mutex_;
+  std::condition_variable ended_;
+  std::string query_;             // of the last loan
+  std::optional<Refusal> reply_;  // to that query, also if it succeeded
+  std::unique_ptr<Trial> trial_;
+  uint64_t loans_ = 0;
 };
 
 }  // namespace sql

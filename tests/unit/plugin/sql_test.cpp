@@ -97,7 +97,7 @@ TEST(Sql, WhatCannotBeIsRefusedByName) {
       {"create trigger temp.x after insert on t begin select 1; end", "TEMP"},
       {"create virtual table temp.x using fts5(a)", "TEMP"},
       {"select fts3_tokenizer('simple')", "not authorized to use function: fts3_tokenizer"},
-      {"vacuum", "VACUUM is not supported"},
+      {"vacuum into 'x'", "VACUUM"},
       {"select load_extension('x')", "load_extension"},
       {"pragma writable_schema = on", "PRAGMA writable_schema"},
       {"pragma query_only", "PRAGMA query_only"},
@@ -414,8 +414,9 @@ TEST(Sql, LargeResultsComeInParts) {  // kResultPartBytes, kAheadBytes, kKeptByt
   EXPECT_EQ(db.ask({"select a from t", "select 1"}).substr(0, 1), "5");  // kResultBytesMax
 }
 
-TEST(Sql, WorkHasAnEnd) {  // kStepsMax, kRowsMax, kQueryMax
+TEST(Sql, WorkHasAnEnd) {  // kLimitsBeforeVersion6
   Database db;
+  db.apply_version = 5;
   db.run({"create table t(a)"});
   const std::string numbers =
       "with recursive n(i) as (select 1 union all select i + 1 from n limit ";
@@ -448,6 +449,7 @@ TEST(Sql, APathThroughACycleHasAnEnd) {  // kRecursiveByteSteps, kRecursiveLookS
 // last statement had left of its limit must not count for them.
 TEST(Sql, TheLimitOfWorkEndsWithItsStatement) {
   Database db;
+  db.run({"pragma raftcs_max_steps = 50000000"});
   const auto count_to = [](int n) {
     return "with recursive n(i) as (select 1 union all select i + 1 from n limit " +
            std::to_string(n) + ") select count(*) from n";

@@ -57,7 +57,7 @@ Turn CheckedCommit::start() {
   // A refused COMMIT would release the lock, and a tried row id may be a reserved one.
   const bool has_ids = std::any_of(unseen_.begin(), unseen_.end(),
                                    [](const auto& each) { return each.second.last_id; });
-  return transaction_.is_locked && has_ids ? refresh() : commit(State::kChecked);
+  return transaction_.lock == Lock::kAdvisory && has_ids ? refresh() : commit(State::kChecked);
 }
 
 Turn CheckedCommit::commit(State state) {
@@ -99,6 +99,7 @@ Turn CheckedCommit::answer(const Answer& answer, const Moment& now) {
 
 // Tries the steps from `first_` on as if they were new.
 Turn CheckedCommit::refresh() {
+  if (transaction_.is_large()) return commit(State::kTooLarge);
   state_ = State::kRefreshing;
   Steps steps = transaction_.steps;
   size_t end = first_;

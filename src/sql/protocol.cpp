@@ -8,7 +8,8 @@ namespace raftcs::sql {
 namespace {
 
 constexpr uint64_t kTextMax = UINT32_MAX;
-constexpr int32_t kLockPauseMs = 2, kLockPauseMaxMs = 50;
+// A transaction that has repeated so many statements takes the write lock, which ends the repeats.
+constexpr uint64_t kRepeatedMax = 10'000;
 constexpr char kLastId[] = "last_insert_rowid";
 constexpr char kMixedText[] =
     "BEGIN, COMMIT, ROLLBACK and savepoints go by themselves, or around all other statements";
@@ -28,6 +29,20 @@ bool changes_rows(const Statement& statement) {
   if (statement.kind != Kind::kCommand) return false;
   const std::string verb = folded(statement.text.substr(0, 4));
   return verb == "inse" || verb == "repl" || verb == "upda" || verb == "dele" || verb == "with";
+}
+
+// After OR FAIL: [statement, code, message, false, [changes, last_id]]
+std::optional<ResultHead> kept_rows(const Answer& answer) {
+  if (answer.status != RAFTCS_OK || answer.app_code != kRefused) return {};
+  wire::MsgpackIn in(answer.data);
+  if (in.read_array("refusal") < 5) return {};
+  for (int i = 0; i < 4; ++i) in.skip("refusal");
+  in.read_array("kept");
+  ResultHead kept;
+  kept.changes = in.read_int("changes", 0, INT64_MAX);
+  kept.last_id = in.read_int("last_id", INT64_MIN, INT64_MAX);
+  if (in.failed()) return {};
+  return kept;
 }
 
 }  // namespace
@@ -213,9 +228,8 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
   run_.statements = out.take();
   if (only_reads) return send(RAFTCS_SQL_NEXT_QUERY, payload(run_), &Protocol::ran);
   run_.at.seed &= UINT32_MAX;  // the log index makes the numbers of a command unique
-  Turn turn = send(RAFTCS_SQL_NEXT_COMMAND, payload(run_), &Protocol::ran);
-  turn.same = run_.statements.slice(own_bytes, run_.statements.size() - own_bytes);
-  return turn;
+  return write({payload(run_), run_.statements.slice(own_bytes, run_.statements.size() - own_bytes),
+                &Protocol::ran, &Protocol::finish});
 }
 
 Bytes Protocol::payload(const PlainRun& run) const {
@@ -246,7 +260,14 @@ bool Protocol::read_results(const Answer& answer, uint32_t wanted, Turn& turn, B
 
 Turn Protocol::ran(const Answer& answer) {
   if (run_.has_change) last_changes_ = 0;
-  if (auto refused = refusal(answer, run_.own)) return *refused;
+  if (auto refused = refusal(answer, run_.own)) {
+    if (const std::optional<ResultHead> kept = kept_rows(answer)) {
+      refused->outcome = answer.outcome;
+      last_changes_ = kept->changes;
+      if (kept->last_id != 0) last_id_ = kept->last_id;
+    }
+    return *refused;
+  }
   Turn turn;
   Bytes more;
   if (!read_results(answer, run_.count - run_.own, turn, more)) return unreadable(answer);
@@ -305,7 +326,7 @@ void Protocol::add_step(const Statement& statement, std::string_view parameters,
     if (name != "foreign_keys") settings_[name] = sql;
     if (const auto kept = settings_.find(name); kept != settings_.end()) sql = kept->second;
   }
-  if (changes_rows(statement)) last_changes_ = 0;  // COMMIT may change another number of rows
+  if (changes_rows(statement)) last_changes_ = 0;  // the service counts from here on
   transaction_->steps.add(sql, parameters, statement.kind == Kind::kQuery, result, step_moment());
 }
 
@@ -344,7 +365,27 @@ Turn Protocol::try_steps(const std::vector<Asked>& asked) {
     turn.result = next_result_ - asked.size();
     return turn;
   }
-  return attempt(now.steps.are_kept() ? now.steps.known() : 0);
+  if (now.lock == Lock::kLarge) return try_large();
+  if (may_grow() && (now.is_large() || now.repeated > kRepeatedMax))
+    return grow(&Protocol::not_grown);
+  if (now.lock == Lock::kWrite && now_.time_ms >= renew_at_ms_)
+    return acquire(Lock::kWrite, &Protocol::attempt_new, &Protocol::fail_steps);
+  return attempt_new();
+}
+
+Turn Protocol::attempt_new() {
+  return attempt(transaction_->steps.are_kept() ? transaction_->steps.known() : 0);
+}
+
+void Protocol::postpone(const Answer& answer) {
+  postponed_ = answer;
+  postponed_.data = Bytes::copy(answer.data.view());
+}
+
+Turn Protocol::fail_steps(Turn why) {
+  transaction_->steps.cut(std::max(transaction_->steps.known(), asked_));
+  why.outcome = RAFTCS_OUTCOME_NOT_APPLIED;
+  return why;
 }
 
 Turn Protocol::attempt(size_t kept) {
@@ -353,13 +394,14 @@ Turn Protocol::attempt(size_t kept) {
   transaction_->steps.pack(out, kept, transaction_->steps.size());
   out.array(3).blob(name_).number(static_cast<int64_t>(kept)).number(static_cast<int64_t>(turns_));
   known_ = kept;
+  if (kept == 0) transaction_->repeated += transaction_->steps.cost();
   return send(RAFTCS_SQL_NEXT_QUERY, out.take(), &Protocol::tried);
 }
 
 // With so many steps, from the first one on: all that the program has read is to be of one state.
 Turn Protocol::ask_part(const Step& step, size_t steps, Then then) {
   Message out;
-  out.array(4).text("try");
+  out.array(4).text(transaction_->lock == Lock::kLarge ? "try_large" : "try");
   transaction_->steps.pack(out, 0, steps);
   out.array(3).blob(name_).number(0).number(static_cast<int64_t>(turns_));
   transaction_->steps.pack_next_part(out, step);
@@ -372,19 +414,26 @@ Turn Protocol::tried(const Answer& answer) {
     now.steps.were_forgotten();
     return attempt(0);
   }
+  if (answer.status == RAFTCS_OK && answer.app_code == kTooMuchWork && may_grow()) {
+    postpone(answer);
+    return grow(&Protocol::not_grown_after_refusal);
+  }
+  if (const int64_t id = id_to_reserve(answer); id != 0 && now.steps[asked_].reserved_id == 0) {
+    postpone(answer);
+    return reserve(id);
+  }
   const size_t steps = now.steps.size();
   if (answer.status != RAFTCS_OK || answer.app_code != kTooLarge || steps == now.steps.known() ||
       !now.steps[steps - 1].reads)
     return take_results(answer);
-  too_large_ = answer;
-  too_large_.data = Bytes::copy(answer.data.view());
+  postpone(answer);
   return ask_part(now.steps[steps - 1], steps, &Protocol::tried_in_parts);
 }
 
 // An earlier plugin knows no parts.
 Turn Protocol::tried_in_parts(const Answer& answer) {
   const bool is_unknown = answer.status == RAFTCS_OK && answer.app_code == kMalformed;
-  return take_results(is_unknown ? too_large_ : answer);
+  return take_results(is_unknown ? postponed_ : answer);
 }
 
 Turn Protocol::part_came(const Answer& answer) {
@@ -450,10 +499,8 @@ Turn Protocol::refused_in_transaction(Turn turn, const Answer& answer) {
     now.failed = turn;
     return turn;
   }
-  if (answer.status != RAFTCS_OK || answer.app_code != kRefused) {  // it can be asked again
-    now.steps.cut(std::max(now.steps.known(), asked_));
-    return turn;
-  }
+  if (answer.status != RAFTCS_OK || answer.app_code != kRefused)
+    return fail_steps(std::move(turn));  // it can be asked again
   wire::MsgpackIn in(answer.data);
   const bool is_over = in.read_array("refusal") > 3;
   const size_t step = in.read_uint("statement", UINT32_MAX);
@@ -464,7 +511,7 @@ Turn Protocol::refused_in_transaction(Turn turn, const Answer& answer) {
   if (step < now.steps.known() || was_deferred) {  // one that the program takes for done
     now.failed = turn;
   } else if (is_over) {
-    if (now.is_locked) return unlock(std::move(turn));
+    if (now.is_locked()) return unlock(std::move(turn));
     transaction_.reset();
   } else if (step < now.steps.size()) {
     // OR FAIL keeps the rows before the one that breaks a constraint.
@@ -504,19 +551,33 @@ Turn Protocol::savepoint(const Asked& asked) {
   return done();
 }
 
+// For changes() after the transaction: the count that the program was given.
+void Protocol::keep_last_changes() {
+  Steps& steps = transaction_->steps;
+  for (size_t i = steps.size(); i-- > 0;) {
+    if (steps[i].reads || !changes_rows(first_statement(steps[i].sql))) continue;
+    last_changes_ = steps[i].head.changes;
+    return;
+  }
+}
+
 Turn Protocol::commit() {
+  keep_last_changes();
   Transaction now = std::move(*transaction_);
   transaction_.reset();
   Turn turn = now.failed ? *now.failed : done();
   if (now.failed || !now.writes) {  // what it has read is of one state of the database
-    if (!now.is_locked) return turn;
-    transaction_.emplace();
+    if (!now.is_locked()) return turn;
     return unlock(std::move(turn));
   }
+  if (now.is_large() && has_write_lock()) return commit_large(std::move(now.steps));
+  return commit_at_once(now.steps);
+}
+
+Turn Protocol::commit_at_once(const Steps& steps) {
   Message out;
-  out.array(3).text("commit");
-  now.steps.pack(out, 0, now.steps.size());
-  return send(RAFTCS_SQL_NEXT_COMMAND, out.blob(name_).take(), &Protocol::committed);
+  steps.pack(out.array(3).text("commit"), 0, steps.size());
+  return write({out.blob(name_).take(), {}, &Protocol::committed, &Protocol::finish});
 }
 
 Turn Protocol::committed(const Answer& answer) {
@@ -535,79 +596,10 @@ Turn Protocol::committed(const Answer& answer) {
 }
 
 Turn Protocol::rollback() {
-  if (transaction_->is_locked) return unlock(done());
+  keep_last_changes();
+  if (transaction_->is_locked()) return unlock(done());
   transaction_.reset();  // nothing has happened, so there is nothing to tell
   return done();
 }
-
-// ---- BEGIN IMMEDIATE: a turn among those who ask for one. It keeps nobody else from writing.
-
-Turn Protocol::lock() {
-  lock_until_ms_ = now_.time_ms + waits_.for_lock_ms;
-  lock_pause_ms_ = kLockPauseMs;
-  return ask_lock();
-}
-
-Turn Protocol::ask_lock() {
-  Message out;
-  out.array(4).text("lock").blob(name_);
-  out.number(std::max<int64_t>(lock_until_ms_ - now_.time_ms, 0)).number(waits_.with_lock_ms);
-  return send(RAFTCS_SQL_NEXT_COMMAND, out.take(), &Protocol::lock_asked);
-}
-
-// [is it ours?, for how many ms more somebody has it]
-Turn Protocol::lock_asked(const Answer& answer) {
-  // A service that knows no lock: COMMIT may be a conflict, as after BEGIN.
-  if (answer.status == RAFTCS_OK && answer.app_code == kMalformed) return begin(false);
-  if (auto refused = refusal(answer, 0)) return give_up_lock(answer, std::move(*refused));
-  wire::MsgpackIn in(answer.data);
-  in.read_array("lock");
-  const bool is_ours = in.read_bool("held");
-  lock_free_ms_ = now_.time_ms + in.read_int("ms", 0, INT32_MAX);
-  if (in.failed()) return unreadable(answer);
-  return is_ours ? locked() : poll_lock();
-}
-
-Turn Protocol::locked() {
-  Turn turn = begin(false);
-  transaction_->is_locked = true;
-  return turn;
-}
-
-Turn Protocol::poll_lock() {
-  if (now_.time_ms >= lock_until_ms_)
-    return unlock(refuse(RAFTCS_SQL_BUSY, "database is locked: another BEGIN IMMEDIATE has it"));
-  Turn turn = send(RAFTCS_SQL_NEXT_QUERY, Message().array(2).text("lock").blob(name_).take(),
-                   &Protocol::lock_seen);
-  turn.wait_ms = lock_pause_ms_;
-  lock_pause_ms_ = std::min(2 * lock_pause_ms_, kLockPauseMaxMs);
-  return turn;
-}
-
-Turn Protocol::lock_seen(const Answer& answer) {
-  if (auto refused = refusal(answer, 0)) return give_up_lock(answer, std::move(*refused));
-  wire::MsgpackIn in(answer.data);
-  in.read_array("lock");
-  const bool is_ours = in.read_bool("held");
-  if (in.failed()) return unreadable(answer);
-  if (is_ours) return locked();
-  // Time passes there only with commands.
-  return now_.time_ms < lock_free_ms_ ? poll_lock() : ask_lock();
-}
-
-// Whoever waits no more must not get the lock later.
-Turn Protocol::give_up_lock(const Answer& answer, Turn refused) {
-  refused.outcome = RAFTCS_OUTCOME_NOT_APPLIED;  // a lock is no change
-  return answer.status == RAFTCS_OK ? refused : unlock(std::move(refused));
-}
-
-Turn Protocol::unlock(Turn afterwards) {
-  transaction_.reset();
-  afterwards_ = std::move(afterwards);
-  return send(RAFTCS_SQL_NEXT_COMMAND, Message().array(2).text("unlock").blob(name_).take(),
-              &Protocol::unlocked);
-}
-
-Turn Protocol::unlocked(const Answer&) { return std::move(afterwards_); }
 
 }  // namespace raftcs::sql

@@ -4,7 +4,8 @@
 // A statement outside a transaction is a query if it only reads, else a command. Within a
 // transaction nothing is changed and nothing is locked: each statement is tried after all those
 // before it. COMMIT sends them all as one command, which takes effect if the program would have
-// seen the same.
+// seen the same. BEGIN IMMEDIATE and large transactions hold the write lock besides
+// (protocol_lock.cpp, protocol_large.cpp).
 //
 // What must hold
 //  1 Once COMMIT is sent the transaction is over here, whatever comes back. Sent again it could
@@ -59,6 +60,12 @@ struct PlainRun {
 
   std::map<std::string, std::string> settings;  // the connection keeps them if the run succeeds
 };
+enum class Lock {
+  kNone,
+  kAdvisory,  // all that services before behaviour version 6 have
+  kWrite,
+  kLarge,  // the write lock, with a long lease
+};
 struct Transaction {
   Steps steps;
   std::vector<std::string> savepoints;
@@ -66,7 +73,11 @@ struct Transaction {
   bool writes = false;
   bool has_id = false;        // a step has set last_insert_rowid()
   bool of_savepoint = false;  // ends with its RELEASE
-  bool is_locked = false;
+  Lock lock = Lock::kNone;
+  uint64_t repeated = 0;  // the cost of the steps that have run again
+
+  bool is_locked() const { return lock != Lock::kNone; }
+  bool is_large() const { return lock == Lock::kLarge || !steps.fit_in_message(); }
 };
 
 class Protocol {
@@ -102,6 +113,29 @@ class Protocol {
   friend class Connection;
 
   using Then = Turn (Protocol::*)(const Answer&);
+  using Next = Turn (Protocol::*)();
+  using Failed = Turn (Protocol::*)(Turn);
+  struct LockWait {
+    Lock kind = Lock::kNone;  // kNone: until nobody holds the write lock
+    Next granted = nullptr;
+    Failed failed = nullptr;  // with UNSUPPORTED if the service has no such lock
+    int64_t until_ms = 0;     // this connection waits
+    int64_t free_ms = 0;      // the holder's lease ends
+    int32_t pause_ms = 0;
+  };
+  struct Write {  // a command that is sent again if the database is locked
+    Bytes message, same;
+    Then then = nullptr;
+    Failed failed = nullptr;
+    bool has_waited = false;
+  };
+  struct Chunks {
+    size_t next = 0;  // the first step that was not sent
+    int64_t sent_ms = 0;
+    int restarts = 0;
+    size_t count = 0;  // of results
+    std::string results;
+  };
   struct Asked {
     Statement statement;
     std::string_view parameters;  // packed
@@ -132,7 +166,10 @@ class Protocol {
 
   Turn begin(bool of_savepoint);
   Turn try_steps(const std::vector<Asked>& asked);
+  Turn attempt_new();
   Turn attempt(size_t kept);
+  void postpone(const Answer& answer);
+  Turn fail_steps(Turn why);  // those that were asked for; the transaction continues
   Turn ask_part(const Step& step, size_t steps, Then then);
   Turn tried(const Answer& answer);
   Turn tried_in_parts(const Answer& answer);
@@ -141,18 +178,43 @@ class Protocol {
   Turn refused_in_transaction(Turn turn, const Answer& answer);
   Turn savepoint(const Asked& asked);
   Turn commit();
+  void keep_last_changes();
+  Turn commit_at_once(const Steps& steps);
   Turn committed(const Answer& answer);
   Turn rollback();
 
-  Turn lock();
+  static bool is_lock_refusal(const Answer& answer);
+  bool has_write_lock() const { return now_.time_ms >= lacks_write_lock_until_ms_; }  // the service
+  Turn acquire(Lock kind, Next granted, Failed failed);
+  int64_t lease_ms() const;
   Turn ask_lock();
-  Turn locked();
-  Turn lock_asked(const Answer& answer);
-  Turn lock_seen(const Answer& answer);
-  Turn poll_lock();
-  Turn give_up_lock(const Answer& answer, Turn refused);
-  Turn unlock(Turn afterwards);
+  Turn lock_answered(const Answer& answer);
+  Turn leave_queue(Turn afterwards);
+  Turn unlock(Turn afterwards);  // and ends the transaction
   Turn unlocked(const Answer& answer);
+  Turn finish(Turn turn);
+  Turn lock();
+  Turn locked();
+  Turn not_locked(Turn why);
+  Turn write(Write command);
+  Turn send_write();
+  Turn written(const Answer& answer);
+  int64_t id_to_reserve(const Answer& answer) const;
+  Turn reserve(int64_t id);
+  Turn reserved(const Answer& answer);
+
+  bool may_grow() const;
+  Turn grow(Failed failed);
+  Turn not_grown(Turn why);
+  Turn not_grown_after_refusal(Turn why);
+  Turn try_large();
+  Turn renew_and(Next next, Failed failed);
+  Turn try_chunk();
+  Turn chunk_tried(const Answer& answer);
+  Turn commit_large(Steps steps);
+  Turn not_staged(Turn why);
+  Turn stage_chunk();
+  Turn chunk_staged(const Answer& answer);
 
   const std::string name_;
   Waits waits_;
@@ -164,7 +226,7 @@ class Protocol {
   std::map<std::string, std::string> settings_;  // the PRAGMA of each
   std::optional<int32_t> busy_timeout_ms_;
   int64_t last_id_ = 0;
-  int64_t last_changes_ = 0;  // of a statement outside a transaction
+  int64_t last_changes_ = 0;  // of a statement before the open transaction
   std::optional<uint32_t> step_seed_;
   uint64_t next_result_ = 1;
 
@@ -176,11 +238,14 @@ class Protocol {
   uint64_t turns_ = 0;  // transactions so far
   size_t known_ = 0;    // steps that were there before the ones that are tried
   size_t asked_ = 0;    // the first step of those
-  Answer too_large_;    // to the attempt before the one in parts
+  Answer postponed_;    // to an attempt, while further messages are sent for it
+  Chunks chunks_;
+  std::optional<Steps> committing_;  // while they are staged
 
-  int64_t lock_until_ms_ = 0;  // this connection waits
-  int64_t lock_free_ms_ = 0;   // who has it may have it until then
-  int32_t lock_pause_ms_ = 0;
+  LockWait wait_;
+  Write write_;
+  int64_t renew_at_ms_ = 0;
+  int64_t lacks_write_lock_until_ms_ = INT64_MIN;
   Turn afterwards_;
 };
 

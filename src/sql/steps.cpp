@@ -7,7 +7,10 @@
 namespace raftcs::sql {
 namespace {
 
-constexpr size_t kDigestBytes = 8;
+constexpr size_t kMessageBytesMax = 1'000'000, kChunkBytes = 256 << 10;
+constexpr size_t kStepFrameBytesMax = 40;  // its heads, and what the program has seen
+constexpr int64_t kChunkMs = 2'000;
+constexpr int64_t kRowsPerStatement = 10;  // changing them costs about as much as one
 
 bool is_between(uint8_t code, uint8_t first, uint8_t last) { return code >= first && code <= last; }
 
@@ -69,7 +72,7 @@ void Step::pack_seen(Message& out) const {
     return;
   }
   if (!is_known) {
-    out.nil();
+    reserved_id != 0 ? out.number(reserved_id) : out.nil();
     return;
   }
   // Whoever reads what RETURNING gives has the number from there.
@@ -115,13 +118,51 @@ void Steps::know_all() {
   for (; known_ < steps_.size(); ++known_) {
     steps_[known_].is_known = true;
     known_bytes_ += steps_[known_].size();
+    known_packed_bytes_ += packed_bytes_max(known_);
+    known_cost_ += static_cast<uint64_t>(1 + steps_[known_].head.changes / kRowsPerStatement);
+    has_known_writes_ = has_known_writes_ || !steps_[known_].reads;
   }
 }
 
+size_t Steps::packed_bytes_max(size_t step) const {
+  const bool repeats = step > 0 && steps_[step].sql == steps_[step - 1].sql;
+  return kStepFrameBytesMax + (repeats ? steps_[step].rest.size() : steps_[step].size());
+}
+
+bool Steps::has_writes() const {
+  return has_known_writes_ ||
+         std::any_of(steps_.begin() + static_cast<std::ptrdiff_t>(known_), steps_.end(),
+                     [](const Step& step) { return !step.reads; });
+}
+
+bool Steps::fit_in_message() const {
+  size_t bytes = known_packed_bytes_;
+  for (size_t i = known_; i < steps_.size(); ++i) bytes += packed_bytes_max(i);
+  return bytes <= kMessageBytesMax;
+}
+
+size_t Steps::chunk_end(size_t first) const {
+  size_t bytes = steps_[first].size(), end = first + 1;
+  for (int64_t ms = steps_[first].took_ms; end < steps_.size(); ++end)
+    if ((bytes += packed_bytes_max(end)) > kChunkBytes || (ms += steps_[end].took_ms) > kChunkMs)
+      break;
+  return end;
+}
+
+// Numbers rise, with steps between them that have none.
 Step* Steps::find(uint64_t result) {
-  const auto found = std::find_if(steps_.rbegin(), steps_.rend(),
-                                  [&](const Step& step) { return step.result == result; });
-  return found == steps_.rend() || result == 0 ? nullptr : &*found;
+  for (size_t low = 0, high = steps_.size(); low < high;) {
+    const size_t middle = low + (high - low) / 2;
+    size_t at = middle;
+    while (at < high && steps_[at].result == 0) ++at;
+    if (at == high || steps_[at].result > result)
+      high = middle;
+    else if (steps_[at].result < result)
+      low = at + 1;
+    else
+      return &steps_[at];
+  }
+  return nullptr;
 }
 
 void Steps::saw_id(Step& step) {

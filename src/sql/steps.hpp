@@ -13,6 +13,8 @@
 
 namespace raftcs::sql {
 
+constexpr size_t kDigestBytes = 8;
+
 // What 'now' and random() are for a statement, so that they are the same on all members.
 struct Moment {
   int64_t time_ms = 0;  // since 1970
@@ -68,6 +70,8 @@ struct Step {
   bool has_ended = false;
   bool saw_id = false;
   bool saw_changes = false;
+  int64_t reserved_id = 0;  // for its new row
+  int64_t took_ms = 0;      // to try it, in a large transaction
 
   size_t size() const { return sql.size() + rest.size(); }
   void pack_seen(Message& out) const;
@@ -101,6 +105,14 @@ class Steps {
   // Where the next part of this one's result begins: behind the rows that have come.
   void pack_next_part(Message& out, const Step& step) const;
 
+  bool has_writes() const;
+  // With the default limits.payload_bytes, whatever the program will look at.
+  bool fit_in_message() const;
+  // Where a message with the steps from `first` on ends, so that it is neither large nor slow.
+  size_t chunk_end(size_t first) const;
+  // Of running the known steps again, in simple statements.
+  uint64_t cost() const { return known_cost_; }
+
   // Sending all steps each time would be the square of them, so a member is asked to go on after
   // those that it has; the less often, the more often it has them no more.
   bool are_kept() const { return known_bytes_ >= kept_from_; }
@@ -109,9 +121,14 @@ class Steps {
  private:
   static constexpr size_t kKeptFrom = 4096;  // bytes of earlier steps: fewer are sent again
 
+  size_t packed_bytes_max(size_t step) const;
+
   std::vector<Step> steps_;
   size_t known_ = 0;
   size_t known_bytes_ = 0;
+  size_t known_packed_bytes_ = 0;
+  uint64_t known_cost_ = 0;
+  bool has_known_writes_ = false;
   size_t kept_from_ = kKeptFrom;
 };
 

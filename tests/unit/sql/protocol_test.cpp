@@ -317,7 +317,7 @@ TEST_F(Talk, Savepoints) {
 TEST_F(Talk, BeginImmediateWaitsForItsTurn) {
   Turn turn = run("begin immediate");
   EXPECT_EQ(turn.next, RAFTCS_SQL_NEXT_COMMAND);
-  EXPECT_EQ(shown(turn.data), "['lock',<me>,1000,500]");
+  EXPECT_EQ(shown(turn.data), "['write_lock',<me>,1000,500]");
   const auto held = [](bool is_ours, int64_t ms) {
     return [=](Message& out) { out.array(2).flag(is_ours).number(ms); };
   };
@@ -329,7 +329,7 @@ TEST_F(Talk, BeginImmediateWaitsForItsTurn) {
   EXPECT_EQ(reply(0, held(false, 100)).next, RAFTCS_SQL_NEXT_QUERY);
   now.time_ms += 60;  // whoever has it had his time: a command lets it pass there
   turn = reply(0, held(false, 100));
-  EXPECT_EQ(shown(turn.data), "['lock',<me>,890,500]");
+  EXPECT_EQ(shown(turn.data), "['write_lock',<me>,890,500]");
   turn = reply(0, held(true, 500));
   EXPECT_EQ(turn.next, RAFTCS_SQL_NEXT_DONE);
   EXPECT_TRUE(protocol.in_transaction());
@@ -362,9 +362,29 @@ TEST_F(Talk, WhoNoLongerWaitsForTheLockGivesItUp) {
 
 TEST_F(Talk, AServiceWithoutLocksBeginsAsWithoutOne) {
   run("begin immediate");
-  const Turn turn = reply(4, [](Message& out) { out.array(1).text("there is no such command"); });
+  const auto unknown = [](Message& out) { out.array(1).text("there is no such command"); };
+  EXPECT_EQ(shown(reply(4, unknown).data), "['lock',<me>,1000,500]");
+  const Turn turn = reply(4, unknown);
   EXPECT_EQ(turn.code, RAFTCS_SQL_OK);
   EXPECT_TRUE(protocol.in_transaction());
+}
+
+TEST_F(Talk, AStatementRenewsTheLease) {
+  const auto held = [](Message& out) { out.array(2).flag(true).number(500); };
+  run("begin immediate");
+  reply(0, held);
+  now.time_ms += 100;
+  EXPECT_EQ(shown(run("delete from t").data), "['write_lock',<me>,1000,500]");
+  EXPECT_TRUE(shown(reply(0, held).data).starts_with("['try',"));
+}
+
+TEST_F(Talk, AnOlderServiceRefusesALargeStatementAsBefore) {
+  run("begin");
+  run("delete from t");
+  const Turn lock = reply(kTooMuchWork, [](Message& out) { out.array(2).number(0).text("much"); });
+  EXPECT_EQ(shown(lock.data), "['write_lock',<me>,1000,60000]");
+  EXPECT_EQ(reply(kMalformed, [](Message& out) { out.array(1).text("unknown"); }).text, "much");
+  EXPECT_EQ(run("commit").next, RAFTCS_SQL_NEXT_DONE);
 }
 
 TEST_F(Talk, ATextThatComesAgainIsLeftOut) {

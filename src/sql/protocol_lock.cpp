@@ -1,0 +1,181 @@
+// protocol_lock.cpp: the part of Protocol that takes the write lock, and waits for its holder.
+#include <algorithm>
+#include <utility>
+
+#include "sql/protocol.hpp"
+
+namespace raftcs::sql {
+namespace {
+
+constexpr int32_t kLockPauseMs = 2, kLockPauseMaxMs = 50;
+constexpr int64_t kLargeLeaseMs = 60'000;  // it cannot be renewed while a statement runs
+constexpr int64_t kWriterLeaseMs = 1'000;  // to send one command again
+constexpr int64_t kRenewalsPerLease = 10;
+constexpr int64_t kOldServiceMs = 60'000;  // then it may have been upgraded
+
+}  // namespace
+
+bool Protocol::is_lock_refusal(const Answer& answer) {
+  return answer.status == RAFTCS_OK && answer.app_code == kRefused &&
+         refusal_of(answer)->code == RAFTCS_SQL_BUSY;
+}
+
+// ---- waiting in the lock's queue
+
+Turn Protocol::acquire(Lock kind, Next granted, Failed failed) {
+  if (kind != Lock::kNone) wait_.until_ms = now_.time_ms + waits_.for_lock_ms;
+  wait_ = {kind, granted, failed, wait_.until_ms, 0, kLockPauseMs};
+  return ask_lock();
+}
+
+int64_t Protocol::lease_ms() const {
+  if (wait_.kind == Lock::kLarge) return kLargeLeaseMs;
+  return wait_.kind == Lock::kNone ? kWriterLeaseMs : waits_.with_lock_ms;
+}
+
+Turn Protocol::ask_lock() {
+  Message out;
+  out.array(4).text(wait_.kind >= Lock::kWrite ? "write_lock" : "lock").blob(name_);
+  out.number(std::max<int64_t>(wait_.until_ms - now_.time_ms, 0)).number(lease_ms());
+  return send(RAFTCS_SQL_NEXT_COMMAND, out.take(), &Protocol::lock_answered);
+}
+
+// [is it our turn?, for how many ms more somebody has the lock]
+Turn Protocol::lock_answered(const Answer& answer) {
+  if (auto refused = refusal(answer, 0)) {
+    refused->outcome = RAFTCS_OUTCOME_NOT_APPLIED;  // a lock is no change
+    if (answer.status != RAFTCS_OK) return leave_queue(std::move(*refused));
+    if (answer.app_code == kMalformed) {
+      lacks_write_lock_until_ms_ = now_.time_ms + kOldServiceMs;
+      refused->code = RAFTCS_ERR_UNSUPPORTED;
+    }
+    return (this->*wait_.failed)(std::move(*refused));
+  }
+  wire::MsgpackIn in(answer.data);
+  in.read_array("lock");
+  const bool is_ours = in.read_bool("held");
+  if (is_command_) wait_.free_ms = now_.time_ms + in.read_int("ms", 0, INT32_MAX);
+  if (in.failed()) return (this->*wait_.failed)(unreadable(answer));
+  if (is_ours) {
+    renew_at_ms_ = now_.time_ms + lease_ms() / kRenewalsPerLease;
+    return (this->*wait_.granted)();
+  }
+  // Time passes there only with commands.
+  if (!is_command_ && now_.time_ms >= wait_.free_ms) return ask_lock();
+  if (now_.time_ms >= wait_.until_ms)
+    return leave_queue(refuse(RAFTCS_SQL_BUSY,
+                              "database is locked: another transaction holds the write lock. Try "
+                              "again, or raise PRAGMA busy_timeout"));
+  Message out;
+  wait_.kind == Lock::kNone ? out.array(1).text("writable") : out.array(2).text("lock").blob(name_);
+  Turn turn = send(RAFTCS_SQL_NEXT_QUERY, out.take(), &Protocol::lock_answered);
+  turn.wait_ms = std::exchange(wait_.pause_ms, std::min(2 * wait_.pause_ms, kLockPauseMaxMs));
+  return turn;
+}
+
+// Whoever waits no more must not get the lock later.
+Turn Protocol::leave_queue(Turn afterwards) {
+  afterwards_ = std::move(afterwards);
+  renew_at_ms_ = 0;
+  return send(RAFTCS_SQL_NEXT_COMMAND, Message().array(2).text("unlock").blob(name_).take(),
+              &Protocol::unlocked);
+}
+
+Turn Protocol::unlocked(const Answer&) { return (this->*wait_.failed)(std::move(afterwards_)); }
+
+Turn Protocol::unlock(Turn afterwards) {
+  transaction_.reset();
+  wait_.failed = &Protocol::finish;
+  return leave_queue(std::move(afterwards));
+}
+
+Turn Protocol::finish(Turn turn) {
+  write_ = {};
+  committing_.reset();
+  return turn;
+}
+
+// ---- BEGIN IMMEDIATE
+
+Turn Protocol::lock() {
+  return acquire(has_write_lock() ? Lock::kWrite : Lock::kAdvisory, &Protocol::locked,
+                 &Protocol::not_locked);
+}
+
+Turn Protocol::locked() {
+  Turn turn = begin(false);
+  transaction_->lock = wait_.kind;
+  return turn;
+}
+
+// With an older service, COMMIT may be a conflict, as after BEGIN.
+Turn Protocol::not_locked(Turn why) {
+  if (why.code != RAFTCS_ERR_UNSUPPORTED) return why;
+  if (wait_.kind == Lock::kAdvisory) return begin(false);
+  return acquire(Lock::kAdvisory, &Protocol::locked, &Protocol::not_locked);
+}
+
+// ---- commands that the write lock holds back
+
+Turn Protocol::write(Write command) {
+  write_ = std::move(command);
+  return send_write();
+}
+
+Turn Protocol::send_write() {
+  Turn turn = send(RAFTCS_SQL_NEXT_COMMAND, write_.message, &Protocol::written);
+  turn.same = write_.same;
+  return turn;
+}
+
+// A refused writer takes a place in the queue, or a series of lock holders would starve it.
+Turn Protocol::written(const Answer& answer) {
+  if (!is_lock_refusal(answer)) return (this->*std::exchange(write_, {}).then)(answer);
+  if (!std::exchange(write_.has_waited, true)) {
+    wait_.until_ms = now_.time_ms + waits_.for_lock_ms;
+    if (write_.then == &Protocol::ran)  // with the name, the command gives up that place
+      write_.message =
+          Message().array(6).packed(write_.message.view().substr(1)).blob(name_).take();
+  } else if (now_.time_ms >= wait_.until_ms) {
+    return leave_queue(*refusal(answer, 0));
+  }
+  return acquire(Lock::kNone, &Protocol::send_write, write_.failed);
+}
+
+// ---- reserving the id of a new row, so that no other writer takes it
+
+// The id that the service advises to reserve for the last step, or 0.
+int64_t Protocol::id_to_reserve(const Answer& answer) const {
+  if (answer.status != RAFTCS_OK || answer.app_code != kDone || transaction_->is_locked() ||
+      transaction_->steps.size() != asked_ + 1 || !answer.data.view().ends_with('\1'))
+    return 0;
+  wire::MsgpackIn in(answer.data);
+  for (uint32_t left = in.read_array("results"); left > 1 && !in.failed(); --left)
+    in.skip("result");
+  in.read_array("result and digests");
+  const int64_t id = read_result(in, answer.data).last_id;
+  return in.read_bin_view("digests", UINT32_MAX).size() % kDigestBytes == 1 ? id : 0;
+}
+
+Turn Protocol::reserve(int64_t id) {
+  Step& step = transaction_->steps[asked_];
+  step.reserved_id = id;
+  return write({Message().array(4).text("reserve").text(step.sql).number(id).blob(name_).take(),
+                {},
+                &Protocol::reserved,
+                &Protocol::fail_steps});
+}
+
+Turn Protocol::reserved(const Answer& answer) {
+  if (auto refused = refusal(answer, 0)) return fail_steps(std::move(*refused));
+  wire::MsgpackIn in(answer.data);
+  in.read_array("reply");
+  const int64_t id = in.read_int("id", 0, INT64_MAX);
+  if (in.failed()) return fail_steps(unreadable(answer));
+  Step& step = transaction_->steps[asked_];
+  step.saw_id = id != 0;  // every later run must give the row this id
+  if (id == 0 || std::exchange(step.reserved_id, id) == id) return take_results(postponed_);
+  return attempt(0);
+}
+
+}  // namespace raftcs::sql

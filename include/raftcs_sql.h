@@ -23,8 +23,8 @@
  * - BEGIN locks nothing. COMMIT gives RAFTCS_SQL_CONFLICT if others have changed meanwhile what the
  *   program has read. Then nothing has happened, and the transaction is over.
  *   raftcs_sql_transaction runs a function again until its COMMIT has no conflict.
- * - BEGIN IMMEDIATE waits for its turn among all who begin like that, at most as long as
- *   raftcs_sql_busy_timeout says. Others may write meanwhile.
+ * - BEGIN IMMEDIATE and large transactions take the write lock. Other writers wait for it, at most
+ *   as long as raftcs_sql_busy_timeout says.
  *
  * [serial]: one thread at a time uses a database and its statements; a process can have many.
  */
@@ -113,7 +113,7 @@ RAFTCS_API int raftcs_sql_changes(raftcs_sql_t* db);
 RAFTCS_API int64_t raftcs_sql_last_insert_rowid(raftcs_sql_t* db);
 /* 0 between BEGIN and COMMIT. */
 RAFTCS_API int raftcs_sql_get_autocommit(raftcs_sql_t* db);
-/* How long BEGIN IMMEDIATE waits; 5,000 at first. */
+/* How long a statement waits for the write lock; 5,000 at first. */
 RAFTCS_API int raftcs_sql_busy_timeout(raftcs_sql_t* db, int ms);
 /* How long each message may take; 0: the client's setting, -1: no limit. */
 RAFTCS_API int raftcs_sql_timeout(raftcs_sql_t* db, int64_t ms);

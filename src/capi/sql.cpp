@@ -136,12 +136,14 @@ sql::Answer raftcs_sql::send(const sql::Turn& turn) {
 }
 
 sql::Turn raftcs_sql::talk(sql::Turn turn) {
+  bool has_used_name = false;  // the command is sent again if the database is locked
   while (turn.next != RAFTCS_SQL_NEXT_DONE) {
     if (turn.wait_ms > 0) capi::pause_us(int64_t{1000} * turn.wait_ms);
     const sql::Answer answer = send(turn);
-    if (!turn.same.empty()) name.clear();
+    has_used_name = has_used_name || !turn.same.empty();
     turn = connection_.answer(answer, capi::sql_moment());
   }
+  if (has_used_name) name.clear();
   if (turn.code != RAFTCS_SQL_OK) fail(turn.code, turn.text, turn.outcome);
   return turn;
 }
@@ -199,6 +201,8 @@ int raftcs_sql_close(raftcs_sql_t* db) {
   if (!db) return RAFTCS_SQL_OK;
   if (!capi::is_handle(db)) return RAFTCS_SQL_MISUSE;
   if (db->statements > 0) return db->fail(RAFTCS_SQL_BUSY, "a statement is not finalized yet");
+  // It may hold the write lock.
+  if (db->protocol->in_transaction()) raftcs_sql_exec(db, "ROLLBACK", nullptr, nullptr, nullptr);
   capi::guard_void([&] { delete db; });
   return RAFTCS_SQL_OK;
 }

@@ -333,8 +333,7 @@ def connect(config: Union[Source, Client] = None, service: str = "sql", *,
     be a raftcs.Client of your own. `timeout` is for each message, in seconds. detect_types,
     isolation_level, check_same_thread and factory are as in sqlite3.
 
-    BEGIN IMMEDIATE waits `lock_timeout` seconds for others that have begun so. It keeps nobody else
-    from writing.
+    Writes and BEGIN IMMEDIATE wait up to `lock_timeout` seconds for the write lock.
 
     With `stale` any member answers what only reads outside a transaction; what others have just
     written may be missing.

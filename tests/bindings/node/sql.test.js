@@ -120,7 +120,7 @@ test('what may have happened is told, and not sent again', async () => {
 });
 
 test('who begins immediately gives up in time, and gives back its place', async () => {
-  const client = clientOf((kind, [verb]) => (verb === 'lock' ? [false, 10000] : []));
+  const client = clientOf((kind, [verb]) => (verb === 'unlock' ? [] : [false, 10000]));
   const db = sql.connect(client, 'shop', { lockTimeout: 30 });
   await assert.rejects(db.begin({ immediate: true }), { code: 'SQLITE_BUSY' });
   assert.strictEqual(client.sent.at(-1).message[0], 'unlock');

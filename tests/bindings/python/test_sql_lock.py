@@ -80,9 +80,10 @@ class Locks(OneServer, unittest.TestCase):
                 self.assert_locked(False)
         self.db.execute("begin immediate")
         add_one(self.db)
-        self.other.execute("update counter set n = 50")  # BEGIN alone needs no lock
-        self.other.commit()
-        self.assertRaises(sql.Conflict, self.db.commit)
+        self.other.execute("pragma busy_timeout = 0")
+        self.other.execute("update counter set n = 50")
+        self.assertRaisesRegex(sql.OperationalError, "locked", self.other.commit)
+        self.db.commit()
         self.assert_locked(False)
         self.db.execute("begin immediate")
         with self.assertRaises(sql.OperationalError):
@@ -143,19 +144,20 @@ class Locks(OneServer, unittest.TestCase):
         self.assert_locked(False)
 
     def test_a_transaction_goes_on_without_it(self):
-        self.other.execute("begin immediate")
         self.db = self.connect(self.db.service, lock_timeout=0.01)
         attempts = []
 
         def disturbed(db):
             attempts.append(db)
+            self.other.rollback()
             add_one(db)
             if len(attempts) < 5:
                 self.connect(self.db.service, isolation_level=None).execute(
                     "update counter set n = n + 1")
+                self.other.execute("begin immediate")  # until the next attempt has begun
+                add_one(db)  # conflicts
 
         self.db.transaction(disturbed)
-        self.other.rollback()
         self.assertEqual((len(attempts), self.counted()), (5, 5))
 
     def test_a_service_of_before_has_no_lock(self):

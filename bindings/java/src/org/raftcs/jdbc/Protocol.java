@@ -90,7 +90,8 @@ final class Protocol {
                         Outcome.NOT_APPLIED,
                         (row, bytes) -> Native.sqlRun(handle, statements, row, bytes, same));
         // Without it the text is refused, and nothing is sent.
-        return talk(first, same[0] == null ? options : options.withName(name).withSame(same[0]));
+        CallOptions named = same[0] == null ? options : options.withName(name).withSame(same[0]);
+        return talk(first, options, named);
     }
 
     /** The next part of a large result. */
@@ -135,13 +136,19 @@ final class Protocol {
     }
 
     private Turn talk(Turn first, CallOptions options) throws SQLException {
+        return talk(first, options, options);
+    }
+
+    /** Messages that wait for the write lock must not have the command's idempotency key. */
+    private Turn talk(Turn first, CallOptions options, CallOptions named) throws SQLException {
         Turn turn = first;
         RaftcsException failure = null;
         boolean isInterrupted = false;
         while (turn.next() != Turn.DONE) {
             try {
                 pause(turn.waitMs());
-                Reply reply = send(turn, failure == null ? options : FOR_OTHERS);
+                CallOptions own = turn.takesName() ? named : options;
+                Reply reply = send(turn, failure == null ? own : FOR_OTHERS);
                 turn = answer(reply, turn.next() == Turn.COMMAND);
             } catch (RaftcsException error) {
                 isInterrupted |= Thread.interrupted(); // which is not meant for what comes now

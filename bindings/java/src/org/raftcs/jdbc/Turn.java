@@ -19,6 +19,7 @@ record Turn(
         long result,
         int count,
         boolean isInTransaction,
+        boolean takesName,
         byte[] data,
         String text) {
     static final int DONE = 0;
@@ -31,7 +32,7 @@ record Turn(
 
     /** {@code outcome} is that of what was sent, if the library cannot say how it goes on. */
     static Turn of(Outcome outcome, Ask ask) throws SQLException {
-        long[] row = new long[8];
+        long[] row = new long[9];
         byte[][] bytes = new byte[2][];
         int status = ask.fill(row, bytes);
         if (status != 0) {
@@ -45,6 +46,7 @@ record Turn(
                 row[5],
                 (int) row[6],
                 row[7] != 0,
+                row[8] != 0,
                 bytes[0],
                 new String(bytes[1], StandardCharsets.UTF_8));
     }

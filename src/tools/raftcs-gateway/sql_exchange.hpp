@@ -48,6 +48,7 @@ class SqlExchange {
   std::unique_ptr<raftcs_sql_protocol_t, Destroy> protocol_;
   raftcs_sql_turn_t turn_{};
   Repetition repetition_ = Repetition::doubled;
+  bool has_sent_command_ = false;
   bool is_list_ = false;  // it was asked with an array, and is answered with one
   std::string statements_;
   Json results_ = Json::array();

@@ -4,14 +4,18 @@
 #include <algorithm>
 #include <chrono>
 #include <random>
+#include <thread>
 #include <utility>
 
 #include "common/packing.hpp"
 #include "common/payload.hpp"
+#include "raftcs_sql.h"
 
 namespace tools {
 
 namespace {
+
+constexpr std::chrono::milliseconds kLockedPauseFirst{10}, kLockedPauseLast{2560};  // 5 s in all
 
 // [statement, code, message], [statement, message] or [message]; `before`: statements of our own
 SqlRefusal refusal_of(int32_t why, const Json& reply, size_t before, size_t count) {
@@ -156,7 +160,14 @@ std::vector<SqlResult> SqlService::run_command(const std::string* statements, si
   std::string same;
   for (size_t i = 0; i < count; ++i) same += statements[i];
   const std::string name = std::exchange(command_name_, {});
-  return results_of(session().submit(name_, run_of(statements, count, {}), name, same), count);
+  for (auto pause = kLockedPauseFirst;; pause *= 2) {
+    try {
+      return results_of(session().submit(name_, run_of(statements, count, {}), name, same), count);
+    } catch (const SqlRefusal& refusal) {
+      if (refusal.code() != RAFTCS_SQL_BUSY || pause > kLockedPauseLast) throw;
+    }
+    std::this_thread::sleep_for(pause);
+  }
 }
 
 std::vector<SqlResult> SqlService::run_query(const std::string* statements, size_t count,

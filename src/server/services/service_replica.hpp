@@ -140,6 +140,7 @@ class ServiceReplica {
   void offer_digests();
   void pass_trial();
   Mono stalls_at() const;
+  void check_heartbeats();
   ServiceFault divergence() const;
   std::string advice(const ServiceFault& found) const;
   void publish_health();
@@ -166,6 +167,7 @@ class ServiceReplica {
   uint64_t epoch_ = 0;
   struct Instance {  // discarded with it
     Mono progress_at;
+    uint64_t heartbeats = 0;  // of its plugin, as last seen
     Wishes wishes;
     Index barrier;  // it receives only the entries before this engine change; 0: all
     std::deque<wire::ServiceDigest> digests;  // of states that are not settled yet

@@ -51,7 +51,7 @@ extern "C" {
 #endif
 
 #define RAFTCS_VERSION_MAJOR 0
-#define RAFTCS_VERSION_MINOR 3
+#define RAFTCS_VERSION_MINOR 4
 #define RAFTCS_VERSION_PATCH 0
 
 typedef struct raftcs_config raftcs_config_t;

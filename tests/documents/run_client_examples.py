@@ -146,7 +146,7 @@ class Go(ClientPage):
     def setUp(self):
         super().setUp()
         self.build('go', 'mod', 'init', 'page')
-        self.build('go', 'mod', 'edit', '-require', 'raftcs@v0.3.0',
+        self.build('go', 'mod', 'edit', '-require', 'raftcs@v0.4.0',
                    '-replace', f'raftcs={ROOT}/bindings/go')
 
     def test_page(self):

@@ -124,7 +124,7 @@ class Session {
 };
 
 int64_t mono_ms();
-// Of this program and of the library that it found: "0.3.0 (libraftcs 0.3.0, commit 0123456789ab)".
+// Of this program and of the library that it found: "0.4.0 (libraftcs 0.4.0, commit 0123456789ab)".
 std::string version_text();
 uint64_t mono_ns();
 

@@ -83,7 +83,7 @@ def go(source, url, app):
         "GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": f"url.{url}.insteadOf",
         "GIT_CONFIG_VALUE_0": f"https://{GO_HOST}/raftcs",
     }
-    for arguments in (("mod", "init", "app"), ("mod", "edit", "-require", "raftcs@v0.3.0"),
+    for arguments in (("mod", "init", "app"), ("mod", "edit", "-require", "raftcs@v0.4.0"),
                       ("mod", "edit", "-replace", f"raftcs={wanted}"), ("mod", "tidy"),
                       ("build", "-o", "example", "main.go")):
         run("go", *arguments, folder=app, **environment)

@@ -23,7 +23,7 @@ full_packages=(
   meson  # a project that links the installed library
   git  # the library and the bindings are installed from a repository
   perl e2fsprogs tzdata  # an HTTP client, disks that fail, Django's time zone
-  clang-format clang-tidy flake8 mypy shellcheck valgrind
+  clang-format clang-tidy flake8 mypy shellcheck valgrind gdb
   python3-zmq python3-msgpack  # the state machine in Python
   python3-yaml curl openssl  # the gateway's description, its page and TLS
   python3-sqlalchemy python3-django python3-pytest  # run on the SQL driver for Python

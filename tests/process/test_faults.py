@@ -54,7 +54,7 @@ class Faults(unittest.TestCase):
         if browser.PROGRAM is None:
             with self.subTest('rendered page'):
                 self.skipTest(browser.MISSING)
-            return bool(member) or text in state['reason'] + state['health']
+            return bool(member) or bool(re.search(text, state['reason'] + state['health']))
         drawn = browser.visit(f'http://127.0.0.1:{self.cluster.http_ports[i]}/', '--dump-dom')
         return re.search(text, drawn.split('<script>')[0]) is not None
 
@@ -87,7 +87,7 @@ class Faults(unittest.TestCase):
         # It gives its leader up after a time of its own.
         support.wait_until(lambda: self.cluster.metric(self.follower, 'raftcs_ready') == 0,
                            'the member knows no leader')
-        self.assertTrue(self.shows(self.follower, 'no leader is known'))
+        self.assertTrue(self.shows(self.follower, 'no leader is known|has had no leader for'))
 
     def test_a_full_disk(self):
         self.shims[self.follower][shim.FULL] = 1

@@ -191,11 +191,11 @@ const void* Instance::beside() {
              .text());
   if (lines_ != nullptr && !lines_->has_ended()) return &beside_;
   beside_ = lines_ = nullptr;
-  std::shared_ptr<QueryLines> lines;
+  std::shared_ptr<QueryChannels> lines;
   const Result<Word> word = complete([&]() -> Result<Word> {
     using Kind = net::PrivateLine::Kind;
     auto listening =
-        QueryLines::listen(program_->end_fd(), about_.has_streams ? Kind::kStream : Kind::kPair);
+        QueryChannels::listen(program_->end_fd(), about_.has_streams ? Kind::kStream : Kind::kPair);
     lines = listening ? std::move(*listening) : nullptr;
     if (lines == nullptr) return Word{{}, wire::ProgramDone{}};  // no fault of the process
     const std::vector<std::string> addresses = lines->addresses();

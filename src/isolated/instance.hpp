@@ -13,7 +13,7 @@
 #include "files/home.hpp"
 #include "isolated/options.hpp"
 #include "isolated/program.hpp"
-#include "isolated/query_lines.hpp"
+#include "isolated/query_channels.hpp"
 #include "isolated/saving.hpp"
 #include "raftcs_plugin.h"
 #include "rsm/machine.hpp"
@@ -98,7 +98,7 @@ class Instance {
   rsm::Supervision& supervision_;
   files::Home* const home_;  // null: it has no state files, or keeps them in memory
   std::unique_ptr<Program> program_;
-  std::shared_ptr<QueryLines> lines_;
+  std::shared_ptr<QueryChannels> lines_;
   std::shared_ptr<rsm::Beside> beside_;  // the same
   std::weak_ptr<Saving> saving_;
 

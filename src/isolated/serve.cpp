@@ -12,9 +12,9 @@
 #include <optional>
 
 #include "files/home.hpp"
-#include "isolated/answer_beside.hpp"
 #include "isolated/call_batcher.hpp"
 #include "isolated/saver.hpp"
+#include "isolated/serve_queries.hpp"
 #include "isolated/shared_activity.hpp"
 #include "net/private_line.hpp"
 #include "plugin/loader.hpp"
@@ -341,7 +341,7 @@ class Serving {
       const std::shared_ptr<rsm::Beside> beside = service_.beside();
       if (beside == nullptr) return RAFTCS_ERR_UNSUPPORTED;
       for (const std::string_view address : m.addresses) {
-        const Status begun = answer_beside(beside, std::string(address));
+        const Status begun = serve_queries(beside, std::string(address));
         if (!begun.is_ok()) return begun.code();
       }
       return RAFTCS_OK;

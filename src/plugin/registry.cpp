@@ -9,7 +9,7 @@
 
 #include "plugin/descriptor.hpp"
 #include "plugin/files_type.hpp"
-#include "plugin/own_types.hpp"
+#include "plugin/builtin_types.hpp"
 #include "rsm/hash.hpp"
 #include "rsm/services.hpp"
 
@@ -159,7 +159,7 @@ Result<LoadedPlugin> Registry::load(const std::string& path, const AcceptType& a
 bool Registry::runs_in_process(const LoadedPlugin& plugin) const {
   if (is_kept_in_node_ && is_kept_in_node_(plugin.file)) return true;
   return std::any_of(plugin.types.begin(), plugin.types.end(), [](const raftcs_sm_type_t* type) {
-    return is_own_type(type->id) && (type->flags & RAFTCS_SM_ON_DISK) == 0;
+    return is_builtin_type(type->id) && (type->flags & RAFTCS_SM_ON_DISK) == 0;
   });
 }
 

@@ -133,7 +133,7 @@ class Applier {
   Service* named(const std::string& name) const;
   void replace(std::shared_ptr<Service> service);
 
-  // apart_ops.cpp
+  // decoupled_ops.cpp
   void begin_apart(Service& service);
   static void give(Service& service, const Op& op);
   static void tell(Service& service, const Op& news);

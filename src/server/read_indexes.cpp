@@ -49,7 +49,7 @@ void ReadIndexes::round_ready(uint64_t token, Index index) {
 // --- who asks -----------------------------------------------------------------------------------
 
 void ReadIndexes::turn(Mono now) {
-  ReadQuestions& questions = requests_.questions;
+  ReadRequests& questions = requests_.questions;
   requests_.freshness.applied(node_.applied);
   if (questions.empty()) return keep_fresh(now);
   if (now >= ask_leader_at_) leader_changed(now);

@@ -18,7 +18,7 @@
 
 #include "server/core/bounds.hpp"
 #include "server/core/service_jobs.hpp"
-#include "server/lanes/files_taker.hpp"
+#include "server/lanes/files_receiver.hpp"
 #include "server/lanes/service_home.hpp"
 
 namespace raftcs::server {
@@ -78,7 +78,7 @@ class ServiceExecutor {
   rsm::Machine machine_;
   rsm::ApplyOutput output_;  // of the entry in progress
   const std::shared_ptr<OpenCheckpoint> checkpoint_;
-  std::optional<FilesTaker> incoming_files_;
+  std::optional<FilesReceiver> incoming_files_;
   Index fatal_digest_at_;  // a digest is optional, so the replay omits those up to here
   std::function<bool()> enough_;
 };

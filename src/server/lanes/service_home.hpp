@@ -17,7 +17,7 @@
 #include "rsm/supervision.hpp"
 #include "server/core/engine_plan.hpp"
 #include "server/core/state_files.hpp"
-#include "server/lanes/difference_note.hpp"
+#include "server/lanes/divergence_record.hpp"
 
 namespace raftcs::server {
 
@@ -35,7 +35,7 @@ class ServiceHome final : public rsm::TypeSource {
   }
   files::Home& home() { return home_; }
   rsm::Supervision& supervision() { return supervision_; }
-  DifferenceNote& difference() { return difference_; }
+  DivergenceRecord& difference() { return difference_; }
   // The replica starts. `leaders`: the leader's plugin. `stored`: the last log index at startup.
   void begins(plugin::Edition leaders, Index stored, EnginePlan engines);
   void restored(Index at);  // a checkpoint
@@ -64,7 +64,7 @@ class ServiceHome final : public rsm::TypeSource {
   files::Home home_;
   rsm::Supervision supervision_;
   const plugin::HostWith supervised_, host_;
-  DifferenceNote difference_;
+  DivergenceRecord difference_;
   plugin::Edition runs_;        // as it was found last
   std::string file_;            // of runs_
   uint32_t apply_version_ = 0;  // in force; 0: no plugin was found yet

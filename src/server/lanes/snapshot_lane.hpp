@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "server/core/jobs.hpp"
-#include "server/lanes/backup_giver.hpp"
+#include "server/lanes/backup_sender.hpp"
 
 namespace raftcs::server {
 
@@ -20,8 +20,8 @@ class SnapshotLane {
   Result<std::map<ServiceNum, Index>> lacking(const SnapshotWriteChunk& job);
   SnapshotWritten write(SnapshotWrite& job, const std::function<bool()>& cancelled);
   storage::DataDir& dir_;
-  FilesGiver files_;
-  BackupGiver backups_;
+  FilesSender files_;
+  BackupSender backups_;
 };
 
 }  // namespace raftcs::server

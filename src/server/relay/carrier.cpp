@@ -28,7 +28,7 @@ bool Carrier::takes(net::ConnId conn, const CurveKey& key, const Bytes& frame, M
       (!is_for_leader(frame, node_.wire_limits) || !begin(conn, key, now)))
     return false;
   Carried& carried = carried_.at(conn);
-  RelayLine& line = line_of(carried);
+  RelayLink& line = line_of(carried);
   if (line.waiting_bytes() + frame.size() > kRelayWaitingBytesMax) {
     end(conn, now);
     return true;
@@ -47,7 +47,7 @@ bool Carrier::begin(net::ConnId conn, const CurveKey& key, Mono now) {
   if (const Connection* c = clients_.find(conn); c != nullptr && !c->channels.empty()) return false;
   auto up = ups_.find(leader);
   if (up == ups_.end())
-    up = ups_.emplace(leader, Up{RelayLine(node_.environment.random->next_u64(), false)}).first;
+    up = ups_.emplace(leader, Up{RelayLink(node_.environment.random->next_u64(), false)}).first;
   clients_.forget(conn);
   const uint64_t number = ++last_number_;
   carried_[conn] = {leader, number, key, {}};

@@ -1,7 +1,7 @@
 // carrier.hpp: connections of clients that this member carries to the leader.
 //
 // A client that cannot reach the leader says so in its hello. From then on all its frames go to the
-// leader as they are, and the leader's come back (relay_line.hpp). So sessions, their order and
+// leader as they are, and the leader's come back (relay_link.hpp). So sessions, their order and
 // their rights stay between the two. If that ends, because another member leads or the leader is
 // not reached, this member greets the client in its own name: to the client the connection is over.
 //
@@ -12,7 +12,7 @@
 #include <unordered_map>
 
 #include "server/core/client_gate.hpp"
-#include "server/relay/relay_line.hpp"
+#include "server/relay/relay_link.hpp"
 
 namespace raftcs::server {
 
@@ -35,7 +35,7 @@ class Carrier {
 
  private:
   struct Up {
-    RelayLine line;
+    RelayLink line;
     Mono ends_at = Mono::never();  // that member leads no more, and its last words are on their way
   };
   using Ups = std::map<NodeId, Up>;
@@ -47,7 +47,7 @@ class Carrier {
   };
 
   bool begin(net::ConnId conn, const CurveKey& key, Mono now);
-  RelayLine& line_of(const Carried& carried) { return ups_.at(carried.leader).line; }
+  RelayLink& line_of(const Carried& carried) { return ups_.at(carried.leader).line; }
   Carried let_go(net::ConnId conn);  // requires: it is carried
   void end(net::ConnId conn, Mono now);
   Ups::iterator end_line(Ups::iterator up, Mono now);

@@ -15,9 +15,9 @@ void Host::take(const wire::PeerEnvelope& e, const wire::PeerRelay& frame, Mono 
   if (member == members_.end() || member->second.line.number() != frame.line) {
     if (frame.over) return;
     if (frame.number != 1)  // of a line that has ended here
-      return send(e.from, RelayLine(frame.line, true).last_word());
+      return send(e.from, RelayLink(frame.line, true).last_word());
     if (member != members_.end()) end_line(member, false);
-    member = members_.emplace(e.from, Member{RelayLine(frame.line, true), {}}).first;
+    member = members_.emplace(e.from, Member{RelayLink(frame.line, true), {}}).first;
   }
   bool is_news = false;
   if (frame.over) return void(end_line(member, false));
@@ -104,13 +104,13 @@ void Host::take_frames(Mono now) {
     }
     const auto found = carried_.find(f.conn);
     if (found == carried_.end()) continue;
-    RelayLine& line = members_.at(found->second.by).line;
+    RelayLink& line = members_.at(found->second.by).line;
     line.add_frame(found->second.number, f.frame);
     if (line.waiting_bytes() > kRelayWaitingBytesMax) end(f.conn);
   }
   node_.out.client_frames = std::move(own);
   for (auto member = members_.begin(); member != members_.end();) {
-    RelayLine& line = member->second.line;
+    RelayLink& line = member->second.line;
     while (const std::optional<wire::PeerRelay> frame = line.next(now)) send(member->first, *frame);
     member = line.is_silent(now) ? end_line(member, true) : std::next(member);
   }

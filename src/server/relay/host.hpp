@@ -10,7 +10,7 @@
 #include <unordered_map>
 
 #include "server/core/client_gate.hpp"
-#include "server/relay/relay_line.hpp"
+#include "server/relay/relay_link.hpp"
 
 namespace raftcs::server {
 
@@ -30,7 +30,7 @@ class Host {
 
  private:
   struct Member {
-    RelayLine line;
+    RelayLink line;
     std::unordered_map<uint64_t, net::ConnId> conns;  // by their numbers on the line
   };
   using Members = std::map<NodeId, Member>;

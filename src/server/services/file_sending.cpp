@@ -1,10 +1,10 @@
-// file_sending.cpp: the part of FileCopies that serves state files to members and clients.
+// file_sending.cpp: the part of FileTransfers that serves state files to members and clients.
 #include <algorithm>
 #include <set>
 #include <utility>
 
 #include "server/core/state_files.hpp"
-#include "server/services/file_copies.hpp"
+#include "server/services/file_transfers.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -20,13 +20,13 @@ using HoldKind = FileHolds::Kind;
 
 // --- holds --------------------------------------------------------------------------------------
 
-bool FileCopies::is_available(const std::map<ServiceNum, Index>& checkpoints) const {
+bool FileTransfers::is_available(const std::map<ServiceNum, Index>& checkpoints) const {
   return std::all_of(checkpoints.begin(), checkpoints.end(), [this](const auto& each) {
     return holds_.has(each.first, each.second) || !replicas_.may_be_merged(each.first, each.second);
   });
 }
 
-void FileCopies::update_pins(Mono now) {
+void FileTransfers::update_pins(Mono now) {
   std::set<uint64_t> receivers;
   const bool sends_snapshot = holds_.has(HoldKind::snapshot);
   if (sends_snapshot)
@@ -42,7 +42,8 @@ void FileCopies::update_pins(Mono now) {
   replicas_.pin(Pin::backup, holds_.oldest(true));
 }
 
-bool FileCopies::chunk_read(NodeId to, const std::map<ServiceNum, Index>& checkpoints, Mono now) {
+bool FileTransfers::chunk_read(NodeId to, const std::map<ServiceNum, Index>& checkpoints,
+                               Mono now) {
   if (!is_available(checkpoints)) return false;
   for (const raft::PeerProgress& peer : node_.raft.status().peers)
     if (peer.id == to && !peer.recently_active) return true;  // retries to a member that is down
@@ -53,7 +54,7 @@ bool FileCopies::chunk_read(NodeId to, const std::map<ServiceNum, Index>& checkp
   return true;
 }
 
-void FileCopies::backup_read(BackupPart* part, Mono now) {
+void FileTransfers::backup_read(BackupPart* part, Mono now) {
   const bool is_intact = is_available(part->files);
   if (part->unreadable)
     read_failed(part->unreadable, part->files[part->unreadable], part->status, now);
@@ -75,7 +76,7 @@ void FileCopies::backup_read(BackupPart* part, Mono now) {
 }
 
 // A checkpoint that must be here is also not found if a layer is missing or has a corrupt trailer.
-void FileCopies::read_failed(ServiceNum service, Index at, const Status& why, Mono now) {
+void FileTransfers::read_failed(ServiceNum service, Index at, const Status& why, Mono now) {
   if (replicas_.may_be_merged(service, at) && !holds_.has(service, at)) return;
   const bool must_exist = at <= replicas_.begins_at(service) && !node_.is_restoring() &&
                           replicas_.staying().contains(service);
@@ -85,7 +86,7 @@ void FileCopies::read_failed(ServiceNum service, Index at, const Status& why, Mo
 
 // --- requests of members ------------------------------------------------------------------------
 
-std::optional<Checkpoint> FileCopies::offer(ServiceNum service, Index least) {
+std::optional<Checkpoint> FileTransfers::offer(ServiceNum service, Index least) {
   const auto repair = wanted_.find(service);
   if (repair != wanted_.end() && repair->second.own) {
     const Checkpoint& own = *repair->second.own;
@@ -94,7 +95,7 @@ std::optional<Checkpoint> FileCopies::offer(ServiceNum service, Index least) {
   return replicas_.named_state(service, least);
 }
 
-void FileCopies::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono now) {
+void FileTransfers::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono now) {
   f.answers = true;
   const uint64_t bytes_max =
       f.bytes_max == 0 ? kPartBytesMax : std::min(f.bytes_max, kPartBytesMax);
@@ -133,7 +134,7 @@ void FileCopies::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono no
   node_.out.snapshot.push_back(std::move(job));
 }
 
-void FileCopies::read(FilesWereRead&& done, Mono now) {
+void FileTransfers::read(FilesWereRead&& done, Mono now) {
   auto asker = askers_.extract(done.token);
   if (!asker) return;
   const NodeId to = asker.mapped().to;

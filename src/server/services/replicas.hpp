@@ -57,7 +57,7 @@ class Replicas {
   void set_corruption(ServiceNum service, const Status& found);  // OK: the files are intact
   void restart(ServiceNum service);
 
-  // For incoming state files (file_copies.hpp).
+  // For incoming state files (file_transfers.hpp).
   void files_come(ServiceNum service);
   void files_are_over(ServiceNum service);  // they are here, or will not come
   void took_files(ServiceNum service, Index at, Bytes base);

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "server/services/changes.hpp"
-#include "server/services/file_copies.hpp"
+#include "server/services/file_transfers.hpp"
 #include "server/services/leaders_plugins.hpp"
 #include "server/services/levels.hpp"
 #include "server/services/lists.hpp"
@@ -39,7 +39,7 @@ class ServiceManager {
   ServiceChanges changes;
   Replicas replicas;
   Skips skips;
-  FileCopies transfers;
+  FileTransfers transfers;
   Lists lists;
   LeadersPlugins leaders_plugins;
 

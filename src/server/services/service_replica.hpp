@@ -15,10 +15,10 @@
 #include <vector>
 
 #include "server/core/node_state.hpp"
+#include "server/services/checkpoint_lags.hpp"
 #include "server/services/checkpoint_set.hpp"
 #include "server/services/early_replies.hpp"
 #include "server/services/reply_ledger.hpp"
-#include "server/services/save_lags.hpp"
 #include "server/services/throttle.hpp"
 
 namespace raftcs::server {
@@ -27,7 +27,7 @@ struct ReplicaContext {  // shared by all replicas of the node
   NodeState& node;
   Proposals& proposals;
   EarlyReplies early{node, proposals};
-  SaveLags lags{node};
+  CheckpointLags lags{node};
   const Index log_at_start = node.raft.last_index();
   std::map<std::string, plugin::Edition> leaders_plugins{};  // by type
   bool holds_checkpoints = false;  // until the leader's libraries are known

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "server/members/leadership_transfer.hpp"
-#include "server/reads/read_questions.hpp"
+#include "server/reads/read_requests.hpp"
 #include "server/sessions/admission.hpp"
 #include "server/sessions/proposals.hpp"
 #include "server/sessions/session_table.hpp"
@@ -57,7 +57,7 @@ class Requests {
   void begin_questions();  // before the first one
   void answer_here(std::vector<WaitingRead>&& reads);
   void refuse_here(std::vector<WaitingRead>&& reads);
-  ReadQuestions questions;
+  ReadRequests questions;
   Freshness freshness;  // of what is applied here
 
  private:

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "plugin/own_types.hpp"
+#include "plugin/builtin_types.hpp"
 #include "server/start/plugin_order.hpp"
 
 namespace raftcs::server {
@@ -82,7 +82,7 @@ bool Plugins::run_apart(const std::string& type) const {
     if (std::find(file.types.begin(), file.types.end(), type) == file.types.end()) continue;
     if (file.file.empty()) return false;
     if (isolated_.takes(file.file)) return true;
-    return !plugin::is_own_type(type) && !names(options_.isolated.in_node, file.file) &&
+    return !plugin::is_builtin_type(type) && !names(options_.isolated.in_node, file.file) &&
            isolated_.can_run();
   }
   return false;

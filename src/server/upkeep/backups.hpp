@@ -11,7 +11,7 @@
 //
 // While somebody reads the log, snapshots leave what it has yet to read, within bounds.
 //
-// The snapshot lane makes the answers about snapshots and files (lanes/backup_giver.hpp): the core
+// The snapshot lane makes the answers about snapshots and files (lanes/backup_sender.hpp): the core
 // only passes them on.
 //
 // Threads: none.

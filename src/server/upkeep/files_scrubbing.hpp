@@ -1,7 +1,7 @@
 // files_scrubbing.hpp: state files of services apart are read again while they are in use.
 //
 // Slice after slice, no faster than scrubbing may read. A damaged page is only found here; the
-// files then come from another member, as always (services/file_copies.hpp). The node is
+// files then come from another member, as always (services/file_transfers.hpp). The node is
 // unhealthy until the corrupt slice can be read again.
 #pragma once
 

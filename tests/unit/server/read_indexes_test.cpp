@@ -1,7 +1,7 @@
 // read_indexes_test.cpp: linearizable and bounded queries at members that do not lead.
 #include <gtest/gtest.h>
 
-#include "server/reads/read_questions.hpp"
+#include "server/reads/read_requests.hpp"
 #include "support/node_harness.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -31,7 +31,7 @@ class Questions : public testing::Test {
   }
 
   Mono now_{kNsPerSecond};
-  server::ReadQuestions questions_{100 * kMs};
+  server::ReadRequests questions_{100 * kMs};
 };
 using Expected = std::vector<uint64_t>;
 

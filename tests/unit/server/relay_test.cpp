@@ -1,7 +1,7 @@
 // relay_test.cpp: clients that reach a member that does not lead, and do everything through it.
 #include <gtest/gtest.h>
 
-#include "server/relay/relay_line.hpp"
+#include "server/relay/relay_link.hpp"
 #include "support/node_harness.hpp"
 
 namespace raftcs::test::TEST_FILE {

@@ -1,5 +1,5 @@
 // Answers to queries leave together, and none waits for a query that takes long.
-#include "isolated/answer_line.hpp"
+#include "isolated/reply_channel.hpp"
 
 #include <gtest/gtest.h>
 
@@ -20,9 +20,10 @@ std::string receive(net::PrivateLine& line, int64_t within_ms) {
   return frame.str();
 }
 
-TEST(AnswerLine, HoldsAnswersForAMomentOnly) {  // kHeldNs, kHeldBytesMax
+TEST(ReplyChannel, HoldsAnswersForAMomentOnly) {  // kHeldNs, kHeldBytesMax
   net::PrivateLine node = net::PrivateLine::listen(net::PrivateLine::Kind::kStream).value();
-  const auto line = std::make_shared<AnswerLine>(net::PrivateLine::connect(node.address()).value());
+  const auto line =
+      std::make_shared<ReplyChannel>(net::PrivateLine::connect(node.address()).value());
   ASSERT_EQ(receive(node, 0), "nothing");  // takes the connection
   const std::vector<Bytes> queries = {Bytes::copy("a"), Bytes::copy("b"), Bytes::copy("c"),
                                       Bytes::copy("d")};

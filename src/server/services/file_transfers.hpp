@@ -1,5 +1,5 @@
-// file_copies.hpp: state files of services apart go from member to member: to one that has none, an
-// older state than the log still leads on from, or damaged ones.
+// file_transfers.hpp: state files of services apart go from member to member: to one that has none,
+// an older state than the log still leads on from, or damaged ones.
 //
 // A copy of a service that finds its files lost says so (ApplyDone::files_lost). This node then
 // asks another member for a state that it has named, and gets the pages that differ, one part after
@@ -34,9 +34,9 @@
 
 namespace raftcs::server {
 
-class FileCopies {
+class FileTransfers {
  public:
-  FileCopies(NodeState& node, Replicas& replicas) : node_(node), replicas_(replicas) {}
+  FileTransfers(NodeState& node, Replicas& replicas) : node_(node), replicas_(replicas) {}
 
   void worked(ServiceNum service, const ServiceDone& done, Mono now);  // by its lane
   void work_came(Mono now);                                            // for any service

@@ -1,5 +1,5 @@
-// answer_line.cpp: see answer_line.hpp.
-#include "isolated/answer_line.hpp"
+// reply_channel.cpp: see reply_channel.hpp.
+#include "isolated/reply_channel.hpp"
 
 #include <chrono>
 #include <string>
@@ -12,7 +12,7 @@
 namespace raftcs::isolated {
 
 // Nothing is held when it waits, so it has the line for itself.
-Bytes AnswerLine::wait_for_query() {
+Bytes ReplyChannel::wait_for_query() {
   const std::lock_guard lock(mutex_);
   if (next_) return *std::exchange(next_, std::nullopt);
   Bytes frame;
@@ -23,7 +23,7 @@ Bytes AnswerLine::wait_for_query() {
   return frame;
 }
 
-bool AnswerLine::answer(Bytes frame) {
+bool ReplyChannel::answer(Bytes frame) {
   std::unique_lock lock(mutex_);
   held_bytes_ += frame.size();
   held_.push_back(std::move(frame));
@@ -38,7 +38,7 @@ bool AnswerLine::answer(Bytes frame) {
   return goes_on;
 }
 
-bool AnswerLine::send_held() {
+bool ReplyChannel::send_held() {
   is_over_ = is_over_ || !line_.send(held_).is_ok();
   if (is_over_) holds_.notify_one();
   held_.clear();
@@ -47,7 +47,7 @@ bool AnswerLine::send_held() {
 }
 
 // Without a thread nothing is held.
-bool AnswerLine::start_watching() {
+bool ReplyChannel::start_watching() {
   if (is_watched_) return true;
   std::string ignored;
   (void)rsm::guarded(&ignored, [this] {
@@ -58,7 +58,7 @@ bool AnswerLine::start_watching() {
   return is_watched_;
 }
 
-void AnswerLine::watch() {
+void ReplyChannel::watch() {
   for (std::unique_lock lock(mutex_); !is_over_;) {
     if (held_.empty())
       holds_.wait(lock);

@@ -1,4 +1,4 @@
-// backup_giver.hpp: reads a snapshot for a client that makes a backup of it, and behind it the
+// backup_sender.hpp: reads a snapshot for a client that makes a backup of it, and behind it the
 // state files that it names. The head of the backup says which these are (core/state_files.hpp).
 //
 // Likewise the files of one service alone, in a state that the node has named.
@@ -10,13 +10,13 @@
 #pragma once
 
 #include "server/core/state_files.hpp"
-#include "server/lanes/files_giver.hpp"
+#include "server/lanes/files_sender.hpp"
 
 namespace raftcs::server {
 
-class BackupGiver {
+class BackupSender {
  public:
-  BackupGiver(storage::DataDir& dir, FilesGiver& files) : dir_(dir), files_(files) {}
+  BackupSender(storage::DataDir& dir, FilesSender& files) : dir_(dir), files_(files) {}
   BackupPart read(const BackupRead& job);
   // The states of files that a snapshot names.
   std::map<ServiceNum, Index> files_of(Index snapshot);
@@ -40,7 +40,7 @@ class BackupGiver {
                            BackupPart* out);
 
   storage::DataDir& dir_;
-  FilesGiver& files_;
+  FilesSender& files_;
   std::map<Index, Opened> opened_;  // by snapshot
 };
 

@@ -1,5 +1,5 @@
-// backup_giver.cpp: see backup_giver.hpp.
-#include "server/lanes/backup_giver.hpp"
+// backup_sender.cpp: see backup_sender.hpp.
+#include "server/lanes/backup_sender.hpp"
 
 #include <algorithm>
 
@@ -21,14 +21,14 @@ void put_part(const Bytes& data, bool is_last, BackupPart* out) {
 
 }  // namespace
 
-BackupPart BackupGiver::read(const BackupRead& job) {
+BackupPart BackupSender::read(const BackupRead& job) {
   BackupPart part = read_once(job);
   if (!part.unreadable) return part;
   files_.close();  // a repair may have replaced the files
   return read_once(job);
 }
 
-BackupPart BackupGiver::read_once(const BackupRead& job) {
+BackupPart BackupSender::read_once(const BackupRead& job) {
   BackupPart part;
   part.token = job.token;
   part.reader = job.reader;
@@ -45,14 +45,14 @@ BackupPart BackupGiver::read_once(const BackupRead& job) {
   return part;
 }
 
-std::map<ServiceNum, Index> BackupGiver::files_of(Index snapshot) {
+std::map<ServiceNum, Index> BackupSender::files_of(Index snapshot) {
   std::map<ServiceNum, Index> states;
   if (const auto opened = open(snapshot))
     for (const ServiceFiles& each : (*opened)->files) states[each.service] = each.at;
   return states;
 }
 
-auto BackupGiver::open(Index snapshot) -> Result<Opened*> {
+auto BackupSender::open(Index snapshot) -> Result<Opened*> {
   const std::optional<raft::SnapshotMeta> latest = dir_.latest_snapshot();
   if (const auto known = opened_.find(snapshot); known != opened_.end()) {
     if (!latest || latest->index != snapshot || latest->checksum == known->second.checksum)
@@ -69,7 +69,7 @@ auto BackupGiver::open(Index snapshot) -> Result<Opened*> {
   return &(opened_[snapshot] = std::move(opened));
 }
 
-auto BackupGiver::open_with_files(Index snapshot, BackupPart* out) -> Result<const Opened*> {
+auto BackupSender::open_with_files(Index snapshot, BackupPart* out) -> Result<const Opened*> {
   RCS_ASSIGN(opened, open(snapshot));
   for (const ServiceFiles& each : opened->files) out->files[each.service] = each.at;
   if (opened->has_lists) return opened;
@@ -88,8 +88,8 @@ auto BackupGiver::open_with_files(Index snapshot, BackupPart* out) -> Result<con
   return opened;
 }
 
-Status BackupGiver::add_libraries(const BackupRead& job, const Opened& opened,
-                                  storage::BackedUpFiles* files) {
+Status BackupSender::add_libraries(const BackupRead& job, const Opened& opened,
+                                   storage::BackedUpFiles* files) {
   // For SQL services whose first command is in the archived log after this backup.
   if (plugin::names_library(job.sql_plugin))
     files->libraries.push_back({0, UINT32_MAX, job.sql_plugin});
@@ -101,7 +101,7 @@ Status BackupGiver::add_libraries(const BackupRead& job, const Opened& opened,
   return Status::ok();
 }
 
-Status BackupGiver::begin(const BackupRead& job, BackupPart* out) {
+Status BackupSender::begin(const BackupRead& job, BackupPart* out) {
   const std::optional<raft::SnapshotMeta> latest = dir_.latest_snapshot();
   if (!latest)
     return {RAFTCS_ERR_NOT_FOUND, "this node has no snapshot yet: ask for the verb snapshot first"};
@@ -120,8 +120,8 @@ Status BackupGiver::begin(const BackupRead& job, BackupPart* out) {
   return Status::ok();
 }
 
-Result<Bytes> BackupGiver::read_files(const Opened& opened, uint64_t offset, uint64_t bytes_max,
-                                      BackupPart* out) {
+Result<Bytes> BackupSender::read_files(const Opened& opened, uint64_t offset, uint64_t bytes_max,
+                                       BackupPart* out) {
   for (const ServiceFiles& each : opened.files) {
     const uint64_t bytes = files::bytes_of(each.list);
     if (offset >= bytes) {
@@ -139,7 +139,7 @@ Result<Bytes> BackupGiver::read_files(const Opened& opened, uint64_t offset, uin
   return Status(RAFTCS_ERR_INVALID_ARGUMENT, "that is behind the backup");
 }
 
-Status BackupGiver::read_service(const BackupRead& job, BackupPart* out) {
+Status BackupSender::read_service(const BackupRead& job, BackupPart* out) {
   ServiceFiles one{job.service, job.index, {}};
   out->files[one.service] = one.at;
   out->unreadable = one.service;
@@ -158,7 +158,7 @@ Status BackupGiver::read_service(const BackupRead& job, BackupPart* out) {
   return Status::ok();
 }
 
-Status BackupGiver::read_part(const BackupRead& job, BackupPart* out) {
+Status BackupSender::read_part(const BackupRead& job, BackupPart* out) {
   RCS_ASSIGN(opened, open_with_files(job.index, out));
   const uint64_t all = opened->bytes + bytes_of(opened->files);
   Bytes data;

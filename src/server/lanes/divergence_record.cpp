@@ -1,6 +1,6 @@
-// difference_note.cpp: see difference_note.hpp. The formats are in
+// divergence_record.cpp: see divergence_record.hpp. The formats are in
 // docs/internals/storage-format.md.
-#include "server/lanes/difference_note.hpp"
+#include "server/lanes/divergence_record.hpp"
 
 #include <sstream>
 
@@ -25,21 +25,21 @@ std::istream& read_replies(std::istream& in, wire::ReplyDigest* replies) {
 }  // namespace
 
 // An empty text removes the file.
-Status DifferenceNote::store(const char* name, const std::string& text) {
+Status DivergenceRecord::store(const char* name, const std::string& text) {
   const std::string path = where_.path(name);
   if (!text.empty()) return storage::replace_file(fs_, path, Bytes::copy(text));
   RCS_ASSIGN(exists, fs_.exists(path));
   return exists ? fs_.remove(path) : Status::ok();
 }
 
-Result<std::optional<std::string>> DifferenceNote::load(const char* name) const {
+Result<std::optional<std::string>> DivergenceRecord::load(const char* name) const {
   RCS_ASSIGN(exists, fs_.exists(where_.path(name)));
   if (!exists) return std::optional<std::string>();
   RCS_ASSIGN(bytes, storage::read_small_file(fs_, where_.path(name), kAuditFileBytesMax));
   return std::optional(bytes.str());
 }
 
-void DifferenceNote::write() {
+void DivergenceRecord::write() {
   if (!unwritten_) return;
   std::ostringstream differs, votes;
   if (const auto& own = unwritten_->divergence) {
@@ -58,7 +58,7 @@ void DifferenceNote::write() {
     unwritten_.reset();
 }
 
-Result<AuditRecord> DifferenceNote::recall() const {
+Result<AuditRecord> DivergenceRecord::recall() const {
   if (unwritten_) return *unwritten_;
   const auto corrupt = [this](const char* name) {
     return Status(RAFTCS_ERR_CORRUPT, where_.path(name) + " is corrupt: remove it if this member " +

@@ -1,9 +1,9 @@
-// file_copies.cpp: see file_copies.hpp.
+// file_transfers.cpp: see file_transfers.hpp.
 //
 // Whoever needs files asks, and asks again when nothing comes: nobody keeps a state for it but the
 // one that it asks, and that one forgets it after a while. To begin again costs little, as only
 // pages that differ are sent.
-#include "server/services/file_copies.hpp"
+#include "server/services/file_transfers.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -23,7 +23,7 @@ constexpr int kUnansweredMax = 5;
 // --- who needs them -----------------------------------------------------------------------------
 
 // The leader first: it has what its snapshots name.
-NodeId FileCopies::next_member(NodeId after) const {
+NodeId FileTransfers::next_member(NodeId after) const {
   const NodeId self = node_.identity.node, leader = node_.view.leader;
   if (!after && leader && leader != self) return leader;
   std::vector<NodeId> others;
@@ -35,27 +35,27 @@ NodeId FileCopies::next_member(NodeId after) const {
   return next == others.end() ? others.front() : *next;
 }
 
-void FileCopies::lost(ServiceNum service, bool is_damaged, Mono now) {
+void FileTransfers::lost(ServiceNum service, bool is_damaged, Mono now) {
   if (wanted_.contains(service)) return;
   Wanted& wanted = wanted_[service];
   wanted.doubts = is_damaged;
   begin(service, wanted, now);
 }
 
-void FileCopies::corrupt(ServiceNum service, const Status& found, Mono now) {
+void FileTransfers::corrupt(ServiceNum service, const Status& found, Mono now) {
   replicas_.set_corruption(service, found);
   corrupt_.insert(service);
   while (const auto due = repair_due()) lost(*due, true, now);
 }
 
-std::optional<ServiceNum> FileCopies::repair_due() const {
+std::optional<ServiceNum> FileTransfers::repair_due() const {
   if (install_ || node_.is_restoring()) return std::nullopt;
   for (const ServiceNum service : corrupt_)
     if (!wanted_.contains(service)) return service;
   return std::nullopt;
 }
 
-void FileCopies::worked(ServiceNum service, const ServiceDone& done, Mono now) {
+void FileTransfers::worked(ServiceNum service, const ServiceDone& done, Mono now) {
   if (done.files_lost != files::Lost::no)
     lost(service, done.files_lost == files::Lost::damaged, now);
   // Reopening alone would report good health until the page is read again.
@@ -95,7 +95,7 @@ void FileCopies::worked(ServiceNum service, const ServiceDone& done, Mono now) {
   }
 }
 
-void FileCopies::took(ServiceNum service, Wanted&& wanted) {
+void FileTransfers::took(ServiceNum service, Wanted&& wanted) {
   if (!wanted.is_exact) {
     corrupt_.erase(service);
     return replicas_.took_files(service, wanted.at, Bytes::adopt(std::move(wanted.rest)));
@@ -104,7 +104,7 @@ void FileCopies::took(ServiceNum service, Wanted&& wanted) {
 }
 
 // Only where the lane has begun to take pages: until then the service may go on with its own.
-void FileCopies::work_came(Mono now) {
+void FileTransfers::work_came(Mono now) {
   for (auto& [service, wanted] : wanted_) {
     const bool is_under_way = !wanted.is_exact && wanted.bytes_all > 0;
     if (!is_under_way || wanted.later != nullptr || !replicas_.has_much_waiting(service)) continue;
@@ -114,7 +114,7 @@ void FileCopies::work_came(Mono now) {
   }
 }
 
-void FileCopies::begin(ServiceNum service, Wanted& wanted, Mono now) {
+void FileTransfers::begin(ServiceNum service, Wanted& wanted, Mono now) {
   wanted.round = ++count_;
   if (wanted.is_exact) {
     // The next leader may have the same snapshot, and then goes on with it where this one stopped.
@@ -130,13 +130,13 @@ void FileCopies::begin(ServiceNum service, Wanted& wanted, Mono now) {
   ask(service, wanted, wire::FilesPart::begin, {}, now);
 }
 
-uint64_t FileCopies::part_bytes() const {
+uint64_t FileTransfers::part_bytes() const {
   return std::max<uint64_t>(in_flight_bytes_ / wanted_.size() / files::kPageBytes, 1) *
          files::kPageBytes;
 }
 
-void FileCopies::ask(ServiceNum service, Wanted& wanted, wire::FilesPart what, Bytes data,
-                     Mono now) {
+void FileTransfers::ask(ServiceNum service, Wanted& wanted, wire::FilesPart what, Bytes data,
+                        Mono now) {
   wanted.asked_at = now;
   wanted.again_at = now + wanted.timeout_ns;
   wire::PeerFiles question;
@@ -150,7 +150,7 @@ void FileCopies::ask(ServiceNum service, Wanted& wanted, wire::FilesPart what, B
   if (wanted.from) send(wanted.from, question);
 }
 
-void FileCopies::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles&& f, Mono now) {
+void FileTransfers::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles&& f, Mono now) {
   if (wanted.is_exact) {
     install_->unanswered = 0;
     if (f.status != RAFTCS_OK)
@@ -182,7 +182,7 @@ void FileCopies::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles&& 
   go_on(service, wanted, now);
 }
 
-void FileCopies::go_on(ServiceNum service, Wanted& wanted, Mono now) {
+void FileTransfers::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   if (wanted.rest.size() < wanted.rest_bytes)
     return ask(service, wanted, wire::FilesPart::rest, {}, now);
   const bool repairs = wanted.doubts && !wanted.is_exact;
@@ -214,14 +214,14 @@ void FileCopies::go_on(ServiceNum service, Wanted& wanted, Mono now) {
 
 // --- a snapshot that needs them -----------------------------------------------------------------
 
-void FileCopies::write_chunk(raft::Effects::WriteChunk&& write) {
+void FileTransfers::write_chunk(raft::Effects::WriteChunk&& write) {
   SnapshotWriteChunk job{std::move(write), {}};
   if (job.write.chunk.last) job.staying = replicas_.staying();
   node_.out.snapshot.push_back(std::move(job));
 }
 
-void FileCopies::install(SnapshotWriteChunk&& last, const std::map<ServiceNum, Index>& lacks,
-                         Mono now) {
+void FileTransfers::install(SnapshotWriteChunk&& last, const std::map<ServiceNum, Index>& lacks,
+                            Mono now) {
   // Services that have the files of this snapshot wait on: else two could lack them by turns.
   std::map<ServiceNum, Index> states = lacks;
   if (install_ && install_->is_of(last.write.chunk.meta))
@@ -242,7 +242,7 @@ void FileCopies::install(SnapshotWriteChunk&& last, const std::map<ServiceNum, I
   }
 }
 
-void FileCopies::installed(const raft::SnapshotMeta& snapshot, bool is_restored) {
+void FileTransfers::installed(const raft::SnapshotMeta& snapshot, bool is_restored) {
   if (!install_ || !install_->is_of(snapshot)) return;
   if (!is_restored) return end_install();
   std::erase_if(wanted_, [](const auto& each) { return each.second.is_exact; });
@@ -250,7 +250,7 @@ void FileCopies::installed(const raft::SnapshotMeta& snapshot, bool is_restored)
 }
 
 // The services go on with what they had.
-void FileCopies::end_install() {
+void FileTransfers::end_install() {
   if (!install_) return;
   for (const auto& [service, at] : install_->states) {
     if (const auto wanted = wanted_.find(service);
@@ -261,7 +261,7 @@ void FileCopies::end_install() {
   install_.reset();
 }
 
-void FileCopies::give_up_install(const std::string& why, Mono now) {
+void FileTransfers::give_up_install(const std::string& why, Mono now) {
   const raft::SnapshotMeta snapshot = install_->last.write.chunk.meta;
   node_.log_line(RAFTCS_LOG_INFO, "the snapshot at entry " + to_string(snapshot.index) +
                                       " is given up, for its state files do not come: " + why);
@@ -271,14 +271,14 @@ void FileCopies::give_up_install(const std::string& why, Mono now) {
 
 // --- both ---------------------------------------------------------------------------------------
 
-void FileCopies::send(NodeId to, const wire::PeerFiles& files) {
+void FileTransfers::send(NodeId to, const wire::PeerFiles& files) {
   if (!node_.can_take_part()) return;
   const wire::PeerEnvelope envelope{node_.identity.cluster, node_.identity.node, to,
                                     node_.identity.incarnation};
   node_.out.peer_frames.push_back({to, wire::encode_peer_files(envelope, files)});
 }
 
-void FileCopies::take(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono now) {
+void FileTransfers::take(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono now) {
   if (!f.answers) return asked(e, std::move(f), now);
   const auto found = wanted_.find(f.service);
   if (found == wanted_.end()) return;
@@ -293,7 +293,7 @@ void FileCopies::take(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono now
   found->second.timeout_ns = std::min(2 * found->second.timeout_ns, kSlowestAnswerNs);
 }
 
-std::map<ServiceNum, FilesFacts> FileCopies::facts(Mono now) const {
+std::map<ServiceNum, FilesFacts> FileTransfers::facts(Mono now) const {
   std::map<ServiceNum, FilesFacts> all;
   for (const auto& [service, state] : node_.state_files) {
     FilesFacts& files = all[service];
@@ -315,7 +315,7 @@ std::map<ServiceNum, FilesFacts> FileCopies::facts(Mono now) const {
   return all;
 }
 
-void FileCopies::tick(Mono now) {
+void FileTransfers::tick(Mono now) {
   update_pins(now);
   const auto is_dropped = [this](ServiceNum service) {
     return std::none_of(node_.services.begin(), node_.services.end(),
@@ -334,7 +334,7 @@ void FileCopies::tick(Mono now) {
       if (each != nullptr && now >= each->again_at) begin(service, *each, now);
 }
 
-Mono FileCopies::next() const {
+Mono FileTransfers::next() const {
   Mono at = repair_due() ? node_.now : std::min(poll_at_, holds_.next_expiry());
   for (const auto& [service, wanted] : wanted_)
     at = std::min({at, wanted.again_at, wanted.later ? wanted.later->again_at : at});

@@ -1,5 +1,6 @@
-// save_lags.cpp: see save_lags.hpp. The text of the contact is "SERVICE BYTES", in decimal.
-#include "server/services/save_lags.hpp"
+// checkpoint_lags.cpp: see checkpoint_lags.hpp. The text of the contact is "SERVICE BYTES", in
+// decimal.
+#include "server/services/checkpoint_lags.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -14,7 +15,7 @@ constexpr DurationNs kTellLagNs = 100 * kNsPerMs;  // a bulk load adds some MiB 
 
 }  // namespace
 
-Mono SaveLags::tell(ServiceNum service, uint64_t kept_bytes, Mono now) {
+Mono CheckpointLags::tell(ServiceNum service, uint64_t kept_bytes, Mono now) {
   const auto said = said_.find(service);
   if (kept_bytes == 0 && said == said_.end()) return Mono::never();
   if (kept_bytes != 0 && said != said_.end() && now < said->second) return said->second;
@@ -27,7 +28,7 @@ Mono SaveLags::tell(ServiceNum service, uint64_t kept_bytes, Mono now) {
   return Mono::never();
 }
 
-ServiceNum SaveLags::told(NodeId from, const wire::PeerContact& contact, Mono now) {
+ServiceNum CheckpointLags::told(NodeId from, const wire::PeerContact& contact, Mono now) {
   std::erase_if(heard_, [now](const auto& each) { return now - each.second.at >= kSaidForNs; });
   const char* const end = contact.text.data() + contact.text.size();
   ServiceNum service;
@@ -43,7 +44,7 @@ ServiceNum SaveLags::told(NodeId from, const wire::PeerContact& contact, Mono no
   return service;
 }
 
-uint64_t SaveLags::most_kept_bytes(ServiceNum service, Mono now) const {
+uint64_t CheckpointLags::most_kept_bytes(ServiceNum service, Mono now) const {
   uint64_t most = 0;
   for (const auto& [of, heard] : heard_)
     if (of.first == service && now - heard.at < kSaidForNs) most = std::max(most, heard.kept_bytes);

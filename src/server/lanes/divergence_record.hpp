@@ -1,4 +1,4 @@
-// difference_note.hpp: stores a replica's AuditRecord among the files of its service.
+// divergence_record.hpp: stores a replica's AuditRecord among the files of its service.
 //
 // Without the record, a restart would make a diverged replica look healthy, and a healthy one that
 // replays overruled replies look diverged.
@@ -13,9 +13,9 @@
 
 namespace raftcs::server {
 
-class DifferenceNote {
+class DivergenceRecord {
  public:
-  DifferenceNote(sys::FileSystem& fs, files::Where where) : fs_(fs), where_(std::move(where)) {}
+  DivergenceRecord(sys::FileSystem& fs, files::Where where) : fs_(fs), where_(std::move(where)) {}
 
   void note(const AuditRecord& record) { unwritten_ = record; }
   // If the disk fails, a later call writes the record.

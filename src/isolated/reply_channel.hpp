@@ -1,4 +1,4 @@
-// answer_line.hpp: the program's end of a line for queries. Answers leave together.
+// reply_channel.hpp: the program's end of a line for queries. Answers leave together.
 //
 // To send an answer takes half as long as a short query. So while further queries wait, answers are
 // held. The next query may be long or never end: a second thread sends what was held for kHeldNs.
@@ -18,9 +18,9 @@
 
 namespace raftcs::isolated {
 
-class AnswerLine : public std::enable_shared_from_this<AnswerLine> {
+class ReplyChannel : public std::enable_shared_from_this<ReplyChannel> {
  public:
-  explicit AnswerLine(net::PrivateLine line) : line_(std::move(line)) {}
+  explicit ReplyChannel(net::PrivateLine line) : line_(std::move(line)) {}
 
   Bytes wait_for_query();
   // Of the query that came last. False: nobody is at the other end.

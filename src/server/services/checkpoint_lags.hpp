@@ -1,4 +1,4 @@
-// save_lags.hpp: followers tell the leader when their saves of state files lag.
+// checkpoint_lags.hpp: followers tell the leader when their saves of state files lag.
 //
 // A member keeps the commands of a service in memory until it has saved what they did. Only the
 // leader can make fewer of them come (throttle.hpp), so a follower that keeps much says how much,
@@ -15,9 +15,9 @@
 
 namespace raftcs::server {
 
-class SaveLags {
+class CheckpointLags {
  public:
-  explicit SaveLags(NodeState& node) : node_(node) {}
+  explicit CheckpointLags(NodeState& node) : node_(node) {}
 
   // This member keeps so many bytes of commands; 0: few. Gives when to call it again at the latest.
   Mono tell(ServiceNum service, uint64_t kept_bytes, Mono now);

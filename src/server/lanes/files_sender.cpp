@@ -1,5 +1,5 @@
-// files_giver.cpp: see files_giver.hpp.
-#include "server/lanes/files_giver.hpp"
+// files_sender.cpp: see files_sender.hpp.
+#include "server/lanes/files_sender.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -15,7 +15,7 @@ constexpr size_t kOpenMax = 4;  // services; each has as many descriptors as fil
 
 }  // namespace
 
-bool FilesGiver::has_any() const {
+bool FilesSender::has_any() const {
   const auto names = fs_.list(directory_);
   return names && std::any_of(names->begin(), names->end(), [](const std::string& name) {
            return name.starts_with(files::kStateFiles);
@@ -23,7 +23,7 @@ bool FilesGiver::has_any() const {
 }
 
 // Numbers rise, so a service that is made meanwhile has a higher one than all of these.
-void FilesGiver::sweep(const std::set<ServiceNum>& there) {
+void FilesSender::sweep(const std::set<ServiceNum>& there) {
   close();
   if (there.empty()) return;
   const auto names = fs_.list(directory_);
@@ -37,7 +37,7 @@ void FilesGiver::sweep(const std::set<ServiceNum>& there) {
   }
 }
 
-Result<files::Store*> FilesGiver::store_of(ServiceNum service, Index at) {
+Result<files::Store*> FilesSender::store_of(ServiceNum service, Index at) {
   Open& open = open_[service];
   open.used = ++uses_;
   if (open.store == nullptr || open.at != at) {
@@ -57,12 +57,12 @@ Result<files::Store*> FilesGiver::store_of(ServiceNum service, Index at) {
   return open_.at(service).store.get();
 }
 
-Result<files::Store*> FilesGiver::open_anew(ServiceNum service, Index at) {
+Result<files::Store*> FilesSender::open_anew(ServiceNum service, Index at) {
   open_.erase(service);
   return store_of(service, at);
 }
 
-Status FilesGiver::answer(const FilesRead& job, FilesWereRead* done) {
+Status FilesSender::answer(const FilesRead& job, FilesWereRead* done) {
   RCS_ASSIGN(store, store_of(job.service, job.at));
   const files::CopyList list = files::list_of(*store);
   done->bytes_all = files::bytes_before(list, UINT32_MAX, 0);
@@ -79,7 +79,7 @@ Status FilesGiver::answer(const FilesRead& job, FilesWereRead* done) {
 
 // Pages that others have merged meanwhile are taken for damaged: so files are opened anew before
 // anything is said.
-FilesScrubbed FilesGiver::scrub(const FilesScrub& job) {
+FilesScrubbed FilesSender::scrub(const FilesScrub& job) {
   FilesScrubbed done;
   done.next = job;
   // Only opening reads meta, the hashes and the layers' tables, so each pass opens the files.
@@ -96,7 +96,7 @@ FilesScrubbed FilesGiver::scrub(const FilesScrub& job) {
   }
 }
 
-Status FilesGiver::read_again(files::Store& store, FilesScrubbed* done) {
+Status FilesSender::read_again(files::Store& store, FilesScrubbed* done) {
   const std::vector<files::Store::Named> all = store.files();
   files::Page page;
   for (FilesScrub& at = done->next; done->bytes < at.bytes; ++at.page) {
@@ -112,7 +112,7 @@ Status FilesGiver::read_again(files::Store& store, FilesScrubbed* done) {
   return Status::ok();
 }
 
-FilesWereRead FilesGiver::read(const FilesRead& job) {
+FilesWereRead FilesSender::read(const FilesRead& job) {
   FilesWereRead done;
   done.token = job.token;
   done.status = answer(job, &done);

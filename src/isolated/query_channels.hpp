@@ -1,4 +1,4 @@
-// query_lines.hpp: queries that a program answers beside its calls, on lines of their own.
+// query_channels.hpp: queries that a program answers beside its calls, on lines of their own.
 //
 // Threads: query() any; the rest that of the instance.
 #pragma once
@@ -17,10 +17,10 @@
 
 namespace raftcs::isolated {
 
-class QueryLines final : public rsm::Beside {
+class QueryChannels final : public rsm::Beside {
  public:
   // `end_fd`: of the program's process; -1: none.
-  static Result<std::shared_ptr<QueryLines>> listen(int end_fd, net::PrivateLine::Kind kind);
+  static Result<std::shared_ptr<QueryChannels>> listen(int end_fd, net::PrivateLine::Kind kind);
   std::vector<std::string> addresses() const;
   bool meet(DurationNs timeout_ns);  // the program, on all of them
 
@@ -40,7 +40,7 @@ class QueryLines final : public rsm::Beside {
     size_t unanswered = 0;
     bool hangs = false;  // one of them was given up
   };
-  explicit QueryLines(int end_fd);
+  explicit QueryChannels(int end_fd);
   std::optional<Line> take();
   void give(Line&& line);
   void await(Line line, std::span<const Asked> all, const rsm::Patience& patience,

@@ -1,5 +1,5 @@
-// files_giver_test.cpp: state files read for others.
-#include "server/lanes/files_giver.hpp"
+// files_sender_test.cpp: state files read for others.
+#include "server/lanes/files_sender.hpp"
 
 #include <gtest/gtest.h>
 
@@ -10,7 +10,7 @@
 namespace raftcs::server::TEST_FILE {
 namespace {
 
-TEST(FilesGiver, ReadsOfMoreServicesThanItHasOpen) {  // kOpenMax
+TEST(FilesSender, ReadsOfMoreServicesThanItHasOpen) {  // kOpenMax
   constexpr uint64_t kServices = 6;
   sim::SimDisk disk;
   for (uint64_t n = 1; n <= kServices; ++n) {
@@ -22,7 +22,7 @@ TEST(FilesGiver, ReadsOfMoreServicesThanItHasOpen) {  // kOpenMax
     ASSERT_TRUE((*store)->freeze({n, 0}).is_ok());
     ASSERT_TRUE((*store)->save().is_ok());
   }
-  FilesGiver giver(disk, "/data");
+  FilesSender giver(disk, "/data");
   for (uint64_t i = 0; i < 5 * kServices; ++i) {
     const uint64_t n = 1 + i * 5 % kServices;
     FilesRead job;

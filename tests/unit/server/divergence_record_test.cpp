@@ -1,5 +1,5 @@
 // The note of a copy that differs, on a disk that fails.
-#include "server/lanes/difference_note.hpp"
+#include "server/lanes/divergence_record.hpp"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 namespace raftcs::test::TEST_FILE {
 namespace {
 
-class DifferenceNote : public testing::Test {
+class DivergenceRecord : public testing::Test {
  protected:
   void SetUp() override {
     ASSERT_TRUE(disk_.make_directories(where_.directory).is_ok());
@@ -18,7 +18,7 @@ class DifferenceNote : public testing::Test {
   }
   Result<server::AuditRecord> after_a_power_cut() {
     disk_.crash({});
-    return server::DifferenceNote(disk_, where_).recall();
+    return server::DivergenceRecord(disk_, where_).recall();
   }
 
   const wire::ReplyDigest largest_{Term(UINT64_MAX), Index(UINT64_MAX), UINT32_MAX, UINT64_MAX};
@@ -26,19 +26,19 @@ class DifferenceNote : public testing::Test {
                                     std::vector(wire::kOverruledMax, largest_)};
   sim::SimDisk disk_;
   const files::Where where_ = files::of_service("/data", 2);
-  server::DifferenceNote note_{disk_, where_};
+  server::DivergenceRecord note_{disk_, where_};
 };
 
-TEST_F(DifferenceNote, SurvivesAPowerCut) {
+TEST_F(DivergenceRecord, SurvivesAPowerCut) {
   note_.write();
   EXPECT_EQ(after_a_power_cut().value(), record_);
 }
 
 // Samples of the stored formats: release 64bdd57 wrote only the first file.
-TEST_F(DifferenceNote, ReadsStoredFiles) {
+TEST_F(DivergenceRecord, ReadsStoredFiles) {
   const auto with_file = [this](const char* name, const std::string& text) {
     EXPECT_TRUE(storage::replace_file(disk_, where_.path(name), Bytes::copy(text)).is_ok());
-    return server::DifferenceNote(disk_, where_).recall().value();
+    return server::DivergenceRecord(disk_, where_).recall().value();
   };
   server::AuditRecord expected{{{{Term(), Index(1042), 1, 77}, 0, Index()}}, {}};
   EXPECT_EQ(with_file("differs", "1042 1 77\n"), expected);
@@ -46,7 +46,7 @@ TEST_F(DifferenceNote, ReadsStoredFiles) {
   EXPECT_EQ(with_file("votes", "own 1042 1 77 3 88 1050\nmajority 900 0 66 2\n"), expected);
 }
 
-TEST_F(DifferenceNote, CountsWhileTheDiskIsFullAndIsWrittenAfterwards) {
+TEST_F(DivergenceRecord, CountsWhileTheDiskIsFullAndIsWrittenAfterwards) {
   disk_.set_capacity(0);
   note_.write();
   EXPECT_EQ(note_.recall().value(), record_);
@@ -55,7 +55,7 @@ TEST_F(DifferenceNote, CountsWhileTheDiskIsFullAndIsWrittenAfterwards) {
   EXPECT_EQ(after_a_power_cut().value(), record_);
 }
 
-TEST_F(DifferenceNote, ADamagedOneIsNotTakenForNone) {
+TEST_F(DivergenceRecord, ADamagedOneIsNotTakenForNone) {
   note_.write();
   ASSERT_TRUE(disk_.cut(where_.path("differs"), 3));
   const Status status = after_a_power_cut().status();

@@ -1,4 +1,4 @@
-// relay_line.hpp: one end of the line on which two members pass on what clients and the leader say.
+// relay_link.hpp: one end of the line on which two members pass on what clients and the leader say.
 //
 // Frames between members may be lost, doubled or late, and a client must miss nothing of a
 // connection. So frames on the line are numbered: what comes twice is ignored, and where one is
@@ -22,10 +22,10 @@ namespace raftcs::server {
 
 constexpr uint64_t kRelayWaitingBytesMax = 256 << 20;  // on a line; who brings more is given up
 
-class RelayLine {
+class RelayLink {
  public:
   // `answers`: this is the leader's end.
-  RelayLine(uint64_t number, bool answers) : number_(number), answers_(answers) {}
+  RelayLink(uint64_t number, bool answers) : number_(number), answers_(answers) {}
   uint64_t number() const { return number_; }
 
   void add(uint64_t connection, wire::RelayWhat what, const Bytes& data = {});

@@ -1,5 +1,5 @@
-// query_lines.cpp: see query_lines.hpp.
-#include "isolated/query_lines.hpp"
+// query_channels.cpp: see query_channels.hpp.
+#include "isolated/query_channels.hpp"
 
 #include <fcntl.h>
 
@@ -68,10 +68,11 @@ Status read_answer(const Bytes& frame, const raftcs_sink_t& sink) {
 
 }  // namespace
 
-QueryLines::QueryLines(int end_fd) : end_(::fcntl(end_fd, F_DUPFD_CLOEXEC, 0)) {}
+QueryChannels::QueryChannels(int end_fd) : end_(::fcntl(end_fd, F_DUPFD_CLOEXEC, 0)) {}
 
-Result<std::shared_ptr<QueryLines>> QueryLines::listen(int end_fd, net::PrivateLine::Kind kind) {
-  std::shared_ptr<QueryLines> lines(new QueryLines(end_fd));
+Result<std::shared_ptr<QueryChannels>> QueryChannels::listen(int end_fd,
+                                                             net::PrivateLine::Kind kind) {
+  std::shared_ptr<QueryChannels> lines(new QueryChannels(end_fd));
   for (std::ptrdiff_t n = 0; n < kLinesMax; ++n) {
     RCS_ASSIGN(line, net::PrivateLine::listen(kind));
     lines->idle_.push_back({std::make_unique<net::PrivateLine>(std::move(line))});
@@ -79,13 +80,13 @@ Result<std::shared_ptr<QueryLines>> QueryLines::listen(int end_fd, net::PrivateL
   return lines;
 }
 
-std::vector<std::string> QueryLines::addresses() const {
+std::vector<std::string> QueryChannels::addresses() const {
   std::vector<std::string> all;
   for (const Line& line : idle_) all.push_back(line.to->address());
   return all;
 }
 
-bool QueryLines::meet(DurationNs timeout_ns) {
+bool QueryChannels::meet(DurationNs timeout_ns) {
   const Mono until = sys::mono_now() + timeout_ns;
   for (const Line& line : idle_) {
     Bytes hello;
@@ -99,13 +100,13 @@ bool QueryLines::meet(DurationNs timeout_ns) {
   return true;
 }
 
-bool QueryLines::hangs() const {
+bool QueryChannels::hangs() const {
   const std::lock_guard lock(mutex_);
   return std::count_if(late_.begin(), late_.end(), [](const Line& line) { return line.hangs; }) ==
          kLinesMax;
 }
 
-std::optional<QueryLines::Line> QueryLines::take() {
+std::optional<QueryChannels::Line> QueryChannels::take() {
   const std::lock_guard lock(mutex_);
   const auto answered = std::partition(late_.begin(), late_.end(), [](Line& line) {
     for (Bytes ignored; line.unanswered > 0 && line.to->receive(&ignored);) --line.unanswered;
@@ -123,13 +124,13 @@ std::optional<QueryLines::Line> QueryLines::take() {
   return line;
 }
 
-void QueryLines::give(Line&& line) {
+void QueryChannels::give(Line&& line) {
   const std::lock_guard lock(mutex_);
   (line.unanswered == 0 ? idle_ : late_).push_back(std::move(line));
 }
 
-Status QueryLines::query(const raftcs_query_t& query, const raftcs_sink_t& sink,
-                         const rsm::Patience& patience) {
+Status QueryChannels::query(const raftcs_query_t& query, const raftcs_sink_t& sink,
+                            const rsm::Patience& patience) {
   Status status;
   const Asked asked{&query, &sink};
   query_all({&asked, 1}, patience, [&](size_t, const std::optional<Status>& answer) {
@@ -138,8 +139,8 @@ Status QueryLines::query(const raftcs_query_t& query, const raftcs_sink_t& sink,
   return status;
 }
 
-void QueryLines::query_all(std::span<const Asked> all, const rsm::Patience& patience,
-                           const Answered& answered) {
+void QueryChannels::query_all(std::span<const Asked> all, const rsm::Patience& patience,
+                              const Answered& answered) {
   const std::span<const Asked> sent = all.first(count_together(all));
   give_back(sent.size(), all.size(), answered);
   std::optional<Line> line = ended_ ? std::nullopt : take();
@@ -153,8 +154,8 @@ void QueryLines::query_all(std::span<const Asked> all, const rsm::Patience& pati
 // The program answers one after the other. When one takes long, those behind it go back, to be
 // asked on another line; what comes for them here later is ignored. Answers are passed on together,
 // because each that leaves alone wakes four threads on its way.
-void QueryLines::await(Line line, std::span<const Asked> all, const rsm::Patience& patience,
-                       const Answered& answered) {
+void QueryChannels::await(Line line, std::span<const Asked> all, const rsm::Patience& patience,
+                          const Answered& answered) {
   size_t others = line.unanswered;  // answers that come first
   line.unanswered += all.size();
   size_t got = 0, passed_on = 0, wanted = all.size();

@@ -1,5 +1,5 @@
-// files_taker.cpp: see files_taker.hpp.
-#include "server/lanes/files_taker.hpp"
+// files_receiver.cpp: see files_receiver.hpp.
+#include "server/lanes/files_receiver.hpp"
 
 #include <utility>
 
@@ -18,7 +18,7 @@ bool is_unusable(const Status& opened) {
 
 }  // namespace
 
-Status FilesTaker::begin() {
+Status FilesReceiver::begin() {
   if (!first_.own_digest) return begin_copy();
   auto own = files::Store::open_to_read(*home_.fs, home_.where, {first_.keep.value, 0});
   if (own && (*own)->digest() == *first_.own_digest) {
@@ -30,7 +30,7 @@ Status FilesTaker::begin() {
   return begin_copy();
 }
 
-Status FilesTaker::begin_copy() {
+Status FilesReceiver::begin_copy() {
   repair_.reset();
   if (first_.keep) {
     auto beside =
@@ -44,14 +44,14 @@ Status FilesTaker::begin_copy() {
   return Status::ok();
 }
 
-void FilesTaker::end() {
+void FilesReceiver::end() {
   if (copy_ != nullptr) (void)copy_->save();  // else it comes again
   copy_.reset();
   repair_.reset();
 }
 
 // A repair that lacks a page becomes a copy of the other member's checkpoint.
-Result<files::CopyAsk> FilesTaker::next(const std::optional<files::CopyPart>& part) {
+Result<files::CopyAsk> FilesReceiver::next(const std::optional<files::CopyPart>& part) {
   if (repair_ != nullptr) {
     const Status taken = part ? repair_->take(*part) : Status::ok();
     Result<files::CopyAsk> ask = taken.is_ok() ? repair_->next() : taken;
@@ -64,7 +64,7 @@ Result<files::CopyAsk> FilesTaker::next(const std::optional<files::CopyPart>& pa
 }
 
 // Gives what to ask for next; nothing: all of it is here.
-Result<Bytes> FilesTaker::go_on(const ApplyFiles& job) {
+Result<Bytes> FilesReceiver::go_on(const ApplyFiles& job) {
   std::optional<files::CopyPart> part;
   if (job.begins) {
     end();
@@ -86,7 +86,7 @@ Result<Bytes> FilesTaker::go_on(const ApplyFiles& job) {
   return Bytes();
 }
 
-FilesTaken FilesTaker::take(const ApplyFiles& job) {
+FilesTaken FilesReceiver::take(const ApplyFiles& job) {
   FilesTaken done;
   done.round = job.round;
   Result<Bytes> ask = go_on(job);

@@ -1,6 +1,6 @@
-// relay_line_test.cpp: the line between two members: nothing is missing and nothing comes twice, or
+// relay_link_test.cpp: the line between two members: nothing is missing and nothing comes twice, or
 // it has ended.
-#include "server/relay/relay_line.hpp"
+#include "server/relay/relay_link.hpp"
 
 #include <gtest/gtest.h>
 
@@ -10,7 +10,7 @@ namespace {
 constexpr Mono kStart{kNsPerSecond};
 
 struct Ends {
-  RelayLine here{7, false}, there{7, true};
+  RelayLink here{7, false}, there{7, true};
   std::vector<wire::PeerRelay> sent(Mono now = kStart) {
     std::vector<wire::PeerRelay> frames;
     while (auto frame = here.next(now)) frames.push_back(std::move(*frame));
@@ -24,7 +24,7 @@ Bytes frame_of(size_t size, char with) { return Bytes::copy(std::string(size, wi
 }  // namespace
 
 // kPartBytes, kFrameBytes and kWindowBytes are passed.
-TEST(RelayLine, LongFramesComeInPartsAndWhole) {
+TEST(RelayLink, LongFramesComeInPartsAndWhole) {
   Ends ends;
   const std::vector<Bytes> frames = {frame_of(0, ' '), frame_of(10, 'a'), frame_of(5'000'000, 'b'),
                                      frame_of(65'536, 'c'), frame_of(65'537, 'd')};
@@ -52,7 +52,7 @@ TEST(RelayLine, LongFramesComeInPartsAndWhole) {
   EXPECT_EQ(ends.here.waiting_bytes(), 0u);
 }
 
-TEST(RelayLine, WhatComesTwiceCountsOnceAndAGapIsTheEnd) {
+TEST(RelayLink, WhatComesTwiceCountsOnceAndAGapIsTheEnd) {
   Ends ends;
   std::vector<wire::PeerRelay> sent;
   for (int i = 0; i < 3; ++i) {
@@ -64,7 +64,7 @@ TEST(RelayLine, WhatComesTwiceCountsOnceAndAGapIsTheEnd) {
   EXPECT_FALSE(ends.there.take(sent[2], &ends.is_news, kStart));
 }
 
-TEST(RelayLine, SilenceIsTheEnd) {
+TEST(RelayLink, SilenceIsTheEnd) {
   Ends ends;
   EXPECT_EQ(ends.here.due(), Mono::never());
   ends.here.add_frame(1, frame_of(10, 'a'));

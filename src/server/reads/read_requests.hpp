@@ -1,5 +1,5 @@
-// read_questions.hpp: the queries that wait here for a read index of the leader
-// (read_questions.cpp).
+// read_requests.hpp: the queries that wait here for a read index of the leader
+// (read_requests.cpp).
 //
 // What must hold (thesis 6.4, RD-05): a query is answered from a state that has all that was
 // committed when it came. So only an answer to a question that was sent after it counts for it, and
@@ -28,10 +28,10 @@ struct WaitingRead {
   Index index = {};     // to be applied
 };
 
-class ReadQuestions {
+class ReadRequests {
  public:
   // again_ns: after which a question without an answer is repeated, under a number of its own.
-  explicit ReadQuestions(DurationNs again_ns) : again_ns_(again_ns) {}
+  explicit ReadRequests(DurationNs again_ns) : again_ns_(again_ns) {}
 
   // The numbers begin somewhere behind `seed`: no answer to an earlier process has one of these.
   bool has_begun() const { return first_ != 0; }

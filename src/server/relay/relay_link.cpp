@@ -1,5 +1,5 @@
-// relay_line.cpp: see relay_line.hpp.
-#include "server/relay/relay_line.hpp"
+// relay_link.cpp: see relay_link.hpp.
+#include "server/relay/relay_link.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -18,19 +18,19 @@ constexpr DurationNs kSilenceNs = 2 * kNsPerSecond;
 
 }  // namespace
 
-void RelayLine::add(uint64_t connection, wire::RelayWhat what, const Bytes& data) {
+void RelayLink::add(uint64_t connection, wire::RelayWhat what, const Bytes& data) {
   waiting_bytes_ += kPartFieldsBytes + data.size();
   waiting_.push_back({connection, what, data});
 }
 
-void RelayLine::add_frame(uint64_t connection, const Bytes& frame) {
+void RelayLink::add_frame(uint64_t connection, const Bytes& frame) {
   size_t at = 0;
   for (; frame.size() - at > kPartBytes; at += kPartBytes)
     add(connection, wire::RelayWhat::part, frame.slice(at, kPartBytes));
   add(connection, wire::RelayWhat::end, frame.slice(at, frame.size() - at));
 }
 
-std::optional<wire::PeerRelay> RelayLine::next(Mono now) {
+std::optional<wire::PeerRelay> RelayLink::next(Mono now) {
   const bool may_send = !waiting_.empty() && under_way_bytes_ < kWindowBytes;
   const bool must_acknowledge = owed_bytes_ >= kWindowBytes / 4 || now >= owed_at_;
   if (!may_send && !must_acknowledge) return std::nullopt;
@@ -55,9 +55,9 @@ std::optional<wire::PeerRelay> RelayLine::next(Mono now) {
   return frame;
 }
 
-wire::PeerRelay RelayLine::last_word() const { return {answers_, number_, true, 0, taken_, {}}; }
+wire::PeerRelay RelayLink::last_word() const { return {answers_, number_, true, 0, taken_, {}}; }
 
-bool RelayLine::take(const wire::PeerRelay& frame, bool* is_news, Mono now) {
+bool RelayLink::take(const wire::PeerRelay& frame, bool* is_news, Mono now) {
   *is_news = false;
   if (frame.taken > last_sent_) return false;
   if (frame.taken > acknowledged_) {
@@ -78,12 +78,12 @@ bool RelayLine::take(const wire::PeerRelay& frame, bool* is_news, Mono now) {
   return true;
 }
 
-Mono RelayLine::silent_at() const {
+Mono RelayLink::silent_at() const {
   if (under_way_.empty()) return Mono::never();
   return progress_ + (was_answered() ? kSilenceNs : kFirstAnswerNs);
 }
 
-Mono RelayLine::due() const { return std::min(owed_at_, silent_at()); }
+Mono RelayLink::due() const { return std::min(owed_at_, silent_at()); }
 
 std::optional<Bytes> RelayParts::add(const wire::RelayPart& part) {
   if (part.what == wire::RelayWhat::end && parts_.empty()) return part.data;

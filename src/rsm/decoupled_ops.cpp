@@ -1,5 +1,5 @@
-// apart_ops.cpp: services apart (apart.hpp): the work that they get, and the answers that the log
-// has; and in a machine of one, what it hears of sessions.
+// decoupled_ops.cpp: services apart (apart.hpp): the work that they get, and the answers that the
+// log has; and in a machine of one, what it hears of sessions.
 #include <algorithm>
 #include <set>
 #include <utility>

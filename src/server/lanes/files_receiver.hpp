@@ -1,5 +1,5 @@
-// files_taker.hpp: takes the state files of a service apart as they come from another member
-// (services/file_copies.hpp).
+// files_receiver.hpp: takes the state files of a service apart as they come from another member
+// (services/file_transfers.hpp).
 //
 // Threads: the service's lane. Requires: no instance has the files open.
 #pragma once
@@ -14,9 +14,9 @@
 
 namespace raftcs::server {
 
-class FilesTaker {
+class FilesReceiver {
  public:
-  explicit FilesTaker(files::Home& home) : home_(home) {}
+  explicit FilesReceiver(files::Home& home) : home_(home) {}
   FilesTaken take(const ApplyFiles& job);
   void end();
 

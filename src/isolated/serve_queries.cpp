@@ -1,10 +1,10 @@
-// answer_beside.cpp: see answer_beside.hpp.
-#include "isolated/answer_beside.hpp"
+// serve_queries.cpp: see serve_queries.hpp.
+#include "isolated/serve_queries.hpp"
 
 #include <thread>
 #include <utility>
 
-#include "isolated/answer_line.hpp"
+#include "isolated/reply_channel.hpp"
 #include "rsm/services.hpp"
 #include "sys/clock.hpp"
 #include "wire/program_messages.hpp"
@@ -68,11 +68,11 @@ Bytes answer(rsm::Beside& beside, const Bytes& frame) {
 
 }  // namespace
 
-Status answer_beside(std::shared_ptr<rsm::Beside> beside, const std::string& address) {
+Status serve_queries(std::shared_ptr<rsm::Beside> beside, const std::string& address) {
   RCS_ASSIGN(line, net::PrivateLine::connect(address));
   RCS_TRY(line.send(wire::encode_program(wire::ProgramStatus{})));  // it is there
   // This process ends by force, and nobody waits for its threads.
-  std::thread([beside = std::move(beside), own = std::make_shared<AnswerLine>(std::move(line))] {
+  std::thread([beside = std::move(beside), own = std::make_shared<ReplyChannel>(std::move(line))] {
     while (own->answer(answer(*beside, own->wait_for_query()))) {
     }
   }).detach();

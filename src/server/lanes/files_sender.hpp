@@ -1,4 +1,4 @@
-// files_giver.hpp: reads the state files of services apart for other members and for backups.
+// files_sender.hpp: reads the state files of services apart for other members and for backups.
 //
 // It has files open of its own, as of a state that the node has named. So the service goes on
 // beside, as long as nothing behind that state is merged (Replicas::pin).
@@ -17,9 +17,9 @@
 
 namespace raftcs::server {
 
-class FilesGiver {
+class FilesSender {
  public:
-  FilesGiver(sys::FileSystem& fs, std::string directory)
+  FilesSender(sys::FileSystem& fs, std::string directory)
       : fs_(fs), directory_(std::move(directory)) {}
   FilesWereRead read(const FilesRead& job);
   FilesScrubbed scrub(const FilesScrub& job);

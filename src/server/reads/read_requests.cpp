@@ -1,5 +1,5 @@
-// read_questions.cpp: see read_questions.hpp.
-#include "server/reads/read_questions.hpp"
+// read_requests.cpp: see read_requests.hpp.
+#include "server/reads/read_requests.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -8,7 +8,7 @@
 
 namespace raftcs::server {
 
-std::optional<uint64_t> ReadQuestions::ask(Mono now, Mono clock) {
+std::optional<uint64_t> ReadRequests::ask(Mono now, Mono clock) {
   if (asking_.empty()) return std::nullopt;
   const bool is_new = asking_.back().number == 0 && sent_.size() < kUnansweredMax;
   if (!is_new && now < again_at_) return std::nullopt;
@@ -19,13 +19,13 @@ std::optional<uint64_t> ReadQuestions::ask(Mono now, Mono clock) {
   return count_;
 }
 
-uint64_t ReadQuestions::ask_anyway(Mono clock) {
+uint64_t ReadRequests::ask_anyway(Mono clock) {
   if (sent_.size() >= kUnansweredMax) sent_.pop_front();
   sent_.push_back({++count_, clock});
   return count_;
 }
 
-std::optional<Mono> ReadQuestions::answered(uint64_t number, Index index) {
+std::optional<Mono> ReadRequests::answered(uint64_t number, Index index) {
   if (number <= first_ || number > count_) return std::nullopt;  // of an earlier process
   std::optional<Mono> asked;
   for (; !sent_.empty() && sent_.front().number <= number; sent_.pop_front())
@@ -41,14 +41,14 @@ std::optional<Mono> ReadQuestions::answered(uint64_t number, Index index) {
 }
 
 // In their order: an index that is lower than the one before is there all the more.
-std::vector<WaitingRead> ReadQuestions::take_applied(Index applied) {
+std::vector<WaitingRead> ReadRequests::take_applied(Index applied) {
   std::vector<WaitingRead> taken;
   for (; !applying_.empty() && applying_.front().index <= applied; applying_.pop_front())
     taken.push_back(std::move(applying_.front()));
   return taken;
 }
 
-std::vector<WaitingRead> ReadQuestions::take_late(Mono now) {
+std::vector<WaitingRead> ReadRequests::take_late(Mono now) {
   std::vector<WaitingRead> taken;
   for (std::deque<WaitingRead>* reads : {&applying_, &asking_})
     for (; !reads->empty() && reads->front().until <= now; reads->pop_front())
@@ -56,7 +56,7 @@ std::vector<WaitingRead> ReadQuestions::take_late(Mono now) {
   return taken;
 }
 
-Mono ReadQuestions::next() const {
+Mono ReadRequests::next() const {
   Mono at = Mono::never();
   if (!asking_.empty()) at = std::min(again_at_, asking_.front().until);
   if (!applying_.empty()) at = std::min(at, applying_.front().until);

@@ -69,6 +69,7 @@ if(RAFTCS_SANITIZE STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
 endif()
 rcs_folder(client DEPS base sys wire net config LINK Threads::Threads)
 rcs_folder(server DEPS base raft rsm wire sys storage files net plugin isolated config http LINK Threads::Threads)
+rcs_folder(kv DEPS base wire)
 rcs_folder(sql DEPS base wire)
 rcs_folder(replay DEPS base raft rsm sys storage files plugin isolated)
 

@@ -80,12 +80,12 @@ endfunction()
 file(GLOB capi_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/capi/*.cpp)
 add_library(raftcs SHARED ${capi_sources})
 rcs_shared(raftcs)
-target_link_libraries(raftcs PRIVATE
+target_link_libraries(raftcs PRIVATE $<BUILD_INTERFACE:rcs_kv>
   $<BUILD_INTERFACE:rcs_server> $<BUILD_INTERFACE:rcs_client> $<BUILD_INTERFACE:rcs_sql> $<BUILD_INTERFACE:rcs_replay>)
 
 # What a client is made of, from the folders that it shares with servers, without what is theirs.
 set(client_sources "")
-foreach(folder base sys config wire net client sql capi)
+foreach(folder base sys config wire net client kv sql capi)
   file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${folder}/*.cpp)
   set_property(SOURCE ${sources} PROPERTY UNITY_GROUP ${folder})
   list(APPEND client_sources ${sources})

@@ -56,7 +56,7 @@ function(rcs_gtest name)
     PROPERTIES TIMEOUT 300 LABELS ${name} ENVIRONMENT RC_PARAMS=seed=1)
 endfunction()
 
-foreach(folder base raft rsm wire sys storage files net plugin isolated config http client sql server replay)
+foreach(folder base raft rsm wire sys storage files net plugin isolated config http client kv sql server replay)
   rcs_gtest(unit_${folder} DIR unit/${folder} DEPS ${folder})
 endforeach()
 # A program of its own for its operator new, which a sanitizer has too.

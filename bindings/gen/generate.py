@@ -19,7 +19,8 @@ from pathlib import Path
 import kv
 
 ROOT = Path(__file__).resolve().parents[2]
-HEADERS = (ROOT / "include/raftcs_status.h", ROOT / "include/raftcs.h")
+HEADERS = (ROOT / "include/raftcs_status.h", ROOT / "include/raftcs.h",
+           ROOT / "include/raftcs_kv_recipes.h")
 FFI_OUT = ROOT / "bindings/python/raftcs/_ffi.py"
 STUB_OUT = ROOT / "bindings/python/raftcs/errors.pyi"
 GO_OUT = ROOT / "bindings/go/status.go"
@@ -163,7 +164,7 @@ def ctype(header, c_type, result=False):
 
 def ffi_head():
     return [
-        '"""Declarations of the C API, made from include/raftcs.h and raftcs_status.h.',
+        '"""Declarations of the C API, made from the public headers.',
         "",
         "Made by bindings/gen/generate.py: do not edit. Every opaque handle is a c_void_p. A",
         "function that the loaded library does not have is None: see _library.py.",
@@ -365,7 +366,7 @@ def rust_type(header, c_type):
     return spelled
 
 
-def make_rust(header, sources="raftcs.h and raftcs_status.h", types="c_char, c_int, c_void"):
+def make_rust(header, sources="the public headers", types="c_char, c_int, c_void"):
     lines = [f"// Made by bindings/gen/generate.py from {sources}: do not edit.", "",
              f"use std::os::raw::{{{types}}};", ""]
     lines += [f"pub const VERSION_{part}: u32 = {header.version[part]};"

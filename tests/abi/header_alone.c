@@ -4,6 +4,7 @@
 #include "raftcs_sim.h"
 #else
 #include "raftcs.h"
+#include "raftcs_kv_recipes.h"
 #endif
 int raftcs_abi_header_alone(void);
 int raftcs_abi_header_alone(void) { return (int)RAFTCS_OK; }

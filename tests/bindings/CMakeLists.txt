@@ -22,10 +22,11 @@ function(rcs_binding_python test file library timeout)
 endfunction()
 
 file(GLOB sql_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/capi/sql*.cpp)  # they ask no server
+list(APPEND sql_sources ${PROJECT_SOURCE_DIR}/src/capi/kv_recipes.cpp)
 add_library(raftcs_standin SHARED standin/standin.cpp ${sql_sources})
 set_source_files_properties(${sql_sources} PROPERTIES COMPILE_DEFINITIONS RAFTCS_BUILDING)
 target_include_directories(raftcs_standin PRIVATE ${PROJECT_SOURCE_DIR}/include)
-target_link_libraries(raftcs_standin PRIVATE rcs_flags rcs_sql rcs_sys Threads::Threads)
+target_link_libraries(raftcs_standin PRIVATE rcs_flags rcs_kv rcs_sql rcs_sys Threads::Threads)
 set_target_properties(raftcs_standin PROPERTIES  # a folder in which it is found as the library
                       OUTPUT_NAME raftcs SOVERSION 0
                       LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/standin)

@@ -1,6 +1,7 @@
 /* raftcs_kv.h against a server of this process that has the plugins. */
 #include "own_server.h"
 #include "raftcs_kv.h"
+#include "raftcs_kv_recipes.h"
 
 static void same(raftcs_bytes_t bytes, const char* text) {
   assert_int_equal(bytes.len, strlen(text));
@@ -268,12 +269,107 @@ static void jobs(void** state) {
   raftcs_queue_destroy(queue);
 }
 
+typedef struct {
+  raftcs_queue_t* queue;
+  raftcs_client_t* client;
+  raftcs_kv_recipe_t* recipe;
+  raftcs_kv_step_t step;
+} runner_t;
+
+static runner_t new_runner(void) {
+  runner_t runner = {.queue = new_queue(), .step = {.struct_size = sizeof runner.step}};
+  runner.client = connected(runner.queue, NULL);
+  return runner;
+}
+
+static raftcs_status_t run(runner_t* runner, int64_t timeout_ms) {
+  return raftcs_kv_recipe_run(runner->recipe, runner->client, runner->queue, NULL, timeout_ms,
+                              &runner->step);
+}
+
+static void expect_step(runner_t* runner, int32_t kind, const char* key, const char* value) {
+  OK(run(runner, -1));
+  assert_int_equal(runner->step.next, kind);
+  same(raftcs_bytes(runner->step.key, runner->step.key_len), key);
+  same(raftcs_bytes(runner->step.data, runner->step.data_len), value);
+}
+
+static void end_runner(runner_t* runner) {
+  raftcs_kv_recipe_destroy(runner->recipe);
+  raftcs_client_close(runner->client, 0);
+  raftcs_client_destroy(runner->client);
+  raftcs_queue_destroy(runner->queue);
+}
+
+static void a_watcher_resumes_in_another_client(void** state) {
+  raftcs_kv_t kv = {.client = connected(NULL, NULL)};
+  runner_t first = new_runner(), second = new_runner();
+  (void)state;
+  OK(raftcs_kv_put(&kv, raftcs_text("r\xff/a"), raftcs_text("1")));
+  OK(raftcs_kv_put(&kv, raftcs_text("s"), raftcs_text("outside")));
+  OK(raftcs_kv_watcher_create("r\xff", 2, RAFTCS_KV_WATCHER_PREFIX, 0, 0, &first.recipe));
+  expect_step(&first, RAFTCS_KV_STEP_READY, "", "");
+  expect_step(&first, RAFTCS_KV_STEP_PUT, "r\xff/a", "1");
+  assert_int_equal(run(&first, 0), RAFTCS_ERR_TIMED_OUT);
+  OK(raftcs_kv_put(&kv, raftcs_text("r\xff/b"), raftcs_text("2")));
+  OK(raftcs_kv_del_prefix(&kv, raftcs_text("r\xff")));
+  expect_step(&first, RAFTCS_KV_STEP_PUT, "r\xff/b", "2");
+  expect_step(&first, RAFTCS_KV_STEP_DELETE, "r\xff/a", "");
+  OK(raftcs_kv_watcher_create("r\xff", 2, RAFTCS_KV_WATCHER_PREFIX | RAFTCS_KV_WATCHER_FROM_VERSION,
+                              first.step.resume_version, first.step.resume_skip, &second.recipe));
+  expect_step(&second, RAFTCS_KV_STEP_READY, "", "");
+  expect_step(&second, RAFTCS_KV_STEP_DELETE, "r\xff/b", "");
+  OK(raftcs_client_close(second.client, 0));
+  assert_int_equal(run(&second, -1), RAFTCS_ERR_CLOSED);
+  assert_int_equal(run(&second, -1), RAFTCS_ERR_CLOSED);
+  end_runner(&first);
+  end_runner(&second);
+  raftcs_kv_end(&kv);
+  raftcs_client_destroy(kv.client);
+}
+
+static void a_lock_waits_for_its_holder(void** state) {
+  runner_t holder = new_runner(), waiter = new_runner();
+  (void)state;
+  OK(raftcs_kv_lock_create("gate", 4, 0, NULL, 0, &holder.recipe));
+  expect_step(&holder, RAFTCS_KV_STEP_READY, "", "");
+  OK(raftcs_kv_lock_create("gate", 4, RAFTCS_KV_LOCK_NO_WAIT, NULL, 0, &waiter.recipe));
+  assert_int_equal(run(&waiter, -1), RAFTCS_ERR_APPLY_REJECTED);
+  assert_int_equal(waiter.step.app_code, RAFTCS_KV_CODE_NOT_HELD);
+  assert_string_equal(waiter.step.text, raftcs_kv_code_text(RAFTCS_KV_CODE_NOT_HELD));
+  raftcs_kv_recipe_destroy(waiter.recipe);
+  OK(raftcs_kv_lock_create("gate", 4, 0, NULL, 0, &waiter.recipe));
+  assert_int_equal(run(&waiter, 50), RAFTCS_ERR_TIMED_OUT);
+  end_runner(&holder);
+  expect_step(&waiter, RAFTCS_KV_STEP_READY, "", "");
+  assert_true(waiter.step.number > holder.step.number);
+  end_runner(&waiter);
+}
+
+static void recipes_check_their_arguments(void** state) {
+  raftcs_kv_recipe_t* recipe = NULL;
+  raftcs_kv_step_t step = {.struct_size = 4};
+  (void)state;
+  assert_int_equal(raftcs_kv_watcher_create(NULL, 1, 0, 0, 0, &recipe),
+                   RAFTCS_ERR_INVALID_ARGUMENT);
+  assert_int_equal(raftcs_kv_lock_create("a", 1, 4, NULL, 0, &recipe), RAFTCS_ERR_UNSUPPORTED);
+  assert_int_equal(raftcs_kv_recipe_lost(NULL), RAFTCS_ERR_BAD_HANDLE);
+  OK(raftcs_kv_watcher_create(NULL, 0, RAFTCS_KV_WATCHER_PREFIX, 0, 0, &recipe));
+  assert_int_equal(raftcs_kv_recipe_next(recipe, 0, &step), RAFTCS_ERR_INVALID_ARGUMENT);
+  assert_int_equal(raftcs_kv_recipe_heard(recipe, NULL, 1), RAFTCS_ERR_INVALID_ARGUMENT);
+  raftcs_kv_recipe_destroy(recipe);
+  raftcs_kv_recipe_destroy(NULL);
+}
+
 int main(void) {
   const struct CMUnitTest tests[] = {
       cmocka_unit_test(keys),
       cmocka_unit_test(changes_locks_and_started_calls),
       cmocka_unit_test(started_calls_are_taken_with_another_object),
       cmocka_unit_test(jobs),
+      cmocka_unit_test(a_watcher_resumes_in_another_client),
+      cmocka_unit_test(a_lock_waits_for_its_holder),
+      cmocka_unit_test(recipes_check_their_arguments),
   };
   return cmocka_run_group_tests(tests, start, stop);
 }

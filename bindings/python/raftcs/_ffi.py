@@ -1,4 +1,4 @@
-"""Declarations of the C API, made from include/raftcs.h and raftcs_status.h.
+"""Declarations of the C API, made from the public headers.
 
 Made by bindings/gen/generate.py: do not edit. Every opaque handle is a c_void_p. A
 function that the loaded library does not have is None: see _library.py.
@@ -107,6 +107,23 @@ REPLAY_NOTE = 5
 REPLAY_CALL = 6
 REPLAY_DIFFERENCE = 7
 REPLAY_END = 8
+
+# enum raftcs_kv_step_kind
+KV_STEP_COMMAND = 1
+KV_STEP_QUERY = 2
+KV_STEP_WAIT = 3
+KV_STEP_READY = 4
+KV_STEP_PUT = 5
+KV_STEP_DELETE = 6
+KV_STEP_RESET = 7
+
+# enum raftcs_kv_watcher_flags
+KV_WATCHER_PREFIX = 1
+KV_WATCHER_FROM_VERSION = 2
+
+# enum raftcs_kv_lock_flags
+KV_LOCK_ELECTION = 1
+KV_LOCK_NO_WAIT = 2
 
 
 class Setting(Structure):
@@ -237,6 +254,24 @@ class ReplayOptions(Structure):
         ("against", c_char_p),
         ("service", c_char_p),
         ("to_index", c_uint64),
+    ]
+
+
+class KvStep(Structure):
+    _fields_ = [
+        ("struct_size", c_uint32),
+        ("next", c_int32),
+        ("data", c_void_p),
+        ("data_len", c_size_t),
+        ("key", c_void_p),
+        ("key_len", c_size_t),
+        ("number", c_uint64),
+        ("resume_version", c_int64),
+        ("resume_skip", c_uint64),
+        ("sessions_lost", c_uint64),
+        ("app_code", c_int32),
+        ("outcome", c_int32),
+        ("text", c_char_p),
     ]
 
 
@@ -439,6 +474,22 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (c_int32, (c_char_p, c_int32, LineFn, c_uint64, POINTER(c_void_p),)),
     "raftcs_backup_verify":
         (c_int32, (c_char_p, LineFn, c_uint64, POINTER(c_void_p),)),
+    "raftcs_kv_watcher_create":
+        (c_int32, (c_void_p, c_size_t, c_uint32, c_int64, c_uint64, POINTER(c_void_p),)),
+    "raftcs_kv_lock_create":
+        (c_int32, (c_void_p, c_size_t, c_uint32, c_void_p, c_size_t, POINTER(c_void_p),)),
+    "raftcs_kv_recipe_destroy":
+        (None, (c_void_p,)),
+    "raftcs_kv_recipe_run":
+        (c_int32, (c_void_p, c_void_p, c_void_p, c_char_p, c_int64, POINTER(KvStep),)),
+    "raftcs_kv_recipe_next":
+        (c_int32, (c_void_p, c_uint64, POINTER(KvStep),)),
+    "raftcs_kv_recipe_answer":
+        (c_int32, (c_void_p, c_int32, c_void_p, c_size_t,)),
+    "raftcs_kv_recipe_heard":
+        (c_int32, (c_void_p, c_void_p, c_size_t,)),
+    "raftcs_kv_recipe_lost":
+        (c_int32, (c_void_p,)),
 }
 
 
@@ -540,6 +591,14 @@ class Api:
     raftcs_replay: Callable[..., int]
     raftcs_force_new_cluster: Callable[..., int]
     raftcs_backup_verify: Callable[..., int]
+    raftcs_kv_watcher_create: Callable[..., int]
+    raftcs_kv_lock_create: Callable[..., int]
+    raftcs_kv_recipe_destroy: Callable[..., None]
+    raftcs_kv_recipe_run: Callable[..., int]
+    raftcs_kv_recipe_next: Callable[..., int]
+    raftcs_kv_recipe_answer: Callable[..., int]
+    raftcs_kv_recipe_heard: Callable[..., int]
+    raftcs_kv_recipe_lost: Callable[..., int]
 
     def __init__(self, library: CDLL) -> None:
         for name, (result, arguments) in FUNCTIONS.items():

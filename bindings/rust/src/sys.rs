@@ -1,4 +1,4 @@
-// Made by bindings/gen/generate.py from raftcs.h and raftcs_status.h: do not edit.
+// Made by bindings/gen/generate.py from the public headers: do not edit.
 
 use std::os::raw::{c_char, c_int, c_void};
 
@@ -81,6 +81,17 @@ pub const REPLAY_NOTE: i32 = 5;
 pub const REPLAY_CALL: i32 = 6;
 pub const REPLAY_DIFFERENCE: i32 = 7;
 pub const REPLAY_END: i32 = 8;
+pub const KV_STEP_COMMAND: i32 = 1;
+pub const KV_STEP_QUERY: i32 = 2;
+pub const KV_STEP_WAIT: i32 = 3;
+pub const KV_STEP_READY: i32 = 4;
+pub const KV_STEP_PUT: i32 = 5;
+pub const KV_STEP_DELETE: i32 = 6;
+pub const KV_STEP_RESET: i32 = 7;
+pub const KV_WATCHER_PREFIX: i32 = 1;
+pub const KV_WATCHER_FROM_VERSION: i32 = 2;
+pub const KV_LOCK_ELECTION: i32 = 1;
+pub const KV_LOCK_NO_WAIT: i32 = 2;
 
 pub type WakeupFn = unsafe extern "C" fn(u64);
 
@@ -217,6 +228,24 @@ pub struct ReplayOptions {
     pub against: *const c_char,
     pub service: *const c_char,
     pub to_index: u64,
+}
+
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct KvStep {
+    pub struct_size: u32,
+    pub next: i32,
+    pub data: *const c_void,
+    pub data_len: usize,
+    pub key: *const c_void,
+    pub key_len: usize,
+    pub number: u64,
+    pub resume_version: i64,
+    pub resume_skip: u64,
+    pub sessions_lost: u64,
+    pub app_code: i32,
+    pub outcome: i32,
+    pub text: *const c_char,
 }
 
 #[link(name = "raftcs")]
@@ -459,4 +488,33 @@ extern "C" {
         _: u64,
         _: *mut *mut c_void,
     ) -> i32;
+    pub fn raftcs_kv_watcher_create(
+        _: *const c_void,
+        _: usize,
+        _: u32,
+        _: i64,
+        _: u64,
+        _: *mut *mut c_void,
+    ) -> i32;
+    pub fn raftcs_kv_lock_create(
+        _: *const c_void,
+        _: usize,
+        _: u32,
+        _: *const c_void,
+        _: usize,
+        _: *mut *mut c_void,
+    ) -> i32;
+    pub fn raftcs_kv_recipe_destroy(_: *mut c_void);
+    pub fn raftcs_kv_recipe_run(
+        _: *mut c_void,
+        _: *mut c_void,
+        _: *mut c_void,
+        _: *const c_char,
+        _: i64,
+        _: *mut KvStep,
+    ) -> i32;
+    pub fn raftcs_kv_recipe_next(_: *mut c_void, _: u64, _: *mut KvStep) -> i32;
+    pub fn raftcs_kv_recipe_answer(_: *mut c_void, _: i32, _: *const c_void, _: usize) -> i32;
+    pub fn raftcs_kv_recipe_heard(_: *mut c_void, _: *const c_void, _: usize) -> i32;
+    pub fn raftcs_kv_recipe_lost(_: *mut c_void) -> i32;
 }

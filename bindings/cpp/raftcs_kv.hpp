@@ -14,7 +14,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -27,6 +26,7 @@
 
 #include "raftcs.hpp"
 #include "raftcs_kv.h"
+#include "raftcs_kv_recipes.h"
 
 namespace raftcs {
 
@@ -85,6 +85,65 @@ class KvError : public Error {
  private:
   int32_t code_;
 };
+
+namespace detail {
+
+// Owns a recipe of raftcs_kv_recipes.h.
+class Recipe {
+ public:
+  static Recipe watcher(std::string_view key, bool prefix, std::optional<uint64_t> from_version,
+                        uint64_t skip = 0) {
+    const uint32_t flags = (prefix ? uint32_t{RAFTCS_KV_WATCHER_PREFIX} : 0) |
+                           (from_version ? uint32_t{RAFTCS_KV_WATCHER_FROM_VERSION} : 0);
+    const auto version = static_cast<int64_t>(from_version.value_or(0));
+    raftcs_kv_recipe_t* made = nullptr;
+    check(raftcs_kv_watcher_create(key.data(), key.size(), flags, version, skip, &made));
+    return Recipe(made);
+  }
+  static Recipe lock(std::string_view name, uint32_t flags = 0, std::string_view value = {}) {
+    raftcs_kv_recipe_t* made = nullptr;
+    check(
+        raftcs_kv_lock_create(name.data(), name.size(), flags, value.data(), value.size(), &made));
+    return Recipe(made);
+  }
+
+  struct Step : raftcs_kv_step_t {
+    std::string_view data_view() const { return {static_cast<const char*>(data), data_len}; }
+    std::string_view key_view() const { return {static_cast<const char*>(key), key_len}; }
+  };
+
+  Step run(Client& client, const std::string& service, Milliseconds timeout) {
+    Step step = Step();
+    step.struct_size = sizeof(raftcs_kv_step_t);
+    if (timeout != kForever) timeout = std::max(timeout, Milliseconds{0});
+    const raftcs_status_t status =
+        raftcs_kv_recipe_run(handle_.get(), client.handle(), client.pump().queue().handle(),
+                             service.c_str(), timeout.count(), &step);
+    if (status == RAFTCS_OK) return step;
+    if (step.app_code != 0)
+      throw KvError(status, step.app_code, static_cast<Outcome>(step.outcome));
+    throw Error(status, step.text, static_cast<Outcome>(step.outcome));
+  }
+  Step next(uint64_t sessions_lost = 0) {
+    Step step = Step();
+    step.struct_size = sizeof(raftcs_kv_step_t);
+    check(raftcs_kv_recipe_next(handle_.get(), sessions_lost, &step));
+    return step;
+  }
+  raftcs_status_t answer(int32_t app_code, std::string_view reply) {
+    return raftcs_kv_recipe_answer(handle_.get(), app_code, reply.data(), reply.size());
+  }
+  void heard(std::string_view push) {
+    check(raftcs_kv_recipe_heard(handle_.get(), push.data(), push.size()));
+  }
+  void lost() { check(raftcs_kv_recipe_lost(handle_.get())); }
+
+ private:
+  explicit Recipe(raftcs_kv_recipe_t* made) : handle_(made) {}
+  Owner<raftcs_kv_recipe_t, raftcs_kv_recipe_destroy> handle_;
+};
+
+}  // namespace detail
 
 class Kv {
  public:
@@ -265,7 +324,6 @@ class Kv {
 
  private:
   friend class Lock;
-  friend class Watcher;
   enum Code : int32_t { kCompareFailed = 2, kNotHeld = 6, kForgotten = 8 };
 
   struct Call {
@@ -532,153 +590,46 @@ inline Kv::Scan Kv::scan_prefix(std::string prefix) {
 // later one. RAFTCS_KV_LOST: some changes are not remembered any more, and what is there comes
 // next. Since version 3 of the service.
 //
-// It has a client, and so a session, of its own, as the service tells a change once to a session.
-// It knows where it is among the changes, so that it goes on there when its session was lost, or
-// its watch for being slow. Used by one thread at a time.
-//
-// What must hold: the service may end the watch of who is 10,000 changes behind, or 64 MiB, and
-// says so with the next command that anybody sends. So this sends one now and then.
+// It has a session of its own, and resumes when that session is lost. Used by one thread at a time.
 class Watcher {
  public:
   // From now on no change is missed.
   explicit Watcher(const Config& config, std::string key, bool prefix = false,
                    std::optional<uint64_t> from_version = std::nullopt, std::string service = "kv")
-      : key_(std::move(key)),
+      : service_(std::move(service)),
         prefix_(prefix),
-        version_(from_version.value_or(kToCome)),
-        has_told_(from_version.has_value()),
-        client_(config, pump_, [this](const Event& event) { take(event); }),
-        kv_(client_, std::move(service)) {
-    try {
-      client_.open();
-      watch(Milliseconds{0});  // 0: what the settings give it
-      if (unread_) read_page(Milliseconds{0});
-    } catch (...) {
-      raftcs_client_close(client_.handle(), 0);
-      throw;
-    }
+        recipe_(detail::Recipe::watcher(key, prefix, from_version)),
+        client_(config, pump_) {
+    recipe_.run(client_.open(), service_, kForever);
   }
   Watcher(const Watcher&) = delete;
   Watcher& operator=(const Watcher&) = delete;
-  ~Watcher() { raftcs_client_close(client_.handle(), 0); }
 
   // Nothing: no change came in time.
   std::optional<Kv::Change> next(Milliseconds timeout = kForever) {
-    const bool forever = timeout == kForever;
-    const auto end = Clock::now() + (forever ? Milliseconds{0} : timeout);
-    while (ready_.empty()) {
-      const auto left = std::chrono::ceil<Milliseconds>(end - Clock::now());
-      if (!step(forever ? kForever : std::max(left, Milliseconds{0})) && !forever)
-        return std::nullopt;
-    }
-    Kv::Change change = std::move(ready_.front());
-    ready_.pop_front();
-    has_told_ = true;
-    return change;
+    do {
+      try {
+        return change_of(recipe_.run(client_, service_, timeout));
+      } catch (const Error& error) {
+        if (error.status() != RAFTCS_ERR_TIMED_OUT) throw;
+      }
+    } while (timeout == kForever);
+    return std::nullopt;
   }
 
  private:
-  using Clock = std::chrono::steady_clock;
-  static constexpr uint64_t kToCome = INT64_MAX;  // a version that the service does not have yet
-  static constexpr int64_t kPage = 1000;
-  static constexpr size_t kAskAfter = 1000;  // changes, or KiB
-
-  // False: it took too long.
-  bool step(Milliseconds time) {
-    const Milliseconds answer = time == Milliseconds{0} ? Milliseconds{1} : time;
-    try {
-      if (unread_)
-        read_page(answer);
-      else if (!is_watching_ || taken_ >= kAskAfter)
-        watch(answer);
-      else
-        return pump_.run_once(time);
-    } catch (const Error& error) {
-      if (error.status() == RAFTCS_ERR_TIMED_OUT) return false;
-      if (error.status() != RAFTCS_ERR_SESSION_EXPIRED) throw;
-      is_watching_ = false;
-      client_.open();
-    }
-    return true;
-  }
-  // Again while it watches changes nothing.
-  void watch(Milliseconds time) {
-    Kv::Call call(kv_);
-    call.kv.timeout_ms = time.count();
-    const raftcs_status_t status =
-        raftcs_kv_watch_from(&call.kv, Kv::bytes(key_), prefix_ ? 1 : 0, version_);
-    is_watching_ = call.is(status, Kv::kForgotten);
-    taken_ = 0;
-    if (is_watching_) return;
-    version_ = call.kv.version;
-    told_ = seen_ = 0;
-    read_.clear();
-    unread_ = key_;
-    if (has_told_) ready_.push_back({RAFTCS_KV_LOST, key_, std::nullopt, 0, prefix_});
-  }
-  void read_page(Milliseconds time) {
-    const std::optional<std::string> end = prefix_ ? Kv::end_of(key_) : key_ + '\0';
-    Kv::Call call(kv_);
-    call.kv.timeout_ms = time.count();
-    call.done(raftcs_kv_range(&call.kv, Kv::bytes(*unread_), Kv::bytes(end), kPage));
-    const bool more = call.kv.more != 0;
-    raftcs_bytes_t key;
-    while (raftcs_kv_next(&call.kv, &key) != 0) {
-      const uint64_t version = call.kv.version;
-      ready_.push_back({RAFTCS_KV_PUT, Kv::text(key), Kv::text(call.kv.value), version, false});
-      if (version >= version_) read_[ready_.back().key] = version;
-    }
-    unread_.reset();
-    if (more) unread_ = ready_.back().key + '\0';
-  }
-  void take(const Event& event) {
-    if (event.kind() == RAFTCS_EVENT_SESSION_LOST) interrupt();
-    std::optional<Kv::Change> change = Kv::change(event);
-    if (!change) return;
-    (void)raftcs_client_ack(client_.handle(), event.op_id());  // the settings may leave it to us
-    taken_ += 1 + event.data().size() / 1024;
-    if (change->kind == RAFTCS_KV_LOST)
-      interrupt();  // this was slow: it goes on from here
-    else if (is_new(*change))
-      ready_.push_back(std::move(*change));
-  }
-  // The events of this watch, or of this session, end here.
-  void interrupt() {
-    is_watching_ = false;
-    seen_ = 0;
-  }
-  // False: the reader has it, or what came after it.
-  bool is_new(const Kv::Change& change) {
-    if (change.number < version_) return false;
-    if (change.number > version_) {
-      version_ = change.number;
-      told_ = seen_ = 0;
-    }
-    if (++seen_ <= told_) return false;
-    told_ = seen_;
-    const auto read = read_.find(change.key);
-    if (read == read_.end()) return true;
-    const bool is_deletion = change.kind == RAFTCS_KV_DEL;
-    if (change.number < read->second || (change.number == read->second && !is_deletion))
-      return false;
-    read_.erase(read);
-    return true;
+  Kv::Change change_of(const detail::Recipe::Step& step) const {
+    const std::string key(step.key_view());
+    if (step.next == RAFTCS_KV_STEP_RESET) return {RAFTCS_KV_LOST, key, std::nullopt, 0, prefix_};
+    if (step.next == RAFTCS_KV_STEP_DELETE) return {RAFTCS_KV_DEL, key, std::nullopt, step.number};
+    return {RAFTCS_KV_PUT, key, std::string(step.data_view()), step.number};
   }
 
-  const std::string key_;
+  const std::string service_;
   const bool prefix_;
-  uint64_t version_;                      // where it is among the changes
-  uint64_t told_ = 0;                     // changes of this version that the reader has
-  uint64_t seen_ = 0;                     // and those that came since it went on here
-  std::map<std::string, uint64_t> read_;  // keys that were read after this version, with their own
-  std::optional<std::string> unread_;     // the next key to read, while what is there is read
-  bool is_watching_ = false;
-  size_t taken_ = 0;  // since the service was asked
-  bool has_told_;     // something that a reader may keep
-  std::deque<Kv::Change> ready_;
+  detail::Recipe recipe_;
   Pump pump_;
   Client client_;
-  Kv kv_;
 };
 
 // A lock that this object holds, from its constructor to unlock() or its end:
@@ -733,25 +684,23 @@ class Lock {
   }
 
  private:
-  using Clock = std::chrono::steady_clock;
   static constexpr Milliseconds kAnswer{5000};  // for who does not want to wait for his turn
 
   void wait(std::string_view value, Milliseconds timeout) {
-    const bool tries = timeout == Milliseconds{0}, forever = timeout == kForever;
-    const auto end = Clock::now() + (tries ? kAnswer : timeout);
-    auto left = [&] { return std::chrono::ceil<Milliseconds>(end - Clock::now()); };
-    while (!held()) {
-      if (!forever && left().count() <= 0) throw late();
-      try {
-        session_ = client_.info().sessions_lost;
-        fence_ = ask(value, forever ? Milliseconds{0} : left());  // 0: what the settings give it
-        if (fence_ == 0 && tries) throw late();
-        if (fence_ == 0) pump_.run_once(forever ? kForever : left());
-      } catch (const Error& error) {
-        if (error.status() == RAFTCS_ERR_TIMED_OUT) throw late();
-        if (error.status() != RAFTCS_ERR_SESSION_EXPIRED) throw;
-        client_.open();
-      }
+    const bool tries = timeout == Milliseconds{0};
+    const uint32_t flags = (name_.election ? uint32_t{RAFTCS_KV_LOCK_ELECTION} : 0) |
+                           (tries ? uint32_t{RAFTCS_KV_LOCK_NO_WAIT} : 0);
+    try {
+      auto recipe = detail::Recipe::lock(name_.name, flags, value);
+      const auto grant = recipe.run(client_, kv_.service_, tries ? kAnswer : timeout);
+      fence_ = grant.number;
+      session_ = grant.sessions_lost;
+    } catch (const KvError& error) {
+      if (error.code() == RAFTCS_KV_CODE_NOT_HELD) throw late();
+      throw;
+    } catch (const Error& error) {
+      if (error.status() == RAFTCS_ERR_TIMED_OUT) throw late();
+      throw;
     }
   }
   static Error late() {

@@ -14,9 +14,9 @@ from typing import Any, List, Optional, Set, Type, TypeVar, Union
 
 from . import _ffi, errors, msgpack
 from ._base import Source, bytes_of
+from ._kv_recipe import Recipe
 from ._library import api
 from .aio import AsyncClient
-from .errors import SessionExpired
 from .locks import answer_of, end_of, left_until, not_in_time
 
 Self = TypeVar("Self", bound="AsyncLock")
@@ -37,7 +37,7 @@ class AsyncLock:
     older ones. `timeout` is for the whole attempt, also when no server answers; TimedOut is raised
     then."""
 
-    _take, _give_back = "lock", "unlock"
+    _give_back = "unlock"
 
     def __init__(self, config: Source, name: Union[bytes, str], *, service: str = "kv",
                  timeout: Optional[float] = None) -> None:
@@ -70,28 +70,20 @@ class AsyncLock:
 
     async def _wait(self, client: AsyncClient, timeout: Optional[float]) -> int:
         end, waits = end_of(timeout)
-        while True:
-            self._losses = client._sessions_lost
-            try:
-                fence = int((await self._run(client, self._claim(), left_until(end)))[0])
-                if fence == 0:
-                    await asyncio.wait_for(client.server_requests().__anext__(),
-                                           left_until(end) if waits else 0)
-                elif client._sessions_lost == self._losses:
-                    return fence
-            except SessionExpired:  # and the place in the queue with it
-                client.reopen()
-            except asyncio.TimeoutError:
-                raise not_in_time("another holds the lock") from None
-            except errors.TimedOut as error:
-                raise not_in_time(error.args[0]) from None
+        try:
+            grant = await self._recipe().run_async(client, lambda: left_until(end), waits)
+        except asyncio.TimeoutError:
+            raise not_in_time("another holds the lock") from None
+        except errors.TimedOut as error:
+            raise not_in_time(error.args[0]) from None
+        self._losses = grant.sessions_lost
+        return int(grant.number)
 
-    def _claim(self) -> List[Any]:
-        return [self._take, self.name]
+    def _recipe(self) -> Recipe:
+        return Recipe.lock(self.service, self.name)
 
-    async def _run(self, client: AsyncClient, command: List[Any],
-                   timeout: Optional[float] = None) -> Any:
-        reply = await client.submit(self.service, msgpack.pack(command), timeout=timeout)
+    async def _run(self, client: AsyncClient, command: List[Any]) -> Any:
+        reply = await client.submit(self.service, msgpack.pack(command))
         return answer_of(reply, self.service)
 
     def held(self) -> bool:
@@ -132,20 +124,21 @@ class AsyncElection(AsyncLock):
     Meanwhile the key `name` has the leader's value: others read it with AsyncKv.get and follow it
     with AsyncKv.watch."""
 
-    _take, _give_back = "campaign", "resign"
+    _give_back = "resign"
 
     def __init__(self, config: Source, name: Union[bytes, str], value: Union[bytes, str], *,
                  service: str = "kv", timeout: Optional[float] = None) -> None:
         super().__init__(config, name, service=service, timeout=timeout)
         self.value = bytes_of(value)
 
-    def _claim(self) -> List[Any]:
-        return [self._take, self.name, self.value]
+    def _recipe(self) -> Recipe:
+        return Recipe.lock(self.service, self.name, self.value)
 
     async def proclaim(self, value: Union[bytes, str]) -> None:
         """Another value, while it leads."""
         if self._client is None:
             raise RuntimeError("this one does not lead")
         self.value = bytes_of(value)
-        if not self.held() or (await self._run(self._client, self._claim()))[0] != self.fence:
+        command = ["campaign", self.name, self.value]
+        if not self.held() or (await self._run(self._client, command))[0] != self.fence:
             raise errors.make(_ffi.ERR_SESSION_EXPIRED)

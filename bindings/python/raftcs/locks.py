@@ -3,13 +3,8 @@
 Each object has a client, and so a session, of its own while it holds or waits: two of them exclude
 each other also in one process, and nothing that goes wrong leaves a lock behind.
 
-What must hold
- 1 Who has the lock is what the service answers. The word that it sends to the next in line only
-   says when to ask again.
- 2 A grant belongs to the session that was there before it was asked for and is there after it: one
-   that was lost in between may have taken the grant along.
- 3 An attempt that fails ends its session, and so its place, also a grant that is under way. Nobody
-   waits for that end: there may be no server to hear of it.
+An attempt that fails closes its session, which also drops a grant that is in flight. It does not
+wait for the close: no server may be reachable.
 """
 from __future__ import annotations
 
@@ -23,9 +18,9 @@ from typing import Any, List, Optional, Tuple, Type, TypeVar, Union
 from . import _ffi, errors, msgpack
 from ._base import Source, bytes_of
 from ._events import Reply, deadline
+from ._kv_recipe import Recipe
 from ._kv_refusals import MALFORMED, OK, KvError, ServiceTooOld
 from .client import Client
-from .errors import SessionExpired
 
 Self = TypeVar("Self", bound="Lock")
 ANSWER_S = 5.0  # for the answer of who does not want to wait for his turn
@@ -61,7 +56,7 @@ class Lock:
     grant: higher than those of all before it, so that what is written to can refuse older ones.
     `timeout` is for the whole attempt, also when no server answers; TimedOut is raised then."""
 
-    _take, _give_back = "lock", "unlock"
+    _give_back = "unlock"
 
     def __init__(self, config: Source, name: Union[bytes, str], *, service: str = "kv",
                  timeout: Optional[float] = None) -> None:
@@ -93,25 +88,20 @@ class Lock:
 
     def _wait(self, client: Client, timeout: Optional[float]) -> int:
         end, waits = end_of(timeout)
-        while True:
-            self._losses = client._sessions_lost
-            try:
-                fence = int(self._run(client, self._claim(), left_until(end))[0])
-                if fence == 0:
-                    if not waits or next(client.server_requests(left_until(end)), None) is None:
-                        raise not_in_time("another holds the lock")
-                elif client._sessions_lost == self._losses:
-                    return fence
-            except SessionExpired:  # and the place in the queue with it
-                client.reopen()
-            except errors.TimedOut as error:
-                raise not_in_time(error.args[0]) from None
+        try:
+            grant = self._recipe().run(client, lambda: left_until(end), waits)
+        except errors.TimedOut as error:
+            raise not_in_time(error.args[0]) from None
+        if grant is None:
+            raise not_in_time("another holds the lock")
+        self._losses = grant.sessions_lost
+        return int(grant.number)
 
-    def _claim(self) -> List[Any]:
-        return [self._take, self.name]
+    def _recipe(self) -> Recipe:
+        return Recipe.lock(self.service, self.name)
 
-    def _run(self, client: Client, command: List[Any], timeout: Optional[float] = None) -> Any:
-        reply = client.submit(self.service, msgpack.pack(command), timeout=timeout)
+    def _run(self, client: Client, command: List[Any]) -> Any:
+        reply = client.submit(self.service, msgpack.pack(command))
         return answer_of(reply, self.service)
 
     def held(self) -> bool:
@@ -151,20 +141,21 @@ class Election(Lock):
     """`with Election(config, "name", "me") as leader:` waits until this one leads. Meanwhile the
     key `name` has the leader's value: others read it with Kv.get and follow it with Kv.watch."""
 
-    _take, _give_back = "campaign", "resign"
+    _give_back = "resign"
 
     def __init__(self, config: Source, name: Union[bytes, str], value: Union[bytes, str], *,
                  service: str = "kv", timeout: Optional[float] = None) -> None:
         super().__init__(config, name, service=service, timeout=timeout)
         self.value = bytes_of(value)
 
-    def _claim(self) -> List[Any]:
-        return [self._take, self.name, self.value]
+    def _recipe(self) -> Recipe:
+        return Recipe.lock(self.service, self.name, self.value)
 
     def proclaim(self, value: Union[bytes, str]) -> None:
         """Another value, while it leads."""
         if self._client is None:
             raise RuntimeError("this one does not lead")
         self.value = bytes_of(value)
-        if not self.held() or self._run(self._client, self._claim())[0] != self.fence:
+        command = ["campaign", self.name, self.value]
+        if not self.held() or self._run(self._client, command)[0] != self.fence:
             raise errors.make(_ffi.ERR_SESSION_EXPIRED)

@@ -10,17 +10,27 @@ from __future__ import annotations
 
 import math
 import time
+from ctypes import string_at
 from types import TracebackType
 from typing import Optional, Type
 
-from . import errors
-from ._base import Source
+from . import _ffi, errors
+from ._base import Source, bytes_of
 from ._events import deadline
 from ._kv_calls import Change, Text
-from ._kv_stream import Stream
+from ._kv_recipe import Recipe, Step
 from .aio import AsyncClient
 from .aio_locks import leave
 from .client import Client
+
+
+def _change_of(step: Step, prefix: bool) -> Change:
+    key = string_at(step.key, step.key_len)
+    if step.next == _ffi.KV_STEP_PUT:
+        return Change("put", key, string_at(step.data, step.data_len), step.number)
+    if step.next == _ffi.KV_STEP_DELETE:
+        return Change("del", key, None, step.number)
+    return Change("lost", key, None, 0, prefix)
 
 
 class Watcher:
@@ -31,54 +41,33 @@ class Watcher:
 
     def __init__(self, config: Source, key: Text, prefix: bool = False, *,
                  from_version: Optional[int] = None, service: str = "kv") -> None:
-        self._stream = Stream(key, prefix, from_version)
-        self._service = service
+        self._recipe = Recipe.watcher(service, bytes_of(key), prefix, from_version)
+        self._prefix = prefix
+        self._has_begun = False
         self._client = Client(config)
 
     def begin(self, timeout: Optional[float] = None) -> None:
         """From now on no change is missed; without it that begins with the first one that is
         asked for."""
-        while not self._stream.has_begun:
-            self._step(timeout)
+        if not self._has_begun:
+            self._recipe.run(self._client, lambda: timeout)
+            self._has_begun = True
 
     def next(self, timeout: Optional[float] = None) -> Optional[Change]:
         """Waits for the next change; None: none came in `timeout` seconds."""
         end = deadline(timeout)
-        while not self._stream.ready:
-            left = end - time.monotonic()
+        while True:
             try:
-                if not self._step(left):
-                    return None
-            except errors.SessionExpired:
-                self._stream.lose()
-                self._client.reopen()
+                step = self._recipe.run(self._client, lambda: end - time.monotonic())
             except errors.TimedOut:
-                if left < math.inf:
+                if end < math.inf:
                     return None
-        return self._stream.take()
-
-    def _step(self, timeout: Optional[float]) -> bool:
-        """False: nothing came in time."""
-        call = self._stream.call()
-        if call is not None:
-            if self._stream.is_reading:
-                reply = self._client.query(self._service, call.payload, timeout=timeout)
-            else:
-                reply = self._client.submit(self._service, call.payload, timeout=timeout)
-            self._stream.answer(call, reply)
-            return True
-        wait = None if timeout == math.inf else timeout
-        try:
-            request = next(self._client.server_requests(wait), None)
-        except errors.SessionExpired:
-            self._stream.interrupt()
-            raise
-        if request is None:
-            return False
-        if not self._client._acknowledges:  # the settings leave it to the user, who sees no request
-            self._client.ack(request.id)
-        self._stream.request(request)
-        return True
+                continue
+            self._has_begun = True
+            if step is None:
+                return None
+            if step.next != _ffi.KV_STEP_READY:
+                return _change_of(step, self._prefix)
 
     def close(self) -> None:
         """Ends the stream, and waits for nothing."""
@@ -112,42 +101,22 @@ class AsyncWatcher:
 
     def __init__(self, config: Source, key: Text, prefix: bool = False, *,
                  from_version: Optional[int] = None, service: str = "kv") -> None:
-        self._stream = Stream(key, prefix, from_version)
-        self._service = service
+        self._recipe = Recipe.watcher(service, bytes_of(key), prefix, from_version)
+        self._prefix = prefix
+        self._has_begun = False
         self._client = AsyncClient(config)
 
     async def begin(self, timeout: Optional[float] = None) -> None:
         """From now on no change is missed."""
-        while not self._stream.has_begun:
-            await self._step(timeout)
+        if not self._has_begun:
+            await self._recipe.run_async(self._client, lambda: timeout)
+            self._has_begun = True
 
     async def next(self) -> Change:
         """Waits for the next change."""
-        while not self._stream.ready:
-            try:
-                await self._step(math.inf)
-            except errors.SessionExpired:
-                self._stream.lose()
-                self._client.reopen()
-        return self._stream.take()
-
-    async def _step(self, timeout: Optional[float]) -> None:
-        call = self._stream.call()
-        if call is not None:
-            if self._stream.is_reading:
-                reply = await self._client.query(self._service, call.payload, timeout=timeout)
-            else:
-                reply = await self._client.submit(self._service, call.payload, timeout=timeout)
-            self._stream.answer(call, reply)
-            return
-        try:
-            request = await self._client.server_requests().__anext__()
-        except errors.SessionExpired:
-            self._stream.interrupt()
-            raise
-        if not self._client._acknowledges:
-            self._client.ack(request.id)
-        self._stream.request(request)
+        await self.begin(math.inf)
+        step = await self._recipe.run_async(self._client, lambda: math.inf)
+        return _change_of(step, self._prefix)
 
     def close(self) -> None:
         """Ends the stream, and waits for nothing."""

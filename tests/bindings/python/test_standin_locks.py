@@ -1,35 +1,42 @@
 """Locks whose session is lost just when they are granted; see test_standin.py."""
 import unittest
+from types import SimpleNamespace
+from unittest import mock
 
-from raftcs import kv
+from raftcs import AsyncClient, Client, kv, msgpack
 from test_standin import CONFIG
 
 
-class LosesTheFirstGrant(kv.Lock):
+class LosesTheFirstGrant(Client):
     """The service grants 1, 2 and so on; the session of the first grant is lost at once."""
 
     grants = 0
 
-    def _run(self, client, command, timeout=None):
+    def submit(self, service, command, timeout=None):
+        if service != "kv":
+            return super().submit(service, command)
         self.grants += 1
-        client.submit("any", b"lose" if self.grants == 1 else b"echo", timeout=timeout)
-        client.states()  # sees what has come, as another thread may
-        return [self.grants]
+        super().submit("any", b"lose" if self.grants == 1 else b"echo", timeout=timeout)
+        self.states()  # sees what has come, as another thread may
+        return SimpleNamespace(app_code=0, data=msgpack.pack([self.grants]))
 
 
-class AsyncLosesTheFirstGrant(kv.AsyncLock):
+class AsyncLosesTheFirstGrant(AsyncClient):
     grants = 0
 
-    async def _run(self, client, command, timeout=None):
+    async def submit(self, service, command, timeout=None):
+        if service != "kv":
+            return await super().submit(service, command)
         self.grants += 1
-        await client.submit("any", b"lose" if self.grants == 1 else b"echo", timeout=timeout)
-        client._drain()
-        return [self.grants]
+        await super().submit("any", b"lose" if self.grants == 1 else b"echo", timeout=timeout)
+        self._drain()
+        return SimpleNamespace(app_code=0, data=msgpack.pack([self.grants]))
 
 
+@mock.patch("raftcs.locks.Client", LosesTheFirstGrant)
 class Locks(unittest.TestCase):
     def test_a_grant_that_went_with_its_session_is_asked_for_again(self):
-        lock = LosesTheFirstGrant(CONFIG, "door")
+        lock = kv.Lock(CONFIG, "door")
         self.assertEqual(lock.acquire(), 2)
         self.assertTrue(lock.held())
         lock._client.submit("any", b"lose")
@@ -37,9 +44,10 @@ class Locks(unittest.TestCase):
         lock.release()
 
 
+@mock.patch("raftcs.aio_locks.AsyncClient", AsyncLosesTheFirstGrant)
 class AsyncLocks(unittest.IsolatedAsyncioTestCase):
     async def test_a_grant_that_went_with_its_session_is_asked_for_again(self):
-        lock = AsyncLosesTheFirstGrant(CONFIG, "door")
+        lock = kv.AsyncLock(CONFIG, "door")
         self.assertEqual(await lock.acquire(), 2)
         self.assertTrue(lock.held())
         await lock._client.submit("any", b"lose")

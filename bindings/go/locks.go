@@ -4,11 +4,8 @@
 // client of its own while it holds or waits: goroutines exclude each other as processes do, and
 // wait in the same line.
 //
-// What must hold:
-//  1. An attempt that fails ends its session, and so its place, also a grant that is under way.
-//     Nobody waits for that end: there may be no server to hear of it.
-//  2. A grant belongs to the session that was there before it was asked for and is there after it:
-//     one that was lost in between may have taken the grant along.
+// An attempt that fails closes its session, which also drops a grant that is in flight. It does not
+// wait for the close: no server may be reachable.
 
 //go:build cgo
 
@@ -42,54 +39,39 @@ type Lock struct {
 
 // Acquire waits for its turn until ctx ends.
 func (l Locks) Acquire(ctx context.Context, name string) (*Lock, error) {
-	return l.acquire(ctx, &Lock{name: []byte(name)}, kvLock([]byte(name), true))
+	return l.acquire(ctx, &Lock{name: []byte(name)}, nil)
 }
 
 // Campaign waits until this one leads. Meanwhile the key `name` has the leader's value: others read
 // it with Kv.Get and follow it with Kv.Watch.
 func (l Locks) Campaign(ctx context.Context, name string, value []byte) (*Lock, error) {
-	claim := kvCampaign([]byte(name), value, true)
-	return l.acquire(ctx, &Lock{name: []byte(name), isElection: true}, claim)
+	return l.acquire(ctx, &Lock{name: []byte(name), isElection: true}, value)
 }
 
-func (l Locks) acquire(ctx context.Context, lock *Lock, claim kvCommand) (*Lock, error) {
+func (l Locks) acquire(ctx context.Context, lock *Lock, value []byte) (*Lock, error) {
 	client, err := Open(l.Options.companion())
 	if err != nil {
 		return nil, err
 	}
 	lock.client, lock.kv = client, Kv{Client: client, Service: l.Service}
-	if err := lock.wait(ctx, claim); err != nil {
+	if err := lock.wait(ctx, value); err != nil {
 		go client.Close()
 		return nil, err
 	}
 	return lock, nil
 }
 
-func (l *Lock) wait(ctx context.Context, claim kvCommand) error {
+func (l *Lock) wait(ctx context.Context, value []byte) error {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
-	requests := l.client.Requests(reading)
-	for {
-		losses := l.client.sessionsLost()
-		fence, err := l.kv.number(ctx, claim)
-		if err == nil && fence == 0 { // the word to the next in line says when to ask again
-			request, isOpen := <-requests
-			if !isOpen {
-				return refusal(statusOf(ctx), "another holds the lock")
-			}
-			err = request.Err
-		}
-		switch {
-		case errors.Is(err, SessionExpired): // and the place in line with it
-			err = l.client.Reopen()
-		case err == nil && fence != 0 && losses == l.client.sessionsLost():
-			l.Fence, l.losses = uint64(fence), losses
-			return nil
-		}
-		if err != nil {
-			return notHeld(err)
-		}
+	attempt, err := lockRecipe(l.kv, l.name, value, l.isElection)
+	if err != nil {
+		return err
 	}
+	defer attempt.destroy()
+	grant, losses, err := attempt.run(ctx, l.client.Requests(reading))
+	l.Fence, l.losses = grant.Version, losses
+	return notHeld(err)
 }
 
 // notHeld is the error of an attempt. Whatever became of its command, its session ends.

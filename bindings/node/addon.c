@@ -150,6 +150,7 @@ static char* copy_text(napi_env env, napi_value value) {
 
 // ---- the library
 
+static void load_recipes(void* library);
 static void load_server(void* library);
 
 static napi_value load(napi_env env, napi_callback_info info) {
@@ -174,6 +175,7 @@ static napi_value load(napi_env env, napi_callback_info info) {
 #define X(name) *(void**)&api.name = dlsym(library, #name);
   SQL_FUNCTIONS(X)
 #undef X
+  load_recipes(library);
   load_server(library);
   return number(env, api.raftcs_version());
 }
@@ -691,6 +693,7 @@ static napi_value sql_follow_lost(napi_env env, napi_callback_info info) {
   return number(env, api.raftcs_sql_follower_lost(follower_of(env, info, values)));
 }
 
+#include "recipe_calls.h"
 #include "server_calls.h"
 
 NAPI_MODULE_INIT() {
@@ -711,6 +714,10 @@ NAPI_MODULE_INIT() {
       {"start", start},
       {"cancel", cancel},
       {"ack", ack},
+      {"kvCreate", kv_create},
+      {"kvNext", kv_next},
+      {"kvAnswer", kv_answer},
+      {"kvHeard", kv_heard},
       {"take", take},
       {"given", given},
       {"sqlCreate", sql_create},

@@ -7,8 +7,9 @@
 
 const { refused } = require('./errors.js');
 const { commands, kvCode, sentences } = require('./kv_commands.js');
+const { isExpired, Recipe } = require('./kv_recipe.js');
 const { endOf, readChange } = require('./kv_values.js');
-const { isExpired, Locks } = require('./locks.js');
+const { Locks } = require('./locks.js');
 const { bytesOf, unpack } = require('./msgpack.js');
 const { Watcher } = require('./watcher.js');
 
@@ -136,7 +137,7 @@ class Kv {
    * `prefix`: instead all that begin with `first`.
    */
   async* scan(first = '', end = null, { prefix = false, ...options } = {}) {
-    const last = prefix ? endOf(first, true) : end;
+    const last = prefix ? endOf(first) : end;
     for (let from = first; from !== undefined;) {
       const { entries, next } = await this.page(from, last, 0, options);
       yield* entries;
@@ -153,10 +154,12 @@ class Kv {
    * 3 of the service.
    */
   async watcher(key, { prefix = false, from = undefined, signal = undefined, ...options } = {}) {
+    const refuse = (reply) => this.#read(reply, { since: 3 });
+    const recipe = Recipe.watcher(this.service, refuse, bytesOf(key), prefix, from);
     const session = this.client.companion();
-    const watcher = new Watcher(new Kv(session, this.service), bytesOf(key), prefix, from, signal);
+    const watcher = new Watcher(session, recipe, prefix, signal);
     try {
-      await watcher.begin({ ...options, signal });
+      await recipe.run(session, { timeout: options.timeout, signal });
     } catch (error) {
       watcher.close();
       throw error;
@@ -193,10 +196,10 @@ class Kv {
 
   // ---- locks and elections
 
-  #claim(claim, name, command, options) {
-    const read = (reply) => this.#read(reply, command).answer[0];
-    return Locks.of(this.client)
-      .claim(this.service, claim, bytesOf(name), command.payload, read, options);
+  #claim(claim, name, value, options) {
+    const refuse = (reply) => this.#read(reply, { since: 2 });
+    const recipe = Recipe.lock(this.service, refuse, bytesOf(name), value);
+    return Locks.of(this.client).claim(this.service, claim, bytesOf(name), recipe, options);
   }
 
   /** Runs it in the session that has the grant; without one the service says what is so. */
@@ -231,7 +234,7 @@ class Kv {
    * exclude each other too. The lock ends with the client at the latest.
    */
   async lock(name, options) {
-    return this.#claim('lock', name, commands.lock(name), options);
+    return this.#claim('lock', name, undefined, options);
   }
 
   /** Fails with the appCode 6 when this grant is over already. */
@@ -241,7 +244,7 @@ class Kv {
 
   /** Stands for an election: a lock with a value, which the key `name` has while this one leads. */
   async campaign(name, value, options) {
-    return this.#claim('campaign', name, commands.campaign(name, value), options);
+    return this.#claim('campaign', name, bytesOf(value), options);
   }
 
   /** Another value, while this one leads. */

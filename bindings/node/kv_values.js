@@ -1,4 +1,4 @@
-// kv_values.js: what kv.js and watcher.js both know of keys and of what watches tell.
+// kv_values.js: key ranges and watch events, for kv.js.
 'use strict';
 
 const { bytesOf, unpack } = require('./msgpack.js');
@@ -10,10 +10,9 @@ function readChange(request) {
   return event === 'put' || event === 'del' ? { event, key, value, version } : undefined;
 }
 
-/** Where the range of this key ends, or that of all which begin so; null: with the last key. */
-function endOf(key, isPrefix) {
-  const bytes = Buffer.from(bytesOf(key));
-  if (!isPrefix) return Buffer.concat([bytes, Buffer.from([0])]);
+/** The end of the range of all keys with this prefix; null: unbounded. */
+function endOf(prefix) {
+  const bytes = Buffer.from(bytesOf(prefix));
   const at = bytes.findLastIndex((byte) => byte !== 255);
   if (at < 0) return null;
   bytes[at]++;

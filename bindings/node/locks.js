@@ -7,10 +7,8 @@
 // What must hold
 //  1 An attempt that fails ends its session, and so its place, also a grant that is under way.
 //    Nobody waits for that end: there may be no server to hear of it.
-//  2 A grant belongs to the session that was there before it was asked for and is there after it:
-//    one that was lost in between may have taken the grant along.
-//  3 Who has left lets the next one in: by unlock, by failing, or because the session was lost.
-//  4 A session is used again only when the service has said that its lock is given back.
+//  2 Who has left lets the next one in: by unlock, by failing, or because the session was lost.
+//  3 A session is used again only when the service has said that its lock is given back.
 'use strict';
 
 const { RaftcsError, located } = require('./errors.js');
@@ -19,32 +17,12 @@ const { onAbort } = require('./signals.js');
 
 const TIMED_OUT = -203;
 const CANCELLED = -204;
-const SESSION_EXPIRED = -302;
 const ANSWER_MS = 5000; // for the answer of who does not want to wait for its turn
 const LONGEST_MS = 2 ** 31 - 1; // a timer's
 const IDLE_MAX = 8; // sessions that are kept, as a new one costs more than a lock
 
-const isExpired = (error) => error instanceof RaftcsError && error.status === SESSION_EXPIRED;
 const notInTime = () => new RaftcsError(TIMED_OUT, 'the lock was not granted in time');
 const cancelled = (signal) => new RaftcsError(CANCELLED, '', 2, { cause: signal.reason });
-
-/** Asks until the answer is a grant. `read` gives the number in a reply. */
-async function granted(session, service, command, read, timeout) {
-  for (;;) {
-    try {
-      const losses = session.info().sessionsLost;
-      const patience = timeout === undefined ? undefined : Infinity; // the attempt has a timer
-      const fence = read(await session.submit(service, command, { timeout: patience }));
-      if (fence === 0 && timeout === 0) throw notInTime();
-      // The word to the next in line says when to ask again.
-      if (fence === 0) await session.requests().next();
-      else if (session.info().sessionsLost === losses) return { fence, losses };
-    } catch (error) {
-      if (!isExpired(error)) throw error;
-      session.reopen(); // the place in line is lost
-    }
-  }
-}
 
 /** Rejects when the time is over or the signal aborts; `clear` ends the waiting. */
 function limit(timeout, signal) {
@@ -80,8 +58,8 @@ class Locks {
     this.#client = client;
   }
 
-  /** The number of the grant. `claim` is "lock" or "campaign", `payload` its command. */
-  async claim(service, claim, name, payload, read, { timeout, signal } = {}) {
+  /** The number of the grant. `claim` is "lock" or "campaign". */
+  async claim(service, claim, name, recipe, { timeout, signal } = {}) {
     if (timeout !== undefined && !(timeout >= 0)) {
       throw new RangeError('timeout is a number of milliseconds, or Infinity');
     }
@@ -92,8 +70,11 @@ class Locks {
     try {
       leave = await this.#enter(pack([service, claim, name]), over, timeout !== 0);
       session = this.#idle.pop() ?? this.#client.companion();
-      const attempt = granted(session, service, payload, read, timeout);
-      const { fence, losses } = await Promise.race([over, attempt]);
+      const patience = timeout === undefined ? undefined : Infinity; // the attempt has a timer
+      const attempt = recipe.run(session, { timeout: patience, waits: timeout !== 0 });
+      const grant = await Promise.race([over, attempt]);
+      if (grant === undefined) throw notInTime();
+      const { number: fence, losses } = grant;
       const key = `${service} ${fence}`;
       this.#holds.set(key, { key, session, losses, leave, claim, name });
       session.onSessionEnd = leave;
@@ -156,4 +137,4 @@ class Locks {
   }
 }
 
-module.exports = { Locks, isExpired };
+module.exports = { Locks };

@@ -118,6 +118,7 @@ static int put_bytes(JNIEnv* env, jobjectArray out, jsize at, const void* data, 
 
 // ---- the library
 
+static void load_recipes(void* library);
 static void load_server(void* library);
 
 // Its version, or -1 when it cannot be loaded: then `why` has the reason.
@@ -133,6 +134,7 @@ NATIVE(jlong, load, jbyteArray path, jobjectArray why) {
   }
   FUNCTIONS(X)
 #undef X
+  if (reason == NULL) load_recipes(library);
   if (reason == NULL) load_server(library);
   if (reason == NULL) return api.raftcs_version();
   put_bytes(env, why, 0, reason, strlen(reason));
@@ -498,4 +500,5 @@ NATIVE(void, sqlFollowLost, jlong follower) {
   api.raftcs_sql_follower_lost(POINTER(raftcs_sql_follower_t, follower));
 }
 
+#include "recipe_calls.h"
 #include "server_calls.h"

@@ -109,6 +109,10 @@ public final class CallOptions {
         return Math.max(1, (timeout.compareTo(most) > 0 ? most : timeout).toMillis());
     }
 
+    CallOptions linearizable() {
+        return new CallOptions(timeoutMs, false, 0, 0, mayWait, name, same);
+    }
+
     long timeoutMs() {
         return timeoutMs;
     }

@@ -274,15 +274,13 @@ public final class Kv<K, V> {
     }
 
     private CompletableFuture<Grant> lock(K name, Optional<Duration> timeout) {
-        byte[] packed = key(name);
-        return Attempt.begin(this, packed, KvCommand.lock(packed, true), timeout, Grant::new);
+        return Attempt.begin(this, key(name), 0, new byte[0], timeout, Grant::new);
     }
 
     /** Takes a lock if nobody has it. */
     public CompletableFuture<Optional<Grant>> tryLock(K name) {
-        byte[] packed = key(name);
-        KvCommand claim = KvCommand.lock(packed, false);
-        return Attempt.begin(this, packed, claim, Optional.empty(), Grant::new)
+        return Attempt.begin(
+                        this, key(name), Recipe.NO_WAIT, new byte[0], Optional.empty(), Grant::new)
                 .thenApply(Optional::of)
                 .exceptionallyCompose(
                         error ->
@@ -310,10 +308,8 @@ public final class Kv<K, V> {
     }
 
     private CompletableFuture<Leadership<V>> campaign(K name, V value, Optional<Duration> timeout) {
-        byte[] packed = key(name);
-        KvCommand claim = KvCommand.campaign(packed, value(value), true);
-        return Attempt.begin(
-                this, packed, claim, timeout, held -> new Leadership<>(held, this));
+        Function<Held, Leadership<V>> make = held -> new Leadership<>(held, this);
+        return Attempt.begin(this, key(name), Recipe.ELECTION, value(value), timeout, make);
     }
 
     /** Who leads. */
@@ -356,19 +352,28 @@ public final class Kv<K, V> {
         if (of.results().contains(code)) {
             return read.apply(Optional.empty());
         }
-        if (code == KvCode.MALFORMED && of.since() > 1) {
+        throw refusal(code, of.since());
+    }
+
+    /** {@code since} is the version of the service that the refused command needs. */
+    RefusedException refusal(int code, int since) {
+        if (code == KvCode.MALFORMED && since > 1) {
             String needed =
                     String.format(
                             "the service has this from version %d on: raftcs service upgrade %s",
-                            of.since(), service);
-            throw RefusedException.of(code, Map.of(code, needed));
+                            since, service);
+            return RefusedException.of(code, Map.of(code, needed));
         }
-        throw RefusedException.of(code, KvCode.SENTENCES);
+        return RefusedException.of(code, KvCode.SENTENCES);
     }
 
     /** The same with the session of another client. */
     Kv<K, V> over(Client other) {
         return new Kv<>(other, service, keys, values, options);
+    }
+
+    String service() {
+        return service;
     }
 
     Client client() {

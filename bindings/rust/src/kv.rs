@@ -315,7 +315,7 @@ impl Kv {
         Watcher::begin(self, prefix.as_ref(), true, Some(version)).await
     }
 
-    pub(crate) fn watch_at(&self, key: &[u8], is_prefix: bool, version: u64) -> Call<()> {
+    fn watch_at(&self, key: &[u8], is_prefix: bool, version: u64) -> Call<()> {
         self.run(commands::watch_from(key, is_prefix, version as i64), nothing)
     }
 

@@ -14,11 +14,13 @@ mod call;
 mod client;
 mod error;
 mod kv;
+#[allow(dead_code)]
 #[rustfmt::skip]
 mod kv_commands;
 mod locks;
 mod msgpack;
 mod queue;
+mod recipe;
 mod requests;
 mod scan;
 pub mod service;

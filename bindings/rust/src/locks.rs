@@ -8,6 +8,7 @@
 use crate::call::block_until;
 use crate::kv::{nothing, number};
 use crate::kv_commands as commands;
+use crate::recipe::Recipe;
 use crate::{status, sys, Client, Error, Options, Outcome, Result};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -75,43 +76,14 @@ impl Locks {
     async fn claim(&self, name: &[u8], value: Option<&[u8]>) -> Result<Lock> {
         let client = self.options.open()?;
         let mut attempt = Attempt(Some(client.clone()));
-        let command = claim_of(name, value);
-        loop {
-            // A session that is lost meanwhile may take the grant along.
-            let losses = client.shared().inbox.losses();
-            let step = match client.submit(&self.service, &command).await.and_then(number) {
-                // The word to the next in line says when to ask again.
-                Ok(0) => client.next_request().await.map(drop),
-                Ok(fence) if losses == client.shared().inbox.losses() => {
-                    let (service, name) = (self.service.clone(), name.to_owned());
-                    attempt.0 = None;
-                    return Ok(Lock {
-                        client,
-                        service,
-                        name,
-                        is_election: value.is_some(),
-                        fence: fence as u64,
-                        losses,
-                    });
-                }
-                other => other.map(drop),
-            };
-            match step {
-                Err(error) if error.status == status::ERR_SESSION_EXPIRED => client.reopen()?,
-                Err(error) if error.may_have_happened() => {
-                    return Err(Error { outcome: Outcome::NotApplied, ..error });
-                    // the session ends
-                }
-                other => other?,
-            }
-        }
-    }
-}
-
-fn claim_of(name: &[u8], value: Option<&[u8]>) -> Vec<u8> {
-    match value {
-        Some(value) => commands::campaign(name, value, true).payload,
-        None => commands::lock(name, true).payload,
+        let mut recipe = Recipe::lock(&self.service, name, value)?;
+        let grant = recipe.run(&client).await.map_err(|error| match error.outcome {
+            Outcome::Unknown => Error { outcome: Outcome::NotApplied, ..error }, // the session ends
+            _ => error,
+        })?;
+        attempt.0 = None;
+        let (service, name, is_election) = (self.service.clone(), name.to_owned(), value.is_some());
+        Ok(Lock { client, service, name, is_election, fence: grant.number, losses: grant.losses })
     }
 }
 
@@ -143,7 +115,7 @@ impl Lock {
 
     /// Gives an election another value, while this one leads.
     pub async fn proclaim(&self, value: impl AsRef<[u8]>) -> Result<()> {
-        let command = claim_of(&self.name, Some(value.as_ref()));
+        let command = commands::campaign(&self.name, value.as_ref(), true).payload;
         if self.is_held() {
             let reply = self.client.submit(&self.service, &command).await?;
             if number(reply)? as u64 == self.fence {

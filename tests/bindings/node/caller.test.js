@@ -64,12 +64,11 @@ test('the stack of an error names the line that made the call', () => withClient
     await call();
   }
   const kv = new Kv(client, 'any');
-  await kv.lock('door');
   const calls = {
     event: () => client.submit('any', 'late'),
     refusal: () => client.submit('a\0b', 'x'),
     kv: () => kv.put('k', 'v', { signal: AbortSignal.abort() }),
-    lock: () => kv.lock('door', { timeout: 10 }),
+    lock: () => new Kv(client, 'never').lock('door', { timeout: 10 }),
     all: () => Promise.all([client.submit('any', 'late')]),
     requests: async () => {
       await client.submit('any', 'lose');

@@ -15,21 +15,15 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "raftcs-gateway/json_values.hpp"
 #include "raftcs-gateway/kv_requests.hpp"
+#include "raftcs_kv.hpp"
 
 namespace gateway {
-
-struct Change {
-  bool is_deletion = false;
-  std::string_view key{}, value{};
-  uint64_t version = 0;
-};
 
 class ChangeStream {
  public:
@@ -40,40 +34,33 @@ class ChangeStream {
   };
   static std::optional<Place> place_of(std::string_view id);
 
-  ChangeStream(std::string key, bool is_prefix, std::optional<Place> from);
+  ChangeStream(std::string_view key, bool is_prefix, std::optional<Place> from);
 
   // In a new session, or after the service has given up on this one, from where the reader is.
   void go_on();
   // What is to be asked now; nothing: changes come by themselves.
-  std::optional<Message> next() const;
+  std::optional<Message> next();
   // An answer instead of a stream: the service refuses what next() said.
   std::optional<Answer> answered(const Reply& reply);
-  void changed(const Change& change);
+  void changed(std::string_view push);
 
   // What is to be written; empty: nothing.
   std::string take();
   // The reader is slow: the session is to be given up, and to go on when take() has made room.
-  bool is_behind() const { return state_ == State::watching && is_full(); }
+  bool is_behind() const { return phase_ == RAFTCS_KV_STEP_WAIT && is_full(); }
 
  private:
   static constexpr size_t kWaitingBytesMax = 128 << 10;
-  enum class State : uint8_t { beginning, reading, watching };
+  using Step = raftcs::detail::Recipe::Step;
 
   bool is_full() const { return waiting_.size() >= kWaitingBytesMax; }
-  void read_all(uint64_t latest);
-  void read_page(const Reply& reply);
-  bool is_new(const Change& change);
-  // An event; with `has_place` the reader has all before it.
-  void tell(std::string_view event, const Json& data, bool has_place = true);
+  Step write_changes();  // returns the first step that is not a result
+  void write_event(std::string_view event, const Json& data, const Step& step);
 
-  const std::string key_;
-  const bool is_prefix_;
-  State state_ = State::beginning;
-  Place place_;
-  uint64_t seen_ = 0;   // changes of this version that came since go_on()
-  std::string unread_;  // the next key, while what is there is read
-  std::map<std::string, uint64_t, std::less<>> read_;  // keys that were newer than place_ then
-  bool has_told_;                                      // something that a reader may keep
+  raftcs::detail::Recipe watcher_;
+  int32_t phase_ = RAFTCS_KV_STEP_COMMAND;  // the step that followed the last reply
+  // Unlike the watcher's own reset, ours also follows an empty listing: `current` was sent.
+  bool needs_reset_;
   std::string waiting_;
 };
 

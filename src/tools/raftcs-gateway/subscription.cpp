@@ -108,11 +108,7 @@ void Subscription::on_event(const raftcs::Event& event) {
     stream_.go_on();
     return ask();
   }
-  if (change->kind != RAFTCS_KV_PUT && change->kind != RAFTCS_KV_DEL) return;
-  stream_.changed({.is_deletion = change->kind == RAFTCS_KV_DEL,
-                   .key = change->key,
-                   .value = change->value ? std::string_view(*change->value) : "",
-                   .version = change->number});
+  stream_.changed(event.data());
   if (stream_.is_behind()) {
     is_behind_ = true;
     end_session();

@@ -12,7 +12,7 @@ namespace {
 
 using Place = ChangeStream::Place;
 
-std::string asked(const ChangeStream& stream) {
+std::string asked(ChangeStream& stream) {
   const auto message = stream.next();
   return message ? tools::json_of_msgpack(message->payload)->dump() : "";
 }
@@ -40,7 +40,7 @@ std::string told(ChangeStream& stream) {
 }
 
 void put(ChangeStream& stream, std::string_view key, std::string_view value, uint64_t version) {
-  stream.changed({.key = key, .value = value, .version = version});
+  stream.changed(packed("put", key, value, version));
 }
 
 // What there is at version 7, with one key that was newer than that when it was read.
@@ -66,7 +66,7 @@ TEST(ChangeStreams, BeginWithWhatThereIs) {
   put(stream, "s/b", "old", 8);
   put(stream, "s/b", "2", 9);
   put(stream, "s/b", "3", 10);
-  stream.changed({.is_deletion = true, .key = "s/b", .version = 10});
+  stream.changed(packed("del", "s/b", std::nullopt, 10));
   EXPECT_EQ(told(stream), "put s/b=3 @10.1;delete s/b @10.2;");
 }
 

@@ -16,6 +16,7 @@ namespace {
 
 using raftcs::Kv;
 using raftcs::pack;
+using raftcs::detail::Recipe;
 
 struct WatchOptions {
   std::string service = "kv";
@@ -55,39 +56,17 @@ std::string refusal(const WatchOptions& watch, const raftcs::Event& reply) {
   return text;
 }
 
-// What was printed last, by version: there a watch goes on that has ended.
-class Place {
- public:
-  void printed(uint64_t version) {
-    if (version < last_) return;  // of a key that was there at the beginning
-    same_ = version == last_ ? same_ + 1 : 1;
-    last_ = version;
-  }
-  uint64_t last() const { return last_; }
-  // All changes of that version come again.
-  void go_on() { again_ = same_; }
-  bool is_again(uint64_t version) {
-    if (version != last_) again_ = 0;
-    if (again_ == 0) return false;
-    --again_;
-    return true;
-  }
-
- private:
-  uint64_t last_ = 0, same_ = 0, again_ = 0;
-};
-
 void begin(Session& session, const WatchOptions& watch) {
-  const raftcs::Event reply = session.submit(
-      watch.service, watch.from ? pack("watch", watch.key, watch.prefix, *watch.from)
-                                : pack("watch", watch.key, watch.prefix));
+  const raftcs::Event reply =
+      session.submit(watch.service, watch.from ? pack("watch", watch.key, watch.prefix, *watch.from)
+                                               : pack("watch", watch.key, watch.prefix));
   expect_ok(reply, "kv watch");
   if (reply.app_code() != 0) throw Failure(kFailed, refusal(watch, reply));
 }
 
 // More was written than was taken from here. The service remembers the changes for a while.
-void go_on(Session& session, WatchOptions watch, Place& place) {
-  watch.from = place.last();
+void go_on(Session& session, WatchOptions watch, uint64_t version) {
+  watch.from = version;
   try {
     begin(session, watch);
   } catch (const Failure& failure) {
@@ -96,14 +75,23 @@ void go_on(Session& session, WatchOptions watch, Place& place) {
                   "does not go on: " +
                       std::string(failure.what()));
   }
-  place.go_on();
+}
+
+// This command sends its own watch, which services before version 3 understand too. The library's
+// watcher only tracks the position, and drops the changes that a resumed watch repeats.
+Recipe position_tracker(const WatchOptions& watch) {
+  Recipe tracker = Recipe::watcher(watch.key, watch.prefix, watch.from.value_or(0));
+  raftcs::detail::check(tracker.answer(0, {}));
+  tracker.next();  // READY
+  return tracker;
 }
 
 void follow(const Context& context, const WatchOptions& watch, Session& session) {
   int64_t deadline =
       watch.seconds > 0 ? mono_ms() + static_cast<int64_t>(watch.seconds * 1000) : INT64_MAX;
   uint64_t seen = 0;
-  Place place;
+  Recipe tracker = position_tracker(watch);
+  bool has_resumed = false;  // until then, existing keys may arrive in any order of versions
   while (!interrupted() && (watch.count == 0 || seen < watch.count) && mono_ms() < deadline) {
     const std::optional<raftcs::Event> told = session.next(200);
     if (!told) continue;
@@ -114,13 +102,16 @@ void follow(const Context& context, const WatchOptions& watch, Session& session)
     if (told->kind() != RAFTCS_EVENT_SERVER_REQUEST) continue;
     const auto change = Kv::change(*told);
     if (!change) throw Failure(kFailed, "kv watch: a change of an unknown form");
+    tracker.heard(told->data());
+    const Recipe::Step step = tracker.next();
     if (change->kind == RAFTCS_KV_LOST) {
-      go_on(session, watch, place);
+      go_on(session, watch, static_cast<uint64_t>(step.resume_version));
+      has_resumed = true;
       continue;
     }
-    if (place.is_again(change->number)) continue;
+    const bool is_new = step.next == RAFTCS_KV_STEP_PUT || step.next == RAFTCS_KV_STEP_DELETE;
+    if (has_resumed && !is_new) continue;
     print_change(context, *change);
-    place.printed(change->number);
     ++seen;
   }
   if (watch.count > seen && !interrupted()) {

@@ -75,11 +75,18 @@ class Holder {
  private:
   std::string name() const { return tsv_escape(lock_.name); }
 
-  // The fencing number; 0: others are before us. To ask again changes nothing, and tells where we
-  // stand whatever was lost on the way.
+  // Returns the fencing token, or 0 if an event has to come first.
   int64_t ask() {
-    const raftcs::Event reply = session_.submit(lock_.service, raftcs::pack("lock", lock_.name));
-    if (reply.status() == RAFTCS_ERR_SESSION_EXPIRED) return 0;  // the event of it is to come
+    for (;;) {
+      const auto step = recipe_.next(session_.client().info().sessions_lost);
+      if (step.next != RAFTCS_KV_STEP_COMMAND) return static_cast<int64_t>(step.number);
+      const raftcs::Event reply = session_.submit(lock_.service, step.data_view());
+      if (reply.status() == RAFTCS_ERR_SESSION_EXPIRED) return 0;  // SESSION_LOST follows
+      answer(reply);
+    }
+  }
+
+  void answer(const raftcs::Event& reply) {
     expect_ok(reply, "lock");
     if (reply.app_code() == RAFTCS_KV_CODE_MALFORMED) {
       throw Failure(kFailed, "the service \"" + lock_.service +
@@ -89,7 +96,7 @@ class Holder {
     if (reply.app_code() != 0)
       throw Failure(kFailed,
                     "lock \"" + name() + "\": " + raftcs::KvError::sentence(reply.app_code()));
-    return std::get<0>(raftcs::unpack<int64_t>(reply.data()));
+    raftcs::detail::check(recipe_.answer(0, reply.data()));
   }
 
   // True: something has happened that may have changed who holds the lock.
@@ -102,12 +109,15 @@ class Holder {
     }
     if (told->kind() == RAFTCS_EVENT_SESSION_LOST) {
       lost_ = true;
+      recipe_.lost();
       if (!holds_) {  // the place in the queue went with it
         session_.begin();
         return true;
       }
     }
-    return told->kind() == RAFTCS_EVENT_SERVER_REQUEST;
+    if (told->kind() != RAFTCS_EVENT_SERVER_REQUEST) return false;
+    recipe_.heard(told->data());
+    return true;
   }
 
   int run_command(int64_t fence) {
@@ -138,6 +148,7 @@ class Holder {
   const LockOptions& lock_;
   const bool behind_job_;
   Session session_;
+  raftcs::detail::Recipe recipe_ = raftcs::detail::Recipe::lock(lock_.name);
   bool holds_ = false;
   bool lost_ = false;
   bool at_risk_ = false;

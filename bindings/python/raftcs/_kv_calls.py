@@ -167,10 +167,26 @@ def put(key: Text, value: Text, bound: bool = False, ttl: Optional[float] = None
     return Call(commands.put_passing(_bytes(key), _bytes(value), bound, ttl_ms), _first_since_2)
 
 
+def _comparison(what: Text, key: Text, expected: Union[Text, int, None]) -> List[Any]:
+    # The service has one code for a malformed command and for a command that it lacks.
+    kind = what.decode(errors="replace") if isinstance(what, bytes) else what
+    name, given = f"comparison {what!r} of {key!r}", type(expected).__name__
+    if kind == "value":
+        if expected is not None and not isinstance(expected, (str, bytes, bytearray, memoryview)):
+            raise TypeError(f"{name} needs bytes, str or None, not {given}")
+        return [what, _bytes(key), _maybe(expected)]
+    if kind not in ("version", "lock", "election"):
+        raise ValueError(f"unknown {name}: use 'value', 'version', 'lock' or 'election'")
+    if not isinstance(expected, int) or isinstance(expected, bool):
+        raise TypeError(f"{name} needs an int, not {given}")
+    if not -2**63 <= expected < 2**63:
+        raise ValueError(f"{name}: {expected} does not fit in a signed 64-bit integer")
+    return [what, _bytes(key), expected]
+
+
 def transact(comparisons: Sequence[Comparison], changes: Mapping[Text, Optional[Text]]) -> Call:
     """Changes all or nothing: True or False."""
-    compared = [[what, _bytes(key), _bytes(value) if isinstance(value, (bytes, str)) else value]
-                for what, key, value in comparisons]
+    compared = [_comparison(what, key, value) for what, key, value in comparisons]
     changed = [["del", _bytes(key)] if value is None else ["put", _bytes(key), _bytes(value)]
                for key, value in changes.items()]
     return Call(commands.transact(compared, changed), _transacted)

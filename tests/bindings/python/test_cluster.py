@@ -89,6 +89,15 @@ class OneNode(OneCluster, unittest.TestCase):
         with second:  # is free again
             pass
 
+    def test_a_mistyped_comparison_is_named(self):
+        with raftcs.Client(config(self.cluster)) as client:
+            for error, what, expected in ((ValueError, "vaule", "x"), (TypeError, "value", 1),
+                                          (TypeError, "version", "1"), (TypeError, "lock", None),
+                                          (TypeError, "election", True),
+                                          (ValueError, "version", 2**63)):
+                with self.assertRaisesRegex(error, f"comparison '{what}' of 'k'"):
+                    kv.Kv(client).transact([(what, "k", expected)], {})
+
     def test_a_leader_is_seen_until_it_resigns(self):
         with raftcs.Client(config(self.cluster)) as client:
             service = kv.Kv(client)

@@ -116,12 +116,16 @@ RUST = {"bytes": "&[u8]", "bytes?": "Option<&[u8]>", "bool": "bool", "int": "i64
         "list": "Vec<Value>"}
 
 
+def make_rust_codes() -> str:
+    lines = [f"// {MADE}", "",
+             "//! What the kv service answers when it refuses: the `app_code` of an error.", ""]
+    lines += [f"pub const {each.name.upper()}: i32 = {each.code};" for each in REFUSALS]
+    return "\n".join(lines) + "\n"
+
+
 def make_rust() -> str:
     lines = [f"// {MADE}", "", "use crate::msgpack::{pack, Value};", "",
-             "/// What the kv service answers when it refuses: the `app_code` of an error.",
-             "pub mod kv_code {"]
-    lines += [f"    pub const {each.name.upper()}: i32 = {each.code};" for each in REFUSALS]
-    lines += ["}", "", f"pub(crate) const SENTENCES: [&str; {len(REFUSALS) + 1}] = [", '    "",']
+             f"pub(crate) const SENTENCES: [&str; {len(REFUSALS) + 1}] = [", '    "",']
     lines += [f'    "{each.sentence}",' for each in REFUSALS]
     lines += ["];", "",
               "/// `since` is the version of the service that knows it.",
@@ -249,6 +253,7 @@ def make_cpp() -> str:
 OUTPUTS = (
     ("bindings/node/kv_commands.js", make_node),
     ("bindings/go/kv_commands.go", make_go),
+    ("bindings/rust/src/kv_code.rs", make_rust_codes),
     ("bindings/rust/src/kv_commands.rs", make_rust),
     ("bindings/java/src/org/raftcs/KvCode.java", make_java_codes),
     ("bindings/java/src/org/raftcs/KvCommand.java", make_java),

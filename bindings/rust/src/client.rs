@@ -1,35 +1,19 @@
-//! A session with a cluster. One thread takes the events of a client, in batches, and wakes who
-//! waits.
+//! A session with a cluster.
 
-use crate::call::{Call, Kept, Slot};
 use crate::error::{check, text_of};
-use crate::requests::Inbox;
-use crate::{sys, Error, Outcome, Result};
-use std::cell::Cell;
-use std::collections::VecDeque;
+use crate::shared::{Operation, Shared};
+use crate::slot::Kept;
+use crate::{sys, Call, Error, Reply, Request, Result};
 use std::env;
 use std::ffi::CString;
-use std::mem::replace;
-use std::os::raw::{c_char, c_void};
+use std::future::Future;
+use std::os::raw::c_void;
+use std::pin::Pin;
 use std::ptr::{null, null_mut};
-use std::sync::{Arc, Condvar, Mutex};
+use std::sync::Arc;
+use std::task::{Context, Poll};
 use std::thread;
 use std::time::Duration;
-
-const BATCH: usize = 256;
-const BUSY: std::result::Result<(), i32> = Err(sys::ERR_BUSY);
-
-thread_local!(static IS_PUMP: Cell<bool> = Cell::new(false));
-
-/// How a command or query ended well.
-#[derive(Clone, Debug)]
-pub struct Reply {
-    pub data: Vec<u8>,
-    /// The state machine's code, 0 is success.
-    pub app_code: i32,
-    /// Of the log, where the command was applied.
-    pub index: u64,
-}
 
 /// What a client is made of. Without endpoints those of RAFTCS_ENDPOINTS in the environment hold:
 /// `Options::default().open()`.
@@ -82,7 +66,7 @@ impl Options {
             .name("raftcs events".into())
             .spawn(move || taker.pump())
             .map_err(|error| Error::refusal(sys::ERR_RESOURCE_LIMIT, &error.to_string()))?;
-        let owner = Arc::new(Owner(shared));
+        let owner = Arc::new(Owner { shared, companion: self.companion() });
         Ok(Client {
             owner,
             timeout_ms: 0,
@@ -104,21 +88,7 @@ impl Options {
             set(config, name, value)?;
         }
         let leaves_acks = self.settings.iter().any(|(name, _)| name == "client.push.ack");
-        let mut shared = Shared {
-            options: self.companion(),
-            queue: null_mut(),
-            client: null_mut(),
-            waiting: Mutex::default(),
-            inbox: Inbox::new(leaves_acks),
-            trouble: Mutex::default(),
-            is_closed: Mutex::default(),
-            closed: Condvar::new(),
-        };
-        let options = sys::QueueOptions {
-            struct_size: std::mem::size_of::<sys::QueueOptions>() as u32,
-            flags: sys::QUEUE_GIVEN_WHEN_DESTROYED as u32,
-        };
-        check(unsafe { sys::raftcs_queue_create(&options, &mut shared.queue) })?;
+        let mut shared = Shared::new(leaves_acks)?;
         let mut failure = null_mut();
         let status = unsafe {
             sys::raftcs_client_create(config, shared.queue, 0, &mut shared.client, &mut failure)
@@ -164,11 +134,14 @@ pub struct Client {
     same: Option<Vec<u8>>, // what must be equal when the name comes again; None: the whole command
 }
 
-struct Owner(Arc<Shared>);
+struct Owner {
+    shared: Arc<Shared>,
+    companion: Options,
+}
 
 impl Drop for Owner {
     fn drop(&mut self) {
-        self.0.close(0);
+        self.shared.close(0);
     }
 }
 
@@ -248,7 +221,7 @@ impl Client {
 
     /// A session of its own with the same time limit, for what is not to share this one's.
     pub(crate) fn companion(&self) -> Result<Client> {
-        Ok(Client { timeout_ms: self.timeout_ms, ..self.shared().options.open()? })
+        Ok(Client { timeout_ms: self.timeout_ms, ..self.companion_options().open()? })
     }
 
     /// Runs a command exactly once. It is under way when this returns.
@@ -289,18 +262,17 @@ impl Client {
             max_age_ms: if is_query { self.max_age_ms } else { 0 },
             min_index: if is_query { self.min_index } else { 0 },
         };
-        let mut waiting = shared.waiting.lock().unwrap();
-        let begun = if waiting.is_empty() { shared.begin(&operation, payload) } else { BUSY };
-        match begun {
-            Ok(()) => {}
-            BUSY => waiting.push_back((operation, payload.to_owned())),
-            Err(status) => call.slot.end(Err(Error::refusal(status, "")), Kept::none()),
-        }
+        shared.start(operation, payload);
         call
     }
 
     pub(crate) fn shared(&self) -> &Arc<Shared> {
-        &self.owner.0
+        &self.owner.shared
+    }
+
+    /// For a further session of this program.
+    pub(crate) fn companion_options(&self) -> &Options {
+        &self.owner.companion
     }
 
     /// Opens a new session after the old one was lost. With the setting client.expiry = renew that
@@ -347,171 +319,34 @@ impl Client {
     pub fn close_keeping_session(&self) {
         self.shared().close(1);
     }
-}
 
-struct Operation {
-    slot: Arc<Slot>,
-    is_query: bool,
-    service: CString,
-    name: Option<CString>,
-    same: Option<Vec<u8>>,
-    timeout_ms: i64,
-    consistency: i32,
-    max_age_ms: i64,
-    min_index: u64,
-}
+    /// What the servers ask, in order, each to one reader; none when the client is closed. It is
+    /// acknowledged with this. An error tells once of each lost session; what comes after it is of
+    /// the next one.
+    pub async fn next_request(&self) -> Result<Option<Request>> {
+        Next(self.shared().clone()).await
+    }
 
-/// The library's client, alive until the last call that it may end is gone.
-pub(crate) struct Shared {
-    /// For a further session of this program.
-    pub options: Options,
-    queue: *mut c_void,
-    pub client: *mut c_void,
-    waiting: Mutex<VecDeque<(Operation, Vec<u8>)>>, // there was no room for them
-    pub inbox: Inbox,
-    trouble: Mutex<String>, // why there is no session yet
-    is_closed: Mutex<bool>,
-    closed: Condvar,
-}
+    /// From now on [`next_request`](Client::next_request) gives none, as if the client were closed;
+    /// so a worker's loop ends when the jobs at hand are done.
+    pub fn stop_requests(&self) {
+        self.shared().inbox.close();
+    }
 
-// Every function of the library may be called from any thread.
-unsafe impl Send for Shared {}
-unsafe impl Sync for Shared {}
-
-impl Drop for Shared {
-    fn drop(&mut self) {
-        unsafe {
-            sys::raftcs_client_destroy(self.client);
-            sys::raftcs_queue_destroy(self.queue);
-        }
+    /// Acknowledges a request and those before it. Only with the setting client.push.ack = manual:
+    /// after 1,024 that are not acknowledged no more come.
+    pub fn ack(&self, request: &Request) {
+        let shared = self.shared();
+        shared.inbox.ack(shared.client, request);
     }
 }
 
-impl Shared {
-    /// BUSY: there is no room for it now.
-    fn begin(&self, operation: &Operation, payload: &[u8]) -> std::result::Result<(), i32> {
-        let mut state = operation.slot.state();
-        if state.is_dropped {
-            return Ok(());
-        }
-        let options = sys::CallOptions {
-            struct_size: std::mem::size_of::<sys::CallOptions>() as u32,
-            flags: 0,
-            timeout_ms: operation.timeout_ms,
-            consistency: operation.consistency,
-            reserved: 0,
-            name: operation.name.as_ref().map_or_else(null, |name| name.as_ptr()),
-            same: operation.same.as_ref().map_or_else(null, |same| same.as_ptr().cast()),
-            same_len: operation.same.as_ref().map_or(0, Vec::len),
-            max_age_ms: operation.max_age_ms,
-            min_index: operation.min_index,
-        };
-        let start =
-            if operation.is_query { sys::raftcs_client_query } else { sys::raftcs_client_submit };
-        let tag = Arc::into_raw(operation.slot.clone());
-        let status = unsafe {
-            start(
-                self.client,
-                operation.service.as_ptr(),
-                tag as u64,
-                payload.as_ptr().cast(),
-                payload.len(),
-                &options,
-                &mut state.op_id,
-            )
-        };
-        if status == sys::OK {
-            return Ok(());
-        }
-        drop(unsafe { Arc::from_raw(tag) }); // no event will bring it
-        Err(status)
-    }
+struct Next(Arc<Shared>);
 
-    /// Begins those that wait, as far as there is room.
-    fn begin_waiting(&self) {
-        let mut refused = Vec::new();
-        let mut waiting = self.waiting.lock().unwrap();
-        while let Some((operation, payload)) = waiting.front() {
-            match self.begin(operation, payload) {
-                Ok(()) => {}
-                BUSY => break,
-                Err(status) => refused.push((operation.slot.clone(), status)),
-            }
-            waiting.pop_front();
-        }
-        drop(waiting); // before the wakers' code runs
-        for (slot, status) in refused {
-            slot.end(Err(Error::refusal(status, "")), Kept::none());
-        }
-    }
+impl Future for Next {
+    type Output = Result<Option<Request>>;
 
-    /// Takes events until CLOSED, which is the last one.
-    fn pump(&self) {
-        IS_PUMP.with(|is_pump| is_pump.set(true));
-        let mut events = [null_mut(); BATCH];
-        let mut is_open = true;
-        while is_open {
-            let mut count = 0;
-            let out = events.as_mut_ptr();
-            unsafe { sys::raftcs_queue_next_batch(self.queue, -1, out, BATCH, &mut count) };
-            for event in &mut events[..count] {
-                let mut info: sys::EventInfo = unsafe { std::mem::zeroed() };
-                info.struct_size = std::mem::size_of_val(&info) as u32;
-                unsafe { sys::raftcs_event_info(*event, &mut info) };
-                self.on_event(&info, event);
-                is_open = is_open && info.kind != sys::EVENT_CLOSED;
-            }
-            unsafe { sys::raftcs_event_destroy_batch(events.as_ptr(), count) };
-            self.begin_waiting();
-        }
-        self.inbox.close();
-        *self.is_closed.lock().unwrap() = true;
-        self.closed.notify_all();
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        self.0.inbox.poll(self.0.client, context)
     }
-
-    fn on_event(&self, event: &sys::EventInfo, handle: &mut *mut c_void) {
-        match event.kind {
-            sys::EVENT_REPLY | sys::EVENT_QUERY_REPLY => {
-                let slot = unsafe { Arc::from_raw(event.tag as *const Slot) };
-                let is_command = event.kind == sys::EVENT_REPLY;
-                let kept = if is_command { replace(handle, null_mut()) } else { null_mut() };
-                slot.end(result_of(event), Kept(kept));
-            }
-            sys::EVENT_SERVER_REQUEST => self.inbox.put(event.op_id, bytes_of(event)),
-            sys::EVENT_CLIENT_STATE => *self.trouble.lock().unwrap() = text_of(event.text),
-            sys::EVENT_SESSION_LOST => self.inbox.lose(result_of(event)),
-            _ => {}
-        }
-    }
-
-    fn close(&self, keep_session: i32) {
-        unsafe { sys::raftcs_client_close(self.client, keep_session) };
-        if IS_PUMP.with(Cell::get) {
-            return; // a waker dropped the last client: the end comes behind it
-        }
-        let mut is_closed = self.is_closed.lock().unwrap();
-        while !*is_closed {
-            is_closed = self.closed.wait(is_closed).unwrap();
-        }
-    }
-}
-
-fn bytes_of(event: &sys::EventInfo) -> Vec<u8> {
-    if event.data_len == 0 {
-        return Vec::new();
-    }
-    unsafe { std::slice::from_raw_parts(event.data.cast::<u8>(), event.data_len) }.to_vec()
-}
-
-fn result_of(event: &sys::EventInfo) -> Result<Reply> {
-    if event.status == sys::OK {
-        return Ok(Reply { data: bytes_of(event), app_code: event.app_code, index: event.index });
-    }
-    Err(Error {
-        status: event.status,
-        outcome: Outcome::of(event.outcome),
-        text: text_of(event.text as *const c_char),
-        retry_after: Duration::from_millis(event.retry_after_ms as u64),
-        app_code: event.app_code,
-    })
 }

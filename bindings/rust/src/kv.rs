@@ -4,7 +4,7 @@
 use crate::kv_code::{COMPARE_FAILED, NOT_FOUND};
 use crate::kv_commands::{self as commands, Command, SENTENCES};
 use crate::msgpack::{unpack, Value};
-use crate::{Call, Client, Error, Reply, Request, Result, Scan, Watcher};
+use crate::{Call, Client, Error, Reply, Request, Result};
 use std::time::Duration;
 
 const PAGE: usize = 10_000;
@@ -35,7 +35,8 @@ pub enum Change {
         version: u64,
     },
     /// Some changes of this key (or prefix) were not told: the watch has ended, as the session did
-    /// not keep up. Watch it again; a [`Watcher`] does so by itself, and has what is there next.
+    /// not keep up. Watch it again; a [`Watcher`](crate::Watcher) does so by itself, and has what
+    /// is there next.
     Lost {
         key: Vec<u8>,
         is_prefix: bool,
@@ -279,42 +280,6 @@ impl Kv {
         Ok(entries)
     }
 
-    /// All keys from `first` to before `end` (None: to the last) in order, however many.
-    pub fn scan(&self, first: impl AsRef<[u8]>, end: Option<&[u8]>) -> Scan {
-        Scan::new(self, first.as_ref(), end.map(<[u8]>::to_owned))
-    }
-
-    /// All keys that begin with `prefix`.
-    pub fn scan_prefix(&self, prefix: impl AsRef<[u8]>) -> Scan {
-        Scan::new(self, prefix.as_ref(), after_prefix(prefix.as_ref()))
-    }
-
-    /// The changes of a key as a stream of their own, its present value first. Since version 3 of
-    /// the service.
-    pub async fn watcher(&self, key: impl AsRef<[u8]>) -> Result<Watcher> {
-        Watcher::begin(self, key.as_ref(), false, None).await
-    }
-
-    /// The same for all keys that begin with `prefix`.
-    pub async fn watcher_prefix(&self, prefix: impl AsRef<[u8]>) -> Result<Watcher> {
-        Watcher::begin(self, prefix.as_ref(), true, None).await
-    }
-
-    /// A watcher that begins at a version: with each change that has it or a later one, instead of
-    /// the present value.
-    pub async fn watcher_from(&self, key: impl AsRef<[u8]>, version: u64) -> Result<Watcher> {
-        Watcher::begin(self, key.as_ref(), false, Some(version)).await
-    }
-
-    /// The same for all keys that begin with `prefix`.
-    pub async fn watcher_prefix_from(
-        &self,
-        prefix: impl AsRef<[u8]>,
-        version: u64,
-    ) -> Result<Watcher> {
-        Watcher::begin(self, prefix.as_ref(), true, Some(version)).await
-    }
-
     fn watch_at(&self, key: &[u8], is_prefix: bool, version: u64) -> Call<()> {
         self.run(commands::watch_from(key, is_prefix, version as i64), nothing)
     }
@@ -368,14 +333,6 @@ impl Kv {
         }
         Ok(None)
     }
-}
-
-/// What comes after all keys that begin so; None: nothing.
-pub(crate) fn after_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
-    let last = prefix.iter().rposition(|byte| *byte != 0xff)?;
-    let mut end = prefix[..=last].to_owned();
-    end[last] += 1;
-    Some(end)
 }
 
 fn entry(mut row: Vec<Value>) -> Option<Entry> {

@@ -2,18 +2,6 @@
 
 use crate::msgpack::{pack, Value};
 
-/// What the kv service answers when it refuses: the `app_code` of an error.
-pub mod kv_code {
-    pub const NOT_FOUND: i32 = 1;
-    pub const COMPARE_FAILED: i32 = 2;
-    pub const NOT_A_NUMBER: i32 = 3;
-    pub const MALFORMED: i32 = 4;
-    pub const TOO_LARGE: i32 = 5;
-    pub const NOT_HELD: i32 = 6;
-    pub const ELECTION: i32 = 7;
-    pub const FORGOTTEN: i32 = 8;
-}
-
 pub(crate) const SENTENCES: [&str; 9] = [
     "",
     "no such key",

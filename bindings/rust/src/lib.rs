@@ -14,6 +14,7 @@ mod call;
 mod client;
 mod error;
 mod kv;
+pub mod kv_code;
 #[allow(dead_code)]
 #[rustfmt::skip]
 mod kv_commands;
@@ -24,6 +25,8 @@ mod recipe;
 mod requests;
 mod scan;
 pub mod service;
+mod shared;
+mod slot;
 pub mod sql;
 #[allow(dead_code)]
 #[rustfmt::skip]
@@ -31,14 +34,14 @@ mod sys;
 mod watcher;
 
 pub use call::{block_on, Call};
-pub use client::{Client, Options, Reply};
+pub use client::{Client, Options};
 pub use error::{status, Error, Outcome};
 pub use kv::{Change, Comparison, Entry, Holder, Kv, Write};
-pub use kv_commands::kv_code;
 pub use locks::{Lock, Locks};
 pub use queue::{Job, Queue};
 pub use requests::Request;
 pub use scan::Scan;
+pub use slot::Reply;
 pub use watcher::Watcher;
 
 pub type Result<T> = std::result::Result<T, Error>;

@@ -3,12 +3,10 @@
 //! A request is acknowledged when the user has it, so that a server stops sending what nobody
 //! reads. Numbers begin anew in each session: an acknowledgement of an older one is dropped.
 
-use crate::client::{Reply, Shared};
-use crate::{sys, Client, Result};
+use crate::{sys, Reply, Result};
 use std::collections::VecDeque;
-use std::future::Future;
-use std::pin::Pin;
-use std::sync::{Arc, Mutex};
+use std::os::raw::c_void;
+use std::sync::Mutex;
 use std::task::{Context, Poll, Waker};
 
 /// Something that a server asks.
@@ -67,23 +65,20 @@ impl Inbox {
         drop(content); // before the wakers' code runs
         readers.into_iter().for_each(Waker::wake);
     }
-}
 
-struct Next(Arc<Shared>);
+    pub fn ack(&self, client: *mut c_void, request: &Request) {
+        self.content.lock().unwrap().ack(client, request);
+    }
 
-impl Future for Next {
-    type Output = Result<Option<Request>>;
-
-    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        let inbox = &self.0.inbox;
-        let mut content = inbox.content.lock().unwrap();
+    pub fn poll(&self, client: *mut c_void, context: &Context) -> Poll<Result<Option<Request>>> {
+        let mut content = self.content.lock().unwrap();
         if content.is_closed {
             return Poll::Ready(Ok(None));
         }
         match content.items.pop_front() {
             Some(item) => {
-                if let (Ok(request), false) = (&item, inbox.leaves_acks) {
-                    self.0.ack(&content, request);
+                if let (Ok(request), false) = (&item, self.leaves_acks) {
+                    content.ack(client, request);
                 }
                 Poll::Ready(item.map(Some))
             }
@@ -98,32 +93,10 @@ impl Future for Next {
     }
 }
 
-impl Shared {
-    fn ack(&self, content: &Content, request: &Request) {
-        if request.session == content.session {
-            unsafe { sys::raftcs_client_ack(self.client, request.id) };
+impl Content {
+    fn ack(&self, client: *mut c_void, request: &Request) {
+        if request.session == self.session {
+            unsafe { sys::raftcs_client_ack(client, request.id) };
         }
-    }
-}
-
-impl Client {
-    /// What the servers ask, in order, each to one reader; none when the client is closed. It is
-    /// acknowledged with this. An error tells once of each lost session; what comes after it is of
-    /// the next one.
-    pub async fn next_request(&self) -> Result<Option<Request>> {
-        Next(self.shared().clone()).await
-    }
-
-    /// From now on [`next_request`](Client::next_request) gives none, as if the client were closed;
-    /// so a worker's loop ends when the jobs at hand are done.
-    pub fn stop_requests(&self) {
-        self.shared().inbox.close();
-    }
-
-    /// Acknowledges a request and those before it. Only with the setting client.push.ack = manual:
-    /// after 1,024 that are not acknowledged no more come.
-    pub fn ack(&self, request: &Request) {
-        let shared = self.shared();
-        shared.ack(&shared.inbox.content.lock().unwrap(), request);
     }
 }

@@ -12,8 +12,28 @@ pub struct Scan {
     ready: VecDeque<Entry>,
 }
 
+impl Kv {
+    /// All keys from `first` to before `end` (None: to the last) in order, however many.
+    pub fn scan(&self, first: impl AsRef<[u8]>, end: Option<&[u8]>) -> Scan {
+        Scan::new(self, first.as_ref(), end.map(<[u8]>::to_owned))
+    }
+
+    /// All keys that begin with `prefix`.
+    pub fn scan_prefix(&self, prefix: impl AsRef<[u8]>) -> Scan {
+        Scan::new(self, prefix.as_ref(), after_prefix(prefix.as_ref()))
+    }
+}
+
+/// What comes after all keys that begin so; None: nothing.
+fn after_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
+    let last = prefix.iter().rposition(|byte| *byte != 0xff)?;
+    let mut end = prefix[..=last].to_owned();
+    end[last] += 1;
+    Some(end)
+}
+
 impl Scan {
-    pub(crate) fn new(kv: &Kv, first: &[u8], end: Option<Vec<u8>>) -> Scan {
+    fn new(kv: &Kv, first: &[u8], end: Option<Vec<u8>>) -> Scan {
         Scan { kv: kv.clone(), next: Some(first.to_owned()), end, ready: VecDeque::new() }
     }
 

@@ -19,15 +19,39 @@ pub struct Watcher {
     is_prefix: bool,
 }
 
-impl Watcher {
-    pub(crate) async fn begin(
-        kv: &Kv,
-        key: &[u8],
-        is_prefix: bool,
-        from: Option<u64>,
+impl Kv {
+    /// The changes of a key as a stream of their own, its present value first. Since version 3 of
+    /// the service.
+    pub async fn watcher(&self, key: impl AsRef<[u8]>) -> Result<Watcher> {
+        Watcher::begin(self, key.as_ref(), false, None).await
+    }
+
+    /// The same for all keys that begin with `prefix`.
+    pub async fn watcher_prefix(&self, prefix: impl AsRef<[u8]>) -> Result<Watcher> {
+        Watcher::begin(self, prefix.as_ref(), true, None).await
+    }
+
+    /// A watcher that begins at a version: with each change that has it or a later one, instead of
+    /// the present value.
+    pub async fn watcher_from(&self, key: impl AsRef<[u8]>, version: u64) -> Result<Watcher> {
+        Watcher::begin(self, key.as_ref(), false, Some(version)).await
+    }
+
+    /// The same for all keys that begin with `prefix`.
+    pub async fn watcher_prefix_from(
+        &self,
+        prefix: impl AsRef<[u8]>,
+        version: u64,
     ) -> Result<Watcher> {
+        Watcher::begin(self, prefix.as_ref(), true, Some(version)).await
+    }
+}
+
+impl Watcher {
+    async fn begin(kv: &Kv, key: &[u8], is_prefix: bool, from: Option<u64>) -> Result<Watcher> {
         let recipe = Recipe::watcher(&kv.service, key, is_prefix, from)?;
-        let mut watcher = Watcher { client: kv.client.shared().options.open()?, recipe, is_prefix };
+        let mut watcher =
+            Watcher { client: kv.client.companion_options().open()?, recipe, is_prefix };
         watcher.recipe.run(&watcher.client).await?;
         // The reader is waiting for a change anyway.
         watcher.client = watcher.client.with_timeout(Duration::MAX);

@@ -34,7 +34,7 @@ THREAD_HEADERS = {'thread', 'mutex', 'condition_variable', 'shared_mutex', 'futu
 # Header pattern, where it may be included, its name for people.
 FENCES = [
     (re.compile(r'^zmq'), ('src/net/',), 'ZeroMQ'),
-    (re.compile(r'^msgpack'), ('src/wire/',), 'msgpack'),
+    (re.compile(r'^msgpack'), ('src/wire/', 'src/tools/common/msgpack.cpp'), 'msgpack'),
     (re.compile(r'^boost/dll'), ('src/plugin/',), 'Boost.DLL'),
     (re.compile(r'^boost/(asio|beast)'), ('src/http/', 'src/tools/raftcs-gateway/'), 'Boost.Beast'),
     (re.compile(r'^nlohmann/'), ('src/server/', 'src/tools/'), 'nlohmann-json'),

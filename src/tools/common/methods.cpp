@@ -90,13 +90,6 @@ void append_scalar(std::string& out, const Json& value) {
   Json::to_msgpack(value, out);
 }
 
-void append_count(std::string& out, bool is_map, size_t count) {
-  if (count < 16) return put_number(out, (is_map ? 0x80 : 0x90) | count, 1);
-  const bool is_long = count > UINT16_MAX;
-  put_number(out, (is_map ? 0xde : 0xdc) + (is_long ? 1 : 0), 1);
-  put_number(out, count, is_long ? 4 : 2);
-}
-
 std::optional<Json> binary_of(const Json& value) {
   std::optional<std::string> bytes;
   if (value.is_string())

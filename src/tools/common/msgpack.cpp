@@ -1,13 +1,15 @@
-// msgpack.cpp: see msgpack.hpp; the format is that of the MessagePack specification.
+// msgpack.cpp: see msgpack.hpp and packing.hpp. To keep the build fast, no other file of the tools
+// includes msgpack-cxx.
 #include "common/msgpack.hpp"
 
-#include <bit>
 #include <cmath>
 #include <iterator>
+#include <msgpack.hpp>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "common/packing.hpp"
 #include "common/payload.hpp"
 #include "common/text.hpp"
 
@@ -17,138 +19,112 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-class Parser {
+// A visitor rather than msgpack::unpack, which allocates whatever size a header claims.
+class JsonBuilder : public msgpack::null_visitor {
  public:
-  Parser(std::string_view in, BytesAs form) : in_(in), form_(form) {}
-  bool at_end() const { return in_.empty(); }
+  explicit JsonBuilder(BytesAs form) : form_(form), open_(1) {}
+  Json take() { return std::move(open_.front().front()); }
 
-  // False: it is none, or cut off.
-  bool value(Json& out, int depth) {
-    constexpr int kDepthMax = 32;
-    uint64_t head = 0, n = 0;
-    if (depth > kDepthMax || !number(1, head)) return false;
-    if (head < 0x80) return set(out, head);
-    if (head < 0x90) return map(out, head & 0x0f, depth);
-    if (head < 0xa0) return array(out, head & 0x0f, depth);
-    if (head < 0xc0) return bytes(out, head & 0x1f);
-    if (head >= 0xe0) return set(out, static_cast<int8_t>(head));
-    const int tag = static_cast<uint8_t>(head);
-    switch (tag) {
-      case 0xc0:
-        return set(out, nullptr);
-      case 0xc2:
-      case 0xc3:
-        return set(out, tag == 0xc3);
-      case 0xc4:
-      case 0xc5:
-      case 0xc6:
-        return number(1 << (tag - 0xc4), n) && bytes(out, n, form_ == BytesAs::digits);
-      case 0xc7:
-      case 0xc8:
-      case 0xc9:
-        return number(1 << (tag - 0xc7), n) && extension(out, n);
-      case 0xca:
-        return number(4, n) && real(out, std::bit_cast<float>(static_cast<uint32_t>(n)));
-      case 0xcb:
-        return number(8, n) && real(out, std::bit_cast<double>(n));
-      case 0xcc:
-      case 0xcd:
-      case 0xce:
-      case 0xcf:
-        return number(1 << (tag - 0xcc), n) && set(out, n);
-      case 0xd0:
-        return number(1, n) && set(out, static_cast<int8_t>(n));
-      case 0xd1:
-        return number(2, n) && set(out, static_cast<int16_t>(n));
-      case 0xd2:
-        return number(4, n) && set(out, static_cast<int32_t>(n));
-      case 0xd3:
-        return number(8, n) && set(out, static_cast<int64_t>(n));
-      case 0xd9:
-      case 0xda:
-      case 0xdb:
-        return number(1 << (tag - 0xd9), n) && bytes(out, n);
-      case 0xdc:
-      case 0xdd:
-        return number(2 << (tag - 0xdc), n) && array(out, n, depth);
-      case 0xde:
-      case 0xdf:
-        return number(2 << (tag - 0xde), n) && map(out, n, depth);
-      default:
-        return tag >= 0xd4 && tag <= 0xd8 && extension(out, uint64_t{1} << (tag - 0xd4));
+  bool visit_nil() { return add(nullptr); }
+  bool visit_boolean(bool value) { return add(value); }
+  bool visit_positive_integer(uint64_t value) { return add(value); }
+  bool visit_negative_integer(int64_t value) { return add(value); }
+  bool visit_float32(float value) { return visit_float64(value); }
+  // JSON has no infinity: printed as a number it would be null.
+  bool visit_float64(double value) {
+    if (form_ == BytesAs::digits || !std::isinf(value)) return add(value);
+    return add(value > 0 ? "Infinity" : "-Infinity");
+  }
+  bool visit_str(const char* data, uint32_t size) { return add_bytes({data, size}, true); }
+  bool visit_bin(const char* data, uint32_t size) {
+    return add_bytes({data, size}, form_ == BytesAs::digits);
+  }
+  bool visit_ext(const char* /*data*/, uint32_t /*size*/) { return add("extension"); }
+
+  bool start_array(uint32_t count) {
+    constexpr size_t kDepthMax = 32;
+    if (count > 0 && open_.size() > kDepthMax) return false;
+    open_.emplace_back();
+    return true;
+  }
+  bool end_array() { return add(close()); }
+  bool start_map(uint32_t count) { return start_array(count); }
+  bool end_map() {
+    Json::array_t items = close();
+    std::vector<std::pair<std::string, Json>> entries;  // operator[] would search all earlier keys
+    for (size_t i = 0; i < items.size(); i += 2) {
+      const Json& key = items[i];
+      entries.emplace_back(key.is_string() ? key.get<std::string>() : key.dump(),
+                           std::move(items[i + 1]));
     }
+    return add(Json::object_t(std::make_move_iterator(entries.begin()),
+                              std::make_move_iterator(entries.end())));
   }
 
  private:
-  template <class Value>
-  static bool set(Json& out, Value value) {
-    out = value;
+  bool add(Json value) {
+    open_.back().push_back(std::move(value));
     return true;
   }
-
-  // JSON has no infinity: printed as a number it would be null.
-  bool real(Json& out, double value) {
-    if (form_ == BytesAs::digits || !std::isinf(value)) return set(out, value);
-    return set(out, value > 0 ? "Infinity" : "-Infinity");
+  bool add_bytes(std::string_view bytes, bool may_be_text) {
+    if (may_be_text && is_utf8(bytes)) return add(bytes);
+    if (form_ == BytesAs::digits) return add("0x" + to_hex(bytes));
+    return add({{"base64", to_base64(bytes)}});
+  }
+  Json::array_t close() {
+    Json::array_t items = std::move(open_.back());
+    open_.pop_back();
+    return items;
   }
 
-  bool number(size_t size, uint64_t& out) {
-    if (in_.size() < size) return false;
-    out = 0;
-    for (const char c : in_.substr(0, size)) out = out << 8 | static_cast<uint8_t>(c);
-    in_.remove_prefix(size);
-    return true;
-  }
-
-  bool bytes(Json& out, uint64_t size, bool may_be_text = true) {
-    if (in_.size() < size) return false;
-    const std::string_view text = in_.substr(0, size);
-    if (may_be_text && is_utf8(text))
-      out = text;
-    else if (form_ == BytesAs::digits)
-      out = "0x" + to_hex(text);
-    else
-      out = {{"base64", to_base64(text)}};
-    in_.remove_prefix(size);
-    return true;
-  }
-
-  bool extension(Json& out, uint64_t size) {
-    return bytes(out, size + 1) && set(out, "extension");  // its type comes first
-  }
-
-  bool array(Json& out, uint64_t count, int depth) {
-    if (count > in_.size()) return false;  // each item takes a byte at least
-    out = Json::array();
-    for (; count > 0; --count)
-      if (!value(out.emplace_back(), depth + 1)) return false;
-    return true;
-  }
-
-  bool map(Json& out, uint64_t count, int depth) {
-    if (count > in_.size()) return false;
-    std::vector<std::pair<std::string, Json>> entries;  // out[key] would search all earlier keys
-    for (Json key; count > 0; --count) {
-      if (!value(key, depth + 1)) return false;
-      auto& entry = entries.emplace_back(key.is_string() ? key.get<std::string>() : key.dump(), 0);
-      if (!value(entry.second, depth + 1)) return false;
-    }
-    out = Json::object_t(std::make_move_iterator(entries.begin()),
-                         std::make_move_iterator(entries.end()));
-    return true;
-  }
-
-  std::string_view in_;
   const BytesAs form_;
+  std::vector<Json::array_t> open_;  // the result, then the items of each unfinished container
+};
+
+struct StringReader : msgpack::null_visitor {
+  bool visit_bin(const char* data, uint32_t size) {
+    bytes = {data, size};
+    return true;
+  }
+  bool visit_str(const char* data, uint32_t size) {
+    is_text = true;
+    return visit_bin(data, size);
+  }
+  std::string_view bytes;
+  bool is_text = false;
+};
+
+struct StringSink {
+  void write(const char* data, size_t size) { out.append(data, size); }
+  std::string& out;
 };
 
 }  // namespace
 
 std::optional<Json> json_of_msgpack(std::string_view bytes, BytesAs form) {
-  Parser parser(bytes, form);
-  Json value;
-  if (!parser.value(value, 0) || !parser.at_end()) return std::nullopt;
-  return value;
+  JsonBuilder builder(form);
+  size_t end = 0;
+  if (!msgpack::parse(bytes.data(), bytes.size(), end, builder) || end != bytes.size())
+    return std::nullopt;
+  return builder.take();
+}
+
+void append_count(std::string& out, bool is_map, size_t count) {
+  StringSink sink{out};
+  msgpack::packer<StringSink> packer(sink);
+  const auto size = static_cast<uint32_t>(count);
+  is_map ? packer.pack_map(size) : packer.pack_array(size);
+}
+
+bool Unpacked::next() {
+  StringReader reader;
+  size_t end = 0;
+  if (!msgpack::parse(left_.data(), left_.size(), end, reader)) return false;
+  value_ = left_.substr(0, end);
+  bytes_ = reader.bytes;
+  is_text_ = reader.is_text;
+  left_.remove_prefix(end);
+  return true;
 }
 
 }  // namespace tools

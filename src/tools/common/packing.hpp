@@ -1,4 +1,7 @@
 // packing.hpp: MessagePack as the sql service reads it (plugins/sql/README.md).
+//
+// The put_ functions cannot use msgpack-cxx. It packs 1.0 as an integer, and picks other forms for
+// some values, whereas an interrupted import has stored a digest of these exact bytes.
 #pragma once
 
 #include <bit>
@@ -62,33 +65,16 @@ inline void put_real(std::string& out, double number) {
   put_number(out, std::bit_cast<uint64_t>(number), 8);
 }
 
+// The head of an array or map, in its shortest form.
+void append_count(std::string& out, bool is_map, size_t count);
+
 // What these functions have put there, one after another.
 class Unpacked {
  public:
   explicit Unpacked(std::string_view array) : left_(array) {
     left_.remove_prefix((left_[0] & 0xf0) == 0x90 ? 1 : 5);
   }
-  bool next() {
-    if (left_.empty()) return false;
-    const auto type = static_cast<uint8_t>(left_[0]);
-    const bool is_short_text = (type & 0xe0) == 0xa0;
-    is_text_ = is_short_text || type == 0xd9 || type == 0xdb;
-    size_t head = 1, size = 0;
-    if (is_short_text) {
-      size = type & 0x1f;
-    } else if (is_text_ || type == 0xc4 || type == 0xc6) {
-      head = type == 0xd9 || type == 0xc4 ? 2 : 5;
-      for (size_t i = 1; i < head; ++i) size = size << 8 | static_cast<uint8_t>(left_[i]);
-    } else if (type == 0xcb) {
-      head = 9;
-    } else if (type >= 0xd0 && type <= 0xd3) {
-      head = 1 + (size_t{1} << (type - 0xd0));
-    }
-    value_ = left_.substr(0, head + size);
-    bytes_ = value_.substr(head);
-    left_.remove_prefix(value_.size());
-    return true;
-  }
+  bool next();
   std::string_view value() const { return value_; }  // packed
   std::string_view bytes() const { return bytes_; }  // of a text or blob
   bool is_text() const { return is_text_; }

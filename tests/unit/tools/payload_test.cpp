@@ -3,6 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <string_view>
+
+#include "common/msgpack.hpp"
 #include "raftcs_msgpack.hpp"
 
 namespace tools::TEST_FILE {
@@ -57,6 +60,36 @@ TEST(Payload, NothingReachesATerminalRaw) {
   EXPECT_TRUE(is_harmless(terminal_text("a plugin threw \x1b[2J")));
   EXPECT_FALSE(is_harmless("\xed\xa0\x80")) << "a surrogate";
   EXPECT_FALSE(is_harmless("\xc0\xaf")) << "a long form";
+}
+
+std::string as_json(std::string_view bytes, BytesAs form = BytesAs::digits) {
+  const auto json = json_of_msgpack(bytes, form);
+  return json ? json->dump() : "invalid";
+}
+
+constexpr auto kAllTypes =
+    "\x9b\xc0\xc3\xff\xcf\xff\xff\xff\xff\xff\xff\xff\xff\xca\x7f\x80\0\0\xa0\xa1\xff\xc4\1x\xd4\1"
+    "\2"
+    "\x82\xa1z\x90\7\x80\xc4\0"sv;
+
+TEST(MsgpackAsJson, ReadsEveryType) {
+  EXPECT_EQ(as_json(kAllTypes), R"([null,true,-1,18446744073709551615,null,"","0xff","x",)"
+                                R"("extension",{"z":[],"7":{}},""])");
+  EXPECT_EQ(as_json(kAllTypes, BytesAs::object),
+            R"([null,true,-1,18446744073709551615,"Infinity","",{"base64":"/w=="},)"
+            R"({"base64":"eA=="},"extension",{"z":[],"7":{}},{"base64":""}])");
+}
+
+TEST(MsgpackAsJson, RejectsMalformedInput) {
+  for (size_t size = 0; size < kAllTypes.size(); ++size)
+    EXPECT_EQ(as_json(kAllTypes.substr(0, size)), "invalid") << size;
+  for (const char* bytes : {"\1\1", "\xc1", "\xdd\xff\xff\xff\xff", "\xdb\xff\xff\xff\xff"})
+    EXPECT_EQ(as_json(bytes), "invalid");
+}
+
+TEST(MsgpackAsJson, LimitsTheDepth) {
+  EXPECT_NE(as_json(std::string(32, '\x91') + '\x90'), "invalid");
+  EXPECT_EQ(as_json(std::string(33, '\x91') + '\1'), "invalid");
 }
 
 }  // namespace

@@ -1,11 +1,11 @@
-// released.cpp: payloads leave memory, and are read from the disk for a peer that lags.
+// released.cpp: evicts payloads from memory and reads them from disk for a lagging peer.
 //
-// The log between two snapshots is long, and mostly nobody needs an entry again after it is
-// applied. Memory that is used once costs more than all else that a command takes. So only the last
-// payloads stay, and those that a peer or a reader of the log is about to get.
+// The log between snapshots is long, and applied entries are rarely needed again. Memory used only
+// once is a command's dominant cost. So only the latest payloads stay in memory, plus those about
+// to be sent to a peer or a log reader.
 //
-// What must hold: only what is applied and durable here is released. It is committed, so it is the
-// same in any term, and a snapshot of this node can take its place if the disk has lost it.
+// Invariant: only applied, locally durable entries are evicted. They are committed, hence the same
+// in every term, and a local snapshot can replace them if the disk loses them.
 #include <algorithm>
 #include <utility>
 

@@ -5,11 +5,11 @@
 // are spares, and get one append in `spare_interval_ns`. If a needed voter is late, a spare
 // overtakes it with its next append, and the two change places.
 //
-// Rounds of reads go to the needed voters, too. They change no places: who answers a round first
-// may have the slower disk.
+// Read rounds also go to the needed voters, but never change their selection: the first voter to
+// reply may have the slower disk.
 //
-// Only the time of messages changes, so no rule of safety depends on this. What must hold: no entry
-// and no round waits longer than the interval, and no entry waits behind another message.
+// Only message timing changes, so safety is unaffected. Invariant: no entry or read round waits
+// longer than the interval, and no entry waits behind another message.
 #include <algorithm>
 
 #include "raft/node_impl.hpp"

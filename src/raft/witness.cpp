@@ -1,19 +1,18 @@
 // witness.cpp: a voter whose log is one position: a term, an index and the configuration there.
 //
-// With two machines that hold the data, and a witness, the cluster bears the loss of any one. The
-// witness compares candidates as every voter does, answers heartbeats and read rounds, and never
-// leads. A position comes as a snapshot without a state, and what was told is committed as soon as
-// it is durable. What must hold (docs/internals/invariants.md):
-//   - The witness is told last (WT-01): a position that lacks nothing but its word, and only when
-//     the members with data have not managed alone for `witness_patience_ns`. From then on it
-//     refuses whoever lacks that entry. Told at once, it would stop a cluster whose leader is lost
-//     a moment before the other member has the entry.
-//   - The entry is of the leader's own term and on its own disk (WT-02).
-//   - Telling ends when the other members keep pace (WT-03). Until then there is one copy of what
-//     is new, and status() says so.
-//   - A minority may fail while the members with data have all that was told (WT-04).
-// What is committed can be told at any time, for nobody leads without it. So the witness gets new
-// configurations.
+// Two data members and a witness tolerate the loss of any one. The witness compares candidates like
+// any voter, answers heartbeats and read rounds, and never leads. A position arrives as a stateless
+// snapshot and is committed once durable. Invariants (docs/internals/invariants.md):
+//  - The witness is updated last (WT-01): only when a position lacks just its acknowledgement and
+//    the data members have not committed it within `witness_patience_ns`. It then rejects
+//    candidates without that entry. An immediate update would block the cluster if the leader
+//    failed just before the other member got the entry.
+//  - The entry is from the leader's term and durable on the leader (WT-02).
+//  - Updates stop when the other members keep up (WT-03). Until then new entries have a single
+//    copy, which status() reports.
+//  - A minority may fail while the data members have every position sent to the witness (WT-04).
+// A committed position can be sent at any time, because every leader has it. This is how the
+// witness gets new configurations.
 #include <algorithm>
 #include <utility>
 

@@ -1,13 +1,12 @@
-// apart.hpp: what the state keeps of a service that runs apart.
+// apart.hpp: the part of the replicated state that tracks a decoupled service.
 //
-// Such a service has a machine of its own on every member (Machine::alone), on a lane of its own.
-// The state never calls it. It gives it work, entry by entry: its commands, and what it must know
-// of sessions and time. What the leader's copy answers comes back through the log (Answers), so the
-// state is the same on all members however late a copy of the service is, and no copy holds up
-// anything else.
+// Such a service has its own state machine (Machine::alone) and worker thread on every member. The
+// replicated state never calls it, but queues a backlog entry by entry: commands, session events
+// and time. The leader's replies return through the log (Answers), so the state is identical on all
+// members however far a replica lags, and no replica blocks anything else.
 //
-// What must hold: a command has one answer, the first that the log has for it. What a copy has done
-// beyond that is no part of `base`, so that a command can still be refused.
+// Invariant: a command's reply is the first one logged for it. The checkpoint (`base`) excludes
+// commands without a logged reply, so that they can still be skipped.
 #pragma once
 
 #include <deque>

@@ -1,4 +1,4 @@
-// beside.hpp: queries of a service on other threads, beside its further calls.
+// beside.hpp: queries that run on other threads, concurrently with a service's later calls.
 #pragma once
 
 #include <functional>

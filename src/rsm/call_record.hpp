@@ -1,5 +1,5 @@
-// call_record.hpp: which call into a state machine is under way, told to somebody who keeps it
-// where it outlives the process: a plugin may end that in any of its functions.
+// call_record.hpp: reports the state machine call in progress to a recorder whose storage outlives
+// the process, because a plugin can crash or exit in any function.
 #pragma once
 
 #include <algorithm>

@@ -1,7 +1,7 @@
-// carry_over.cpp: the state of one service by itself: in another instance, or as a number of bytes.
+// carry_over.cpp: moves one service's state to another instance, or measures its size.
 //
-// An instance keeps its code and is told its name once. A service that gets another file of its
-// plugin or another name gets another instance, to which its state goes as it does at a restart.
+// An instance's code and name are fixed. A service whose plugin file or name changes gets a new
+// instance, which restores the state as it would on restart.
 #include <algorithm>
 #include <cstring>
 

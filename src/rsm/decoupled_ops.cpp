@@ -1,5 +1,5 @@
-// decoupled_ops.cpp: services apart (apart.hpp): the work that they get, and the answers that the
-// log has; and in a machine of one, what it hears of sessions.
+// decoupled_ops.cpp: the backlog and logged replies of decoupled services (apart.hpp), and the
+// session events in such a service's own state machine.
 #include <algorithm>
 #include <set>
 #include <utility>

@@ -1,7 +1,7 @@
-// named_commands.cpp: commands with a name run once, whoever sends them and how often.
+// named_commands.cpp: a command with an idempotency key runs once, across retries and senders.
 //
-// A name belongs to a service and to whose key it came with. What holds for a session's ids
-// (commands.cpp) holds beside it: an answer that a name gave is cached in the session, too.
+// Idempotency keys are scoped to a service and the owner of the access key. Deduplication within a
+// session (commands.cpp) still applies: a reply found by key is cached in the session too.
 #include <algorithm>
 
 #include "rsm/applier.hpp"

@@ -1,9 +1,9 @@
-// names.hpp: the commands that have a name, and what the first of each was answered.
+// names.hpp: idempotency keys (names), each with the reply to its first command.
 //
-// (service, owner, name) -> reply, for a time that the command says, by cluster time. Whoever
-// submits the name again gets that reply. Ordered by age, and given up from the oldest on.
+// (service, owner, name) -> reply, kept for a period of cluster time that the command sets. Reusing
+// the key returns that reply. Records are ordered by age and evicted oldest first.
 //
-// In blocks that snapshots share: what is written while others change costs no copy of them all.
+// Blocks of records are shared with snapshots, so a concurrent snapshot needs no full copy.
 #pragma once
 
 #include <deque>

@@ -1,6 +1,6 @@
-// service_ops.cpp: services come, change and go.
+// service_ops.cpp: operations that create, change and drop services.
 //
-// Each operation answers also when it changes nothing: somebody may wait for it.
+// Each operation replies even if it changes nothing, because a caller may be waiting.
 #include "rsm/applier.hpp"
 
 namespace raftcs::rsm {

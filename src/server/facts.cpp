@@ -1,4 +1,4 @@
-// facts.cpp: what is told to monitoring systems, gathered from the parts (monitor/facts.hpp).
+// facts.cpp: collects monitoring data from the node's components (monitor/facts.hpp).
 #include "server/node_impl.hpp"
 
 namespace raftcs::server {

@@ -1,7 +1,6 @@
 // gateway.hpp: decodes frames of clients and hands each message to the part that handles it.
 //
-// Keep-alives and administration cost next to nothing, so they are served before everything else
-// that came in the same turn.
+// Keep-alives and administration are cheap, so each event-loop iteration serves them first.
 #pragma once
 
 #include <functional>

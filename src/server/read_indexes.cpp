@@ -1,8 +1,8 @@
 // read_indexes.cpp: see read_indexes.hpp.
 //
-// All queries of a turn share one question. The leader treats it as a query of its own: after its
-// first commit, and confirmed by a majority (RD-01, RD-02). A leader of an older release drops the
-// question, so whether it answers is asked first, once in a term; if not, clients are sent to it.
+// Queries in one event-loop iteration share a request. The leader treats it like a local query:
+// after its first commit, and confirmed by a majority (RD-01, RD-02). Older releases drop the
+// request, so support is probed once per term; without it, clients are redirected to the leader.
 #include "server/read_indexes.hpp"
 
 #include <utility>

@@ -1,5 +1,5 @@
-// read_indexes.hpp: a member that does not lead asks the leader up to where it has to apply before
-// it answers a query; the leader answers its members (read_indexes.cpp).
+// read_indexes.hpp: both sides of ReadIndex: a non-leader asks the leader which index it must apply
+// before answering a query (read_indexes.cpp).
 #pragma once
 
 #include <map>

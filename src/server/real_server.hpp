@@ -1,5 +1,5 @@
-// real_server.hpp: the rim of a node: four threads, the sockets and the disk.
-// server.cpp starts it, and running.cpp is what its threads do.
+// real_server.hpp: a node's I/O layer: four threads, the sockets and the disk.
+// server.cpp starts it, and running.cpp has the thread loops.
 //
 //   rcs-core   polls the sockets, feeds the node, carries out its effects; never waits for
 //              anything else
@@ -7,9 +7,9 @@
 //
 // A witness runs no services, and has no more than the first two of these threads.
 //
-// A lane's results go into an outbox. If the core sleeps and the lane has nothing more to do, the
-// lane takes the core's next turn itself; otherwise it wakes the core. Shutdown: the node says
-// `stopped`, the core flushes its frames and ends, then the lanes finish what they have and end.
+// Workers post results to an outbox. If the core is asleep, an idle worker runs the next event-loop
+// iteration itself; otherwise it wakes the core. Shutdown: the node reports `stopped`, the core
+// flushes its frames and exits, then the workers finish their jobs and exit.
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,4 @@
-// running.cpp: what the threads of a node do: the lanes, and the turns of the core.
+// running.cpp: a node's worker threads and core event loop.
 #include <algorithm>
 
 #include "server/real_server.hpp"

@@ -1,7 +1,7 @@
-// sending.hpp: messages of consensus on their way to the other members.
+// sending.hpp: outgoing consensus messages.
 //
-// Everything for one peer leaves as one frame a turn. What must hold: a message that waits for a
-// write is held until the write is durable (D7).
+// Each peer gets one frame per event-loop iteration. Invariant: a message that depends on a write
+// is held until the write is durable (D7).
 #pragma once
 
 #include <deque>

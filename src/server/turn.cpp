@@ -1,8 +1,8 @@
-// turn.cpp: what follows from the inputs of a turn: consensus is turned, its wishes become jobs of
-// the lanes and frames, and this node begins to lead or leads no more.
+// turn.cpp: completes an event-loop iteration: steps consensus, converts its output to worker jobs
+// and frames, and handles gaining or losing leadership.
 //
-// What must hold: whatever was accepted and cannot end here any more is answered when leadership is
-// lost, once; clients are served only after an entry of the own term (LDR-09).
+// Invariants: on loss of leadership, each accepted request that cannot complete here gets exactly
+// one reply; clients are served only after an entry of the leader's own term (LDR-09).
 #include <algorithm>
 
 #include "base/check.hpp"

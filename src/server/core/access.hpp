@@ -1,5 +1,5 @@
-// access.hpp: what the key of a connection may do. It is checked at each request, so a right or a
-// key that is withdrawn counts no more from that moment on.
+// access.hpp: authorizes a connection's key. Every request is checked, so revoking a permission or
+// a key takes effect immediately.
 //
 // Threads: none.
 #pragma once

@@ -1,5 +1,5 @@
-// audit.hpp: who did what: each administration verb that changes something is told in the log when
-// its outcome is known.
+// audit.hpp: the audit log. Each mutating administration verb is logged with its caller once its
+// outcome is known.
 //
 // Threads: none.
 #pragma once

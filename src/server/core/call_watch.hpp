@@ -1,5 +1,5 @@
-// call_watch.hpp: the calls that the apply lane makes into state machines, for whoever has to find
-// out why it is stuck (lanes/apply_watch.hpp).
+// call_watch.hpp: tracks the apply thread's calls into state machines, for diagnosing stalls
+// (lanes/apply_watch.hpp).
 #pragma once
 
 #include <map>

@@ -1,5 +1,4 @@
-// client_gate.hpp: where frames of clients come in, for parts that have some from elsewhere than
-// the sockets (relay/).
+// client_gate.hpp: the entry point for client frames that do not come from a socket (relay/).
 #pragma once
 
 #include "server/core/clients.hpp"

@@ -1,7 +1,7 @@
 // clients.hpp: the connections to clients, and the messages that are sent on them.
 //
-// All messages to one client in a turn leave as one frame. Administration calls are answered here
-// too, whether they came over a connection or from this process.
+// Messages to a client are batched into one frame per event-loop iteration. Administration calls,
+// both remote and in-process, are also answered here.
 //
 // Threads: none.
 #pragma once

@@ -1,4 +1,4 @@
-// effects.hpp: what surrounds a node, and what it wants done: frames to send, jobs to run.
+// effects.hpp: a node's environment and the effects it requests: frames to send, jobs to run.
 #pragma once
 
 #include <functional>

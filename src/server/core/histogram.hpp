@@ -1,4 +1,4 @@
-// histogram.hpp: how long things took, counted by duration.
+// histogram.hpp: a histogram of durations.
 #pragma once
 
 #include <algorithm>

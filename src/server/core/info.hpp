@@ -1,4 +1,4 @@
-// info.hpp: what a node tells the program that it is part of.
+// info.hpp: the information a node reports to its host program.
 #pragma once
 
 #include <string>

@@ -1,9 +1,8 @@
-// node_state.hpp: what all parts of a node share: its identity and options, consensus, and the
-// effects that they want.
+// node_state.hpp: state shared by a node's components: identity, options, consensus and requested
+// effects.
 //
-// A part owns its state and receives this and the parts that it builds on. What more than one
-// folder needs is here: how the node sees the cluster, what is wrong with the node, and what the
-// others report about themselves.
+// Each component owns its state and receives NodeState and its dependencies. Data needed by several
+// folders is here: the cluster view, this node's faults and the other members' status reports.
 //
 // Threads: none.
 #pragma once

@@ -1,8 +1,8 @@
-// replay_time.hpp: how long a restart would take to run commands again, and when that is reason
-// enough to save their state.
+// replay_time.hpp: estimates the replay time of a restart, and decides when it justifies saving the
+// state.
 //
-// Entries and bytes do not tell: one SQL command may take a second, and each entry of a service
-// that runs apart waits for another process.
+// Entry and byte counts are poor predictors: one SQL command may take a second, and each entry of a
+// decoupled service waits for another process.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,4 @@
-// state_files.hpp: where a node has the state files of its services, and which of them a backup
-// has.
+// state_files.hpp: the location of services' state files, and which ones a backup includes.
 #pragma once
 
 #include <optional>

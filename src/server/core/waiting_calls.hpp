@@ -1,7 +1,7 @@
 // waiting_calls.hpp: administration calls that are answered later.
 //
-// A part keeps with each call what its answer needs. What they have in common is here: how many may
-// wait, and what they are told when their answer can no longer come.
+// Each component stores the context for its replies. The shared logic is here: the limit on pending
+// calls, and the error returned when a call can no longer complete.
 //
 // Threads: none.
 #pragma once

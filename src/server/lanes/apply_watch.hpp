@@ -1,15 +1,15 @@
-// apply_watch.hpp: watches the calls into state machines, and remembers them for the next process.
+// apply_watch.hpp: monitors state machine calls and records them across restarts.
 //
-// So a node can find two things:
-//  - a plugin that ends the process, fails, or hangs in a call: which one, in which function, at
-//    which entry. After two ends in a row at the same place the node does not make the call any
-//    more. It stays at that entry, votes and stores, and says so. If all members stay at one entry,
-//    an operator may have its call skipped (storage/skips.hpp);
-//  - a plugin that was replaced and gives other results for the past than clients were told.
+// This detects:
+//  - a plugin that crashes, exits, fails or hangs in a call, with the function and log index. After
+//    two consecutive crashes at the same place the node stops making the call. It halts at that
+//    entry and reports it, but still votes and stores entries. If all members halt at one entry, an
+//    operator can skip the call (storage/skips.hpp);
+//  - a replaced plugin whose results on replay differ from those that clients received.
 //
-// It sits between the lane's machine and the types, so it hears of each call.
+// It intercepts every call from the apply thread's machine to the state machine types.
 //
-// Threads: [apply lane]; CallWatch from any.
+// Threads: the apply thread; CallWatch from any.
 #pragma once
 
 #include <atomic>

@@ -1,12 +1,12 @@
-// backup_sender.hpp: reads a snapshot for a client that makes a backup of it, and behind it the
-// state files that it names. The head of the backup says which these are (core/state_files.hpp).
+// backup_sender.hpp: streams a snapshot to a backup client, followed by the state files it
+// references. The backup header lists them (core/state_files.hpp).
 //
-// Likewise the files of one service alone, in a state that the node has named.
+// It also streams a single service's files at a checkpoint.
 //
-// The snapshot stays open, so that a newer one does not end what is under way. The node keeps the
-// states of the files for as long as somebody reads.
+// The snapshot stays open, so a newer one does not abort a transfer. The node retains the files'
+// checkpoints while they are being read.
 //
-// Threads: the snapshot lane.
+// Threads: the snapshot thread.
 #pragma once
 
 #include "server/core/state_files.hpp"

@@ -1,7 +1,7 @@
-// files_receiver.hpp: takes the state files of a service apart as they come from another member
+// files_receiver.hpp: receives a decoupled service's state files from another member
 // (services/file_transfers.hpp).
 //
-// Threads: the service's lane. Requires: no instance has the files open.
+// Threads: the service's worker thread. Requires: no instance has the files open.
 #pragma once
 
 #include <memory>

@@ -1,9 +1,9 @@
-// files_sender.hpp: reads the state files of services apart for other members and for backups.
+// files_sender.hpp: reads decoupled services' state files for other members and for backups.
 //
-// It has files open of its own, as of a state that the node has named. So the service goes on
-// beside, as long as nothing behind that state is merged (Replicas::pin).
+// It opens the files separately, at a checkpoint. The service can therefore run concurrently,
+// provided no later layer is merged (Replicas::pin).
 //
-// Threads: the snapshot lane.
+// Threads: the snapshot thread.
 #pragma once
 
 #include <map>

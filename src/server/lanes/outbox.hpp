@@ -1,9 +1,8 @@
-// outbox.hpp: what other threads hand to the core loop: results of the lanes, calls, a stop.
+// outbox.hpp: passes worker results, calls and stop requests from other threads to the core loop.
 //
-// The apply lane makes no further results before the core has taken the previous ones, so their
-// number is bounded.
+// Pending results are bounded: at the limit, the apply thread waits for the core to take them.
 //
-// Threads: any; take() and the ends by who has the core's turn.
+// Threads: any; take(), end() and end_lanes() on the thread running the core loop.
 #pragma once
 
 #include <condition_variable>

@@ -1,11 +1,10 @@
-// query_threads.hpp: the threads of a service whose queries run beside its commands.
+// query_threads.hpp: threads that run a service's queries concurrently with its commands.
 //
-// One thread answers what comes, and several queries together where that is quicker, as long as
-// none takes long: to wake another one costs more than most queries. A further thread helps when a
-// query has waited for kLateNs. So a query that takes long holds up one thread for long, and the
-// other queries for a moment.
+// While queries are short, one thread runs them all, batching where that is faster: waking another
+// thread costs more than most queries. Another thread joins when a query has waited kLateNs, so a
+// slow query occupies one thread and delays other queries only briefly.
 //
-// Threads: post() and the end by one.
+// Threads: post() and shutdown from a single thread.
 #pragma once
 
 #include <atomic>

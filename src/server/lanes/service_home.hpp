@@ -1,10 +1,10 @@
-// service_home.hpp: the types for a service apart, whose instances are told where its state files
-// are (files/home.hpp).
+// service_home.hpp: state machine types for a decoupled service, which pass the location of its
+// state files to each instance (files/home.hpp).
 //
-// A plugin with another library (plugin/library.hpp) than the leader's, or than the one that made
-// the state here, does not get on: results could differ. That is as if there were none.
+// A plugin is treated as missing if its library (plugin/library.hpp) differs from the leader's or
+// from the one that produced the local state, because results could diverge.
 //
-// Threads: the service's lane.
+// Threads: the service's worker thread.
 #pragma once
 
 #include <optional>

@@ -1,7 +1,7 @@
 // session_rows.hpp: the sessions of a cluster as JSON, a page at a time.
 //
-// There may be 100,000. A page is made on the apply lane, so that neither the core nor commands
-// wait for longer than one takes.
+// There may be 100,000. Pages are built on the apply thread, so neither the core nor commands wait
+// for more than one page.
 #pragma once
 
 #include <string>

@@ -1,7 +1,7 @@
-// absences.hpp: which members the leader does not hear, since when, and how many more may fail.
+// absences.hpp: which members are unreachable, since when, and how many more may fail.
 //
-// Followers hear only the leader, so only the leader knows this. On other nodes every member counts
-// as heard.
+// Only the leader knows this, because followers receive messages only from it. Other nodes treat
+// every member as reachable.
 #pragma once
 
 #include <map>

@@ -1,8 +1,7 @@
-// clocks.hpp: whose time of day is wrong, as the leader sees it.
+// clocks.hpp: detects members with wall-clock skew, on the leader.
 //
-// Nothing in the cluster depends on the time of day. But people compare the logs of several
-// members, and restore a backup to a moment. So each member tells the leader its time now and then,
-// and the leader compares each with the middle of all.
+// The cluster does not depend on wall clocks, but comparing members' logs and point-in-time restore
+// do. Each member periodically reports its time, and the leader compares it with the median.
 #pragma once
 
 #include <map>

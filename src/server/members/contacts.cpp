@@ -1,25 +1,24 @@
-// contacts.cpp: whose frames are taken, and how nodes that do not know one another meet.
+// contacts.cpp: admission of peer frames and discovery of unknown peers.
 //
-// A configuration is in the log, so a node that joins or was away may be sent the log by a
-// leader that its own configuration does not name (thesis 4.2.1: servers take requests from
-// others than the members they know). To answer it needs an address: a node that has not heard
-// of a peer for a while puts a contact in front of its frames, with the address of its own peer
-// socket. Whoever is of this cluster and no member becomes a guest: its frames are taken and it
-// can be answered, until it is silent for a while. A member that was removed stays a guest for
-// some time, so that it can be told.
+// Configurations are in the log, so a joining or returning node may get entries from a leader
+// outside its configuration (thesis 4.2.1: servers accept requests from unknown members). Replying
+// needs an address, so frames to a peer that has been silent start with a contact message holding
+// the sender's peer address. A non-member from this cluster becomes a guest: its frames are
+// accepted and can be answered until it times out. A removed member stays a guest for a while, so
+// that it can be notified.
 //
-// A member is told apart by its disk (MB-08): frames with another incarnation than the
-// configuration's are refused. While the configuration names none, the first that is heard
-// counts, and the leader binds it.
+// A member is identified by its disk's incarnation (MB-08): frames that do not match the
+// configuration are rejected. If the configuration has none yet, the first incarnation seen is
+// accepted, and the leader binds it.
 //
-// A node that was away may have missed that a member was taken in again, and refuse the very leader
-// that would tell it. So it asks the other members; that a committed configuration, later than its
-// own, names the disk is believed of those that it knows by theirs, and of nobody else: two that
-// lost their disks would vouch for one another.
+// A node that was down may have missed a member's readmission, and reject the very leader that
+// would inform it. So it asks the other members whether a newer committed configuration lists that
+// incarnation. It trusts only members whose incarnation it knows: otherwise two that lost their
+// disks would vouch for each other.
 //
-// Who is refused is told why, by a contact back to the address that came with its own. That is
-// for people: it changes what the node says in its log and status. One thing follows from it: a
-// node that is told of another disk does not take itself for what it was (eligibility.cpp).
+// A rejected node gets the reason in a contact message to the address it supplied. This affects
+// only its log output and status, with one exception: a node notified of an incarnation mismatch
+// stops assuming its former identity (eligibility.cpp).
 #include "server/members/contacts.hpp"
 
 #include <algorithm>

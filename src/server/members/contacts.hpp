@@ -1,5 +1,4 @@
-// contacts.hpp: whose frames are taken, and how nodes that do not know one another meet
-// (contacts.cpp).
+// contacts.hpp: admission of peer frames and discovery of unknown peers (contacts.cpp).
 #pragma once
 
 #include <algorithm>

@@ -1,28 +1,26 @@
-// eligibility.cpp: when a node may vote and seek election, and when a founder may found.
+// eligibility.cpp: when a node may vote, campaign and bootstrap a cluster.
 //
-// A directory says whether it was made to found a cluster or for one that was there (joined, or
-// after damage: Identity::joined). The second kind has no past of its own, but its id may have
-// one: it votes only where a configuration in its log names it with its own incarnation. Before,
-// an older configuration, on its way to the one that admits it, may take it for the voter it was.
-// A removal takes that away only when it is known to be committed.
+// A data directory records whether it was created to bootstrap a cluster or for an existing one (on
+// joining or after corruption: Identity::joined). The latter has no history, but its id may, so it
+// votes only once a configuration in its log lists its own incarnation. During catch-up, an older
+// configuration could mistake it for the former voter. A removal revokes the vote only once it is
+// known to be committed.
 //
-// A founder has the first configuration and nothing else. So has a member whose disk was lost and
-// that was started again as it was the first time; two of those are a majority of three, and would
-// found an empty cluster beside the data of the third. So a founder asks first
-// (docs/decisions/0047-founders-ask.md): it greets the others, and takes part when each has been
-// heard, or after some time. A member that knows its id with another disk refuses it
-// (contacts.cpp), and then it founds nothing.
+// An initial member has only the first configuration. So does a member restarted with its original
+// settings after losing its disk; two of those are a majority of three and would bootstrap an empty
+// cluster despite the third's data. So an initial member first contacts the others
+// (docs/decisions/0047-founders-ask.md), and participates once all respond or after a timeout. A
+// member that knows another incarnation of its id rejects it (contacts.cpp), preventing bootstrap.
 //
-// When the one that knows better is away it can be that nobody refuses. But who is asked for its
-// vote by a member that has more than the first configuration, and has nothing itself, may have
-// lost a disk: it takes no part in elections until a configuration names its disk, here or at a
-// member that says so. The first leader names the disks of all whose votes it has in its first
-// entry (raft/election.cpp), so founders that a crash interrupts find their way on.
+// That member may be down. So an empty node also suspects a lost disk when a candidate with more
+// than the first configuration requests its vote. It abstains from elections until a configuration,
+// local or reported by a member, lists its incarnation. The first leader's first entry lists the
+// incarnations of all who voted for it (raft/election.cpp), so bootstrap can resume after a crash.
 //
-// What must hold
+// Invariants:
 //  - No vote and no election without may_vote().
-//  - A founder is one only until the log has a second entry; a single member waits for nobody.
-//  - Being told of another disk can stop only a node that no configuration it has names as it is.
+//  - Bootstrap ends with the second log entry; a single member does not wait.
+//  - A reported mismatch can stop a node only if none of its configurations lists its incarnation.
 #include "server/members/eligibility.hpp"
 
 #include <algorithm>

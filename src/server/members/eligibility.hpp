@@ -1,4 +1,4 @@
-// eligibility.hpp: whether this node may vote, seek election and found a cluster (eligibility.cpp).
+// eligibility.hpp: whether this node may vote, campaign and bootstrap a cluster (eligibility.cpp).
 #pragma once
 
 #include <set>

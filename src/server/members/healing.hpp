@@ -1,4 +1,4 @@
-// healing.hpp: a node whose data was damaged is taken in again, by itself (healing.cpp).
+// healing.hpp: automatically readmits a node whose data was corrupt (healing.cpp).
 #pragma once
 
 #include "server/members/member_changes.hpp"

@@ -1,5 +1,5 @@
-// leaderless.hpp: what a member does while there is no leader. It contacts the members that it does
-// not hear, as they may have moved (moves.hpp), and logs who they are when that lasts.
+// leaderless.hpp: while there is no leader, contacts unreachable members in case they have moved
+// (moves.hpp), and logs those that stay unreachable.
 //
 // Threads: none.
 #pragma once

@@ -1,19 +1,16 @@
 // leadership_transfer.cpp: see leadership_transfer.hpp.
 //
-// A leader that should not lead transfers leadership to the best voter. That is so while it drains
-// or stops, while its apply lane stands or restores a snapshot, and when its state is wrong. It
-// tries again as long as it leads, each voter in turn, and leaves time between two attempts for the
-// proposals that wait during one. Such a node accepts no leadership (eligibility.cpp), so two of
-// them do not pass it to and fro while a third waits. Where all are such, the leader stays. Its
-// clients are served until the moment it stops leading and are then told where to go: their
-// commands are sent again under the same ids, so nothing fails. A node that stops stays until the
-// new leader is known (its vote may be needed, and clients are told the address) or until its time
-// is over.
+// A leader transfers leadership to the best voter while it is draining or stopping, its apply
+// thread is stalled or restoring a snapshot, or its state has diverged. It retries each voter in
+// turn, pausing between attempts to let blocked proposals through. Such a node also refuses
+// leadership (eligibility.cpp), so two of them cannot pass it back and forth while a third waits.
+// If all are unfit, the leader stays. Clients are served until it steps down and are then
+// redirected; they resend commands under the same ids, so none fails. A stopping node waits until
+// the new leader is known (to vote if needed, and to redirect clients) or its timeout expires.
 //
-// Consensus gives one attempt an election timeout, in which proposals wait (LT-02). A transfer that
-// was asked for has a deadline of its own: between attempts the leader works on, so that a target
-// that lags can catch up. It is answered when another node is known to lead, or when the deadline
-// is over.
+// Each attempt blocks proposals for up to an election timeout (LT-02). A requested transfer has its
+// own deadline, and the leader resumes work between attempts so that a lagging target can catch up.
+// The request completes when another leader is known or the deadline passes.
 #include "server/members/leadership_transfer.hpp"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// member_facts.hpp: what monitoring systems are told of the members.
+// member_facts.hpp: monitoring data about the members.
 #pragma once
 
 #include <string>

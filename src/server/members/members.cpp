@@ -1,4 +1,4 @@
-// members.cpp: what the parts do at the same moments.
+// members.cpp: dispatches node events to the components.
 #include "server/members/members.hpp"
 
 #include <algorithm>

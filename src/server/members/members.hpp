@@ -1,5 +1,4 @@
-// members.hpp: who belongs to the cluster and who leads it: the parts, in the order in which they
-// build on one another.
+// members.hpp: the membership and leadership components, in dependency order.
 #pragma once
 
 #include "server/members/absences.hpp"

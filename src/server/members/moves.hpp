@@ -1,15 +1,14 @@
 // moves.hpp: members whose address is not the one in the configuration, this node among them.
 //
-// A node says hello to the members that it does not hear, with its own addresses and for how long
-// it has heard nothing. They answer at its address in the configuration. If it still hears nothing,
-// it has moved, and they answer at the address that it gave. This needs no leader, so members find
-// each other first, and the leader then writes the new address into the configuration. A member
-// cannot notice by itself that it has moved, so the others tell it. One that is heard has not
-// moved, whatever it says: others may not reach it at the other address.
+// A node sends unreachable members a hello with its addresses and the duration of the silence. They
+// reply to its configured address. If it still receives nothing, it has moved, and they reply to
+// the announced address. This needs no leader: members reconnect first, then the leader updates the
+// configuration. A member cannot detect its own move, so the others notify it. A reachable member
+// never counts as moved, because others may be unable to reach the address it announces.
 //
-// When all members move at once, none is heard at its address in the configuration. So a silent
-// member is also tried at the address that this node was started with, by turns. A node that may
-// itself be at either of two addresses announces them by turns while it hears nobody.
+// If all members move at once, no configured address works. So attempts to reach a silent member
+// alternate with its address from this node's startup settings. A node with two possible addresses
+// announces them alternately while it receives nothing.
 //
 // Members do not use each other's client addresses, so none finds out that one is wrong. Each knows
 // its own (start/whereabouts.hpp), and reports it until the configuration is right.

@@ -1,10 +1,9 @@
-// second_choice.hpp: a node that can lead, although others are better suited: a service that runs
-// apart is stuck here, or a plugin file has never run here before (lanes/plugin_trials.hpp).
+// second_choice.hpp: deprioritizes a node as leader if a decoupled service is stalled on it or a
+// plugin file has never run on it (lanes/plugin_trials.hpp).
 //
-// Such a node seeks election later than the others. It also tells the leader, which prefers other
-// members when it hands over. A leader whose service is stuck hands over itself, if there is a
-// voter with fewer faulty services; the contact's index carries that number. When that was in
-// vain, it waits before it tries again.
+// Such a node campaigns later than the others and notifies the leader, which prefers other transfer
+// targets. A leader with a stalled service transfers leadership if a voter has fewer faulty
+// services; the contact's index carries that count. It backs off after a futile attempt.
 //
 // Threads: none.
 #pragma once

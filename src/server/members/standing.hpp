@@ -1,6 +1,5 @@
-// standing.hpp: what this node is in the cluster: a voter, removed, refused by the others, or on
-// its way back after its data was damaged. It follows from the configuration and from what others
-// say of it, and changes only what the node tells people.
+// standing.hpp: this node's membership state: voter, removed, rejected by its peers, or rejoining
+// after corruption. It is derived from the configuration and peers' reports, and is informational.
 #pragma once
 
 #include <string>

@@ -1,8 +1,8 @@
 // storage_pace.hpp: how long each voter takes to store an entry, as its leader sees it.
 //
-// Measured from the turn in which the entry goes to all of them, this one's disk included, until it
-// is known to be durable there. So the way through the network counts against the others: a
-// follower can look slower than its disk, never quicker. Medians, as any disk stalls now and then.
+// Measured from the event-loop iteration that sends the entry to all voters and the local disk,
+// until it is known to be durable. This includes network latency, so a follower can look slower
+// than its disk, never faster. Medians are used because every disk stalls occasionally.
 //
 // Threads: none.
 #pragma once

@@ -1,4 +1,4 @@
-// facts.cpp: what each trouble is called and how bad it is.
+// facts.cpp: the name and severity of each health condition.
 #include "server/monitor/facts.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
-// facts.hpp: the numbers of a node, copied at one moment.
+// facts.hpp: a point-in-time copy of a node's metrics.
 //
-// The core makes them several times a second and hands them over; whoever asks reads the last copy
-// and never holds up the core (monitor.hpp).
+// The core publishes a copy several times a second. Readers use the latest and never block the core
+// (monitor.hpp).
 #pragma once
 
 #include <array>

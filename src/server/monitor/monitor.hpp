@@ -1,8 +1,8 @@
-// monitor.hpp: metrics, probes and a page for people over HTTP.
+// monitor.hpp: serves metrics, probes and the status page over HTTP.
 //
-// What is served is a copy that the core hands over a few times a second: however often somebody
-// asks, no command waits for it. The port is open before the log is read, which may take minutes:
-// the node is alive then, and not ready.
+// Requests read a copy that the core publishes a few times a second, so they never delay commands.
+// The port opens before the log is read, which may take minutes; meanwhile the node is live but not
+// ready.
 //
 //   /metrics   for Prometheus           /healthz   200, or 503 with the reason: is it alive?
 //   /          the page                 /readyz    likewise: is it ready?

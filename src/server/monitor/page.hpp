@@ -1,4 +1,4 @@
-// page.hpp: one page for people: who leads, members, services, and the last minutes as plots.
+// page.hpp: the status page: leader, members, services and plots of the last minutes.
 #pragma once
 
 #include <string>

@@ -1,8 +1,8 @@
-// probes.hpp: is the node alive, and is it ready?
+// probes.hpp: liveness and readiness probes.
 //
-// Live: its loop turns, and it can do its part; a restart would make nothing better. A lost
-// majority, a full disk and a state machine that stands leave it alive. Ready: it leads and serves,
-// or follows a leader.
+// Live: the event loop runs and the node can participate, so a restart would not help. Quorum loss,
+// a full disk and a stalled state machine do not affect liveness. Ready: the node is a serving
+// leader or follows a leader.
 #pragma once
 
 #include <string>

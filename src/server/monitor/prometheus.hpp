@@ -1,7 +1,7 @@
-// prometheus.hpp: the facts as text for Prometheus (text exposition format 0.0.4).
+// prometheus.hpp: renders metrics in Prometheus text exposition format 0.0.4.
 //
-// What must hold: every series is there from the start and for ever. Labels are members and what is
-// listed in the code, never sessions, keys, services or addresses.
+// Invariant: every series exists from startup and never disappears. Label values are members or
+// constants, never sessions, keys, services or addresses.
 #pragma once
 
 #include <string>

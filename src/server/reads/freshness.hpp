@@ -1,9 +1,8 @@
-// freshness.hpp: how old the state may be that this member has applied.
+// freshness.hpp: bounds the staleness of this member's applied state.
 //
-// Only a read index tells: when a majority has confirmed `index` for a question that was sent at
-// `asked`, whoever has applied that far has all that was committed then. A heartbeat proves
-// nothing, for its sender may have been deposed. Age is elapsed time, also that in which the
-// machine slept and the clock of the node stood still.
+// Only a read index gives a bound: if a majority confirms `index` for a request sent at `asked`, a
+// member that has applied `index` has everything committed by then. A heartbeat proves nothing, as
+// its sender may be deposed. Age includes system suspend, during which the node's clock stops.
 #pragma once
 
 #include <algorithm>

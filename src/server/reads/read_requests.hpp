@@ -1,13 +1,11 @@
-// read_requests.hpp: the queries that wait here for a read index of the leader
-// (read_requests.cpp).
+// read_requests.hpp: queries waiting for a read index from the leader (read_requests.cpp).
 //
-// What must hold (thesis 6.4, RD-05): a query is answered from a state that has all that was
-// committed when it came. So only an answer to a question that was sent after it counts for it, and
-// that as a promise about an index, which this member has to apply first. Questions are numbered,
-// and an answer holds for lower numbers too: so it may be late, repeated, or of a leader that has
-// been deposed since.
+// Invariant (thesis 6.4, RD-05): a query sees everything committed before it arrived. So it can use
+// only the read index from a request sent after its arrival, and this member must apply that index
+// first. Requests are numbered and a reply also covers lower numbers, so replies may be delayed,
+// duplicated or from a leader that has since been deposed.
 //
-// A value: time is an argument. Threads: none.
+// A value type: the caller passes the time. Threads: none.
 #pragma once
 
 #include <deque>

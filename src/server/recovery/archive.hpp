@@ -1,11 +1,11 @@
-// archive.hpp: a directory that `raftcs backup --follow` keeps, and the moments in it.
+// archive.hpp: the directory that `raftcs backup --follow` maintains, and its recovery points.
 //
 //   backup-<16 hex digits>   a backup at that entry
 //   log-<16 hex digits>      archived log that begins with that entry
 //
-// The log goes on over the backups, so from each of them any later moment can be reached, as long
-// as no entry is missing. One is, when the archiver was away until the cluster had forgotten it;
-// then the next backup begins anew.
+// The log continues across backups, so any later point is reachable from each unless there is a
+// gap. A gap arises if the cluster compacts entries while the archiver is down; the archive then
+// resumes at the next backup.
 //
 // Threads: none.
 #pragma once

@@ -1,5 +1,5 @@
-// files_check.hpp: every byte of the state files that the last snapshot of a stopped node names is
-// read and checked.
+// files_check.hpp: verifies every byte of the state files that a stopped node's latest snapshot
+// references.
 //
 // Threads: none.
 #pragma once

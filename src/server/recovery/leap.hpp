@@ -1,18 +1,15 @@
-// leap.hpp: a cluster that begins with old data gives higher numbers than all that were given
-// before.
+// leap.hpp: the index jump that keeps a cluster restored from old data from reusing indexes.
 //
-// A backup or a lone survivor lacks what was done after it, although clients were answered. That
-// includes indexes, and the numbers that services make of them, such as versions and fencing
-// numbers. If these were given again, a client could not tell what is new, and storage that
-// remembers the highest fencing number would refuse the rightful holder. So the first start of the
-// new cluster applies all that there is and replaces it by a snapshot at an index far ahead. The
-// log begins there. Members of any release can begin from that snapshot.
+// A backup or lone survivor lacks later acknowledged commands, including their indexes and derived
+// numbers such as versions and fencing tokens. If these were reused, clients could not recognize
+// new data, and storage that tracks the highest fencing token would reject the rightful holder. So
+// on its first start the new cluster applies the whole log and replaces it with a snapshot at a
+// much higher index, where the log then starts. Any release can start from that snapshot.
 //
-// What must hold: it is done before the node runs, and once. Who makes the new cluster leaves a
-// mark, which names that cluster and its last entry. The snapshot decides: with it the log has
-// another last entry, and the mark counts no more. Nor does it count after any other entry for
-// which a client can have been answered, as when an earlier release has run the directory
-// meanwhile.
+// Invariant: the jump happens once, before the node runs. Creating the cluster leaves a marker that
+// identifies it and its last entry. The snapshot is the commit point: it changes the last entry,
+// which invalidates the marker. So does any other entry that may have been acknowledged to a
+// client, for example if an earlier release has used the directory meanwhile.
 #pragma once
 
 #include <string>

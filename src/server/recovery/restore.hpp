@@ -1,14 +1,13 @@
-// restore.hpp: a new cluster of one from a backup (docs/operate/backup.md).
+// restore.hpp: creates a single-node cluster from a backup (docs/operate/backup.md).
 //
-// An empty data directory gets the backup as its snapshot, under a random cluster id, and behind it
-// what an archive has up to the moment that is wanted (archive.hpp), and the two entries that end
-// an old cluster (recovery.hpp). The snapshot names this node alone, so nobody looks for the
-// members there were. Before the node runs the log goes on far ahead of all that (leap.hpp), so who
-// joins needs a snapshot.
+// An empty data directory gets a random cluster id, the backup as its snapshot, the archived log up
+// to the recovery target (archive.hpp), and the two entries that end an old cluster (recovery.hpp).
+// The snapshot lists only this node, so former members are not contacted. The log index jumps ahead
+// before the node runs (leap.hpp), so joining members need a snapshot.
 //
-// What must hold: `restoring` is written into the empty directory first and becomes `restored`
-// last. So what a crash leaves is known, begins again, and is never started. Both hold the backup's
-// head: a server that is started with the same setting again goes on with the data it has by now.
+// Invariant: `restoring` is written first and becomes `restored` last, so an interrupted restore is
+// detected and redone, never served. Both files hold the backup header, so a server restarted with
+// the same setting keeps its current data.
 //
 // Threads: none.
 #pragma once

@@ -1,9 +1,9 @@
-// carrier.hpp: connections of clients that this member carries to the leader.
+// carrier.hpp: client connections that this member relays to the leader.
 //
-// A client that cannot reach the leader says so in its hello. From then on all its frames go to the
-// leader as they are, and the leader's come back (relay_link.hpp). So sessions, their order and
-// their rights stay between the two. If that ends, because another member leads or the leader is
-// not reached, this member greets the client in its own name: to the client the connection is over.
+// A client that cannot reach the leader says so in its hello. Frames are then forwarded unchanged
+// both ways (relay_link.hpp), so sessions, ordering and permissions remain end-to-end. If the
+// leader changes or is unreachable, this member sends its own greeting, which the client treats as
+// a disconnect.
 //
 // Threads: none.
 #pragma once

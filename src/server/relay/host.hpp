@@ -1,7 +1,7 @@
-// host.hpp: connections of clients that other members carry to this one, because it leads.
+// host.hpp: the leader's side of client connections that other members relay.
 //
-// Each gets a number like those of sockets, and is then a connection like any other: frames that
-// the node has for it leave through the member that carries it (carrier.hpp).
+// Each is numbered and treated like a socket connection, but its outgoing frames pass through the
+// relaying member (carrier.hpp).
 //
 // Threads: none.
 #pragma once

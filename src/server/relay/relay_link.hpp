@@ -1,12 +1,11 @@
-// relay_link.hpp: one end of the line on which two members pass on what clients and the leader say.
+// relay_link.hpp: one end of the link over which two members relay client traffic.
 //
-// Frames between members may be lost, doubled or late, and a client must miss nothing of a
-// connection. So frames on the line are numbered: what comes twice is ignored, and where one is
-// missing the line has ended, as a TCP connection would. So has one on which nothing that was sent
-// is acknowledged in time. Nothing is sent again: clients continue their sessions, which does that.
+// Peer frames may be lost, duplicated or delayed, but a client connection must have no gaps. So
+// frames have sequence numbers: duplicates are ignored, and a gap or an acknowledgement timeout
+// closes the link, like a broken TCP connection. The link never retransmits: clients do that when
+// they resume their sessions.
 //
-// A window bounds what is under way, so that heartbeats between the members never wait for long
-// behind it. The rest waits here.
+// A window limits the data in flight, so it never delays heartbeats for long. The rest queues here.
 //
 // Threads: none.
 #pragma once

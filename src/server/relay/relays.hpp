@@ -1,5 +1,4 @@
-// relays.hpp: clients that reach the leader through another member: as that member, and as the
-// leader.
+// relays.hpp: both sides of client relaying: the relaying member and the leader.
 #pragma once
 
 #include <algorithm>

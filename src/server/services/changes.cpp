@@ -1,7 +1,7 @@
 // changes.cpp: see changes.hpp.
 //
-// A service is known by its number: who asks for a change of one that somebody else drops or
-// renames at that moment is told what became of it.
+// Services are identified by number, so a request that races with a drop or rename reports what
+// happened to the service.
 #include "server/services/changes.hpp"
 
 #include <algorithm>

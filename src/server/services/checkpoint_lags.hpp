@@ -1,11 +1,10 @@
-// checkpoint_lags.hpp: followers tell the leader when their saves of state files lag.
+// checkpoint_lags.hpp: followers report checkpoint lag to the leader.
 //
-// A member keeps the commands of a service in memory until it has saved what they did. Only the
-// leader can make fewer of them come (throttle.hpp), so a follower that keeps much says how much,
-// for as long as that lasts, and once more when it is over.
+// A member keeps a service's commands in memory until a checkpoint covers them. Only the leader can
+// throttle commands (throttle.hpp), so a follower reports its backlog size while it is large, and
+// once more afterwards.
 //
-// What must hold: what a member has said counts for kSaidForNs only, so one that is gone slows
-// nobody down.
+// Invariant: a report expires after kSaidForNs, so a member that is down causes no throttling.
 #pragma once
 
 #include <map>

@@ -1,15 +1,15 @@
-// early_replies.hpp: replies of a service apart that leave before the log has them
+// early_replies.hpp: sends a decoupled service's replies before they are logged
 // (docs/decisions/0062).
 //
 // A committed command has one result, and every replica of a deterministic type finds it. So for a
 // service with early replies, the leader replies as soon as its replica has executed the command,
 // and logs the reply with the next entry. A command then waits for one commit instead of two.
 //
-// What must hold: the log never refuses a command whose client has a reply. So
+// Invariant: a command whose client has a reply is never skipped. Therefore:
 //  - only the leader that proposed a command replies early, and only while its log has no entry
-//    that is kEarlyNs later, and the answers are in its next entry at the latest;
-//  - replies leave in the order of the log, for each rests on the commands before it.
-// A later leader that finds such an entry, and no answers, knows that nobody has a reply.
+//    kEarlyNs newer; it logs the replies no later than its next entry;
+//  - replies are sent in log order, because each depends on the preceding commands.
+// A later leader that finds such a newer entry but no replies knows that none was sent.
 #pragma once
 
 #include <deque>

@@ -1,8 +1,7 @@
 // file_transfers.cpp: see file_transfers.hpp.
 //
-// Whoever needs files asks, and asks again when nothing comes: nobody keeps a state for it but the
-// one that it asks, and that one forgets it after a while. To begin again costs little, as only
-// pages that differ are sent.
+// The receiver drives the transfer and retries on timeout. Only the sender keeps state for it, and
+// that state expires. Restarting is cheap, because only pages that differ are sent.
 #include "server/services/file_transfers.hpp"
 
 #include <algorithm>

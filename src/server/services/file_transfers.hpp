@@ -1,23 +1,22 @@
-// file_transfers.hpp: state files of services apart go from member to member: to one that has none,
-// an older state than the log still leads on from, or damaged ones.
+// file_transfers.hpp: copies decoupled services' state files to a member whose files are missing,
+// corrupt, or too old to catch up from the log.
 //
-// A copy of a service that finds its files lost says so (ApplyDone::files_lost). This node then
-// asks another member for a state that it has named, and gets the pages that differ, one part after
-// the other. When all are here the service begins anew, from that state.
+// When a replica reports lost files (ApplyDone::files_lost), this node requests a checkpoint from
+// another member and fetches the differing pages in chunks. The service then restarts from that
+// checkpoint.
 //
 // Corrupt pages are first repaired in place (files/repair.hpp). Meanwhile the member still offers
 // its own checkpoint, because the other member may need its intact pages.
 //
-// Commands come meanwhile, and wait in memory. When they are many, the node asks for the name of a
-// later state and forgets those before it. The pages that have changed by then come in another
-// round.
+// Commands that arrive meanwhile queue in memory. If there are many, the node requests a later
+// checkpoint and discards the commands before it. Another round fetches the pages changed since.
 //
-// A snapshot that comes from the leader names states of files. It is complete, and takes the place
-// of what this node has, only when these are here too. Else the leader would be the only one to
-// have all of a service, and this node would have less than it once said.
+// A snapshot from the leader references checkpoints, and replaces the local state only once their
+// files have arrived too. Otherwise only the leader would have the service's full state, and this
+// node would hold less than it had acknowledged.
 //
-// What must hold: a member that gives files merges nothing behind the state that it gives. So it
-// keeps it for as long as somebody asks.
+// Invariant: the sender merges no layer after the checkpoint it is sending, so the checkpoint
+// remains available while it is requested.
 #pragma once
 
 #include <map>

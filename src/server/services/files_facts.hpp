@@ -1,4 +1,4 @@
-// files_facts.hpp: what is told of the state files of a service.
+// files_facts.hpp: monitoring data about a service's state files.
 #pragma once
 
 #include <vector>

@@ -1,7 +1,7 @@
 // leaders_plugins.cpp: see leaders_plugins.hpp.
 //
-// Until the leader has answered, nothing that the copies here make is saved: it may be wrong. One
-// of an older release answers too, and says nothing of libraries.
+// Until the leader replies, local replicas take no checkpoint, because their state may be wrong. A
+// leader on an older release replies without library information.
 #include "server/services/leaders_plugins.hpp"
 
 namespace raftcs::server {

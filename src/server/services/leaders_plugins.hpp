@@ -1,5 +1,5 @@
-// leaders_plugins.hpp: asks the leader with which libraries its plugins run services apart: another
-// one may come to other results (plugin/library.hpp).
+// leaders_plugins.hpp: asks the leader which libraries its plugins use for decoupled services,
+// because a different library may give different results (plugin/library.hpp).
 #pragma once
 
 #include <set>

@@ -1,10 +1,10 @@
 // levels.cpp: see levels.hpp.
 //
-// What must hold: a level is proposed only when every member of the configuration, learners too,
-// has said that it knows it. A raise is final: who does not know the level stands there.
+// Invariant: a feature level is proposed only once every member, including learners, has reported
+// support. Raising it is irreversible: a member without support halts at that entry.
 //
-// A cluster without services is a new one, and begins with the highest level. Members that start
-// late are waited for as long as the first leader leads.
+// A cluster without services counts as new and starts at the highest level. It waits for
+// late-starting members for as long as the first leader leads.
 #include "server/services/levels.hpp"
 
 #include <algorithm>

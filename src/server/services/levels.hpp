@@ -1,5 +1,5 @@
-// levels.hpp: which operations the log may hold (rsm/ops.hpp), raised for administration and by a
-// new cluster itself (levels.cpp).
+// levels.hpp: the cluster feature level, which limits the operations in the log (rsm/ops.hpp).
+// Raised by an administrator, or automatically in a new cluster (levels.cpp).
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

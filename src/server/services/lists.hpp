@@ -1,5 +1,5 @@
-// lists.hpp: the sessions and services there are, for administration. The apply lane makes them:
-// there may be 100,000 sessions.
+// lists.hpp: lists sessions and services for administration. The apply thread builds the lists,
+// because there may be 100,000 sessions.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

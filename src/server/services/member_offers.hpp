@@ -1,4 +1,4 @@
-// member_offers.hpp: what the members' plugins offer of a type, and which version follows from it.
+// member_offers.hpp: the versions of a type that members' plugins support, and which to use.
 #pragma once
 
 #include <cstdint>

@@ -1,10 +1,9 @@
 // offers.cpp: see offers.hpp.
 //
-// A round ends when every member of the configuration then in force has told: one that joined
-// meanwhile is asked too, one that was removed is not waited for, and one that came back with
-// another disk is asked again. A question or an answer may be lost, so who is silent is asked again
-// and again. The apply lane answers, ahead of entries: new files are looked for, and a node whose
-// state machine waits for a plugin must be able to say what it has.
+// A round ends when every member of the current configuration has replied: new members are asked
+// too, removed ones are ignored, and one that returns with a new disk is asked again. Messages may
+// be lost, so requests are retried. The apply thread replies, ahead of queued entries: it scans for
+// new files, and a node whose state machine is waiting for a plugin must still be able to reply.
 #include "server/services/offers.hpp"
 
 #include <algorithm>

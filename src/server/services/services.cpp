@@ -1,9 +1,8 @@
-// services.cpp: services are made: on demand, and the first ones of a new cluster.
+// services.cpp: creates services, on request and when a cluster is bootstrapped.
 //
-// What must hold: nothing is proposed that this replica could not apply, or another that can be
-// asked. An operation that fails stops every replica for good, so the apply lane tries it first
-// (ApplyTryServices); and a member without the plugin stands there, so that the loss of one more
-// stops the cluster.
+// Invariant: nothing is proposed that this or any reachable replica could not apply. A failing
+// operation halts every replica permanently, so the apply thread does a dry run (ApplyTryServices).
+// A member without the plugin halts at that entry, so one more failure would stop the cluster.
 #include "server/services/services.hpp"
 
 #include <algorithm>

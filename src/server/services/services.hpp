@@ -1,4 +1,4 @@
-// services.hpp: services are made, and plugins are listed, for administration (services.cpp).
+// services.hpp: administration verbs that create services and list plugins (services.cpp).
 #pragma once
 
 #include <map>

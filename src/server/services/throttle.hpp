@@ -1,9 +1,9 @@
-// throttle.hpp: commands wait when they come faster than state files are saved.
+// throttle.hpp: delays commands that arrive faster than state files are checkpointed.
 //
-// While one layer of changed pages is saved and merged, the next one grows, and the node keeps the
-// commands since the last save in memory and in its snapshots. If these grow faster, each save
-// takes longer than the one before. So new commands wait after each piece of work, the longer the
-// more there is. Sessions that seldom write do not (sessions/requests.cpp).
+// While one layer of dirty pages is saved and merged, the next grows, as does the backlog kept in
+// memory and in snapshots. If they grow too fast, each checkpoint takes longer than the last. So
+// each unit of work delays new commands, longer as dirty pages and backlog grow. Sessions that
+// seldom write are exempt (sessions/requests.cpp).
 #pragma once
 
 #include <algorithm>

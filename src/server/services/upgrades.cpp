@@ -1,9 +1,9 @@
 // upgrades.cpp: see upgrades.hpp.
 //
-// A raise is one entry of the log, at which all replicas begin to behave anew, and it is final: who
-// has no plugin for the version stands there. So it is proposed only when every member of the
-// configuration, learners too, has said that its plugin has it. Who asks again after a lost answer
-// is told the version in force: what is done needs no second entry.
+// An upgrade is one log entry at which all replicas switch behaviour. It is irreversible, and a
+// member without a plugin for the version halts there. So it is proposed only once every member,
+// including learners, has reported support. A retry after a lost reply returns the current version
+// without a second entry.
 #include "server/services/upgrades.hpp"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// upgrades.hpp: a service gets a higher behaviour version, for administration (upgrades.cpp).
+// upgrades.hpp: the administration verb that raises a service's behaviour version (upgrades.cpp).
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

@@ -1,13 +1,13 @@
-// gathering.hpp: when waiting commands become an entry of the log.
+// gathering.hpp: group commit: decides when pending commands become a log entry.
 //
 // Each entry costs every member a write, a sync and some messages, however many commands it has,
-// and syncs wait for each other. So the next entry waits until the last one is committed, and then
-// for the clients that were just answered: most send their next command at once. Sessions that took
-// turns, half of them in each of two entries, then share one entry. If clients do not return,
-// entries stop waiting for them for a while.
+// and syncs are serialized. So the next entry waits for the previous one to commit, and then for
+// the clients just answered: most send their next command at once. Two groups of sessions that
+// alternated between entries then share one. If clients send nothing, this wait is suspended for a
+// while.
 //
-// Clients of a service that runs apart are answered when it has run their commands, or by a second
-// entry. That one waits for nobody, and they come back after it.
+// Clients of a decoupled service get replies after execution or through a second entry. That entry
+// is never delayed, and their next commands follow it.
 //
 // Commands do not wait when there are few, as nothing would join them, or so many that they cost
 // more than the entry does.

@@ -1,4 +1,4 @@
-// liveness.hpp: which sessions were heard of, and which are to expire (liveness.cpp).
+// liveness.hpp: tracks session activity and decides which sessions expire (liveness.cpp).
 #pragma once
 
 #include <vector>

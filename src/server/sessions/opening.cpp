@@ -1,16 +1,14 @@
-// opening.cpp: how sessions begin, go on and change hands.
+// opening.cpp: session creation, resumption and takeover.
 //
 // Create goes through the log and is answered when applied; continue is answered from the mirror
 // (SES-08). A process that resumed from a token takes the session over: that goes through the log
 // too, because every later leader must know who holds it (decision 0021).
 //
-// What must hold
-//  - A session is bound to one channel at most; who had it before is told taken_over.
-//  - Nothing late takes a session back: neither a message of an older holder (its holder is
-//  refused)
-//    nor an earlier attempt of the same one (its nonce is lower than the one that was bound).
-//  - Only a leader in contact with a majority binds: one that was asleep would keep a client
-//  waiting.
+// Invariants:
+//  - A session is bound to at most one channel; the previous holder receives taken_over.
+//  - A delayed message cannot reclaim a session, whether from an older holder (which is rejected)
+//    or an earlier attempt by the same holder (its nonce is lower than the bound one).
+//  - Only a leader in contact with a majority binds: a stale one would keep the client waiting.
 #include "server/sessions/opening.hpp"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// opening.hpp: how sessions begin, go on and change hands (opening.cpp).
+// opening.hpp: session creation, resumption and takeover (opening.cpp).
 #pragma once
 
 #include <map>

@@ -1,9 +1,9 @@
-// proposals.hpp: operations on their way into the log.
+// proposals.hpp: batches operations and proposes them to the log.
 //
-// Those of a turn become one entry. While some of our entries are not committed, further ones
-// gather (Bounds::pipelined_batches): under load entries grow instead of multiplying.
+// Operations from one event-loop iteration form one entry. While entries are uncommitted, further
+// operations accumulate (Bounds::pipelined_batches), so load increases entry size, not count.
 //
-// What must hold: what was let in is billed once, when its entry is applied or leadership is lost.
+// Invariant: an admitted operation is accounted for once, when applied or when leadership is lost.
 #pragma once
 
 #include <deque>

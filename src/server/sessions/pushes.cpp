@@ -1,11 +1,11 @@
 // pushes.cpp: delivery of server-started requests, and their acknowledgements.
 //
-// The replicated machine keeps what is not acknowledged; this file only sends it to the client
-// that is bound here: in order, without a gap, within a window of requests and bytes. What
-// does not fit is read again from the machine when there is room. A client whose token is older
-// than what was acknowledged since is told so (push_reset) before it gets what follows: never
-// a silent gap. Acknowledgements of one turn, and of a few milliseconds when nothing else is
-// written, become one operation per session (SRQ-07, W-M4).
+// The replicated state machine stores unacknowledged requests. This file only sends them to the
+// locally bound client: in order, without gaps, within a window of requests and bytes. The excess
+// is reread from the state machine when there is room. A client whose token predates later
+// acknowledgements first gets push_reset, so no gap is silent. Acknowledgements from one event-loop
+// iteration, or a few milliseconds if nothing else is written, become one operation per session
+// (SRQ-07, W-M4).
 #include "server/sessions/pushes.hpp"
 
 #include <algorithm>

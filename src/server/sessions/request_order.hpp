@@ -1,9 +1,9 @@
-// request_order.hpp: no command of a session overtakes one that was refused for now (X11).
+// request_order.hpp: no command of a session overtakes a temporarily rejected one (X11).
 //
-// The client sends in the order of the ids what it knows to be refused, and hears of refusals in
-// the order in which they were made. What it sends in the meantime must wait. But it may also have
-// given a command up, and nobody says so. It has if a later one comes again whose refusal was made
-// after that of the missing one: then the client knew of both.
+// The client receives rejections in order and resends rejected commands in id order. Commands sent
+// meanwhile must wait. The client may also silently abandon a command. That is inferred when it
+// resends a later command that was rejected after the missing one: it must have seen both
+// rejections.
 //
 // Threads: none.
 #pragma once

@@ -1,8 +1,8 @@
-// requests.cpp: commands and queries: what is let in, and how it is answered.
+// requests.cpp: admission of commands and queries, and routing of their replies.
 //
-// Everything here is routing: a command is copied once into the batch under construction, and
-// replies find their way back by the session's present binding. What decides about exactly-once is
-// the replicated machine (rsm/machine.hpp), never this file.
+// This file only routes: a command is copied once into the open batch, and replies follow the
+// session's current binding. The replicated state machine (rsm/machine.hpp) alone enforces
+// exactly-once execution.
 #include "server/sessions/requests.hpp"
 
 #include <algorithm>

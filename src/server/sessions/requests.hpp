@@ -1,4 +1,4 @@
-// requests.hpp: commands and queries: what is let in, and how it is answered (requests.cpp).
+// requests.hpp: admission of commands and queries, and routing of their replies (requests.cpp).
 #pragma once
 
 #include <map>

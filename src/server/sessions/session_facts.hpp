@@ -1,4 +1,4 @@
-// session_facts.hpp: what monitoring systems are told of the sessions and their load.
+// session_facts.hpp: monitoring data about sessions and their load.
 #pragma once
 
 #include "server/sessions/admission.hpp"

@@ -1,5 +1,4 @@
-// sessions.hpp: who is connected and what they ask: the parts, in the order in which they build on
-// one another.
+// sessions.hpp: the components that handle client sessions and requests, in dependency order.
 #pragma once
 
 #include "server/sessions/admission.hpp"

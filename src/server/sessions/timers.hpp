@@ -1,4 +1,4 @@
-// timers.hpp: proposals because of time and of clients that come and go (timers.cpp).
+// timers.hpp: proposals triggered by time and by client connects and disconnects (timers.cpp).
 #pragma once
 
 #include "server/sessions/proposals.hpp"

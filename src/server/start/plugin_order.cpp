@@ -1,8 +1,7 @@
 // plugin_order.cpp: see plugin_order.hpp.
 //
-// Of two files with one type the first that is loaded runs. A second one may come while the node
-// runs, and is refused; after a restart that must not turn around because of its name. So those
-// that ran are loaded first.
+// If two files provide the same type, the first one loaded wins, and one added at run time is
+// rejected. Files that ran before are loaded first, so file names cannot reverse this on restart.
 #include "server/start/plugin_order.hpp"
 
 #include "storage/identity_file.hpp"

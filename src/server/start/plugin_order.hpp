@@ -1,4 +1,4 @@
-// plugin_order.hpp: which plugin files ran here, over restarts (plugin_order.cpp).
+// plugin_order.hpp: persists which plugin files have run on this node (plugin_order.cpp).
 #pragma once
 
 #include <string>

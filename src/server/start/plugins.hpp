@@ -1,7 +1,7 @@
-// plugins.hpp: the plugins of a server, which come with the program or from files of a directory.
+// plugins.hpp: a server's plugins, either built in or loaded from a directory.
 //
-// Threads: list() any; load() before there are others, find_new() the apply lane, look_again() any
-// lane.
+// Threads: list() any; load() before other threads start; find_new() the apply thread; look_again()
+// any worker thread.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,5 @@
-// security.hpp: the keys of a server and the list of those whom it lets in, read from their files:
-// at the start and whenever somebody asks.
+// security.hpp: loads the server's keys and its list of authorized keys from their files, at
+// startup and on request.
 #pragma once
 
 #include <memory>

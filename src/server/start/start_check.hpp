@@ -1,7 +1,6 @@
-// start_check.hpp: would a server start with these settings, and as what?
+// start_check.hpp: checks whether and how a server would start with these settings.
 //
-// Looks only: no port is opened, nobody is asked, and the data directory may be that of a server
-// that runs.
+// Read-only: it opens no port, contacts no peer, and is safe on a running server's data directory.
 #pragma once
 
 #include <string>

@@ -1,15 +1,14 @@
-// whereabouts.hpp: where others reach this node, also when it is started elsewhere than before.
+// whereabouts.hpp: determines this node's advertised addresses, including after a move.
 //
-// Others are told what a setting says, else this node's entry in server.cluster, else where it
-// listens. The list is often as old as the cluster, though, and a node that has moved is still
-// given it. Nor can an entry be compared with where the node listens: behind mapped ports they
-// differ from the beginning. So a file of the directory says where the node listened when it was
-// given its address. The address stands for that place and for no other, also at a start without
-// the list.
+// The address comes from a setting, else this node's entry in server.cluster, else its listen
+// address. That list is often stale, and a moved node is still started with it. Nor can its entry
+// be compared with the listen address: with port mapping they always differ. So a file in the data
+// directory records where the node listened when it was given its address. The address applies to
+// that listen address only, even on a start without the list.
 //
-// The members find out by themselves at which peer address one of them is (members/moves.hpp). Its
-// client address none of them ever uses. So the file has those that others were told, too: a
-// configuration that names one of these, and not the present one, is out of date.
+// Members discover each other's peer addresses (members/moves.hpp) but never use client addresses.
+// So the file also lists previously advertised ones: a configuration that has one of these instead
+// of the current address is out of date.
 //
 // Threads: none.
 #pragma once

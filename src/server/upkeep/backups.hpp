@@ -1,18 +1,18 @@
-// backups.hpp: the newest snapshot is read by a client, part by part, and the log behind it
+// backups.hpp: serves the latest snapshot, in chunks, and the log after it to a client
 // (docs/operate/backup.md).
 //
-//   backup       begins: answers with the head of the backup's file, and what it is of
-//   backup_read  one part of its body
-//   log_read     committed entries that follow one, as a part of an archived log
+//   backup       starts a backup: returns its file header and a description
+//   backup_read  one chunk of its body
+//   log_read     committed entries after an index, as a chunk of archived log
 //   log_timestamp       the leader logs its wall clock, which dates the entries after a backup
-//   service_files       the state files of one service, with all commands until now; or the entry
-//                       of a state that is being saved: it is asked for with that
-//   service_files_read  one part of them, as they follow one another
+//   service_files       a service's state files, covering all commands so far; or the index
+//                       of a checkpoint in progress, to pass when retrying
+//   service_files_read  one chunk of those files, concatenated
 //
-// While somebody reads the log, snapshots leave what it has yet to read, within bounds.
+// While a client reads the log, compaction retains its unread entries, up to a limit.
 //
-// The snapshot lane makes the answers about snapshots and files (lanes/backup_sender.hpp): the core
-// only passes them on.
+// The snapshot thread builds the replies for snapshots and files (lanes/backup_sender.hpp); the
+// core only forwards them.
 //
 // Threads: none.
 #pragma once

@@ -1,21 +1,21 @@
-// comparison.cpp: are the replicas equal? (RC-08)
+// comparison.cpp: detects divergence between replicas (RC-08).
 //
-// Every state machine keeps a hash over all that it applied and answered. Once a second, if
-// anything was applied, the leader names the index it stands at; every member answers with its
-// hash there (ApplyHash: the apply lane keeps those of the last entries) and the digests of its
-// services at the last mark (bounds.hpp); services apart have marks of their own. An answer may
-// come later than the next question. Who differs from the majority of the voters is named
-// everywhere and quarantined: it serves nobody, and hands over where it must lead. If only one
-// decoupled service differs, only its replica is taken out of service. Where no
-// majority agrees nobody is known to be right, and all that differ are named.
+// Every state machine keeps a running hash of its entries and replies. Once a second, if anything
+// was applied, the leader sends its applied index. Each member returns its hash there (ApplyHash:
+// the apply thread keeps recent hashes) and its services' digests at the last mark (bounds.hpp);
+// decoupled services have their own marks. A reply may arrive after the next request. A member that
+// disagrees with the majority of voters is reported cluster-wide and quarantined: it serves no
+// clients, and transfers leadership if elected. If only one decoupled service has diverged, only
+// its replica is taken out of service. Without a majority, no member is known to be correct, and
+// all that disagree are reported.
 //
-// What must hold
-//  - Only states are doubted, never logs: who is quarantined stores, acknowledges and votes as
-//    before. So nothing committed is lost and the cluster keeps its majority. It seeks election
-//    too, after all others: its log may be the only full one among those that are up.
-//  - A leader judges itself as it does the others.
-//  - Hashes run on: what differed once differs at every later index, until the node is re-seeded
-//    or gets a snapshot of the majority. So a check that is lost costs a second, nothing else.
+// Invariants:
+//  - Only state is suspect, never the log: a quarantined member still stores, acknowledges and
+//    votes, so no committed entry is lost and quorum is kept. It also campaigns, after all others,
+//    because it may be the only running member with a complete log.
+//  - The leader checks itself like any other member.
+//  - Hashes are cumulative: a mismatch persists at every later index until the node is re-seeded or
+//    gets a snapshot from the majority. So a lost check only delays detection by a second.
 #include "server/upkeep/comparison.hpp"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// comparison.hpp: are the replicas equal? (comparison.cpp)
+// comparison.hpp: detects divergence between replicas (comparison.cpp).
 #pragma once
 
 #include <deque>

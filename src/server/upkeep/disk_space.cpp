@@ -1,14 +1,14 @@
-// disk_space.cpp: little disk space is left: commands are refused, queries are answered.
+// disk_space.cpp: when disk space is low, rejects commands but still serves queries.
 //
-// A leader needs the log for queries too: an entry of its own term, sessions, their touches. So
-// below log.disk_reserve_bytes the log lane goes on storing, in the room that the log has and in a
-// part of the reserve (storage/log_files.cpp), and says that little is left. What takes the space
-// is refused before it is proposed: what was proposed is stored by every member that can.
+// Queries need log writes too: an entry of the leader's term, sessions and their keep-alives. So
+// below log.disk_reserve_bytes the log thread reports low space but keeps writing, into the log's
+// free space and part of the reserve (storage/log_files.cpp). Requests that consume space are
+// rejected before being proposed, because every member that can will store a proposed entry.
 //
-// A member with little space tells the leader so, again and again. Commands are taken while a
-// majority of the voters has space. A leader that has little hands over if such a majority is up.
-// Otherwise it stays, also when entries wait for space: its queries need no further entry, whereas
-// a successor would have to commit one first.
+// A member low on space periodically notifies the leader. Commands are accepted while a majority of
+// voters has space. A leader low on space transfers leadership if such a majority is up. Otherwise
+// it stays, even if entries are waiting for space: it can serve queries without a new entry,
+// whereas a successor would have to commit one first.
 #include "server/upkeep/disk_space.hpp"
 
 #include <algorithm>

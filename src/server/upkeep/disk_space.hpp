@@ -1,4 +1,4 @@
-// disk_space.hpp: little disk space is left: what this node does (disk_space.cpp).
+// disk_space.hpp: handles low disk space (disk_space.cpp).
 #pragma once
 
 #include "server/members/leadership_transfer.hpp"

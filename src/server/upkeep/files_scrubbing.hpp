@@ -1,8 +1,8 @@
-// files_scrubbing.hpp: state files of services apart are read again while they are in use.
+// files_scrubbing.hpp: scrubs the state files of decoupled services while they are in use.
 //
-// Slice after slice, no faster than scrubbing may read. A damaged page is only found here; the
-// files then come from another member, as always (services/file_transfers.hpp). The node is
-// unhealthy until the corrupt slice can be read again.
+// Reads slice by slice, within the scrub rate limit. This only detects corrupt pages; repair uses
+// the usual transfer from another member (services/file_transfers.hpp). The node is unhealthy until
+// the corrupt slice can be read again.
 #pragma once
 
 #include <map>

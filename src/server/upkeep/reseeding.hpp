@@ -1,4 +1,4 @@
-// reseeding.hpp: a member gives up its data and gets that of the others (reseeding.cpp).
+// reseeding.hpp: replaces a member's data with a copy from the others (reseeding.cpp).
 #pragma once
 
 #include <map>

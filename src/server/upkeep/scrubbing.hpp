@@ -1,4 +1,4 @@
-// scrubbing.hpp: the running node reads its files again and mends what it finds (scrubbing.cpp).
+// scrubbing.hpp: rereads a running node's files and repairs corruption (scrubbing.cpp).
 #pragma once
 
 #include <map>

@@ -1,8 +1,7 @@
-// snapshots.hpp: when a snapshot is taken, and what follows from it.
+// snapshots.hpp: schedules snapshots and handles their completion.
 //
-// One at a time: the apply lane begins it, the snapshot lane writes it. It is due after so many
-// entries, so much log or so much work, when an operator asks, or when it is to take the place of
-// damage.
+// One runs at a time: the apply thread starts it and the snapshot thread writes it. Triggers are
+// entry count, log size, replay time, an operator's request, and corrupt data to replace.
 #pragma once
 
 #include <vector>

@@ -1,17 +1,17 @@
 // stall_detector.cpp: see stall_detector.hpp.
 //
-// The apply lane stands at an entry that it cannot apply (node_.why(Trouble::halted)), or has been
-// in one call for long (node_.why(Trouble::stalled)): a plugin that waits for something, or loops.
-// The others may be well, so
-//  - the node hands leadership over, accepts none, and seeks election after all others
-//    (leadership_transfer.cpp and eligibility.cpp in members/); where all stand, the leader stays;
-//  - what waits for the lane and is no client's gets its end; clients are sent elsewhere;
-//  - the log cannot be cut, so it grows, and what is committed waits in memory. That has a bound:
-//    then the node takes no part any more.
-// The log lane goes on: entries are stored and acknowledged, votes are given.
+// The apply thread has halted at an entry it cannot apply (node_.why(Trouble::halted)), or is
+// stalled in a long call (node_.why(Trouble::stalled)) because a plugin blocks or loops. Other
+// members may be healthy, so:
+//  - the node transfers leadership, refuses transfers, and campaigns last (leadership_transfer.cpp
+//    and eligibility.cpp in members/); if all members are affected, the leader stays;
+//  - non-client requests waiting for the thread are aborted; clients are redirected;
+//  - the log cannot be compacted, so it grows, and committed entries queue in memory. At a limit,
+//    the node stops participating.
+// The log thread continues: the node stores and acknowledges entries, and votes.
 //
-// A snapshot that is being restored, at the start or from the leader, is no standstill however long
-// it takes. Others should lead meanwhile, and what waits is counted from the snapshot on.
+// Restoring a snapshot, at startup or from the leader, never counts as a stall. Another member
+// should lead meanwhile, and queued entries are counted from the snapshot.
 #include "server/upkeep/stall_detector.hpp"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
-// stall_detector.hpp: notices that a state machine has stopped, hangs or is slow, and lets others
-// lead meanwhile (stall_detector.cpp).
+// stall_detector.hpp: detects a halted, stalled or slow state machine, and lets other members lead
+// meanwhile (stall_detector.cpp).
 #pragma once
 
 #include "server/core/repeats.hpp"

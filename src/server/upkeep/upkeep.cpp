@@ -1,4 +1,4 @@
-// upkeep.cpp: what the parts do at the same moments.
+// upkeep.cpp: dispatches node events to the components.
 #include "server/upkeep/upkeep.hpp"
 
 #include <algorithm>

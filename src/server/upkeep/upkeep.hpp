@@ -1,4 +1,4 @@
-// upkeep.hpp: what keeps a node's state and disk well, or says that they are not.
+// upkeep.hpp: the components that maintain a node's state and disk, and report faults.
 #pragma once
 
 #include "server/members/members.hpp"

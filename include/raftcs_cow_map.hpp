@@ -1,9 +1,8 @@
-// raftcs_cow_map.hpp: an ordered map whose copy costs nothing, whatever its size.
+// raftcs_cow_map.hpp: an ordered copy-on-write map that is copied in constant time.
 //
-// For state machines: snapshot() copies the map in no time, and the copy is written beside apply.
-// A B+tree whose nodes count who refers to them. A copy shares the root. Whoever changes a map
-// copies the nodes on the way that others refer to also, and changes those in place that are its
-// own: without a copy around it is a plain B+tree.
+// For state machines: snapshot() copies the map, and the copy is written concurrently with apply.
+// It is a B+tree with reference-counted nodes. A copy shares the root. An update copies the shared
+// nodes on its path and changes unshared ones in place: without copies it is a plain B+tree.
 //
 // Keys and values must be default constructible and hold nothing when moved from. Threads: as a
 // standard container; maps that share nodes count as different ones.

@@ -8,13 +8,13 @@
  *         printf("%" PRId64 "\n", kv.number);
  *     raftcs_kv_end(&kv);
  *
- * Each call waits and gives RAFTCS_OK when it was done; NOT_FOUND when there is no such key, job or
- * queue; APPLY_REJECTED when the service refused otherwise, with `code` as the reason; else what
- * went wrong on the way, and `outcome` says whether the command had an effect. What a call gives
- * stays until the next one with the same object, or raftcs_kv_end.
+ * Each call blocks and returns RAFTCS_OK on success; NOT_FOUND if there is no such key, job or
+ * queue; APPLY_REJECTED for other rejections by the service, with `code` as the reason; else the
+ * client or cluster error, and `outcome` says whether the command took effect. Results stay valid
+ * until the next call with the same object, or raftcs_kv_end.
  *
- * With `tag` not 0 a call only starts. The REPLY or QUERY_REPLY event with that tag comes from the
- * client's queue; raftcs_kv_take gives what the call would have given, in any object.
+ * With a nonzero `tag` a call is asynchronous. The REPLY or QUERY_REPLY event with that tag arrives
+ * in the client's queue; raftcs_kv_take decodes it as the call's result, into any object.
  *
  * One object is used by one thread at a time; a client can have many.
  */

@@ -14,17 +14,17 @@
  *     raftcs_sql_finalize(stmt);
  *     raftcs_sql_close(db);
  *
- * What is not as in a file:
+ * Differences from a local SQLite file:
  *
- * - A code below 0 is a raftcs_status_t: the cluster has not done it, or nobody knows. Then
- *   raftcs_sql_outcome says whether it may have happened. All other codes say that nothing has.
- * - prepare sends nothing, so a mistake in the SQL text is told by the first step. A statement has
- *   its column_count and column_name after that.
- * - BEGIN locks nothing. COMMIT gives RAFTCS_SQL_CONFLICT if others have changed meanwhile what the
- *   program has read. Then nothing has happened, and the transaction is over.
- *   raftcs_sql_transaction runs a function again until its COMMIT has no conflict.
- * - BEGIN IMMEDIATE and large transactions take the write lock. Other writers wait for it, at most
- *   as long as raftcs_sql_busy_timeout says.
+ * - A negative code is a raftcs_status_t: the cluster call failed, or its outcome is unknown.
+ *   raftcs_sql_outcome says whether it may have taken effect. Other errors have no effect.
+ * - prepare sends nothing, so the first step reports errors in the SQL text. column_count and
+ *   column_name are available after that.
+ * - BEGIN takes no lock. COMMIT returns RAFTCS_SQL_CONFLICT if another client has changed data that
+ *   the program read. The transaction is then rolled back. raftcs_sql_transaction retries a
+ *   function until its COMMIT has no conflict.
+ * - BEGIN IMMEDIATE and large transactions take the write lock. Other writers wait for it, up to
+ *   raftcs_sql_busy_timeout.
  *
  * [serial]: one thread at a time uses a database and its statements; a process can have many.
  */

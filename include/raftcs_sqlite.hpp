@@ -11,18 +11,18 @@
 //       answer.reply(refused.empty() ? 0 : 1, refused);
 //     }
 //
-// The same commands make the same bytes on every member. So the clock and random() are those of the
-// command, 'localtime' is UTC, changes() and last_insert_rowid() begin anew, and what a connection
-// keeps for itself is refused: TEMP tables, ATTACH, extensions, BEGIN and COMMIT, and PRAGMAs that
-// change more than user_version. Everything else is SQLite's own C interface, on c(). Use it
-// within run(): elsewhere, as on the program's own connections, 'localtime' is the local zone.
+// The same commands must produce the same bytes on every member. So the clock and random() come
+// from the command, 'localtime' is UTC, changes() and last_insert_rowid() are reset, and
+// per-connection state is rejected: TEMP tables, ATTACH, extensions, BEGIN and COMMIT, and PRAGMAs
+// that change more than user_version. For everything else use SQLite's C API on c(), within run():
+// elsewhere, as on the program's own connections, 'localtime' is the local zone.
 //
-// After a command that changes tables, c() is another connection, as after a restart: what SQLite
-// keeps in memory of them depends on how they came to be. Statements of the old one must go.
+// After a schema change, c() is a new connection, as after a restart: SQLite's in-memory schema
+// depends on its history. Statements of the old connection must be finalized.
 //
-// Replicas are compared by their pages, and versions of SQLite may write other ones. So give each
-// member the same version, or link SQLite into the plugin. Where a view, a subquery or CREATE TABLE
-// AS has six columns of one name, SQLite draws names at random: give them names of their own.
+// Replicas are compared by their pages, which can differ between SQLite versions. So give each
+// member the same version, or link SQLite into the plugin. If a view, a subquery or CREATE TABLE AS
+// has six columns of the same name, SQLite picks random names: give them distinct ones.
 #pragma once
 
 #include <sqlite3.h>

@@ -1,8 +1,8 @@
-// raftcs_sqlite_files.hpp: SQLite's files in those of a service: the part of raftcs_sqlite.hpp that
-// SQLite calls (a VFS), with the clock.
+// raftcs_sqlite_files.hpp: the VFS of raftcs_sqlite.hpp. It maps SQLite's files to a service's
+// state files and supplies the clock.
 //
-// The database is a file of the host. Journals and what is sorted are there for a moment only: in
-// memory, and beyond a size in files of the host that go when they are closed.
+// The database is a host file. Journals and sort files are temporary: they stay in memory, and
+// above a size limit spill to host files that are deleted on close.
 #pragma once
 
 #include <sqlite3.h>

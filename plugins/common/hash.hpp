@@ -1,7 +1,7 @@
-// hash.hpp: what the digests of kv and queue are made of.
+// hash.hpp: the hash function for the digests of kv and queue.
 //
-// Members compare digests, so a plugin that makes its digest otherwise gives it another number
-// (raftcs_sm::Type::digest_kind). This function is part of the kinds there are.
+// Members compare digests, so a plugin that changes its digest algorithm must change
+// raftcs_sm::Type::digest_kind. The existing kinds depend on this function.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// bindings.hpp: which keys go by themselves: with a session, at a time, or at whichever is first.
+// bindings.hpp: keys that are deleted when a session ends or a deadline passes, whichever is first.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// events.hpp: what watchers are told, and how a watch is in a snapshot. Of the watches only.
+// events.hpp: encodes watch events, and watches in snapshots. Private to the watch code.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
-// history.hpp: the last changes, so that a watch can begin in the past. Since behaviour version 3.
+// history.hpp: recent changes, so that a watch can start in the past. Since behaviour version 3.
 //
-// What must hold: either all changes from a place on are remembered, or it is known that they are
-// not. They are in blocks that a snapshot shares: from then on the last of them is not added to.
+// Invariant: either all changes from a position on are retained, or the gap is detectable. They are
+// stored in blocks that snapshots share; a shared block is never appended to.
 #pragma once
 
 #include <algorithm>

@@ -1,11 +1,10 @@
-// locks.hpp: who holds which lock and who waits for it, in the order of the log.
+// locks.hpp: lock holders and waiters, in log order.
 //
-// An election is a lock whose claims have a value; the two have names of their own. A claim belongs
-// to a session: a session has one for each name, however often it asks.
+// An election is a lock whose claims have a value; the two have separate namespaces. A claim
+// belongs to a session, which has one per name however often it asks.
 //
-// What must hold: each grant of a name has a higher number than all before it, also when nobody
-// knew the name in between. So there is one counter for all names, and nothing is kept of a lock
-// that nobody wants.
+// Invariant: each grant of a name has a higher number than all earlier ones, even if the lock was
+// unused in between. So all names share one counter, and an unclaimed lock has no state.
 #pragma once
 
 #include <cstdint>

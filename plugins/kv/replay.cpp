@@ -1,8 +1,8 @@
-// replay.cpp: watches that begin at a version: what is remembered first, in parts, then each change
-// as it happens. Since behaviour version 3.
+// replay.cpp: watches that start at a version: retained history first, in batches, then live
+// changes. Since behaviour version 3.
 //
-// Such a watch has a place in the history. Changes that come before it has reached the end are told
-// from there, so none is missing, none comes twice, and all are in order.
+// Such a watch has a position in the history. Until it has caught up, new changes are also
+// delivered from the history, so each arrives exactly once and in order.
 #include <utility>
 
 #include "events.hpp"

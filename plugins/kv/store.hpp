@@ -1,5 +1,5 @@
-// store.hpp: the keys and their values, with what is kept up to date at each change: the digest,
-// and which keys go by themselves.
+// store.hpp: the keys and values, plus the data that each change updates: the digest and the index
+// of ephemeral and expiring keys.
 #pragma once
 
 #include <array>

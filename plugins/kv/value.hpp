@@ -1,7 +1,7 @@
-// value.hpp: what a key has. One piece of memory, which the map, the history and snapshots share.
+// value.hpp: a key's value, in one allocation that the map, the history and snapshots share.
 //
-// Threads: only the one that applies makes values and copies pointers to them. Any may read a value
-// and drop its pointer.
+// Threads: only the apply thread creates values and copies pointers to them. Any thread may read a
+// value and drop its pointer.
 #pragma once
 
 #include <array>

@@ -1,15 +1,15 @@
-// watches.hpp: who is told of which changes.
+// watches.hpp: delivers changes to watchers.
 //
 // Watches belong to sessions and end with them. A watcher whose window is full loses that watch,
-// and is told so as soon as there is room (see lose()): it never misses a change without knowing.
+// and is notified as soon as there is room (see lose()): it never misses a change silently.
 //
-// A watch of more keys than the window holds begins in parts, since behaviour version 2. Until its
-// session has caught up, a change that has no room is noted by its key and told as the key is then.
+// Since behaviour version 2, an initial listing larger than the window is sent in batches. Until
+// the session catches up, a change that does not fit marks its key, whose latest state follows.
 //
-// Since behaviour version 3 a watch may begin at a version (replay.cpp). It tells what is
-// remembered in order, and no change as it happens before it has told all that came earlier.
+// Since behaviour version 3 a watch may start at a version (replay.cpp). It delivers the retained
+// history in order, before any live change.
 //
-// Since behaviour version 4 the word of a loss comes though nobody sends a command.
+// Since behaviour version 4 a lost watch is reported even if no command arrives.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// dates.cpp: the functions that Django calls for dates and times. Their names, arguments and
-// results are Django's, but for zones: see functions.hpp. What is no date or time gives NULL.
+// dates.cpp: Django's date and time functions. Their names, arguments and results are Django's,
+// except for time zones: see functions.hpp. An invalid date or time returns NULL.
 #include <algorithm>
 #include <charconv>
 #include <chrono>

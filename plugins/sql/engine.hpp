@@ -1,5 +1,5 @@
-// engine.hpp: statements on the database: prepared once and kept, with parameters as they came, and
-// within an amount of work.
+// engine.hpp: runs SQL statements, with a prepared-statement cache, parameters bound as received,
+// and a work limit.
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,4 @@
-// function.hpp: how a function of SQL is written in C++.
+// function.hpp: helpers for implementing SQL functions in C++.
 #pragma once
 
 #include <sqlite3.h>

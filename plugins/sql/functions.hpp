@@ -2,10 +2,9 @@
 // frameworks.
 //
 // regexp(), lpad(), rpad(), repeat(), reverse(), cot(), bitxor(), the variances and deviations, and
-// those that Django calls for dates and times. All give the same on each member: they know no
-// clock, no language and no time zones. A zone is "UTC", "UTC+05:30", or a table of what held since
-// when:
-// "@0:3600,1774746000:7200" has seconds since 1970, and the seconds that its clocks are ahead.
+// Django's date and time functions. All are deterministic: they use no clock, locale or time zone
+// database. A zone is "UTC", "UTC+05:30", or a transition table such as "@0:3600,1774746000:7200":
+// pairs of Unix time and UTC offset in seconds.
 #pragma once
 
 #include <sqlite3.h>

@@ -1,10 +1,10 @@
 // held_pages.hpp: the files as SQLite sees them while commands share a transaction (sharing.hpp).
 //
-// What it writes to the database meanwhile stays here, until all of it goes to the host or none.
+// Database writes are buffered here, then either all passed to the host or all discarded.
 //
 // SQLite counts transactions in the first page, and members compare that page. So the file gets the
-// count that one transaction for each command would have left. SQLite is shown its own count: at
-// another one it would forget all pages that it has in memory.
+// count that one transaction per command would have left. SQLite sees its own count: any other
+// value would invalidate its page cache.
 #pragma once
 
 #include <cstdint>

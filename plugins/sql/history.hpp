@@ -1,17 +1,15 @@
-// history.hpp: the last changes of tables that somebody follows, and who waits for the next one
-// ("Following tables" in README.md).
+// history.hpp: the change feed's recent changes and waiting subscribers ("Following tables" in
+// README.md).
 //
-// It is an SQLite database of its own, beside that of the users. It is there from the first time
-// that somebody follows a table. Followers read from it with queries, and are told once when there
-// is something to read. So a change costs the log nothing more, however many follow, and one who is
-// slow costs nothing.
+// It is a separate SQLite database, created at the first subscription. Subscribers read it with
+// queries, and are notified once when there is more to read. So a change adds nothing to the log,
+// however many subscribers there are, and a slow subscriber costs nothing.
 //
-// What must hold
-//  1 The number of a change, its version, is above that of each earlier one, also of those that a
-//    backup does not have: it is never below the index of its command.
-//  2 A follower goes on from a version that is remembered, or from the last one that is not. Any
-//  other
-//    one is of a change that this database does not have.
+// Invariants
+//  1 A change's version is higher than all earlier ones, including those missing from a backup: it
+//    is never below the log index of its command.
+//  2 A subscriber resumes from a retained version, or from the last discarded one. Any other
+//    version belongs to a change that this database does not have.
 #pragma once
 
 #include <optional>

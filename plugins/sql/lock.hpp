@@ -1,8 +1,8 @@
-// lock.hpp: whose turn it is among the programs that say BEGIN IMMEDIATE ("A lock" in README.md).
-// A write lock keeps all others from writing; an advisory one only keeps them from the lock.
+// lock.hpp: the lock queue for BEGIN IMMEDIATE ("A lock" in README.md). A write lock blocks all
+// other writers; an advisory lock blocks only other lock requests.
 //
-// It is in a state file of its own, which is empty while nobody has it: the holder, and behind it
-// those who wait, in the order of the log. Time passes with commands only, so all members agree.
+// A separate state file, empty while the lock is free, lists the holder and then the waiters in log
+// order. Time advances only with commands, so all members agree.
 #pragma once
 
 #include <cstdint>

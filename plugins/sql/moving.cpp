@@ -1,9 +1,8 @@
-// moving.cpp: the plugin with two versions of SQLite. A service has the second one from behaviour
-// version kNextFrom on, so 'raftcs service upgrade' is the entry of the log at which all members
-// change.
+// moving.cpp: the plugin with two SQLite versions. A service uses the second from behaviour version
+// kNextFrom on, so all members switch at the log entry of 'raftcs service upgrade'.
 //
-// Each version is a plugin by itself (CMakeLists.txt), and all state is in files. So to change is
-// to end the one and to begin the other on the same files.
+// Each version is a complete plugin (CMakeLists.txt), and all state is in files. So a switch stops
+// one and starts the other on the same files.
 #include <algorithm>
 #include <cstdio>
 #include <cstring>

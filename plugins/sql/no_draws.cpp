@@ -1,10 +1,10 @@
-// no_draws.cpp: takes the place of SQLite's generator of random numbers, which belongs to the
-// process and gives other numbers on each member. The linker keeps this one (CMakeLists.txt).
+// no_draws.cpp: replaces SQLite's random number generator, which is per process and differs between
+// members. The linker keeps this definition (CMakeLists.txt).
 //
-// random() and randomblob() are not concerned: they are those of raftcs_sqlite.hpp. But SQLite
-// itself draws a name for the sixth column that is called like others, and newer versions draw the
-// bytes that fts5_locale() begins with. Both get into replies and tables. It draws into variables
-// that have a value, so if these stay as they are, it counts on: a:4, a:5, a:6.
+// random() and randomblob() are unaffected: they come from raftcs_sqlite.hpp. But SQLite itself
+// randomizes the sixth duplicate column name, and newer versions also the prefix of fts5_locale().
+// Both reach replies and tables. The output variables are already initialized, so if they are left
+// unchanged, SQLite keeps counting: a:4, a:5, a:6.
 #include <sqlite3.h>
 
 void sqlite3_randomness(int /*size*/, void* /*bytes*/) {}

@@ -1,5 +1,5 @@
-// packing.hpp: MessagePack as the sql service uses it: texts and byte strings are not the same, and
-// there are floats and maps (README.md). Bytes that are no MessagePack throw Malformed.
+// packing.hpp: MessagePack for the sql service, with distinct string and binary types, floats and
+// maps (README.md). Invalid input throws Malformed.
 #pragma once
 
 #include <bit>

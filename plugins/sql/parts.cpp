@@ -1,4 +1,4 @@
-// parts.cpp: cutting large results, and keeping what was cut off (parts.hpp).
+// parts.cpp: splits large results and caches the remaining parts (parts.hpp).
 #include "parts.hpp"
 
 #include <iterator>

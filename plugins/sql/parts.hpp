@@ -1,8 +1,8 @@
 // parts.hpp: results of queries that are too large for one reply.
 //
-// The parts that follow the first one are made in the same run and kept for a while, so that a
-// client can read on while others change the database. It is a matter of speed and comfort only:
-// without them the query runs again, if nothing has changed.
+// The parts after the first are produced in the same run and cached for a while, so that a client
+// can keep reading while others change the database. The cache is not needed for correctness:
+// without it the query runs again, provided that nothing has changed.
 #pragma once
 
 #include <list>

@@ -1,10 +1,10 @@
-// recorder.hpp: what a command has done to the rows of tables that somebody follows.
+// recorder.hpp: records a command's row changes for the change feed.
 //
-// SQLite's pre-update hook says which rows are written to. What has become of them is read at the
-// end of the command. So each row is told once, as it is then, and nothing of what was rolled back.
+// SQLite's pre-update hook identifies the written rows, which are read at the end of the command.
+// So each row is reported once, in its final state, and rolled-back changes are not reported.
 //
-// What must hold: the hook is there exactly while tables are followed. With it SQLite empties a
-// table row by row, so that members where it differs would come to other bytes.
+// Invariant: the hook is installed exactly while some table has a feed. With it SQLite empties a
+// table row by row, so replicas that disagreed about the hook would diverge.
 #pragma once
 
 #include <cstdint>

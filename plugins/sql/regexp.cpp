@@ -1,4 +1,4 @@
-// regexp.cpp: see regexp.hpp. A parser makes the steps, which is_in() follows.
+// regexp.cpp: see regexp.hpp. The parser compiles the instructions that is_in() executes.
 #include "regexp.hpp"
 
 #include <algorithm>

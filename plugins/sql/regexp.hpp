@@ -1,8 +1,8 @@
 // regexp.hpp: regular expressions for the function regexp(), so for `text REGEXP pattern`.
 //
-// A pattern becomes a small program, and all its states go over the text together: no pattern takes
-// more than its size times that of the text. The syntax is that of most languages. Left out is what
-// needs backtracking: references to groups, and looking ahead or behind.
+// A pattern compiles to an NFA whose states advance over the text together, so matching takes
+// O(pattern size * text size). The syntax is that of most languages, without the features that need
+// backtracking: backreferences, lookahead and lookbehind.
 #pragma once
 
 #include <cstdint>

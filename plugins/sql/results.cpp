@@ -1,4 +1,4 @@
-// results.cpp: what statements give, as MessagePack.
+// results.cpp: encodes statement results as MessagePack.
 #include "results.hpp"
 
 #include <optional>

@@ -1,4 +1,4 @@
-// results.hpp: results and refusals as MessagePack (README.md).
+// results.hpp: encodes results and errors as MessagePack (README.md).
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// row_numbers.cpp: reading INSERT statements, and handing out numbers (row_numbers.hpp).
+// row_numbers.cpp: parses INSERT statements and reserves row ids (row_numbers.hpp).
 #include "row_numbers.hpp"
 
 #include <algorithm>

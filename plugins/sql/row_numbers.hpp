@@ -1,10 +1,9 @@
-// row_numbers.hpp: the numbers of rows that transactions add while they are tried.
+// row_numbers.hpp: row ids reserved by uncommitted optimistic transactions.
 //
-// SQLite gives a new row the number behind the largest one. Two transactions that are tried at the
-// same time would get the same, and the second one to commit could not keep it, though its program
-// has used it. So a trial gets a number that no other one has, and `commit` gives the row that
-// number again. Here is what this process has handed out. It is a hint: whoever gets a number twice
-// has a conflict, no more.
+// SQLite gives a new row the largest id plus one. Two concurrent transactions would get the same
+// id, and the second to commit could not keep it, though its client has used it. So each trial run
+// reserves a unique id, and `commit` reuses it. The reservations are local to this process and only
+// a hint: a duplicate id causes a conflict at worst.
 #pragma once
 
 #include <cstdint>

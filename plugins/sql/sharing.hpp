@@ -1,10 +1,10 @@
-// sharing.hpp: small commands that come together share one transaction of SQLite. To begin and to
-// commit costs more than most of them do.
+// sharing.hpp: batches small commands into one SQLite transaction, because BEGIN and COMMIT cost
+// more than most such commands.
 //
-// What must hold: replies and files are the same, byte for byte, as with a transaction for each.
-// Members group commands differently, and those of earlier releases do not share at all. So this is
-// only tried. At a refusal, or anything else that is not plain, nothing of the try is left, and the
-// caller runs the commands one by one.
+// Invariant: replies and files are byte-identical to those with one transaction per command.
+// Members batch differently, and earlier releases not at all. So batching is speculative: on a
+// rejection or any other special case the batch is rolled back, and the caller runs the commands
+// one by one.
 #pragma once
 
 #include <cstddef>

@@ -1,8 +1,7 @@
 // sql.cpp: an SQLite database as a service: its commands and queries (README.md).
 //
-// The database is in files of the host (raftcs_sqlite.hpp), and this object keeps nothing of it but
-// what SQLite itself does. So an instance may answer queries while the files are of another moment
-// at each call.
+// The database is in host files (raftcs_sqlite.hpp), and only SQLite itself caches any of it. So an
+// instance can answer each query from a different point-in-time view of the files.
 #include <cstdio>
 #include <optional>
 

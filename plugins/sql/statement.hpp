@@ -1,4 +1,4 @@
-// statement.hpp: a statement of the plugin's own, for a moment.
+// statement.hpp: a short-lived statement for the plugin's internal use.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
-// steps.hpp: a transaction whose program has read results in between. Its statements are tried as
-// steps of queries, and run again as one command. That commits if the program would have read the
-// same ("Transactions with results in between" in README.md).
+// steps.hpp: interactive optimistic transactions. Statements first run as trial steps in queries,
+// then again as one command, which commits if the results that the client read are unchanged
+// ("Transactions with results in between" in README.md).
 #pragma once
 
 #include <optional>

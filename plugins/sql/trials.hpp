@@ -1,5 +1,5 @@
-// trials.hpp: transactions that are tried in several queries, each with what its steps have done,
-// so that they need not run again each time. Only while nobody else changes the database.
+// trials.hpp: caches an open transaction's effects between queries, so that its earlier steps need
+// not run again. Valid only until another client changes the database.
 #pragma once
 
 #include <chrono>

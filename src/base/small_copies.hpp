@@ -1,7 +1,7 @@
-// small_copies.hpp: copies of a few bytes each, several of them in one piece of memory.
+// small_copies.hpp: packs several short byte strings into one allocation.
 //
-// To allocate and free costs more than all else that is done with a short reply. A copy keeps its
-// whole block alive, so blocks are small. The copies are Bytes like any other, for any thread.
+// Allocation dominates the cost of a short reply. A copy keeps its whole block alive, so blocks are
+// small. The copies are ordinary Bytes, usable on any thread.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// backup.cpp: a backup's file is checked, behind the C line.
+// backup.cpp: the C API for verifying a backup file.
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "raftcs.h"

@@ -1,4 +1,4 @@
-// check.cpp: the settings of a server are checked without a start, behind the C line.
+// check.cpp: the C API for validating a server's settings without starting it.
 #include "capi/config.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"

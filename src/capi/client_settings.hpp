@@ -1,4 +1,4 @@
-// client_settings.hpp: what a client was made with, for a further one like it.
+// client_settings.hpp: a client's creation settings, for creating another like it.
 #pragma once
 
 #include "raftcs.h"

@@ -1,4 +1,4 @@
-// keys.cpp: making keys.
+// keys.cpp: key generation.
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "config/key_files.hpp"

@@ -1,4 +1,4 @@
-// replay.cpp: a plugin over the log of a stopped node, behind the C line.
+// replay.cpp: the C API for replaying a stopped node's log through a plugin.
 #include "replay/replay.hpp"
 
 #include "capi/error.hpp"

@@ -1,4 +1,4 @@
-// sql.cpp: databases of raftcs_sql.h: opening, sending, and what sqlite3.h has beside statements.
+// sql.cpp: databases of raftcs_sql.h: opening, sending, and the non-statement calls of sqlite3.h.
 #include "capi/sql.hpp"
 
 #include <chrono>

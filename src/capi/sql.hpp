@@ -1,6 +1,6 @@
-// sql.hpp: what is behind the handles of databases and statements of raftcs_sql.h.
+// sql.hpp: the types behind the database and statement handles of raftcs_sql.h.
 //
-// Threads: a database and its statements are used by one at a time.
+// Threads: one at a time uses a database and its statements.
 #pragma once
 
 #include <memory>

@@ -1,7 +1,7 @@
-// sql_follow.hpp: a follower of tables with a client of its own, as a statement has it.
+// sql_follow.hpp: a statement's change feed subscriber, which has its own client.
 //
-// One message or one wait is under way at a time, and goes on from one call to the next: a call may
-// end before its answer comes, as when the program only looks whether there is something.
+// One request or wait is in flight at a time, and it persists across calls: a call may return
+// before the reply arrives, as when the application only polls.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-// sql_follower.cpp: the exported functions of raftcs_sql.h for bindings that follow tables.
+// sql_follower.cpp: the change feed functions that raftcs_sql.h exports for bindings.
 #include <memory>
 
 #include "capi/guard.hpp"

@@ -1,4 +1,4 @@
-// sql_protocol.hpp: the handle of a protocol of SQL, and the moments that it asks for.
+// sql_protocol.hpp: the SQL protocol handle, and the clock readings that it needs.
 #pragma once
 
 #include "capi/handle.hpp"

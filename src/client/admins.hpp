@@ -1,9 +1,9 @@
-// admins.hpp: administration calls, to one named server or to whoever leads.
+// admins.hpp: administration calls, to a specific server or to the leader.
 //
-// They need no session. A call that may have been received is never sent again, except when
-// the reply itself said that a member without leadership did nothing; so a link lost while
-// waiting ends it as UNKNOWN. A call for a named server takes that server's answer as it is.
-// Others begin at the server that the session is bound to, and go back to it every other time.
+// They need no session. A call that may have been received is never resent, unless the reply said
+// that a non-leader did nothing; so losing the link while waiting completes it as UNKNOWN. A call
+// to a specific server takes that server's reply as final. Other calls start at the server that the
+// session is bound to, and return to it on every second attempt.
 #pragma once
 
 #include <string>

@@ -1,5 +1,4 @@
-// binding.cpp: what else a session and its server tell each other while it is bound: requests that
-// the server starts, and signs of life.
+// binding.cpp: a bound session's other traffic: server-initiated requests and keep-alives.
 #include "client/core.hpp"
 
 namespace raftcs::client {

@@ -1,24 +1,22 @@
-// commands.hpp: the commands of one session: which may leave next, and what became of each.
+// commands.hpp: the commands of one session: their send order and outcomes.
 //
-// add -> queue -> (window open) id, on the wire -> answer -> the program takes the event. An export
-// gives ids earlier (number_waiting). After a new binding all that have no answer leave again,
-// under their ids and in their order.
+// add -> queue -> (window open) id, in flight -> reply -> the program takes the event. An export
+// assigns ids earlier (number_waiting). After rebinding, all unanswered commands are resent in
+// order, with the same ids.
 //
-// What may have become of a command is known here and nowhere else (SE-09):
+// Only this class tracks a command's outcome (SE-09):
 //
-//   not applied   it never left, or was refused each time that it did
-//   applied       its answer came
-//   unknown       everything else: `unsettled` sendings have no definite "not applied"
+//   not applied   it was never sent, or every attempt was rejected
+//   applied       its reply arrived
+//   unknown       everything else: `unsettled` attempts have no definite "not applied"
 //
-// What must hold
-//  1 A command is on the wire only if its epoch is that of the binding, and an answer counts only
-//    then (W-C9).
+// Invariants
+//  1 A command is in flight, and its reply is accepted, only if its epoch is the binding's (W-C9).
 //  2 inflight() is the number of such commands.
-//  3 A command leaves only after the callback that tells its end has returned: that may run out of
-//    memory.
+//  3 A command is removed only after its completion callback returns: that may run out of memory.
 //
-// Whoever resumes a session from a token may submit the commands again that it names: they go under
-// their old ids and collect the original answers. Until then these ids are reserved.
+// A client that resumes a session from a token may resubmit the commands listed in it: they keep
+// their old ids and get the original replies. Until then these ids are reserved.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// contact.hpp: whether the server still keeps the session: when it was last heard, and keep-alives.
+// contact.hpp: session liveness: the last contact with the server, and keep-alives.
 //
 // A keep-alive is sent when the client has sent nothing for an interval, since any traffic is a
 // sign of life (KAL-09), or when the server has answered nothing for one. A server without a

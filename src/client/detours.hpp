@@ -1,11 +1,11 @@
-// detours.hpp: to the leader through another member, where it cannot be reached from here.
+// detours.hpp: relays through another member when the leader is not directly reachable.
 //
-// A member passes all frames of a link on if the link's hello asks for it (docs/extend/protocol.md,
-// 6). The welcome is the leader's then, and the link counts as one to it. The straight way is tried
-// again now and then; as soon as a server greets there that a relayed link leads to, the sessions
-// on that link change over. So a detour that is taken too soon costs little.
+// A member forwards all frames of a link whose hello requests it (docs/extend/protocol.md, 6). The
+// welcome then comes from the leader, and the link counts as a link to it. The direct route is
+// retried periodically; once it reaches the target of a relayed link, that link's sessions switch
+// over. So relaying prematurely costs little.
 //
-// Detours chooses the ways and remembers which have failed. Core moves the sessions.
+// Detours chooses the routes and records failures. Core moves the sessions.
 #pragma once
 
 #include <vector>

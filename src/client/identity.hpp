@@ -1,4 +1,4 @@
-// identity.hpp: who a session is to the servers, and to whoever resumes it.
+// identity.hpp: identifies a session to the servers and to a client that resumes it.
 #pragma once
 
 #include <utility>

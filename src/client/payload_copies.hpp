@@ -1,8 +1,8 @@
-// payload_copies.hpp: the copies of a client's payloads, side by side while many wait.
+// payload_copies.hpp: packs copies of a client's payloads into blocks while many are queued.
 //
-// Under overload millions may wait in a process, and memory that is new costs more than all else
-// that is done with them. An allocation for each would add a quarter to a short one. A copy keeps
-// its whole block alive, but the operations of a client end about in their order.
+// Under overload a process may queue millions, and fresh memory dominates their cost. One
+// allocation each would add a quarter to a short payload. A copy keeps its whole block alive, but a
+// client's operations complete roughly in order.
 //
 // Threads: [none].
 #pragma once

@@ -1,9 +1,9 @@
-// pushes.hpp: which server-started requests a session has had, and what it says of them.
+// pushes.hpp: delivery and acknowledgement of a session's server-initiated requests.
 //
-// They are delivered 1, 2, 3 ...: the next one is delivered, an old one is acknowledged again, one
-// after a gap is ignored, because the server sends it again (SRQ-04, SRQ-05, X10). Acknowledgements
-// are cumulative, one per flush (SRQ-07), the last one said again at every continue. In manual mode
-// they follow the program's, and no more than unacked_pushes_max are delivered ahead of it (W-C8).
+// They are delivered in sequence from 1. A duplicate is acknowledged again; one after a gap is
+// ignored, because the server resends it (SRQ-04, SRQ-05, X10). Acknowledgements are cumulative,
+// one per flush (SRQ-07), and the last is repeated at every continue. In manual mode they follow
+// the program's, and at most unacked_pushes_max are delivered ahead of it (W-C8).
 #pragma once
 
 #include <algorithm>

@@ -1,9 +1,9 @@
 // requests.cpp: commands between the program and the server that serves the session.
 //
-// What may leave and what became of it is for Commands to say. Here are the ways in and out: a call
-// is let in or refused, frames leave, answers come, and each ends with one event. A BUSY answer
-// settles that sending and pauses the session's commands. What is on the wire behind it is refused
-// too, so that nothing overtakes it (server/sessions/request_order.hpp).
+// Commands decides what to send and tracks outcomes. This file admits or rejects calls, sends
+// frames, handles replies, and completes each call with one event. A BUSY reply settles that
+// attempt and pauses the session's commands. Later commands in flight are rejected too, to preserve
+// their order (server/sessions/request_order.hpp).
 #include <utility>
 
 #include "client/core.hpp"

@@ -1,4 +1,4 @@
-// session.hpp: one client session: its parts, and where it stands.
+// session.hpp: one client session: its components and its phase.
 //
 // Phases:
 //

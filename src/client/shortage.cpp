@@ -1,8 +1,8 @@
-// shortage.cpp: the engine goes on after memory has run out in the middle of an input.
+// shortage.cpp: recovers the engine after an allocation failure while it handles an input.
 //
-// Sessions, their commands and their calls are whole at any such moment (core.hpp). Links,
-// channels, timers and the counts of awaited answers may not be. So these are thrown away, and each
-// session goes on as after a lost connection. If memory runs out in that, too, it begins again.
+// Sessions, commands and calls are always consistent at that point (core.hpp). Links, channels,
+// timers and pending-reply counts may not be. So these are discarded, and each session resumes as
+// after a lost connection. If recovery also runs out of memory, it restarts.
 #include "client/core.hpp"
 
 namespace raftcs::client {

@@ -4,8 +4,8 @@
 //   # a comment
 //   PUBLIC_KEY NAME ROLE[,ROLE...]
 //
-// `read` and `write` may be for one service: write:kv. Two keys of one name are the same somebody,
-// who changes keys.
+// `read` and `write` can be limited to one service: write:kv. Two keys with the same name are one
+// identity, for key rotation.
 //
 // Threads: none; a list is a value.
 #pragma once

@@ -1,4 +1,4 @@
-// moment.hpp: a moment in the life of a cluster, as people give it.
+// moment.hpp: a user-specified point in a cluster's history.
 #pragma once
 
 #include <cstdint>

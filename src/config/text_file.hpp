@@ -1,4 +1,4 @@
-// text_file.hpp: a file that people wrote, as a whole.
+// text_file.hpp: reads a whole user-written text file.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// activity.hpp: what the store of a service does, told while it does it.
+// activity.hpp: live activity counters of a service's store.
 //
 // Only numbers, as another process may look at the same memory (isolated/shared_activity.hpp).
 #pragma once

@@ -1,7 +1,7 @@
-// copy.hpp: the files of one member on their way to another, or into a backup, page by page.
+// copy.hpp: transfers a member's state files to another member or a backup, page by page.
 //
-// Who needs them says which pages it has, by their hashes, and gets those that differ. What it has
-// got is kept, so a copy that was interrupted does not begin again.
+// The receiver sends its page hashes and gets the pages that differ. Received pages are kept, so an
+// interrupted transfer resumes.
 //
 // Threads: none.
 #pragma once

@@ -1,8 +1,8 @@
-// home.hpp: where the state files of a service are, and as of when: what the host of a state
-// machine tells whoever opens them.
+// home.hpp: the location of a service's state files and the checkpoint to open, as supplied by the
+// state machine's host.
 //
-// A host gives it as an extension (raftcs_host_t.extension). One without it keeps the files in
-// memory, and its snapshots have all of them.
+// This is a host extension (raftcs_host_t.extension). Without it the files stay in memory, and
+// snapshots include their full contents.
 #pragma once
 
 #include <atomic>

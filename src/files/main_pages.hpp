@@ -4,11 +4,11 @@
 //   pages-N   the pages of file N, each at its place
 //   hashes-N  the hash of each page; 0: zeros, whatever pages-N has there
 //
-// A merge writes into the files in place, and meta last. If it is interrupted, meta still names the
-// state before, and the layer has all that may be wrong: who reads finds those pages there first,
-// and the next merge writes them again.
+// A merge writes the files in place, and meta last. If it is interrupted, meta still references the
+// previous state, and the layer has every page that may be torn: reads check the layer first, and
+// the next merge rewrites those pages.
 //
-// Threads: merge() is for one, all else for another. The mutex guards what both use.
+// Threads: one for merge(), another for everything else. The mutex guards shared data.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// no_disk.hpp: a full disk without files: what is kept there stays in memory.
+// no_disk.hpp: acts as a full disk with no files, so all data stays in memory.
 #pragma once
 
 #include <memory>

@@ -1,9 +1,9 @@
-// pace.hpp: how fast pages go to a disk that the log needs too.
+// pace.hpp: throttles page writes to a disk shared with the log.
 //
-// The system gathers what is written until it is synced, and a sync of the log then waits behind
-// all of it. So pages go in runs of kRunBytes, and after each the disk rests as long as it worked.
-// But not while commands change pages faster than that: then each layer would be larger than the
-// one before, and with it the space on the disk and the time of a restart.
+// The kernel buffers writes until a sync, and a log sync then waits for all of them. So pages are
+// written in runs of kRunBytes, each followed by an equally long pause. Throttling stops while
+// commands dirty pages faster than that: otherwise each layer would be larger than the last,
+// increasing disk usage and restart time.
 //
 // Threads: one.
 #pragma once

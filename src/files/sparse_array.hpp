@@ -1,4 +1,4 @@
-// sparse_array.hpp: values by number, in blocks that exist only where somebody has written.
+// sparse_array.hpp: an array whose blocks are allocated on first write.
 #pragma once
 
 #include <array>

@@ -1,5 +1,4 @@
-// store.cpp: see store.hpp. What it is made of when it is opened is store_states.cpp, and what
-// becomes of a state that has a name, store_saving.cpp.
+// store.cpp: see store.hpp. Opening is in store_states.cpp, checkpointing in store_saving.cpp.
 #include "files/store.hpp"
 
 #include <algorithm>

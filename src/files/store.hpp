@@ -6,13 +6,13 @@
 //   main     the pages of the last snapshot that was merged (main_pages.hpp)
 //   layers   what has changed since: one for each snapshot behind it, and one for what changes now
 //
-// freeze() ends the newest layer, which is a point in time and costs nothing. save() makes it
-// durable; then the host may name this state in its own snapshot. When that one is durable, nobody
-// will ask for an older state, and merge() brings the layer into main. Until then the files can be
-// opened in each state that was saved.
+// freeze() seals the newest layer as a checkpoint, at no cost. save() makes it durable; then the
+// host may reference it in a snapshot. Once that snapshot is durable, older checkpoints are
+// obsolete, and merge() applies the layer to main. Until then the files can be opened at any saved
+// checkpoint.
 //
-// What must hold: main changes only by layers that are durable, and up to a state that the host has
-// named durably. So a merge that is interrupted is simply done again.
+// Invariant: only durable layers are merged into main, and only up to a checkpoint that the host
+// references durably. So an interrupted merge is simply repeated.
 //
 // Threads: save() and merge() belong to one thread, views (view.hpp) to any, all else to another,
 // that of the state machine.

@@ -1,5 +1,5 @@
-// store_saving.cpp: the part of Store that gives states their names, makes them durable, and merges
-// those that nobody needs any more.
+// store_saving.cpp: the part of Store that creates checkpoints, makes them durable, and merges
+// obsolete ones.
 #include <algorithm>
 #include <utility>
 

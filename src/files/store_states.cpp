@@ -1,5 +1,5 @@
-// store_states.cpp: the part of Store that knows which states of the files are here, and the way to
-// each: the layers from main on.
+// store_states.cpp: the part of Store that tracks the available checkpoints and the chain of layers
+// from main to each.
 #include <algorithm>
 #include <cstdlib>
 #include <utility>

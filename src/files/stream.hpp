@@ -1,5 +1,5 @@
-// stream.hpp: all files of a state as one stream of bytes, as backups hold them: those of the list,
-// each in its size, one behind the other.
+// stream.hpp: a checkpoint's files as one byte stream, as in backups: the listed files
+// concatenated, each at its listed size.
 //
 // Threads: none.
 #pragma once

@@ -1,6 +1,6 @@
-// view.hpp: the files as they were when it was taken, for another thread to read.
+// view.hpp: a point-in-time view of the files, for another thread to read.
 //
-// Threads: one at a time, beside those of the store.
+// Threads: one at a time, concurrently with the store's.
 #pragma once
 
 #include <memory>

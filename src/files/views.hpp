@@ -1,7 +1,7 @@
-// views.hpp: what the files were at earlier moments, as long as somebody reads them so.
+// views.hpp: retains old page versions while point-in-time views read them.
 //
-// A moment costs nothing until a page changes. Then the page as it was goes to the newest moment,
-// and older ones find it there.
+// A view costs nothing until a page changes. The old page then moves to the newest view, where
+// older views also find it.
 //
 // Threads: none; Store guards it.
 #pragma once

@@ -1,4 +1,4 @@
-// where.hpp: the names that the state files of one service have in a directory.
+// where.hpp: the paths of one service's state files within a directory.
 #pragma once
 
 #include <string>

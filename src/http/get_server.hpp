@@ -1,11 +1,10 @@
 // get_server.hpp: answers GET requests over HTTP, for monitoring systems and browsers.
 //
-// Boost.Beast speaks the protocol: headers only, so whoever links libraftcs gets no further library
-// with it. One thread serves all. A request has five seconds from its connection to the end of its
-// answer, however slowly the client sends or reads, and each connection carries one; when as many
-// are open as there may be, further ones wait in the system's queue.
+// It uses the header-only Boost.Beast, so libraftcs gains no link dependency. One thread serves all
+// connections. Each carries one request, with five seconds from connect to the end of the response,
+// however slow the client is. At the connection limit, new connections wait in the listen backlog.
 //
-// Threads: any; the handler is called by the server's own.
+// Threads: any; the handler runs on the server's thread.
 #pragma once
 
 #include <functional>

@@ -1,9 +1,9 @@
-// loader.hpp: plugin files whose state machines run in processes of their own.
+// loader.hpp: loads plugins whose state machines run out of process.
 //
-// Two kinds: *.so files that a setting names, which raftcs-plugin-host loads there; and *.run
-// files, programs that speak the protocol themselves (docs/extend/plugin-protocol.md). To
-// learn what is in a file it is run once. One that fails is not run again before it has changed or
-// a pause is over, which doubles each time.
+// Two kinds: *.so files listed in a setting, which raftcs-plugin-host loads; and *.run files,
+// programs that implement the protocol themselves (docs/extend/plugin-protocol.md). Each file is
+// run once to discover its contents. A file that fails is retried when it changes, or after a
+// backoff that doubles each time.
 //
 // Threads: calls are serialised by the caller (plugin::Registry).
 #pragma once

@@ -1,4 +1,4 @@
-// options.hpp: which state machines run in processes of their own, and how long they may take.
+// options.hpp: selects the out-of-process state machines and sets their timeouts.
 #pragma once
 
 #include <cstdint>

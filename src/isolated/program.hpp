@@ -1,11 +1,10 @@
-// program.hpp: a state machine's process and the line to it.
+// program.hpp: a state machine's process and its IPC channel.
 //
-// Started by raftcs-plugin-host, which ends the process with the thread that started it and gives
-// it no more memory than allowed. The process is ended when anything is wrong with it, also when it
-// is silent for longer than the timeout. All calls then fail with a sentence that says how it
-// ended: by itself (kEndedItself), or by something else (kEndedByOthers), such as an administrator
-// or a lack of memory. What it writes to stdout and stderr is logged the next time somebody waits
-// for it.
+// Started by raftcs-plugin-host, which ties the process's lifetime to the starting thread and
+// limits its memory. The process is killed on any fault, including a timeout. All calls then fail
+// with a message that says whether it terminated by itself (kEndedItself) or was killed externally
+// (kEndedByOthers), as by an administrator or the OOM killer. Its stdout and stderr are logged the
+// next time a caller waits for it.
 //
 // Threads: one at a time.
 #pragma once

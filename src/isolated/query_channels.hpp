@@ -1,4 +1,4 @@
-// query_channels.hpp: queries that a program answers beside its calls, on lines of their own.
+// query_channels.hpp: separate IPC channels for queries concurrent with a program's other calls.
 //
 // Threads: query() any; the rest that of the instance.
 #pragma once

@@ -1,7 +1,7 @@
-// reply_channel.hpp: the program's end of a line for queries. Answers leave together.
+// reply_channel.hpp: the program's end of a query channel, which batches replies.
 //
-// To send an answer takes half as long as a short query. So while further queries wait, answers are
-// held. The next query may be long or never end: a second thread sends what was held for kHeldNs.
+// Sending a reply takes half as long as a short query, so replies are buffered while more queries
+// wait. The next query may be slow or hang, so a second thread flushes after kHeldNs.
 //
 // Threads: one calls. The second one shares it, so it must be made by make_shared.
 #pragma once

@@ -1,4 +1,4 @@
-// saver.hpp: the other end of a Saving: writes a plugin's snapshot in a thread of its own.
+// saver.hpp: the plugin side of a Saving: writes a snapshot on a dedicated thread.
 #pragma once
 
 #include <string>

@@ -1,6 +1,6 @@
-// saving.hpp: a snapshot that a program writes while it runs further calls, on a line of its own.
+// saving.hpp: a snapshot that a program streams over a separate channel while it handles calls.
 //
-// Threads: any; one of its own takes the parts as they come.
+// Threads: any; a dedicated thread receives the chunks.
 #pragma once
 
 #include <atomic>

@@ -1,7 +1,7 @@
 // serve.cpp: see serve.hpp.
 //
-// Small replies wait for the end of the call: what the node's sink could say against them is known
-// here. Everything else is asked for, as a plugin sees the answer.
+// Small replies are buffered until the call ends, because the checks of the node's sink can be made
+// locally. Everything else needs a round trip, since the plugin sees the result.
 #include "isolated/serve.hpp"
 
 #include <sys/syscall.h>

@@ -1,6 +1,6 @@
-// serve.hpp: the other end: a loaded plugin behind the protocol (docs/extend/plugin-protocol.md).
+// serve.hpp: serves a loaded plugin over the plugin protocol (docs/extend/plugin-protocol.md).
 //
-// Threads: one, which is that of all calls into the plugin.
+// Threads: one, which makes all calls into the plugin.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// serve_queries.hpp: the other end of a QueryChannels: answers queries in a thread of its own.
+// serve_queries.hpp: the plugin side of QueryChannels: answers queries on a dedicated thread.
 #pragma once
 
 #include <memory>

@@ -1,10 +1,10 @@
-// shared_activity.hpp: what a program's state files are doing, in memory that the node sees too.
+// shared_activity.hpp: a program's state-file activity counters, in memory shared with the node.
 //
-// The protocol is no place for it. Its answers are compared when calls are run again, and a merge
-// goes on between calls. So the node puts a file beside its line, and the program, which is told
-// where the line is, maps it before it says hello. Then the file's name goes.
+// The protocol cannot carry them: its replies are compared on replay, and merges continue between
+// calls. So the node creates a file next to its IPC socket, whose path the program knows. The
+// program maps the file before its hello, and the file is then unlinked.
 //
-// Where that is not possible nothing is told, and all else works.
+// If that fails, only activity reporting is lost.
 #pragma once
 
 #include <memory>

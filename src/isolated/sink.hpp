@@ -1,4 +1,4 @@
-// sink.hpp: what a program asks during a call, put to the node's sink.
+// sink.hpp: forwards a program's requests during a call to the node's sink.
 #pragma once
 
 #include "isolated/program.hpp"

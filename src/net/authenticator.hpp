@@ -1,9 +1,9 @@
-// authenticator.hpp: answers libzmq, which asks whether the key of a new connection may come in.
+// authenticator.hpp: decides for libzmq whether to accept a new connection's key.
 //
-// There is one handler for each context (ZAP, ZeroMQ RFC 27), which must be there before the
-// sockets that ask it, answer at once and outlive them; so it belongs to the context. Sockets are
-// told apart by their domain. What it says holds for the connection's life: whoever must notice
-// that a key has gone looks at the key that each message came with (receive_part).
+// Each context has one handler (ZAP, ZeroMQ RFC 27), which must exist before its sockets, reply
+// immediately and outlive them; so the context owns it. Sockets are identified by their domain. A
+// decision lasts for the connection's lifetime: to detect a revoked key, check the key of each
+// message (receive_part).
 //
 // Threads: one of its own, rcs-keys; all functions [any].
 #pragma once

@@ -1,10 +1,9 @@
-// connector.hpp: finds connections: the sockets and lookups of what a Dialer decides.
+// connector.hpp: establishes connections: runs the socket calls and lookups that a Dialer requests.
 //
-// Each address that is tried has a socket of its own; the one that the other side has greeted is
-// handed out, the others are closed. So what listens there and speaks another protocol is an
-// address like one where nothing answers. Which of the keys that are believed a server has, or
-// none, shows when it is greeted: they are tried one after another, the one that was right there
-// first.
+// Each candidate address has its own socket; the one that completes the handshake is returned and
+// the others are closed. So a listener with another protocol counts as unreachable. Only the
+// handshake shows which trusted key a server has, if any: the keys are tried in turn, starting with
+// the one that last worked there.
 //
 // Threads: one at a time.
 #pragma once

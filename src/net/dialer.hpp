@@ -1,14 +1,14 @@
 // dialer.hpp: how a connection to HOST:PORT is found: which address is tried next, and when.
 //
-// A value without clocks, sockets and threads; connector.hpp carries its steps out. A search is for
-// one connection. A name is looked up first. Its addresses have their turn in the order of the
-// lookup, families in turns; the next one begins as soon as one fails, and after kNextAddressNs
-// when none has answered (RFC 8305). The first that answers is taken, the others are given up.
+// Pure logic without clocks, sockets or threads; connector.hpp executes its steps. A search finds
+// one connection. A name is resolved first. Its addresses are tried in resolver order, alternating
+// families; the next attempt starts when one fails, or after kNextAddressNs without a response (RFC
+// 8305). The first to respond wins, and the others are cancelled.
 //
-// What must hold
-//  - A search ends with one `connected` or one `failed`, unless it is ended before.
-//  - A name is looked up once at a time, and anew for each search but within kFreshNs: so a change
-//    is seen. When the name server is late or fails, what it said before is tried.
+// Invariants
+//  - A search ends with one `connected` or one `failed`, unless it is cancelled.
+//  - A name has at most one lookup in flight. To see changes, each search resolves it again, except
+//    within kFreshNs. If DNS is slow or fails, the previous result is tried.
 //
 // Threads: none; the caller serialises.
 #pragma once

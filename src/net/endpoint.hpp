@@ -1,7 +1,7 @@
 // endpoint.hpp: the parts of tcp://HOST:PORT.
 //
-// A host is a name, which somebody must look up, or it is taken by libzmq as it stands: an address
-// in numbers, a wildcard, or one of libzmq's own forms. Threads: any.
+// A host is either a name that must be resolved, or passed to libzmq unchanged: a numeric address,
+// a wildcard, or a libzmq-specific form. Threads: any.
 #pragma once
 
 #include <string>

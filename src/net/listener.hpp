@@ -1,7 +1,7 @@
-// listener.hpp: a socket that others connect to: where it listens, and when it does not.
+// listener.hpp: a listening socket: its addresses, and when it refuses connections.
 //
-// A host may be a name: then it listens at each of its addresses that this machine has. Others are
-// told the name, or, where it listens at every address, one that this machine has.
+// For a host name it listens on each of the name's local addresses. It advertises the name or, with
+// a wildcard, one of this machine's addresses.
 //
 // When the process has no file descriptor left, libzmq tries to accept without a pause and keeps
 // its only thread busy. So one descriptor is held in reserve, which lets libzmq accept the

@@ -1,9 +1,9 @@
-// peer_links.hpp: a node's lines to the other members, which it only sends on.
+// peer_links.hpp: a node's send-only links to the other members.
 //
-// Each is one connection at a time, found by a Connector. When it ends, or none is found, another
-// one is sought after a short pause: for ever, whatever answered at the address before. (libzmq's
-// own reconnection gives up for good once something there spoke another protocol, and looks names
-// up in its only thread.) Nothing is queued for a member that is away.
+// Each has one connection at a time, established by a Connector. After a disconnect or failure it
+// retries after a short pause, indefinitely, whatever answered at the address before. (libzmq's own
+// reconnection stops permanently after a protocol mismatch, and resolves names on its only thread.)
+// Nothing is queued for an unreachable member.
 //
 // Threads: one.
 #pragma once

@@ -1,8 +1,7 @@
-// private_line.hpp: a line between two processes of one user, for one message after the other.
+// private_line.hpp: an ordered IPC message channel between two processes of the same user.
 //
-// Who listens does so in a directory of its own that only this user can enter, and takes it away
-// when the other end is there: nobody else can speak on the line, and nothing is left in the file
-// system by a process that is killed.
+// The listener binds in a directory that only this user can enter, and removes it once the peer has
+// connected: no other process can connect, and a killed process leaves no files behind.
 //
 // Without a writable temporary directory it listens in Linux's abstract namespace, and accepts only
 // processes of this user. That comes last because some ZeroMQ libraries do not support it.

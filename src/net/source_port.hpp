@@ -1,9 +1,9 @@
-// source_port.hpp: which port a connection to this machine comes from.
+// source_port.hpp: chooses the source port for connections to this machine.
 //
-// The system gives each connection some free port. Where nobody listens that may be the very port
-// that is connected to: TCP then connects the socket with itself, and the server that belongs there
-// cannot start. So a connection to an address of this machine names its port, another one; and, as
-// libzmq marks such a port as one to be shared, it never keeps a server from listening there.
+// If nothing listens on the destination port, the kernel may pick it as the ephemeral source port.
+// The socket then connects to itself, and the server for that port cannot start. So a local
+// connection binds a different source port explicitly. libzmq marks that port as reusable, so it
+// never prevents a server from listening there.
 //
 // Threads: any.
 #pragma once

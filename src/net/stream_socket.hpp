@@ -1,7 +1,7 @@
-// stream_socket.hpp: a Unix stream socket for messages between two processes, on which no other
-// thread has a part. So a message costs one wake-up; through ZeroMQ it would be three.
+// stream_socket.hpp: a Unix stream socket for messages between two processes, without an I/O
+// thread. A message costs one wake-up; through ZeroMQ it would cost three.
 //
-// Each message has its length before it, in 4 bytes, the highest first.
+// Each message has a 4-byte big-endian length prefix.
 //
 // Threads: one at a time.
 #pragma once

@@ -1,9 +1,9 @@
-// unread_bytes.hpp: how much waits in this process for each connection to take it.
+// unread_bytes.hpp: counts the bytes queued in this process for sending on each connection.
 //
-// libzmq bounds the number of frames that wait, whatever their size. It lets go of a frame's memory
-// when the kernel has it or the connection is gone, and that is when it is counted off here.
+// libzmq limits the number of queued frames, not their size. It frees a frame when the kernel has
+// it or the connection closes, and the count is decremented then.
 //
-// Threads: one. The memory may be let go on any.
+// Threads: one. Any thread may free a frame.
 #pragma once
 
 #include <algorithm>

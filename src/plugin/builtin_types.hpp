@@ -1,4 +1,4 @@
-// builtin_types.hpp: the types of state machines that come with a release, which a node trusts.
+// builtin_types.hpp: the built-in state machine types, which a node trusts.
 #pragma once
 
 #include <string_view>

@@ -1,8 +1,7 @@
 // files_type.hpp: gives a plugin's type its state files (RAFTCS_FILES_EXTENSION).
 //
-// The type that comes out needs nothing of its host but a place for the files (files/home.hpp), and
-// not even that. Its snapshots name a state of the files, or have all of it where there is no
-// place.
+// The wrapped type needs only an optional location for the files from its host (files/home.hpp).
+// Its snapshots reference a checkpoint of the files or, without a location, include their contents.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// host_with.hpp: a host that offers one extension more than another.
+// host_with.hpp: wraps a host to add one extension.
 #pragma once
 
 #include <algorithm>

@@ -1,7 +1,7 @@
-// readers.hpp: further instances of a type with state files, for queries beside its calls.
+// readers.hpp: extra instances of a type with state files, for concurrent queries.
 //
-// Each is used by one thread at a time, and has the files as they are when its query begins. What
-// the query writes is seen by it alone.
+// Each is used by one thread at a time, and sees the files as of the start of its query. A query's
+// writes are private to it.
 //
 // Threads: any; one instance has the calls.
 #pragma once

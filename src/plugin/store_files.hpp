@@ -1,4 +1,4 @@
-// store_files.hpp: a store as the functions that a plugin gets for its files (raftcs_files_t).
+// store_files.hpp: exposes a store through the plugin file API (raftcs_files_t).
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// comparison.hpp: two files of a plugin on the same state and log.
+// comparison.hpp: compares two plugin builds on the same state and log.
 #pragma once
 
 #include <optional>

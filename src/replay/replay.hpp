@@ -1,10 +1,10 @@
-// replay.hpp: a plugin runs over the log of a stopped node, alone or beside an earlier file of it.
+// replay.hpp: replays a stopped node's log through a plugin, alone or against an earlier build.
 //
-// Alone: every command is told with its reply. Beside another: both files run over the same state
-// and log, and the first entry is named at which they part in a reply, a request to a session, a
-// timer, a digest, or in the state. States are compared as often as entries have brought as many
-// bytes as a state has, so a large one costs no more than the log; the entry is then found by
-// halving what lies between, from the last state that was equal.
+// Alone, each command is reported with its reply. In a comparison, both builds run on the same
+// state and log, and the first entry is reported at which they diverge in a reply, a request to a
+// session, a timer, a digest, or the state. States are compared each time the replayed bytes reach
+// the state's size, so a large state costs no more than the log; the entry is then found by
+// bisection from the last matching state.
 //
 // Threads: none.
 #pragma once

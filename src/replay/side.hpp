@@ -1,9 +1,9 @@
-// side.hpp: one file of a plugin and the machine that runs it, with a look at each call.
+// side.hpp: one plugin build and the machine that runs it, with every call intercepted.
 //
-// The machine sees types with the ids and functions of the plugin's own; each function first says
-// that the plugin is entered (a crash or a hang inside is then known by its name), then forwards.
-// A service whose type the plugin does not offer gets a stand-in that answers with nothing, so that
-// the author of one plugin needs no others to replay a cluster's log.
+// The machine sees wrapper types with the plugin's ids and functions. Each wrapper records the call
+// (to attribute a crash or hang), then forwards it. A service whose type the plugin does not offer
+// gets a stub with empty replies, so that a plugin's author needs no other plugins to replay a
+// cluster's log.
 //
 // Threads: none.
 #pragma once

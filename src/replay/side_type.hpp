@@ -1,4 +1,4 @@
-// side_type.hpp: the descriptors that a machine is shown in the place of a plugin's own.
+// side_type.hpp: the wrapper descriptors that a machine sees instead of the plugin's.
 #pragma once
 
 #include "replay/side.hpp"

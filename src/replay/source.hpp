@@ -1,7 +1,7 @@
-// source.hpp: what there is to replay: the state and the log of a stopped node, or a backup.
+// source.hpp: the input of a replay: a stopped node's state and log, or a backup.
 //
-// Nothing is written, and no repair is made: a log whose end is damaged is given as far as it is
-// good, and a note says so. A directory that a node has open is refused.
+// Nothing is written or repaired: a log with a corrupt tail is read up to the corruption, and a
+// note reports this. A directory that a node has open is rejected.
 //
 // Threads: none.
 #pragma once

@@ -1,4 +1,4 @@
-// telling.hpp: what an entry did, as steps for people.
+// telling.hpp: describes an entry's effects as human-readable steps.
 #pragma once
 
 #include <map>

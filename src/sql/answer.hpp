@@ -1,4 +1,4 @@
-// answer.hpp: how a message to the service has ended, and what its refusals say.
+// answer.hpp: the outcome of a request to the service, and its error details.
 #pragma once
 
 #include <cstdint>

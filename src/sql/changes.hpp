@@ -1,7 +1,7 @@
-// changes.hpp: the changes in an answer of the service, as programs get them.
+// changes.hpp: converts the changes in a service reply for the application.
 //
-// The service names the columns once for many changes, a program gets them with each one. So they
-// are handed out in pieces, or a short answer could become more than there is memory for.
+// The service lists the columns once for many changes, but the application gets them with each. So
+// changes are returned in batches; otherwise a short reply could exhaust memory.
 #pragma once
 
 #include <cstdint>

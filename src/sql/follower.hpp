@@ -1,10 +1,10 @@
-// follower.hpp: where a follower of tables is among their changes, and what it asks next
-// (plugins/sql/README.md, "Following tables"). Time is an argument, and others send.
+// follower.hpp: a change feed subscriber's position and next request (plugins/sql/README.md,
+// "Following tables"). The caller supplies the time and does the I/O.
 //
-// What must hold
-//  1 Each change is told once and in order.
-//  2 Where some cannot be told the program hears of it, and all that follow come after that.
-//  3 Whoever waits is known to the service, or asks again: a session that ends takes that with it.
+// Invariants
+//  1 Each change is delivered once and in order.
+//  2 A gap is reported to the application before any later change.
+//  3 A waiting subscriber is registered with the service, or asks again: waits end with a session.
 #pragma once
 
 #include <cstdint>

@@ -1,20 +1,18 @@
-// protocol.hpp: what a connection to a service org.raftcs.sql says, without a way to send it
+// protocol.hpp: the client protocol of the org.raftcs.sql service, without I/O
 // (plugins/sql/README.md has the messages).
 //
-// A statement outside a transaction is a query if it only reads, else a command. Within a
-// transaction nothing is changed and nothing is locked: each statement is tried after all those
-// before it. COMMIT sends them all as one command, which takes effect if the program would have
-// seen the same. BEGIN IMMEDIATE and large transactions hold the write lock besides
-// (protocol_lock.cpp, protocol_large.cpp).
+// Outside a transaction, a read-only statement is a query and any other a command. Transactions are
+// optimistic: each statement has a trial run after the preceding ones, with no changes or locks.
+// COMMIT sends them all as one command, which takes effect if the results read are unchanged. BEGIN
+// IMMEDIATE and large transactions also hold the write lock (protocol_lock.cpp,
+// protocol_large.cpp).
 //
-// What must hold
-//  1 Once COMMIT is sent the transaction is over here, whatever comes back. Sent again it could
-//    count twice.
-//  2 A statement that was refused stays in the transaction: the program has seen that.
-//  3 After a conflict nothing more is done in that transaction. Else a program that goes on would
-//    commit its second half alone.
-//  4 A step says what the program has looked at, and nothing more. Each thing that it says
-//    needlessly is a conflict that nobody needed.
+// Invariants
+//  1 Sending COMMIT ends the transaction here, whatever the reply. A resend could apply it twice.
+//  2 A rejected statement stays in the transaction: the program has seen the error.
+//  3 After a conflict the transaction runs nothing more. Otherwise a program that continues would
+//    commit only its second half.
+//  4 A step records only what the program has read. Anything more causes needless conflicts.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
-// statements.hpp: what a client has to know of a statement: where it ends and what it is for.
+// statements.hpp: client-side splitting and classification of SQL statements.
 //
-// The service has the parser. A mistake here is never wrong, only slower: what is not known to read
-// goes as a command, which may read too.
+// The service has the real parser. Misclassification only costs time: a statement not known to be
+// read-only is sent as a command, which can also read.
 #pragma once
 
 #include <cstddef>

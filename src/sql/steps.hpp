@@ -1,4 +1,4 @@
-// steps.hpp: the statements of a transaction, with what the program has looked at of each.
+// steps.hpp: a transaction's statements, and which of their results the program has read.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// archive_format.hpp: the log that follows backups, as `raftcs backup --follow` keeps it.
+// archive_format.hpp: the log archive that `raftcs backup --follow` writes.
 //
 // One file: a head (magic, format, cluster, checksum), then parts, each with entries and the wall
 // time at which they were known to be committed. docs/internals/storage-format.md has the

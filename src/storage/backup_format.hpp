@@ -1,4 +1,4 @@
-// backup_format.hpp: a backup: one file that holds a snapshot of a cluster and says of what it is.
+// backup_format.hpp: the backup file: a cluster snapshot and its metadata.
 //
 // head (magic, format, cluster, wall time, the snapshot's description, checksum), then the body as
 // in a snapshot's file, then the state files of services that have some.

@@ -1,13 +1,13 @@
 // call_note.hpp: notes which call into a state machine is running, for the next start.
 //
-// A plugin that ends the process would do so again at each start, on one node after the other. So
-// each call is written to a file before it begins. There is no sync: the file survives the end of
-// the process, and a power failure is not the plugin's doing. The file also counts how often the
-// process has ended in the same call of the same plugin file.
+// A plugin that crashes the process would do so again at each start, on one node after another. So
+// each call is recorded in a file before it begins. There is no sync: the file survives a process
+// crash, and a power failure is not the plugin's fault. The file also counts the crashes in the
+// same call of the same plugin file.
 //
-// The note is a help and no promise: where it cannot be written or read there is none.
+// This is best effort: after a read or write error there is no record.
 //
-// Threads: the apply lane.
+// Threads: the apply thread.
 #pragma once
 
 #include <memory>

@@ -1,6 +1,6 @@
-// entry_places.hpp: where the entries of the log are in its files, so that they can be read again.
+// entry_places.hpp: the file offsets of log entries, for reading them back.
 //
-// Threads: the log lane only.
+// Threads: the log thread only.
 #pragma once
 
 #include <deque>

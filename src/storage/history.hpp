@@ -1,12 +1,11 @@
 // history.hpp: notes the result of each of the last entries, for the next start.
 //
-// After a restart a node applies all entries since the last snapshot again. If a plugin was
-// replaced meanwhile, it may give other results than those that clients were told. So the running
-// hash after each entry is kept in a file, which has room for a fixed number of entries. It is
-// written without a sync, before the results leave. So it survives the end of the process, and what
-// a power failure loses is not compared.
+// After a restart a node replays all entries since the last snapshot. A replaced plugin may then
+// produce other results than clients received. So the running hash after each entry is kept in a
+// fixed-capacity file. It is written without a sync, before the results are sent. So it survives a
+// process crash; hashes lost in a power failure are not compared.
 //
-// Threads: the apply lane.
+// Threads: the apply thread.
 #pragma once
 
 #include <memory>

@@ -1,10 +1,10 @@
-// shared_mark.hpp: whether this node has ever had other members beside it.
+// shared_mark.hpp: records whether this node's cluster has ever had other members.
 //
-// A log that has lost its end may have lost the configuration that named them too. So a file says
-// it, durable before the first such configuration, and stays. A node without it may go on alone
-// with what is left of its log: there is nobody who could hold more, or lead without it.
+// A log that lost its tail may also have lost the configuration that listed them. So a permanent
+// marker file is synced before the first such configuration. A node without it may continue alone
+// with its remaining log: no other node can have more entries or become leader.
 //
-// Threads: the log lane only.
+// Threads: the log thread only.
 #pragma once
 
 #include <string>

@@ -1,9 +1,8 @@
 // skips.hpp: entries at which a service's state machine is not called, as operators decided.
 //
-// The last resort where a plugin ends the process at an entry on all members alike and nobody can
-// mend it. All members must have the same list before they apply such an entry, so it is written
-// only while each of them stands there, and kept with the log that has the entry. One line for
-// each: the entry, a blank, the service.
+// The last resort when a plugin crashes every member at the same entry and cannot be fixed. All
+// members need the same list before they apply such an entry, so it is written only while all are
+// stalled there, and kept with the log that has the entry. Each line is: index, space, service.
 //
 // Threads: none.
 #pragma once

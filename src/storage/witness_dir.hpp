@@ -1,9 +1,9 @@
 // witness_dir.hpp: the durable state of a witness: term, vote, one position and the configuration
 // there (raft/witness.cpp).
 //
-// Everything is one record, and the file `position` has it twice. A write syncs one copy and then
-// the other, so a torn write leaves what was promised, and so does a copy that rots: opening mends
-// it. The file gets its size when it is made, so no full disk stops a witness.
+// The file `position` has two copies of a single record. A write syncs one copy and then the other,
+// so acknowledged state survives a torn write or a corrupt copy, which is repaired on open. The
+// file is preallocated, so a full disk cannot stop a witness.
 //
 // Threads: as DataDir; there are no snapshots.
 #pragma once

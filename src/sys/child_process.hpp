@@ -1,10 +1,9 @@
-// child_process.hpp: a program that is started, watched and ended through its handle.
+// child_process.hpp: starts, monitors and kills a child process through a handle.
 //
-// It has the standard descriptors, one file (kFileDescriptor) and what this process did not mark as
-// closed on exec, no blocked signals, and a process group of its own: a key pressed at a terminal
-// ends the parent alone, and what the program has started ends with it. Only a child that was not
-// waited for yet is ever signalled, and its group: no number is used that may be a stranger's by
-// now.
+// The child has the standard descriptors, one file (kFileDescriptor), any descriptors without
+// close-on-exec, no blocked signals, and its own process group: terminal signals reach only the
+// parent, and the child's descendants are killed with it. Only an unreaped child and its group are
+// ever signalled, so a reused pid is never hit.
 //
 // Threads: one at a time.
 #pragma once

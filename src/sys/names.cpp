@@ -1,4 +1,4 @@
-// names.cpp: getaddrinfo, in threads that nobody joins.
+// names.cpp: getaddrinfo on detached threads.
 #include "sys/names.hpp"
 
 #include <arpa/inet.h>

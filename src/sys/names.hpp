@@ -1,8 +1,7 @@
-// names.hpp: host names to addresses in numbers, and the addresses of this machine.
+// names.hpp: resolves host names and lists this machine's addresses.
 //
-// Name servers may be silent for seconds, and getaddrinfo waits for them. So each lookup has a
-// thread of its own, and nobody waits for one: neither another lookup nor the end of a NameFinder
-// or of the process. What such a thread needs belongs to it.
+// getaddrinfo can block for seconds. So each lookup has a detached thread that owns its data, and
+// never delays another lookup, a NameFinder's destructor or process exit.
 #pragma once
 
 #include <functional>

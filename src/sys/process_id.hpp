@@ -1,5 +1,5 @@
-// process_id.hpp: which process this is, without a system call: every function of the C interface
-// asks, and on some virtual machines that call takes a microsecond.
+// process_id.hpp: the process id without a system call: every C API function checks it, and on some
+// virtual machines that call takes a microsecond.
 #pragma once
 
 #include <sys/types.h>

@@ -1,4 +1,4 @@
-// process_stats.hpp: what the system says of this process.
+// process_stats.hpp: operating system statistics for this process.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// semaphore.hpp: one thread sleeps until another says so.
+// semaphore.hpp: blocks one thread until another signals it.
 //
 // A condition variable takes three system calls for that, and this takes two. The semaphore of
 // libstdc++ 12 spins before it sleeps, and sem_t has no monotonic deadline on musl or glibc 2.28.

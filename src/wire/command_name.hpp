@@ -1,9 +1,9 @@
-// command_name.hpp: the name of a command, which follows its service in a request.
+// command_name.hpp: a command's idempotency key (name), which follows its service in a request.
 //
 //   service 0x1F same 0x1F name      same: 16 hex digits, or nothing
 //
-// Servers from before there were names find no service that is called so, and refuse the request:
-// it never runs without its name there.
+// Servers that predate idempotency keys see an unknown service and reject the request, so it never
+// runs without its key.
 #pragma once
 
 #include <charconv>

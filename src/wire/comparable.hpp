@@ -1,4 +1,4 @@
-// comparable.hpp: the same command as the same bytes, whichever language has packed it.
+// comparable.hpp: a canonical encoding of commands, independent of the client language.
 #pragma once
 
 #include <optional>

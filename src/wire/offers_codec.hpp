@@ -1,10 +1,9 @@
 // offers_codec.hpp: frames by which nodes learn what the plugins of others offer.
 //
-// A frame of its own, of type kPeerOffersType: the envelope of all peer frames (codec.hpp), then
-// [answers, round, [[type, min, max, replaced, plugin], ...]]. A question names the types, an
-// answer gives the behaviour versions that the node has of them; 0 to 0: it does not have the type.
-// The last field is there only where it says something. A node that does not know this frame drops
-// it, and has told nothing then.
+// Frame type kPeerOffersType: the envelope of all peer frames (codec.hpp), then [answers, round,
+// [[type, min, max, replaced, plugin], ...]]. A request lists types; the reply gives the node's
+// behaviour versions for each, or 0 to 0 if it lacks the type. The last field is omitted when
+// empty. A node that does not know this frame drops it, so its offers stay unknown.
 #pragma once
 
 #include <string>

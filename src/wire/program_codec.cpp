@@ -1,8 +1,8 @@
 // program_codec.cpp: see program_messages.hpp.
 //
-// A word of a program that cannot be read stops its service on every node. So each value is taken
-// in all the forms that languages give it: some have no integers, some no unsigned ones, some one
-// type for texts and bytes.
+// An undecodable message from a program halts its service on every node. So each value is accepted
+// in every form that languages produce: some have no integers, some no unsigned ones, some one type
+// for strings and bytes.
 #include <algorithm>
 #include <cmath>
 #include <limits>

@@ -1,4 +1,4 @@
-// program_messages.hpp: what a node and a state machine in a process of its own say to each other
+// program_messages.hpp: messages between a node and an out-of-process state machine
 // (docs/extend/plugin-protocol.md).
 //
 // Each message is a msgpack array that begins with its name. The rest are its fields, listed once

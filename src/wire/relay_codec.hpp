@@ -1,5 +1,4 @@
-// relay_codec.hpp: frames by which a member passes what clients say on to the leader, and what it
-// answers back to them.
+// relay_codec.hpp: frames by which a member relays client traffic to and from the leader.
 //
 // A frame of its own, of type kPeerRelayType: the envelope of all peer frames (codec.hpp), then
 // [answers, line, over, number, taken, [[connection, what, data], ...]]. A node that does not know

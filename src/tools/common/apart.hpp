@@ -1,8 +1,7 @@
-// apart.hpp: work that runs a plugin, in a process of its own.
+// apart.hpp: runs plugin code in a child process.
 //
-// A plugin may crash, end the process, or never come back. Before each call the child notes in
-// memory that outlives it what it is about to do, so the ending has a name, and whoever asked goes
-// on. The child ends with its parent.
+// A plugin may crash, exit or hang. The child records each call in shared memory before making it,
+// so the parent can report which call failed and continue. The child dies with its parent.
 #pragma once
 
 #include <atomic>

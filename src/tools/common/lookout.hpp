@@ -1,9 +1,8 @@
-// lookout.hpp: says who cannot be reached while a command waits for the cluster.
+// lookout.hpp: reports unreachable servers while a command waits for the cluster.
 //
-// A command waits long, as a cluster may be electing a leader; whoever mistyped an address should
-// not. After a second each address is asked for itself, and those that do not answer are told on
-// stderr, once. Where no name of the list can be resolved there is nothing to wait for: then the
-// client is closed, which ends its waits.
+// Timeouts are long to allow for elections, but a mistyped address should show quickly. After a
+// second each address is probed, and those that do not respond are reported once on stderr. If no
+// host name resolves, the client is closed, which cancels its waits.
 //
 // Threads: one of its own, from the construction on.
 #pragma once

@@ -1,4 +1,4 @@
-// msgpack.hpp: MessagePack as JSON, for the eyes of people.
+// msgpack.hpp: renders MessagePack as human-readable JSON.
 #pragma once
 
 #include <nlohmann/json.hpp>

@@ -1,6 +1,6 @@
-// notify.hpp: tells systemd how a daemon is: sd_notify(3).
+// notify.hpp: reports a daemon's state to systemd: sd_notify(3).
 //
-// It is so little that the library for it is not worth the half dozen that it brings.
+// The protocol is too small to justify libsystemd and its half dozen dependencies.
 #pragma once
 
 #include <string>

@@ -1,8 +1,8 @@
-// pairs.hpp: lines KEY<TAB>VALUE as programs, people, Windows and spreadsheets save them.
+// pairs.hpp: parses KEY<TAB>VALUE lines from programs, editors, Windows and spreadsheets.
 //
-// What is certainly meant is taken: a byte order mark goes, and lines end in \n, \r\n or, where
-// there is no \n at all, in \r. What cannot be meant is refused with its line. The rest is taken as
-// it stands, for every dump must load, and `notes` says what may be meant otherwise.
+// A byte order mark is dropped, and lines end in \n, \r\n or, if there is no \n at all, in \r.
+// Invalid input is rejected with its line number. Ambiguous input is taken literally, because every
+// dump must load, and `notes` warns about it.
 #pragma once
 
 #include <string>

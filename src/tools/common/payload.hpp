@@ -1,4 +1,4 @@
-// payload.hpp: bytes of commands and replies, for the eyes of people.
+// payload.hpp: renders command and reply bytes in readable form.
 #pragma once
 
 #include <string>

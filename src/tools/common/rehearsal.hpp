@@ -1,4 +1,4 @@
-// rehearsal.hpp: raftcs_replay in a process of its own, for the programs that offer it.
+// rehearsal.hpp: runs raftcs_replay in a child process, for the tools that offer it.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// standard_streams.hpp: a program that was started without them must not write into its own files.
+// standard_streams.hpp: keeps a program started with closed stdio from printing into its own files.
 #pragma once
 
 namespace tools {

@@ -1,8 +1,7 @@
-// huge_pages.cpp: none while a program that holds state is small.
+// huge_pages.cpp: disables huge pages while a stateful program is small.
 //
-// malloc_conf.cpp asks for huge pages. Each thread's part of the heap begins with one or two of
-// them, so an idle node would have 25 MiB more than it uses. A thread looks how large the program
-// is, and ends when it has allowed them.
+// malloc_conf.cpp requests huge pages. Each thread's arena starts with one or two, so an idle node
+// would waste 25 MiB. A thread monitors the process size, and exits once it has enabled them.
 #include "daemon/huge_pages.hpp"
 
 #include <pthread.h>

@@ -1,5 +1,5 @@
-// cluster.hpp: the way to the servers: a few clients of libraftcs for all connections, whose events
-// come into the same loop as the sockets.
+// cluster.hpp: a small pool of libraftcs clients shared by all connections. Their events are
+// handled in the same event loop as the sockets.
 //
 // Threads: the one that runs the loop.
 #pragma once

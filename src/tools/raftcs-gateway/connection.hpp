@@ -1,8 +1,8 @@
 // connection.hpp: one connection of HTTP/1.1, plain or with TLS: requests one after the other, or a
 // stream of events.
 //
-// What must hold: nothing that a client does, or leaves undone, holds more than its place in the
-// crowd, and that only for a time.
+// Invariant: whatever a client does or fails to do, it holds only its slot in the Crowd, and only
+// for a limited time.
 //
 // Threads: the one that runs the loop.
 #pragma once

@@ -1,6 +1,6 @@
-// crowd.hpp: who is connected, within bounds. When there are too many, or they hold too much
-// memory, those make room who have had no answer for the longest time: idle ones, those that send
-// half a request, and those that do not read.
+// crowd.hpp: limits the number and memory of connections. Over a limit, it evicts those that have
+// gone longest without a response: idle clients, clients that send a partial request, and clients
+// that do not read.
 //
 // Threads: none.
 #pragma once

@@ -1,4 +1,4 @@
-// gateway.hpp: what becomes of a request, whatever connection it came on.
+// gateway.hpp: request handling, independent of the connection.
 //
 // Threads: the one that runs the loop.
 #pragma once

@@ -1,5 +1,5 @@
-// idempotency.hpp: the header Idempotency-Key as the IETF's draft has it
-// (draft-ietf-httpapi-idempotency-key-header), and the name that a command gets from it.
+// idempotency.hpp: parses the Idempotency-Key header (draft-ietf-httpapi-idempotency-key-header)
+// and derives the command's idempotency key.
 #pragma once
 
 #include <string>

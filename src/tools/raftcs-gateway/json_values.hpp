@@ -1,4 +1,4 @@
-// json_values.hpp: bytes and numbers in JSON, whole.
+// json_values.hpp: lossless JSON encoding of bytes and numbers.
 //
 // Bytes that are UTF-8 are a string. Others are base64, and a member beside them says so:
 // {"value": "/w==", "value_encoding": "base64"}.

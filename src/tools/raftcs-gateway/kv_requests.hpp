@@ -1,4 +1,4 @@
-// kv_requests.hpp: requests for keys as commands of the kv service, and its replies as answers.
+// kv_requests.hpp: maps HTTP requests to kv commands, and their replies to HTTP responses.
 #pragma once
 
 #include <optional>

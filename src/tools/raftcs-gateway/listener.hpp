@@ -1,4 +1,4 @@
-// listener.hpp: accepts connections, and ends those whose time is over.
+// listener.hpp: accepts connections and closes those that time out.
 //
 // Threads: the one that runs the loop.
 #pragma once

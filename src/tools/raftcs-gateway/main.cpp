@@ -1,4 +1,4 @@
-// raftcs-gateway: a cluster for whatever speaks HTTP.
+// raftcs-gateway: an HTTP gateway to a cluster.
 //
 // One thread runs everything: the sockets and the events of libraftcs come into one loop. The only
 // line on stdout is "ready listen=ADDRESS:PORT"; scripts wait for it.

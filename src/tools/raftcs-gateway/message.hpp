@@ -1,4 +1,4 @@
-// message.hpp: requests and answers of HTTP as values.
+// message.hpp: value types for HTTP requests and responses.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,7 @@
-// origin.hpp: keeps pages of other origins away from what the browser's user can reach.
+// origin.hpp: blocks cross-origin requests from browsers.
 //
-// A page can make a browser send requests to any address, also to this machine. It then says where
-// the page comes from. And a name of the page's own that suddenly leads here (DNS rebinding) is
-// told by the header Host.
+// A page can make a browser send requests to any address, including this machine. The Origin header
+// identifies such a page, and the Host header reveals DNS rebinding.
 #pragma once
 
 #include <optional>

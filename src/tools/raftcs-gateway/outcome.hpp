@@ -1,11 +1,11 @@
-// outcome.hpp: what a client is told of a command that did not end well.
+// outcome.hpp: HTTP responses for failed commands.
 //
-// Each outcome has its own answers, so that a program can decide by the status alone:
+// Each outcome has distinct status codes, so that a client can decide by the status alone:
 //
-//   2xx            done, once
-//   4xx            refused: the same request will be refused again
-//   503            not applied, and never will be: ask again
-//   504            nobody knows: it may have happened, or may yet happen, at most once
+//   2xx            applied exactly once
+//   4xx            rejected: the same request will be rejected again
+//   503            not applied, and never will be: retry
+//   504            unknown: it may have been applied, or may yet be, at most once
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
-// subscription.hpp: a reader's stream of changes, with the session that they come to.
+// subscription.hpp: a reader's change stream and the session that receives it.
 //
-// Each has a session of its own: the service remembers for each session what it has not taken yet.
-// A reader that is slow loses it, so that only its place is kept, and gets another one when it has
-// read what there was.
+// Each has its own session, because the service buffers undelivered changes per session. A slow
+// reader loses its session, keeping only its position, and gets a new one once it has drained its
+// backlog.
 //
 // Threads: the one that runs the loop.
 #pragma once

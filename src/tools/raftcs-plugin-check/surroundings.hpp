@@ -1,8 +1,8 @@
-// surroundings.hpp: what a plugin can ask its machine for, and another machine that answers.
+// surroundings.hpp: simulates another machine's environment for a plugin.
 //
-// The program defines the functions of libc that tell the time, the process, the host and the
-// environment, and those that open files. A call into the plugin that runs "elsewhere" gets other
-// answers from them, as it would on another node. Everybody else gets the usual ones.
+// The program interposes the libc functions for the time, process, host and environment, and for
+// opening files. A plugin call that runs "elsewhere" gets different results from them, as it would
+// on another node. All other callers get the real results.
 #pragma once
 
 #include <set>

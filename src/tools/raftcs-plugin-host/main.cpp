@@ -1,8 +1,8 @@
 // main.cpp: raftcs-plugin-host: the process of one state machine.
 //
-// A node starts it with the plugin's file open as descriptor 3 and nothing else. It sees to it that
-// this process ends with the node, is the first to go when memory is short, and takes no more of it
-// than allowed. Then it loads the file, or becomes the program that the file is.
+// A node starts it with only the plugin file open, as descriptor 3. It arranges to die with the
+// node and to be the OOM killer's first choice, and applies the memory limit. Then it loads the
+// file, or execs it if it is a program.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <poll.h>

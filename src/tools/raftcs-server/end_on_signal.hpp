@@ -1,8 +1,7 @@
-// end_on_signal.hpp: a signal ends the process while its node starts.
+// end_on_signal.hpp: exits immediately on a signal during node startup.
 //
-// A start may take long: it waits for the cluster that it joins, and reads the log again. There is
-// nothing yet to stop in order, and what is on the disk is as after a crash, which every start can
-// deal with.
+// Startup can be slow: it waits for the cluster that it joins, and replays the log. Nothing needs a
+// graceful shutdown yet, and the disk is left as after a crash, from which every start can recover.
 #pragma once
 
 #include <thread>

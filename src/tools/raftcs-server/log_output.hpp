@@ -1,7 +1,7 @@
-// log_output.hpp: writes lines to a descriptor and waits for no reader.
+// log_output.hpp: writes lines to a descriptor without blocking.
 //
-// A log that goes through a pipe stands when its reader does. The server goes on: what finds no
-// room is lost, and the caller can say so later.
+// A pipe blocks when its reader stalls. The server continues: output that does not fit is dropped,
+// and the caller can report that later.
 #pragma once
 
 #include <string_view>

@@ -1,7 +1,7 @@
-// reload.hpp: what the daemon reads again on SIGHUP.
+// reload.hpp: reloading on SIGHUP.
 //
-// Whoever has something that can be read again while the node serves adds it in main.cpp. Whatever
-// comes of it is told in the log; a signal never ends the daemon.
+// Register anything that can be reloaded at run time in main.cpp. The outcome is logged; a reload
+// never terminates the daemon.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// service_manager.hpp: what systemd is told, and what it gave: see sd-daemon(3).
+// service_manager.hpp: systemd notifications and journal detection: see sd-daemon(3).
 #pragma once
 
 #include <string>

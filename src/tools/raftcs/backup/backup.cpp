@@ -1,7 +1,7 @@
 // backup.cpp: `raftcs backup`: a snapshot of a running cluster as one file, and its check.
 //
-// A follower is asked first: writing a snapshot costs the leader more. What the leader had
-// committed when the command began is in it, whoever gives it.
+// A follower is asked first: writing a snapshot costs the leader more. Whichever member supplies
+// the backup, it includes everything that the leader had committed when the command started.
 #include "common/text.hpp"
 #include "raftcs/backup/backup_fetch.hpp"
 #include "raftcs/backup/backup_follow.hpp"

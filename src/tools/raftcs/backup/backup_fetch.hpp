@@ -1,4 +1,4 @@
-// backup_fetch.hpp: a backup is read from the member that it costs least.
+// backup_fetch.hpp: fetches a backup from the member that it burdens least.
 #pragma once
 
 #include <string>

@@ -1,8 +1,8 @@
 // backup_follow.cpp: see backup_follow.hpp; server/recovery/archive.hpp reads what this writes.
 //
-// Each run appends to files of its own, so nothing that was there is ever changed. The log is read
-// while a backup is, which may take long. A new backup is due when the log behind the last one has
-// as many bytes as that: so restoring stays about twice as long as reading a backup.
+// Each run appends to its own files and never changes existing ones. Log archiving continues during
+// a backup, which can be slow. A new backup is due when the log since the last one reaches that
+// backup's size, so a restore takes about twice as long as reading a backup.
 #include "raftcs/backup/backup_follow.hpp"
 
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-// backup_follow.hpp: `raftcs backup --follow`: backups and the log behind them, for any moment.
+// backup_follow.hpp: `raftcs backup --follow`: backups and log archive for point-in-time recovery.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // backup_target.hpp: where a backup goes: into a file, or down a stream.
 //
-// A file has its name only when it is whole. What went down a stream cannot be taken back.
+// A file gets its final name only when complete. Streamed output cannot be retracted.
 #pragma once
 
 #include <cstdint>

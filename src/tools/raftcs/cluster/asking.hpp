@@ -1,4 +1,4 @@
-// asking.hpp: the status of all servers at once, also of those that only the others know.
+// asking.hpp: queries all servers' status in parallel, including servers discovered from others.
 #pragma once
 
 #include <vector>

@@ -1,4 +1,4 @@
-// cluster_view.hpp: one picture of a cluster out of what its servers say of it.
+// cluster_view.hpp: merges the servers' status reports into one cluster view.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// judgement.hpp: is the cluster well? In one line and an exit code, for cron and monitoring.
+// judgement.hpp: cluster health as one line and an exit code, for cron and monitoring.
 #pragma once
 
 #include <string>

@@ -1,8 +1,8 @@
 // explain.cpp: `raftcs explain`: why is there no leader, why does a session wait, why does a member
 // not catch up?
 //
-// Gathers the facts: the status of all servers twice, to see what moves; how it goes to open a
-// session; the row of the session that is asked about. What follows from them is explanation.hpp.
+// Gathers the facts: the status of all servers twice, to detect progress; the result of opening a
+// session; the row of the session in question. explanation.hpp diagnoses them.
 #include <time.h>
 
 #include <algorithm>

@@ -1,7 +1,6 @@
 // explanation.hpp: why is there no leader, why does a member not catch up, why does a session wait?
 //
-// Facts go in, the causes come out, the one that matters most first. Who gathers the facts is
-// explain.cpp.
+// Derives the causes, most important first, from the facts that explain.cpp gathers.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// remedies.hpp: what is wrong with a node, as it says itself, and the command that helps.
+// remedies.hpp: the faults that a node reports, and the command that remedies each.
 #pragma once
 
 #include <string>

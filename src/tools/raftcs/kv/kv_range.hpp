@@ -1,4 +1,4 @@
-// kv_range.hpp: the keys of a range, however many answers they take.
+// kv_range.hpp: reads a key range across as many replies as needed.
 #pragma once
 
 #include <cstdint>

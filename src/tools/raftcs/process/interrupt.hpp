@@ -1,5 +1,4 @@
-// interrupt.hpp: SIGINT, SIGTERM and a terminal that is closed end what runs until it is ended, in
-// order.
+// interrupt.hpp: stops long-running commands gracefully on SIGINT, SIGTERM or terminal hangup.
 #pragma once
 
 namespace tools {

@@ -1,5 +1,5 @@
-// kept_command.cpp: see kept_command.hpp. Between fork and exec only what signal handlers may call
-// is called: other threads of the parent may have held any lock.
+// kept_command.cpp: see kept_command.hpp. Only async-signal-safe functions are called between fork
+// and exec: other threads of the parent may have held any lock.
 #include "raftcs/process/kept_command.hpp"
 
 #include <fcntl.h>

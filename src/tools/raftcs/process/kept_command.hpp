@@ -1,8 +1,8 @@
 // kept_command.hpp: a program that runs while something is held, such as a lock.
 //
-// The command gets a process group of its own, and a keeper process beside it. The keeper ends what
-// the command leaves running, and the whole group when this process is killed. So nothing goes on
-// without what was held.
+// The command gets its own process group and a keeper process. The keeper kills any processes that
+// the command leaves behind, and the whole group if this process is killed. So nothing keeps
+// running without the held resource.
 #pragma once
 
 #include <sys/types.h>

@@ -1,4 +1,4 @@
-// csv_table.hpp: what the rows of a CSV file are in a table: names, types and values.
+// csv_table.hpp: maps CSV rows to a table's column names, types and values.
 #pragma once
 
 #include <string>

@@ -1,7 +1,7 @@
-// import_progress.hpp: how far an import of several commands has come, kept in the database itself.
+// import_progress.hpp: the progress of a multi-command import, stored in the database itself.
 //
-// Each command notes in a table where the next one begins, so both happen or neither. A repeated
-// import reads it and goes on there, whatever had interrupted it. At the end the table is dropped.
+// Each command atomically records in a table where the next one starts. A repeated import resumes
+// there after any interruption. At the end the table is dropped.
 #pragma once
 
 #include <cstdint>

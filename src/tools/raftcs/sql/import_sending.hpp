@@ -1,5 +1,5 @@
-// import_sending.hpp: what is imported goes into the service, in as few commands as it takes, and
-// goes on where it was interrupted.
+// import_sending.hpp: sends imported data to the service in as few commands as possible, and
+// resumes after an interruption.
 #pragma once
 
 #include <cstddef>

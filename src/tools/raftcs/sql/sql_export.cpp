@@ -1,7 +1,7 @@
 // sql_export.cpp: see sql_export.hpp.
 //
-// A member saves the state of its copy and keeps it while its file is read from there, as for a
-// backup. So the cluster goes on, and no memory is needed for a large database.
+// A member checkpoints its replica and retains the checkpoint while the file is read, as for a
+// backup. So the cluster keeps serving, and a large database need not fit in memory.
 #include "raftcs/sql/sql_export.hpp"
 
 #include <algorithm>

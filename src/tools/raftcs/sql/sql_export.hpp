@@ -1,4 +1,4 @@
-// sql_export.hpp: all that a service has as an SQLite file.
+// sql_export.hpp: exports a service's database as an SQLite file.
 #pragma once
 
 #include <string>

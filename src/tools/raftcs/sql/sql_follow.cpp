@@ -1,7 +1,7 @@
 // sql_follow.cpp: see sql_follow.hpp.
 //
-// The library knows where it is among the changes and goes on there after whatever happens to
-// servers and connections. What is printed has a version, to go on behind it with another call.
+// The library tracks its position in the change feed and resumes there after server or connection
+// failures. The output includes versions, after which a later invocation can resume.
 #include "raftcs/sql/sql_follow.hpp"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// sql_script.hpp: runs statements and prints what they give.
+// sql_script.hpp: runs statements and prints their results.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// sql_shell.hpp: statements as a person types them, one after another.
+// sql_shell.hpp: the interactive SQL shell.
 #pragma once
 
 #include <string>

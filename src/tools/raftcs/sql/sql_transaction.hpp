@@ -1,5 +1,5 @@
-// sql_transaction.hpp: from BEGIN to COMMIT with results in between, as a person has it in the
-// shell. The library says what is to be sent, as it does for the drivers (raftcs_sql.h).
+// sql_transaction.hpp: the shell's interactive transactions, from BEGIN to COMMIT. The library
+// decides what to send, as it does for the drivers (raftcs_sql.h).
 #pragma once
 
 #include <memory>

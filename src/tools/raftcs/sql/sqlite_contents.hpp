@@ -1,4 +1,4 @@
-// sqlite_contents.hpp: what an SQLite file has, as statements that make the same elsewhere.
+// sqlite_contents.hpp: the statements that recreate an SQLite file's contents.
 #pragma once
 
 #include <deque>

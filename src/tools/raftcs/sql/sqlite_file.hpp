@@ -1,4 +1,4 @@
-// sqlite_file.hpp: an SQLite file of somebody's, which is only read, as it is at one moment.
+// sqlite_file.hpp: a read-only, point-in-time view of a user's SQLite file.
 #pragma once
 
 #include <cstdint>

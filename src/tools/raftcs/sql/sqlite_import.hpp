@@ -1,4 +1,4 @@
-// sqlite_import.hpp: an SQLite file into the service, with all that it has.
+// sqlite_import.hpp: imports a whole SQLite file into the service.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// without_sqlite.cpp: for builds that have no SQLite to link: they say so.
+// without_sqlite.cpp: stubs that report that this build has no SQLite.
 #ifdef RAFTCS_WITHOUT_SQLITE
 #include "raftcs/sql/sqlite_import.hpp"
 

@@ -80,16 +80,18 @@ def kill_leader_during(cluster: Any, command: bytes) -> None:
     send = db._send
 
     def kill() -> None:
+        time.sleep(KILL_AFTER_S)
         leader = cluster.leader()
         cluster.servers[leader].kill()
         print(f'killed member {leader}', flush=True)
         cluster.leader(after=leader)
         cluster.servers[leader].start()
+        threading.Event().wait()  # a server is killed when the thread that started it ends
 
     def hooked(ask: Any) -> Any:
         if command in ask.payload[:20]:
             db._send = send
-            threading.Timer(KILL_AFTER_S, kill).start()
+            threading.Thread(target=kill, daemon=True).start()
         return send(ask)
 
     db._send = hooked

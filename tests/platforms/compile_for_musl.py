@@ -20,6 +20,7 @@ def main() -> int:
         if not re.search(''.join(sys.argv[1:]), output):
             continue
         flags = ''.join(re.findall(r' (?:-[DIU]|-std=|-isystem )\S+', entry['command']))
+        flags += ' -DSPDLOG_COMPILED_LIB'  # the implementation of spdlog 1.10 needs glibc
         driver = 'cc' if entry['file'].endswith('.c') else 'c++'
         print(entry['file'], flush=True)
         if subprocess.call(f'zig/bin/zig {driver} -target x86_64-linux-musl -w -g0 {flags} '

@@ -113,10 +113,10 @@ TEST(Replicas, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
     server::ServiceDone done;
     given.output.work.push_back({apart, {}});
     given.output.work.back().entry.index = done.applied = Index(index);
-    aparts.applied(given, part.now);
+    aparts.applied(given);
     done.epoch = 1;
     done.files.changed_bytes = changed_bytes;
-    aparts.executed(apart, done, part.now);
+    aparts.executed(apart, done);
   };
   const auto saved = [&](uint64_t index) {
     server::CheckpointWritten done;
@@ -149,11 +149,11 @@ TEST(Replicas, WhatWasAnsweredWhileTheLeaderWaitedForAPluginIsProposedAfterwards
   server::ServiceDone done;
   given.output.work.push_back({apart, {}});
   given.output.work.back().entry.index = done.applied = Index(2);
-  aparts.applied(given, part.now);
+  aparts.applied(given);
   part.node.set(server::Trouble::halted, {RAFTCS_ERR_NOT_FOUND, "no plugin"});
   done.epoch = 1;
   done.answers.emplace_back().entry = Index(2);
-  aparts.executed(apart, done, part.now);
+  aparts.executed(apart, done);
   aparts.turn();
   EXPECT_TRUE(proposals.empty());
   part.node.set(server::Trouble::halted);
@@ -191,7 +191,7 @@ TEST(Replicas, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
   raft::Entry entry;
   entry.index = Index(2);
   done.output.work.push_back({apart, entry});
-  aparts.applied(done, part.now);
+  aparts.applied(done);
   EXPECT_EQ(ask(), Found(1, 3));
 
   const Index applied = std::exchange(part.edit().applied, Index());
@@ -201,7 +201,7 @@ TEST(Replicas, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
   // After a skip, queries wait behind the replay in a new instance.
   done = {};
   done.output.answers_taken.push_back({apart, Index(2), 0, true, true, 0});
-  aparts.applied(done, part.now);
+  aparts.applied(done);
   EXPECT_TRUE(std::holds_alternative<server::RestoreInstance>(part.node.out.apart.at(0).job));
   EXPECT_EQ(ask(), Found(1, 3));
 }

@@ -87,6 +87,7 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AN
     rcs_process_suite(process_upgrade ${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade.py)
     rcs_process_suite(process_failed_calls ${CMAKE_CURRENT_SOURCE_DIR}/test_failed_calls.py)
     rcs_process_suite(process_hung_plugins ${CMAKE_CURRENT_SOURCE_DIR}/test_hung_plugins.py)
+    rcs_process_suite(process_reply_modes ${CMAKE_CURRENT_SOURCE_DIR}/test_reply_modes.py)
     rcs_process_suite(process_aparts ${CMAKE_CURRENT_SOURCE_DIR}/test_aparts.py)
     rcs_process_suite(process_service_changes ${CMAKE_CURRENT_SOURCE_DIR}/test_service_changes.py)
     rcs_process_suite(process_plugin_trouble ${CMAKE_CURRENT_SOURCE_DIR}/test_plugin_trouble.py)

@@ -15,6 +15,9 @@
 
 struct raftcs_kv_recipe : raftcs::capi::Handle<0x657069636572766b> {  // "kvrecipe"
   explicit raftcs_kv_recipe(std::unique_ptr<raftcs::kv::Recipe> made) : logic(std::move(made)) {}
+  // Assignment would keep the buffer of a large value for as long as the watcher is idle.
+  void advance(uint64_t sessions_lost) { (void)std::exchange(step, logic->next(sessions_lost)); }
+
   std::unique_ptr<raftcs::kv::Recipe> logic;
   // These own what the last call returned.
   raftcs::kv::Step step;
@@ -74,7 +77,7 @@ class RecipeRun {
       raftcs_client_info_t client = {};
       client.struct_size = sizeof client;
       if (const auto bad = raftcs_client_info(client_, &client)) return bad;
-      recipe_.step = recipe_.logic->next(client.sessions_lost);
+      recipe_.advance(client.sessions_lost);
       if (recipe_.step.next >= RAFTCS_KV_STEP_READY) return RAFTCS_OK;
       raftcs_status_t status = recipe_.step.next == RAFTCS_KV_STEP_WAIT ? wait() : send();
       if (status == RAFTCS_ERR_SESSION_EXPIRED) status = raftcs_client_open(client_);
@@ -195,7 +198,7 @@ raftcs_status_t raftcs_kv_recipe_next(raftcs_kv_recipe_t* recipe, uint64_t sessi
                                       raftcs_kv_step_t* out_step) {
   return capi::guard([&]() -> raftcs_status_t {
     if (const auto bad = capi::check_kv_step(recipe, out_step)) return bad;
-    recipe->step = recipe->logic->next(sessions_lost);
+    recipe->advance(sessions_lost);
     return capi::write_struct(capi::public_kv_step(recipe->step), capi::kKvStepFirst, out_step);
   });
 }

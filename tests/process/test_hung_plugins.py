@@ -95,7 +95,7 @@ class HungPlugins(unittest.TestCase):
         queries = [b''] * 100 + [b'crash'] + [b''] * 100 + [b'throw'] + [b''] * 100
 
         async def ask():
-            config = {'client.endpoints': self.cluster.endpoints()}
+            config = {'client.endpoints': self.cluster.endpoints}
             async with raftcs.AsyncClient(config) as client:
                 return await asyncio.gather(*(client.query('sum', q, timeout=30) for q in queries),
                                             return_exceptions=True)

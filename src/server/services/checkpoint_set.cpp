@@ -81,7 +81,7 @@ Mono CheckpointSet::due_at(const Backlog& backlog, bool is_space_short) const {
 TakeCheckpoint CheckpointSet::begin(Mono now) {
   RCS_CHECK(!pending_);
   begun_at_ = now;
-  pending_ = Pending{merge_limit(), files_.changed_bytes, replay_.take()};
+  pending_ = Pending{merge_limit(), files_.changed_bytes, replay_.take(), entries_};
   return {pending_->merge_limit};
 }
 
@@ -103,7 +103,8 @@ DurationNs CheckpointSet::commit() {
   }
   merged_ = std::max(merged_, done.merge_limit);
   while (!layers_.empty() && layers_.front().at <= merged_) layers_.pop_front();
-  entries_ = entry_bytes_ = 0;
+  entries_ -= done.entries;
+  entry_bytes_ = 0;
   is_requested_ = false;
   return done.replay_ns;
 }

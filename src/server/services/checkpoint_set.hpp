@@ -63,6 +63,7 @@ class CheckpointSet {
     Index merge_limit;
     uint64_t changed_bytes = 0;
     DurationNs replay_ns = 0;
+    uint64_t entries = 0;  // later ones count towards the next checkpoint
     std::optional<Checkpoint> written{};
   };
   struct Layer {

@@ -2,6 +2,7 @@
 #include "faulty_fixture.hpp"
 #include "server/monitor/probes.hpp"
 #include "server/monitor/prometheus.hpp"
+#include "server/services/checkpoint_set.hpp"
 #include "state_files_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -101,6 +102,19 @@ TEST_F(Replica, AnIdleServiceIsCheckpointed) {
   EXPECT_LT(snapshot_bytes(), 5'000u);
   reboot(1);
   expect_healthy({1}, "2");
+}
+
+TEST(CheckpointSet, EntriesDuringACheckpointCountForTheNext) {
+  server::Options options;
+  options.snapshot_entries = 1;
+  server::CheckpointSet checkpoints(options, {});
+  for (const bool has_entry : {true, false}) {
+    (void)checkpoints.begin({});
+    if (has_entry) checkpoints.add_entry(10);
+    checkpoints.written({Index(1), {}}, 0);
+    (void)checkpoints.commit();
+    EXPECT_EQ(checkpoints.due_at({}, false) != Mono::never(), has_entry);
+  }
 }
 
 class Merges : public StateFilesTest {

@@ -102,6 +102,8 @@ void Applier::give_command(const CommandView& op, Session* session, Service& ser
       give(service, MeetSessions{{{op.session, session->connected, session->capabilities}}});
     apart.writers->tick_at = now_ + kIdleTickNs;
   }
+  if (apart.next.empty() && !apart.work.empty())  // batches have similar sizes, and growing copies
+    apart.next = OpsWriter(apart.work.back().payload.size());
   const RequestId number(++apart.commands);
   apart.next.add_command(op.session, number, number, ServiceNum(1), op.payload.data(),
                          op.payload.size());

@@ -433,13 +433,16 @@ void OpsWriter::add(const Op& op) {
 
 void OpsWriter::add_command(SessionNum session, RequestId id, RequestId lowest_pending,
                             ServiceNum service, const void* payload, size_t size) {
-  out_.u8(static_cast<uint8_t>(Kind::command));
-  out_.varint(varint_size(session.value) + varint_size(id.value) +
-              varint_size(lowest_pending.value) + varint_size(service.value) + size);
-  out_.varint(session.value);
-  out_.varint(id.value);
-  out_.varint(lowest_pending.value);
-  out_.varint(service.value);
+  // One append for the header: each costs about as much as a small payload's.
+  uint8_t head[1 + 5 * 10] = {static_cast<uint8_t>(Kind::command)};
+  size_t used = 1;
+  const uint64_t length = varint_size(session.value) + varint_size(id.value) +
+                          varint_size(lowest_pending.value) + varint_size(service.value) + size;
+  for (uint64_t value : {length, session.value, id.value, lowest_pending.value, service.value}) {
+    for (; value >= 0x80; value >>= 7) head[used++] = static_cast<uint8_t>(value) | 0x80;
+    head[used++] = static_cast<uint8_t>(value);
+  }
+  out_.raw(head, used);
   out_.raw(payload, size);
 }
 

@@ -34,7 +34,7 @@ function(rcs_shared target)
   target_link_libraries(${target} PRIVATE $<BUILD_INTERFACE:rcs_flags>)
   set_target_properties(${target} PROPERTIES VERSION ${PROJECT_VERSION}
     SOVERSION ${PROJECT_VERSION_MAJOR} LINK_DEPENDS ${capi_map})
-  # nodelete: a thread that asks a silent name server (src/sys/names.cpp) may outlive a dlclose().
+  # nodelete: a thread that asks a silent name server (src/sys/resolver.cpp) may outlive a dlclose().
   target_link_options(${target} PRIVATE -Wl,-z,nodelete
     -Wl,--version-script=${capi_map} -Wl,-z,now -Wl,-z,relro -Wl,--exclude-libs,ALL)
   if(NOT RAFTCS_SANITIZE)
@@ -94,7 +94,7 @@ foreach(folder base sys config wire net client kv sql capi)
 endforeach()
 list(FILTER client_sources EXCLUDE REGEX "/wire/(check|files|offers|peer|program|reads|relay|replica)_codec.cpp$")
 list(FILTER client_sources EXCLUDE REGEX
-  "/net/(incoming_lines|listener|peer_links|private_line|server_sockets).cpp$")
+  "/net/(ipc_channel|listener|peer_links|receiving_connections|server_sockets).cpp$")
 list(FILTER client_sources EXCLUDE REGEX
   "/capi/(backup|check|inspect|plugin|recovery|replay|server|server_.*).cpp$")
 add_library(raftcs_client SHARED EXCLUDE_FROM_ALL ${client_sources})

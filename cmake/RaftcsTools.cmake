@@ -71,7 +71,7 @@ set_source_files_properties(${not_compiled} PROPERTIES HEADER_FILE_ONLY ON)
 rcs_tool(raftcs-bench tools)
 rcs_tool(raftcs-plugin-check development)
 # It defines functions of libc, which a hardened build has inline.
-set_source_files_properties(src/tools/raftcs-plugin-check/surroundings.cpp PROPERTIES
+set_source_files_properties(src/tools/raftcs-plugin-check/fake_environment.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -U_FORTIFY_SOURCE)
 rcs_tool(raftcs-plugin-host server)
 rcs_daemon(raftcs-plugin-host)
@@ -88,7 +88,8 @@ if(OPENSSL_FOUND)
   target_sources(raftcs-gateway PRIVATE ${PROJECT_BINARY_DIR}/raftcs-gateway/description.cpp)
   target_link_libraries(raftcs-gateway PRIVATE OpenSSL::SSL OpenSSL::Crypto PkgConfig::TOML)
   # What does without sockets; unit tests have it too.
-  set(RAFTCS_GATEWAY_VALUES change_stream conditions crowd digest idempotency json_values
+  set(RAFTCS_GATEWAY_VALUES change_stream conditions connection_limiter digest idempotency
+    json_values
     kv_requests message origin outcome routing sql_exchange tokens)
   list(TRANSFORM RAFTCS_GATEWAY_VALUES
     REPLACE "(.+)" "${PROJECT_SOURCE_DIR}/src/tools/raftcs-gateway/\\1.cpp")

@@ -74,9 +74,10 @@ if(RAFTCS_SANITIZE MATCHES undefined)
 endif()
 if(TARGET rcs_tools_common)
   rcs_gtest(unit_tools DIR unit/tools DEPS tools_common)
-  foreach(name cluster/cluster_view cluster/judgement explain/explaining
+  foreach(name cluster/cluster_view cluster/health_check explain/explanation_common
                explain/explanation_leader explain/explanation_member explain/explanation_session
-               explain/remedies process/kept_command sql/csv sql/csv_table sql/saved_text
+               explain/remedies process/supervised_command sql/csv sql/csv_table
+               sql/text_encoding
                sql/sql_output sql/statements)
     target_sources(unit_tools PRIVATE ${PROJECT_SOURCE_DIR}/src/tools/raftcs/${name}.cpp)
   endforeach()

@@ -19,8 +19,8 @@ if(RAFTCS_SQLITE_HAS_HOOK)
     message(FATAL_ERROR "The plugin sql needs MPFR 4: install libmpfr-dev, or run scripts/deps.sh")
   endif()
   add_library(sql_objects OBJECT sql.cpp dates.cpp digests.cpp engine.cpp functions.cpp
-    held_pages.cpp history.cpp lock.cpp memory.cpp no_draws.cpp parts.cpp recorder.cpp regexp.cpp
-    results.cpp row_numbers.cpp sharing.cpp skipped_ids.cpp steps.cpp tuning.cpp)
+    held_pages.cpp history.cpp lock.cpp memory.cpp sqlite_randomness.cpp parts.cpp recorder.cpp regexp.cpp
+    results.cpp row_numbers.cpp shared_transaction.cpp skipped_ids.cpp steps.cpp tuning.cpp)
   target_sources(sql_objects PRIVATE limits.cpp local_files.cpp)
   rcs_unity(sql_objects)
   set_source_files_properties(regexp.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # another Step
@@ -37,15 +37,15 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   set(wrapped_math acos acosh asin asinh atan atan2 atanh cos cosh exp log log10 log2 pow sin sinh
     tan tanh)
   list(TRANSFORM wrapped_math PREPEND -Wl,--wrap=)
-  set(first_counts -Wl,--allow-multiple-definition)  # no_draws.cpp comes before SQLite
+  set(first_counts -Wl,--allow-multiple-definition)  # sqlite_randomness.cpp comes before SQLite
 
   # Odd versions from 3 on are left for this: they have the rules of the version before.
   set(RAFTCS_SQLITE_NEXT_FROM 7 CACHE STRING "the behaviour version that begins another SQLite")
 
-  # sql_moving(NAME BEFORE NEXT): the plugin with two versions of SQLite (moving.cpp). Each is joined
+  # sql_moving(NAME BEFORE NEXT): the plugin with two versions of SQLite (two_engines.cpp). Each is joined
   # with the plugin's objects to one, in which only the function sql_before or sql_next is global.
   function(sql_moving name)
-    raftcs_add_plugin(${name} moving.cpp)
+    raftcs_add_plugin(${name} two_engines.cpp)
     target_compile_definitions(${name} PRIVATE RAFTCS_SQLITE_NEXT_FROM=${RAFTCS_SQLITE_NEXT_FROM})
     foreach(which before next)
       list(POP_FRONT ARGN library)

@@ -1,4 +1,5 @@
-// held_pages.hpp: the files as SQLite sees them while commands share a transaction (sharing.hpp).
+// held_pages.hpp: the files as SQLite sees them while commands share a transaction
+// (shared_transaction.hpp).
 //
 // Database writes are buffered here, then either all passed to the host or all discarded.
 //

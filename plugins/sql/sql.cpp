@@ -9,7 +9,7 @@
 #include "history.hpp"
 #include "lock.hpp"
 #include "parts.hpp"
-#include "sharing.hpp"
+#include "shared_transaction.hpp"
 #include "staged_steps.hpp"
 #include "steps.hpp"
 #include "trials.hpp"

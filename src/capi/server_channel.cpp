@@ -5,7 +5,7 @@
 #include "capi/guard.hpp"
 #include "capi/server_program.hpp"
 #include "isolated/call_batcher.hpp"
-#include "net/private_line.hpp"
+#include "net/ipc_channel.hpp"
 
 namespace raftcs::capi {
 
@@ -38,7 +38,7 @@ class PipeTransport final : public ChannelTransport {
 // A ZeroMQ socket does not report a closed peer. The node kills the process instead.
 class SocketTransport final : public ChannelTransport {
  public:
-  explicit SocketTransport(net::PrivateLine line) : line_(std::move(line)) {}
+  explicit SocketTransport(net::IpcChannel line) : line_(std::move(line)) {}
   raftcs_status_t send(std::span<const Bytes> frames) override {
     return line_.send(frames, -1).is_ok() ? RAFTCS_OK : RAFTCS_ERR_CLOSED;
   }
@@ -54,7 +54,7 @@ class SocketTransport final : public ChannelTransport {
   }
 
  private:
-  net::PrivateLine line_;
+  net::IpcChannel line_;
 };
 
 // Recognises the shortest encoding. After any other, the call counts as over at the next receive.
@@ -90,7 +90,7 @@ raftcs_status_t raftcs_channel_connect(const char* address, const void* hello, s
                        "' is not a node's plugin address: install this program as "
                        "NAME.run in the plugins directory, and the node starts it"},
                   out_error);
-    auto line = raftcs::net::PrivateLine::connect_either(where);
+    auto line = raftcs::net::IpcChannel::connect_either(where);
     if (!line) return fail(line.status(), out_error);
     const auto amended =
         raftcs::isolated::CallBatcher::amend_hello(raftcs::Bytes::copy(hello, hello_len));
@@ -151,7 +151,7 @@ raftcs_status_t raftcs_channel_send(raftcs_channel_t* channel, const void* data,
   return guard([&]() -> raftcs_status_t {
     if (auto bad = check_handle(channel)) return bad;
     if (!data || len == 0) return RAFTCS_ERR_INVALID_ARGUMENT;
-    if (len > size_t{raftcs::net::PrivateLine::kFrameBytesMax}) return RAFTCS_ERR_TOO_LARGE;
+    if (len > size_t{raftcs::net::IpcChannel::kFrameBytesMax}) return RAFTCS_ERR_TOO_LARGE;
     const raftcs::Bytes frame = raftcs::Bytes::copy(data, len);
     if (raftcs::capi::is_done_message(frame)) channel->set_in_call(false);
     return channel->transport->send(channel->batcher.from_program(frame, raftcs::sys::mono_now()));

@@ -8,8 +8,8 @@
 
 #include <string>
 
-#include "client/detours.hpp"
 #include "client/outputs.hpp"
+#include "client/relay_routes.hpp"
 
 namespace raftcs::client {
 

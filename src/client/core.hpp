@@ -4,8 +4,8 @@
 // own their state, write to Outputs and never call Core. Core passes them their inputs and runs the
 // sessions, in files by topic: connect.cpp (to a server and away from it), links_io.cpp (frames in,
 // links up and down), requests.cpp (commands, admission, deadlines), binding.cpp (pushes, signs of
-// life), telling.cpp (states, topology), ending.cpp (loss and close) and shortage.cpp (when memory
-// has run out); engine.cpp is the dispatcher and the clockwork.
+// life), telling.cpp (states, topology), ending.cpp (loss and close) and out_of_memory.cpp (when
+// memory has run out); engine.cpp is the dispatcher and the clockwork.
 //
 // What must hold after every input
 //  - a session with something to send is marked, once; take_effects flushes it;
@@ -17,7 +17,7 @@
 #pragma once
 
 #include "client/admins.hpp"
-#include "client/detours.hpp"
+#include "client/relay_routes.hpp"
 #include "client/engine.hpp"
 #include "client/lookups.hpp"
 #include "client/outputs.hpp"
@@ -76,7 +76,7 @@ class Core {
   void link_moves(LinkId link, Mono now);
   void link_trouble(LinkId link, const std::string& text);
 
-  // shortage.cpp
+  // out_of_memory.cpp
   void recover(Mono now);
 
   uint64_t malformed = 0;
@@ -153,7 +153,7 @@ class Core {
   void end_for_close(Session& s);
   void finish_close(Session& s, Fate fate, Mono now);
 
-  // --- shortage.cpp
+  // --- out_of_memory.cpp
   void forget_links(Mono now);
   void recover(Session& s, Mono now);
 

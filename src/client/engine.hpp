@@ -57,7 +57,7 @@ struct SessionOptions {
   DurationNs backoff_max_ns = 1 * kNsPerSecond;
   uint32_t outstanding_max = 10'000;   // operations without an event; more are refused BUSY
   uint32_t window_max = 1'024;         // requests sent and unanswered (welcome may say less)
-  bool reads_nearest = false;          // queries go to the nearest member (nearby.hpp)
+  bool reads_nearest = false;          // queries go to the nearest member (nearest_reads.hpp)
   std::string reads_from;              // if set, queries go to this endpoint and no other
   bool manual_ack = false;             // of server-started requests
   bool renew_on_expiry = false;        // open a new session instead of staying lost

@@ -1,13 +1,13 @@
 // lookups.hpp: queries. They change nothing, so the engine sends one again whenever an answer
 // may not come: on another link, or after NOT_LEADER, NO_LEADER and BUSY (QRY-05, QRY-06).
-// They go to the nearest member, if the session wants that and one is near (nearby.hpp). Else
-// linearizable ones need the bound session; while there is none, stale ones and those with bounds
-// go to any member, independently of the search for the leader.
+// They go to the nearest member, if the session wants that and one is near (nearest_reads.hpp).
+// Else linearizable ones need the bound session; while there is none, stale ones and those with
+// bounds go to any member, independently of the search for the leader.
 #pragma once
 
 #include <string>
 
-#include "client/nearby.hpp"
+#include "client/nearest_reads.hpp"
 #include "client/outputs.hpp"
 
 namespace raftcs::client {

@@ -15,7 +15,7 @@ namespace raftcs::client {
 
 using Addresses = std::vector<const std::string*>;
 
-// To the server at an address, or through it to the leader (detours.cpp).
+// To the server at an address, or through it to the leader (relay_routes.cpp).
 struct Way {
   std::string address;
   bool is_relayed = false;

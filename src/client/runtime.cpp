@@ -23,7 +23,7 @@
 #include <utility>
 
 #include "client/call_runner.hpp"
-#include "client/returns.hpp"
+#include "client/send_batching.hpp"
 #include "client/standby.hpp"
 #include "net/client_links.hpp"
 #include "net/poller.hpp"

@@ -20,10 +20,10 @@
 #include <vector>
 
 #include "base/result.hpp"
-#include "files/pace.hpp"
 #include "files/page.hpp"
+#include "files/paths.hpp"
 #include "files/sparse_array.hpp"
-#include "files/where.hpp"
+#include "files/write_throttle.hpp"
 
 namespace raftcs::files {
 

@@ -1,4 +1,4 @@
-// store.cpp: see store.hpp. Opening is in store_states.cpp, checkpointing in store_saving.cpp.
+// store.cpp: see store.hpp. Opening is in store_states.cpp, checkpointing in store_checkpoints.cpp.
 #include "files/store.hpp"
 
 #include <algorithm>

@@ -19,7 +19,7 @@
 #include <utility>
 
 #include "sys/fork.hpp"
-#include "sys/names.hpp"
+#include "sys/resolver.hpp"
 #include "sys/signals.hpp"
 
 namespace raftcs::http {

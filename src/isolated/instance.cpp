@@ -193,7 +193,7 @@ const void* Instance::beside() {
   beside_ = lines_ = nullptr;
   std::shared_ptr<QueryChannels> lines;
   const Result<Word> word = complete([&]() -> Result<Word> {
-    using Kind = net::PrivateLine::Kind;
+    using Kind = net::IpcChannel::Kind;
     auto listening =
         QueryChannels::listen(program_->end_fd(), about_.has_streams ? Kind::kStream : Kind::kPair);
     lines = listening ? std::move(*listening) : nullptr;
@@ -242,7 +242,7 @@ std::shared_ptr<Saving> Instance::save(const Image& about,
   const Result<Word> word = complete([&]() -> Result<Word> {
     const DurationNs timeout_ns = launch_.timeout_ns * (home_ == nullptr ? 1 : kFilesTimeouts);
     // Over ZeroMQ the parts would delay the I/O thread that carries all of the node's traffic.
-    using Kind = net::PrivateLine::Kind;
+    using Kind = net::IpcChannel::Kind;
     auto begun = Saving::begin(launch_.is_program() ? Kind::kPair : Kind::kStream, about,
                                timeout_ns, program_->end_fd());
     saving = begun ? std::move(*begun) : nullptr;

@@ -14,7 +14,7 @@
 #include "isolated/options.hpp"
 #include "isolated/program.hpp"
 #include "isolated/query_channels.hpp"
-#include "isolated/saving.hpp"
+#include "isolated/snapshot_receiver.hpp"
 #include "raftcs_plugin.h"
 #include "rsm/machine.hpp"
 #include "rsm/supervision.hpp"

@@ -62,8 +62,8 @@ Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, W
   if (launch.start_embedded) return launch.start_embedded(launch, std::move(say));
   RCS_TRY(launch.check_file());
   const bool was_named = launch.is_named();
-  using Kind = net::PrivateLine::Kind;
-  RCS_ASSIGN(line, net::PrivateLine::listen(launch.is_program() ? Kind::kEither : Kind::kStream));
+  using Kind = net::IpcChannel::Kind;
+  RCS_ASSIGN(line, net::IpcChannel::listen(launch.is_program() ? Kind::kEither : Kind::kStream));
   auto activity = std::make_unique<SharedActivity>(line.address());
   const std::vector<std::string> arguments{launch.host, line.address(), launch.path,
                                            std::to_string(::getpid()),

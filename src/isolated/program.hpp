@@ -16,7 +16,7 @@
 
 #include "base/time.hpp"
 #include "isolated/shared_activity.hpp"
-#include "net/private_line.hpp"
+#include "net/ipc_channel.hpp"
 #include "plugin/loader.hpp"
 #include "sys/child_process.hpp"
 #include "wire/program_messages.hpp"
@@ -87,7 +87,7 @@ class ProcessProgram final : public Program {
  private:
   friend class Program;
   ProcessProgram(const Launch& launch, Say say, std::unique_ptr<sys::ChildProcess> process,
-                 net::PrivateLine line, std::unique_ptr<SharedActivity> activity)
+                 net::IpcChannel line, std::unique_ptr<SharedActivity> activity)
       : name_(launch.name),
         timeout_ns_(launch.timeout_ns),
         is_cancelled_(launch.is_cancelled),
@@ -105,7 +105,7 @@ class ProcessProgram final : public Program {
   const std::function<bool()> is_cancelled_;
   const Say say_;
   std::unique_ptr<sys::ChildProcess> process_;
-  net::PrivateLine line_;
+  net::IpcChannel line_;
   std::unique_ptr<SharedActivity> activity_;  // goes before the line
   std::string output_;                        // of a line that is not finished
   std::string last_line_;                     // often says why it ends

@@ -71,11 +71,11 @@ Status read_answer(const Bytes& frame, const raftcs_sink_t& sink) {
 QueryChannels::QueryChannels(int end_fd) : end_(::fcntl(end_fd, F_DUPFD_CLOEXEC, 0)) {}
 
 Result<std::shared_ptr<QueryChannels>> QueryChannels::listen(int end_fd,
-                                                             net::PrivateLine::Kind kind) {
+                                                             net::IpcChannel::Kind kind) {
   std::shared_ptr<QueryChannels> lines(new QueryChannels(end_fd));
   for (std::ptrdiff_t n = 0; n < kLinesMax; ++n) {
-    RCS_ASSIGN(line, net::PrivateLine::listen(kind));
-    lines->idle_.push_back({std::make_unique<net::PrivateLine>(std::move(line))});
+    RCS_ASSIGN(line, net::IpcChannel::listen(kind));
+    lines->idle_.push_back({std::make_unique<net::IpcChannel>(std::move(line))});
   }
   return lines;
 }

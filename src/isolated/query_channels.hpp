@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "net/private_line.hpp"
-#include "rsm/beside.hpp"
+#include "net/ipc_channel.hpp"
+#include "rsm/concurrent_queries.hpp"
 #include "sys/descriptors.hpp"
 
 namespace raftcs::isolated {
@@ -20,7 +20,7 @@ namespace raftcs::isolated {
 class QueryChannels final : public rsm::Beside {
  public:
   // `end_fd`: of the program's process; -1: none.
-  static Result<std::shared_ptr<QueryChannels>> listen(int end_fd, net::PrivateLine::Kind kind);
+  static Result<std::shared_ptr<QueryChannels>> listen(int end_fd, net::IpcChannel::Kind kind);
   std::vector<std::string> addresses() const;
   bool meet(DurationNs timeout_ns);  // the program, on all of them
 
@@ -36,7 +36,7 @@ class QueryChannels final : public rsm::Beside {
  private:
   static constexpr size_t kTogetherMax = 128;  // on one line, answered in their order
   struct Line {
-    std::unique_ptr<net::PrivateLine> to;
+    std::unique_ptr<net::IpcChannel> to;
     size_t unanswered = 0;
     bool hangs = false;  // one of them was given up
   };

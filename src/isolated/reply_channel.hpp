@@ -14,13 +14,13 @@
 #include <vector>
 
 #include "base/time.hpp"
-#include "net/private_line.hpp"
+#include "net/ipc_channel.hpp"
 
 namespace raftcs::isolated {
 
 class ReplyChannel : public std::enable_shared_from_this<ReplyChannel> {
  public:
-  explicit ReplyChannel(net::PrivateLine line) : line_(std::move(line)) {}
+  explicit ReplyChannel(net::IpcChannel line) : line_(std::move(line)) {}
 
   Bytes wait_for_query();
   // Of the query that came last. False: nobody is at the other end.
@@ -36,7 +36,7 @@ class ReplyChannel : public std::enable_shared_from_this<ReplyChannel> {
 
   std::mutex mutex_;  // of all that follows
   std::condition_variable holds_;
-  net::PrivateLine line_;
+  net::IpcChannel line_;
   std::optional<Bytes> next_;  // query
   std::vector<Bytes> held_;
   size_t held_bytes_ = 0;

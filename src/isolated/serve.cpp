@@ -13,10 +13,10 @@
 
 #include "files/home.hpp"
 #include "isolated/call_batcher.hpp"
-#include "isolated/saver.hpp"
 #include "isolated/serve_queries.hpp"
 #include "isolated/shared_activity.hpp"
-#include "net/private_line.hpp"
+#include "isolated/snapshot_sender.hpp"
+#include "net/ipc_channel.hpp"
 #include "plugin/loader.hpp"
 #include "rsm/services.hpp"
 #include "sys/clock.hpp"
@@ -48,7 +48,7 @@ raftcs_host_t quiet_host() {
 
 class Serving {
  public:
-  Serving(const plugin::LoadedPlugin& plugin, net::PrivateLine line,
+  Serving(const plugin::LoadedPlugin& plugin, net::IpcChannel line,
           std::shared_ptr<files::Activity> activity)
       : plugin_(plugin), line_(std::move(line)), activity_(std::move(activity)) {
     host_.struct_size = sizeof host_;
@@ -524,7 +524,7 @@ class Serving {
   }
 
   const plugin::LoadedPlugin& plugin_;
-  net::PrivateLine line_;
+  net::IpcChannel line_;
   const long thread_ = ::syscall(SYS_gettid);
   raftcs_host_t host_{};
   raftcs_sink_t sink_{};
@@ -564,7 +564,7 @@ Status serve(const std::string& path, const std::string& known_as, const std::st
   const raftcs_host_t quiet = quiet_host();
   const auto accept = [](const std::string&) { return Status::ok(); };
   RCS_ASSIGN(plugin, plugin::load_plugin(path, &quiet, accept, known_as));
-  RCS_ASSIGN(line, net::PrivateLine::connect(address));
+  RCS_ASSIGN(line, net::IpcChannel::connect(address));
   return Serving(plugin, std::move(line), SharedActivity::find(address)).run();
 }
 

@@ -69,7 +69,7 @@ Bytes answer(rsm::Beside& beside, const Bytes& frame) {
 }  // namespace
 
 Status serve_queries(std::shared_ptr<rsm::Beside> beside, const std::string& address) {
-  RCS_ASSIGN(line, net::PrivateLine::connect(address));
+  RCS_ASSIGN(line, net::IpcChannel::connect(address));
   RCS_TRY(line.send(wire::encode_program(wire::ProgramStatus{})));  // it is there
   // This process ends by force, and nobody waits for its threads.
   std::thread([beside = std::move(beside), own = std::make_shared<ReplyChannel>(std::move(line))] {

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "rsm/beside.hpp"
+#include "rsm/concurrent_queries.hpp"
 
 namespace raftcs::isolated {
 

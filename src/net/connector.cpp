@@ -45,7 +45,7 @@ void Connector::end(uint32_t search) {
 void Connector::turn(Mono now, std::vector<News>* out) {
   opened_ = false;
   names_found_.drain();
-  for (sys::NameFinder::Found& found : finder_.take())
+  for (sys::Resolver::Found& found : finder_.take())
     dialer_.found(found.host, found.addresses, now);
   hear(now);
   dialer_.tick(now);

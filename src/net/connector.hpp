@@ -17,7 +17,7 @@
 #include "net/credentials.hpp"
 #include "net/dialer.hpp"
 #include "net/poller.hpp"
-#include "sys/names.hpp"
+#include "sys/resolver.hpp"
 
 namespace raftcs::net {
 
@@ -83,7 +83,7 @@ class Connector {
   size_t searches_ = 0;
   bool opened_ = false;  // sockets that were not listened to yet
   Waker names_found_;
-  sys::NameFinder finder_;
+  sys::Resolver finder_;
 };
 
 }  // namespace raftcs::net

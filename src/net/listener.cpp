@@ -18,7 +18,7 @@
 #include "sys/clock.hpp"
 #include "sys/descriptors.hpp"
 #include "sys/fork.hpp"
-#include "sys/names.hpp"
+#include "sys/resolver.hpp"
 
 namespace raftcs::net {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "net/context.hpp"
-#include "net/incoming_lines.hpp"
+#include "net/receiving_connections.hpp"
 #include "net/listener.hpp"
 #include "net/peer_links.hpp"
 #include "net/poller.hpp"

@@ -16,7 +16,7 @@
 #include <cstring>
 #include <system_error>
 
-#include "net/private_line.hpp"
+#include "net/ipc_channel.hpp"
 
 namespace raftcs::net {
 namespace {
@@ -120,7 +120,7 @@ Status StreamSocket::send(std::span<const Bytes> frames, int timeout_ms) {
 
 // The other end may read nothing before it has sent something itself, so that is taken meanwhile.
 bool StreamSocket::wait_for_room(int timeout_ms) {
-  const bool reads = !is_over_ && end_ - begin_ < static_cast<size_t>(PrivateLine::kFrameBytesMax);
+  const bool reads = !is_over_ && end_ - begin_ < static_cast<size_t>(IpcChannel::kFrameBytesMax);
   pollfd line{connected_.get(), static_cast<short>(reads ? POLLOUT | POLLIN : POLLOUT), 0};
   const int ready = ::poll(&line, 1, timeout_ms);
   if (ready > 0 && (line.revents & POLLIN) != 0) read_more();
@@ -131,7 +131,7 @@ bool StreamSocket::take_frame(Bytes* frame) {
   if (end_ - begin_ < kLengthBytes) return false;
   size_t size = 0;
   for (size_t i = 0; i < kLengthBytes; ++i) size = size << 8 | in_[begin_ + i];
-  if (size > static_cast<size_t>(PrivateLine::kFrameBytesMax)) {
+  if (size > static_cast<size_t>(IpcChannel::kFrameBytesMax)) {
     is_over_ = true;
     return false;
   }

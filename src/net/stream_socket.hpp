@@ -22,7 +22,7 @@ class StreamSocket {
   static Result<std::unique_ptr<StreamSocket>> listen(const std::string& path);  // for one
   static Result<std::unique_ptr<StreamSocket>> connect(const std::string& path);
 
-  Status send(std::span<const Bytes> frames, int timeout_ms);  // waits for room (private_line.hpp)
+  Status send(std::span<const Bytes> frames, int timeout_ms);  // waits for room (ipc_channel.hpp)
   bool receive(Bytes* frame);                                  // does not wait
   int event_fd() const;  // readable when receive() may give something; -1: the other end is gone
 

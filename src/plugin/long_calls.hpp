@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "files/activity.hpp"
-#include "files/where.hpp"
+#include "files/paths.hpp"
 #include "plugin/host_with.hpp"
 #include "raftcs_plugin_long_calls.h"
 

@@ -14,7 +14,7 @@
 #include "files/view.hpp"
 #include "plugin/long_calls.hpp"
 #include "raftcs_plugin.h"
-#include "rsm/beside.hpp"
+#include "rsm/concurrent_queries.hpp"
 
 namespace raftcs::plugin {
 

@@ -1,8 +1,8 @@
 // log_view.hpp: the log as consensus sees it: a base and the entries after it.
 //
 // The base is the last compacted position (index 0, term 0 in a virgin log). Everything
-// after it is in memory, but for the payloads that were released (released.cpp). Payloads are
-// shared, so an entry costs a few dozen bytes here.
+// after it is in memory, but for the payloads that were released (evicted_entries.cpp). Payloads
+// are shared, so an entry costs a few dozen bytes here.
 //
 // A term lookup has three answers (LR-06): a term, compacted, or unavailable (beyond the
 // end). There is no "0 means something". Terms never decrease along the log, so searches

@@ -8,7 +8,7 @@
 //   follower.cpp     follower side of the log: matching, truncation, answers (3.5)
 //   membership_change.cpp  configurations in the log (4)
 //   snapshot.cpp     compaction and the transfer of snapshots (5)
-//   released.cpp     payloads that are on the disk only
+//   evicted_entries.cpp     payloads that are on the disk only
 //   read_index.cpp   linearizable reads and quorum contact (6.4, 6.2)
 //   transfer.cpp     handing leadership over (3.10)
 //   witness.cpp      a voter whose log is one position
@@ -282,7 +282,7 @@ struct Node::Impl {
   void on_chunk_response(const Message& message, const SnapshotChunkResponse& response);
   void install(const SnapshotMeta& meta);
 
-  // --- released.cpp -----------------------------------------------------------------------
+  // --- evicted_entries.cpp -----------------------------------------------------------------------
   void release_payloads();
   std::vector<Entry> entries_for(Progress& peer);
   void ask_for_entries(Progress& peer);

@@ -68,7 +68,7 @@ struct SnapshotSend {
   uint64_t chunk_bytes = 0;  // maximum size of that chunk
 };
 
-// Of released entries, from the disk (released.cpp).
+// Of released entries, from the disk (evicted_entries.cpp).
 struct LogRead {
   Index from;                  // the driver was asked for those from here; 0: for none
   Index last_of_log;           // when it was asked last

@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "replay/telling.hpp"
+#include "replay/entry_description.hpp"
 
 namespace raftcs::replay {
 

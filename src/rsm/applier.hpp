@@ -79,7 +79,7 @@ class Applier {
   void publish_batch();
   void publish_skipped();
 
-  // named_commands.cpp
+  // idempotent_commands.cpp
   [[gnu::noinline]] Result<bool> knows(const CommandView& op, Session* session, uint64_t* name);
   void give(const NamedReply& known, const CommandView& op, Session* session);
   void refuse_for_ever(const CommandView& op, Session* session, ReplyKind kind);

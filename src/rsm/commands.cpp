@@ -9,7 +9,7 @@
 //                             is place for the lowest id, in this entry or the next one
 //   6. unknown service        refused, and remembered like a reply: "not applied" stays true
 //                             even if the service exists when a copy of the request arrives
-//   7. its name is known      the reply that the name has (named_commands.cpp)
+//   7. its name is known      the reply that the name has (idempotent_commands.cpp)
 //   8. run
 #include <algorithm>
 #include <optional>

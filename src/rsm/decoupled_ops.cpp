@@ -1,11 +1,11 @@
-// decoupled_ops.cpp: the backlog and logged replies of decoupled services (apart.hpp), and the
-// session events in such a service's own state machine.
+// decoupled_ops.cpp: the backlog and logged replies of decoupled services (decoupled_state.hpp),
+// and the session events in such a service's own state machine.
 #include <algorithm>
 #include <set>
 #include <utility>
 
-#include "rsm/apart.hpp"
 #include "rsm/applier.hpp"
+#include "rsm/decoupled_state.hpp"
 
 namespace raftcs::rsm {
 namespace {

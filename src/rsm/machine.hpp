@@ -26,7 +26,7 @@
 #include "base/result.hpp"
 #include "raft/types.hpp"
 #include "raftcs_plugin.h"
-#include "rsm/beside.hpp"
+#include "rsm/concurrent_queries.hpp"
 #include "rsm/call_record.hpp"
 #include "rsm/ops.hpp"
 
@@ -111,7 +111,7 @@ enum class ReplyKind : uint8_t {
   // Not applied: the session must collect replies first. No final answer: nothing is kept of
   // it, and the same id runs when it comes again and there is room.
   too_many_replies = 7,
-  service_stands = 8,  // not applied, and remembered: the service apart does not answer (apart.hpp)
+  service_stands = 8,  // not applied, and remembered: the decoupled service is stalled
   in_doubt = 9,        // given to a service apart that stands now: it may still run
   // Not applied, and remembered: ...
   name_misuse = 10,     // ... another command had the name

@@ -37,7 +37,7 @@ struct CreateSession {
 struct CloseSession {
   SessionNum session;
 };
-// Makes a command run once, whoever sends it again (names.hpp).
+// Makes a command run once, whoever sends it again (idempotency_keys.hpp).
 struct CommandName {
   Bytes owner;  // the name of the key that it came with; empty where none are asked for
   Bytes name;
@@ -80,7 +80,7 @@ struct CreateService {
   std::string name;
   std::string type;            // id of a raftcs_sm_type_t
   uint32_t apply_version = 1;  // the behaviour it begins with (plugin ABI: apply_version)
-  bool apart = false;          // on a lane of its own (apart.hpp)
+  bool apart = false;          // on a lane of its own (decoupled_state.hpp)
   bool early_replies = false;  // requires `apart` and kLevelReplyModes
 };
 // Raises the behaviour version of a service on every replica at the same entry. A replica whose

@@ -14,8 +14,8 @@
 
 #include "base/result.hpp"
 #include "base/strong_id.hpp"
-#include "rsm/apart.hpp"
-#include "rsm/beside.hpp"
+#include "rsm/decoupled_state.hpp"
+#include "rsm/concurrent_queries.hpp"
 #include "rsm/machine.hpp"
 
 namespace raftcs::rsm {
@@ -116,7 +116,7 @@ Result<std::shared_ptr<Service>> open_service(TypeSource& types, const std::stri
 Status lacks_version(const raftcs_sm_type_t& type, const std::string& name, uint32_t version);
 // Does the type read snapshots in this format of its plugin?
 Status check_format(const raftcs_sm_type_t& type, const std::string& name, uint32_t format);
-// carry_over.cpp: an instance of the same state and version under a name.
+// state_copy.cpp: an instance of the same state and version under a name.
 Result<std::shared_ptr<Service>> carry_over(TypeSource& types, const Service& service,
                                             const std::string& name, Index index);
 // What its snapshot takes; about bytes_max if that is more.

@@ -7,7 +7,7 @@
 
 #include "rsm/hash.hpp"
 #include "rsm/machine.hpp"
-#include "rsm/names.hpp"
+#include "rsm/idempotency_keys.hpp"
 #include "rsm/services.hpp"
 #include "rsm/sessions.hpp"
 

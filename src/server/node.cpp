@@ -1,6 +1,6 @@
 // node.cpp: what comes in, from clients, peers, lanes and the clock, and the public face.
 //
-// One turn of the loop is: any number of inputs, then take_effects() (turn.cpp).
+// One turn of the loop is: any number of inputs, then take_effects() (loop_iteration.cpp).
 #include <algorithm>
 
 #include "base/check.hpp"

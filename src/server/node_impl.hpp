@@ -6,14 +6,14 @@
 //   upkeep/    what keeps state and disk well  }
 //
 //   node.cpp   what comes in: frames, finished jobs, time
-//   turn.cpp   what follows from it: consensus, jobs of the lanes, frames; roles that change
+//   loop_iteration.cpp  what follows from it: consensus, worker jobs, frames, role changes
 //   admin.cpp  administration verbs
 //   facts.cpp  what is told to monitoring systems
 #pragma once
 
 #include <string>
 
-#include "server/core/repeats.hpp"
+#include "server/core/repeated_logs.hpp"
 #include "server/gateway.hpp"
 #include "server/members/members.hpp"
 #include "server/node.hpp"
@@ -48,7 +48,7 @@ struct Node::Impl {
   void tick(Mono now);
   Mono next_deadline() const;
 
-  // turn.cpp
+  // loop_iteration.cpp
   NodeEffects take_effects(Mono now);
   void run_raft(Mono now);
   void carry_out(raft::Effects&& effects);

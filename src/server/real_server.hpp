@@ -1,5 +1,5 @@
 // real_server.hpp: a node's I/O layer: four threads, the sockets and the disk.
-// server.cpp starts it, and running.cpp has the thread loops.
+// server.cpp starts it, and event_loop.cpp has the thread loops.
 //
 //   rcs-core   polls the sockets, feeds the node, carries out its effects; never waits for
 //              anything else
@@ -17,7 +17,7 @@
 #include <thread>
 
 #include "net/server_sockets.hpp"
-#include "server/core/repeats.hpp"
+#include "server/core/repeated_logs.hpp"
 #include "server/lanes/apply_lane.hpp"
 #include "server/lanes/log_lane.hpp"
 #include "server/lanes/outbox.hpp"
@@ -27,9 +27,9 @@
 #include "server/monitor/monitor.hpp"
 #include "server/node.hpp"
 #include "server/server.hpp"
+#include "server/start/advertised_addresses.hpp"
 #include "server/start/plugins.hpp"
 #include "server/start/security.hpp"
-#include "server/start/whereabouts.hpp"
 
 namespace raftcs::server {
 

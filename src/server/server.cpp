@@ -5,7 +5,7 @@
 #include "server/core/admin_json.hpp"
 #include "server/monitor/prometheus.hpp"
 #include "server/real_server.hpp"
-#include "server/recovery/leap.hpp"
+#include "server/recovery/index_jump.hpp"
 #include "server/start/bootstrap.hpp"
 #include "server/start/damage.hpp"
 #include "server/start/join.hpp"

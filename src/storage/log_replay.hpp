@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/entry_places.hpp"
+#include "storage/entry_offsets.hpp"
 #include "storage/segment_scan.hpp"
 
 namespace raftcs::storage {

@@ -23,7 +23,7 @@ SKIPPED = ('.git', 'build', 'node_modules', '__pycache__')
 CPP = ('.c', '.h', '.cpp', '.hpp')
 TOGETHER_MAX = 200
 APART = {'tools': 3, 'net': 2}  # programs; <linux/tcp.h> and <netinet/tcp.h> exclude each other
-ALONE = ('plugins/sql/moving.cpp', 'plugins/sql/regexp.cpp')  # use names of others
+ALONE = ('plugins/sql/two_engines.cpp', 'plugins/sql/regexp.cpp')  # use names of others
 # These look only at the file that is named to them, not at those that it includes.
 OF_MAIN_FILE = ('clang-analyzer-*', '-clang-analyzer-security.insecureAPI.Deprecated*',
                 'misc-unused-using-decls', 'misc-unused-alias-decls')

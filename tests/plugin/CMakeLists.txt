@@ -107,7 +107,7 @@ if(TARGET unit_plugin)
   target_sources(unit_plugin PRIVATE
     ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/checks.cpp
     ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/instance.cpp
-    ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/surroundings.cpp)
+    ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/fake_environment.cpp)
 endif()
 
 # Property tests.

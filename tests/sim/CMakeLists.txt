@@ -5,12 +5,12 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
     sim_healing.cpp sim_members.cpp sim_plugin_faults.cpp sim_upgrades.cpp sim_services.cpp
     sim_witness.cpp oracles_witness.cpp sim_power_cuts.cpp sim_replicas.cpp
     sim_plugin.cpp plugin_under_test.cpp plugin_probe.cpp
-    ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/surroundings.cpp
+    ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/fake_environment.cpp
     plugin_reference.cpp oracles.cpp oracles_elections.cpp oracles_members.cpp oracles_durable.cpp
     oracles_answers.cpp oracles_end.cpp oracles_liveness.cpp sim_marks.cpp sim_profile.cpp
     sim_bounds.cpp sim_loads.cpp sim_islands.cpp sim_replay.cpp sim_shrink.cpp session_model.cpp)
   set_source_files_properties(
-    ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/surroundings.cpp PROPERTIES
+    ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/fake_environment.cpp PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -U_FORTIFY_SOURCE)  # as for that tool
   target_include_directories(rcs_sim PUBLIC ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(rcs_sim PUBLIC rcs_flags rcs_node_process rcs_client)

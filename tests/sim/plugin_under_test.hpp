@@ -15,7 +15,7 @@
 #include "base/result.hpp"
 #include "plugin/registry.hpp"
 #include "raftcs_sim.h"
-#include "tools/raftcs-plugin-check/surroundings.hpp"
+#include "tools/raftcs-plugin-check/fake_environment.hpp"
 
 namespace raftcs::sim {
 

@@ -5,7 +5,7 @@
 #include <cstring>
 #include <utility>
 
-#include "rsm/apart.hpp"
+#include "rsm/decoupled_state.hpp"
 #include "rsm/ops.hpp"
 #include "rsm/replies.hpp"
 #include "sim/spare_machine.hpp"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "files/where.hpp"
+#include "files/paths.hpp"
 #include "sim/sim_world.hpp"
 #include "sim/spare_machine.hpp"
 #include "wire/codec.hpp"

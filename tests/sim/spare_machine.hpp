@@ -1,9 +1,9 @@
 // spare_machine.hpp: a service beside the ledger, that comes, goes and changes its name.
 //
-// It runs apart (rsm/apart.hpp). It answers each command with the name that it was told and its
-// number, so that a replica which knows another name, or lost its state at a change of names, is
-// found out by its replies. It also writes each command into a file, and answers wrongly when the
-// file has anything else than the commands before.
+// It runs apart (rsm/decoupled_state.hpp). It answers each command with the name that it was told
+// and its number, so that a replica which knows another name, or lost its state at a change of
+// names, is found out by its replies. It also writes each command into a file, and answers wrongly
+// when the file has anything else than the commands before.
 #pragma once
 
 #include <string>

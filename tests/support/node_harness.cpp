@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "server/recovery/leap.hpp"
+#include "server/recovery/index_jump.hpp"
 #include "wire/codec.hpp"
 
 namespace raftcs::test {

@@ -11,7 +11,7 @@
 #include "base/result.hpp"
 #include "base/time.hpp"
 #include "config/allow_list.hpp"
-#include "server/core/repeats.hpp"
+#include "server/core/repeated_logs.hpp"
 
 namespace raftcs::server {
 

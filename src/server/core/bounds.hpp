@@ -24,7 +24,7 @@ struct Bounds {
   // is full): under load entries grow instead of multiplying.
   size_t pipelined_batches = 2;
   // From so many to so many commands wait for each other, so long at most, and not for so many
-  // entries after nobody came (sessions/gathering.hpp).
+  // entries after nobody came (sessions/group_commit.hpp).
   uint64_t gather_min = 3;
   uint64_t gather_max = 256;
   DurationNs gather_ns = 2 * kNsPerMs;

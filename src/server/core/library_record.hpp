@@ -1,7 +1,8 @@
 // library_record.hpp: the stored record of which SQLite version ran a service's commands.
 //
 // The file holds a behaviour version and the plugin's version: "4 1.3.0 (SQLite 3.40.1)". An empty
-// file means that a restore has released the service from its old version (recovery/leap.cpp).
+// file means that a restore has released the service from its old version
+// (recovery/index_jump.cpp).
 #pragma once
 
 #include <optional>

@@ -70,7 +70,7 @@ template <>
 struct FieldsOf<Contacts> {
   Place own;                            // this node's advertised addresses
   std::map<NodeId, Mono> little_space;  // when each peer last reported low disk space
-  SecondChoiceReports second_choices;   // see members/second_choice.hpp
+  SecondChoiceReports second_choices;   // see members/leader_priority.hpp
 };
 
 template <>

@@ -131,7 +131,7 @@ struct NodeState {
   // Does the member have disk space, as far as is known?
   bool has_space(NodeId id, Mono now) const;
   bool majority_has_space(Mono now) const;
-  // Did it say so (members/second_choice.hpp)?
+  // Did it say so (members/leader_priority.hpp)?
   bool is_second_choice(NodeId id, Mono at) const { return faulty_services_of(id, at) != 0; }
   uint64_t faulty_services_of(NodeId id, Mono now) const;  // the maximum if it gave no number
   bool is_alone() const { return view.members.members.size() < 2; }

@@ -44,7 +44,7 @@ struct Options {
   std::string peer_listen = "tcp://127.0.0.1:7101";
   std::string client_advertise;  // what clients are told; empty: as in cluster, else what was bound
   std::string peer_advertise;
-  // No settings: what earlier starts have left (start/whereabouts.hpp).
+  // No settings: what earlier starts have left (start/advertised_addresses.hpp).
   Place other_place;                      // perhaps it is reached there; empty: no
   std::vector<std::string> left_clients;  // client addresses that it told before, and no more
   std::string http_listen;                // HOST:PORT of metrics, probes and a page; empty: none

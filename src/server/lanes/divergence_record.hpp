@@ -8,7 +8,7 @@
 
 #include <optional>
 
-#include "files/where.hpp"
+#include "files/paths.hpp"
 #include "server/core/audit_record.hpp"
 
 namespace raftcs::server {

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "server/core/node_state.hpp"
+#include "server/members/address_changes.hpp"
 #include "server/members/eligibility.hpp"
-#include "server/members/moves.hpp"
-#include "server/members/standing.hpp"
+#include "server/members/membership_state.hpp"
 
 namespace raftcs::server {
 

@@ -1,5 +1,5 @@
 // leaderless.hpp: while there is no leader, contacts unreachable members in case they have moved
-// (moves.hpp), and logs those that stay unreachable.
+// (address_changes.hpp), and logs those that stay unreachable.
 //
 // Threads: none.
 #pragma once

@@ -37,7 +37,7 @@ constexpr DurationNs kPreferMaxNs = 300 * kNsPerSecond;
 }  // namespace
 
 LeadershipTransfer::LeadershipTransfer(NodeState& node, Clients& clients, Eligibility& eligibility,
-                                       MemberChanges& changes, const StoragePace& pace)
+                                       MemberChanges& changes, const StorageLatency& pace)
     : node_(node),
       clients_(clients),
       eligibility_(eligibility),

@@ -10,14 +10,14 @@
 #include "server/core/waiting_calls.hpp"
 #include "server/members/eligibility.hpp"
 #include "server/members/member_changes.hpp"
-#include "server/members/storage_pace.hpp"
+#include "server/members/storage_latency.hpp"
 
 namespace raftcs::server {
 
 class LeadershipTransfer {
  public:
   LeadershipTransfer(NodeState& node, Clients& clients, Eligibility& eligibility,
-                     MemberChanges& changes, const StoragePace& pace);
+                     MemberChanges& changes, const StorageLatency& pace);
 
   // The voter to hand over to: one that was not tried in vain, that has disk space and stores
   // no slower than others, that follows, of the highest priority, with the longest log; null:
@@ -65,7 +65,7 @@ class LeadershipTransfer {
   Clients& clients_;
   Eligibility& eligibility_;
   MemberChanges& changes_;
-  const StoragePace& pace_;
+  const StorageLatency& pace_;
   Mono hand_over_at_ = Mono::never();  // leads and should not
   std::set<NodeId> handed_to_;         // in vain, in this leadership
   Mono again_;                         // proposals wait for an attempt: no other one before

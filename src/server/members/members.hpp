@@ -1,18 +1,18 @@
 // members.hpp: the membership and leadership components, in dependency order.
 #pragma once
 
-#include "server/members/absences.hpp"
 #include "server/members/clocks.hpp"
 #include "server/members/contacts.hpp"
 #include "server/members/eligibility.hpp"
 #include "server/members/healing.hpp"
+#include "server/members/leader_priority.hpp"
 #include "server/members/leaderless.hpp"
 #include "server/members/leadership_transfer.hpp"
 #include "server/members/member_changes.hpp"
 #include "server/members/member_facts.hpp"
-#include "server/members/second_choice.hpp"
+#include "server/members/membership_state.hpp"
 #include "server/members/slow_disk.hpp"
-#include "server/members/standing.hpp"
+#include "server/members/unreachable_members.hpp"
 
 namespace raftcs::server {
 
@@ -68,14 +68,14 @@ struct Members {
   Standing standing;
   Eligibility eligibility;
   Contacts contacts;
-  Absences absences;
+  UnreachableMembers absences;
   Clocks clocks;
   Leaderless leaderless;
   MemberChanges changes;
-  StoragePace pace;
+  StorageLatency pace;
   LeadershipTransfer transfer;
   SlowDisk slow_disk;
-  SecondChoice second_choice;
+  LeaderPriority second_choice;
   Healing healing;
 
  private:

@@ -11,14 +11,14 @@
 #pragma once
 
 #include "server/members/leadership_transfer.hpp"
-#include "server/members/storage_pace.hpp"
+#include "server/members/storage_latency.hpp"
 
 namespace raftcs::server {
 
 class SlowDisk {
  public:
   SlowDisk(NodeState& node, Eligibility& eligibility, LeadershipTransfer& transfer,
-           StoragePace& pace)
+           StorageLatency& pace)
       : node_(node), eligibility_(eligibility), transfer_(transfer), pace_(pace) {}
 
   void turn(Mono now);             // behind consensus: entries have left, answers have come
@@ -31,7 +31,7 @@ class SlowDisk {
   NodeState& node_;
   Eligibility& eligibility_;
   LeadershipTransfer& transfer_;
-  StoragePace& pace_;
+  StorageLatency& pace_;
   DurationNs slow_ns_ = 0;     // what it took when it was found slow
   uint32_t quick_writes_ = 0;  // since the last that was not
   Mono again_;                 // no other attempt to hand over before

@@ -7,7 +7,7 @@
 #include "rsm/ops.hpp"
 #include "rsm/snapshot.hpp"
 #include "server/core/admin_json.hpp"
-#include "server/recovery/leap.hpp"
+#include "server/recovery/index_jump.hpp"
 #include "storage/healing.hpp"
 #include "storage/identity_file.hpp"
 #include "storage/record.hpp"

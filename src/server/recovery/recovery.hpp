@@ -5,7 +5,8 @@
 // every session there was, and a configuration of itself alone. The new id is the new
 // epoch: members of the old cluster, and clients that know the old id, refuse the new one and are
 // refused by it, so that what the others may still hold never mixes in. At its first start the log
-// goes on far ahead, for the others may have given numbers that this one does not know (leap.hpp).
+// goes on far ahead, for the others may have given numbers that this one does not know
+// (index_jump.hpp).
 //
 // What must hold: the identity changes before the log. A crash in between leaves a node that
 // nobody votes for and that cannot lead; running it again finishes the work. The other order

@@ -6,7 +6,7 @@
 
 #include "server/core/library_record.hpp"
 #include "server/recovery/archive.hpp"
-#include "server/recovery/leap.hpp"
+#include "server/recovery/index_jump.hpp"
 #include "server/recovery/recovery.hpp"
 #include "storage/create.hpp"
 #include "storage/identity_file.hpp"

@@ -3,7 +3,7 @@
 // An empty data directory gets a random cluster id, the backup as its snapshot, the archived log up
 // to the recovery target (archive.hpp), and the two entries that end an old cluster (recovery.hpp).
 // The snapshot lists only this node, so former members are not contacted. The log index jumps ahead
-// before the node runs (leap.hpp), so joining members need a snapshot.
+// before the node runs (index_jump.hpp), so joining members need a snapshot.
 //
 // Invariant: `restoring` is written first and becomes `restored` last, so an interrupted restore is
 // detected and redone, never served. Both files hold the backup header, so a server restarted with

@@ -1,5 +1,5 @@
-// replicas.hpp: this member's replicas of the decoupled services (rsm/apart.hpp). Routes each event
-// to the ServiceReplica that it concerns, and answers questions about all of them.
+// replicas.hpp: this member's replicas of the decoupled services (rsm/decoupled_state.hpp). Routes
+// each event to the ServiceReplica that it concerns, and answers questions about all of them.
 #pragma once
 
 #include <map>

@@ -10,7 +10,7 @@
 
 #include "server/core/node_state.hpp"
 #include "server/sessions/admission.hpp"
-#include "server/sessions/gathering.hpp"
+#include "server/sessions/group_commit.hpp"
 
 namespace raftcs::server {
 
@@ -63,7 +63,7 @@ class Proposals {
   size_t committed_ = 0;  // prefix of proposals_ that is committed
   Mono last_at_;
   LogTime last_time_;
-  Gathering gathering_;
+  GroupCommit gathering_;
   Mono due_at_ = Mono::never();
 };
 

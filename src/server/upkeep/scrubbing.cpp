@@ -15,7 +15,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "files/where.hpp"
+#include "files/paths.hpp"
 
 namespace raftcs::server {
 

@@ -2,7 +2,7 @@
 // meanwhile (stall_detector.cpp).
 #pragma once
 
-#include "server/core/repeats.hpp"
+#include "server/core/repeated_logs.hpp"
 #include "server/members/eligibility.hpp"
 #include "server/members/leadership_transfer.hpp"
 

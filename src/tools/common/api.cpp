@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <ctime>
 
-#include "common/lookout.hpp"
+#include "common/connection_monitor.hpp"
 
 namespace tools {
 namespace {

@@ -137,7 +137,8 @@ Answer answer_to(const Error& error) {
 }
 
 template <class Stream>
-class Connection : public Crowd::Member, public std::enable_shared_from_this<Connection<Stream>> {
+class Connection : public ConnectionLimiter::Member,
+                   public std::enable_shared_from_this<Connection<Stream>> {
  public:
   Connection(std::unique_ptr<Stream> stream, Surroundings& surroundings)
       : stream_(std::move(stream)), around_(surroundings) {
@@ -175,7 +176,7 @@ class Connection : public Crowd::Member, public std::enable_shared_from_this<Con
     if (std::exchange(is_answering_, false)) --around_.answering;
   }
   void give_time(std::chrono::seconds time) {
-    around_.crowd.set_deadline(*this, Crowd::Clock::now() + time);
+    around_.crowd.set_deadline(*this, ConnectionLimiter::Clock::now() + time);
   }
 
   // ---- requests
@@ -230,7 +231,7 @@ class Connection : public Crowd::Member, public std::enable_shared_from_this<Con
     ++around_.answering;
     is_answering_ = true;
     // The cluster's answer has a time limit of its own.
-    around_.crowd.set_deadline(*this, Crowd::Clock::time_point::max());
+    around_.crowd.set_deadline(*this, ConnectionLimiter::Clock::time_point::max());
     const std::string body = std::move(parser_->get().body());
     around_.gateway.run(request_, body, [self = self()](Answer answer) {
       self->write(std::move(answer), self->parser_->get().keep_alive());

@@ -1,15 +1,15 @@
 // connection.hpp: one connection of HTTP/1.1, plain or with TLS: requests one after the other, or a
 // stream of events.
 //
-// Invariant: whatever a client does or fails to do, it holds only its slot in the Crowd, and only
-// for a limited time.
+// Invariant: whatever a client does or fails to do, it holds only its slot in the
+// ConnectionLimiter, and only for a limited time.
 //
 // Threads: the one that runs the loop.
 #pragma once
 
 #include <boost/asio/ssl/context.hpp>
 
-#include "raftcs-gateway/crowd.hpp"
+#include "raftcs-gateway/connection_limiter.hpp"
 #include "raftcs-gateway/gateway.hpp"
 #include "raftcs-gateway/transport.hpp"
 
@@ -18,7 +18,7 @@ namespace gateway {
 // What all connections share; outlives them.
 struct Surroundings {
   Gateway& gateway;
-  Crowd& crowd;
+  ConnectionLimiter& crowd;
   bool is_ending = false;  // each connection ends with the answer that it is at
   size_t answering = 0;    // requests that have come whole and are not answered yet
 };

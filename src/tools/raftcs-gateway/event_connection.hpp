@@ -12,18 +12,18 @@
 #include <string>
 #include <utility>
 
-#include "raftcs-gateway/crowd.hpp"
+#include "raftcs-gateway/connection_limiter.hpp"
 #include "raftcs-gateway/subscription.hpp"
 #include "raftcs-gateway/transport.hpp"
 
 namespace gateway {
 
 template <class Stream>
-class EventConnection : public Crowd::Member,
+class EventConnection : public ConnectionLimiter::Member,
                         public std::enable_shared_from_this<EventConnection<Stream>> {
  public:
   EventConnection(std::unique_ptr<Stream> stream, std::shared_ptr<Subscription> subscription,
-                  Crowd& crowd)
+                  ConnectionLimiter& crowd)
       : stream_(std::move(stream)),
         subscription_(std::move(subscription)),
         crowd_(crowd),
@@ -84,13 +84,14 @@ class EventConnection : public Crowd::Member,
   void write(std::string text) {
     is_writing_ = true;
     text_ = std::move(text);
-    crowd_.set_deadline(*this, Crowd::Clock::now() + kReadingTime);
+    crowd_.set_deadline(*this, ConnectionLimiter::Clock::now() + kReadingTime);
     crowd_.set_bytes(*this, text_.size());
     boost::asio::async_write(*stream_, boost::asio::buffer(text_),
                              [self = this->shared_from_this()](const Error& error, size_t) {
                                self->is_writing_ = false;
                                if (error || self->is_refused_) return self->end();
-                               self->crowd_.set_deadline(*self, Crowd::Clock::time_point::max());
+                               self->crowd_.set_deadline(
+                                   *self, ConnectionLimiter::Clock::time_point::max());
                                std::string().swap(self->text_);  // clear() would keep the memory
                                self->crowd_.set_bytes(*self, 0);
                                self->crowd_.served(*self);
@@ -111,7 +112,7 @@ class EventConnection : public Crowd::Member,
 
   const std::unique_ptr<Stream> stream_;
   const std::shared_ptr<Subscription> subscription_;
-  Crowd& crowd_;
+  ConnectionLimiter& crowd_;
   boost::asio::steady_timer tick_;
   std::string text_;
   bool has_head_ = false, is_writing_ = false, is_refused_ = false;

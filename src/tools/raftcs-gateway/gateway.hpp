@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "raftcs-gateway/cluster.hpp"
-#include "raftcs-gateway/crowd.hpp"
+#include "raftcs-gateway/connection_limiter.hpp"
 #include "raftcs-gateway/message.hpp"
 #include "raftcs-gateway/routing.hpp"
 #include "raftcs-gateway/subscription.hpp"

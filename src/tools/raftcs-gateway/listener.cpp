@@ -56,7 +56,7 @@ void Listener::watch_times() {
   second_.expires_after(kLookEvery);
   second_.async_wait([this](const Error& error) {
     if (error) return;
-    around_.crowd.end_late(Crowd::Clock::now());
+    around_.crowd.end_late(ConnectionLimiter::Clock::now());
     watch_times();
   });
 }

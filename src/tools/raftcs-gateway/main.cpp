@@ -162,7 +162,7 @@ class Program {
   boost::asio::signal_set signals_{io_, SIGINT, SIGTERM, SIGHUP};
   gateway::Cluster cluster_;
   gateway::Gateway gateway_;
-  gateway::Crowd crowd_{take_all_descriptors(), kHeldBytesMax};
+  gateway::ConnectionLimiter crowd_{take_all_descriptors(), kHeldBytesMax};
   gateway::Surroundings surroundings_{gateway_, crowd_};
   gateway::Listener listener_;
   boost::asio::steady_timer last_answers_{io_};

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "raftcs_plugin.h"
-#include "surroundings.hpp"
+#include "fake_environment.hpp"
 
 namespace plugin_check {
 

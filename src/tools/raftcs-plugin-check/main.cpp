@@ -16,10 +16,10 @@
 
 #include "calls.hpp"
 #include "checks.hpp"
-#include "common/apart.hpp"
+#include "common/forked_call.hpp"
 #include "common/api.hpp"
 #include "common/payload.hpp"
-#include "common/rehearsal.hpp"
+#include "common/replay_process.hpp"
 #include "common/text.hpp"
 #include "raftcs.h"
 

@@ -10,7 +10,7 @@ namespace {
 using Requests = std::vector<wire::Request>;
 
 // A session, and others on its link.
-struct Crowd : Bound {
+struct ConnectionLimiter : Bound {
   // Gives how many commands the new sessions have sent.
   size_t add(size_t sessions, uint64_t commands_of_each) {
     for (size_t i = 0; i < sessions; ++i) {
@@ -56,7 +56,7 @@ struct Crowd : Bound {
 
 TEST(ClientWindow, ABurstWaitsOnlyOnACrowdedLink) {  // kAllowedAtFirst, kCrowdedFrom
   for (const size_t others : {0, 4'095, 4'096}) {
-    Crowd w;
+    ConnectionLimiter w;
     w.add(others / 1'000, 1'000);
     ASSERT_EQ(w.add(1, others % 1'000), others);
     EXPECT_EQ(w.burst(900).size(), others < 4'096 ? 900u : 16u) << others;
@@ -64,12 +64,12 @@ TEST(ClientWindow, ABurstWaitsOnlyOnACrowdedLink) {  // kAllowedAtFirst, kCrowde
 }
 
 TEST(ClientWindow, ManySessionsThatBurstAtOnceSendLittleEach) {
-  Crowd w;
+  ConnectionLimiter w;
   EXPECT_EQ(w.add(200, 300), 14 * 300 + 186 * 16u);
 }
 
 TEST(ClientWindow, ASlowStartDoublesWithEachRoundTripAndKeepsTheOrder) {
-  Crowd w;
+  ConnectionLimiter w;
   w.crowd();
   std::vector<size_t> rounds;
   uint64_t next_id = 1;
@@ -81,14 +81,14 @@ TEST(ClientWindow, ASlowStartDoublesWithEachRoundTripAndKeepsTheOrder) {
 }
 
 TEST(ClientWindow, GrowsOnlyWhileItIsUsed) {
-  Crowd w;
+  ConnectionLimiter w;
   w.crowd();
   for (int round = 0; round < 200; ++round) w.answer(w.burst(12));
   EXPECT_EQ(w.burst(900).size(), 24u);
 }
 
 TEST(ClientWindow, IsWideAgainWhenTheCrowdIsGone) {
-  Crowd w;
+  ConnectionLimiter w;
   w.crowd();
   const Requests first = w.burst(900);
   w.answer(w.of_others);
@@ -96,7 +96,7 @@ TEST(ClientWindow, IsWideAgainWhenTheCrowdIsGone) {
 }
 
 TEST(ClientWindow, CommandsThatStandHoldUpOthersOnlyForAWhile) {  // kWidenAfterNs
-  Crowd w;
+  ConnectionLimiter w;
   w.crowd();
   ASSERT_EQ(w.burst(900).size(), 16u);
   EXPECT_EQ(w.wait(900 * kMs).size(), 0u);
@@ -107,7 +107,7 @@ TEST(ClientWindow, CommandsThatStandHoldUpOthersOnlyForAWhile) {  // kWidenAfter
 }
 
 TEST(ClientWindow, ARefusalEndsTheSlowStart) {
-  Crowd w;
+  ConnectionLimiter w;
   w.crowd();
   const Requests second = w.answer(w.burst(900));
   ASSERT_EQ(second.size(), 32u);
@@ -121,7 +121,7 @@ TEST(ClientWindow, ARefusalEndsTheSlowStart) {
 
 // As the first command to a new cluster may be.
 TEST(ClientWindow, ARefusalIsForgottenWhenLittleIsSent) {
-  Crowd w;
+  ConnectionLimiter w;
   const wire::Request first = w.burst(1).at(0);
   w.give(w.link, wire::RequestError{first.channel, first.id, RAFTCS_ERR_BUSY, 20, ""});
   w.answer(w.wait(100 * kMs));
@@ -130,7 +130,7 @@ TEST(ClientWindow, ARefusalIsForgottenWhenLittleIsSent) {
 }
 
 TEST(ClientWindow, AnswersToWhatWentBeforeARefusalDoNotUndoIt) {
-  Crowd w;
+  ConnectionLimiter w;
   Requests accepted = w.burst(3'000);
   const wire::Request last = accepted.back();
   accepted.pop_back();

@@ -9,7 +9,7 @@
 namespace raftcs::isolated::TEST_FILE {
 namespace {
 
-std::string receive(net::PrivateLine& line, int64_t within_ms) {
+std::string receive(net::IpcChannel& line, int64_t within_ms) {
   const Mono until = sys::mono_in_ms(within_ms);
   Bytes frame;
   for (net::Poller poller; !line.receive(&frame); poller.wait(until)) {
@@ -21,9 +21,9 @@ std::string receive(net::PrivateLine& line, int64_t within_ms) {
 }
 
 TEST(ReplyChannel, HoldsAnswersForAMomentOnly) {  // kHeldNs, kHeldBytesMax
-  net::PrivateLine node = net::PrivateLine::listen(net::PrivateLine::Kind::kStream).value();
+  net::IpcChannel node = net::IpcChannel::listen(net::IpcChannel::Kind::kStream).value();
   const auto line =
-      std::make_shared<ReplyChannel>(net::PrivateLine::connect(node.address()).value());
+      std::make_shared<ReplyChannel>(net::IpcChannel::connect(node.address()).value());
   ASSERT_EQ(receive(node, 0), "nothing");  // takes the connection
   const std::vector<Bytes> queries = {Bytes::copy("a"), Bytes::copy("b"), Bytes::copy("c"),
                                       Bytes::copy("d")};
@@ -49,7 +49,7 @@ TEST(ReplyChannel, HoldsAnswersForAMomentOnly) {  // kHeldNs, kHeldBytesMax
 
   ASSERT_TRUE(node.send(queries[0]).is_ok());
   ASSERT_EQ(line->wait_for_query().str(), "a");
-  { const net::PrivateLine gone = std::move(node); }
+  { const net::IpcChannel gone = std::move(node); }
   EXPECT_FALSE(line->answer(Bytes::copy("to nobody")));
 }
 

@@ -17,7 +17,7 @@
 #include "net/poller.hpp"
 #include "net/server_sockets.hpp"
 #include "sys/clock.hpp"
-#include "sys/names.hpp"
+#include "sys/resolver.hpp"
 
 namespace raftcs::net::TEST_FILE {
 namespace {

@@ -17,7 +17,7 @@ TEST(Library, IsNamedInTheVersion) {
   EXPECT_EQ(library("1.1.0 (SQLite 3.40.1)", 4), "") << "it does not have this behaviour version";
 }
 
-TEST(Library, MayBeAnotherOneFromABehaviourVersionOn) {  // plugins/sql/moving.cpp
+TEST(Library, MayBeAnotherOneFromABehaviourVersionOn) {  // plugins/sql/two_engines.cpp
   const std::string moving = "1.1.0 (SQLite 3.53.2), before version 3 1.0.0 (SQLite 3.40.1)";
   EXPECT_EQ(library(moving, 1), "SQLite 3.40.1");
   EXPECT_EQ(library(moving, 2), "SQLite 3.40.1");

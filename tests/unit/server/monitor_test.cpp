@@ -137,7 +137,7 @@ TEST(Probes, ALoopThatStandsIsDeadAndALogThatIsReadIsNot) {
 }
 
 // kLostElectionTimeouts
-TEST(Absences, TheLeaderSaysWhoIsLostAndBack) {
+TEST(UnreachableMembers, TheLeaderSaysWhoIsLostAndBack) {
   NodeHarness cluster(3);
   const uint64_t leader = cluster.wait_for_leader();
   const uint64_t other = leader % 3 + 1, third = other % 3 + 1;
@@ -159,7 +159,7 @@ TEST(Absences, TheLeaderSaysWhoIsLostAndBack) {
 }
 
 // A leader of long standing remembers when it heard a member that is silent for long.
-TEST(Absences, LongOnesAreToldAsLongAsTheyAre) {
+TEST(UnreachableMembers, LongOnesAreToldAsLongAsTheyAre) {
   NodeHarness cluster(3);
   const uint64_t leader = cluster.wait_for_leader();
   const uint64_t other = leader % 3 + 1;

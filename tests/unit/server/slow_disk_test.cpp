@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "server/members/storage_pace.hpp"
+#include "server/members/storage_latency.hpp"
 #include "support/node_harness.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -112,11 +112,11 @@ TEST(SlowDisk, APriorityDoesNotMoveLeadershipToAndFro) {
 
 // --- the measure --------------------------------------------------------------------------------
 
-using server::StoragePace;
+using server::StorageLatency;
 constexpr NodeId kA(1), kB(2), kC(3);
 
 // Entries of which each member takes its time.
-void follow(StoragePace& pace, int count, const std::map<NodeId, DurationNs>& takes, Mono* now) {
+void follow(StorageLatency& pace, int count, const std::map<NodeId, DurationNs>& takes, Mono* now) {
   static uint64_t last = 0;
   for (int i = 0; i < count; ++i) {
     *now = *now + kNsPerSecond;
@@ -130,12 +130,12 @@ void follow(StoragePace& pace, int count, const std::map<NodeId, DurationNs>& ta
   }
 }
 
-TEST(StoragePace, KnowsNobodyAtFirst) {  // kSamples
-  StoragePace pace;
+TEST(StorageLatency, KnowsNobodyAtFirst) {  // kSamples
+  StorageLatency pace;
   Mono now{kNsPerSecond};
   EXPECT_FALSE(pace.is_slow(kA));
   EXPECT_EQ(pace.quickest(), NodeId());
-  follow(pace, StoragePace::kSamples - 1, {{kA, 50 * kMs}, {kB, kMs}}, &now);
+  follow(pace, StorageLatency::kSamples - 1, {{kA, 50 * kMs}, {kB, kMs}}, &now);
   EXPECT_FALSE(pace.is_slow(kA));
   follow(pace, 1, {{kA, 50 * kMs}, {kB, kMs}}, &now);
   EXPECT_TRUE(pace.is_slow(kA));
@@ -143,8 +143,8 @@ TEST(StoragePace, KnowsNobodyAtFirst) {  // kSamples
   EXPECT_EQ(pace.quickest(), kB);
 }
 
-TEST(StoragePace, LooksAtTheMedianAndAtWhatMatters) {  // kSlowTimes, kSlowNs
-  StoragePace pace;
+TEST(StorageLatency, LooksAtTheMedianAndAtWhatMatters) {  // kSlowTimes, kSlowNs
+  StorageLatency pace;
   Mono now{kNsPerSecond};
   follow(pace, 16, {{kA, kMs}, {kB, kMs}, {kC, 90 * kMs}}, &now);
   follow(pace, 7, {{kA, 80 * kMs}, {kB, kMs}, {kC, 90 * kMs}}, &now);
@@ -157,8 +157,8 @@ TEST(StoragePace, LooksAtTheMedianAndAtWhatMatters) {  // kSlowTimes, kSlowNs
 }
 
 // It may be everywhere already, and would seem to have taken no time.
-TEST(StoragePace, AnEntryOfAnEarlierTurnIsNotFollowed) {
-  StoragePace pace;
+TEST(StorageLatency, AnEntryOfAnEarlierTurnIsNotFollowed) {
+  StorageLatency pace;
   Mono now{kNsPerSecond};
   follow(pace, 1, {{kA, kMs}}, &now);
   const Index next(1'000'000);
@@ -167,10 +167,10 @@ TEST(StoragePace, AnEntryOfAnEarlierTurnIsNotFollowed) {
   EXPECT_TRUE(pace.wants(next.next(), now + kNsPerSecond));
 }
 
-TEST(StoragePace, WhoDoesNotAnswerIsSlowAndHoldsUpNobody) {
-  StoragePace pace;
+TEST(StorageLatency, WhoDoesNotAnswerIsSlowAndHoldsUpNobody) {
+  StorageLatency pace;
   Mono now{kNsPerSecond};
-  for (uint64_t i = 1; i <= StoragePace::kSamples; ++i) {
+  for (uint64_t i = 1; i <= StorageLatency::kSamples; ++i) {
     now = now + 10 * kNsPerSecond;
     ASSERT_TRUE(pace.wants(Index(i), now));
     pace.sent(Index(i), {kA, kB}, now);

@@ -5,7 +5,7 @@
 
 #include "common/api.hpp"
 #include "raftcs/sql/csv_table.hpp"
-#include "raftcs/sql/saved_text.hpp"
+#include "raftcs/sql/text_encoding.hpp"
 
 namespace tools::TEST_FILE {
 namespace {

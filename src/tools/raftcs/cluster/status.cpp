@@ -13,8 +13,8 @@
 #include <map>
 
 #include "common/text.hpp"
-#include "raftcs/cluster/asking.hpp"
-#include "raftcs/cluster/judgement.hpp"
+#include "raftcs/cluster/status_poll.hpp"
+#include "raftcs/cluster/health_check.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/process/interrupt.hpp"
 

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "raftcs/cluster/asking.hpp"
+#include "raftcs/cluster/status_poll.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/explain/explanation.hpp"
 

@@ -1,6 +1,6 @@
 // explanation_leader.cpp: why is there no leader? And what to say when nothing was asked.
-#include "raftcs/cluster/judgement.hpp"
-#include "raftcs/explain/explaining.hpp"
+#include "raftcs/cluster/health_check.hpp"
+#include "raftcs/explain/explanation_common.hpp"
 
 namespace tools {
 

@@ -1,5 +1,5 @@
 // explanation_member.cpp: why does a member not catch up?
-#include "raftcs/explain/explaining.hpp"
+#include "raftcs/explain/explanation_common.hpp"
 
 namespace tools {
 

@@ -1,7 +1,7 @@
 // explanation_session.cpp: why does a session wait?
 #include <cmath>
 
-#include "raftcs/explain/explaining.hpp"
+#include "raftcs/explain/explanation_common.hpp"
 
 namespace tools {
 

@@ -13,7 +13,7 @@
 #include "common/text.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/process/job.hpp"
-#include "raftcs/process/kept_command.hpp"
+#include "raftcs/process/supervised_command.hpp"
 #include "raftcs_kv.hpp"
 #include "raftcs_msgpack.hpp"
 
@@ -126,7 +126,7 @@ class Holder {
     setenv("RAFTCS_LOCK", lock_.name.c_str(), 1);
     setenv("RAFTCS_FENCE", std::to_string(fence).c_str(), 1);
     if (behind_job_) signal(SIGTSTP, SIG_IGN);  // the lock is kept while the command stands
-    KeptCommand command(lock_.command);
+    SupervisedCommand command(lock_.command);
     while (command.running()) {
       look(kLookMs);
       if (const int signal = g_signal; signal != 0) {

@@ -1,5 +1,5 @@
 // replay.cpp: `raftcs replay`: a plugin steps through the log of a stopped node.
-#include "common/rehearsal.hpp"
+#include "common/replay_process.hpp"
 #include "raftcs/context.hpp"
 
 namespace tools {

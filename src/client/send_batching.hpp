@@ -1,0 +1,54 @@
+// send_batching.hpp: how many commands the client's thread waits for before it sends any.
+//
+// Callers that get their replies together mostly send their next commands at once. The first of
+// these would be sent in a frame of its own, and each frame wakes two threads of the leader.
+// The leader waits for the others anyway (decision 0055), so they wait here and share a frame.
+// If they do not all come in time, nothing waits for a while.
+//
+// What must hold: no call waits longer than kReturnNs, and only commands wait.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+
+#include "base/time.hpp"
+
+namespace raftcs::client {
+
+class Returns {
+ public:
+  // So many commands have got their replies in one turn.
+  void answered(size_t commands, Mono now) {
+    if (commands < kReturnsMin || commands > kReturnsMax || expected_ > 0) return;
+    if (pause_ > 0) {
+      --pause_;
+      return;
+    }
+    expected_ = commands;
+    until_ = now + kReturnNs;
+  }
+  // The thread has taken so many calls, in a turn that it had for any reason.
+  void taken(size_t calls, Mono now) {
+    expected_ -= std::min(expected_, calls);
+    if (expected_ == 0 || now < until_) return;
+    expected_ = 0;
+    pause_ = kPausedTurns;
+  }
+  // A call that is no command has come.
+  void hurry() { expected_ = 0; }
+
+  bool are_enough(size_t calls) const { return calls > 0 && calls >= expected_; }
+  Mono due() const { return expected_ > 0 ? until_ : Mono::never(); }  // of a turn without them
+
+ private:
+  static constexpr size_t kReturnsMin = 8;
+  static constexpr size_t kReturnsMax = 256;  // more cost more than their frames
+  static constexpr DurationNs kReturnNs = kNsPerMs;
+  static constexpr size_t kPausedTurns = 32;
+
+  size_t expected_ = 0;
+  size_t pause_ = 0;  // turns with replies, after which nothing waits
+  Mono until_;
+};
+
+}  // namespace raftcs::client

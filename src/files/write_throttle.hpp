@@ -1,0 +1,38 @@
+// write_throttle.hpp: throttles page writes to a disk shared with the log.
+//
+// The kernel buffers writes until a sync, and a log sync then waits for all of them. So pages are
+// written in runs of kRunBytes, each followed by an equally long pause. Throttling stops while
+// commands dirty pages faster than that: otherwise each layer would be larger than the last,
+// increasing disk usage and restart time.
+//
+// Threads: one.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+#include "base/time.hpp"
+#include "sys/file_system.hpp"
+
+namespace raftcs::files {
+
+class Pace {
+ public:
+  // Without `shares_disk` it does nothing. `is_behind` may change meanwhile.
+  Pace(bool shares_disk, const std::atomic<bool>& is_behind);
+
+  Status wrote(sys::File& file, size_t bytes);
+  // Makes it empty from its end on. To free all its blocks at once keeps the disk as busy.
+  void shrink(sys::File& file);
+
+ private:
+  void rest();
+
+  const bool shares_disk_;
+  const std::atomic<bool>& is_behind_;
+  Mono since_;
+  size_t unsynced_ = 0;
+};
+
+}  // namespace raftcs::files

@@ -1,0 +1,70 @@
+// snapshot_receiver.hpp: a snapshot that a program streams over a separate channel while it handles
+// calls.
+//
+// Threads: any; a dedicated thread receives the chunks.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "net/ipc_channel.hpp"
+#include "raftcs_plugin.h"
+#include "sys/descriptors.hpp"
+
+namespace raftcs::isolated {
+
+// A snapshot, in the parts in which it came.
+struct Image {
+  std::vector<Bytes> parts;
+  uint64_t bytes = 0;
+  uint32_t snapshot_version = 1;
+  uint64_t index = 0;
+  void add(Bytes part) {
+    bytes += part.size();
+    parts.push_back(std::move(part));
+  }
+};
+
+class Saving {
+ public:
+  // No part may take longer than `timeout_ns`. `end_fd`: of the program's process; -1: none.
+  static Result<std::shared_ptr<Saving>> begin(net::IpcChannel::Kind kind, Image about,
+                                               DurationNs timeout_ns, int end_fd);
+  ~Saving();
+
+  const std::string& address() const { return address_; }  // where the program is to write it
+  // The program has ended. If the snapshot is not complete by now, it never will be.
+  void give_up();
+  bool is_over() const;
+  std::shared_ptr<const Image> image() const;  // null: it is not complete, or never will be
+  // Waits for all parts. `is_cancelled` may be empty. Without `keeps_parts`, image() loses them.
+  raftcs_status_t write(const raftcs_writer_t* writer, const std::function<bool()>& is_cancelled,
+                        bool keeps_parts) const;
+  bool found_corruption() const { return found_corruption_; }
+
+ private:
+  Saving(net::IpcChannel line, Image about, DurationNs timeout_ns, int end_fd);
+  void run();
+  bool take(const Bytes& frame);  // false: that was the last one
+  void end(bool complete);
+
+  const std::string address_;
+  const DurationNs timeout_ns_;
+  net::IpcChannel line_;
+  const sys::Descriptor end_;
+  net::Waker waker_;
+  std::atomic<bool> found_corruption_{false};
+  mutable std::mutex mutex_;  // of what follows
+  mutable std::condition_variable news_;
+  std::shared_ptr<Image> image_;
+  bool over_ = false, complete_ = false;
+  std::thread thread_;
+};
+
+}  // namespace raftcs::isolated

@@ -1,0 +1,120 @@
+// idempotency_keys.cpp: see idempotency_keys.hpp.
+#include "rsm/idempotency_keys.hpp"
+
+#include <utility>
+
+namespace raftcs::rsm {
+namespace {
+
+constexpr uint64_t kNamedBytes = 256;  // of each besides its key and reply
+
+uint64_t bytes_of(const NamedReply& named) {
+  return kNamedBytes + named.key->size() + named.data.size();
+}
+
+}  // namespace
+
+uint64_t Names::find(std::string_view key) const {
+  const auto found = by_key_.find(key);
+  return found == by_key_.end() ? 0 : found->second;
+}
+
+const NamedReply& Names::at(uint64_t num) const {
+  return (*blocks_[num / kNamesBlock - first_ / kNamesBlock].names)[num % kNamesBlock];
+}
+
+// A block that a snapshot reads stays as it is.
+NamesBlock& Names::to_change(Block& block) {
+  if (block.views != views_) {
+    auto copy = std::make_shared<NamesBlock>();
+    copy->reserve(kNamesBlock);
+    *copy = *block.names;
+    block = {std::move(copy), views_};
+  }
+  return *block.names;
+}
+
+NamedReply& Names::change(uint64_t num) {
+  return to_change(blocks_[num / kNamesBlock - first_ / kNamesBlock])[num % kNamesBlock];
+}
+
+void Names::add(NamedReply&& named) {
+  const uint64_t num = next_;
+  if (blocks_.empty() || num % kNamesBlock == 0) {
+    blocks_.push_back({std::make_shared<NamesBlock>(num % kNamesBlock), views_});
+    blocks_.back().names->reserve(kNamesBlock);
+  }
+  if (named.state != NamedReply::State::gone) {
+    bytes_ += bytes_of(named);
+    by_key_.emplace(*named.key, num);
+  }
+  to_change(blocks_.back()).push_back(std::move(named));
+  ++next_;
+}
+
+uint64_t Names::begin(std::string&& key, uint64_t same, LogTime until) {
+  NamedReply named;
+  named.state = NamedReply::State::running;
+  named.same = same;
+  named.until = until;
+  named.key = std::make_shared<const std::string>(std::move(key));
+  add(std::move(named));
+  return next_ - 1;
+}
+
+void Names::answer(uint64_t num, int32_t app_code, Index index, const Bytes& data) {
+  NamedReply& named = change(num);
+  named.state = NamedReply::State::answered;
+  named.app_code = app_code;
+  named.index = index;
+  named.data = data;
+  bytes_ += data.size();
+}
+
+void Names::forget(uint64_t num) {
+  NamedReply& named = change(num);
+  bytes_ -= bytes_of(named);
+  by_key_.erase(*named.key);
+  named = {};
+}
+
+void Names::wait(uint64_t num, Index index) {
+  NamedReply& named = change(num);
+  named.state = NamedReply::State::waiting;
+  named.index = index;
+}
+
+const std::vector<Apart::Command>& Names::others(uint64_t num) const {
+  static const std::vector<Apart::Command> kNobody;
+  const auto found = others_.find(num);
+  return found == others_.end() ? kNobody : found->second;
+}
+
+std::vector<Apart::Command> Names::take_others(uint64_t num) {
+  auto taken = others_.extract(num);
+  return taken.empty() ? std::vector<Apart::Command>() : std::move(taken.mapped());
+}
+
+void Names::expire(LogTime now) {
+  while (first_ != next_) {
+    const NamedReply& oldest = at(first_);
+    if (oldest.state != NamedReply::State::gone) {
+      if (oldest.state != NamedReply::State::answered || oldest.until > now) return;
+      bytes_ -= bytes_of(oldest);
+      by_key_.erase(*oldest.key);
+    }
+    if (++first_ % kNamesBlock == 0) blocks_.pop_front();
+  }
+}
+
+NamesView Names::view() const {
+  NamesView view{first_, next_, {}, others_};
+  for (const Block& block : blocks_) view.blocks.push_back(block.names);
+  ++views_;
+  return view;
+}
+
+void Names::set_first(uint64_t num) { first_ = next_ = num; }
+void Names::restore(NamedReply&& named) { add(std::move(named)); }
+
+}  // namespace raftcs::rsm

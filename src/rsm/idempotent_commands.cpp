@@ -1,0 +1,110 @@
+// idempotent_commands.cpp: a command with an idempotency key runs once, across retries and senders.
+//
+// Idempotency keys are scoped to a service and the owner of the access key. Deduplication within a
+// session (commands.cpp) still applies: a reply found by key is cached in the session too.
+#include <algorithm>
+
+#include "rsm/applier.hpp"
+
+namespace raftcs::rsm {
+namespace {
+
+// The owner's length keeps one owner's names apart from those of another.
+std::string key_of(const CommandView& op) {
+  ByteWriter key(op.name->owner.size() + op.name->name.size() + 16);
+  key.varint(op.service.value);
+  key.blob(op.name->owner);
+  key.raw(op.name->name.data(), op.name->name.size());
+  return {reinterpret_cast<const char*>(key.data()), key.size()};
+}
+
+LogTime later(LogTime now, uint64_t ms) {
+  const uint64_t left = static_cast<uint64_t>(INT64_MAX - now.ns) / kNsPerMs;
+  return now + static_cast<DurationNs>(std::min(ms, left)) * kNsPerMs;
+}
+
+}  // namespace
+
+// True: it is answered, or will be with the one that has the name. Else it runs, as number *name.
+Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* name) {
+  std::string key = key_of(op);
+  uint64_t num = s_.names.find(key);
+  if (num != 0 && s_.names.at(num).state == NamedReply::State::running) {
+    RCS_TRY(flush());  // its answer must be known first
+    num = s_.names.find(key);
+  }
+  const uint64_t same =
+      op.name->same != 0 ? op.name->same : hash64(0, op.payload.data(), op.payload.size());
+  if (num == 0) {
+    const Apart* apart = s_.service(op.service)->apart.get();
+    if (apart != nullptr && apart->stands) return false;  // it is refused, and takes no name
+    if (s_.names.count() >= s_.limits.names_max || s_.names.bytes() >= s_.limits.name_bytes_max) {
+      refuse_for_ever(op, session, ReplyKind::too_many_names);
+      return true;
+    }
+    *name = s_.names.begin(std::move(key), same, later(now_, op.name->keep_ms));
+    return false;
+  }
+  const NamedReply& known = s_.names.at(num);
+  if (known.same != same) {
+    refuse_for_ever(op, session, ReplyKind::name_misuse);
+  } else if (known.state == NamedReply::State::waiting) {
+    wait_for(num, op, session);
+  } else {
+    give(known, op, session);
+    add_reply(op, ReplyKind::duplicate, known.app_code, known.data, known.index);
+  }
+  return true;
+}
+
+// It counts as what earlier entries left, unless this one made it.
+void Applier::give(const NamedReply& known, const CommandView& op, Session* session) {
+  CachedReply reply{CachedReply::State::applied, known.app_code, op.digest, known.index,
+                    known.data};
+  session->highest_request = std::max(session->highest_request, op.id);
+  ReplyCache& replies = session->replies;
+  if (known.index == index_) {
+    replies.begin(op.id);
+    s_.reply_bytes += replies.end(op.id, std::move(reply));
+  } else {
+    replies.reserve(op.id);
+    s_.reply_bytes += replies.settle(op.id, std::move(reply));
+  }
+}
+
+// A copy of it may come later, when the name has been given up: it does not run then.
+void Applier::refuse_for_ever(const CommandView& op, Session* session, ReplyKind kind) {
+  CachedReply* place = session->replies.reserve(op.id);
+  place->state = kind == ReplyKind::name_misuse ? CachedReply::State::name_misuse
+                                                : CachedReply::State::too_many_names;
+  place->digest = op.digest;
+  place->index = index_;
+  add_reply(op, kind, 0, {}, index_);
+}
+
+void Applier::wait_for(uint64_t name, const CommandView& op, Session* session) {
+  const Index entry = s_.names.at(name).index;
+  CachedReply* place = session->replies.reserve(op.id);
+  place->state = CachedReply::State::waiting;
+  place->digest = op.digest;
+  place->index = entry;
+  session->highest_request = std::max(session->highest_request, op.id);
+  s_.names.add_other(name, {op.session, op.id, op.digest, 0});
+  const Service& service = *s_.service(op.service);
+  if (s_.replays)  // nobody tells its answer there
+    add_reply(op, ReplyKind::duplicate, 0, {}, entry);
+  else if (service.apart != nullptr && service.apart->stands)
+    add_reply(op, ReplyKind::in_doubt, 0, {}, entry);
+}
+
+// Gives who else waits for it.
+std::vector<Apart::Command> Applier::settle_name(uint64_t name, Index entry, ReplyKind kind,
+                                                 int32_t app_code, const Bytes& data) {
+  if (kind == ReplyKind::applied)
+    s_.names.answer(name, app_code, entry, data);
+  else
+    s_.names.forget(name);
+  return s_.names.take_others(name);
+}
+
+}  // namespace raftcs::rsm

@@ -1,0 +1,266 @@
+// event_loop.cpp: a node's worker threads and core event loop.
+#include <algorithm>
+
+#include "server/real_server.hpp"
+#include "sys/clock.hpp"
+
+namespace raftcs::server {
+namespace {
+
+constexpr int kWorkerRetryMs = 500;            // a full disk, a missing plugin
+constexpr int kApplyEveryMs = 10;              // where nobody waits for it
+constexpr DurationNs kTellNs = 50 * kNsPerMs;  // results of state machines are told so often
+
+}  // namespace
+
+void RealServer::start_service_lanes() {
+  const rsm::Limits
+      limits;  // replicated: never of one node's settings (limits.sessions is admission)
+  apply_lane_ = std::make_unique<ApplyLane>(*dir_, *apply_watch_, limits, options_.lane_bounds);
+  apply_lane_->set_pace([this] { return end_lanes_ || sys::mono_now() >= tell_at_; },
+                        [this] { return end_lanes_.load(); });
+  snapshot_lane_ = std::make_unique<SnapshotLane>(*dir_, *fs_, options_.data_dir);
+  service_threads_ = std::make_unique<ServiceThreads>(ServiceThreads::Environment{
+      options_, *fs_, plugins_, outbox_, [this](bool is_busy) { hand_over(is_busy); }, end_lanes_,
+      kTellNs});
+  apply_worker_ = std::make_unique<Worker<ApplyJob>>(
+      "rcs-apply", kWorkerRetryMs, false, [this](std::vector<ApplyJob>* jobs) { run_apply(jobs); },
+      [this] {
+        outbox_.tell_applied();
+        return false;
+      },
+      kApplyEveryMs);
+  snapshot_worker_ = std::make_unique<Worker<SnapshotJob>>(
+      "rcs-snap", kWorkerRetryMs, false, [this](std::vector<SnapshotJob>* jobs) {
+        for (SnapshotJob& job : *jobs) {
+          const Mono begun = sys::mono_now();
+          SnapshotDone done = snapshot_lane_->run(job, [this] { return end_lanes_.load(); });
+          if (auto* written = std::get_if<SnapshotWritten>(&done))
+            written->took_ns = sys::mono_now() - begun;
+          outbox_.post([&](Handed& o) { o.snapshot.push_back(std::move(done)); });
+        }
+        jobs->clear();
+      });
+}
+
+void RealServer::start_lanes() {
+  if (runs_services_) start_service_lanes();
+  log_lane_ = std::make_unique<LogLane>(*dir_, options_.lane_bounds);
+  log_lane_->set_clock(sys::mono_now);
+  auto run_log = [this](std::vector<LogJob>* jobs) {
+    // Apart from the writes, whose time tells of a slow disk.
+    if (std::vector<LogDone> read = log_lane_->run_reads(jobs); !read.empty()) {
+      outbox_.post(
+          [&](Handed& o) { std::move(read.begin(), read.end(), std::back_inserter(o.log)); });
+      if (jobs->empty()) return;
+    }
+    const Mono begun = sys::mono_now();
+    std::vector<LogDone> done = log_lane_->run(jobs);
+    if (!done.empty() && done.back().write_seq != 0 && done.back().status.is_ok())
+      done.back().took_ns = sys::mono_now() - begun;
+    bool final = !done.empty() && !done.back().status.is_ok() &&
+                 done.back().status.code() != RAFTCS_ERR_NO_SPACE;
+    if (final) jobs->clear();  // nothing more reaches the disk (PS-02)
+    outbox_.leave(
+        [&](Handed& o) { std::move(done.begin(), done.end(), std::back_inserter(o.log)); });
+    hand_over(log_worker_->has_jobs());
+  };
+  // With the disk full a vote behind the refused entries does not wait for the next try.
+  log_worker_ = std::make_unique<Worker<LogJob>>("rcs-log", kWorkerRetryMs, true, run_log,
+                                                 [this] { return dir_->prepare_ahead(); });
+}
+
+// Many results leave in parts, and none is made before the core has taken those before it.
+void RealServer::run_apply(std::vector<ApplyJob>* jobs) {
+  const bool from_files = !options_.plugins_dir.empty();
+  if (from_files && ApplyLane::wants_plugins(*jobs)) plugins_.find_new();
+  bool halted = false;
+  while (!jobs->empty() && !halted && outbox_.wait_for_room()) {
+    const bool only_entries = ApplyLane::only_entries(*jobs);
+    ApplyDone done;
+    const Mono begun = sys::mono_now();
+    tell_at_ = begun + kTellNs;
+    apply_lane_->run(jobs, &done);
+    if (from_files && !done.halted.is_ok() && plugins_.find_new()) apply_lane_->run(jobs, &done);
+    halted = !done.halted.is_ok();
+    done.took_ns = sys::mono_now() - begun;
+    outbox_.leave([&](Handed& o) {
+      o.result_bytes += done.result_bytes;
+      o.apply.push_back(std::move(done));
+    });
+    // After the results are there: post_apply() looks for them after it has set the flag.
+    if (awaits_applied_ || !only_entries || halted)
+      hand_over(!jobs->empty() || apply_worker_->has_jobs());
+  }
+}
+
+// Mostly nobody waits for what a follower applies: to wake the lane or the core for it costs as
+// much as a message.
+void RealServer::post_apply(std::vector<ApplyJob>&& jobs, bool awaits_applied) {
+  const bool awaited_before = awaits_applied_.exchange(awaits_applied);
+  const bool may_wait = !awaits_applied && ApplyLane::only_entries(jobs);
+  apply_worker_->post(std::move(jobs), may_wait);
+  if (!awaits_applied || awaited_before) return;
+  apply_worker_->hurry();
+  outbox_.tell_applied();
+}
+
+void RealServer::read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& items, Mono now) {
+  for (auto& [service, item] : items) {
+    if (service_threads_->post_query(service, item)) continue;
+    std::vector<QueryDone> done(1);
+    done[0].item = std::move(item);
+    done[0].result.status = {RAFTCS_ERR_NOT_FOUND, "the service was dropped"};
+    node_->read_beside(std::move(done), now);
+  }
+}
+
+void RealServer::run_core() {
+  std::unique_lock lock(turn_mutex_);
+  std::vector<net::ServerInput> inputs;
+  while (!finished_) {
+    inputs.clear();
+    sockets_->poll(next_deadline(), &inputs, &lock);
+    if (!finished_) turn(&inputs);
+    if (service_threads_) service_threads_->sweep();  // it waits for threads, so no lane does it
+  }
+  end_core();
+}
+
+Mono RealServer::next_deadline() const {
+  const Mono deadline = node_->next_deadline();
+  return monitor_ ? std::min(deadline, monitor_->next()) : deadline;
+}
+
+// [a lane, between its jobs] It has left results in the outbox. To wake the core costs more than
+// the turn that follows. Timers that are due are left to the core, which reads its frames first.
+void RealServer::hand_over(bool lane_is_busy) {
+  std::unique_lock lock(turn_mutex_, std::defer_lock);
+  if (!lane_is_busy && lock.try_lock() && !finished_ && sys::mono_now() < next_deadline()) {
+    std::vector<net::ServerInput> none;
+    turn(&none);
+    if (!finished_ && sockets_->may_sleep_on(next_deadline())) return;
+  }
+  if (lock) lock.unlock();
+  sockets_->wake();
+}
+
+// Requires: turn_mutex_.
+void RealServer::turn(std::vector<net::ServerInput>* inputs) {
+  Mono now = sys::mono_now();
+  node_->read_clock(sys::boot_now());
+  take_outbox(now);
+  if (foreign_frames_ == 0 && sockets_->foreign_frames() != 0)
+    log(RAFTCS_LOG_WARNING,
+        "a connection with an identity of its own or with messages of several parts was ignored");
+  foreign_frames_ = sockets_->foreign_frames();
+  tell_peer_trouble(now);
+  for (const net::RefusedKey& each : sockets_->take_refused_keys()) node_->key_refused(each, now);
+  node_->listening(sockets_->listening());
+  for (NodeId peer : sockets_->take_ended_peers()) node_->peer_connection_ended(peer, now);
+  for (net::ConnId conn : sockets_->take_moving_clients()) node_->client_moves(conn, now);
+  for (net::ServerInput& input : *inputs) {
+    if (input.from_peer)
+      node_->peer_frame(input.frame, now);
+    else
+      node_->client_frame(input.conn, input.frame, now, input.key);
+  }
+  if (now >= node_->next_deadline()) node_->tick(now);
+  carry_out(node_->take_effects(now));
+  if (monitor_ && now >= monitor_->next()) monitor_->publish(node_->facts(now));
+}
+
+// One member may have several in turn, for as long as it is not mended.
+void RealServer::tell_peer_trouble(Mono now) {
+  if (sockets_->peer_trouble() == peer_trouble_) return;
+  peer_trouble_ = sockets_->peer_trouble();
+  if (peer_trouble_.empty()) return;
+  const std::string line =
+      peer_troubles_.tell(peer_trouble_, peer_trouble_ + "; it is tried again", now);
+  if (!line.empty()) log(RAFTCS_LOG_WARNING, line);
+}
+
+void RealServer::take_outbox(Mono now) {
+  Handed box = outbox_.take();
+  for (const LogDone& done : box.log) node_->log_done(done, now);
+  for (ApplyDone& done : box.apply) node_->apply_done(std::move(done), now);
+  for (auto& [service, done] : box.services) {
+    if (done.is_dropped) service_threads_->dropped(service);
+    node_->service_done(service, std::move(done), now);
+  }
+  for (CheckpointWritten& done : box.checkpoints) node_->checkpoint_done(std::move(done), now);
+  read_again(std::move(box.read_again), now);
+  if (!box.read_beside.empty()) node_->read_beside(std::move(box.read_beside), now);
+  for (SnapshotDone& done : box.snapshot) node_->snapshot_done(std::move(done), now);
+  for (AdminCall& call : box.admin) {
+    admin_calls_[++admin_token_] = std::move(call.done);
+    node_->admin(admin_token_, call.verb, call.args, now);
+  }
+  if (box.security) {
+    sockets_->set_keys(box.security->keys, box.security->to_peers);
+    node_->set_access(box.security->allows);
+    log(RAFTCS_LOG_INFO, "keys were read again");
+  }
+  if (box.stop) node_->begin_stop(now);
+}
+
+// Peers first: their way is the longest, over two networks and a disk, and a majority needs one of
+// them. What must not leave before a write is not among these frames (Outgoing::after_write).
+void RealServer::carry_out(NodeEffects&& e) {
+  for (const auto& p : e.peer_addresses) sockets_->set_peer(p.peer, p.address);
+  for (const auto& f : e.peer_frames)
+    sockets_->send_peer(f.peer, f.frame);  // lossy; raft sends again
+  log_worker_->post(std::move(e.log));
+  if (runs_services_) {
+    post_apply(std::move(e.apply), e.awaits_applied);
+    snapshot_worker_->post(std::move(e.snapshot));
+    for (auto& [service, job] : e.apart) service_threads_->post(service, std::move(job));
+    for (WriteCheckpoint& job : e.checkpoints) service_threads_->post(std::move(job));
+  }
+  for (const auto& f : e.client_frames)
+    if (!sockets_->send_client(f.conn, f.frame)) node_->client_gone(f.conn);
+  for (auto& reply : e.local_replies) {
+    auto it = admin_calls_.find(reply.token);
+    if (it == admin_calls_.end()) continue;
+    it->second(std::move(reply.result));
+    admin_calls_.erase(it);
+  }
+  for (const auto& line : e.lines) log(line.level, line.text);
+  if (observer_ != nullptr)
+    for (const auto& state : e.states) observer_->state_changed(state);
+  Info now_info = node_->info();
+  {
+    std::lock_guard lock(info_mutex_);
+    now_info.client_address = std::move(info_.client_address);
+    now_info.peer_address = std::move(info_.peer_address);
+    info_ = std::move(now_info);
+  }
+  if (observer_ != nullptr) observer_->leads_in(info_.leads ? info_.term : Term());
+  if (e.stopped) finished_ = true;
+}
+
+void RealServer::end_core() {
+  if (monitor_) monitor_->stopped();
+  sockets_->close();
+  end_lanes_ = true;
+  plugins_.cancel_calls();
+  outbox_.end_lanes();
+  log_worker_->stop();
+  if (runs_services_) {
+    apply_worker_->stop();
+    snapshot_worker_->stop();
+    service_threads_->stop();
+  }
+  for (AdminCall& call : outbox_.end())
+    call.done({{RAFTCS_ERR_CLOSED, "the server is stopped"}, {}});
+  for (auto& [token, done] : admin_calls_) done({{RAFTCS_ERR_CLOSED, "the server is stopped"}, {}});
+  admin_calls_.clear();
+  {
+    std::lock_guard lock(info_mutex_);
+    info_.running = false;
+    info_.leads = false;
+  }
+  if (observer_ != nullptr) observer_->stopped();
+}
+
+}  // namespace raftcs::server

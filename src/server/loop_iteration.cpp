@@ -1,0 +1,263 @@
+// loop_iteration.cpp: completes an event-loop iteration: steps consensus, converts its output to
+// worker jobs and frames, and handles gaining or losing leadership.
+//
+// Invariants: on loss of leadership, each accepted request that cannot complete here gets exactly
+// one reply; clients are served only after an entry of the leader's own term (LDR-09).
+#include <algorithm>
+
+#include "base/check.hpp"
+#include "server/node_impl.hpp"
+
+namespace raftcs::server {
+namespace {
+
+constexpr DurationNs kLookAgainNs = 20 * kNsPerMs;  // at operations that are under way
+
+}  // namespace
+
+NodeEffects Node::Impl::take_effects(Mono now) {
+  if (node_.environment.wall_offset_ns)
+    node_.raft.set_wall_offset(node_.environment.wall_offset_ns());
+  sessions_.liveness.turn(now);
+  node_.set_now(Owner<Node>(), now);
+  if (!node_.finished) gateway_.serve_rest(now);
+  if (node_.can_take_part() && check_failures() != checks_failed_)
+    fail({RAFTCS_ERR_INTERNAL,
+          std::string("a check of raftcs itself failed: ") + first_check_failure()});
+  checkpoints_.turn(now);
+  if (checkpoints_.may_stop() && !node_.stopping) members_.transfer.begin_stop(now);
+  if (node_.can_take_part()) {
+    roles_changed(now);  // before batches are proposed in a role that has ended
+    sessions_.requests.tell_doubts();
+    services_.replicas.turn();
+    sessions_.propose(now);
+    begin_read_round(now);
+    run_raft(now);
+    roles_changed(now);
+    members_.drive_operations(now);
+    run_raft(now);
+    members_.slow_disk.turn(now);
+    sessions_.opening.decide(now);
+    upkeep_.comparison.ask_lane();
+    services_.lists.turn();
+    services_.catalog.turn();
+    read_indexes_.turn(now);
+    if (operations_deadline(now) != Mono::never()) roles_changed(now);
+    services_.replicas.ask_at_once();
+  }
+  operations_at_ = node_.can_take_part() ? operations_deadline(now) : Mono::never();
+  if (node_.stopping && !node_.finished && members_.transfer.may_stop(now)) {
+    sessions_.table.close_all(wire::CloseReason::shutdown);
+    fail_everything({RAFTCS_ERR_CLOSED, "the server is stopping"});
+    node_.edit(Owner<Node>()).finished = true;
+    node_.out.stopped = true;
+  }
+  relays_.carrier.turn(now);
+  sending_.take_frames(now);
+  clients_.take_frames();
+  relays_.take_frames(now);
+  if (std::string refusal = node_.access.take_line(now); !refusal.empty())
+    node_.log_line(RAFTCS_LOG_WARNING, std::move(refusal));
+  const bool has_all = node_.identity.witness || node_.applied >= node_.raft.commit_index();
+  caught_up_ = caught_up_ || (node_.view.leader && has_all);
+  node_.out.awaits_applied = node_.leads() || !caught_up_ || !sessions_.requests.questions.empty();
+  return std::exchange(node_.out, {});
+}
+
+Mono Node::Impl::operations_deadline(Mono now) const {
+  return members_.has_operations() ? now + kLookAgainNs : Mono::never();
+}
+
+void Node::Impl::begin_read_round(Mono now) {
+  if (!sessions_.want_round() && !read_indexes_.want_round()) return;
+  const bool may_wait = !sessions_.want_round() && read_indexes_.may_wait();
+  const uint64_t token = ++read_token_;
+  sessions_.round_begins(token);
+  read_indexes_.round_begins(token);
+  node_.raft.read_index(token, now, may_wait);
+}
+
+void Node::Impl::maybe_snapshot(Mono now) {
+  // Who joins later must not get the log with an entry that only the members know to skip, and
+  // cannot get one that the disk has lost.
+  const bool hides_entries = node_.raft.wants_snapshot();
+  const bool is_wanted = upkeep_.scrubbing.wants_snapshot() ||
+                         services_.replicas.wants_snapshot() ||
+                         node_.replay.is_above(node_.options.snapshot_work_ns);
+  upkeep_.snapshots.take_if_due(is_wanted || hides_entries, now);
+}
+
+// --- consensus ----------------------------------------------------------------------------------
+
+void Node::Impl::run_raft(Mono now) {
+  raft::Effects effects = node_.raft.take_effects(now);
+  if (!effects.empty()) carry_out(std::move(effects));
+  sessions_.proposals.committed(node_.raft.commit_index(), now);
+}
+
+void Node::Impl::carry_out(raft::Effects&& e) {
+  NodeEffects& out = node_.out;
+  if (e.write_seq != 0 || e.compact_to) {
+    LogJob job;
+    job.write_seq = e.write_seq;
+    job.batch.hard_state = e.hard_state;
+    job.batch.reset_log = std::move(e.reset_log);
+    job.batch.truncate_from = e.truncate_from;
+    job.batch.append = std::move(e.append);
+    job.batch.commit = e.commit;
+    job.compact_to = e.compact_to;
+    out.log.push_back(std::move(job));
+  }
+  for (raft::Outgoing& outgoing : e.messages) sending_.send(std::move(outgoing));
+  if (e.restore) {
+    upkeep_.snapshots.log_begins_anew();
+    restore(*e.restore);
+  }
+  if (!e.apply.empty()) {
+    upkeep_.handed_to_lane(e.apply, node_.now);
+    services_.replicas.early().committed(e.apply);
+    out.apply.push_back(ApplyEntries{std::move(e.apply)});
+    if (const Status backlog = upkeep_.check_backlog(); !backlog.is_ok()) fail(backlog);
+  }
+  for (const raft::ReadReady& ready : e.reads_ready) {
+    sessions_.round_ready(ready.token, ready.index);
+    read_indexes_.round_ready(ready.token, ready.index);
+  }
+  for (const uint64_t token : e.reads_failed) {
+    sessions_.round_failed(token);
+    read_indexes_.round_failed(token);
+  }
+  for (const auto& read : e.read_entries) out.log.emplace_back().read = ReadLog{read};
+  for (auto& read : e.read_chunks) out.snapshot.push_back(SnapshotReadChunk{read});
+  for (auto& write : e.write_chunks) services_.transfers.write_chunk(std::move(write));
+}
+
+// Requires: all that is to be applied before was handed to the lane.
+void Node::Impl::restore(const raft::SnapshotMeta& snapshot) {
+  upkeep_.handed_to_lane(snapshot, node_.now);
+}
+
+// --- roles --------------------------------------------------------------------------------------
+
+void Node::Impl::roles_changed(Mono now) {
+  View& view = node_.edit(Owner<Node>()).view;
+  const raft::Role role = node_.raft.role();
+  const Term term = node_.raft.term();
+  const NodeId leader = node_.raft.leader();
+  const bool changed = role != view.role || term != view.term || leader != view.leader;
+  // Comparing addresses at each turn costs more than the turn.
+  const uint64_t changes = node_.raft.membership_changes();
+  const bool new_members = std::exchange(view.membership_changes, changes) != changes &&
+                           !(node_.raft.membership() == view.members);
+  const bool won = role == raft::Role::leader && (!node_.leads() || term != view.term);
+  const bool lost = node_.leads() && (role != raft::Role::leader || term != view.term);
+  if (leader && leader != view.leader) ++node_.counters.leader_changes;
+  if (leader != view.leader) view.leader_since = now;
+  view.role = role;
+  view.term = term;
+  view.leader = leader;
+  if (lost) {
+    view.leader_ready = served_ = false;
+    lost_leadership();
+  }
+  if (won) members_.won(now);
+  if (node_.raft.leader_ready() && !view.leader_ready) {
+    view.leader_ready = true;
+    view.serve_after = node_.raft.commit_index();
+  }
+  if (new_members) membership_changed(now);
+  const NodeId contradicts = node_.raft.contradicted_by() ? node_.raft.contradicted_by()
+                                                          : members_.contacts.of_another_history();
+  if (static_cast<bool>(contradicts) != node_.has(Trouble::contradicted))
+    history_refused(contradicts);
+  if (node_.serving() && !served_) began_serving(now);
+  if (changed) members_.leader_changed(now);
+  if (changed) read_indexes_.leader_changed(now);
+  if (changed) services_.leaders_plugins.look();
+  if (changed) upkeep_.leader_changed(now);
+  if (changed || new_members) {
+    clients_.announce_topology();
+    node_.publish_state();
+  }
+}
+
+void Node::Impl::membership_changed(Mono now) {
+  View& view = node_.edit(Owner<Node>()).view;
+  members_.membership_changed(std::exchange(view.members, node_.raft.membership()), now);
+}
+
+void Node::Impl::began_serving(Mono now) {
+  served_ = true;
+  sessions_.began_serving(now);
+  upkeep_.began_serving(now);
+  members_.began_serving(now);
+  clients_.announce_topology();  // only now it names itself, and clients that wait come at once
+  node_.publish_state();
+  services_.began_serving();
+}
+
+void Node::Impl::lost_leadership() {
+  members_.lost_leadership();
+  sessions_.lost_leadership();
+  read_indexes_.lost_leadership();
+  clients_.end_calls(AnsweredBy::leader, {RAFTCS_ERR_NOT_LEADER, "this node leads no more"});
+  services_.levels.lost();
+  upkeep_.lost_leadership();
+}
+
+// Consensus takes nothing of a leader whose log contradicts what is committed here. This may be the
+// only node that has it, so nobody is to be told to give it up.
+void Node::Impl::history_refused(NodeId by) {
+  node_.set(Trouble::contradicted);
+  if (by) {
+    upkeep_.comparison.forget();
+    node_.set(Trouble::contradicted,
+              {RAFTCS_ERR_NOT_MEMBER,
+               "this node has committed entries, up to " + to_string(node_.raft.commit_index()) +
+                   ", that the others never had: node " + to_string(by) +
+                   " is of a cluster that was founded again without them, and its log contradicts "
+                   "what is committed here. Nothing here was changed. To keep this data: stop the "
+                   "others, raftcs force-new-cluster --data " +
+                   node_.options.data_dir +
+                   ", start this node and let the others join with empty directories. To go on "
+                   "with theirs: move this directory away, and start with an empty one"});
+    node_.log_line(RAFTCS_LOG_ERROR, node_.why(Trouble::contradicted).text());
+  }
+  node_.update_health();
+}
+
+// --- the end ------------------------------------------------------------------------------------
+
+void Node::Impl::end_what_waits_for_lane(const Status& status) {
+  clients_.end_calls(AnsweredBy::apply_lane, status);
+  // Where the lane only stands at an entry, new plugins are looked for: it may wait for one.
+  if (node_.has(Trouble::stalled)) services_.catalog.answer_lists();
+}
+
+// Every accepted request, creation, query and admin call that still waits gets its end.
+void Node::Impl::fail_everything(const Status& status) {
+  members_.transfer.answer_drains(status);
+  lost_leadership();
+  sessions_.refuse_rounds();
+  members_.changes.stop(status);
+  members_.transfer.end_transfer(status);
+  clients_.end_calls(AnsweredBy::node, status);
+  services_.offers.stop(node_.now);
+}
+
+void Node::Impl::fail(const Status& status) {
+  node_.set(Trouble::failed, status);
+  node_.log_line(RAFTCS_LOG_ERROR,
+                 "this node takes no part until it is restarted: " + status.text());
+  sending_.drop_all();
+  members_.fail();
+  upkeep_.fail();
+  View& view = node_.edit(Owner<Node>()).view;
+  view.leader_ready = false;
+  fail_everything(status);
+  view.role = raft::Role::follower;
+  view.leader = NodeId();
+  node_.update_health();  // tells all of it
+}
+
+}  // namespace raftcs::server

@@ -1,0 +1,52 @@
+// leader_priority.cpp: see leader_priority.hpp.
+#include "server/members/leader_priority.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace raftcs::server {
+namespace {
+
+constexpr DurationNs kHandOnAgainNs = 30 * kNsPerSecond;  // after one in vain
+
+}  // namespace
+
+void LeaderPriority::look(Mono now) {
+  const CallWatch* calls = node_.environment.calls;
+  const bool on_trial = calls != nullptr && calls->any_on_trial() && !node_.is_alone();
+  const bool is = node_.can_take_part() && (on_trial || node_.has(Trouble::service));
+  if (std::exchange(faults_, node_.service_faults.size()) < node_.service_faults.size())
+    since_ = now;
+  if (is == is_) return;
+  is_ = is;
+  since_ = now;
+  tell_at_ = is ? now : Mono::never();
+  node_.raft.set_second_choice(is);
+}
+
+void LeaderPriority::tick(Mono now) {
+  look(now);
+  if (!is_) return;
+  tell_at_ = node_.can_take_part() ? now + kSayAgainNs : Mono::never();
+  if (node_.serving()) return hand_over_if_better(now);
+  if (node_.view.leader && !node_.leads())
+    node_.send_contact(node_.view.leader, node_.view.leader,
+                       {node_.own.peer_address, wire::ContactReason::second_choice,
+                        Index(node_.service_faults.size()), ""});
+}
+
+// By then all others for whom it is the same have said so.
+void LeaderPriority::hand_over_if_better(Mono now) {
+  const Mono known_at = std::max(since_, node_.serving_since) + kSaidForNs;
+  if (!node_.has(Trouble::service) || now < std::max(known_at, again_)) return;
+  if (!transfer_.may_try(now) || node_.stopping) return;
+  const raft::Member* best = transfer_.best_successor();
+  if (best == nullptr || node_.faulty_services_of(best->id, now) >= node_.service_faults.size())
+    return;
+  again_ = now + kHandOnAgainNs;
+  node_.log_line(RAFTCS_LOG_WARNING, "member " + to_string(best->id) +
+                                         " is to lead: " + node_.why(Trouble::service).text());
+  transfer_.hand_over(now);
+}
+
+}  // namespace raftcs::server

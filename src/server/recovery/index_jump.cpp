@@ -1,0 +1,203 @@
+// index_jump.cpp: see index_jump.hpp.
+#include "server/recovery/index_jump.hpp"
+
+#include <algorithm>
+#include <cstring>
+#include <optional>
+
+#include "base/byte_io.hpp"
+#include "base/crc32c.hpp"
+#include "server/core/engine_plan.hpp"
+#include "server/core/library_record.hpp"
+#include "server/recovery/recovery.hpp"
+#include "storage/identity_file.hpp"
+#include "storage/record.hpp"
+
+namespace raftcs::server {
+namespace {
+
+constexpr char kMagic[] = "raftcs leap";  // 11 characters and the zero
+constexpr uint32_t kFormat = 1;
+constexpr size_t kMarkBytes = sizeof kMagic + 4 + 16 + 8 + 4;
+
+// No cluster writes a million entries in a second, or gives as many numbers. So the microseconds
+// since 1970 are ahead of each that was given until now, also by clusters that have leapt before.
+constexpr uint64_t kPerMs = 1000;
+constexpr uint64_t kClockMinMs = 1'000'000'000'000;  // 2001: a clock that says less was never set
+constexpr uint64_t kClockMaxMs = uint64_t{1} << 42;  // 2109: JSON is exact up to twice that
+constexpr uint64_t kFar = 1'000'000'000'000;         // without a clock: more than years bring
+
+struct Mark {
+  Uuid cluster;
+  Index last;
+};
+
+// Nothing: it is not whole, so a crash came before anything else was done.
+Result<std::optional<Mark>> read_mark(sys::FileSystem& fs, const std::string& path) {
+  RCS_ASSIGN(all, storage::read_small_file(fs, path, kMarkBytes + 1));
+  ByteReader in(all);
+  const Bytes magic = in.raw(sizeof kMagic);
+  const uint32_t format = in.u32();
+  const Bytes cluster = in.raw(16);
+  Mark mark;
+  mark.last = Index(in.u64());
+  const uint32_t checksum = in.u32();
+  if (!in.at_end() || std::memcmp(magic.data(), kMagic, sizeof kMagic) != 0 ||
+      crc32c(0, all.data(), all.size() - 4) != checksum)
+    return std::optional<Mark>();
+  if (format != kFormat)
+    return {RAFTCS_ERR_VERSION_MISMATCH, path + " has format " + std::to_string(format)};
+  std::memcpy(mark.cluster.bytes.data(), cluster.data(), 16);
+  return std::optional<Mark>(mark);
+}
+
+Status unmark(sys::FileSystem& fs, const std::string& directory) {
+  RCS_TRY(fs.remove(storage::join_path(directory, kLeapName)));
+  return fs.sync_directory(directory);
+}
+
+// A node that stood from its first start on has written that it leads, and where it is.
+bool is_due(const Mark& mark, const storage::Identity& identity, const raft::BootImage& image) {
+  if (mark.cluster != identity.cluster || image.entries.empty() ||
+      image.entries.back().index < mark.last)
+    return false;
+  return is_alone(last_membership(image), identity.node) &&
+         std::none_of(image.entries.begin(), image.entries.end(), [&](const raft::Entry& e) {
+           return e.index > mark.last && e.type == raft::EntryType::ops;
+         });
+}
+
+Status bring_up(storage::DataDir& dir, const raft::BootImage& image, rsm::Machine* machine) {
+  if (image.snapshot) {
+    RCS_ASSIGN(reader, dir.open_snapshot(image.snapshot->index));
+    RCS_TRY(machine->restore([&](void* out, size_t size) { return reader->read(out, size); }));
+  }
+  rsm::ApplyOutput out;
+  for (const raft::Entry& entry : image.entries) {
+    RCS_TRY(machine->apply(entry, &out));
+    out.clear();
+  }
+  return Status::ok();
+}
+
+// In the place of the log and the snapshot before it.
+Result<raft::SnapshotMeta> write_snapshot(storage::DataDir& dir, rsm::Machine& machine,
+                                          const raft::BootImage& image) {
+  raft::SnapshotMeta meta;
+  meta.index = machine.applied();
+  meta.term = machine.applied_term();
+  meta.time = machine.time();
+  meta.membership = last_membership(image);
+  RCS_ASSIGN(snapshot, machine.begin_snapshot());
+  RCS_ASSIGN(writer, dir.begin_snapshot(meta));
+  Status stored;
+  const Status written = snapshot->write([&](const void* data, size_t size) {
+    stored = writer->write(data, size);
+    return stored.is_ok();
+  });
+  RCS_TRY(stored);
+  RCS_TRY(written);
+  RCS_ASSIGN(published, writer->publish());
+  storage::WriteBatch begin;
+  begin.reset_log = published;
+  RCS_TRY(dir.write(begin));
+  return published;
+}
+
+// A new cluster may change the SQLite version of a service that has no commands to replay. Only
+// then is the sql plugin's leap called, which rebuilds the indexes that hold computed values.
+struct SqlServices {
+  std::vector<ServiceNum> unchanged;
+  std::map<ServiceNum, std::string> changed;  // with a line for the log
+};
+
+Result<SqlServices> sql_services(sys::FileSystem& fs, const std::string& directory,
+                                 rsm::TypeSource& types, const rsm::Machine& machine) {
+  SqlServices found;
+  for (const rsm::ServiceInfo& s : machine.services()) {
+    if (s.type != kSqlType || !s.apart) continue;
+    const rsm::Beginning from = machine.beginnings(s.num).at(0);
+    const bool replays = std::any_of(from.work.begin(), from.work.end(), uses_library);
+    const files::Where where = files_of(directory, s.num);
+    RCS_ASSIGN(record, read_library_record(fs, where));
+    if (replays && (!record || library_of(*record, s.apply_version).empty())) {
+      RCS_ASSIGN(of_backup, read_library_record(fs, files_of(directory, ServiceNum())));
+      if (of_backup && (!record || record->version == of_backup->version) &&
+          (from.engines.empty() || !has_engine(of_backup->version, from.engines.front())))
+        RCS_TRY(write_library_record(fs, where, {of_backup->version, s.apply_version}));
+    }
+    const raftcs_sm_type_t* type = types.find(s.type);
+    const plugin::Edition here{types.origin(s.type).version, type ? type->apply_version_max : 0};
+    const std::string own = library_of(here, s.apply_version);
+    std::string recorded =
+        record ? library_of(*record, std::min(s.apply_version, record->apply_version_max)) : "";
+    if (!from.engines.empty()) recorded = engine_of(from.engines.back(), s.apply_version);
+    if (replays || !plugin::are_unlike(own, recorded))
+      found.unchanged.push_back(s.num);
+    else
+      found.changed[s.num] = "service '" + s.name + "' changes from " + std::string(recorded) +
+                             " to " + std::string(own) + "; rebuilding its expression indexes";
+  }
+  return found;
+}
+
+}  // namespace
+
+Status mark_leap(sys::FileSystem& fs, const std::string& directory, const Uuid& cluster,
+                 Index last) {
+  const std::string path = storage::join_path(directory, kLeapName);
+  RCS_ASSIGN(there, fs.exists(path));  // of a run that was interrupted
+  if (there) RCS_TRY(unmark(fs, directory));
+  ByteWriter out;
+  out.raw(kMagic, sizeof kMagic);
+  out.u32(kFormat);
+  out.raw(cluster.bytes.data(), cluster.bytes.size());
+  out.u64(last.value);
+  out.u32(crc32c(0, out.data(), out.size()));
+  RCS_TRY(storage::write_new_file(fs, path, out.take_bytes()));
+  return fs.sync_directory(directory);
+}
+
+Index leap_from(Index last, int64_t wall_ms) {
+  const uint64_t now_ms = static_cast<uint64_t>(std::max<int64_t>(wall_ms, 0));
+  const bool is_set = now_ms >= kClockMinMs && now_ms < kClockMaxMs;
+  const Index now(is_set ? now_ms * kPerMs : 0);
+  return now > last ? now : Index((last.value / kFar + 2) * kFar);
+}
+
+Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage::DataDir& dir,
+                      rsm::TypeSource& types, int64_t wall_ms, raft::BootImage* image,
+                      std::vector<std::string>* notes) {
+  const std::string path = storage::join_path(directory, kLeapName);
+  RCS_ASSIGN(there, fs.exists(path));
+  if (!there) return Status::ok();
+  RCS_ASSIGN(mark, read_mark(fs, path));
+  if (!mark || !is_due(*mark, dir.identity(), *image)) return unmark(fs, directory);
+
+  rsm::Machine machine(types, {});
+  RCS_TRY(bring_up(dir, *image, &machine)
+              .with_context("a new cluster begins with all that its services have done"));
+  RCS_ASSIGN(sql, sql_services(fs, directory, types, machine));
+  const auto unaware = machine.leap(leap_from(machine.applied(), wall_ms), sql.unchanged);
+  if (!unaware) return {RAFTCS_ERR_PLUGIN_LOAD, unaware.status().text()};  // at no entry
+  const auto snapshot = write_snapshot(dir, machine, *image);
+  RCS_TRY(snapshot.status().with_context("writing the snapshot that the new cluster begins with"));
+  image->snapshot = *snapshot;
+  image->entries.clear();
+  image->commit = {};
+  for (const rsm::ServiceInfo& s : *unaware) sql.changed.erase(s.num);  // an older plugin
+  // An empty record, so that the old version can still take over if the rebuild fails.
+  for (const auto& [service, line] : sql.changed) {
+    RCS_TRY(write_library_record(fs, files_of(directory, service), {}));
+    notes->push_back(line);
+  }
+  for (const rsm::ServiceInfo& s : *unaware)
+    notes->push_back(
+        "service '" + s.name + "' (" + s.type +
+        ") does not support index jumps: it may reissue numbers that the old cluster issued");
+  notes->push_back("the log of the new cluster begins at entry " + to_string(snapshot->index) +
+                   ", above all of the old one");
+  return unmark(fs, directory);
+}
+
+}  // namespace raftcs::server

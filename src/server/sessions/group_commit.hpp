@@ -1,0 +1,78 @@
+// group_commit.hpp: group commit: decides when pending commands become a log entry.
+//
+// Each entry costs every member a write, a sync and some messages, however many commands it has,
+// and syncs are serialized. So the next entry waits for the previous one to commit, and then for
+// the clients just answered: most send their next command at once. Two groups of sessions that
+// alternated between entries then share one. If clients send nothing, this wait is suspended for a
+// while.
+//
+// Clients of a decoupled service get replies after execution or through a second entry. That entry
+// is never delayed, and their next commands follow it.
+//
+// Commands do not wait when there are few, as nothing would join them, or so many that they cost
+// more than the entry does.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "base/time.hpp"
+#include "server/core/bounds.hpp"
+
+namespace raftcs::server {
+
+struct Waiting {
+  uint64_t clients = 0;      // who sent a command, or is to get an answer
+  bool has_answers = false;  // of services that run apart
+};
+
+class GroupCommit {
+ public:
+  explicit GroupCommit(const Bounds& bounds) : bounds_(bounds) {}
+
+  // When an entry of what waits is to go; `now` or earlier: at once. Requires: there is something,
+  // and consensus has room.
+  Mono due(const Waiting& waiting, Mono now) const {
+    if (under_way_ > 0)
+      return is_worth_it(under_way_ + waiting.clients) ? last_at_ + 2 * round_ns_ : now;
+    if (pause_ > 0 || !is_worth_it(expected_) || has_most(waiting)) return now;
+    return idle_since_ + std::min(2 * round_ns_, bounds_.gather_ns);
+  }
+
+  // An entry of these has gone.
+  void proposed(const Waiting& gone, Mono now) {
+    if (under_way_ == 0 && pause_ > 0)
+      --pause_;
+    else if (under_way_ == 0 && is_worth_it(expected_) && !has_most(gone))
+      pause_ = bounds_.gather_pause;
+    under_way_ += gone.clients;
+    last_at_ = now;
+  }
+  // All that had gone is committed.
+  void committed(uint64_t waiting, Mono now) {
+    expected_ = waiting + std::exchange(under_way_, 0);
+    idle_since_ = now;
+    round_ns_ = now - last_at_;
+  }
+  // Clients were answered only now, some time after their entry was committed.
+  void replied(Mono now) { idle_since_ = now; }
+  void lost() { under_way_ = expected_ = pause_ = 0; }  // leadership
+
+ private:
+  bool is_worth_it(uint64_t commands) const {
+    return commands >= bounds_.gather_min && commands <= bounds_.gather_max;
+  }
+  bool has_most(const Waiting& waiting) const {
+    return waiting.has_answers || 4 * waiting.clients >= 3 * expected_;
+  }
+
+  const Bounds& bounds_;
+  uint64_t under_way_ = 0;  // commands that are not committed
+  uint64_t expected_ = 0;   // those that waited when all was committed, and those answered then
+  uint64_t pause_ = 0;      // entries that wait for nobody
+  Mono last_at_, idle_since_;
+  DurationNs round_ns_ = 0;  // that the last entry took
+};
+
+}  // namespace raftcs::server

@@ -1,0 +1,44 @@
+// forked_call.hpp: runs plugin code in a child process.
+//
+// A plugin may crash, exit or hang. The child records each call in shared memory before making it,
+// so the parent can report which call failed and continue. The child dies with its parent.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace tools {
+
+// Where the child is. Shared memory: no pointers in it.
+class Whereabouts {
+ public:
+  // The plugin's `function`, and what else there is to say: "at entry 12 of service 'sum'".
+  void enter(std::string_view function, std::string_view where);
+  void leave();  // what takes long now is not the plugin's fault
+
+  std::string text() const;  // " in apply at entry 12 ..."; "" outside of the plugin
+  uint64_t moves() const { return moves_.load(std::memory_order_acquire); }
+  bool inside() const { return function_[0] != '\0'; }
+
+ private:
+  std::atomic<uint64_t> moves_{0};
+  char function_[32] = {};
+  char where_[480] = {};
+};
+
+struct Ending {
+  int exit_code = 0;      // what the work returned
+  std::string said;       // what it gave to `say`
+  std::string cut_short;  // "crashed (Segmentation fault) in apply ..."; "": it came to its end
+};
+
+using Say = std::function<void(std::string_view)>;
+using Work = std::function<int(Whereabouts&, const Say&)>;
+
+// `call_timeout_ms`: a call into the plugin that takes longer is taken for one that never ends.
+Ending run_apart(int64_t call_timeout_ms, const Work& work);
+
+}  // namespace tools

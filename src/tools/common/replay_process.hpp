@@ -1,0 +1,29 @@
+// replay_process.hpp: runs raftcs_replay in a child process, for the tools that offer it.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "raftcs.h"
+
+namespace tools {
+
+struct Rehearsal {
+  std::string data;
+  std::string plugin;
+  std::string against;
+  std::string service;
+  uint64_t to = 0;
+  int64_t call_timeout_ms = 10'000;
+};
+
+// `print` gets every step but calls, in the child, and writes to stdout. Gives kDone, or kFailed
+// where two files differ. Failure: nothing could be replayed, or the plugin could not go on.
+using PrintStep = std::function<void(const raftcs_replay_step_t&)>;
+int rehearse(const Rehearsal& what, const PrintStep& print);
+
+// One line for people, or none.
+void print_step(const raftcs_replay_step_t& step);
+
+}  // namespace tools

@@ -1,0 +1,315 @@
+// health_check.cpp: see health_check.hpp.
+#include "raftcs/cluster/health_check.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "raftcs/cluster/cluster_view.hpp"
+
+namespace tools {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr int64_t kCutMs = 3'000;  // a connection that has ended is made anew sooner
+
+// Servers of the first releases say `health` only.
+Level health_of(const Json& status) {
+  const bool good = field_or<std::string>(status, "health", "ok") == "ok";
+  const int level = field_or(status, "health_level", good ? 0 : 1);
+  return static_cast<Level>(std::clamp(level, 0, 2));
+}
+
+std::string names_of(const std::vector<const NodeAnswer*>& nodes) {
+  std::string names;
+  for (const NodeAnswer* node : nodes)
+    names += (names.empty() ? "" : ", ") + std::to_string(id_of(node->status)) + " (" +
+             node->endpoint + ")";
+  return names;
+}
+
+const NodeAnswer* answer_of(const std::vector<NodeAnswer>& nodes, const Json& leader, uint64_t id) {
+  const auto cluster = field_or<std::string>(leader, "cluster", "");
+  for (const NodeAnswer& node : nodes)
+    if (node.reachable && id_of(node.status) == id &&
+        field_or<std::string>(node.status, "cluster", "") == cluster)
+      return &node;
+  return nullptr;
+}
+
+bool votes(const Json& member) { return field_or<std::string>(member, "role", "") == "voter"; }
+
+// By their ids: the voters that follow this leader, and that it hears.
+std::map<uint64_t, const Json*> heard_voters(const Json& leader) {
+  std::map<uint64_t, const Json*> heard;
+  if (!leader.contains("members") || !leader.contains("peers")) return heard;
+  for (const Json& member : leader["members"])
+    for (const Json& peer : leader["peers"])
+      if (votes(member) && id_of(peer) == id_of(member) && field_or(peer, "silent_ms", 0) == 0)
+        heard[id_of(member)] = &member;
+  return heard;
+}
+
+class Judge {
+ public:
+  explicit Judge(const std::vector<NodeAnswer>& nodes) : nodes_(nodes) {}
+
+  Judgement judge() {
+    for (const NodeAnswer& node : nodes_) {
+      if (!node.reachable) continue;
+      answered_[id_of(node.status)] = &node;
+      if (field_or<std::string>(node.status, "role", "") == "leader" &&
+          field_or(node.status, "quorum", true) && field_or(node.status, "serving", false))
+        leaders_.push_back(&node);
+    }
+    if (answered_.empty()) {
+      say(Level::critical, "no server answers");
+      return result();
+    }
+    one_cluster();
+    one_leader();
+    if (leaders_.size() == 1) members(leaders_.front()->status);
+    health();
+    strangers();
+    return result();
+  }
+
+ private:
+  void say(Level level, std::string text) {
+    std::replace_if(
+        text.begin(), text.end(), [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');
+    found_.findings.push_back({level, std::move(text)});
+  }
+
+  // A server that was started without the list of the others makes a cluster of its own.
+  void one_cluster() {
+    std::map<std::string, std::vector<const NodeAnswer*>> clusters;
+    for (const NodeAnswer& node : nodes_)
+      if (node.reachable)
+        clusters[field_or<std::string>(node.status, "cluster", "")].push_back(&node);
+    if (clusters.size() < 2) return;
+    std::string text = "these servers are " + std::to_string(clusters.size()) + " clusters:";
+    for (const auto& [cluster, members] : clusters)
+      text += (text.back() == ':' ? " " : "; ") + cluster.substr(0, 8) + " of " + names_of(members);
+    say(Level::critical, text);
+  }
+
+  void one_leader() {
+    if (leaders_.size() == 1 && leaders_.front()->relayed)
+      say(Level::warning, "commands go to the leader through another member: member " +
+                              names_of(leaders_) + " does not answer here");
+    if (leaders_.size() == 1) return;
+    if (leaders_.size() > 1)
+      say(Level::critical,
+          std::to_string(leaders_.size()) + " servers lead: " + names_of(leaders_));
+    else if (const std::string unreached = unreached_leader(); !unreached.empty())
+      say(Level::critical, unreached);
+    else
+      say(Level::critical, "no leader; " + std::to_string(answered_.size()) + " of " +
+                               std::to_string(std::max(answered_.size(), known_members())) +
+                               " members answer");
+  }
+
+  // The others hear it, so they know better than we who do not.
+  std::string unreached_leader() const {
+    uint64_t leader = 0;
+    std::string hearing;
+    for (const auto& [id, node] : answered_) {
+      const auto named = field_or(node->status, "leader", uint64_t{0});
+      if (named == 0 || answered_.contains(named) || !field_or(node->status, "quorum", false))
+        continue;
+      leader = named;
+      hearing += (hearing.empty() ? "" : ", ") + std::to_string(id);
+    }
+    if (leader == 0) return {};
+    return "member " + std::to_string(leader) + " leads, as members " + hearing +
+           " report, but does not answer here";
+  }
+
+  size_t known_members() const {
+    size_t most = 0;
+    for (const auto& [id, node] : answered_)
+      if (node->status.contains("members")) most = std::max(most, node->status["members"].size());
+    return most;
+  }
+
+  // As the leader sees them: who is missing, and what that leaves.
+  void members(const Json& leader) {
+    if (!leader.contains("members")) return;
+    std::map<uint64_t, int64_t> silent_ms;
+    if (leader.contains("peers"))
+      for (const Json& peer : leader["peers"])
+        silent_ms[id_of(peer)] =
+            field_or(peer, "silent_ms", field_or(peer, "active", true) ? int64_t{0} : int64_t{1});
+    size_t voters = 0, well = 0;
+    for (const Json& member : leader["members"]) {
+      const uint64_t id = id_of(member);
+      const std::string name = "member " + std::to_string(id);
+      members_.insert(field_or<std::string>(member, "client_address", ""));
+      const auto answer = answered_.find(id);
+      const int64_t silent = silent_ms[id];
+      const bool does_its_part =
+          silent == 0 &&
+          (answer == answered_.end() || health_of(answer->second->status) <= Level::warning);
+      if (field_or<std::string>(member, "role", "voter") == "voter") {
+        ++voters;
+        well += does_its_part ? 1 : 0;
+      }
+      if (silent > 0)
+        say(Level::warning,
+            name + " is unreachable from the leader" +
+                (silent >= 1000 ? " for " + std::to_string(silent / 1000) + " s" : std::string()));
+      else if (answer == answered_.end())
+        say(Level::warning, name + " does not answer clients");
+    }
+    if (leader.contains("clocks"))
+      for (const Json& clock : leader["clocks"]) {
+        const int64_t ahead_ms = field_or(clock, "ahead_ms", int64_t{0});
+        say(Level::warning, "member " + std::to_string(id_of(clock)) + ": its clock is " +
+                                std::to_string((std::abs(ahead_ms) + 500) / 1000) + " s " +
+                                (ahead_ms > 0 ? "ahead of" : "behind") + " those of the others");
+      }
+    const size_t majority = voters / 2 + 1;
+    const std::string count =
+        std::to_string(well) + " of " + std::to_string(voters) + " voters are healthy";
+    if (well < majority)
+      say(Level::critical, count + ", and " + std::to_string(majority) + " are needed");
+    else if (well == majority && well < voters)
+      say(Level::warning, count + ": one more loss stops the cluster");
+    for (const CutLink& cut : cut_links(nodes_, leader)) {
+      say(Level::warning, cut.text + ": if the leader is lost, they cannot elect another together");
+      found_.may_pass = true;
+    }
+    const std::string endurance = endurance_of(nodes_, leader);
+    if (well == voters && !field_or(leader, "minority_may_fail", true))
+      say(Level::warning, endurance);
+    good_ = std::to_string(voters) + " of " + std::to_string(voters) + " voters, member " +
+            std::to_string(id_of(leader)) + " leads in term " +
+            std::to_string(field_or(leader, "term", uint64_t{0})) +
+            (endurance.empty() ? "" : "; " + endurance);
+  }
+
+  void health() {
+    for (const auto& [id, node] : answered_)
+      if (health_of(node->status) != Level::good)
+        say(Level::warning, "member " + std::to_string(id) + ": " +
+                                field_or<std::string>(node->status, "health", "is unhealthy"));
+  }
+
+  // Given on the command line, silent, and no member that was told of above.
+  void strangers() {
+    for (const NodeAnswer& node : nodes_)
+      if (!node.reachable && !members_.contains(node.endpoint))
+        say(Level::warning, node.endpoint + " does not answer");
+  }
+
+  Judgement result() {
+    std::stable_sort(found_.findings.begin(), found_.findings.end(),
+                     [](const Finding& a, const Finding& b) { return a.level > b.level; });
+    if (found_.findings.empty())
+      found_.findings.push_back({Level::good, good_});
+    else
+      found_.level = found_.findings.front().level;
+    found_.may_pass = found_.may_pass || found_.level == Level::critical;
+    return std::move(found_);
+  }
+
+  const std::vector<NodeAnswer>& nodes_;
+  std::map<uint64_t, const NodeAnswer*> answered_;
+  std::vector<const NodeAnswer*> leaders_;
+  std::set<std::string> members_;  // their addresses
+  std::string good_;
+  Judgement found_;
+};
+
+}  // namespace
+
+std::string Judgement::line() const {
+  const char* names[] = {"OK", "WARNING", "CRITICAL"};
+  std::string text = names[static_cast<int>(level)];
+  for (const Finding& finding : findings)
+    text += (&finding == &findings.front() ? ": " : "; ") + finding.text;
+  return text;
+}
+
+std::vector<CutLink> cut_links(const std::vector<NodeAnswer>& nodes, const Json& leader) {
+  std::vector<CutLink> all;
+  const auto heard = heard_voters(leader);
+  for (const auto& [from, member] : heard) {
+    const NodeAnswer* node = answer_of(nodes, leader, from);
+    if (node == nullptr || !node->status.contains("unconnected")) continue;
+    for (const Json& line : node->status["unconnected"]) {
+      const auto to = heard.find(id_of(line));
+      if (to == heard.end() || field_or(line, "for_ms", int64_t{0}) < kCutMs) continue;
+      const auto address = field_or<std::string>(*to->second, "peer_address", "");
+      const auto why = field_or<std::string>(line, "why", "");
+      all.push_back({from, to->first, address,
+                     "member " + std::to_string(from) + " cannot connect to member " +
+                         std::to_string(to->first) + " at " + address +
+                         (why.empty() ? "" : " (" + why + ")")});
+    }
+  }
+  return all;
+}
+
+std::string endurance_of(const std::vector<NodeAnswer>& nodes, const Json& leader) {
+  if (!leader.contains("minority_may_fail") || !leader.contains("members")) return {};
+  const Json& members = leader["members"];
+  const auto voters = std::count_if(members.begin(), members.end(), votes);
+  const std::string none = "no other member may be lost now: ";
+  if (!field_or(leader, "minority_may_fail", false))
+    return voters < 5 ? none + "recent writes may have only one copy"
+                      : "a member is missing or catching up: another loss may stop the cluster";
+  for (const Json& member : members) {
+    if (!votes(member)) continue;
+    const NodeAnswer* node = answer_of(nodes, leader, id_of(member));
+    const std::string name = "member " + std::to_string(id_of(member));
+    if (node == nullptr)
+      return "it is not known whether a member may be lost: " + name + " does not answer here";
+    if (health_of(node->status) == Level::critical) return none + name + " is unhealthy";
+  }
+  if (const auto cut = cut_links(nodes, leader); !cut.empty()) return none + cut.front().text;
+  return voters < 5 ? "any one may be lost" : "any " + std::to_string(voters / 2) + " may be lost";
+}
+
+Judgement judge(const std::vector<NodeAnswer>& nodes) { return Judge(nodes).judge(); }
+
+std::string unlike_service(const std::vector<NodeAnswer>& nodes) {
+  static const std::set<std::string> kinds{"service", "quarantined", "diverged"};
+  for (const NodeAnswer& node : nodes) {
+    if (!node.reachable) continue;
+    const std::string member = "member " + std::to_string(id_of(node.status)) + ": ";
+    for (const Json& trouble : node.status.value("troubles", Json::array()))
+      if (kinds.contains(field_or<std::string>(trouble, "kind", "")))
+        return member + field_or<std::string>(trouble, "text", "");
+    for (const Json& service : node.status.value("services", Json::array()))
+      if (field_or(service, "behind", false))
+        return member + "service '" + field_or<std::string>(service, "name", "") +
+               "' has not run all of its commands yet";
+  }
+  return {};
+}
+
+bool converged(const std::vector<NodeAnswer>& nodes) {
+  if (std::any_of(nodes.begin(), nodes.end(), [](const auto& node) { return !node.reachable; }))
+    return false;
+  if (!unlike_service(nodes).empty()) return false;
+  const ClusterView view(nodes);
+  if (view.leader == nullptr || !view.strange.empty()) return false;
+  const Json& leader = view.leader->status;
+  if (!field_or(leader, "serving", false) || !leader.contains("state_hash")) return false;
+  return std::all_of(view.members.begin(), view.members.end(), [&](const MemberView& member) {
+    if (!member.answers()) return false;
+    const Json& status = member.asked->status;
+    if (field_or(status, "leader", uint64_t{0}) != id_of(leader)) return false;
+    if (member.witness) return field_or(leader, "minority_may_fail", true);
+    return field_or(status, "applied", uint64_t{0}) == field_or(status, "commit", uint64_t{1}) &&
+           status.contains("state_hash") && status["state_hash"] == leader["state_hash"];
+  });
+}
+
+}  // namespace tools

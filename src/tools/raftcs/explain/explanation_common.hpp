@@ -1,0 +1,47 @@
+// explanation_common.hpp: what the explanations share (private to explanation_*.cpp).
+#pragma once
+
+#include <algorithm>
+#include <sstream>
+#include <string>
+
+#include "raftcs/cluster/cluster_view.hpp"
+#include "raftcs/explain/explanation.hpp"
+#include "raftcs/explain/remedies.hpp"
+
+namespace tools {
+
+// The parts as one line: what servers say may hold anything.
+template <class... Parts>
+std::string say(const Parts&... parts) {
+  std::ostringstream text;
+  (text << ... << parts);
+  std::string out = text.str();
+  std::replace_if(
+      out.begin(), out.end(), [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');
+  return out;
+}
+
+inline uint64_t number(const nlohmann::ordered_json& status, const char* name) {
+  return field_or(status, name, uint64_t{0});
+}
+
+std::string seconds_text(uint64_t ms);
+// "HOST PORT", as nc wants it.
+std::string host_and_port(const std::string& endpoint);
+
+// What the same server had answered the first time.
+const NodeAnswer* find_before(const Facts& facts, const NodeAnswer& node);
+// How fast a number of a server grows.
+uint64_t per_second(const Facts& facts, const NodeAnswer& node, const char* name);
+
+Explanation explain_silence(const Facts& facts);  // nobody answers
+void add_strangers(Explanation& e, const ClusterView& view);
+// What the member says of itself, from this level on.
+void add_troubles(Explanation& e, const ClusterView& view, const MemberView& member, int level_min);
+
+// "member 3 gets the state files of service shop: 1.2 of 5.0 GB"; empty: none come.
+std::string files_on_their_way(const ClusterView& view, const MemberView& member);
+void add_merges(Explanation& e, const MemberView& member);  // of state files, by its disk
+
+}  // namespace tools

@@ -1,0 +1,163 @@
+// relay_routes_test.cpp: a client that cannot reach the leader goes through another member, and
+// straight again as soon as it can. Against scripted servers.
+#include "tests/unit/client/fake_server.hpp"
+
+namespace raftcs::client::testing::TEST_FILE {
+namespace {
+
+// The client knows B alone. A leads, and nothing is heard of it.
+struct BehindWall : World {
+  BehindWall() {
+    members = {{NodeId(1), kA, true}, {NodeId(2), kB, true}};
+    s = engine.add(options_for({kB}));
+    engine.open(s, now);
+    straight_to_b = last_link();
+    give(straight_to_b, welcome_of(straight_to_b, 1));
+  }
+  wire::Welcome relayed_welcome(LinkId link) {
+    wire::Welcome w = welcome_of(link, 1);
+    w.node = NodeId(1);
+    w.relayed_by = NodeId(2);
+    return w;
+  }
+  // Until the session is bound through B.
+  void go_through_b() {
+    run(1'200 * kMs);
+    relay = link_to(kB);
+    ASSERT_NE(relay, straight_to_b);
+    const auto hello = get<wire::Hello>(relay);
+    ASSERT_TRUE(hello && hello->for_leader);
+    give(relay, relayed_welcome(relay));
+    channel = serve(relay);
+  }
+  SessionHandle s = 0;
+  LinkId straight_to_b = 0, relay = 0;
+  wire::Channel channel = 0;
+};
+
+}  // namespace
+
+TEST(Detours, ThroughTheMemberThatIsReached) {
+  BehindWall w;
+  EXPECT_EQ(w.endpoint_of[w.last_link()], kA) << "the leader itself comes first";
+  EXPECT_FALSE(w.get<wire::Hello>(w.last_link())->for_leader);
+  w.submit(w.s, 1);
+  w.go_through_b();
+  const auto state = [&] {
+    std::string text;
+    while (const auto e = w.event(EventKind::state)) text = e->data.str();
+    return text;
+  }();
+  EXPECT_NE(state.find("\"relayed_by\":2"), std::string::npos) << state;
+  ASSERT_TRUE(w.get<wire::Request>(w.relay));
+  w.give(w.relay, wire::Response{w.channel, RequestId(1), 0, {}, Index(1)});
+  EXPECT_ENDED(w, 1, RAFTCS_OK, RAFTCS_OUTCOME_APPLIED);
+  w.admin(w.s, 2, "");
+  EXPECT_TRUE(w.get<wire::Admin>(w.relay)) << "what is for the leader goes there, too";
+  w.admin(w.s, 3, kA);
+  EXPECT_EQ(w.count<wire::Admin>(w.relay), 0u) << "what names a server goes to that one only";
+}
+
+TEST(Detours, StraightAgainAsSoonAsTheLeaderAnswers) {
+  BehindWall w;
+  w.go_through_b();
+  w.submit(w.s, 1);
+  const size_t before = w.opened.size();
+  while (w.opened.size() == before) w.run(100 * kMs);
+  const LinkId straight = w.link_to(kA);
+  ASSERT_GT(straight, w.relay);
+  w.serve_again(straight);
+  const auto again = w.get<wire::Request>(straight);
+  ASSERT_TRUE(again);
+  EXPECT_EQ(again->id, RequestId(1));
+}
+
+TEST(Detours, AMemberThatLosesTheLeaderSaysSo) {
+  BehindWall w;
+  w.go_through_b();
+  w.submit(w.s, 1);
+  w.admin(w.s, 2, "");
+  w.run(0);
+  w.give(w.relay, w.welcome_of(w.relay));  // in its own name; it knows of no leader
+  const auto lost = w.event(EventKind::admin_reply);
+  ASSERT_TRUE(lost);
+  EXPECT_EQ(lost->outcome, static_cast<int32_t>(RAFTCS_OUTCOME_UNKNOWN));
+  EXPECT_EQ(w.engine.info(w.s).state, SessionState::connecting_existing);
+  w.run(500 * kMs);
+  size_t asked = 0;
+  for (const LinkId link : w.opened) asked += w.count<wire::ContinueSession>(link);
+  EXPECT_GT(asked, 0u) << "it looks for the next leader";
+  EXPECT_EQ(w.engine.info(w.s).outstanding, 1u);
+}
+
+// It may be the only one of many that this client reaches, and each of the others costs seconds.
+TEST(Detours, TheMemberIsTriedEveryOtherTimeAfterItsConnectionIsLost) {
+  BehindWall w;
+  for (uint64_t id = 3; id <= 7; ++id)
+    w.members.push_back({NodeId(id), "tcp://silent:" + std::to_string(id), true});
+  w.go_through_b();
+  w.engine.link_down(w.straight_to_b, w.now);
+  for (int lost = 0; lost < 3; ++lost) {
+    w.engine.link_down(w.relay, w.now);
+    const uint64_t before = w.engine.info(w.s).attempts;
+    while (w.link_to(kB) == w.relay) w.run(10 * kMs);
+    EXPECT_EQ(w.engine.info(w.s).attempts - before, lost == 0 ? 1u : 2u);
+    w.relay = w.link_to(kB);
+    EXPECT_TRUE(w.get<wire::Hello>(w.relay)->for_leader);
+  }
+}
+
+// `raftcs status` asks the servers one by one, and then whoever leads.
+TEST(Detours, ThroughAMemberThatWasOnlyAskedByName) {
+  World w;
+  w.members = {{NodeId(1), kA, true}, {NodeId(2), kB, true}};
+  const SessionHandle s = w.engine.add(options_for({kB}));
+  w.admin(s, 1, kB);
+  const LinkId named = w.last_link();
+  w.give(named, w.welcome_of(named, 1));
+  w.admin(s, 2, "", w.now + 2 * kNsPerSecond);
+  w.run(1'200 * kMs);
+  const LinkId relay = w.link_to(kB);
+  ASSERT_NE(relay, named);
+  const auto hello = w.get<wire::Hello>(relay);
+  EXPECT_TRUE(hello && hello->for_leader);
+}
+
+// It may lead through another network, which is not for this client's commands.
+TEST(Detours, NotThroughAnAddressThatOnlyACallNames) {
+  const std::string elsewhere = "tcp://elsewhere:2";
+  BehindWall w;
+  w.admin(w.s, 1, elsewhere);
+  const LinkId named = w.last_link();
+  ASSERT_EQ(w.endpoint_of[named], elsewhere);
+  wire::Welcome welcome = w.welcome_of(named, 1);
+  welcome.node = NodeId(2);
+  w.give(named, welcome);
+  w.engine.link_down(w.straight_to_b, w.now);
+  w.run(5 * kNsPerSecond);
+  for (const LinkId link : w.opened) EXPECT_TRUE(link == named || w.endpoint_of[link] != elsewhere);
+}
+
+// It greets in its own name, and all is as without a way through.
+TEST(Detours, AMemberOfAnOlderReleasePassesNothingOn) {
+  BehindWall w;
+  w.submit(w.s, 1, "x", w.now + 8 * kNsPerSecond);
+  for (int i = 0; i < 90; ++i) {
+    w.run(100 * kMs);
+    for (const LinkId link : std::vector<LinkId>(w.opened)) {
+      if (w.endpoint_of[link] != kB) continue;
+      if (w.get_hello(link)) w.give(link, w.welcome_of(link, 1));
+      if (const auto m = w.get<wire::CreateSession>(link))
+        w.give(link, wire::SessionRejected{m->channel, m->nonce, wire::RejectReason::not_leader,
+                                           w.hint(1), 0, "", HolderId()});
+    }
+  }
+  const auto e = w.event(EventKind::reply);
+  ASSERT_TRUE(e);
+  EXPECT_EQ(e->outcome, static_cast<int32_t>(RAFTCS_OUTCOME_NOT_APPLIED));
+  EXPECT_NE(e->text.find("the leader, member 1, cannot be reached from here"), std::string::npos)
+      << e->text;
+  EXPECT_LE(w.opened.size(), 20u) << "no tight loop";
+}
+
+}  // namespace raftcs::client::testing::TEST_FILE

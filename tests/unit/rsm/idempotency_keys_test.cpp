@@ -1,0 +1,159 @@
+// Commands with a name: each runs once, whoever sends it, and its name is known as long as was
+// said.
+#include "rsm/idempotency_keys.hpp"
+
+#include "support.hpp"
+
+namespace raftcs::rsm::testing::TEST_FILE {
+namespace {
+
+constexpr uint64_t kDayMs = 24 * 3600 * 1000;
+
+Command named(Command command, std::string_view name, uint64_t same = 0, uint64_t keep_ms = kDayMs,
+              std::string_view owner = "") {
+  command.name = std::make_shared<const CommandName>(
+      CommandName{Bytes::copy(owner), Bytes::copy(name), keep_ms, same});
+  return command;
+}
+
+struct NamesRig : Rig {
+  explicit NamesRig(const Limits& limits = {}) : Rig(limits) {
+    apply({RaiseLevel{kLevelNames}});
+    begin(3);
+  }
+  std::string told(const Command& command) {
+    const Reply reply = one(command);
+    const bool has_run = reply.kind == ReplyKind::applied || reply.kind == ReplyKind::duplicate;
+    return has_run ? reply.data.str() : "kind " + std::to_string(static_cast<int>(reply.kind));
+  }
+  void restart() {
+    const std::string bytes = bytes_of(machine);
+    ASSERT_TRUE(machine.restore(reader_of(bytes)).is_ok());
+    EXPECT_EQ(bytes_of(machine), bytes);
+  }
+};
+
+const std::string kMisuse = "kind 10", kTooMany = "kind 11";
+
+}  // namespace
+
+TEST(Names, ACommandRunsOnceWhoeverSendsIt) {
+  NamesRig rig;
+  EXPECT_EQ(rig.told(named(cmd(1, 1, "a"), "pay")), "4:a");
+  EXPECT_EQ(rig.told(named(cmd(2, 1, "a"), "pay")), "4:a");
+  EXPECT_EQ(rig.told(cmd(1, 2, "b")), "5:b") << "ran once";
+  rig.apply({CloseSession{SessionNum(1)}});
+  rig.restart();
+  EXPECT_EQ(rig.told(named(cmd(3, 1, "a"), "pay")), "4:a");
+  EXPECT_EQ(rig.told(named(cmd(3, 1, "a"), "pay")), "4:a") << "a copy of that";
+  EXPECT_EQ(rig.told(named(cmd(3, 2, "a"), "pay", 0, kDayMs, "another key")), "7:a");
+  rig.apply({CreateService{"more", "org.test.scribe"}});
+  EXPECT_EQ(rig.told(named(cmd(3, 3, "a", 1, 2), "pay")), "3:a") << "another service";
+}
+
+TEST(Names, CopiesInOneEntryRunOnce) {
+  NamesRig rig;
+  rig.apply({named(cmd(1, 1, "a"), "pay"), cmd(1, 2, "b"), named(cmd(2, 1, "a"), "pay"),
+             named(cmd(1, 3, "no thanks"), "refused"), named(cmd(2, 2, "no thanks"), "refused")});
+  std::string all;
+  for (const Reply& reply : rig.out.replies)
+    all += std::to_string(reply.app_code) + reply.data.str() + " ";
+  EXPECT_EQ(all, "04:a 05:b 04:a 7refused 7refused ");
+}
+
+TEST(Names, AnotherCommandUnderANameIsRefusedForEver) {
+  NamesRig rig;
+  EXPECT_EQ(rig.told(named(cmd(1, 1, "a"), "pay", 0, 1000)), "4:a");
+  EXPECT_EQ(rig.told(named(cmd(2, 1, "b"), "pay")), kMisuse);
+  rig.restart();
+  rig.now_ms = 2000;
+  EXPECT_EQ(rig.told(named(cmd(2, 1, "b"), "pay")), kMisuse) << "a late copy";
+  EXPECT_EQ(rig.told(named(cmd(2, 2, "b"), "pay")), "5:b") << "the name is free again";
+  EXPECT_EQ(rig.told(named(cmd(1, 2, "c"), "what", 5)), "6:c");
+  EXPECT_EQ(rig.told(named(cmd(2, 3, "d"), "what", 5)), "6:c") << "the same in what counts";
+  EXPECT_EQ(rig.told(named(cmd(2, 4, "c"), "what", 6)), kMisuse);
+}
+
+TEST(Names, AreKnownAsLongAsWasSaid) {
+  NamesRig rig;
+  EXPECT_EQ(rig.told(named(cmd(1, 1, "a"), "short", 0, 10)), "4:a");
+  EXPECT_EQ(rig.told(named(cmd(1, 2, "b"), "long", 0, UINT64_MAX)), "5:b");
+  rig.now_ms = 9;
+  EXPECT_EQ(rig.told(named(cmd(1, 3, "a"), "short", 0, 10)), "4:a");
+  EXPECT_EQ(rig.machine.names().count, 2u);
+  rig.now_ms = 10;
+  rig.apply({});
+  EXPECT_EQ(rig.machine.names().count, 1u);
+  EXPECT_EQ(rig.told(named(cmd(1, 4, "a"), "short", 0, 10)), "6:a");
+  rig.now_ms = int64_t{1} << 42;
+  EXPECT_EQ(rig.told(named(cmd(1, 5, "b"), "long")), "5:b");
+}
+
+// kNamedBytes
+TEST(Names, HaveBounds) {
+  Limits few;
+  few.names_max = 2;
+  NamesRig rig(few);
+  EXPECT_EQ(rig.told(named(cmd(1, 1, "a"), "1", 0, 100)), "4:a");
+  EXPECT_EQ(rig.told(named(cmd(1, 2, "a"), "2", 0, 100)), "5:a");
+  EXPECT_EQ(rig.told(named(cmd(1, 3, "a"), "3", 0, 100)), kTooMany);
+  rig.now_ms = 100;
+  EXPECT_EQ(rig.told(named(cmd(1, 3, "a"), "3", 0, 100)), kTooMany) << "told, so it stays so";
+  EXPECT_EQ(rig.told(named(cmd(1, 4, "a"), "3", 0, 100)), "6:a");
+  EXPECT_EQ(rig.machine.names().bytes, 256 + 3 + 3);  // with the service and the owner's length
+
+  Limits small;
+  small.name_bytes_max = 299;
+  NamesRig other(small);
+  EXPECT_EQ(other.told(named(cmd(1, 1, "large 40"), "1")).size(), 40u);
+  EXPECT_EQ(other.told(named(cmd(1, 2, "a"), "2")), kTooMany);
+}
+
+// kNamesBlock
+TEST(Names, ASnapshotHasWhatWasKnownWhenItBegan) {
+  NamesRig rig;
+  const auto add = [&](uint64_t from, uint64_t to) {
+    std::vector<Op> ops;
+    for (uint64_t i = from; i < to; ++i)
+      ops.emplace_back(named(cmd(1, i, "no thanks", i), std::to_string(i), 0, 1000 + i));
+    rig.apply(ops);
+  };
+  add(1, 3 * kNamesBlock);
+  const std::string before = bytes_of(rig.machine);
+  auto snapshot = rig.machine.begin_snapshot();
+  ASSERT_TRUE(snapshot.is_ok());
+  rig.now_ms = 1000 + static_cast<int64_t>(kNamesBlock) + 500;
+  add(3 * kNamesBlock, 4 * kNamesBlock);
+  EXPECT_EQ(rig.machine.names().count, 3 * kNamesBlock - 501);
+  std::string bytes;
+  ASSERT_TRUE((*snapshot)
+                  ->write([&](const void* data, size_t size) {
+                    bytes.append(static_cast<const char*>(data), size);
+                    return true;
+                  })
+                  .is_ok());
+  EXPECT_EQ(bytes, before);
+  rig.restart();
+  EXPECT_EQ(rig.machine.names().count, 3 * kNamesBlock - 501);
+  EXPECT_EQ(rig.one(named(cmd(2, 1, "no thanks"), std::to_string(3 * kNamesBlock))).kind,
+            ReplyKind::duplicate);
+}
+
+TEST(Names, OfARefusedCommandAreFree) {
+  NamesRig rig;
+  EXPECT_EQ(rig.one(named(cmd(1, 1, "a", 1, 9), "pay")).kind, ReplyKind::unknown_service);
+  EXPECT_EQ(rig.machine.names().count, 0u);
+  EXPECT_EQ(rig.told(named(cmd(1, 2, "a"), "pay")), "4:a");
+}
+
+TEST(Names, AreNotTakenByWhatAServiceThatStandsIsAsked) {
+  NamesRig rig;
+  rig.apply({CreateService{"apart", "org.test.scribe", 1, true}});
+  rig.apply({cmd(1, 1, "a", 1, 2)});
+  rig.now_ms = kStandsAfterNs / kNsPerMs;
+  rig.apply({});
+  EXPECT_EQ(rig.one(named(cmd(1, 2, "b", 1, 2), "pay")).kind, ReplyKind::service_stands);
+  EXPECT_EQ(rig.machine.names().count, 0u);
+}
+
+}  // namespace raftcs::rsm::testing::TEST_FILE

@@ -1,0 +1,140 @@
+// advertised_addresses_test.cpp: what others are told, from start to start.
+#include "server/start/advertised_addresses.hpp"
+
+#include <gtest/gtest.h>
+
+#include "raft/membership.hpp"
+#include "support/sim_disk.hpp"
+
+namespace raftcs::server::TEST_FILE {
+namespace {
+
+const std::string kOld = "tcp://h:1", kNew = "tcp://h:2", kNewer = "tcp://h:3", kName = "tcp://n:9";
+
+// A directory whose node is started again and again, with what the configuration has by then.
+struct Starts {
+  explicit Starts(std::string address = {}) : configured(std::move(address)) {}
+  // `listed`: its entry in server.cluster.
+  std::string start(const std::string& listens, const std::string& listed = {},
+                    const std::string& setting = {}) {
+    told = choose_address({setting, listed, listens, listens}, configured, &habit);
+    return told;
+  }
+  bool has_left(const std::string& address) const {
+    return std::find(habit.told.begin() + 1, habit.told.end(), address) != habit.told.end();
+  }
+  Habit habit;
+  std::string configured, told;
+};
+
+TEST(Whereabouts, AnEntryOfTheListStandsForOnePlace) {
+  Starts node(kOld);
+  EXPECT_EQ(node.start(kOld, kOld), kOld);
+  EXPECT_EQ(node.start(kNew, kOld), kNew) << "the list is out of date";
+  EXPECT_TRUE(node.has_left(kOld));
+  node.configured = kNew;
+  EXPECT_EQ(node.start(kNew, kOld), kNew);
+  EXPECT_EQ(node.start(kNewer, kOld), kNewer);
+  EXPECT_TRUE(node.has_left(kNew));
+  EXPECT_EQ(node.start(kNewer, kNewer), kNewer) << "the list is corrected";
+  EXPECT_EQ(node.start(kOld, kNewer), kOld) << "it is back";
+  EXPECT_FALSE(node.has_left(kOld));
+}
+
+TEST(Whereabouts, BehindMappedPortsTheEntryStays) {
+  Starts node(kName);
+  EXPECT_EQ(node.start(kOld, kName), kName);
+  EXPECT_EQ(node.start(kOld, kName), kName);
+  EXPECT_EQ(node.start(kOld), kName) << "the list counts only at the first start";
+  EXPECT_TRUE(node.habit.told.size() == 1) << "it has not moved";
+  EXPECT_EQ(node.start(kOld, kName, kNewer), kNewer) << "a setting says it";
+  EXPECT_TRUE(node.has_left(kName));
+}
+
+TEST(Whereabouts, WhatAnOperatorHasGivenItIsNoAddressThatItLeft) {
+  Starts node;
+  EXPECT_EQ(node.start(kOld), kOld);
+  node.configured = kName;  // raftcs member add
+  EXPECT_EQ(node.start(kOld), kOld);
+  EXPECT_EQ(node.start(kNew), kNew);
+  EXPECT_FALSE(node.has_left(kName));
+}
+
+TEST(Whereabouts, SomeOfTheAddressesThatItLeftAreKept) {  // kLeftAddressesMax
+  Starts node;
+  for (int port = 1; port <= 8; ++port) node.start("tcp://h:" + std::to_string(port));
+  EXPECT_TRUE(node.has_left("tcp://h:1"));
+  node.start("tcp://h:9");
+  EXPECT_FALSE(node.has_left("tcp://h:1"));
+  EXPECT_TRUE(node.has_left("tcp://h:2"));
+}
+
+TEST(Whereabouts, ADirectoryOfAnOlderRelease) {
+  Starts moved(kOld);
+  EXPECT_EQ(moved.start(kNew), kNew);
+  EXPECT_TRUE(moved.has_left(kOld)) << "the same host";
+  Starts outdated(kNew);
+  EXPECT_EQ(outdated.start(kNew, kOld), kNew) << "the configuration knows better than the list";
+  Starts mapped(kName);
+  EXPECT_EQ(mapped.start(kNew), kNew);
+  EXPECT_FALSE(mapped.has_left(kName));
+}
+
+class WhereaboutsFile : public testing::Test {
+ protected:
+  void SetUp() override {
+    options_.id = NodeId(1);
+    options_.data_dir = "/d";
+    ASSERT_TRUE(disk_.make_directories("/d").is_ok());
+  }
+  // Listens for members and clients at these ports, with the list that the cluster began with.
+  void start(const std::string& peers, const std::string& clients) {
+    raft::Member self;
+    self.id = NodeId(1);
+    self.peer_address = "tcp://h:10";
+    self.client_address = "tcp://h:11";
+    raft::Membership m;
+    m.members = {self};
+    raft::BootImage image;
+    raft::Entry config, other;
+    config.index = Index(1);
+    config.type = raft::EntryType::config;
+    config.payload = raft::encode_membership(m);
+    other.index = Index(2);
+    image.entries = {config, other};
+    options_ = fresh();
+    const Status done = settle_whereabouts(disk_, image, {"", "tcp://h:11", clients, clients},
+                                           {"", "tcp://h:10", peers, peers}, &options_);
+    EXPECT_TRUE(done.is_ok()) << done.text();
+  }
+  Options fresh() const {
+    Options o;
+    o.id = options_.id;
+    o.data_dir = options_.data_dir;
+    return o;
+  }
+  sim::SimDisk disk_;
+  Options options_;
+};
+
+TEST_F(WhereaboutsFile, RemembersFromStartToStart) {
+  start("tcp://h:10", "tcp://h:11");
+  EXPECT_EQ(options_.other_place, Place());
+  EXPECT_TRUE(options_.left_clients.empty());
+  start("tcp://h:10", "tcp://h:21");
+  EXPECT_EQ(options_.peer_advertise, "tcp://h:10");
+  EXPECT_EQ(options_.client_advertise, "tcp://h:21");
+  EXPECT_EQ(options_.left_clients, std::vector<std::string>{"tcp://h:11"});
+  start("tcp://h:20", "tcp://h:21");
+  EXPECT_EQ(options_.peer_advertise, "tcp://h:20");
+  EXPECT_EQ(options_.other_place, (Place{"tcp://h:10", "tcp://h:21"})) << "both are tried";
+}
+
+TEST_F(WhereaboutsFile, WithoutOneBothPlacesAreTried) {
+  start("tcp://h:20", "tcp://h:21");
+  EXPECT_EQ(options_.peer_advertise, "tcp://h:10");
+  EXPECT_EQ(options_.other_place, (Place{"tcp://h:20", "tcp://h:21"}));
+}
+
+}  // namespace
+}  // namespace raftcs::server::TEST_FILE

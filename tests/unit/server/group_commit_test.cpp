@@ -1,0 +1,118 @@
+// group_commit_test.cpp: which commands become one entry, and for whom nobody waits.
+#include "server/sessions/group_commit.hpp"
+
+#include <gtest/gtest.h>
+
+namespace raftcs::server::TEST_FILE {
+namespace {
+
+constexpr DurationNs kRound = kNsPerMs;
+
+struct Entries {
+  // One goes and is committed a round later; so many commands have come by then.
+  void round(uint64_t commands, uint64_t waiting) {
+    gathering.proposed({commands}, now);
+    now = now + kRound;
+    gathering.committed(waiting, now);
+  }
+  bool goes(uint64_t waiting) const { return gathering.due({waiting}, now) <= now; }
+  // With nobody coming back it goes after all.
+  DurationNs wait(uint64_t waiting) const { return gathering.due({waiting}, now) - now; }
+
+  Bounds bounds;
+  GroupCommit gathering{bounds};
+  Mono now{kNsPerSecond};
+};
+
+TEST(GroupCommit, TheFirstCommandWaitsForNobody) {
+  Entries entries;
+  EXPECT_TRUE(entries.goes(1));
+  entries.round(1, 0);
+  EXPECT_TRUE(entries.goes(1));
+}
+
+TEST(GroupCommit, FewCommandsWaitForNobody) {
+  Entries entries;
+  entries.round(1, 0);
+  entries.gathering.proposed({1}, entries.now);
+  EXPECT_TRUE(entries.goes(1));
+  EXPECT_FALSE(entries.goes(2));
+}
+
+TEST(GroupCommit, HalvesThatCameByTurnsComeTogether) {
+  Entries entries;
+  entries.round(32, 32);
+  EXPECT_FALSE(entries.goes(32));
+  EXPECT_FALSE(entries.goes(47));
+  EXPECT_TRUE(entries.goes(48));  // most of them are there
+  entries.round(64, 0);
+  EXPECT_FALSE(entries.goes(1));
+  EXPECT_TRUE(entries.goes(64));
+}
+
+TEST(GroupCommit, TheNextEntryWaitsForTheLastUnlessThatTakesLong) {
+  Entries entries;
+  entries.round(10, 0);
+  entries.gathering.proposed({10}, entries.now);
+  EXPECT_EQ(entries.wait(5), 2 * kRound);
+  entries.now = entries.now + 2 * kRound;
+  EXPECT_TRUE(entries.goes(5));
+}
+
+TEST(GroupCommit, WhoDoesNotComeBackIsNotWaitedForAgainSoon) {
+  Entries entries;
+  entries.bounds.gather_pause = 3;
+  entries.round(20, 5);
+  EXPECT_EQ(entries.wait(5), 2 * kRound);
+  entries.now = entries.now + 2 * kRound;
+  EXPECT_TRUE(entries.goes(5));
+  for (int n = 0; n < 3; ++n) {
+    entries.round(5, 2);
+    EXPECT_TRUE(entries.goes(2)) << n;
+  }
+  entries.round(5, 2);
+  EXPECT_FALSE(entries.goes(2));
+}
+
+TEST(GroupCommit, ASlowRoundIsNotWaitedForAsLong) {
+  Entries entries;
+  entries.gathering.proposed({10}, entries.now);
+  entries.now = entries.now + kNsPerSecond;
+  entries.gathering.committed(5, entries.now);
+  EXPECT_EQ(entries.wait(5), entries.bounds.gather_ns);
+}
+
+TEST(GroupCommit, ManyCommandsGoAsTheyCome) {
+  Entries entries;
+  entries.round(entries.bounds.gather_max, 1);
+  EXPECT_TRUE(entries.goes(1));
+  entries.gathering.proposed({entries.bounds.gather_max}, entries.now);
+  EXPECT_TRUE(entries.goes(1));
+}
+
+// Each command takes two entries, and its client is answered by the second one.
+TEST(GroupCommit, AnswersOfAServiceApartWaitForNobodyAndTheirClientsComeTogether) {
+  Entries entries;
+  const Waiting answers{64, true};
+  for (int n = 0; n < 3; ++n) {
+    entries.round(64, 0);
+    EXPECT_LE(entries.gathering.due(answers, entries.now), entries.now);
+    EXPECT_LE(entries.gathering.due({1, true}, entries.now), entries.now);
+    entries.gathering.proposed(answers, entries.now);
+    entries.now = entries.now + kRound;
+    entries.gathering.committed(0, entries.now);
+    EXPECT_FALSE(entries.goes(20));
+    EXPECT_TRUE(entries.goes(64));
+  }
+}
+
+TEST(GroupCommit, ANewLeaderWaitsForNobody) {
+  Entries entries;
+  entries.round(20, 5);
+  EXPECT_FALSE(entries.goes(5));
+  entries.gathering.lost();
+  EXPECT_TRUE(entries.goes(5));
+}
+
+}  // namespace
+}  // namespace raftcs::server::TEST_FILE

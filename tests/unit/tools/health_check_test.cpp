@@ -1,0 +1,188 @@
+// health_check_test.cpp: what `raftcs status --check` makes of what the servers answer.
+#include "raftcs/cluster/health_check.hpp"
+
+#include <gtest/gtest.h>
+
+#include "answers.hpp"
+
+namespace tools::TEST_FILE {
+namespace {
+
+TEST(Judgement, AllIsWell) {
+  EXPECT_EQ(judge(healthy(3)).line(), "OK: 3 of 3 voters, member 1 leads in term 4");
+  EXPECT_EQ(judge(healthy(1)).level, Level::good);
+  EXPECT_EQ(judge(healthy(2)).level, Level::good);
+}
+
+TEST(Judgement, AMemberThatIsNotHeard) {
+  auto nodes = healthy(5);
+  lose(nodes, 3, 12'500);
+  EXPECT_EQ(judge(nodes).line(), "WARNING: member 3 is unreachable from the leader for 12 s");
+  lose(nodes, 4, 900);
+  EXPECT_EQ(
+      judge(nodes).line(),
+      "WARNING: member 3 is unreachable from the leader for 12 s; member 4 is unreachable from the "
+      "leader; 3 of 5 voters are healthy: one more loss stops the cluster");
+}
+
+TEST(Judgement, AClusterWithAWitness) {
+  auto nodes = healthy(3);
+  for (NodeAnswer& node : nodes) node.status["members"][2]["witness"] = true;
+  nodes[0].status["minority_may_fail"] = true;
+  EXPECT_EQ(judge(nodes).line(),
+            "OK: 3 of 3 voters, member 1 leads in term 4; any one may be lost");
+  nodes[0].status["minority_may_fail"] = false;
+  EXPECT_EQ(judge(nodes).line(),
+            "WARNING: no other member may be lost now: recent writes may have only one copy");
+  lose(nodes, 2, 1'200);
+  EXPECT_EQ(judge(nodes).line(),
+            "WARNING: member 2 is unreachable from the leader for 1 s; 2 of 3 voters are healthy: "
+            "one more loss stops the cluster");
+}
+
+// The leader hears both, and would be the last to lead.
+TEST(Judgement, FollowersThatCannotConnect) {  // kCutMs
+  auto nodes = healthy(3);
+  nodes[0].status["members"][2]["peer_address"] = "tcp://c:7101";
+  nodes[1].status["unconnected"] = {{{"id", 3}, {"for_ms", 2'999}, {"why", "no key"}}};
+  EXPECT_EQ(judge(nodes).level, Level::good);
+  nodes[1].status["unconnected"][0]["for_ms"] = 3'000;
+  EXPECT_EQ(judge(nodes).line(),
+            "WARNING: member 2 cannot connect to member 3 at tcp://c:7101 (no key): if the leader "
+            "is lost, they cannot elect another together");
+  EXPECT_TRUE(judge(nodes).may_pass) << "member 3 may have come back just now";
+  lose(nodes, 3, 5'000);
+  EXPECT_EQ(judge(nodes).line().find("cannot connect"), std::string::npos) << "it is down";
+}
+
+TEST(Judgement, NoLossIsPromisedOnTheWordOfTheLeaderAlone) {
+  const auto said = [](const auto& change) {
+    auto nodes = healthy(3);
+    nodes[0].status["minority_may_fail"] = true;
+    change(nodes[1]);
+    return endurance_of(nodes, nodes[0].status);
+  };
+  EXPECT_EQ(said([](NodeAnswer& node) { node.status["health_level"] = 1; }), "any one may be lost");
+  EXPECT_EQ(said([](NodeAnswer& node) { node.status["health_level"] = 2; }),
+            "no other member may be lost now: member 2 is unhealthy");
+  EXPECT_EQ(said([](NodeAnswer& node) { node.reachable = false; }),
+            "it is not known whether a member may be lost: member 2 does not answer here");
+  const auto cut = [](NodeAnswer& node) {
+    node.status["unconnected"] = {{{"id", 3}, {"for_ms", 9'000}}};
+  };
+  EXPECT_TRUE(said(cut).starts_with("no other member may be lost now: member 2 cannot connect"));
+}
+
+TEST(Judgement, FourVotersAndAWitnessHaveMoreThanOneCopy) {
+  auto nodes = healthy(5);
+  nodes[0].status["minority_may_fail"] = true;
+  EXPECT_EQ(endurance_of(nodes, nodes[0].status), "any 2 may be lost");
+  nodes[0].status["minority_may_fail"] = false;
+  EXPECT_EQ(endurance_of(nodes, nodes[0].status),
+            "a member is missing or catching up: another loss may stop the cluster");
+}
+
+TEST(Judgement, TwoLeadersAndTwoClusters) {
+  auto nodes = healthy(3);
+  nodes[1].status["role"] = "leader";
+  nodes[1].status["serving"] = true;
+  Judgement found = judge(nodes);
+  EXPECT_EQ(found.level, Level::critical);
+  EXPECT_NE(found.line().find("2 servers lead: 1 (tcp://127.0.0.1:7001), 2"), std::string::npos);
+  nodes[1].status["cluster"] = "fedcba9876543210";
+  EXPECT_NE(judge(nodes).line().find("these servers are 2 clusters: 01234567 of 1"),
+            std::string::npos)
+      << judge(nodes).line();
+  // Who has lost its majority and not noticed yet is no second leader.
+  nodes = healthy(3);
+  nodes[1].status["role"] = "leader";
+  nodes[1].status["quorum"] = false;
+  EXPECT_EQ(judge(nodes).level, Level::good);
+}
+
+TEST(Judgement, NobodyLeadsOrAnswers) {
+  auto nodes = healthy(3);
+  nodes[0] = {address(1), false, "no answer", Json::object(), false};
+  Judgement found = judge(nodes);
+  EXPECT_EQ(found.level, Level::critical);
+  EXPECT_NE(found.line().find("no leader; 2 of 3 members answer"), std::string::npos);
+  for (NodeAnswer& node : nodes) node.reachable = false;
+  EXPECT_EQ(judge(nodes).line(), "CRITICAL: no server answers");
+}
+
+TEST(Judgement, ALeaderThatDoesNotAnswerHere) {
+  auto nodes = healthy(3);
+  nodes[0] = {address(1), false, "no answer", Json::object(), false};
+  nodes[1].status["leader"] = nodes[2].status["leader"] = 1;
+  EXPECT_EQ(judge(nodes).line(),
+            "CRITICAL: member 1 leads, as members 2, 3 report, but does not answer here; "
+            "tcp://127.0.0.1:7001 does not answer");
+}
+
+TEST(Judgement, ALeaderThatIsReachedThroughAnotherMember) {
+  auto nodes = healthy(3);
+  nodes[0].relayed = true;
+  EXPECT_EQ(judge(nodes).line(),
+            "WARNING: commands go to the leader through another member: member 1 "
+            "(tcp://127.0.0.1:7001) does not answer here");
+}
+
+TEST(Judgement, AFullDisk) {
+  auto nodes = healthy(3);
+  nodes[2].status["health"] = "/data has 5 bytes free\nand more";
+  nodes[2].status["health_level"] = 2;
+  EXPECT_EQ(judge(nodes).line(),
+            "WARNING: 2 of 3 voters are healthy: one more loss stops the cluster; member 3: "
+            "/data has 5 bytes free and more");
+  nodes[1].status["health_level"] = 2;
+  nodes[1].status["health"] = "full";
+  EXPECT_EQ(judge(nodes).level, Level::critical);
+}
+
+TEST(Judgement, AServerOfAnEarlierRelease) {
+  auto nodes = healthy(3);
+  for (NodeAnswer& node : nodes) node.status.erase("health_level");
+  EXPECT_EQ(judge(nodes).level, Level::good);
+  nodes[1].status["health"] = "damaged";
+  EXPECT_EQ(judge(nodes).line(), "WARNING: member 2: damaged");
+  nodes[0].status["peers"] = Json::array({Json{{"id", 2}, {"active", false}}});
+  EXPECT_NE(judge(nodes).line().find("member 2 is unreachable from the leader"), std::string::npos);
+}
+
+// The gate of rolling restarts.
+TEST(Converged, UnderOneLeaderThatServes) {
+  auto good = healthy(3);
+  for (NodeAnswer& node : good) {
+    node.status["leader"] = 1;
+    node.status["commit"] = node.status["applied"] = 9;
+    node.status["state_hash"] = {{"index", 9}, {"hash", "abc"}};
+  }
+  EXPECT_TRUE(converged(good));
+  EXPECT_FALSE(converged({}));
+  const auto breaks = [&](size_t node, const char* field, const Json& value) {
+    auto nodes = good;
+    nodes[node].status[field] = value;
+    return !converged(nodes);
+  };
+  EXPECT_TRUE(breaks(0, "role", "follower"));  // nobody leads
+  EXPECT_TRUE(breaks(0, "quorum", false));
+  EXPECT_TRUE(breaks(0, "serving", false));
+  EXPECT_TRUE(breaks(2, "leader", 0));
+  EXPECT_TRUE(breaks(2, "applied", 8));
+  EXPECT_TRUE(breaks(1, "state_hash", {{"index", 9}, {"hash", "abd"}}));
+  for (const char* kind : {"service", "quarantined", "diverged"})
+    EXPECT_TRUE(breaks(1, "troubles", Json::array({{{"kind", kind}, {"text", "why"}}}))) << kind;
+  EXPECT_FALSE(breaks(1, "troubles", Json::array({{{"kind", "slow_disk"}, {"text", "why"}}})));
+  EXPECT_TRUE(breaks(2, "services", Json::array({{{"name", "sql"}, {"behind", true}}})));
+  EXPECT_FALSE(breaks(2, "services", Json::array({{{"name", "sql"}}})));
+  auto silent = good;
+  lose(silent, 3, 0);
+  EXPECT_FALSE(converged(silent));
+  silent.pop_back();  // nobody was asked there
+  EXPECT_FALSE(converged(silent));
+  good.push_back(good[0]);  // two names of one server
+  EXPECT_TRUE(converged(good));
+}
+
+}  // namespace
+}  // namespace tools::TEST_FILE

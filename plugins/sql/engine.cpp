@@ -80,10 +80,10 @@ Engine::Engine(const Host& host, uint32_t apply_version, Recorder* recorder)
           revision_of(apply_version)) {
   db_.ignore_pragmas(
       [this](const char* name, const char* value) { return ignores_pragma(name, value); });
-  db_.watch_rows([this](const char* table, int64_t row, bool is_new) {
+  db_.watch_rows([this](const char* table, int64_t row, bool) {
     try {
       if (SkippedIds* const ids = skipped_ids()) ids->use(table, row);
-      if (is_timed() && is_new && row != row_number_) unnumbered_.insert(table);
+      if (is_timed()) ids_.note_row(table, row);
     } catch (const std::bad_alloc&) {
       StatementMemory::report_shortage();
     }
@@ -271,6 +271,16 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
   kept_.push_front(std::move(one));
   found_.emplace(kept_.front().sql, kept_.begin());
   return kept_.front();
+}
+
+const Prepared& Engine::prepare_with_ids(std::string_view sql, std::string_view* rest) {
+  const int64_t changes = sqlite3_changes64(db_.c());
+  const IdAllocator::Rewritten rewritten = ids_.prepare(sql);
+  if (!earlier_changes_ && sqlite3_changes64(db_.c()) != changes) earlier_changes_ = changes;
+  if (rewritten.sql.empty()) return prepare(sql, rest);
+  const Prepared& one = prepare(rewritten.sql, rest);
+  *rest = begin_of(sql.substr(rewritten.replaced));
+  return one;
 }
 
 void Engine::refuse_parameters() {
@@ -472,6 +482,7 @@ bool Engine::is_over() const {
 }
 
 void Engine::follow() {
+  if (version_ >= kReservationsFrom) ids_.add_function();
   alterations_ = db_.alterations();
   if (db_.connections() == connection_) return;
   connection_ = db_.connections();

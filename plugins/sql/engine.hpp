@@ -10,6 +10,7 @@
 #include <unordered_map>
 
 #include "functions.hpp"
+#include "id_allocator.hpp"
 #include "limits.hpp"
 #include "local_files.hpp"
 #include "memory.hpp"
@@ -34,6 +35,8 @@ constexpr int64_t kRecursiveValueBytesMin = 4'096;  // from kCorrectedFrom on
 constexpr uint32_t kStrictFrom = 4;
 // From this one on, the corrections that README.md lists under "Behaviour versions" apply.
 constexpr uint32_t kCorrectedFrom = 6;
+// From this one on, transactions reserve ranges of row ids.
+constexpr uint32_t kReservationsFrom = 8;
 
 // The statements would exceed a limit.
 struct TooMuchWork {
@@ -134,8 +137,11 @@ class Engine {
   // What next_row_number() gives from here on (row_numbers.hpp); at first NULL.
   void set_row_number(std::optional<int64_t> number) { row_number_ = number; }
 
-  // This query's transaction has added rows to the table without next_row_number().
-  bool has_unnumbered_rows(const std::string& table) const { return unnumbered_.contains(table); }
+  IdAllocator& ids() { return ids_; }
+  // The statements of this transaction skip the ids that connections other than `owner` reserved.
+  void respect(const Reservations& reservations, std::string_view owner) {
+    ids_.use(reservations, owner, skipped_ids());
+  }
 
   // How many rows the last statement has changed.
   int64_t changes() const { return changes_; }
@@ -152,7 +158,7 @@ class Engine {
     for (;;) {
       changes_ = 0;
       std::string_view rest;
-      const Prepared& one = prepare(sql, &rest);
+      const Prepared& one = ids_.is_active() ? prepare_with_ids(sql, &rest) : prepare(sql, &rest);
       const bool is_last = rest.empty();
       if (one.made != nullptr && !one.reads)
         writes_ += is_last ? 1 : 2;  // a script is no single write
@@ -181,7 +187,7 @@ class Engine {
     ~Ending() {
       engine->is_shared_ = false;
       engine->files_.end_overlay();
-      engine->unnumbered_.clear();
+      engine->ids_.end_transaction();
       engine->earlier_changes_.reset();
       if (engine->db_.connections() != engine->connection_) engine->forget();
     }
@@ -213,6 +219,7 @@ class Engine {
   void check_limits(const Prepared& one, int stepped);
   void add_functions(raftcs_sm::Sqlite& db);
   const Prepared& prepare(std::string_view sql, std::string_view* rest);
+  const Prepared& prepare_with_ids(std::string_view sql, std::string_view* rest);
   void bind(const Prepared& one, Unpacker* in);
   void bind(const Prepared& one, int number, const Item& value);
   [[noreturn]] static void refuse_parameters();
@@ -245,8 +252,8 @@ class Engine {
   std::optional<Maintenance> maintenance_;   // nullopt: not allowed
   Limits limits_;
   bool has_read_limits_ = false;
-  TableNames unnumbered_;
   raftcs_sm::Sqlite db_;
+  IdAllocator ids_{db_};
   std::list<Prepared> kept_;  // the last one that was used is the first
   std::unordered_map<std::string_view, std::list<Prepared>::iterator> found_;
   Prepared once_;  // one that is not kept

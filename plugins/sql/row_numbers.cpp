@@ -5,94 +5,15 @@
 #include <memory>
 
 #include "statement.hpp"
+#include "tokens.hpp"
 
 namespace sql {
 namespace {
 
 constexpr int64_t kOwnedNs = 10'000'000'000;
-constexpr int64_t kContendedNs = 3'600'000'000'000;  // after a conflict
 constexpr size_t kOwnersMax = 1'000;
 // Left free for rows that others add without a trial, when there are others.
 constexpr int64_t kGap = 16;
-
-// Words, names and signs of a statement, without blanks and comments.
-class Tokens {
- public:
-  explicit Tokens(std::string_view sql) : sql_(sql) { next(); }
-  std::string_view now() const { return now_; }
-  size_t end() const { return at_; }
-  bool is(const char* word) const {
-    return now_.size() == std::char_traits<char>::length(word) &&
-           sqlite3_strnicmp(now_.data(), word, static_cast<int>(now_.size())) == 0;
-  }
-  bool skip(const char* word) {
-    const bool found = is(word);
-    if (found) next();
-    return found;
-  }
-  void next() {
-    while (at_ < sql_.size() && is_blank()) {
-    }
-    const size_t begin = at_;
-    if (at_ < sql_.size()) {
-      const char first = sql_[at_++];
-      if (first == '\'' || first == '"' || first == '`' || first == '[')
-        quoted(first == '[' ? ']' : first);
-      else
-        while (at_ < sql_.size() && is_letter(first) && is_letter(sql_[at_])) ++at_;
-    }
-    now_ = sql_.substr(begin, at_ - begin);
-  }
-  // The current name as it is in the schema.
-  std::string name() const {
-    if (now_.empty() || is_letter(now_[0])) return std::string(now_);
-    std::string name;
-    for (size_t i = 1; i + 1 < now_.size(); ++i) {
-      name += now_[i];
-      if (now_[i] == now_[0]) ++i;  // "a""b"
-    }
-    return name;
-  }
-  bool is_name() const {
-    return !now_.empty() &&
-           (is_letter(now_[0]) || now_[0] == '"' || now_[0] == '`' || now_[0] == '[');
-  }
-  // From '(' to behind its ')'. False: there is none.
-  bool skip_parentheses() {
-    if (!is("(")) return false;
-    for (int depth = 0; !now_.empty(); next()) {
-      if (is("(")) ++depth;
-      if (is(")") && --depth == 0) return true;
-    }
-    return false;
-  }
-
- private:
-  static bool is_letter(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-           c == '$' || (c & 0x80) != 0;
-  }
-  void quoted(char end) {
-    while (at_ < sql_.size()) {
-      if (sql_[at_++] != end) continue;
-      if (end == ']' || at_ == sql_.size() || sql_[at_] != end) return;
-      ++at_;
-    }
-  }
-  // Past a blank or comment, if one is there.
-  bool is_blank() {
-    const std::string_view rest = sql_.substr(at_);
-    if (rest.find_first_of(" \t\r\n\f") == 0) return ++at_, true;
-    const std::string_view end = rest.starts_with("--") ? "\n" : rest.starts_with("/*") ? "*/" : "";
-    if (end.empty()) return false;
-    const size_t found = rest.find(end, 2);
-    at_ = found == std::string_view::npos ? sql_.size() : at_ + found + end.size();
-    return true;
-  }
-
-  std::string_view sql_, now_;
-  size_t at_ = 0;
-};
 
 // Whether the rows have numbers that SQLite chooses, and none of the columns is that number.
 bool is_number(sqlite3* db, const std::string& table, const std::string& column) {
@@ -199,11 +120,6 @@ bool claim_number(Engine& engine, const std::string& table, int64_t number) {
   return true;
 }
 
-bool can_reserve_number(Engine& engine, const NumberedInsert& insert) {
-  return engine.is_corrected() && !insert.may_add_none &&
-         !engine.has_unnumbered_rows(insert.table) && sequence_of(engine, insert.table);
-}
-
 std::optional<int64_t> reserve_number(Engine& engine, const std::string& table, int64_t wanted) {
   const std::optional<int64_t> sequence = sequence_of(engine, table);
   if (!sequence) return std::nullopt;
@@ -240,11 +156,6 @@ void RowNumbers::written(uint64_t session, int64_t time_ns) {
   if (session != writer_) others_ns_ = written_ns_;
   writer_ = session;
   written_ns_ = time_ns;
-}
-
-void RowNumbers::conflicted(int64_t time_ns) {
-  const std::lock_guard lock(mutex_);
-  conflict_ns_ = time_ns;
 }
 
 RowNumbers::Owners& RowNumbers::held(Engine& engine, const std::string& table) {
@@ -286,8 +197,7 @@ void RowNumbers::hold(Engine& engine, const std::string& table, const Program& p
   mine.turn = std::max(mine.turn, program.turn);
 }
 
-RowNumbers::Next RowNumbers::next(Engine& engine, const NumberedInsert& insert,
-                                  const Program& program) {
+int64_t RowNumbers::next(Engine& engine, const NumberedInsert& insert, const Program& program) {
   const std::string& table = insert.table;
   const uint64_t owner = program.name, session = program.session;
   const int64_t largest = first_value(engine, "select max(rowid) from " + quoted(table));
@@ -314,13 +224,15 @@ RowNumbers::Next RowNumbers::next(Engine& engine, const NumberedInsert& insert,
   if (const auto retired = retired_.find(table);
       retired != retired_.end() && program.last_change <= retired->second.last_change)
     number = std::max(number, retired->second.most + 1);
+  if (const int64_t reserved = engine.ids().highest_reserved(table); reserved != 0)
+    number = std::max(number, reserved + 1);
   if (number != usual && number == insert.ambiguous_number) ++number;
   writer = session;
   last = is_alone ? number : 0;
   mine.most = std::max(mine.most, number);
   mine.time_ns = program.time_ns;
   mine.turn = std::max(mine.turn, program.turn);
-  return {number, has_others || conflict_ns_ >= program.time_ns - kContendedNs};
+  return number;
 }
 
 }  // namespace sql

@@ -1,4 +1,5 @@
-// row_numbers.hpp: row ids reserved by uncommitted optimistic transactions.
+// row_numbers.hpp: row ids for transactions that cannot use id_allocator.hpp, as with older
+// clients and behaviour versions.
 //
 // SQLite gives a new row the largest id plus one. Two concurrent transactions would get the same
 // id, and the second to commit could not keep it, though its client has used it. So each trial run
@@ -33,8 +34,6 @@ bool has_row(Engine& engine, const std::string& table, int64_t number);
 // because another row may have had it.
 bool claim_number(Engine& engine, const std::string& table, int64_t number);
 
-// Whether a transaction can reserve its new row's number without renumbering its other rows.
-bool can_reserve_number(Engine& engine, const NumberedInsert& insert);
 // A command moves the table's sequence past `wanted`, or else past the next free number, which only
 // a commit can then use. Returns that number; nullopt without AUTOINCREMENT.
 std::optional<int64_t> reserve_number(Engine& engine, const std::string& table, int64_t wanted);
@@ -50,6 +49,7 @@ struct Program {
   int64_t time_ns;
   uint32_t last_change;  // of the database that its query sees
   bool has_write_lock = false;
+  bool reserves_ids = false;
 };
 
 class RowNumbers {
@@ -59,8 +59,6 @@ class RowNumbers {
 
   // A command of this session has come.
   void written(uint64_t session, int64_t time_ns);
-  // A transaction has had a conflict. That also reveals other writers that share its session.
-  void conflicted(int64_t time_ns);
   // The program has begun another transaction, or ended one. That of `kept_turn` goes on: its
   // queries repeat steps, and may run twice.
   void release(uint64_t owner, int64_t kept_turn = 0);
@@ -70,11 +68,7 @@ class RowNumbers {
   // The transaction has this number from before.
   void hold(Engine& engine, const std::string& table, const Program& program, int64_t number);
   // For a row that the program tries to add.
-  struct Next {
-    int64_t number;
-    bool is_contended;  // other clients write, and may take it
-  };
-  Next next(Engine& engine, const NumberedInsert& insert, const Program& program);
+  int64_t next(Engine& engine, const NumberedInsert& insert, const Program& program);
 
  private:
   struct Held {
@@ -94,7 +88,6 @@ class RowNumbers {
   // By table: the session that has got all numbers since it was empty, and the last of them.
   std::map<std::string, std::pair<uint64_t, int64_t>> sole_writers_;
   uint32_t schema_version_ = 0;
-  int64_t conflict_ns_ = INT64_MIN / 2;
   uint64_t writer_ = 0;
   int64_t written_ns_ = INT64_MIN / 2;  // by that one
   int64_t others_ns_ = INT64_MIN / 2;   // by others than that one

@@ -56,7 +56,7 @@ class Statements {
 class Statement {
  public:
   Statement(raftcs_sm::Sqlite& db, std::string_view sql) : db_(db), made_(db.prepare(sql)) {}
-  // A literal, which lives as long as the program.
+  // `sql` must outlive `kept`.
   Statement(Statements& kept, std::string_view sql)
       : db_(kept.db()), kept_(&kept), sql_(sql), made_(kept.take(sql)) {
     if (made_ == nullptr) made_ = db_.prepare(sql);

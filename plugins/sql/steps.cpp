@@ -15,14 +15,10 @@ std::optional<int64_t> number_or_nil(Unpacker* in, const char* what) {
   return item.integer;
 }
 
-Seen read_seen(Unpacker* in, bool is_try) {
+Seen read_seen(Unpacker* in) {
   const Item all = in->next();
   if (all.kind == Kind::nil) return {};
   Seen seen;
-  if (is_try && all.kind == Kind::integer) {
-    seen.reserved_id = all.integer;
-    return seen;
-  }
   seen.is_new = false;
   if (all.kind != Kind::array || all.count == 2 || all.count == 4 || all.count > 5)
     throw Malformed("what was seen is [], [code] or [rows, end, digest, last_id, changes]");
@@ -48,6 +44,11 @@ std::optional<std::string> with_its_number(Engine& engine, const Step& step,
                                            const Program* program) {
   const int64_t last_before = sqlite3_last_insert_rowid(engine.db().c());
   engine.set_row_number(std::nullopt);
+  if (step.first_id) {
+    // If those ids are taken, the rows get others: a conflict only if the program has read them.
+    engine.ids().pin(step.sql, *step.first_id);
+    return std::string(step.sql);
+  }
   std::optional<NumberedInsert> insert;
   if (step.seen.last_id) insert = numbered(engine, step.sql);
   if (!insert) return std::string(step.sql);
@@ -93,14 +94,14 @@ bool is_same(Engine& engine, const Step& step, const Program* program) {
 
 }  // namespace
 
-std::vector<Step> read_steps(Unpacker* in, bool is_try) {
+std::vector<Step> read_steps(Unpacker* in, uint32_t apply_version) {
   const uint32_t count = in->next(Kind::array, "an array of steps").count;
   if (count > kStepsOfOneMax) throw Malformed("there are more than 65536 steps");
   std::vector<Step> steps(count);
   std::string_view last;
   for (Step& step : steps) {
     const uint32_t fields = in->next(Kind::array, "a step").count;
-    if (fields < 1 || fields > 5)
+    if (fields < 1 || fields > (apply_version >= kReservationsFrom ? 6 : 5))
       throw Malformed("a step is [sql, parameters, time_ms, seed, seen]");
     last = step.sql = read_sql(in, last);
     if (fields > 1) {
@@ -109,7 +110,8 @@ std::vector<Step> read_steps(Unpacker* in, bool is_try) {
     }
     if (fields > 2) step.time_ms = number_or_nil(in, "the time of a step");
     if (fields > 3) step.seed = number_or_nil(in, "the seed of a step");
-    if (fields > 4) step.seen = read_seen(in, is_try);
+    if (fields > 4) step.seen = read_seen(in);
+    if (fields > 5) step.first_id = number_or_nil(in, "a row id");
   }
   return steps;
 }
@@ -133,24 +135,26 @@ void try_new(Engine& engine, const Step& step, const Program& program, size_t by
   set_time_and_seed(engine, step);
   engine.set_row_number(std::nullopt);
   // Under the write lock nobody else adds rows, so SQLite's own numbers hold.
-  const auto insert = program.has_write_lock ? std::nullopt : numbered(engine, step.sql);
-  bool should_reserve = false;
-  if (insert && step.seen.reserved_id && !has_row(engine, insert->table, *step.seen.reserved_id)) {
-    engine.set_row_number(step.seen.reserved_id);
-  } else if (insert) {
-    const RowNumbers::Next next = program.numbers->next(engine, *insert, program);
-    engine.set_row_number(next.number);
-    should_reserve = next.is_contended;
-  }
+  const bool has_ids =
+      (step.first_id && engine.ids().pin(step.sql, *step.first_id)) || program.has_write_lock;
+  std::optional<IdAllocator::Ids> ids;
+  if (!has_ids && program.reserves_ids) ids = engine.ids().choose(step.sql, program.last_change);
+  const auto insert = has_ids || ids ? std::nullopt : numbered(engine, step.sql);
+  if (insert) engine.set_row_number(program.numbers->next(engine, *insert, program));
+  const size_t head_at = out->size();
   out->array(2);
   std::string digests;
   std::optional<Unpacker> parameters = step.parameters;
   add_result(engine, insert ? insert->sql : step.sql, parameters ? &*parameters : nullptr,
              bytes_max, out, &digests);
-  // Older clients ignore a byte after the last digest.
-  if (should_reserve && engine.changes() == 1 && can_reserve_number(engine, *insert))
-    digests += '\1';
   out->blob(digests);
+  if (!ids || !engine.ids().has_rows(*ids)) return;
+  out->set(head_at, '\x93');
+  out->array(4);
+  out->text(ids->table);
+  out->integer(ids->first);
+  out->integer(ids->count);
+  ids->is_reserved ? out->nil() : out->integer(program.last_change);
 }
 
 PartFrom read_part_from(Unpacker* in, size_t steps) {

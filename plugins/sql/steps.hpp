@@ -19,7 +19,6 @@ struct Seen {
   bool end = false;         // that there were no more
   std::string_view digest;  // of the rows; empty: it has not looked at all
   std::optional<int64_t> last_id, changes;
-  std::optional<int64_t> reserved_id;  // for the row of a new step
 };
 
 struct Step {
@@ -28,14 +27,15 @@ struct Step {
   std::optional<int64_t> time_ms, seed;
   std::string_view name;  // of the client's connection, which is part of the seed
   Seen seen;
+  std::optional<int64_t> first_id;  // of its new rows
 };
 
-std::vector<Step> read_steps(Unpacker* in, bool is_try = false);
+std::vector<Step> read_steps(Unpacker* in, uint32_t apply_version);
 
 // Runs a step again. Throws a conflict if the program would have read something else. `program`:
 // who still tries, or NULL.
 void repeat(Engine& engine, const Step& step, int64_t at, const Program* program);
-// Runs a new step and adds [result, digests].
+// Runs a new step and adds [result, digests], or [result, digests, ids].
 void try_new(Engine& engine, const Step& step, const Program& program, size_t bytes_max,
              Packer* out);
 

@@ -69,7 +69,7 @@ Turn CheckedCommit::commit(State state) {
     step.saw_changes = step.saw_changes || unseen.changes;
     if (!unseen.last_id || step.head.changes == 0 || step.head.last_id == 0) continue;
     step.saw_id = true;
-    if (!reserves_ids()) use_next_id(step);
+    if (!reserves_ids() && step.ids.first == 0) use_next_id(step);
   }
   return protocol_.commit();
 }
@@ -101,6 +101,8 @@ Turn CheckedCommit::answer(const Answer& answer, const Moment& now) {
 Turn CheckedCommit::refresh() {
   if (transaction_.is_large()) return commit(State::kTooLarge);
   state_ = State::kRefreshing;
+  // The failed commit has released the reservations.
+  transaction_.steps.forget_unread_ids();
   Steps steps = transaction_.steps;
   size_t end = first_;
   for (size_t i = first_; i < steps.size(); ++i) {

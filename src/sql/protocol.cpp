@@ -346,6 +346,7 @@ Turn Protocol::try_steps(const std::vector<Asked>& asked) {
       !counts.empty())
     now.steps.add(counts, "\x90", true, 0, step_moment());
   asked_ = now.steps.size();
+  reservation_attempts_ = 0;
   for (const Asked& one : asked) {
     if (!one.statement.is_several || one.has_parameters) {
       add_step(one.statement, one.parameters, next_result_++);
@@ -389,13 +390,20 @@ Turn Protocol::fail_steps(Turn why) {
 }
 
 Turn Protocol::attempt(size_t kept) {
+  return send_attempt(kept, wants_ids() ? &Protocol::tried_with_ids : &Protocol::tried);
+}
+
+Turn Protocol::send_attempt(size_t kept, Then then) {
+  const bool with_ids = then == &Protocol::tried_with_ids;
   Message out;
   out.array(3).text("try");
   transaction_->steps.pack(out, kept, transaction_->steps.size());
-  out.array(3).blob(name_).number(static_cast<int64_t>(kept)).number(static_cast<int64_t>(turns_));
+  out.array(with_ids ? 4 : 3).blob(name_);
+  out.number(static_cast<int64_t>(kept)).number(static_cast<int64_t>(turns_));
+  if (with_ids) out.flag(true);
   known_ = kept;
   if (kept == 0) transaction_->repeated += transaction_->steps.cost();
-  return send(RAFTCS_SQL_NEXT_QUERY, out.take(), &Protocol::tried);
+  return send(RAFTCS_SQL_NEXT_QUERY, out.take(), then);
 }
 
 // With so many steps, from the first one on: all that the program has read is to be of one state.
@@ -417,10 +425,6 @@ Turn Protocol::tried(const Answer& answer) {
   if (answer.status == RAFTCS_OK && answer.app_code == kTooMuchWork && may_grow()) {
     postpone(answer);
     return grow(&Protocol::not_grown_after_refusal);
-  }
-  if (const int64_t id = id_to_reserve(answer); id != 0 && now.steps[asked_].reserved_id == 0) {
-    postpone(answer);
-    return reserve(id);
   }
   const size_t steps = now.steps.size();
   if (answer.status != RAFTCS_OK || answer.app_code != kTooLarge || steps == now.steps.known() ||
@@ -471,11 +475,15 @@ Turn Protocol::take_results(const Answer& answer) {
   Turn turn;
   for (size_t i = now.steps.known(); i < now.steps.size() && !in.failed(); ++i) {
     Step& step = now.steps[i];
-    in.read_array("result and digests");
+    const bool has_ids = in.read_array("result and digests") > 2;
     const size_t begin = in.position();
     step.head = read_result(in, answer.data);
     const size_t size = in.position() - begin;
     step.digests = in.read_bin_view("digests", UINT32_MAX);
+    if (has_ids) {
+      step.ids = read_ids(in);
+      now.ids_used[step.ids.table] += step.ids.count;
+    }
     if (step.head.last_id != 0) last_id_ = step.head.last_id;
     now.has_id = now.has_id || step.head.last_id != 0;
     now.writes = now.writes || !step.reads;
@@ -511,7 +519,7 @@ Turn Protocol::refused_in_transaction(Turn turn, const Answer& answer) {
   if (step < now.steps.known() || was_deferred) {  // one that the program takes for done
     now.failed = turn;
   } else if (is_over) {
-    if (now.is_locked()) return unlock(std::move(turn));
+    if (now.needs_unlock()) return unlock(std::move(turn));
     transaction_.reset();
   } else if (step < now.steps.size()) {
     // OR FAIL keeps the rows before the one that breaks a constraint.
@@ -567,9 +575,10 @@ Turn Protocol::commit() {
   transaction_.reset();
   Turn turn = now.failed ? *now.failed : done();
   if (now.failed || !now.writes) {  // what it has read is of one state of the database
-    if (!now.is_locked()) return turn;
+    if (!now.needs_unlock()) return turn;
     return unlock(std::move(turn));
   }
+  settle_ids(now);
   if (now.is_large() && has_write_lock()) return commit_large(std::move(now.steps));
   return commit_at_once(now.steps);
 }
@@ -597,7 +606,7 @@ Turn Protocol::committed(const Answer& answer) {
 
 Turn Protocol::rollback() {
   keep_last_changes();
-  if (transaction_->is_locked()) return unlock(done());
+  if (transaction_->needs_unlock()) return unlock(done());
   transaction_.reset();  // nothing has happened, so there is nothing to tell
   return done();
 }

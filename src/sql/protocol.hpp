@@ -73,7 +73,10 @@ struct Transaction {
   bool of_savepoint = false;  // ends with its RELEASE
   Lock lock = Lock::kNone;
   uint64_t repeated = 0;  // the cost of the steps that have run again
+  bool has_reserved = false;
+  std::map<std::string, int64_t> ids_used;  // by table
 
+  bool needs_unlock() const { return is_locked() || has_reserved; }
   bool is_locked() const { return lock != Lock::kNone; }
   bool is_large() const { return lock == Lock::kLarge || !steps.fit_in_message(); }
 };
@@ -109,6 +112,8 @@ class Protocol {
  private:
   friend class CheckedCommit;
   friend class Connection;
+
+  static constexpr int64_t kOldServiceMs = 60'000;  // then it may have been upgraded
 
   using Then = Turn (Protocol::*)(const Answer&);
   using Next = Turn (Protocol::*)();
@@ -166,6 +171,7 @@ class Protocol {
   Turn try_steps(const std::vector<Asked>& asked);
   Turn attempt_new();
   Turn attempt(size_t kept);
+  Turn send_attempt(size_t kept, Then then);
   void postpone(const Answer& answer);
   Turn fail_steps(Turn why);  // those that were asked for; the transaction continues
   Turn ask_part(const Step& step, size_t steps, Then then);
@@ -197,8 +203,11 @@ class Protocol {
   Turn write(Write command);
   Turn send_write();
   Turn written(const Answer& answer);
-  int64_t id_to_reserve(const Answer& answer) const;
-  Turn reserve(int64_t id);
+
+  bool wants_ids();
+  Turn tried_with_ids(const Answer& answer);
+  Turn tried_without_ids(const Answer& answer);
+  void settle_ids(Transaction& ending);
   Turn reserved(const Answer& answer);
 
   bool may_grow() const;
@@ -245,6 +254,10 @@ class Protocol {
   int64_t renew_at_ms_ = 0;
   int64_t lacks_write_lock_until_ms_ = INT64_MIN;
   Turn afterwards_;
+
+  int64_t lacks_ids_until_ms_ = INT64_MIN;
+  int reservation_attempts_ = 0;
+  uint64_t blind_commits_ = 0;
 };
 
 }  // namespace raftcs::sql

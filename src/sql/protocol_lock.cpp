@@ -11,7 +11,6 @@ constexpr int32_t kLockPauseMs = 2, kLockPauseMaxMs = 50;
 constexpr int64_t kLargeLeaseMs = 60'000;  // it cannot be renewed while a statement runs
 constexpr int64_t kWriterLeaseMs = 1'000;  // to send one command again
 constexpr int64_t kRenewalsPerLease = 10;
-constexpr int64_t kOldServiceMs = 60'000;  // then it may have been upgraded
 
 }  // namespace
 
@@ -140,42 +139,6 @@ Turn Protocol::written(const Answer& answer) {
     return leave_queue(*refusal(answer, 0));
   }
   return acquire(Lock::kNone, &Protocol::send_write, write_.failed);
-}
-
-// ---- reserving the id of a new row, so that no other writer takes it
-
-// The id that the service advises to reserve for the last step, or 0.
-int64_t Protocol::id_to_reserve(const Answer& answer) const {
-  if (answer.status != RAFTCS_OK || answer.app_code != kDone || transaction_->is_locked() ||
-      transaction_->steps.size() != asked_ + 1 || !answer.data.view().ends_with('\1'))
-    return 0;
-  wire::MsgpackIn in(answer.data);
-  for (uint32_t left = in.read_array("results"); left > 1 && !in.failed(); --left)
-    in.skip("result");
-  in.read_array("result and digests");
-  const int64_t id = read_result(in, answer.data).last_id;
-  return in.read_bin_view("digests", UINT32_MAX).size() % kDigestBytes == 1 ? id : 0;
-}
-
-Turn Protocol::reserve(int64_t id) {
-  Step& step = transaction_->steps[asked_];
-  step.reserved_id = id;
-  return write({Message().array(4).text("reserve").text(step.sql).number(id).blob(name_).take(),
-                {},
-                &Protocol::reserved,
-                &Protocol::fail_steps});
-}
-
-Turn Protocol::reserved(const Answer& answer) {
-  if (auto refused = refusal(answer, 0)) return fail_steps(std::move(*refused));
-  wire::MsgpackIn in(answer.data);
-  in.read_array("reply");
-  const int64_t id = in.read_int("id", 0, INT64_MAX);
-  if (in.failed()) return fail_steps(unreadable(answer));
-  Step& step = transaction_->steps[asked_];
-  step.saw_id = id != 0;  // every later run must give the row this id
-  if (id == 0 || std::exchange(step.reserved_id, id) == id) return take_results(postponed_);
-  return attempt(0);
 }
 
 }  // namespace raftcs::sql

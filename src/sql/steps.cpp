@@ -3,12 +3,15 @@
 
 #include <algorithm>
 #include <bit>
+#include <map>
+
+#include "sql/statements.hpp"
 
 namespace raftcs::sql {
 namespace {
 
 constexpr size_t kMessageBytesMax = 1'000'000, kChunkBytes = 256 << 10;
-constexpr size_t kStepFrameBytesMax = 40;  // its heads, and what the program has seen
+constexpr size_t kStepFrameBytesMax = 48;  // its heads, its first id, and what the program has seen
 constexpr int64_t kChunkMs = 2'000;
 constexpr int64_t kRowsPerStatement = 10;  // changing them costs about as much as one
 
@@ -66,13 +69,23 @@ ResultHead read_result(wire::MsgpackIn& in, const Bytes& data) {
   return head;
 }
 
+StepIds read_ids(wire::MsgpackIn& in) {
+  StepIds ids;
+  in.read_array("ids");
+  ids.table = in.read_str("table", UINT32_MAX);
+  ids.first = in.read_int("first", 1, INT64_MAX);
+  ids.count = in.read_int("count", 1, INT32_MAX);
+  if (!in.take_nil()) ids.unreserved = in.read_int("version", 0, INT64_MAX);
+  return ids;
+}
+
 void Step::pack_seen(Message& out) const {
   if (refused != 0) {
     out.array(1).number(refused);
     return;
   }
   if (!is_known) {
-    reserved_id != 0 ? out.number(reserved_id) : out.nil();
+    out.nil();
     return;
   }
   // Whoever reads what RETURNING gives has the number from there.
@@ -173,17 +186,36 @@ void Steps::saw_id(Step& step) {
   writer->saw_id = true;
 }
 
+void Steps::forget_unread_ids() {
+  std::map<std::string, bool> is_read;  // by table, from the current step on
+  for (const Step& step : steps_)
+    if (step.ids.first != 0) is_read.try_emplace(step.ids.table);
+  for (auto step = steps_.rbegin(); step != steps_.rend(); ++step) {
+    if (step->rows > 0 || step->saw_id)
+      for (auto& [table, read] : is_read)
+        read = read || table == step->ids.table || mentions(step->sql, "last_insert_rowid") ||
+               (step->ids.first == 0 && (step->saw_id || mentions(step->sql, folded(table))));
+    if (step->ids.first != 0 && !is_read[step->ids.table]) step->ids = {};
+  }
+}
+
+bool Steps::has_ids() const {
+  return std::any_of(steps_.begin(), steps_.end(),
+                     [](const Step& step) { return step.ids.first != 0; });
+}
+
 void Steps::pack(Message& out, size_t first, size_t end) const {
   out.array(end - first);
   for (size_t i = first; i < end; ++i) {
     const Step& step = steps_[i];
-    out.array(5);
+    out.array(step.ids.first != 0 ? 6 : 5);
     if (i > first && step.sql == steps_[i - 1].sql)
       out.nil();
     else
       out.text(step.sql);
     out.packed(step.rest);
     step.pack_seen(out);
+    if (step.ids.first != 0) out.number(step.ids.first);
   }
 }
 

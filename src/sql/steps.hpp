@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -56,6 +57,14 @@ struct ResultHead {
 // Reads past it. What is wrong with it `in` knows.
 ResultHead read_result(wire::MsgpackIn& in, const Bytes& data);
 
+// The row ids that the service chose for a step, and that later runs of the step must use.
+struct StepIds {
+  std::string table;
+  int64_t first = 0, count = 0;       // 0: none
+  std::optional<int64_t> unreserved;  // the version of the database that the trial saw
+};
+StepIds read_ids(wire::MsgpackIn& in);
+
 struct Step {
   std::string sql;
   std::string rest;       // its parameters, time and seed, packed
@@ -70,8 +79,8 @@ struct Step {
   bool has_ended = false;
   bool saw_id = false;
   bool saw_changes = false;
-  int64_t reserved_id = 0;  // for its new row
-  int64_t took_ms = 0;      // to try it, in a large transaction
+  StepIds ids;
+  int64_t took_ms = 0;  // to try it, in a large transaction
 
   size_t size() const { return sql.size() + rest.size(); }
   void pack_seen(Message& out) const;
@@ -99,6 +108,10 @@ class Steps {
   // The program has looked at last_insert_rowid() as it was after this step. The number is that of
   // the last one before that inserts; until somebody has seen it, each attempt may give another.
   void saw_id(Step& step);
+  // Lets rows take the next free id at COMMIT, as in SQLite, unless the program may have read their
+  // id or a later one of the same table.
+  void forget_unread_ids();
+  bool has_ids() const;
 
   // Those from `first` to, without, `end`, as an array.
   void pack(Message& out, size_t first, size_t end) const;

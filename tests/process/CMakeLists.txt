@@ -96,6 +96,7 @@ if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AN
     rcs_process_suite(process_replicas ${CMAKE_CURRENT_SOURCE_DIR}/test_replicas.py)
     rcs_process_suite(process_sql_kills ${CMAKE_CURRENT_SOURCE_DIR}/test_sql_kills.py)
     rcs_process_suite(process_sql_large ${CMAKE_CURRENT_SOURCE_DIR}/test_sql_large.py)
+    rcs_process_suite(process_sql_row_ids ${CMAKE_CURRENT_SOURCE_DIR}/test_sql_row_ids.py)
   endif()
   if(TARGET queue AND TARGET counter)
     rcs_process_suite(process_released ${CMAKE_CURRENT_SOURCE_DIR}/test_released.py)

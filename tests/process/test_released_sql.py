@@ -33,6 +33,8 @@ FOLLOW = '92a6666f6c6c6f77c0'
 LOCK = '94a46c6f636b' + NAME + 'ce000927c0cdea60'
 LOOK = '92a46c6f636b' + NAME
 CHANGES = '93a76368616e676573c0'
+# Version 8: ["reserve_ids", name, [["tickets", 5, 4, 0]]]
+RESERVE = f'93ab{b"reserve_ids".hex()}{NAME}9194a7{b"tickets".hex()}050400'
 
 
 def call(endpoint, message, *options):
@@ -92,6 +94,8 @@ class ReleasedSql(unittest.TestCase):
                         commit_ticket(endpoint, ticket)
                     self.assertEqual(ask('select * from tickets'),
                                      ['1,76B8E0ADA0F13D90', '3,76B8E0ADA0F13D90'])
+                if sample.endswith('version-8.tar.xz'):
+                    self.assertEqual(ask('insert into tickets default values returning id'), ['9'])
                 for n, name in enumerate(('more', 'later'), 1):
                     ask(f"insert into items(name) values ('{name}')")
                     self.assertEqual(ask(f"select id from items where name = '{name}'"),

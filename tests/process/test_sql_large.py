@@ -49,6 +49,12 @@ class Case(unittest.TestCase):
         self.addCleanup(db.close)
         return db
 
+    def replace_leader(self) -> None:
+        leader = self.cluster.leader()
+        self.cluster.servers[leader].kill()
+        self.cluster.leader(after=leader)
+        self.cluster.servers[leader].start()
+
     def can_write(self, name: str | None = None) -> bool:
         try:
             self.other.execute('insert into log values (1)', name=name)
@@ -161,12 +167,6 @@ class ShortTimeout(Case):
 
 class ThreeMembers(Case):
     members = 3
-
-    def replace_leader(self) -> None:
-        leader = self.cluster.leader()
-        self.cluster.servers[leader].kill()
-        self.cluster.leader(after=leader)
-        self.cluster.servers[leader].start()
 
     def test_a_migration_survives_leader_kills(self) -> None:
         self.db.execute(f'insert into log select i from {numbers(250_000)}')

@@ -29,7 +29,8 @@ DATA_FOLDERS = ('tests/fixtures/', 'tests/abi/frozen/')
 THREAD_FOLDERS = ('sys', 'server', 'net', 'http', 'capi', 'plugin', 'files')
 # The client's runtime, and the table of snapshot files that two lanes of a node share.
 THREAD_FILES = re.compile(r'src/client/runtime[^/]*$|src/storage/snapshot_files\.hpp$'
-                          r'|src/isolated/(sav(er|ing)|serve_queries|(reply|query)_channels?)\.[ch]pp$')
+                          r'|src/isolated/snapshot_(sender|receiver)\.[ch]pp$'
+                          r'|src/isolated/(serve_queries|(reply|query)_channels?)\.[ch]pp$')
 THREAD_HEADERS = {'thread', 'mutex', 'condition_variable', 'shared_mutex', 'future', 'semaphore',
                   'latch', 'barrier', 'stop_token', 'pthread.h'}
 # Header pattern, where it may be included, its name for people.

@@ -32,6 +32,7 @@ def main(name):
         for ticket in (4, 2):
             test_released_sql.commit_ticket(cluster.endpoints, ticket)
         run(cluster, ('delete from tickets',))
+        test_released_sql.call(cluster.endpoints, test_released_sql.RESERVE)
         reply = test_released_sql.call(cluster.endpoints, test_released_sql.FOLLOW)
         run(cluster, (f'insert into followed values ({reply[1]})',  # below 128, so a byte
                       *test_released_sql.STATEMENTS[4:]))

@@ -1,0 +1,151 @@
+// service.hpp: an SQLite database as a service: its commands and queries (README.md).
+//
+// The database is in host files (raftcs_sqlite.hpp), and only SQLite itself caches any of it. So an
+// instance can answer each query from a different point-in-time view of the files.
+#pragma once
+
+#include <optional>
+
+#include "history.hpp"
+#include "parts.hpp"
+#include "shared_transaction.hpp"
+#include "steps.hpp"
+#include "trials.hpp"
+
+namespace sql {
+
+using raftcs_sm::Answer;
+using raftcs_sm::Command;
+using raftcs_sm::Query;
+
+class SqlService : public raftcs_sm::FilesMachine {
+ public:
+  static constexpr raftcs_sm::Type kType{.id = "org.raftcs.sql",
+                                         .flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY |
+                                                  RAFTCS_SM_BEGIN_HIGHEST | RAFTCS_SM_EARLY_REPLIES,
+                                         .apply_version_max = kReservationsFrom,
+                                         .leaps = true};
+
+  void begin() override;
+  void apply_batch(const raftcs_sm::CommandBatch& batch) override;
+  void apply(const Command& command, Answer& answer) override;
+  void query(const Query& query, Answer& answer) override;
+  void leap(const raftcs_sm::Leap& to) override;
+
+ private:
+  struct From {
+    int64_t version = 0, row = 0;
+  };
+
+  static uint64_t hash_of(std::string_view name) { return std::hash<std::string_view>()(name); }
+
+  // Runs f in a transaction, and returns the changes for the change feed.
+  template <class F>
+  Recorded write(const Command& command, F&& f) {
+    numbers_->written(command.session, command.time_ns);
+    Recorded changes;
+    engine_->transaction(command, [&] {
+      recorder_.begin(engine_->db());
+      f();
+      changes = recorder_.end();
+    });
+    return changes;
+  }
+
+  // Whatever f refuses becomes the reply. What is thrown otherwise ends the call.
+  template <class F>
+  void answer_with(Answer& answer, F&& f) {
+    const Refusal outcome = outcome_of(f);
+    answer.reply(outcome.code, outcome.reply);
+  }
+
+  template <class F>
+  Refusal outcome_of(F&& f) {
+    at_ = 0;
+    trial_has_ended_.reset();
+    Refusal refused;
+    try {
+      Packer out;
+      f(&out);
+      return {kDone, out.take()};
+    } catch (const Refusal& why) {
+      refused = why;
+    } catch (const Malformed& why) {
+      refused = refusal(kMalformed, why.what());
+    } catch (const TooMuchWork& why) {
+      refused = too_much_work(why.message);
+    } catch (const raftcs_sm::Sqlite::Refused& why) {
+      Packer reply;
+      const bool has_ended = trial_has_ended_.value_or(engine_->db().has_ended());
+      reply.array(has_ended ? 4 : 3);
+      reply.integer(at_);
+      reply.integer(why.code());
+      reply.text(why.what());
+      if (has_ended) reply.boolean(true);
+      refused = {kRefused, reply.str()};
+    }
+    return refused;
+  }
+
+  // sql.cpp
+  size_t apply_shared(const raftcs_sm::CommandBatch& batch, size_t from);
+  void apply_run(const Command& command, Unpacker in, uint32_t fields, Packer* out,
+                 Recorded* recorded);
+  static std::string_view sender_of(Unpacker in, uint32_t fields, uint32_t named_fields);
+  Refusal too_much_work(std::string_view message) const;
+  void record();
+  bool apply_since_2(const Command& command, std::string_view what, uint32_t fields, Unpacker in,
+                     Packer* out);
+  static std::vector<std::string_view> read_tables(Unpacker* in);
+  void follow(const Command& command, Unpacker in, Packer* out);
+  void read_changes(Unpacker in, const Query& query, Packer* out);
+  void run(Unpacker in, uint32_t fields, const Query* query, Packer* out);
+  static From read_from(Unpacker* in, const Query* query);
+  uint32_t version() const;
+
+  // service_commits.cpp
+  void admit(const Command& command, std::string_view sender);
+  void require_write_lock(std::string_view name);
+  bool note_lock();
+  bool apply_since_6(const Command& command, std::string_view what, uint32_t fields, Unpacker in,
+                     Packer* out, Recorded* recorded);
+  void reserve_ids(const Command& command, Unpacker in, Packer* out);
+  static Reservation read_range(Unpacker* in);
+  void reserve(const Command& command, Unpacker in, Packer* out);
+  void stage(const Command& command, Unpacker in, Packer* out);
+  void check_staged(uint64_t count);
+  Recorded commit_staged(const Command& command, Unpacker in, Packer* out);
+  void commit(const Command& command, Unpacker in, uint32_t fields, Packer* out);
+  void add_commit_reply(int64_t changes_before, Packer* out);
+
+  // service_trials.cpp
+  void try_steps(Unpacker in, uint32_t fields, bool is_large, const Query& query, Packer* out);
+  template <class F>
+  void try_large(std::string_view name, int64_t turn, uint32_t before, const Query& query,
+                 Packer* out, F&& f);
+  void try_steps(Engine& engine, const std::vector<Step>& steps, uint32_t before,
+                 const Program& program, const std::optional<PartFrom>& part, Packer* out);
+
+  Recorder recorder_;
+  std::optional<Sharing> sharing_;
+  std::optional<Engine> engine_;
+  std::optional<History> history_;  // from the first time that somebody follows a table
+  Reservations reservations_;       // for commands; a query reads those of its own view
+  Parts parts_;
+  Trials trials_;
+  std::shared_ptr<LargeTrial> large_trial_;
+  const raftcs_long_calls_t* long_calls_ = nullptr;
+  // As in the lock's file after the last command, which most commands then need not read.
+  bool is_lock_wanted_ = false;
+  std::string writer_;
+  std::optional<bool> trial_has_ended_;
+  struct Committer {
+    uint64_t name;
+    uint32_t version;  // of the database before its command
+  };
+  std::optional<Committer> committer_;
+  RowNumbers* numbers_ = nullptr;
+  uint32_t at_ = 0;  // the statement that runs
+};
+
+}  // namespace sql

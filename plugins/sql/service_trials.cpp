@@ -1,0 +1,132 @@
+// service_trials.cpp: the queries that try the steps of interactive transactions (service.hpp).
+#include "lock.hpp"
+#include "service.hpp"
+
+namespace sql {
+
+template <class F>
+void SqlService::try_large(std::string_view name, int64_t turn, uint32_t before, const Query& query,
+                           Packer* out, F&& f) {
+  require_write_lock(name);
+  large_trial_ = LargeTrial::of(name);
+  LargeTrial::Loan loan = large_trial_->borrow(query.data);
+  if (loan.reply) throw Refusal(*loan.reply);
+  std::unique_ptr<Trial> trial = std::move(loan.trial);
+  const auto keep = [&](uint32_t count) {
+    trial->steps = count;
+    if (!trial->engine.is_over()) loan.trial = std::move(trial);
+  };
+  const auto run_steps = [&](Packer* results) {
+    const Host here{files(), long_calls_};
+    if (before == 0) trial = std::make_unique<Trial>(name, turn, here, version(), query);
+    if (!trial || !trial->is_at(name, turn, before, version())) throw Refusal{kForgotten, "\x90"};
+    Engine& engine = trial->engine;
+    engine.files().attach(here);
+    try {
+      engine.hold(query, [&] {
+        engine.allow_large_statements();
+        f(engine, results);
+      });
+    } catch (const raftcs_sm::Sqlite::Refused&) {
+      trial_has_ended_ = engine.db().has_ended();
+      keep(at_ + 1);
+      throw;
+    }
+    keep(at_);
+  };
+  Refusal outcome;
+  try {
+    outcome = outcome_of(run_steps);
+  } catch (...) {
+    large_trial_->give_back(std::move(loan),
+                            too_much_work("the member has ended the statement: raise "
+                                          "plugins.query_timeout_ms, or check its disk space"));
+    throw;
+  }
+  large_trial_->give_back(std::move(loan), outcome);
+  if (outcome.code != kDone) throw Refusal(outcome);
+  out->append(outcome.reply);
+}
+
+// ["try" or "try_large", [step, ...], [name, n, turn], [step, row, digest]]
+void SqlService::try_steps(Unpacker in, uint32_t fields, bool is_large, const Query& query,
+                           Packer* out) {
+  std::vector<Step> steps = read_steps(&in, query.apply_version);
+  std::string_view name;
+  uint32_t before = 0;  // steps that are left out
+  int64_t turn = 0;
+  bool reserves_ids = false;
+  if (fields > 2) {
+    const uint32_t parts = in.next(Kind::array, "[name, n, turn]").count;
+    if (parts < 2 || parts > (query.apply_version >= kReservationsFrom ? 4 : 3))
+      throw Malformed("[name, n, turn] is expected here");
+    name = in.next(Kind::blob, "a name").bytes;
+    for (Step& step : steps) step.name = name;
+    const int64_t count = in.next(Kind::integer, "a number of steps").integer;
+    if (count < 0 || count > UINT32_MAX) throw Malformed("there are no so many steps");
+    before = static_cast<uint32_t>(count);
+    if (parts > 2) turn = in.next(Kind::integer, "a turn").integer;
+    if (parts > 3) reserves_ids = in.next(Kind::integer, "true or false").integer != 0;
+  }
+  std::optional<PartFrom> part;
+  if (fields > 3) part = read_part_from(&in, steps.size());
+  if (part && before != 0) throw Malformed("a part needs all steps");
+  if (!in.at_end()) throw Malformed("something follows that has no meaning");
+  Program program{numbers_, hash_of(name), turn, query.session, query.time_ns, version()};
+  program.has_write_lock = !name.empty() && Lock(files()).writer() == name;
+  program.reserves_ids = reserves_ids;
+  if (is_large)
+    return try_large(name, turn, before, query, out, [&](Engine& engine, Packer* results) {
+      try_steps(engine, steps, before, program, part, results);
+    });
+  if (name.empty()) {  // then the first step, which is in all queries, tells transactions apart
+    program.name = steps.empty() ? 0 : static_cast<uint64_t>(steps[0].seed.value_or(0));
+    return engine_->transaction(query, [&] { try_steps(*engine_, steps, 0, program, part, out); });
+  }
+
+  if (before == 0) numbers_->release(program.name, steps.empty() ? 0 : turn);
+  if (before == 0 && steps.empty()) {
+    trials_.end(name);
+    out->array(0);
+    return;
+  }
+  Trial* const trial = before == 0
+                           ? &trials_.begin(name, turn, {files(), long_calls_}, version(), query)
+                           : trials_.find(name, turn, before, version(), query.time_ns);
+  if (trial == nullptr) throw Refusal{kForgotten, "\x90"};
+  const auto keep = [&](uint32_t count) {
+    trial->steps = count;
+    // Only the holder of the write lock may keep scratch files between queries.
+    if (trial->engine.db().has_written() || trial->engine.is_over()) trials_.end(name);
+  };
+  try {
+    trial->engine.hold(query, [&] { try_steps(trial->engine, steps, before, program, part, out); });
+  } catch (const raftcs_sm::Sqlite::Refused&) {  // the program has seen that, and may go on
+    trial_has_ended_ = trial->engine.db().has_ended();
+    keep(at_ + 1);
+    throw;
+  } catch (...) {
+    trials_.end(name);
+    throw;
+  }
+  keep(at_);
+}
+
+void SqlService::try_steps(Engine& engine, const std::vector<Step>& steps, uint32_t before,
+                           const Program& program, const std::optional<PartFrom>& part,
+                           Packer* out) {
+  if (!steps.empty()) engine.respect(Reservations(files()), steps[0].name);
+  size_t old = steps.size();
+  while (old > 0 && steps[old - 1].seen.is_new) --old;
+  out->array(steps.size() - old + (part && part->step < old ? 1 : 0));
+  at_ = before;
+  for (size_t i = 0; i < steps.size(); ++i, ++at_) {
+    if (i < old) repeat(engine, steps[i], at_, &program);
+    if (part && part->step == i)
+      try_part(engine, steps[i], *part, out);
+    else if (i >= old)
+      try_new(engine, steps[i], program, kResultBytesMax, out);
+  }
+}
+
+}  // namespace sql

@@ -3,8 +3,8 @@
 
 Prints the time and CPU time of each operation, the peak memory of a member, and the slowest answer
 of the key-value service meanwhile. --members 0 runs the same on an SQLite file. With three members,
-the leader is killed during the first two migrations: in a statement, and in COMMIT. Each member
-needs ten times the table's size in the folder for temporary files.
+the leader is killed during each migration and the large load: in a statement, or in COMMIT.
+Each member needs ten times the table's size in the folder for temporary files.
 """
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ import raftcs  # noqa: E402
 from raftcs import kv, sql  # noqa: E402
 
 FILL_ROWS = 250_000  # in one statement
-KILL_AFTER_S = 2
+KILL_AFTER_S = 1
 
 
 class Meter:
@@ -76,6 +76,8 @@ class Meter:
 
 def kill_leader_during(cluster: Any, command: bytes) -> None:
     """Kills and restarts the leader soon after the next such message."""
+    if cluster is None or len(cluster.servers) < 3:
+        return
     db = connection.connection
     send = db._send
 
@@ -97,7 +99,7 @@ def kill_leader_during(cluster: Any, command: bytes) -> None:
     db._send = hooked
 
 
-def migrate(meter: Meter, rows: int, kills: bool) -> None:
+def migrate(meter: Meter, rows: int) -> None:
     state = ProjectState()
     cursor = connection.cursor()
 
@@ -115,17 +117,19 @@ def migrate(meter: Meter, rows: int, kills: bool) -> None:
             cursor.execute('insert into shop_item(n, text) with recursive c(i) as (select 1 union '
                            f'all select i + 1 from c limit {min(FILL_ROWS, rows - done)}) '
                            "select i * 7919 % 1000003, printf('%0190d', i) from c")
-    if kills:
-        kill_leader_during(meter.cluster, b'try_large')
+    kill_leader_during(meter.cluster, b'try_large')
     apply(migrations.AddField('Item', 'stock', models.IntegerField(default=2)))
-    if kills:
-        kill_leader_during(meter.cluster, b'commit_staged')
+    kill_leader_during(meter.cluster, b'commit_staged')
     apply(migrations.AlterField('Item', 'text', models.CharField(max_length=250)))
+    kill_leader_during(meter.cluster, b'commit')
     apply(migrations.AddIndex('Item', models.Index(fields=['n'], name='by_n')))
+    kill_leader_during(meter.cluster, b'run')
     with meter.timed('update'):
         state.apps.get_model('shop', 'Item').objects.update(stock=models.F('stock') + 1)
     cursor.execute('pragma raftcs_max_query_ms = 60000')  # only for this check
     assert cursor.execute('select sum(stock) from shop_item').fetchone() == (3 * rows,)
+    cursor.execute('pragma raftcs_max_query_ms = 8000')
+    kill_leader_during(meter.cluster, b'commit')
     apply(migrations.DeleteModel('Item'))
     with meter.timed('VACUUM'):
         cursor.execute('vacuum')
@@ -136,6 +140,7 @@ def load(meter: Meter, megabytes: int) -> None:
     cursor = connection.cursor()
     cursor.execute('create table load(id integer primary key, v)')
     cursor.execute('create table other(v)')
+    kill_leader_during(meter.cluster, b'stage')
     with meter.timed(f'transaction of {megabytes} MB'), transaction.atomic():
         for _ in range(megabytes):
             cursor.executemany('insert into load(v) values (%s)', [['x' * 1000]] * 1000)
@@ -179,7 +184,7 @@ def main() -> None:
             stack.callback(meter.is_over.set)
         settings.configure(DATABASES={'default': database})
         django.setup()
-        migrate(meter, options.rows, options.members == 3)
+        migrate(meter, options.rows)
         load(meter, max(options.rows // 50_000, 1))
         connection.close()
         if meter.cluster:

@@ -15,7 +15,7 @@ constexpr int kFilesTimeouts = 10;  // all changed pages are stored before a sna
 // No error status is above 0: the author of the program meant the client.
 std::string reason_of(const wire::ProgramDone& done) {
   if (done.status < 0 || !done.reason.empty()) return std::string(done.reason);
-  return "which stops the service; a command is refused by the app_code of its reply";
+  return "which halts the service; to reject a command, set the app_code of its reply";
 }
 
 raftcs_status_t fail_call(const Status& why) {
@@ -61,14 +61,14 @@ Status Instance::start_at(uint32_t apply_version) {
   }
   const Result<Word> created = ask(message, nullptr);
   if (created) take_timer(done_of(*created));
-  return status_of(created, "when it was made");
+  return status_of(created, "on creation");
 }
 
 Status Instance::status_of(const Result<Word>& word, const char* when) {
   if (!word || done_of(*word).status == RAFTCS_OK) return word.status();
   const wire::ProgramDone& done = done_of(*word);
-  return {RAFTCS_ERR_PLUGIN_FAILED, "it gave status " + std::to_string(done.status) + " " + when +
-                                        (done.reason.empty() ? "" : ": ") +
+  return {RAFTCS_ERR_PLUGIN_FAILED, "the plugin returned status " + std::to_string(done.status) +
+                                        " " + when + (done.reason.empty() ? "" : ": ") +
                                         std::string(done.reason)};
 }
 
@@ -94,7 +94,8 @@ Result<Word> Instance::complete(const Try& attempt) {
   const Status started = program_ ? Status::ok() : start();
   Result<Word> word = started.is_ok() ? attempt() : Result<Word>(started);
   if (word && done_of(*word).status != RAFTCS_ERR_NO_MEMORY) return word;
-  if (word) return lose(ProcessExit::crashed, {kEndedItself, "its process had no memory left"});
+  if (word)
+    return lose(ProcessExit::crashed, {kEndedItself, "the plugin process ran out of memory"});
   const raftcs_status_t code = word.status().code();
   if (code == kEndedByOthers) return lose(ProcessExit::killed, word.status());
   const bool is_refusal = !started.is_ok() && code != kEndedItself;
@@ -187,7 +188,7 @@ int64_t Instance::next_timer_ns() {
 const void* Instance::beside() {
   if (lines_ != nullptr && lines_->hangs())
     warn(lose(rsm::ProcessExit::killed,
-              {kEndedByOthers, "all its queries hang; its process is replaced"})
+              {kEndedByOthers, "all queries hang; restarting the plugin process"})
              .text());
   if (lines_ != nullptr && !lines_->has_ended()) return &beside_;
   beside_ = lines_ = nullptr;

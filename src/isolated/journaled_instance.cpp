@@ -16,8 +16,8 @@ constexpr int kOwnEndsMax = 2, kForeignEndsMax = 20;
 constexpr int kPauseMaxMs = 5000;
 
 constexpr char kNotTheSame[] =
-    "its process had ended, and when a new one ran the same calls again it said something else "
-    "than before: it is not deterministic";
+    "the plugin process exited, and its replacement gave different results on replay: the plugin "
+    "is not deterministic";
 
 uint64_t hash_of(const wire::ProgramDone& done) {
   uint64_t hash =
@@ -63,7 +63,7 @@ Status JournaledInstance::start() {
   }
   for (Call& call : calls_) {
     const Result<Word> word = run(&call, nullptr);
-    RCS_TRY(status_of(word, "when a new process ran an earlier call again"));
+    RCS_TRY(status_of(word, "when a new process replayed an earlier call"));
     if (hash_of(done_of(*word)) != call.result) return {RAFTCS_ERR_PLUGIN_FAILED, kNotTheSame};
     take_timer(done_of(*word));
   }
@@ -84,9 +84,9 @@ Result<Word> JournaledInstance::complete(const Try& attempt) {
     const int ends = own + foreign;
     if (own >= kOwnEndsMax || foreign >= kForeignEndsMax)
       return Status(RAFTCS_ERR_PLUGIN_FAILED,
-                    why + "; that was end " + std::to_string(ends) + " in this call");
+                    why + "; that was crash " + std::to_string(ends) + " in this call");
     trim();
-    warn(why + "; a new one runs " + std::to_string(calls_.size()) + " calls again");
+    warn(why + "; a new process replays " + std::to_string(calls_.size()) + " calls");
     if (ends < 2) continue;
     const int pause_ms = std::min(kPauseMaxMs, bounds_.pause_ms << std::min(ends - 2, 10));
     net::Poller().wait(sys::mono_in_ms(pause_ms));

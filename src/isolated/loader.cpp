@@ -96,7 +96,7 @@ Result<plugin::LoadedPlugin> Loader::run(Purpose purpose, const std::string& pat
   launch.path = path;
   launch.name = path.substr(path.rfind('/') + 1);
   if (ends_with(path, ".run") && ::access(path.c_str(), X_OK) != 0)
-    return Status(RAFTCS_ERR_PLUGIN_LOAD, "it is no program that may be run (chmod +x)");
+    return Status(RAFTCS_ERR_PLUGIN_LOAD, "it is not executable (chmod +x)");
   launch.file = opened ? std::move(opened)
                        : std::make_shared<sys::Descriptor>(sys::open_retry(path, O_RDONLY));
   if (launch.file->get() < 0)

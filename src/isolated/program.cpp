@@ -42,18 +42,18 @@ Result<std::string> find_host() {
   }
   for (const fs::path& folder : folders)
     if (!folder.empty() && is_program(folder / kHostName)) return (folder / kHostName).string();
-  return Status(RAFTCS_ERR_PLUGIN_LOAD, std::string("the program ") + kHostName +
-                                            " is needed for it, and is neither beside this "
-                                            "program nor in PATH");
+  return Status(RAFTCS_ERR_PLUGIN_LOAD,
+                std::string("the program ") + kHostName +
+                    " is required, but is neither in this program's directory nor in PATH");
 }
 
 Status Launch::check_file() const {
   const auto now = plugin::mark_of("/proc/self/fd/" + std::to_string(file->get()));
   if (now && *now == mark) return Status::ok();
-  return {RAFTCS_ERR_PLUGIN_FAILED, "the file " + name +
-                                        " was written to after it had been loaded, so it cannot be "
-                                        "run again; rename files over old ones, and restart the "
-                                        "node"};
+  return {RAFTCS_ERR_PLUGIN_FAILED,
+          "the file " + name +
+              " was modified after it had been loaded, so it cannot be run again; rename files "
+              "over old ones, and restart the node"};
 }
 
 bool Launch::is_named() const { return plugin::mark_of(path) == mark; }
@@ -75,9 +75,9 @@ Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, W
   program->activity_->take_away();
   program->line_.take_away();
   if (was_named && !launch.is_named())  // so it may be the other file that runs
-    return Status(kEndedByOthers, program->end("began while its file was replaced").text());
+    return Status(kEndedByOthers, program->end("started while its file was being replaced").text());
   const auto* said = std::get_if<wire::ProgramHello>(&word.message);
-  if (said == nullptr) return program->end("began with something else than hello");
+  if (said == nullptr) return program->end("did not send hello as its first message");
   if (said->protocol != wire::kProgramProtocol)
     return program->end("speaks version " + std::to_string(said->protocol) +
                         " of the protocol, this node speaks version " +
@@ -111,14 +111,14 @@ Status ProcessProgram::end(const std::string& why) {
   process_->end();
   pass_on_output();
   tell_line();
-  return {kEndedItself, "its process " + why};
+  return {kEndedItself, "the plugin process " + why};
 }
 
 Status ProcessProgram::ended() {
   const Status status = end(process_->how_it_ended());
   if (process_->was_ended_by_others()) return {kEndedByOthers, status.text()};
   return last_line_.empty() ? status
-                            : Status(status.code(), status.text() + ", last saying: " + last_line_);
+                            : Status(status.code(), status.text() + "; last output: " + last_line_);
 }
 
 // The line of a process that ends goes a moment before it.
@@ -130,7 +130,7 @@ Status ProcessProgram::send(const Bytes& frame) {
     if (process_->end_fd() >= 0) poller.add(process_->end_fd());
     poller.wait(sys::mono_now() + kLookAgainNs);
   }
-  return end("has closed its line, or reads nothing");
+  return end("closed its IPC channel or does not read it");
 }
 
 Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
@@ -142,7 +142,7 @@ Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
     Word word;
     while (line_.receive(&word.frame)) {
       auto message = wire::decode_program(word.frame);
-      if (!message) return end("said what is no message: " + message.status().text());
+      if (!message) return end("sent a malformed message: " + message.status().text());
       if (const auto* log = std::get_if<wire::ProgramLog>(&*message)) {
         say_(log->level, log->text);
         continue;
@@ -162,7 +162,7 @@ Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
     if (const uint64_t seen = activity()->heartbeats; std::exchange(heartbeats, seen) != seen)
       until = now + timeout_ns;
     if (now >= until)
-      return end("was ended because it had not answered for " +
+      return end("was killed because it had not answered for " +
                  std::to_string(timeout_ns / kNsPerMs) + " ms");
     poller.clear();
     line_.watch(&poller);

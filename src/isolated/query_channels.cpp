@@ -26,8 +26,8 @@ constexpr DurationNs kShortQueryNs = 8'000;
 
 using Asked = rsm::Beside::Asked;
 
-Status busy() { return {RAFTCS_ERR_BUSY, "it must be one of the calls"}; }
-Status too_late() { return {RAFTCS_ERR_RESOURCE_LIMIT, "the query took too long and was ended"}; }
+Status busy() { return {RAFTCS_ERR_BUSY, "the query cannot run concurrently with commands"}; }
+Status too_late() { return {RAFTCS_ERR_RESOURCE_LIMIT, "the query took too long and was aborted"}; }
 
 size_t count_together(std::span<const Asked> all) {
   size_t count = 1;
@@ -56,12 +56,13 @@ void give_back(size_t from, size_t to, const rsm::Beside::Answered& answered) {
 Status read_answer(const Bytes& frame, const raftcs_sink_t& sink) {
   RCS_ASSIGN(answer, wire::decode_program(frame));
   const auto* done = std::get_if<wire::ProgramDone>(&answer);
-  if (done == nullptr) return {RAFTCS_ERR_PLUGIN_FAILED, "its process said something else"};
+  if (done == nullptr)
+    return {RAFTCS_ERR_PLUGIN_FAILED, "the plugin process sent an unexpected message"};
   if (done->status != RAFTCS_OK) return {done->status, std::string(done->reason)};
   for (const wire::ProgramReply& reply : done->replies) {
     const raftcs_status_t taken =
         sink.reply(&sink, reply.entry, reply.app_code, reply.data.data(), reply.data.size());
-    if (taken != RAFTCS_OK) return {taken, "its reply was not taken"};
+    if (taken != RAFTCS_OK) return {taken, "its reply was rejected"};
   }
   return Status::ok();
 }

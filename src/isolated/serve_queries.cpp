@@ -47,7 +47,7 @@ Bytes answer(rsm::Beside& beside, const Bytes& frame) {
   wire::ProgramDone done;
   Reply reply;
   std::string what;
-  Status status(RAFTCS_ERR_UNSUPPORTED, "it is no query");
+  Status status(RAFTCS_ERR_UNSUPPORTED, "the message is not a query");
   if (asked != nullptr) {
     const raftcs_query_t query{sizeof query,   asked->apply_version, asked->session,
                                asked->time_ns, asked->data.data(),   asked->data.size()};

@@ -51,12 +51,12 @@ Bytes sessions_after(const raftcs_sink_t* sink, const wire::ProgramNextSession& 
 
 // Why the node refuses a reply, for who wrote the program.
 std::string refusal_of(const wire::ProgramReply& reply, raftcs_status_t status) {
-  if (status == RAFTCS_ERR_BAD_STATE) return "there is one already, or this call takes none";
+  if (status == RAFTCS_ERR_BAD_STATE) return "a reply was already sent, or this call takes none";
   if (status == RAFTCS_ERR_TOO_LARGE)
-    return "its " + std::to_string(reply.data.size()) + " bytes are too many";
+    return "its " + std::to_string(reply.data.size()) + " bytes exceed the limit";
   if (status != RAFTCS_ERR_INVALID_ARGUMENT) return "status " + std::to_string(status);
   if (reply.app_code < 0)
-    return "its app_code is " + std::to_string(reply.app_code) + ", and none is below 0";
+    return "its app_code is " + std::to_string(reply.app_code) + ", but must not be negative";
   return "the call has no such command, they are counted from 0";
 }
 
@@ -78,7 +78,7 @@ Result<Bytes> ask_sink(const raftcs_sink_t* sink, const wire::ProgramMessage& qu
     return sessions_after(sink, *m);
   const char* name = std::visit([](const auto& m) { return m.kName; }, question);
   return Status(RAFTCS_ERR_PLUGIN_FAILED,
-                "it said '" + std::string(name) + "', which nobody may say in this call");
+                "the plugin sent '" + std::string(name) + "', which is not allowed in this call");
 }
 
 Status pass_replies(const raftcs_sink_t* sink, const wire::ProgramDone& done) {

@@ -119,7 +119,7 @@ raftcs_status_t Saving::write(const raftcs_writer_t* writer,
       while (!news_.wait_for(lock, std::chrono::milliseconds(100), has_news))
         if (is_cancelled && is_cancelled()) return RAFTCS_ERR_CANCELLED;
       if (over_ && !complete_) {
-        rsm::words_of_failure() = "its process did not write its snapshot to the end";
+        rsm::words_of_failure() = "the plugin process wrote an incomplete snapshot";
         return RAFTCS_ERR_PLUGIN_FAILED;
       }
       if (at == image_->parts.size()) return RAFTCS_OK;

@@ -140,8 +140,8 @@ Result<const raftcs_sm_type_t*> Types::add(const Launch& launch, const Bounds& b
   made->about.has_files = (told.flags & RAFTCS_SM_ON_DISK) != 0;
   auto* const create = plugin::CreateSlots<Type, kTypesMax>::take(made.get());
   if (create == nullptr)
-    return Status(RAFTCS_ERR_PLUGIN_LOAD, "this process has " + std::to_string(kTypesMax) +
-                                              " types in processes of their own already");
+    return Status(RAFTCS_ERR_PLUGIN_LOAD, "this process already has the maximum of " +
+                                              std::to_string(kTypesMax) + " out-of-process types");
   raftcs_sm_type_t& t = made->type;
   t.struct_size = sizeof t;
   // The bytes of a snapshot are here when it has begun, or come on a line of their own.

@@ -45,7 +45,7 @@ std::string quoted(const char* id) { return "type '" + std::string(id) + "'"; }
 }  // namespace
 
 Status check_entry(const raftcs_plugin_entry_t* entry) {
-  if (entry == nullptr) return unfit("its entry function gives nothing");
+  if (entry == nullptr) return unfit("its entry function returned NULL");
   if (entry->struct_size < offsetof(raftcs_plugin_entry_t, abi_minor_built) ||
       entry->magic != RAFTCS_PLUGIN_MAGIC)
     return unfit("its description does not carry the mark of a raftcs plugin (wrong magic)");

@@ -57,7 +57,7 @@ class Image {
       Elf64_Phdr segment;
       if (!get(file_, head.e_phoff + uint64_t{i} * sizeof segment, &segment) ||
           (segment.p_type == PT_LOAD && !inside(file_, segment.p_offset, segment.p_filesz)))
-        return unusable("it is cut short (still being copied?)");
+        return unusable("it is truncated (still being copied?)");
       if (segment.p_type == PT_LOAD) loaded_.push_back(segment);
       if (segment.p_type == PT_DYNAMIC) dynamic = segment;
     }
@@ -145,15 +145,15 @@ Result<std::vector<std::string>> exported_symbols(const std::string& path) {
     return unusable("it is not a shared object (no ELF file)");
   if (head.e_ident[EI_CLASS] != ELFCLASS64 || head.e_ident[EI_DATA] != ELFDATA2LSB ||
       head.e_machine != kMachine)
-    return unusable("it was built for another kind of machine");
-  if (head.e_type != ET_DYN) return unusable("it is an ELF file, but no shared object");
+    return unusable("it was built for another architecture");
+  if (head.e_type != ET_DYN) return unusable("it is an ELF file, but not a shared object");
   // At the end of the file, so they come last when it is copied.
   if (!inside(file, head.e_shoff, uint64_t{head.e_shnum} * sizeof(Elf64_Shdr)))
-    return unusable("it is cut short (still being copied?)");
+    return unusable("it is truncated (still being copied?)");
   Image image(file);
   RCS_TRY(image.read(head));
   std::vector<std::string> names;
-  if (!image.add_names(&names)) return unusable("its symbol table is damaged");
+  if (!image.add_names(&names)) return unusable("its symbol table is corrupt");
   return names;
 }
 

@@ -255,7 +255,7 @@ void Instance::end(Frozen* frozen) {
   if (home_ == nullptr || home_->openings != opening_) return;
   const Status merged = store_->merge(durable);
   if (merged.is_ok()) return;
-  const std::string text = "state files were not merged, and will be later: " + merged.text();
+  const std::string text = "merging state files failed and will be retried: " + merged.text();
   host_.get()->log(host_.get(), RAFTCS_LOG_WARNING, text.data(), text.size());
 }
 
@@ -278,14 +278,14 @@ Status Instance::take_contents(ByteReader in) {
     RCS_ASSIGN(id, store_->open_file(file.name, true));
     for (uint64_t page = 0; page < files::pages_of(file.size);) {
       RCS_ASSIGN(part, files::decode_part(in.blob()));
-      if (part.next <= page) return {RAFTCS_ERR_CORRUPT, "a part of them comes twice"};
+      if (part.next <= page) return {RAFTCS_ERR_CORRUPT, "a chunk is duplicated"};
       for (const auto& [number, bytes] : part.pages)
         RCS_TRY(store_->write(id, number * files::kPageBytes, bytes.bytes, files::kPageBytes));
       page = part.next;
     }
     RCS_TRY(store_->truncate(id, file.size));
   }
-  return in.at_end() ? Status::ok() : Status(RAFTCS_ERR_CORRUPT, "they go on too long");
+  return in.at_end() ? Status::ok() : Status(RAFTCS_ERR_CORRUPT, "they have trailing data");
 }
 
 // Of the time before the type had files, which is an earlier format: it makes them of what it is
@@ -342,9 +342,9 @@ raftcs_status_t Instance::restore(const raftcs_snapshot_info_t* info,
       if (const raftcs_status_t opened = open(); opened != RAFTCS_OK) return opened;
     }
     if (store_->digest() != digest)
-      return lose({RAFTCS_ERR_CORRUPT, "they are not those of the snapshot"});
+      return lose({RAFTCS_ERR_CORRUPT, "they do not match the snapshot"});
     if (type_.restore != nullptr) return type_.restore(sm_, info, reader);
-    return read(1).empty() ? status : give({RAFTCS_ERR_CORRUPT, "the snapshot goes on too long"});
+    return read(1).empty() ? status : give({RAFTCS_ERR_CORRUPT, "the snapshot has trailing data"});
   });
 }
 
@@ -429,8 +429,9 @@ Result<const raftcs_sm_type_t*> with_files(const raftcs_sm_type_t* type) {
   made->type = wrap(*type);
   made->type.create = CreateSlots<TypeWithFiles, kTypesWithFilesMax>::take(made.get());
   if (made->type.create == nullptr)
-    return Status(RAFTCS_ERR_PLUGIN_LOAD, "this process has " + std::to_string(kTypesWithFilesMax) +
-                                              " types with files already");
+    return Status(RAFTCS_ERR_PLUGIN_LOAD, "this process already has the maximum of " +
+                                              std::to_string(kTypesWithFilesMax) +
+                                              " types with state files");
   known = std::move(made);
   return &known->type;
 }

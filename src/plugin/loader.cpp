@@ -47,7 +47,7 @@ Result<FileMark> check_file(const std::string& path) {
   if (stat(path.c_str(), &st) != 0)
     return refuse(std::string("it cannot be opened: ") + std::strerror(errno));
   if (!S_ISREG(st.st_mode)) return refuse("it is not a regular file");
-  if ((st.st_mode & S_IWOTH) != 0) return refuse("everybody may write to it");
+  if ((st.st_mode & S_IWOTH) != 0) return refuse("it is world-writable");
   return mark_from(st);
 }
 
@@ -63,7 +63,7 @@ Status check_exports(const std::string& path) {
                   "it is a plugin for hosts with version " +
                       other.substr(sizeof kEntryStem - 1) +
                       " of the plugin interface; this host has version 1");
-  return refuse("it is no raftcs plugin: it does not export " + std::string(kEntryName));
+  return refuse("it is not a raftcs plugin: it does not export " + std::string(kEntryName));
 }
 
 namespace {
@@ -114,8 +114,9 @@ Result<Opened> open_library(const std::string& path, const FileMark& file) {
   for (const Mapped& m : t.all) {
     if (!same_file(m.file, file)) continue;
     if (m.file == file) return Opened{m.entry};
-    return refuse("it was written to after it had been loaded, so it can be loaded no more; "
-                  "rename a new file over it, or restart the node");
+    return refuse(
+        "it was modified after it had been loaded, so it can be loaded no more; rename a new file "
+        "over it, or restart the node");
   }
   try {
     namespace dll = boost::dll;

@@ -81,7 +81,7 @@ Readers::~Readers() = default;
 void Readers::end() {
   const std::lock_guard lock(calls_);
   if (store_ == nullptr) return;
-  store_->end_views({RAFTCS_ERR_BUSY, "the service begins anew"});
+  store_->end_views({RAFTCS_ERR_BUSY, "the service is restarting"});
   store_.reset();
 }
 
@@ -93,7 +93,7 @@ std::shared_ptr<const files::View> Readers::view() {
 Status Readers::query(const raftcs_query_t& query, const raftcs_sink_t& sink,
                       const rsm::Patience& patience) {
   std::shared_ptr<const files::View> moment = view();
-  if (moment == nullptr) return {RAFTCS_ERR_BUSY, "the service begins anew"};
+  if (moment == nullptr) return {RAFTCS_ERR_BUSY, "the service is restarting"};
   std::unique_ptr<Reader> reader;
   {
     const std::lock_guard lock(mutex_);

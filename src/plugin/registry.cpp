@@ -108,10 +108,11 @@ Status Registry::set_directory(const std::string& directory) {
     const fs::path canonical = fs::canonical(directory, ec);
     struct stat st;
     if (ec || stat(canonical.c_str(), &st) != 0 || !S_ISDIR(st.st_mode))
-      return Status(RAFTCS_ERR_PLUGIN_LOAD, "the plugins directory " + directory + " is not there");
+      return Status(RAFTCS_ERR_PLUGIN_LOAD,
+                    "the plugins directory " + directory + " does not exist");
     if ((st.st_mode & S_IWOTH) != 0)
       return Status(RAFTCS_ERR_PLUGIN_LOAD,
-                    "everybody may write to the plugins directory " + directory);
+                    "the plugins directory is world-writable: " + directory);
     directory_ = canonical.string();
     refused_.clear();
   }
@@ -245,7 +246,7 @@ std::vector<PluginInfo> Registry::list() const {
     info.error = plugin->load_error;
     const auto why = no_newer_.find(plugin->path);
     if (why != no_newer_.end() && info.state == "replaced")
-      info.error = "the file that took its place is refused: " + why->second;
+      info.error = "the replacement file is refused: " + why->second;
     all.push_back(std::move(info));
   }
   for (const auto& [file, sentence] : refused_)
@@ -316,7 +317,7 @@ void Registry::load_newer(Held* held) {
   if (!newer) {
     std::string& told = no_newer_[held->path];
     if (told != newer.status().text())
-      log(RAFTCS_LOG_WARNING, "the file that took the place of " + held->file +
+      log(RAFTCS_LOG_WARNING, "the file that replaced " + held->file +
                                   " is refused: " + newer.status().text());
     told = newer.status().text();
     return;
@@ -324,8 +325,8 @@ void Registry::load_newer(Held* held) {
   no_newer_.erase(held->path);
   held->outdated = true;
   log(RAFTCS_LOG_INFO, "plugin " + newer->name + " " + newer->version + " loaded from " +
-                           newer->file + " beside " + held->version +
-                           ": a service cannot go on with the older one");
+                           newer->file + " in addition to " + held->version +
+                           ": a service cannot continue with the older one");
   plugins_.push_back(std::make_unique<Held>(Held{std::move(*newer)}));
 }
 

@@ -39,7 +39,7 @@ StoreFiles::StoreFiles(Lose lose) : lose_(std::move(lose)) {
     const bool is_valid = (buf != nullptr || cap == 0) && out_n != nullptr;
     if (!is_valid || !self(f).store_->has(file)) return RAFTCS_ERR_INVALID_ARGUMENT;
     if (self(f).is_over_ != nullptr && (*self(f).is_over_)())
-      return self(f).note({RAFTCS_ERR_CANCELLED, "the query took too long and was ended"});
+      return self(f).note({RAFTCS_ERR_CANCELLED, "the query took too long and was aborted"});
     const auto n = self(f).store_->read(file, offset, buf, cap);
     *out_n = n ? *n : 0;
     return self(f).note(n.status());

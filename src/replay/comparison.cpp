@@ -70,7 +70,7 @@ Comparison::Difference Comparison::compare_outputs(const Told& a, const Told& b)
     step.kind = StepKind::difference;
     step.earlier = x.data;
     step.earlier_code = x.app_code;
-    step.text = "another reply";
+    step.text = "a different reply";
     return step;
   }
   const auto& x = a.out.pushes;
@@ -80,9 +80,9 @@ Comparison::Difference Comparison::compare_outputs(const Told& a, const Told& b)
   };
   const auto [p, q] = std::mismatch(x.begin(), x.end(), y.begin(), y.end(), same);
   if (p == x.end() && q == y.end()) return std::nullopt;
-  Step step = difference_at(a.entry.index, "", "another request to a session");
-  if (q == y.end()) step.text = "a request to a session is missing";
-  if (p == x.end()) step.text = "one more request to a session";
+  Step step = difference_at(a.entry.index, "", "a different push");
+  if (q == y.end()) step.text = "a missing push";
+  if (p == x.end()) step.text = "an extra push";
   const rsm::Push& push = q == y.end() ? *p : *q;
   step.session = push.session;
   step.number = push.id.value;
@@ -102,9 +102,9 @@ Comparison::Difference Comparison::compare_digests(const Side::Hosted& a,
     if (!before || *before == *after) return std::nullopt;
   }
   return difference_at({}, b.service,
-                       std::string(first ? "a digest where there was none" : "another digest") +
+                       std::string(first ? "a digest where there was none" : "a different digest") +
                            " of the same state: it needs another digest_kind, else members are "
-                           "taken for wrong while a cluster is upgraded");
+                           "reported as diverged during an upgrade");
 }
 
 Result<Comparison::Difference> Comparison::compare_states(Index index) {
@@ -120,7 +120,8 @@ Result<Comparison::Difference> Comparison::compare_states(Index index) {
       before = std::move(*converted);
     }
     if (before.bytes != after->bytes)
-      return Difference(difference_at(index, name, "another state, though all replies were equal"));
+      return Difference(
+          difference_at(index, name, "a different state, though all replies were equal"));
     if (Difference found = compare_digests(a, b)) {
       found->index = index;
       return found;
@@ -139,7 +140,7 @@ Result<Comparison::Difference> Comparison::apply(const raft::Entry& entry, Tally
     return Difference(difference_at(entry.index, "", status.text()));
   if (Difference found = compare_outputs(told, {entry, later_out_, later_})) return found;
   if (earlier_.machine().next_timer() != later_.machine().next_timer())
-    return Difference(difference_at(entry.index, "", "it wants its timer at another time"));
+    return Difference(difference_at(entry.index, "", "a different timer deadline"));
   return Difference();
 }
 
@@ -171,9 +172,9 @@ Result<Comparison::Difference> Comparison::find_first(const Source& source, Poin
   RCS_ASSIGN(first, run_to(source, from, to));  // also leaves its replies for tell_context
   if (first) return first;
   Step range = found;
-  range.text += ". It began after entry " + to_string(equal) +
-                " and is not there when a snapshot is restored between, so a snapshot lacks "
-                "something";
+  range.text +=
+      ". The divergence began after entry " + to_string(equal) +
+      " and disappears when a snapshot is restored in between, so the snapshot is incomplete";
   return Difference(std::move(range));
 }
 

@@ -28,9 +28,9 @@ const char* outcome_text(rsm::ReplyKind kind) {
     case rsm::ReplyKind::in_doubt:
       return "the service is halted or stalled; it may run later";
     case rsm::ReplyKind::name_misuse:
-      return "not run: another command had its name";
+      return "not run: its idempotency key was used for another command";
     case rsm::ReplyKind::too_many_names:
-      return "not run: no further command with a name could be known";
+      return "not run: the limit of idempotency keys was reached";
     case rsm::ReplyKind::too_many_replies:
       return "not run: the session must collect replies first";
   }
@@ -103,7 +103,7 @@ void tell_sessions(const Told& told, const StepFn& tell) {
   for (const auto& s : told.out.sessions_started)
     if (s.refused.empty() && !s.existed) say(s.num, "a session begins");
   for (const auto& p : told.out.presence)
-    say(p.num, p.connected ? "its client is there again" : "its client is gone");
+    say(p.num, p.connected ? "its client reconnected" : "its client disconnected");
   for (const auto& s : told.out.sessions_ended) say(s.num, end_text(s.reason));
 }
 

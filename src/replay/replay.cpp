@@ -52,7 +52,7 @@ class Run {
     to_ = options_.to ? options_.to : source.end();
     if (to_ < source.begin())
       return {RAFTCS_ERR_COMPACTED, "the state begins at entry " + to_string(source.begin()) +
-                                        ": what was before is in a snapshot"};
+                                        ": earlier entries are in a snapshot"};
     if (to_ <= source.end()) return Status::ok();
     return {RAFTCS_ERR_NOT_FOUND, "the log ends with entry " + to_string(source.end())};
   }
@@ -112,7 +112,7 @@ class Run {
     return {RAFTCS_ERR_NOT_FOUND,
             options_.plugin + " runs none of the services" +
                 (options_.service.empty() ? "" : " named '" + options_.service + "'") +
-                "; there are: " + (there.empty() ? "none" : there)};
+                "; available services: " + (there.empty() ? "none" : there)};
   }
 
   const Options& options_;

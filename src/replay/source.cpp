@@ -95,8 +95,8 @@ Result<Source> open_directory(sys::FileSystem& fs, const std::string& path,
   Source source;
   RCS_ASSIGN(skips, storage::read_skips(fs, path));
   for (const auto& [entry, service] : skips)
-    source.notes.push_back("entry " + to_string(entry) + " is not given to service '" + service +
-                           "', as an operator decided");
+    source.notes.push_back("entry " + to_string(entry) + " is skipped for service '" + service +
+                           "', as an operator requested");
   source.skips = std::move(skips);
   Status damage;
   RCS_TRY(find_snapshot(fs, path, names, &source, &damage));
@@ -111,7 +111,7 @@ Result<Source> open_directory(sys::FileSystem& fs, const std::string& path,
 
 Result<Source> open_source(sys::FileSystem& fs, const std::string& path) {
   RCS_ASSIGN(there, fs.exists(path));
-  if (!there) return {RAFTCS_ERR_NOT_FOUND, "there is nothing at " + path};
+  if (!there) return {RAFTCS_ERR_NOT_FOUND, "no such file or directory: " + path};
   if (auto names = fs.list(path)) return open_directory(fs, path, *names);
   RCS_ASSIGN(backup, storage::open_backup(fs, path));
   RCS_TRY(storage::verify_snapshot_body(backup.snapshot));

@@ -69,7 +69,7 @@ class Setup {
 Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std::string>& arguments,
                                                           int file) {
   int ends[2];
-  if (::pipe2(ends, O_CLOEXEC) != 0) return failed("cannot make a pipe", errno);
+  if (::pipe2(ends, O_CLOEXEC) != 0) return failed("cannot create a pipe", errno);
   const Descriptor low_in(ends[0]), low_out(ends[1]);
   const int in = ::fcntl(low_in.get(), F_DUPFD_CLOEXEC, kLowestOwn);
   const Descriptor out(::fcntl(low_out.get(), F_DUPFD_CLOEXEC, kLowestOwn));
@@ -136,9 +136,9 @@ void ChildProcess::end() {
 std::string ChildProcess::how_it_ended() const {
   if (WIFSIGNALED(state_)) {
     const int signal = WTERMSIG(state_);
-    return "was ended by signal " + std::to_string(signal) + " (" + ::strsignal(signal) + ")";
+    return "was killed by signal " + std::to_string(signal) + " (" + ::strsignal(signal) + ")";
   }
-  return "ended with exit code " + std::to_string(WEXITSTATUS(state_));
+  return "exited with code " + std::to_string(WEXITSTATUS(state_));
 }
 
 bool ChildProcess::was_ended_by_others() const {

@@ -235,12 +235,12 @@ class PosixFileSystem final : public FileSystem {
       if (::mkdir(part.c_str(), 0750) == 0) {
         RCS_TRY(sync_directory(parent_of(part)));
       } else if (errno != EEXIST) {
-        return failure(errno, "making directory", part);
+        return failure(errno, "creating directory", part);
       }
     }
     struct stat info;
     if (::stat(path.c_str(), &info) != 0) return failure(errno, "examining", path);
-    if (!S_ISDIR(info.st_mode)) return failure(ENOTDIR, "making directory", path);
+    if (!S_ISDIR(info.st_mode)) return failure(ENOTDIR, "creating directory", path);
     return Status::ok();
   }
 

@@ -100,7 +100,7 @@ class Checker {
     return {"", wrong.empty(), wrong.empty() ? seen : wrong};
   }
   static std::string status_text(const char* what, raftcs_status_t status, const Instance& i) {
-    return std::string(what) + " gave status " + std::to_string(status) +
+    return std::string(what) + " returned status " + std::to_string(status) +
            (i.threw() ? " (an exception left the plugin)" : "") +
            (i.failure().empty() ? "" : ": " + i.failure());
   }
@@ -202,7 +202,7 @@ class Checker {
     if (s != RAFTCS_OK) return status_text("restore", s, copy);
     if (wrong = ask(&copy, &b); !wrong.empty()) return wrong;
     if (const auto what = difference(a, b); !what.empty())
-      return "a restored state gives another " + what;
+      return "a restored state gives a different " + what;
     if (meanwhile == Meanwhile::raised) sm.raise_version(), copy.raise_version();
     sm.forget_transcript();
     copy.take_windows(sm);
@@ -212,12 +212,12 @@ class Checker {
     std::string copy_wrong = go_on(stop, &copy);
     if (copy_wrong.empty()) copy_wrong = ask(&copy, &b);
     if (wrong != copy_wrong)
-      return "a restored state goes on in another way: '" + copy_wrong + "', not '" + wrong + "'";
+      return "a restored state diverges: '" + copy_wrong + "', not '" + wrong + "'";
     if (!wrong.empty()) return wrong;
     if (sm.replies() != copy.replies() || sm.pushes() != copy.pushes())
       return "a restored state gives other replies or pushes later";
     const auto what = difference(a, b);
-    return what.empty() ? "" : "a restored state gives another " + what + " later";
+    return what.empty() ? "" : "a restored state gives a different " + what + " later";
   }
   // The sessions end, and others come.
   static std::string begin_anew(Instance* sm) {
@@ -303,15 +303,16 @@ Finding Checker::batches() {
     const char* text;
   };
   std::string wrong;
-  for (const Cause& cause : {Cause{alone, "the same commands give another "},
-                             Cause{elsewhere, "on another machine the same commands give another "},
-                             Cause{batched, "in other batches the same commands give another "}}) {
+  for (const Cause& cause :
+       {Cause{alone, "the same commands give a different "},
+        Cause{elsewhere, "on another machine the same commands give a different "},
+        Cause{batched, "in other batches the same commands give a different "}}) {
     const std::string differs = compare(alone, cause.other).differs;
     if (differs.empty()) continue;
     wrong = cause.text + differs + ", first " + first_difference(alone, cause.other);
     break;
   }
-  if (wrong.empty()) wrong = "sometimes the same commands give another " + c.differs;
+  if (wrong.empty()) wrong = "sometimes the same commands give a different " + c.differs;
   std::string calls;
   for (const std::string& call : asked_.answers) calls += (calls.empty() ? "" : ", ") + call;
   return found(wrong + (calls.empty() ? "" : "; no two machines agree on " + calls), "");
@@ -336,18 +337,18 @@ Finding Checker::files() {
 Finding Checker::round_trip() {
   std::string wrong;
   for (uint32_t stop = 1; wrong.empty() && stop < kStops; ++stop) wrong = round_trip(stop);
-  return found(wrong, "same bytes, and the same again after all that follows");
+  return found(wrong, "identical after the restore and after later commands");
 }
 
 // Replicas whose snapshots are of different age are raised at the same entry.
 Finding Checker::raised() {
   return found(round_trip(kStops / 2, Meanwhile::raised),
-               "an old state goes on alike, restored or not");
+               "an old state behaves the same, restored or not");
 }
 
 // One node lets its numbers leap, the others get its snapshot.
 Finding Checker::leapt() {
-  return found(round_trip(kStops / 4, Meanwhile::leapt), "goes on alike, restored or not");
+  return found(round_trip(kStops / 4, Meanwhile::leapt), "behaves the same, restored or not");
 }
 
 // snapshot_write sees the state as snapshot_begin left it, whatever is applied between them.
@@ -389,15 +390,15 @@ Finding Checker::cut_snapshots() {
     if (cut.create() != RAFTCS_OK || broken.create() != RAFTCS_OK) {
       wrong = "create failed";
     } else if (cut.restore(bytes.substr(0, n), 1 + below(100)) == RAFTCS_OK) {
-      wrong = "a snapshot cut after " + std::to_string(n) + " of " + std::to_string(bytes.size()) +
-              " bytes was restored as if whole";
+      wrong = "a snapshot truncated after " + std::to_string(n) + " of " +
+              std::to_string(bytes.size()) + " bytes was restored as if complete";
     } else if (broken.restore(bytes, 64, n) == RAFTCS_OK) {
-      wrong = "restore went on although reading failed";
+      wrong = "restore continued although reading failed";
     }
     if (cut.threw() || broken.threw()) wrong = "an exception left the plugin";
   }
-  return found(wrong,
-               std::to_string(bytes.size()) + " bytes, cut in " + std::to_string(done) + " places");
+  return found(wrong, std::to_string(bytes.size()) + " bytes, truncated in " +
+                          std::to_string(done) + " places");
 }
 
 // Damage inside may be impossible to see for the plugin (the host has checksums): it must not
@@ -416,7 +417,7 @@ Finding Checker::damaged_snapshots() {
       wrong = "create failed";
     } else if (sm.restore(bad, 1000) == RAFTCS_OK) {
       std::string again;
-      if (sm.snapshot(&again) != RAFTCS_OK) wrong = "a damaged snapshot gave a broken state";
+      if (sm.snapshot(&again) != RAFTCS_OK) wrong = "a corrupt snapshot gave a broken state";
     } else {
       ++refused;
     }
@@ -451,22 +452,22 @@ struct Row {
 
 constexpr Row kRows[] = {
     {"same commands, other batches", &Checker::batches},
-    {"files of its own", &Checker::files,
+    {"files outside the state", &Checker::files,
      [](const raftcs_sm_type_t&, uint32_t, const Options& options) { return options.in_process; }},
     {"snapshot and restore", &Checker::round_trip},
-    {"raised to the next version", &Checker::raised,
+    {"upgrade to the next version", &Checker::raised,
      [](const raftcs_sm_type_t& t, uint32_t version, const Options&) {
        return version < t.apply_version_max;
      }},
-    {"a new cluster with old data", &Checker::leapt},
-    {"snapshot beside commands", &Checker::concurrent_snapshot,
+    {"index jump after a restore", &Checker::leapt},
+    {"snapshot during commands", &Checker::concurrent_snapshot,
      [](const raftcs_sm_type_t& t, uint32_t, const Options&) {
        return (t.flags & RAFTCS_SM_CONCURRENT_SNAPSHOT) != 0;
      }},
     {"queries only read", &Checker::queries},
-    {"cut snapshots are refused", &Checker::cut_snapshots},
-    {"damaged snapshots do no harm", &Checker::damaged_snapshots},
-    {"a stopped snapshot stops", &Checker::cancelled},
+    {"truncated snapshots are refused", &Checker::cut_snapshots},
+    {"corrupt snapshots do no harm", &Checker::damaged_snapshots},
+    {"snapshot cancellation", &Checker::cancelled},
 };
 
 }  // namespace

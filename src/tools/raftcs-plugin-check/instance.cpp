@@ -329,7 +329,7 @@ raftcs_status_t Instance::timers(const char** failed_in) {
     const auto s = guarded("timer", [&] { return run(sm_, &timer, &call.sink); });
     if (s != RAFTCS_OK) return s;
   }
-  *failed_in = "timer, again and again,";
+  *failed_in = "timer, repeatedly,";
   return RAFTCS_ERR_BAD_STATE;
 }
 

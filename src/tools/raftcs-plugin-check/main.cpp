@@ -128,7 +128,7 @@ plugin_check::Finding run_check(const plugin_check::Check& check, int64_t timeou
         return 0;
       });
   if (!ending.cut_short.empty()) return {"", false, "the plugin " + ending.cut_short, true};
-  if (ending.said.empty()) return {"", false, "the check said nothing", true};
+  if (ending.said.empty()) return {"", false, "the check produced no result", true};
   return {"", ending.said[0] != '-', ending.said.substr(1), false, ending.said[0] == '?'};
 }
 
@@ -142,7 +142,7 @@ plugin_check::Finding run_loaded(const Arguments& arguments, const PluginCheck& 
       [&](const plugin_check::OnCall& on_call) -> plugin_check::Finding {
         raftcs_plugin_t* plugin = nullptr;
         raftcs_error_t* error = nullptr;
-        on_call("its own start", {});
+        on_call("startup", {});
         const auto status = raftcs_plugin_open(arguments.rehearsal.plugin.c_str(), &plugin, &error);
         on_call("", {});
         if (status != RAFTCS_OK) return {"", false, raftcs_error_text(error)};

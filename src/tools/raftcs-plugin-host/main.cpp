@@ -33,7 +33,7 @@
 namespace {
 
 constexpr char kUsage[] =
-    "raftcs-plugin-host is started by a raftcs node, for state machines in processes of their own\n"
+    "raftcs-plugin-host is started by a raftcs node, for out-of-process state machines\n"
     "(the setting plugins.isolated, and *.run files in the plugins directory):\n"
     "  raftcs-plugin-host ADDRESS PATH NODE_PID MEMORY_BYTES\n";
 constexpr char kFile[] = "/proc/self/fd/3";

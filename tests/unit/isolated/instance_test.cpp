@@ -126,7 +126,7 @@ TEST(Instance, LosesNothingAndDoublesNothingWhenItsProcessIsKilled) {
     over = true;
     killer.join();
     EXPECT_GE(kills, 15);
-    EXPECT_NE(apart.log.find("was ended by signal 9"), std::string::npos);
+    EXPECT_NE(apart.log.find("was killed by signal 9"), std::string::npos);
   }
 }
 
@@ -192,7 +192,7 @@ TEST(Instance, OneWhoseProcessEndsLosesOnlyTheSnapshot) {
   std::string bytes;
   const Status written = Node::write(**snapshot, &bytes);  // it may have been quick enough
   EXPECT_TRUE(written.is_ok() ||
-              written.text().find("did not write its snapshot") != std::string::npos)
+              written.text().find("wrote an incomplete snapshot") != std::string::npos)
       << written.text();
   EXPECT_EQ(node.call("6"), "11");
   EXPECT_FALSE(node.snapshot().empty());
@@ -246,7 +246,7 @@ TEST(Instance, ACallWhoseProcessIsAlwaysKilledFails) {
   const std::string said = node.call("die");
   over = true;
   killer.join();
-  EXPECT_NE(said.find("signal 9 (Killed); that was end 20 in this call"), std::string::npos)
+  EXPECT_NE(said.find("signal 9 (Killed); that was crash 20 in this call"), std::string::npos)
       << said;
 }
 
@@ -256,12 +256,12 @@ TEST(Instance, ACommandThatEndsItsProcessTwiceFails) {
   node.begin("org.test.sum");
   EXPECT_EQ(node.call("5"), "5");
   const std::string said = node.call("die");
-  EXPECT_NE(said.find("service 's' (org.test.sum) failed in apply at entry 6: status -502, its "
-                      "process was ended by signal 6 (Aborted)"),
+  EXPECT_NE(said.find("service 's' (org.test.sum) failed in apply at entry 6: status -502, the "
+                      "plugin process was killed by signal 6 (Aborted)"),
             std::string::npos)
       << said << node.log;
-  EXPECT_NE(said.find("; that was end 2 in this call"), std::string::npos) << said;
-  EXPECT_NE(node.log.find("a new one runs 4 calls again"), std::string::npos) << node.log;
+  EXPECT_NE(said.find("; that was crash 2 in this call"), std::string::npos) << said;
+  EXPECT_NE(node.log.find("a new process replays 4 calls"), std::string::npos) << node.log;
 }
 
 TEST(Instance, ACallThatNeverEndsIsEnded) {
@@ -453,7 +453,7 @@ TEST(Instance, ReplacesItsProcessWhenAllItsQueriesHang) {
   ASSERT_TRUE(query);
   EXPECT_TRUE(query({kNsPerSecond, [] { return false; }}).status.is_ok());
   EXPECT_NE(children(), hung);
-  EXPECT_NE(apart.log.find("all its queries hang"), std::string::npos);
+  EXPECT_NE(apart.log.find("all queries hang"), std::string::npos);
 }
 
 }  // namespace raftcs::isolated::TEST_FILE

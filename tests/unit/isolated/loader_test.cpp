@@ -62,14 +62,14 @@ TEST(Loader, TakesWhatTheSettingNamesAndAllPrograms) {
 // Long output is told in parts (kLineBytesMax), and read in steps (kReadsAtOnce).
 TEST(Loader, SaysHowAProgramFails) {
   Scripts scripts;
-  expect_part(scripts.refusal("exit 0", 0644), "it is no program that may be run (chmod +x)");
-  expect_part(scripts.refusal("exit 0", 0757), "everybody may write to it");
+  expect_part(scripts.refusal("exit 0", 0644), "it is not executable (chmod +x)");
+  expect_part(scripts.refusal("exit 0", 0757), "it is world-writable");
   expect_part(scripts.refusal("echo no module named tea >&2; exit 3"),
-              "its process ended with exit code 3, last saying: no module named tea");
+              "the plugin process exited with code 3; last output: no module named tea");
   expect_part(scripts.log, "x.run says: no module named tea");
   expect_part(Scripts(300 * kNsPerMs).refusal("exec sleep 100"), "had not answered for 300 ms");
   expect_part(scripts.refusal("head -c 1000000 /dev/zero | tr '\\0' x; echo; echo over; exit 4"),
-              "exit code 4, last saying: over");
+              "exited with code 4; last output: over");
   expect_part(scripts.log, "x.run says: " + std::string(4096, 'x') + "\n");
 }
 
@@ -105,7 +105,7 @@ TEST(Loader, FilesFindWhatLiesBesideThem) {
                 "loaded from needs_beside.so with 1 type");
   Scripts scripts;
   std::ofstream(scripts.path / "tea") << "green";
-  expect_part(scripts.refusal("cat \"${0%/*}/tea\"; exit 3"), "saying: green");
+  expect_part(scripts.refusal("cat \"${0%/*}/tea\"; exit 3"), "last output: green");
 }
 
 // A process runs again what ran before: not what was written into the file since.
@@ -124,7 +124,7 @@ TEST(Loader, AFileThatWasWrittenToIsNotRunAgain) {
   EXPECT_EQ(node.call("5"), "10") << "another file has its name";
   std::ofstream(scripts.path / "old.so", std::ios::app) << "more";
   kill_children();
-  expect_part(node.call("5"), "sum.so was written to after it had been loaded");
+  expect_part(node.call("5"), "sum.so was modified after it had been loaded");
 }
 
 // kTypesMax
@@ -134,7 +134,7 @@ TEST(Types, AreBoundedAndGivenBack) {
     wire::ProgramType told;
     told.id = "org.test.many";
     for (int i = 0; i < 256; ++i) ASSERT_TRUE(types.add({}, {}, told).is_ok());
-    expect_part(types.add({}, {}, told).status().text(), "256 types");
+    expect_part(types.add({}, {}, told).status().text(), "256 out-of-process types");
   }
 }
 

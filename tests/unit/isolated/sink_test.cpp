@@ -25,18 +25,18 @@ TEST(Sink, SaysWhyAReplyIsRefused) {
   EXPECT_EQ(refusal(RAFTCS_ERR_INVALID_ARGUMENT, {3, 0, ""}),
             begin + "the call has no such command, they are counted from 0");
   EXPECT_EQ(refusal(RAFTCS_ERR_INVALID_ARGUMENT, {3, -1, ""}),
-            begin + "its app_code is -1, and none is below 0");
+            begin + "its app_code is -1, but must not be negative");
   EXPECT_EQ(refusal(RAFTCS_ERR_BAD_STATE, {3, 0, ""}),
-            begin + "there is one already, or this call takes none");
-  EXPECT_EQ(refusal(RAFTCS_ERR_TOO_LARGE, {3, 0, "four"}), begin + "its 4 bytes are too many");
+            begin + "a reply was already sent, or this call takes none");
+  EXPECT_EQ(refusal(RAFTCS_ERR_TOO_LARGE, {3, 0, "four"}), begin + "its 4 bytes exceed the limit");
   EXPECT_EQ(refusal(RAFTCS_ERR_NO_MEMORY, {3, 0, ""}), begin + "status -100");
 }
 
 TEST(Sink, NamesWhatHasNoPlaceInACall) {
   EXPECT_EQ(ask_sink(nullptr, wire::ProgramPush{}).status().text(),
-            "it said 'push', which nobody may say in this call");
+            "the plugin sent 'push', which is not allowed in this call");
   EXPECT_EQ(ask_sink(nullptr, wire::ProgramRead{}).status().text(),
-            "it said 'read', which nobody may say in this call");
+            "the plugin sent 'read', which is not allowed in this call");
 }
 
 }  // namespace raftcs::isolated::TEST_FILE

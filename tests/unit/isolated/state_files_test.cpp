@@ -206,7 +206,7 @@ TEST_P(RepeatedCall, ThatDiffersStopsTheService) {
   tell(GetParam());
   kill_children();
   const std::string said = node_->call("add");
-  EXPECT_NE(said.find("it is not deterministic"), std::string::npos) << said;
+  EXPECT_NE(said.find("the plugin is not deterministic"), std::string::npos) << said;
 }
 INSTANTIATE_TEST_SUITE_P(Ways, RepeatedCall, testing::Values("other-reply", "other-code", "push"));
 

@@ -108,7 +108,7 @@ struct Node {
       EXPECT_TRUE(s.is_ok()) << s.status().text();
       const Status written = write(**s, &bytes);
       if (written.is_ok()) return bytes;
-      EXPECT_NE(written.text().find("did not write its snapshot to the end"), std::string::npos)
+      EXPECT_NE(written.text().find("wrote an incomplete snapshot"), std::string::npos)
           << written.text();
     }
     ADD_FAILURE() << "no snapshot";

@@ -148,27 +148,29 @@ TEST(PluginCheck, EachFaultIsFound) {  // kAnswerBytesMax, kTimersMax
   };
   const std::string internal = std::to_string(RAFTCS_ERR_INTERNAL);
   finds(raftcs_sm::type_of<Faulty<1>>(), "same commands, other batches");
-  finds(raftcs_sm::type_of<Faulty<2>>(), "apply gave status -100");
+  finds(raftcs_sm::type_of<Faulty<2>>(), "apply returned status -100");
   finds(raftcs_sm::type_of<Faulty<3>>(), "queries changed the state");
-  finds(raftcs_sm::type_of<Faulty<4>>(), "a stopped snapshot stops");
-  finds(raftcs_sm::type_of<Faulty<5>>(), "cut snapshots are refused");
+  finds(raftcs_sm::type_of<Faulty<4>>(), "snapshot cancellation");
+  finds(raftcs_sm::type_of<Faulty<5>>(), "truncated snapshots are refused");
   finds(raftcs_sm::type_of<Faulty<6>>(), "snapshot and restore");
   finds(raftcs_sm::type_of<Faulty<7>>(), "a snapshot holds what was applied after snapshot_begin");
-  finds(raftcs_sm::type_of<Faulty<8>>(), "next_timer_ns gave status " + internal);
-  finds(raftcs_sm::type_of<Faulty<9>>(), "a restored state gives another next_timer_ns");
+  finds(raftcs_sm::type_of<Faulty<8>>(), "next_timer_ns returned status " + internal);
+  finds(raftcs_sm::type_of<Faulty<9>>(), "a restored state gives a different next_timer_ns");
   finds(raftcs_sm::type_of<Faulty<10>>(),
-        "apply gave status " + std::to_string(RAFTCS_ERR_TOO_LARGE));
-  finds(raftcs_sm::type_of<Faulty<11>>(), "apply gave status " + internal);
-  finds(raftcs_sm::type_of<Faulty<12>>(), "digest gave status " + internal);
+        "apply returned status " + std::to_string(RAFTCS_ERR_TOO_LARGE));
+  finds(raftcs_sm::type_of<Faulty<11>>(), "apply returned status " + internal);
+  finds(raftcs_sm::type_of<Faulty<12>>(), "digest returned status " + internal);
   finds(raftcs_sm::type_of<Faulty<13>>(), "a restored state gives other replies or pushes later");
-  finds(raftcs_sm::type_of<Faulty<14>>(), "timer, again and again, gave status");
-  finds(raftcs_sm::type_of<Faulty<15>>(), "version 2, same commands, other batches: apply gave");
-  EXPECT_EQ(failures(raftcs_sm::type_of<Faulty<16>>(), options),
-            "version 1, raised to the next version: a restored state gives other replies or pushes "
-            "later\n");
+  finds(raftcs_sm::type_of<Faulty<14>>(), "timer, repeatedly, returned status");
+  finds(raftcs_sm::type_of<Faulty<15>>(),
+        "version 2, same commands, other batches: apply returned");
+  EXPECT_EQ(
+      failures(raftcs_sm::type_of<Faulty<16>>(), options),
+      "version 1, upgrade to the next version: a restored state gives other replies or pushes "
+      "later\n");
   EXPECT_EQ(failures(raftcs_sm::type_of<Faulty<17>>(), options),
-            "a new cluster with old data: a restored state gives other replies or pushes later\n");
-  finds(raftcs_sm::type_of<Faulty<18>>(), "leap gave status " + internal);
+            "index jump after a restore: a restored state gives other replies or pushes later\n");
+  finds(raftcs_sm::type_of<Faulty<18>>(), "leap returned status " + internal);
   // The text and the command are told.
   finds(raftcs_sm::type_of<Faulty<2>>(), "three, at command ");
 }
@@ -220,9 +222,10 @@ void expect_named() {
   Options options;
   options.commands = 400;
   const std::string all = failures(raftcs_sm::type_of<Straying<stray>>(), options);
-  EXPECT_NE(all.find("on another machine the same commands give another snapshot, first at command "
-                     "50, in hexadecimal '"),
-            std::string::npos)
+  EXPECT_NE(
+      all.find("on another machine the same commands give a different snapshot, first at command "
+               "50, in hexadecimal '"),
+      std::string::npos)
       << all;
   EXPECT_NE(all.find(std::string("no two machines agree on ") + stray->call), std::string::npos)
       << all;
@@ -247,7 +250,7 @@ TEST(PluginCheck, RandomStateIsToldByTheFirstCommand) {
   options.commands = 400;
   const std::string all = failures(raftcs_sm::type_of<Straying<&kDice>>(), options);
   EXPECT_EQ(
-      all.rfind("same commands, other batches: the same commands give another snapshot, first "
+      all.rfind("same commands, other batches: the same commands give a different snapshot, first "
                 "at command 50, in hexadecimal '",
                 0),
       0u)
@@ -271,7 +274,7 @@ TEST(PluginCheck, FilesOfItsOwnAreNamed) {
         EXPECT_TRUE(f.passed) << f.check << ": " << f.text;
         if (f.doubtful) doubts += f.check + ": " + f.text + "\n";
       });
-  EXPECT_EQ(doubts.rfind("files of its own: it writes 'check_test.sums' in apply: ", 0), 0u)
+  EXPECT_EQ(doubts.rfind("files outside the state: it writes 'check_test.sums' in apply: ", 0), 0u)
       << doubts;
 }
 

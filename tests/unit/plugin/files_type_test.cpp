@@ -275,7 +275,8 @@ TEST(FilesType, AreBounded) {  // kTypesWithFilesMax
     if (wrapped) {
       ++taken;
     } else {
-      EXPECT_EQ(wrapped.status().text(), "this process has 256 types with files already");
+      EXPECT_EQ(wrapped.status().text(),
+                "this process already has the maximum of 256 types with state files");
     }
   }
   EXPECT_GE(taken, 250u);  // those of the other tests are among them

@@ -132,7 +132,7 @@ TEST(Registry, WhatIsNoSharedObjectIsNeverLoaded) {
   std::string other = whole;
   other[18] = 40;  // e_machine
   dir.write("other.so", other);
-  EXPECT_NE(sentence_for(dir.path / "other.so").find("another kind of machine"),
+  EXPECT_NE(sentence_for(dir.path / "other.so").find("another architecture"),
             std::string::npos);
 }
 
@@ -166,7 +166,7 @@ TEST(Registry, DirectoryLoadsTheGoodAndNamesTheRefused) {
   EXPECT_EQ(list[1].types, std::vector<std::string>{"org.raftcs.kv"});
   EXPECT_EQ(list[1].version, "4.0.0");
   EXPECT_EQ(list[2].error, "it is a link that leads out of the directory");
-  EXPECT_EQ(list[3].error, "everybody may write to it");
+  EXPECT_EQ(list[3].error, "it is world-writable");
   EXPECT_NE(registry.find("org.raftcs.kv"), nullptr);
   EXPECT_EQ(registry.find("org.raftcs.counter"), nullptr);
   const size_t lines = logged.size();
@@ -223,7 +223,7 @@ TEST(Registry, D10_AFileThatWasRewrittenInPlaceIsRefusedUntilItIsReplaced) {
     EXPECT_EQ(registry.rescan().value(), 0u);
     ASSERT_EQ(registry.list().size(), 1u);
     EXPECT_EQ(registry.list()[0].file, name);
-    EXPECT_NE(registry.list()[0].error.find("it was written to after it had been loaded"),
+    EXPECT_NE(registry.list()[0].error.find("it was modified after it had been loaded"),
               std::string::npos)
         << registry.list()[0].error;
     if (fs::exists(dir.path / "late.so")) fs::rename(dir.path / "late.so", dir.path / "moved.so");
@@ -270,7 +270,7 @@ TEST(Registry, DirectoryMustBeSafe) {
   Registry registry(nullptr);
   EXPECT_FALSE(registry.set_directory(dir.path / "none").is_ok());
   chmod(dir.path.c_str(), 0777);
-  EXPECT_NE(registry.set_directory(dir.path).text().find("everybody may write"),
+  EXPECT_NE(registry.set_directory(dir.path).text().find("is world-writable"),
             std::string::npos);
   EXPECT_EQ(registry.rescan().value(), 0u);  // nothing configured, nothing loaded
 }

@@ -132,7 +132,7 @@ TEST_F(Replay, LeavesOutWhatTheClusterDid) {
   ASSERT_EQ(commands.size(), 3u);
   EXPECT_EQ(commands[1].reply.view(), "");
   EXPECT_EQ(commands[2].reply.view(), "11");
-  EXPECT_NE(of(StepKind::note).front().text.find("as an operator decided"), std::string::npos);
+  EXPECT_NE(of(StepKind::note).front().text.find("as an operator requested"), std::string::npos);
   EXPECT_EQ(difference("sum_1").text, "");
 }
 
@@ -145,7 +145,7 @@ TEST_F(Replay, ServicesOfOtherPluginsNeedNone) {
   ASSERT_EQ(of(StepKind::command).size(), 1u);
   const Status none = run("correct");
   EXPECT_EQ(none.code(), RAFTCS_ERR_NOT_FOUND);
-  EXPECT_NE(none.text().find("there are: sum of type org.test.sum, jobs of type"),
+  EXPECT_NE(none.text().find("available services: sum of type org.test.sum, jobs of type"),
             std::string::npos)
       << none.text();
 }
@@ -166,7 +166,7 @@ TEST_F(Replay, NamesTheFirstEntryThatDiffers) {
   const Step drifts = difference("sum_2_drifts");
   EXPECT_EQ(drifts.index, reset);
   EXPECT_EQ(drifts.service, "sum");
-  EXPECT_EQ(drifts.text, "another state, though all replies were equal");
+  EXPECT_EQ(drifts.text, "a different state, though all replies were equal");
   const auto calls = of(StepKind::call);
   EXPECT_TRUE(std::any_of(calls.begin(), calls.end(), [](const Step& call) {
     return call.text == "restore" && call.plugin == plugin("sum_1");
@@ -184,11 +184,11 @@ TEST_F(Replay, ComparesMoreThanReplies) {
   EXPECT_NE(digests.text.find("it needs another digest_kind"), std::string::npos) << digests.text;
   const Step pushes = difference("sum_2_pushes");
   EXPECT_EQ(pushes.index, second.prev());
-  EXPECT_EQ(pushes.text, "one more request to a session");
+  EXPECT_EQ(pushes.text, "an extra push");
   EXPECT_EQ(pushes.reply.view(), "more");
   const Step wakes = difference("sum_2_wakes");
   EXPECT_EQ(wakes.index, second);
-  EXPECT_EQ(wakes.text, "it wants its timer at another time");
+  EXPECT_EQ(wakes.text, "a different timer deadline");
 }
 
 TEST_F(Replay, SaysWhatMayNotBeCommitted) {
@@ -248,7 +248,7 @@ TEST_F(Replay, ADamagedEndIsTold) {
   file.close();
   ASSERT_TRUE(run("sum_1").is_ok());
   ASSERT_FALSE(of(StepKind::note).empty());
-  EXPECT_NE(of(StepKind::note).front().text.find("damaged"), std::string::npos);
+  EXPECT_NE(of(StepKind::note).front().text.find("corrupt"), std::string::npos);
   const size_t commands = of(StepKind::command).size();
   EXPECT_GT(commands, 10u);
   EXPECT_LT(commands, 50u);

@@ -32,11 +32,11 @@ std::string output_of(ChildProcess& child) {
 TEST(ChildProcess, TellsHowItEnded) {
   const auto left = shell("echo to one; echo to two >&2; exit 7");
   EXPECT_EQ(output_of(*left), "to one\nto two\n");
-  EXPECT_EQ(left->how_it_ended(), "ended with exit code 7");
+  EXPECT_EQ(left->how_it_ended(), "exited with code 7");
   EXPECT_FALSE(left->was_ended_by_others());
   const auto crashed = shell("kill -SEGV $$");
   output_of(*crashed);
-  EXPECT_EQ(crashed->how_it_ended(), "was ended by signal 11 (Segmentation fault)");
+  EXPECT_EQ(crashed->how_it_ended(), "was killed by signal 11 (Segmentation fault)");
   EXPECT_FALSE(crashed->was_ended_by_others());
   const auto killed = shell("sleep 100");
   kill(killed->pid(), SIGKILL);
@@ -86,7 +86,7 @@ TEST(ChildProcess, TakesAlongWhatItHasStarted) {
   expect_silence(*ended);
   const auto left = shell(wrapper + "exit 3");
   EXPECT_EQ(output_of(*left), "");
-  EXPECT_EQ(left->how_it_ended(), "ended with exit code 3");
+  EXPECT_EQ(left->how_it_ended(), "exited with code 3");
   expect_silence(*left);
 }
 

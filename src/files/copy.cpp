@@ -9,7 +9,7 @@ namespace raftcs::files {
 namespace {
 
 Status malformed(const char* what) {
-  return {RAFTCS_ERR_MALFORMED, std::string("this is no ") + what + " of state files"};
+  return {RAFTCS_ERR_MALFORMED, std::string("malformed ") + what + " of state files"};
 }
 
 }  // namespace
@@ -79,9 +79,9 @@ Result<CopyAsk> decode_ask(const Bytes& bytes) {
   ask.page = in.varint();
   ask.count = in.varint();
   const uint64_t hashes = in.varint();
-  if (hashes > kAskedHashesMax || ask.count > kAskedPagesMax) return malformed("question");
+  if (hashes > kAskedHashesMax || ask.count > kAskedPagesMax) return malformed("request");
   for (uint64_t i = 0; i < hashes && !in.failed(); ++i) ask.hashes.push_back(in.u64());
-  return in.at_end() ? Result<CopyAsk>(std::move(ask)) : malformed("question");
+  return in.at_end() ? Result<CopyAsk>(std::move(ask)) : malformed("request");
 }
 
 Result<CopyPart> decode_part(const Bytes& bytes) {
@@ -89,15 +89,15 @@ Result<CopyPart> decode_part(const Bytes& bytes) {
   CopyPart part;
   part.next = in.varint();
   const uint64_t pages = in.varint();
-  if (pages > kCopiedPagesMax) return malformed("part");
+  if (pages > kCopiedPagesMax) return malformed("chunk");
   part.pages.reserve(pages);
   for (uint64_t i = 0; i < pages && !in.failed(); ++i) {
     const uint64_t number = in.varint();
     const Bytes page = in.raw(kPageBytes);
-    if (in.failed() || number >= pages_of(INT64_MAX)) return malformed("part");
+    if (in.failed() || number >= pages_of(INT64_MAX)) return malformed("chunk");
     std::memcpy(part.pages.emplace_back(number, Page{}).second.bytes, page.data(), kPageBytes);
   }
-  return in.at_end() ? Result<CopyPart>(std::move(part)) : malformed("part");
+  return in.at_end() ? Result<CopyPart>(std::move(part)) : malformed("chunk");
 }
 
 // --- who has them -------------------------------------------------------------------------------
@@ -201,10 +201,10 @@ Result<CopyAsk> Copy::next() {
 }
 
 Status Copy::take(const CopyPart& part) {
-  if (file_ == ids_.size() || part.next <= page_) return malformed("part that was asked for");
+  if (file_ == ids_.size() || part.next <= page_) return malformed("chunk");
   const uint64_t size = list_.files[file_].size;
   for (const auto& [n, page] : part.pages) {
-    if (n >= pages_of(size)) return malformed("page of the list");
+    if (n >= pages_of(size)) return malformed("page number");
     RCS_TRY(store_->write(ids_[file_], n * kPageBytes, page.bytes, kPageBytes));
   }
   if (store_->size(ids_[file_]) != size) RCS_TRY(store_->truncate(ids_[file_], size));
@@ -226,7 +226,7 @@ Status Copy::save() {
 
 Status Copy::finish(const Label& label) {
   if (store_->digest() != list_.digest)
-    return {RAFTCS_ERR_CORRUPT, "the state files that came are not those of the list"};
+    return {RAFTCS_ERR_CORRUPT, "the received state files do not match their manifest"};
   // Members save at times of their own, so what this one has may be later.
   // Under the same label, only a new layer keeps the pages that have replaced corrupt ones.
   const bool is_earlier = label < store_->label() || (label == store_->label() && bytes_ > 0);

@@ -81,7 +81,7 @@ Status Layer::put(Place* place) {
 
 Status Layer::read(uint32_t slot, Page* out) const {
   RCS_ASSIGN(n, file_->read_at(slot * uint64_t{kPageBytes}, out->bytes, kPageBytes));
-  return n == kPageBytes ? Status::ok() : Status(RAFTCS_ERR_CORRUPT, path() + " has lost its end");
+  return n == kPageBytes ? Status::ok() : Status(RAFTCS_ERR_CORRUPT, path() + " is truncated");
 }
 
 // In few large writes where pages follow one another.
@@ -174,7 +174,7 @@ Status Layer::put_again(const std::vector<std::string>& names, Pace& pace) {
         if (!place.is_here || place.is_dirty) continue;
         RCS_TRY(read(place.slot, &page));
         if (hash_page(hash_name(names[file]), i, page) != place.hash)
-          return {RAFTCS_ERR_CORRUPT, "a changed page of '" + names[file] + "' is damaged"};
+          return {RAFTCS_ERR_CORRUPT, "a changed page of '" + names[file] + "' is corrupt"};
         RCS_TRY(file_->write_at(place.slot * uint64_t{kPageBytes}, page.bytes, kPageBytes));
         RCS_TRY(pace.wrote(*file_, kPageBytes));
       }
@@ -237,7 +237,7 @@ Status Layer::load(std::vector<std::string>* names, const Told& hashes) {
   RCS_ASSIGN(n, file_->read_at(trailer.table_at, table.data(), table.size()));
   if (n != table.size() ||
       hash_bytes(table.data(), table.size(), kLayerMagic) != trailer.table_hash)
-    return {RAFTCS_ERR_CORRUPT, path() + " is damaged"};
+    return {RAFTCS_ERR_CORRUPT, path() + " is corrupt"};
   // Whoever wrote it may have been killed before the sync, and what follows is built on it.
   if (!RCS_MUTANT("PS-15-left")) RCS_TRY(file_->sync_data());
   parent = trailer.head.parent;
@@ -272,7 +272,7 @@ Status Layer::load(std::vector<std::string>* names, const Told& hashes) {
     }
   }
   is_complete = true;
-  return in.at_end() ? Status::ok() : Status(RAFTCS_ERR_CORRUPT, path() + " is damaged");
+  return in.at_end() ? Status::ok() : Status(RAFTCS_ERR_CORRUPT, path() + " is corrupt");
 }
 
 }  // namespace raftcs::files

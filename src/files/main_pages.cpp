@@ -53,13 +53,13 @@ Status MainPages::open(bool to_read) {
     files_.push_back(std::move(stored));
   }
   if (n != size || in.u64() != hash || !in.at_end())
-    return {RAFTCS_ERR_CORRUPT, path + " is damaged"};
+    return {RAFTCS_ERR_CORRUPT, path + " is corrupt"};
   if (!to_read) RCS_TRY(remove_unknown());
   for (uint32_t i = 0; i < files_.size(); ++i) {
     if (!files_[i]->exists) continue;
     for (const char* kind : {"pages-", "hashes-"}) {  // without one, all pages would be zeros
       RCS_ASSIGN(is_there, fs_.exists(this->path(kind, i)));
-      if (!is_there) return {RAFTCS_ERR_CORRUPT, this->path(kind, i) + " is not there"};
+      if (!is_there) return {RAFTCS_ERR_CORRUPT, this->path(kind, i) + " is missing"};
     }
     RCS_TRY(open_file(i, to_read));
   }
@@ -131,7 +131,7 @@ Status MainPages::read(uint32_t number, uint64_t page, Page* out) const {
     const std::lock_guard lock(mutex_);
     pages = files_[number]->pages;
   }
-  if (pages == nullptr) return {RAFTCS_ERR_CORRUPT, path("pages-", number) + " is not there"};
+  if (pages == nullptr) return {RAFTCS_ERR_CORRUPT, path("pages-", number) + " is missing"};
   return read_zeros_behind(*pages, page * kPageBytes, out->bytes, kPageBytes);
 }
 
@@ -177,7 +177,7 @@ Status MainPages::merge_pages(const Layer& layer, uint32_t number, const Wrote& 
         RCS_TRY(layer.read(place.slot, &page));
         if (hash_page(name, n, page) == place.hash) return Status::ok();
         return {RAFTCS_ERR_CORRUPT, "page " + std::to_string(n) + " of the file '" + file->name +
-                                        "' in " + layer.path() + " is damaged"};
+                                        "' in " + layer.path() + " is corrupt"};
       });
       if (!checked.is_ok()) {
         RCS_TRY(bad_page(number, n, checked));

@@ -135,7 +135,7 @@ Status Store::read_page(FileId id, const File& file, uint64_t n, const PagePart&
     RCS_TRY(from != nullptr ? from->read(slot, &page) : main_.read(id, n, &page));
     if (hash_page(file.name_hash, n, page) == hash) return Status::ok();
     return {RAFTCS_ERR_CORRUPT, "page " + std::to_string(n) + " of the file '" + file.name +
-                                    "' in " + where_.path("*") + " is damaged"};
+                                    "' in " + where_.path("*") + " is corrupt"};
   });
   RCS_TRY(checked);
   out.copy_from(page);
@@ -273,7 +273,7 @@ Status Store::write(FileId id, uint64_t offset, const void* data, size_t size) {
   }
   if (stale_.size() >= bounds_.stale_max) refresh_all();
   if (below_ != nullptr && in_memory_ > bounds_.pages_in_memory)
-    return {RAFTCS_ERR_RESOURCE_LIMIT, "a query has changed too much"};
+    return {RAFTCS_ERR_RESOURCE_LIMIT, "a query exceeded its limit of temporary writes"};
   return in_memory_ > bounds_.pages_in_memory ? free_memory() : Status::ok();
 }
 

@@ -27,8 +27,8 @@ Status Store::freeze(const Label& label) {
   const std::lock_guard lock(mutex_);
   const Label& last = live().parent;
   if (label < last || (label == last && current != frozen_digest_))
-    return {RAFTCS_ERR_BAD_STATE, "there is a later state of the files than that of entry " +
-                                      std::to_string(label.index)};
+    return {RAFTCS_ERR_BAD_STATE,
+            "the state files are newer than entry " + std::to_string(label.index)};
   frozen_digest_ = current;
   return label == last ? Status::ok() : end_layer(label);
 }

@@ -40,7 +40,7 @@ Result<size_t> read_stream(Store& store, const CopyList& list, uint64_t offset, 
                            size_t size) {
   const Place place = place_of(list, offset);
   if (place.file == list.files.size())
-    return Status(RAFTCS_ERR_INVALID_ARGUMENT, "the state files end before that");
+    return Status(RAFTCS_ERR_INVALID_ARGUMENT, "read past the end of the state files");
   RCS_ASSIGN(file, store.open_file(list.files[place.file].name, false));
   const uint64_t left = list.files[place.file].size - place.at;
   return store.read(file, place.at, out, static_cast<size_t>(std::min<uint64_t>(size, left)));

@@ -39,7 +39,7 @@ void Views::keep(uint32_t file, uint64_t page, const Page& contents) {
   for (auto oldest = moments_.begin(); pages_ > pages_max_ && oldest != moments_.end(); ++oldest) {
     if (!oldest->ended.is_ok()) continue;
     oldest->ended = {RAFTCS_ERR_CANCELLED,
-                     "the query was ended: " + std::to_string(pages_max_ * kPageBytes >> 20) +
+                     "the query was aborted: " + std::to_string(pages_max_ * kPageBytes >> 20) +
                          " MiB have changed since it began"};
     pages_ -= oldest->kept.size();
     oldest->kept.clear();

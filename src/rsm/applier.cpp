@@ -80,8 +80,8 @@ Status Applier::apply_ops(const raft::Entry& entry) {
     return Status(RAFTCS_ERR_VERSION_MISMATCH,
                   "entry " + to_string(index_) + " has an operation at byte " +
                       std::to_string(resume_at_) +
-                      " that this release of raftcs does not understand: a later one wrote it, and "
-                      "has to run here, too");
+                      " that this release of raftcs does not understand: a later release wrote it; "
+                      "upgrade this node");
   }
   hand_out_work(entry);
   return Status::ok();

@@ -114,7 +114,7 @@ QueryResult Machine::query(ServiceNum num, SessionNum session, const Bytes& data
     return result;
   }
   if (service->apart != nullptr) {
-    result.status = Status(RAFTCS_ERR_BAD_STATE, "service '" + service->name + "' runs apart");
+    result.status = Status(RAFTCS_ERR_BAD_STATE, "service '" + service->name + "' is decoupled");
     return result;
   }
   const raftcs_query_t query = query_of(*service, session, impl_->state.time, data);

@@ -90,8 +90,8 @@ Status Applier::on(const RaiseLevel& op, uint64_t* outcome) {
     return Status(RAFTCS_ERR_VERSION_MISMATCH,
                   "entry " + to_string(index_) + " raises the cluster to level " +
                       std::to_string(op.level) +
-                      ", and this release of raftcs knows levels up to " +
-                      std::to_string(kLevelMax) + ": a later one has to run here");
+                      ", and this release of raftcs supports levels up to " +
+                      std::to_string(kLevelMax) + ": upgrade this node");
   s_.level = std::max(s_.level, op.level);
   for (const auto& service : s_.services) track_writers(*service);
   *outcome = s_.level;

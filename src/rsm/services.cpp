@@ -148,7 +148,7 @@ Result<std::shared_ptr<Service>> open_service(TypeSource& types, const std::stri
   const raftcs_status_t status =
       service->call("create", entry, &what, [&] { return type->create(types.host(), &args, &sm); });
   if (status != RAFTCS_OK) return service->failure("create", entry, status, what);
-  if (sm == nullptr) return service->failure("create", entry, status, "it gave no instance");
+  if (sm == nullptr) return service->failure("create", entry, status, "it returned no instance");
   service->sm = sm;
   return service;
 }

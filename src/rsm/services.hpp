@@ -36,7 +36,7 @@ raftcs_status_t guarded(std::string* what, F&& call) {
   } catch (const std::exception& e) {
     *what = std::string("it threw an exception: ") + e.what();
   } catch (...) {
-    *what = "it threw something that is no std::exception";
+    *what = "it threw something that is not a std::exception";
   }
   return RAFTCS_ERR_PLUGIN_FAILED;
 }

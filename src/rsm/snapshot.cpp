@@ -111,7 +111,7 @@ class StateSnapshot final : public Snapshot {
   };
 
   static Status cancelled() {
-    return Status(RAFTCS_ERR_CANCELLED, "the snapshot was given up while it was written");
+    return Status(RAFTCS_ERR_CANCELLED, "the snapshot was abandoned while it was written");
   }
 
   static raftcs_status_t write_fn(const raftcs_writer_t* writer, const void* data, size_t len) {
@@ -274,7 +274,7 @@ Result<SnapshotContents> read_contents(const ReadFn& read, bool is_base) {
                                       about.snapshot_version};
     service.num = ServiceNum(about.num);
     const uint64_t begin = in.taken();
-    if (about.apart && is_base) in.fail("a service runs apart in the state of another");
+    if (about.apart && is_base) in.fail("a service checkpoint contains a nested decoupled service");
     if (in.ok()) RCS_TRY(read_beginning(&in, head, about.apart, &service));
     while (in.read(skipped.data(), skipped.size()) > 0) continue;
     service.bytes = in.taken() - begin;
@@ -318,7 +318,7 @@ Result<Bytes> first_beginning(const ReadFn& read) {
   if (in.version() >= 4 && in.ok()) (void)decode_names(&in, head);
   uint64_t last = 0;
   if (head.services == 0 || next_service(&in, head, &last).apart)
-    in.fail("it begins with no state of a service");
+    in.fail("it does not start with a service checkpoint");
   Bytes beginning = beginning_of(&in);
   RCS_TRY(in.status());
   return beginning;

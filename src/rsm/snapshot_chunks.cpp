@@ -71,7 +71,7 @@ ChunkReader::ChunkReader(const ReadFn& read) : read_(read) {
 }
 
 void ChunkReader::fail(const std::string& what) {
-  if (status_.is_ok()) status_ = Status(RAFTCS_ERR_CORRUPT, "the snapshot is damaged: " + what);
+  if (status_.is_ok()) status_ = Status(RAFTCS_ERR_CORRUPT, "the snapshot is corrupt: " + what);
 }
 
 bool ChunkReader::source(void* out, size_t size) {
@@ -106,7 +106,7 @@ bool ChunkReader::fill() {
   }
   crc_ = chunk_crc(crc_, head[0], chunk_.data());
   if (crc_ != head[1]) {
-    fail("a checksum does not fit");
+    fail("a checksum does not match");
     chunk_.clear();
     return false;
   }
@@ -189,7 +189,7 @@ void ChunkReader::expect_end_of_source() {
   if (!n.is_ok())
     status_ = n.status().with_context("reading a snapshot");
   else if (*n != 0)
-    fail("something follows its end");
+    fail("it has trailing data");
 }
 
 }  // namespace raftcs::rsm

@@ -54,7 +54,7 @@ void put_replies(const ReplyCache& replies, ByteWriter* out) {
 
 void get_replies(ChunkReader* in, const SnapshotHead& head, ReplyCache* replies) {
   const RequestId floor(in->varint());
-  if (!floor) return in->fail("a session's floor is impossible");  // any other can be asked for
+  if (!floor) return in->fail("a session's floor is invalid");  // any other can be asked for
   replies->set_floor(floor);
   const uint64_t n = in->varint();
   uint64_t least = 0;
@@ -70,7 +70,7 @@ void get_replies(ChunkReader* in, const SnapshotHead& head, ReplyCache* replies)
         r.index > head.applied || r.app_code < 0 ||
         (r.state != CachedReply::State::applied && !is_refusal(r.state, in->version()) &&
          (r.state != CachedReply::State::waiting || in->version() < 3)))
-      return in->fail("a cached reply is impossible");
+      return in->fail("a cached reply is invalid");
     least = at + 1;
     if (!in->ok()) return;
     replies->reserve(floor + at);
@@ -90,9 +90,9 @@ void get_pushes(ChunkReader* in, const SnapshotHead& head, Session* session) {
     p.created = LogTime{static_cast<int64_t>(in->u64())};
     p.payload = in->blob();
     if (!p.service || p.service.value > head.services_made)
-      return in->fail("a push is of a service that was never there");
+      return in->fail("a push belongs to an unknown service");
     if (p.created < LogTime() || p.created > head.time)
-      return in->fail("a push is of an impossible time");
+      return in->fail("a push has an invalid time");
     session->push_bytes += p.payload.size();
     session->pushes.push_back(std::move(p));
   }
@@ -182,14 +182,14 @@ SnapshotHead decode_head(ChunkReader* in) {
   h.service_changes = in->version() >= 3 ? in->varint() : 0;
   h.level = in->version() >= 3 ? get_u32(in) : 1;
   if (in->ok() && in->version() >= 3 && (h.level < kLevelServices || h.level > kLevelMax))
-    in->fail("its level is impossible");
+    in->fail("its level is invalid");
   if (in->ok() && (h.services > kServicesMax || h.services > h.services_made ||
                    h.sessions >= h.next_session.value))
-    in->fail("its counts are impossible");
-  if (in->ok() && h.time < LogTime()) in->fail("its time is impossible");
+    in->fail("its counts are invalid");
+  if (in->ok() && h.time < LogTime()) in->fail("its time is invalid");
   // A session takes memory for all ids from its floor to the highest, answered or not.
   if (in->ok() && (h.limits.replies_max > kOpenIdsMax || h.limits.pushes_max > kOpenIdsMax))
-    in->fail("its limits are impossible");
+    in->fail("its limits are invalid");
   return h;
 }
 
@@ -235,10 +235,10 @@ std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& hea
   // Time is subtracted later: nothing before its beginning, nothing that is still to come.
   if (in->ok() && (session->created < LogTime() || session->last_active < session->created ||
                    session->last_active > head.time))
-    in->fail("a session's times are impossible");
+    in->fail("a session's times are invalid");
   if (in->version() >= 2) {
     const uint8_t connected = in->u8();
-    if (connected > 1) in->fail("a session's presence is impossible");
+    if (connected > 1) in->fail("a session's presence is invalid");
     session->connected = connected != 0;
   }
   session->highest_request = RequestId(in->varint());
@@ -248,11 +248,11 @@ std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& hea
     std::string name = in->blob().str();
     as_asked.capabilities.emplace_back(std::move(name), in->blob().str());
   }
-  if (in->ok() && !refusal_of(as_asked).empty()) in->fail("a session is impossible");
+  if (in->ok() && !refusal_of(as_asked).empty()) in->fail("a session is invalid");
   session->capabilities = std::move(as_asked.capabilities);
   if (in->ok()) get_replies(in, head, &session->replies);
   if (in->ok()) get_pushes(in, head, session.get());
-  if (in->ok() && session->num >= head.next_session) in->fail("a session's number is impossible");
+  if (in->ok() && session->num >= head.next_session) in->fail("a session's number is invalid");
   return in->ok() ? std::move(session) : nullptr;
 }
 
@@ -297,7 +297,8 @@ bool write(const NamesView& names, ChunkWriter* out) {
 Names decode_names(ChunkReader* in, const SnapshotHead& head) {
   Names names;
   const uint64_t first = in->varint(), count = in->varint();
-  if (first == 0 || first > UINT64_MAX / 2) in->fail("the first name's number is impossible");
+  if (first == 0 || first > UINT64_MAX / 2)
+    in->fail("the number of the first idempotency key is invalid");
   names.set_first(first);
   for (uint64_t i = 0; i < count && in->ok(); ++i) {
     NamedReply named;
@@ -313,13 +314,14 @@ Names decode_names(ChunkReader* in, const SnapshotHead& head) {
                              named.state == NamedReply::State::waiting;
       if (!has_state || named.index > head.applied || named.until < LogTime() ||
           named.app_code < 0 || names.find(*named.key) != 0)
-        in->fail("a command's name is impossible");
+        in->fail("an idempotency key is invalid");
     }
     if (in->ok()) names.restore(std::move(named));
   }
   for (uint64_t n = in->varint(); n > 0 && in->ok(); --n) {
     const uint64_t num = in->varint();
-    if (num < first || num - first >= count) in->fail("somebody waits for no name");
+    if (num < first || num - first >= count)
+      in->fail("a request waits for an unknown idempotency key");
     for (uint64_t i = in->varint(); i > 0 && in->ok(); --i) names.add_other(num, get_command(in));
   }
   in->end_section();
@@ -335,7 +337,7 @@ SnapshotService decode_service(ChunkReader* in) {
   s.snapshot_version = get_u32(in);
   if (in->version() >= 3) s.apart = in->u8() != 0;
   if (in->ok() && (!is_service_name(s.name) || !is_type_id(s.type)))
-    in->fail("a service's name or type is impossible");
+    in->fail("a service's name or type is invalid");
   return s;
 }
 
@@ -393,7 +395,7 @@ std::unique_ptr<Apart> decode_before_base(ChunkReader* in, const SnapshotHead& h
       open.commands.push_back(get_command(in));
     if (open.entry <= before || open.entry > head.applied || open.time < LogTime() ||
         open.time > head.time)
-      in->fail("what a service has to answer is impossible");
+      in->fail("a service's pending replies are invalid");
     before = open.entry;
     apart->open.push_back(std::move(open));
   }
@@ -418,7 +420,7 @@ std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head) {
     work.time = LogTime{static_cast<int64_t>(in->u64())};
     work.payload = in->blob();
     if (work.index <= before || work.index > head.applied)
-      in->fail("the work of a service is not in order");
+      in->fail("the backlog of a service is not in order");
     before = work.index;
     apart->work.push_back(std::move(work));
   }

@@ -82,11 +82,11 @@ Result<ArchiveFile> ArchiveFile::open(sys::FileSystem& fs, const std::string& pa
   std::memcpy(&format, head + sizeof kArchiveMagic, 4);
   if (got != sizeof head || std::memcmp(head, kArchiveMagic, sizeof kArchiveMagic) != 0 ||
       crc32c(0, head, sizeof head - 4) != checksum)
-    return out.damaged("this is no archived log, or its head is damaged");
+    return out.damaged("not a log archive, or its header is corrupt");
   if (format != kArchiveFormat)
-    return {RAFTCS_ERR_VERSION_MISMATCH, path + " is of format " + std::to_string(format) +
-                                             ", and this version reads format " +
-                                             std::to_string(kArchiveFormat) + ": take a newer one"};
+    return {RAFTCS_ERR_VERSION_MISMATCH,
+            path + " is of format " + std::to_string(format) + ", and this version reads format " +
+                std::to_string(kArchiveFormat) + ": use a newer release"};
   std::memcpy(out.cluster_.bytes.data(), head + sizeof kArchiveMagic + 4, 16);
   out.at_ = sizeof head;
   return out;
@@ -114,7 +114,7 @@ Result<std::optional<ArchivePart>> ArchiveFile::next() {
   if (is_cut_) return end;
   if (header_checksum(header) != header.header_checksum || header.bytes == 0) {
     RCS_ASSIGN(zero, is_zero_from(at_));
-    if (!zero) return damaged("the archived log is damaged");
+    if (!zero) return damaged("the archived log is corrupt");
     is_cut_ = true;
     return end;
   }
@@ -126,7 +126,7 @@ Result<std::optional<ArchivePart>> ArchiveFile::next() {
   if (read != bytes.size() || crc32c(0, bytes.data(), bytes.size()) != header.checksum) {
     is_cut_ = behind == size_;
     if (is_cut_) return end;
-    return damaged("the archived log is damaged");
+    return damaged("the archived log is corrupt");
   }
   RCS_ASSIGN(part, decode(Bytes::adopt(std::move(bytes))));
   at_ = behind;
@@ -152,7 +152,7 @@ Result<ArchivePart> ArchiveFile::decode(Bytes payload) {
     last_term_ = entry.term;
     part.entries.push_back(std::move(entry));
   }
-  if (in.failed() || part.entries.empty()) return damaged("a part of it does not fit");
+  if (in.failed() || part.entries.empty()) return damaged("a block is malformed");
   return part;
 }
 

@@ -69,21 +69,21 @@ Result<BackupFile> open_backup(sys::FileSystem& fs, const std::string& path) {
   std::memcpy(&format, fixed + sizeof kBackupMagic, 4);
   std::memcpy(&description_bytes, fixed + sizeof kBackupMagic + 4, 4);
   if (got != sizeof fixed || std::memcmp(fixed, kBackupMagic, sizeof kBackupMagic) != 0)
-    return damaged_backup(path, 0, "this is no backup, or its beginning is damaged");
+    return damaged_backup(path, 0, "not a backup, or its header is corrupt");
   if (description_bytes > kBackupDescriptionBytesMax)
-    return damaged_backup(path, sizeof kBackupMagic + 4, "the head of the backup is damaged");
+    return damaged_backup(path, sizeof kBackupMagic + 4, "the header of the backup is corrupt");
   std::vector<uint8_t> head(kBackupFixedBytes + description_bytes + 4);
   RCS_ASSIGN(head_got, snapshot.file->read_at(0, head.data(), head.size()));
-  if (head_got != head.size()) return damaged_backup(path, head_got, "the file ends in its head");
+  if (head_got != head.size()) return damaged_backup(path, head_got, "the file ends in its header");
   uint32_t checksum = 0;
   std::memcpy(&checksum, head.data() + head.size() - 4, 4);
   if (crc32c(0, head.data(), head.size() - 4) != checksum)
-    return damaged_backup(path, 0, "the head of the backup is damaged");
+    return damaged_backup(path, 0, "the header of the backup is corrupt");
   if (format < kBackupFormat || format > kBackupFormatWithLibraries)
     return {RAFTCS_ERR_VERSION_MISMATCH, path + " is a backup of format " + std::to_string(format) +
                                              ", and this version reads formats up to " +
                                              std::to_string(kBackupFormatWithLibraries) +
-                                             ": take a newer one"};
+                                             ": use a newer release"};
   snapshot.body_offset = head.size();
   ByteReader in(Bytes::copy(head.data() + kBackupFixedBytes, description_bytes));
   const Bytes cluster = in.raw(out.origin.cluster.bytes.size());
@@ -100,8 +100,7 @@ Result<BackupFile> open_backup(sys::FileSystem& fs, const std::string& path) {
     library.plugin_version = in.text();
   }
   fits = fits && in.at_end() && out.files.bytes <= UINT64_MAX - snapshot.meta.size;
-  if (!fits)
-    return damaged_backup(path, kBackupFixedBytes, "the description of the backup does not fit");
+  if (!fits) return damaged_backup(path, kBackupFixedBytes, "the backup's metadata is malformed");
   std::memcpy(out.origin.cluster.bytes.data(), cluster.data(), cluster.size());
   RCS_ASSIGN(size, snapshot.file->size());
   const uint64_t body_bytes = size - snapshot.body_offset;
@@ -111,8 +110,7 @@ Result<BackupFile> open_backup(sys::FileSystem& fs, const std::string& path) {
         path, size,
         "the file ends here, and " + std::to_string(all - body_bytes) + " bytes are missing");
   if (body_bytes > all)
-    return damaged_backup(path, snapshot.body_offset + all,
-                          "something follows the end of the backup");
+    return damaged_backup(path, snapshot.body_offset + all, "the backup has trailing data");
   return out;
 }
 

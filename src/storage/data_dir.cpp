@@ -162,7 +162,7 @@ Result<bool> DataDir::is_initialised(sys::FileSystem& fs, const std::string& pat
   for (const std::string& name : names)
     if (is_ours(name) && !is_creation_leftover(name))
       return {RAFTCS_ERR_CORRUPT,
-              join_path(path, kIdentityName) + " is missing, but " + name + " is there"};
+              join_path(path, kIdentityName) + " is missing, but " + name + " exists"};
   return false;
 }
 

@@ -69,7 +69,8 @@ Index EntryPlaces::last_in_one_read(Index from, Index to) const {
 EntriesRead EntryPlaces::read(sys::FileSystem& fs, const std::string& directory,
                               const Uuid& incarnation, Index from, Index to) const {
   if (from < first_ || to >= first_ + places_.size())
-    return {{RAFTCS_ERR_COMPACTED, "entry " + to_string(from) + " is in a snapshot by now"}};
+    return {
+        {RAFTCS_ERR_COMPACTED, "entry " + to_string(from) + " has been compacted into a snapshot"}};
   EntriesRead out;
   for (Index index = from; index <= to;) {
     const Index last = last_in_one_read(index, to);
@@ -86,7 +87,7 @@ EntriesRead EntryPlaces::read(sys::FileSystem& fs, const std::string& directory,
       const Bytes record = bytes->slice(place.offset - begin.offset, place.end - place.offset);
       std::optional<raft::Entry> entry = entry_in(record, seed, place.offset);
       if (!entry || entry->index != index)
-        return damaged(path, place, index, "a record is damaged");
+        return damaged(path, place, index, "a record is corrupt");
       out.entries.push_back(std::move(*entry));
     }
   }

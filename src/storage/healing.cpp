@@ -45,7 +45,7 @@ Result<std::optional<Healing>> read_file(sys::FileSystem& fs, const std::string&
   const uint32_t checksum = in.u32();
   if (!in.at_end() || std::memcmp(magic.data(), kMagic, sizeof kMagic) != 0 ||
       crc32c(0, all.data(), all.size() - 4) != checksum)
-    return Status(RAFTCS_ERR_CORRUPT, path + " at offset 0: the note of a healing is damaged");
+    return Status(RAFTCS_ERR_CORRUPT, path + " at offset 0: the repair marker is corrupt");
   if (format != kFormat)
     return Status(RAFTCS_ERR_VERSION_MISMATCH, path + " has format " + std::to_string(format));
   std::memcpy(h.fresh.cluster.bytes.data(), cluster.data(), 16);
@@ -91,10 +91,9 @@ Status refuse_second_copy(sys::FileSystem& fs, const std::string& directory) {
   if (!there) return Status::ok();
   RCS_ASSIGN(names, fs.list(damaged));
   if (names.empty()) return Status::ok();
-  return {RAFTCS_ERR_BAD_STATE,
-          "damaged data of an earlier time is still in " + damaged +
-              ", and a second copy is not kept: look at the disk, move that directory away, and "
-              "start again"};
+  return {RAFTCS_ERR_BAD_STATE, "corrupt data from an earlier repair is still in " + damaged +
+                                    ", and a second copy is not kept: check the disk, move that "
+                                    "directory away, and start again"};
 }
 
 Result<std::optional<Healing>> read_healing(sys::FileSystem& fs, const std::string& directory) {
@@ -122,7 +121,7 @@ Status finish_healing(sys::FileSystem& fs, const std::string& directory,
   RCS_ASSIGN(lock, fs.lock(directory));
   RCS_TRY(carry_out(fs, directory, *begun));
   if (notes != nullptr)
-    notes->push_back("setting damaged data aside was interrupted; it is done now");
+    notes->push_back("setting corrupt data aside was interrupted; it is done now");
   return Status::ok();
 }
 

@@ -43,7 +43,7 @@ Result<Identity> read_identity(sys::FileSystem& fs, const std::string& directory
   if (!in.at_end() || flags > (kJoined | kWitness) ||
       std::memcmp(magic.data(), kIdentityMagic, sizeof kIdentityMagic) != 0 ||
       crc32c(0, all.data(), all.size() - 4) != checksum)
-    return {RAFTCS_ERR_CORRUPT, path + " at offset 0: the identity of the node is damaged"};
+    return {RAFTCS_ERR_CORRUPT, path + " at offset 0: the identity of the node is corrupt"};
   if (format != kFormat)
     return {RAFTCS_ERR_VERSION_MISMATCH, path + " has format " + std::to_string(format)};
   std::memcpy(identity.cluster.bytes.data(), cluster.data(), 16);

@@ -180,20 +180,20 @@ Result<std::vector<Finding>> verify_directory(sys::FileSystem& fs, const std::st
         damage(name, scan ? scan->end : 0, status.text());
         log_whole = false;
       } else if (scan->torn) {
-        findings.push_back(
-            {false, name, scan->end, "the last write was not finished; opening cuts it"});
+        findings.push_back({false, name, scan->end,
+                            "the last write was not finished; the next start truncates it"});
       }
     } else if (name == kHealingName) {
       auto healing = read_healing(fs, path);
       if (!healing) damage(name, 0, healing.status().text());
     } else if (name == kReseedName) {
-      findings.push_back({false, name, 0, "the node begins anew at its next start"});
+      findings.push_back({false, name, 0, "the node is reseeded at its next start"});
     } else if (name == kDamagedName) {
-      findings.push_back({false, name, 0, "damaged data that was set aside"});
+      findings.push_back({false, name, 0, "corrupt data that was set aside"});
     } else if (name.starts_with("files-")) {
       continue;  // of services: server/recovery/files_check.hpp
     } else if (std::find(std::begin(kLasting), std::end(kLasting), name) == std::end(kLasting)) {
-      findings.push_back({false, name, 0, "not a file of a finished state"});
+      findings.push_back({false, name, 0, "temporary or unknown file"});
     }
   }
   if (!log_whole) return findings;

@@ -119,7 +119,7 @@ Status LogFiles::check(const WriteBatch& batch) const {
   }
   if (batch.commit > last)
     return {RAFTCS_ERR_INTERNAL, "entry " + to_string(batch.commit) +
-                                     " was to be called committed, but the log ends at " +
+                                     " was to be marked committed, but the log ends at " +
                                      to_string(last)};
   return Status::ok();
 }
@@ -144,7 +144,7 @@ Status LogFiles::check_space(const WriteBatch& batch, bool grows) const {
   if (free >= left) return Status::ok();
   return {RAFTCS_ERR_NO_SPACE, directory_ + " has " + std::to_string(free) +
                                    " bytes free, below the " + std::to_string(left) +
-                                   " that the log leaves"};
+                                   " that the log keeps free"};
 }
 
 Status LogFiles::make_room(const WriteBatch& batch, bool* roll) {

@@ -46,7 +46,7 @@ Status LogFiles::open(const std::optional<raft::SnapshotMeta>& snapshot,
   if (snapshot && is_low_on_space()) RCS_TRY(compact(snapshot->index));
   if (state.torn && shortened_.is_ok())
     notes->push_back("the last write to " + path_of(segments_.back().number) +
-                     " was cut at offset " + std::to_string(end_) + ", after entry " +
+                     " was truncated at offset " + std::to_string(end_) + ", after entry " +
                      to_string(last_) + ": it was not finished when the machine stopped");
   if (needs_reset)
     notes->push_back("the log was replaced by the snapshot at entry " + to_string(snapshot->index));

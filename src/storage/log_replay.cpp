@@ -17,7 +17,7 @@ Status LogReplay::add(const SegmentScan& scan) {
   if (scan.damaged) {
     if (scan.begun) RCS_TRY(replay(scan));  // so that the last good entry is known
     return corrupt(scan.number, scan.end,
-                   "a record is damaged, and a later durable write begins at offset " +
+                   "a record is corrupt, and a later durable write begins at offset " +
                        std::to_string(scan.proof_offset));
   }
   if (!scan.begun) {
@@ -177,7 +177,7 @@ Result<LogState> LogReplay::finish(const std::optional<raft::SnapshotMeta>& snap
   if (state_.base > covered)
     return {RAFTCS_ERR_CORRUPT,
             join_path(directory_, segment_name(state_.segments.front().number)) +
-                ": the log begins behind entry " + to_string(state_.base) + ", but the snapshot " +
+                ": the log begins after entry " + to_string(state_.base) + ", but the snapshot " +
                 (snapshot ? "covers only entries up to " + to_string(covered) : "is missing")};
   if (!state_.entries.empty() && state_.last_term() > state_.hard_state.term)
     return {RAFTCS_ERR_CORRUPT, "the log in " + directory_ + " has term " +

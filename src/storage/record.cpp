@@ -26,7 +26,7 @@ Status decode_segment_start(const Bytes& payload, SegmentStart* out) {
   const Bytes magic = in.raw(sizeof kSegmentMagic);
   const uint32_t format = in.u32();
   if (in.failed() || std::memcmp(magic.data(), kSegmentMagic, magic.size()) != 0)
-    return {RAFTCS_ERR_CORRUPT, "this is no log segment"};
+    return {RAFTCS_ERR_CORRUPT, "this is not a log segment"};
   if (format != kFormat)
     return {RAFTCS_ERR_VERSION_MISMATCH, "the segment has format " + std::to_string(format) +
                                              ", this program knows format " +

@@ -77,7 +77,7 @@ ScrubSlice Scrubber::read_segment(const ScrubTarget& target, uint64_t bytes_max)
     if (!got) return segment_finding(target, "it cannot be read: " + got.status().text());
     if (*got == 0) return segment_finding(target, "the file is too short");
     slice.bytes += *got;
-    if (!walk_->feed(buffer_.data(), *got)) return segment_finding(target, "a record is damaged");
+    if (!walk_->feed(buffer_.data(), *got)) return segment_finding(target, "a record is corrupt");
   }
   slice.done = walk_->done();
   return slice;
@@ -110,7 +110,7 @@ ScrubSlice Scrubber::read_snapshot(uint64_t bytes_max) {
                                      latest->index);
     if (!opened) return found(opened.status(), 0);
     if (opened->meta != *latest)
-      return found({RAFTCS_ERR_CORRUPT, "the header of the snapshot is another one's"}, 0);
+      return found({RAFTCS_ERR_CORRUPT, "the header belongs to another snapshot"}, 0);
     snapshot_ = std::move(*opened);
     snapshot_at_ = 0;
     snapshot_crc_ = 0;

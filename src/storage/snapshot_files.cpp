@@ -178,7 +178,7 @@ Status SnapshotFiles::tidy_up(const std::vector<std::string>& names,
         parse_snapshot_name(name.substr(0, name.size() - std::strlen(kDamagedSuffix)), &index) &&
         index <= latest_->index) {
       RCS_TRY(fs_.remove(path));
-      notes->push_back("removed " + path + ", a damaged snapshot, replaced by a later one");
+      notes->push_back("removed " + path + ", a corrupt snapshot, replaced by a later one");
     }
     if (!has_suffix(name, kTakenSuffix) && !has_suffix(name, kReceivedSuffix)) continue;
     RCS_TRY(fs_.remove(path));
@@ -267,7 +267,7 @@ Result<DataDir::Chunk> SnapshotFiles::read_chunk(Index index, uint64_t offset, u
   RCS_ASSIGN(file, file_to_send(index));
   if (offset > file->meta.size)
     return {RAFTCS_ERR_INVALID_ARGUMENT,
-            "offset " + std::to_string(offset) + " is behind the snapshot"};
+            "offset " + std::to_string(offset) + " is past the end of the snapshot"};
   std::vector<uint8_t> data(static_cast<size_t>(std::min(size_max, file->meta.size - offset)));
   const Status read = read_snapshot_body(*file, offset, data.data(), data.size());
   if (!read.is_ok()) sending_.pop_back();

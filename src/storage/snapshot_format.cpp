@@ -69,19 +69,19 @@ Result<SnapshotFile> open_snapshot_header(sys::FileSystem& fs, const std::string
   std::memcpy(&description_bytes, fixed + sizeof kSnapshotMagic + 4, 4);
   if (got != sizeof fixed || std::memcmp(fixed, kSnapshotMagic, sizeof kSnapshotMagic) != 0 ||
       description_bytes > kDescriptionBytesMax)
-    return corrupt(path, 0, "this is no snapshot");
+    return corrupt(path, 0, "this is not a snapshot");
   std::vector<uint8_t> header(kHeaderFixedBytes + description_bytes + 4);
   RCS_ASSIGN(header_got, out.file->read_at(0, header.data(), header.size()));
   uint32_t checksum = 0;
   std::memcpy(&checksum, header.data() + header.size() - 4, 4);
   if (header_got != header.size() || crc32c(0, header.data(), header.size() - 4) != checksum)
-    return corrupt(path, 0, "the header of the snapshot is damaged");
+    return corrupt(path, 0, "the header of the snapshot is corrupt");
   if (format != kFormat)
     return {RAFTCS_ERR_VERSION_MISMATCH, path + " has format " + std::to_string(format)};
   out.body_offset = header.size();
   ByteReader in(Bytes::copy(header.data() + kHeaderFixedBytes, description_bytes));
   if (!raft::decode_snapshot_meta(&in, &out.meta) || !in.at_end() || out.meta.index != index)
-    return corrupt(path, kHeaderFixedBytes, "the description of the snapshot does not fit");
+    return corrupt(path, kHeaderFixedBytes, "the snapshot's metadata is malformed");
   return out;
 }
 
@@ -95,7 +95,7 @@ Result<SnapshotFile> open_snapshot_file(sys::FileSystem& fs, const std::string& 
   RCS_TRY(read_snapshot_body(out, out.meta.size, trailer, sizeof trailer));
   const Bytes want = encode_snapshot_trailer(out.meta);
   if (std::memcmp(want.data(), trailer, sizeof trailer) != 0)
-    return corrupt(path, trailer_offset, "the trailer of the snapshot is damaged");
+    return corrupt(path, trailer_offset, "the trailer of the snapshot is corrupt");
   return out;
 }
 
@@ -109,7 +109,7 @@ Status read_snapshot_body(SnapshotFile& snapshot, uint64_t offset, void* out, si
 Status damaged_body(const SnapshotFile& snapshot) {
   return corrupt(
       snapshot.path, snapshot.body_offset,
-      "the contents of the snapshot at entry " + to_string(snapshot.meta.index) + " are damaged");
+      "the contents of the snapshot at entry " + to_string(snapshot.meta.index) + " are corrupt");
 }
 
 Status verify_snapshot_body(SnapshotFile& snapshot) {

@@ -81,7 +81,7 @@ Result<Copies> read_copies(sys::File& file, const std::string& path, const Uuid&
     copies[copy] = decode_kept(Bytes::adopt(std::move(bytes)), incarnation);
   }
   if (copies[0] || copies[1]) return copies;
-  return {RAFTCS_ERR_CORRUPT, path + ": both copies of the witness's position are damaged"};
+  return {RAFTCS_ERR_CORRUPT, path + ": both copies of the witness's position are corrupt"};
 }
 
 Status no_snapshots() { return {RAFTCS_ERR_UNSUPPORTED, "a witness has no state"}; }
@@ -153,7 +153,7 @@ Status WitnessDir::open(const std::string& path, std::vector<std::string>* notes
   if (copies[other] && copies[other]->number == kept_.number) return Status::ok();
   if (!copies[other])
     notes->push_back(path + ": copy " + std::to_string(other + 1) +
-                     " of the witness's position was damaged or half written; the other one is "
+                     " of the witness's position was corrupt or half written; the other one is "
                      "good, and it is written again");
   return write_copy(other);
 }
@@ -178,7 +178,7 @@ Result<WitnessPosition> read_position(sys::FileSystem& fs, const std::string& pa
   for (size_t copy = 0; copy < kCopies; ++copy)
     if (!copies[copy])
       damage->emplace_back(copy * kPositionCopyBytes,
-                           "this copy is damaged or half written; the next start repairs it");
+                           "this copy is corrupt or half written; the next start repairs it");
   Kept& kept = *copies[newest_of(copies)];
   return WitnessPosition{kept.hard_state, std::move(kept.position)};
 }

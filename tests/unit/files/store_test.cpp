@@ -282,7 +282,7 @@ TEST(Store, MissesAFileThatIsGone) {
     ASSERT_TRUE(machine.disk_.lose(kWhere.path(name)));
     const auto opened = Store::open(machine.disk_, kWhere, {1}, {});
     EXPECT_EQ(opened.status().code(), RAFTCS_ERR_CORRUPT);
-    EXPECT_EQ(opened.status().text(), kWhere.path(name) + " is not there");
+    EXPECT_EQ(opened.status().text(), kWhere.path(name) + " is missing");
     EXPECT_TRUE(Store::open_to_remake(machine.disk_, kWhere, {}));
   }
 }

@@ -137,7 +137,7 @@ TEST(Snapshots, WhatItSaysIsCheckedBeforeItIsUsed) {
   session.created = LogTime{10};
   session.last_active = LogTime{20};
   EXPECT_EQ(restored(good, session), "");
-  const std::string times = "the snapshot is damaged: a session's times are impossible";
+  const std::string times = "the snapshot is corrupt: a session's times are invalid";
   Session odd = session;
   odd.last_active = LogTime{INT64_MIN};  // was subtracted from the time now, which overflowed
   EXPECT_EQ(restored(good, odd), times);
@@ -148,9 +148,9 @@ TEST(Snapshots, WhatItSaysIsCheckedBeforeItIsUsed) {
   EXPECT_EQ(restored(good, odd), times);
   SnapshotHead head = good;
   head.time = LogTime{-1};
-  EXPECT_EQ(restored(head, session), "the snapshot is damaged: its time is impossible");
+  EXPECT_EQ(restored(head, session), "the snapshot is corrupt: its time is invalid");
   head = good;
-  const std::string limits = "the snapshot is damaged: its limits are impossible";
+  const std::string limits = "the snapshot is corrupt: its limits are invalid";
   head.limits.replies_max = UINT32_MAX;  // one reply far from the floor took 200 GB
   EXPECT_EQ(restored(head, session), limits);
   head.limits.replies_max = head.limits.pushes_max = 1 << 20;  // kOpenIdsMax

@@ -196,7 +196,8 @@ class Engine {
     auto dir = DataDir::open(disk, kCrashPath, crash_options(), &notes);
     ++counts_.rule[6];
     ASSERT_TRUE(dir.is_ok()) << "W6: " << where << ": " << status_of(dir);
-    for (const std::string& note : notes) counts_.torn += note.find("was cut") != std::string::npos;
+    for (const std::string& note : notes)
+      counts_.torn += note.find("was truncated") != std::string::npos;
     const raft::BootImage image = (*dir)->take_boot_image();
     const std::string broken = broken_rule(image, p, &counts_);
     ASSERT_EQ(broken, "") << where << ": term " << image.hard_state.term.value << ", snapshot "

@@ -160,18 +160,19 @@ Result<server::Options> server_options(const config::Config& v) {
   if (!is_member) return invalid("server.cluster does not name server.id " + to_string(o.id));
   o.join = config::split_addresses(v.text("server.join"));
   if (!o.join.empty() && !o.cluster.empty())
-    return invalid("server.cluster founds a cluster and server.join joins one: give one of them");
+    return invalid(
+        "server.cluster bootstraps a cluster and server.join joins one: give one of them");
   o.restore = v.text("server.restore");
   if (!o.restore.empty() && (!o.join.empty() || !o.cluster.empty()))
     return invalid(
-        "server.restore begins a cluster of one that others join: take server.cluster and "
-        "server.join away");
+        "server.restore creates a single-node cluster that others join: remove server.cluster and "
+        "server.join");
   if (!o.restore.empty() && o.witness)
     return invalid("a witness keeps no data: restore on a member that does");
   RCS_ASSIGN(restore_until, config::parse_moment(v.text("server.restore_until")));
   o.restore_until = restore_until;
   if (o.restore.empty() && !o.restore_until.is_none())
-    return invalid("server.restore_until says how far server.restore goes: give both");
+    return invalid("server.restore_until requires server.restore");
   o.security = {v.text("security.key"), v.text("security.allow"), v.text("security.server_keys"),
                 v.text("security.stage") != "prepare", v.text("security.stage") != "done"};
   o.heartbeat_ns = ms(v, "raft.heartbeat_ms");

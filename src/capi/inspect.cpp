@@ -46,7 +46,7 @@ raftcs_status_t raftcs_log_verify(const char* data_dir, raftcs_line_fn line, uin
       line(user_data, text.data(), text.size());
     }
     if (damaged == 0) return RAFTCS_OK;
-    return fail(Status(RAFTCS_ERR_CORRUPT, std::to_string(damaged) + " damaged, first " + first),
+    return fail(Status(RAFTCS_ERR_CORRUPT, std::to_string(damaged) + " corrupt, first " + first),
                 out_error);
   });
 }

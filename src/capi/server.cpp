@@ -149,7 +149,7 @@ class ServerCore final : public server::Observer {
 
   Status reload() {
     std::lock_guard hold(lock_);
-    if (state_ != State::running) return {RAFTCS_ERR_BAD_STATE, "the server does not run"};
+    if (state_ != State::running) return {RAFTCS_ERR_BAD_STATE, "the server is not running"};
     return server_->reload();
   }
 

@@ -156,7 +156,9 @@ int raftcs_sql_follow(raftcs_sql_t* db, const char* const* tables, int64_t since
                       raftcs_sql_stmt_t** out_stmt) {
   if (!capi::is_handle(db) || !out_stmt) return RAFTCS_SQL_MISUSE;
   *out_stmt = nullptr;
-  if (since < -1) return db->fail(RAFTCS_SQL_MISUSE, "a version is not negative; -1: from now on");
+  if (since < -1)
+    return db->fail(RAFTCS_SQL_MISUSE,
+                    "the version must not be negative, except -1 for the current version");
   return capi::sql_guard(*db, [&] { return capi::follow(*db, tables, since, out_stmt); });
 }
 

@@ -99,7 +99,7 @@ int raftcs_sql_stmt::step_follow() {
   change_ = {};
   if (left_ == 0) {
     const auto step = follow->next(db.protocol->waits().for_lock_ms);
-    if (!step) return db.fail(RAFTCS_SQL_BUSY, "no change has come in time");
+    if (!step) return db.fail(RAFTCS_SQL_BUSY, "timed out waiting for a change");
     if (step->next == RAFTCS_SQL_FOLLOWER_FAILED)
       return db.fail(step->code, step->text, step->outcome);
     data_ = step->data;

@@ -56,7 +56,7 @@ void Core::look_at_keep_alive(Session& s, Mono now) {
     out_.expect(*s.link, now);
     return;
   }
-  s.search.note(RAFTCS_ERR_UNREACHABLE, s.search.route.last + " answers no keep-alive");
+  s.search.note(RAFTCS_ERR_UNREACHABLE, s.search.route.last + " does not answer keep-alives");
   s.cluster->doubt(s.link->welcome.node);
   leave(s, {}, Fate::abandoned, now);
 }

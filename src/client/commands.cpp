@@ -111,7 +111,7 @@ Status Commands::number_waiting() {
                   "commands wait for a resumed session that is not connected yet; export it then");
   if (pending_.sent.end() + queue.size() - pending_.base() > kTokenSpanMax)
     return Status(RAFTCS_ERR_RESOURCE_LIMIT,
-                  "more commands are unanswered than a token can tell; wait for their answers");
+                  "more commands are unanswered than a token can hold; wait for their answers");
   while (!queue.empty()) pending_.number();
   return Status::ok();
 }
@@ -123,8 +123,8 @@ Status Commands::tell(Token* token) {
     // An id left out would be run again under a new one by whoever resumes.
     if (!ring->empty() && ring->base() < first)
       return Status(RAFTCS_ERR_RESOURCE_LIMIT,
-                    "unanswered commands of several resumed processes are further apart than a "
-                    "token can tell; wait for their answers");
+                    "unanswered commands of several resumed processes span more request ids than a "
+                    "token can hold; wait for their answers");
     for (uint64_t id = std::max(ring->base(), first); id < ring->end(); ++id) {
       const Command& c = ring->slot(id);
       if (c.slot == Command::Slot::empty) continue;

@@ -32,7 +32,8 @@ void Core::open(Session& s, Mono now) {
 
 Status Core::resume(Session& s, const Bytes& bytes, Mono now) {
   if (s.phase != Phase::idle || s.closing || s.counters.submitted > 0) {
-    return Status(RAFTCS_ERR_BAD_STATE, "resume comes before open and before the first command");
+    return Status(RAFTCS_ERR_BAD_STATE,
+                  "resume must be called before open and before the first command");
   }
   RCS_ASSIGN(token, decode_token(bytes));
   if (!s.options.cluster.is_zero() && !token.cluster.is_zero() &&
@@ -380,7 +381,7 @@ void Core::on_closed(Session& s, const wire::SessionClosed& m, Mono now) {
   }
   if (s.bound()) {
     if (!leads && hint.empty())
-      s.search.note(RAFTCS_ERR_NO_LEADER, s.link->endpoint + " does not lead any more");
+      s.search.note(RAFTCS_ERR_NO_LEADER, s.link->endpoint + " is no longer the leader");
     leave(s, hint, Fate::released, now);
   } else {  // instead of an answer (W-C10)
     s.search.answered();

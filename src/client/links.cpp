@@ -26,7 +26,7 @@ void Link::release(wire::Channel channel, Mono since) {
 }
 
 std::string Link::too_large_text(const Bytes& payload) const {
-  return "it has " + std::to_string(payload.size()) +
+  return "the payload has " + std::to_string(payload.size()) +
          " bytes, and limits.payload_bytes of the servers is " +
          std::to_string(welcome.payload_bytes_max);
 }

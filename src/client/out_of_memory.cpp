@@ -9,7 +9,7 @@ namespace raftcs::client {
 namespace {
 
 constexpr const char* kShortageText =
-    "the connection was given up because this process had run out of memory";
+    "the connection was closed because this process had run out of memory";
 
 }  // namespace
 

@@ -21,8 +21,8 @@ bool is_retriable(const wire::RequestError& m) {
 }
 
 constexpr const char* kNoNamesText =
-    "the server is of a release that knows no commands with a name; upgrade the servers, then: "
-    "raftcs level raise";
+    "the server's release does not support idempotency keys; upgrade the servers, then: raftcs "
+    "level raise";
 
 // It takes the name for a part of the service's, which it then finds too odd to repeat. Those that
 // know names say which service they mean.

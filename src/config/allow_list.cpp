@@ -40,7 +40,7 @@ Status add_role(std::string_view word, Grant* grant) {
                                   [&](Role each) { return wanted == role_name(each); });
   if (role == std::end(kRoles))
     return {RAFTCS_ERR_MALFORMED, "'" + std::string(word.substr(0, 80)) +
-                                      "' is not a role; there are read, write, admin and peer"};
+                                      "' is not a role; the roles are read, write, admin and peer"};
   const auto bit = static_cast<uint8_t>(*role);
   if (colon == std::string_view::npos) {
     grant->roles |= bit;
@@ -69,7 +69,7 @@ Status add_line(std::string_view line, AllowList* list) {
     return {RAFTCS_ERR_MALFORMED, "a name has at most 255 bytes"};
   while (!line.empty()) RCS_TRY(add_role(take_word(&line, ", \t"), &grant));
   if (!list->emplace(key, std::move(grant)).second)
-    return {RAFTCS_ERR_MALFORMED, "the key has a line already"};
+    return {RAFTCS_ERR_MALFORMED, "the key is listed twice"};
   return {};
 }
 

@@ -41,7 +41,7 @@ Result<std::string> read_permitted_file(const std::string& path) {
   const std::string user = path + ": the user '" + user_name() + "' may not ";
   struct stat about {};
   if (::stat(path.c_str(), &about) != 0)
-    return {RAFTCS_ERR_IO, user + "enter a folder on the way to it: put it into another one"};
+    return {RAFTCS_ERR_IO, user + "access a parent directory: move the file to another directory"};
   return {RAFTCS_ERR_IO,
           user + "read it. As root: chgrp " + group_name() + " " + path + " && chmod 640 " + path};
 }
@@ -69,7 +69,7 @@ Status write_file(const std::string& path, const std::string& text, mode_t mode)
     return {RAFTCS_ERR_IO, path + ": " + std::strerror(error)};
   };
   if (fd < 0 && errno == EEXIST)
-    return {RAFTCS_ERR_ALREADY_EXISTS, path + " is there already; it was left as it is"};
+    return {RAFTCS_ERR_ALREADY_EXISTS, path + " already exists and was not overwritten"};
   if (fd < 0) return failed(errno);
   const bool is_written =
       ::write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()) &&
@@ -117,7 +117,7 @@ bool everybody_may(mode_t what, const std::string& path) {
 
 Status write_keys(const std::string& path, const CurveKey& public_key, const CurveKey& secret_key) {
   if (::access((path + ".pub").c_str(), F_OK) == 0)
-    return {RAFTCS_ERR_ALREADY_EXISTS, path + ".pub is there already; it was left as it is"};
+    return {RAFTCS_ERR_ALREADY_EXISTS, path + ".pub already exists and was not overwritten"};
   RCS_TRY(write_file(path + ".key", secret_key.text() + "\n", kSecretMode));
   Status done = write_file(path + ".pub", public_key.text() + "\n", kPublicMode);
   if (!done.is_ok()) ::unlink((path + ".key").c_str());  // half a pair is none

@@ -96,10 +96,9 @@ Result<Moment> parse_moment(std::string_view text) {
       moment.index != 0)
     return moment;
   if (!is_number && parse_time(text, &moment.wall_ms)) return moment;
-  return {RAFTCS_ERR_INVALID_ARGUMENT,
-          "'" + std::string(text.substr(0, 80)) +
-              "' is neither the number of an entry nor a time such as 2026-12-20 14:03:10 (in UTC) "
-              "or 2026-12-20T15:03:10+01:00"};
+  return {RAFTCS_ERR_INVALID_ARGUMENT, "'" + std::string(text.substr(0, 80)) +
+                                           "' is neither a log index nor a time such as 2026-12-20 "
+                                           "14:03:10 (in UTC) or 2026-12-20T15:03:10+01:00"};
 }
 
 std::string time_text(int64_t wall_ms) {

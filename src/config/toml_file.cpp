@@ -73,8 +73,9 @@ Status Config::load_file(const std::string& path) {
   for (const Found& f : found) {
     std::string where = place(path, f.node->source()), value;
     if (!to_text(*f.node, &value)) {
-      return {RAFTCS_ERR_INVALID_ARGUMENT,
-              where + ": " + f.name + ": text, a whole number, true, false or a list is expected"};
+      return {
+          RAFTCS_ERR_INVALID_ARGUMENT,
+          where + ": " + f.name + ": a string, a whole number, true, false or a list is expected"};
     }
     RCS_TRY(next.set(f.name, value).with_context(where));
   }

@@ -143,7 +143,7 @@ Status check_witness(const std::vector<Member>& members) {
   if (witnesses > 1) return invalid("a cluster has one witness at most");
   const size_t with_data = members.size() - 1;
   if (with_data > 0 && with_data % 2 == 0) return {};
-  return invalid("a witness votes beside an even number of members with the data, such as 2, not " +
+  return invalid("a witness needs an even number of members with the data, such as 2, not " +
                  std::to_string(with_data));
 }
 

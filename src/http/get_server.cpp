@@ -36,7 +36,7 @@ constexpr std::chrono::seconds kRequestTime{5};
 constexpr std::chrono::milliseconds kAcceptAgain{200};  // no descriptor is left, as a rule
 
 Status cannot_listen(const std::string& address, const std::string& why) {
-  return {RAFTCS_ERR_IO, "cannot listen at " + address + ": " + why};
+  return {RAFTCS_ERR_IO, "cannot listen on " + address + ": " + why};
 }
 
 Result<tcp::endpoint> endpoint_at(const std::string& address) {

@@ -69,12 +69,12 @@ std::vector<RefusedKey> AllowedKeys::take_refused() {
 Result<std::unique_ptr<Authenticator>> Authenticator::start(void* context) {
   void* socket = zmq_socket(context, ZMQ_REP);
   if (socket == nullptr)
-    return {RAFTCS_ERR_RESOURCE_LIMIT, "cannot make a ZeroMQ socket: " + zmq_error_text()};
+    return {RAFTCS_ERR_RESOURCE_LIMIT, "cannot create a ZeroMQ socket: " + zmq_error_text()};
   std::unique_ptr<Authenticator> self(new Authenticator(socket));  // closes the socket
   const int linger_ms = 0;
   zmq_setsockopt(socket, ZMQ_LINGER, &linger_ms, sizeof linger_ms);
   if (zmq_bind(socket, kAddress) != 0)
-    return {RAFTCS_ERR_INTERNAL, "cannot answer for keys: " + zmq_error_text()};
+    return {RAFTCS_ERR_INTERNAL, "cannot start authentication: " + zmq_error_text()};
   RCS_TRY(self->stop_.status());
   const sys::BlockedSignals blocked;
   Status status;
@@ -82,7 +82,7 @@ Result<std::unique_ptr<Authenticator>> Authenticator::start(void* context) {
     self->thread_ = std::thread([raw = self.get()] { raw->run(); });
     pthread_setname_np(self->thread_.native_handle(), "rcs-keys");
   } catch (const std::system_error&) {
-    status = {RAFTCS_ERR_RESOURCE_LIMIT, "the thread that answers for keys cannot be started"};
+    status = {RAFTCS_ERR_RESOURCE_LIMIT, "cannot start the authentication thread"};
   }
   RCS_TRY(status);
   return self;

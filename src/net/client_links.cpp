@@ -28,7 +28,7 @@ constexpr uint64_t kMovingBytes = 1024;  // more than heartbeats in a time that 
 
 // A server that asks for keys may end the connection before it has said so.
 constexpr const char* kGreetingEnded =
-    "the server there ends the greeting; perhaps it asks for a key: set security.key and "
+    "the server aborted the handshake; perhaps it asks for a key: set security.key and "
     "security.server_keys";
 
 struct Link {

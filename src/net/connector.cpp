@@ -12,19 +12,19 @@ constexpr size_t kKnownMax = 1024;  // addresses; then all are learnt again
 
 std::string why_refused(const Socket::Event& event, const CredentialsPtr& credentials) {
   if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH)
-    return "the server there does not allow the key " + credentials->own.public_key.text() +
+    return "the server does not allow the key " + credentials->own.public_key.text() +
            ": its security.allow has no line for it";
   if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL &&
       event.value == ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH)
     return credentials == nullptr
-               ? "the server there asks for a key: set security.key and security.server_keys"
-               : "the server there has no key, and security.server_keys says that it has one";
+               ? "the server asks for a key: set security.key and security.server_keys"
+               : "the server has no key, and security.server_keys says that it has one";
   if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL && credentials != nullptr)
-    return "the server there has none of the keys that security.server_keys names, or it stops";
+    return "the server has none of the keys that security.server_keys names, or is stopping";
   const bool is_silent = event.what == ZMQ_EVENT_CLOSED ||
                          event.what == ZMQ_EVENT_CONNECT_RETRIED ||
                          event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL;
-  return is_silent ? std::string() : "what listens there speaks another protocol";
+  return is_silent ? std::string() : "the remote endpoint speaks another protocol";
 }
 
 void Connector::begin(uint32_t search, const std::string& endpoint, Mono at,

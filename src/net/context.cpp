@@ -99,7 +99,7 @@ Result<std::shared_ptr<Context>> Context::get() {
     }
   }
   if (handle == nullptr)
-    return {RAFTCS_ERR_RESOURCE_LIMIT, "cannot make a ZeroMQ context: " + zmq_error_text()};
+    return {RAFTCS_ERR_RESOURCE_LIMIT, "cannot create a ZeroMQ context: " + zmq_error_text()};
   std::shared_ptr<Context> context(new Context(handle));
   shared = context;
   owner = sys::process_id();
@@ -136,7 +136,7 @@ Result<Socket> Socket::open(int type) {
   if (!context) return context.status();
   void* handle = zmq_socket((*context)->handle(), type);
   if (handle == nullptr)
-    return {RAFTCS_ERR_RESOURCE_LIMIT, "cannot make a ZeroMQ socket: " + zmq_error_text()};
+    return {RAFTCS_ERR_RESOURCE_LIMIT, "cannot create a ZeroMQ socket: " + zmq_error_text()};
   return Socket(std::move(*context), handle);
 }
 

@@ -17,7 +17,7 @@ Result<KeyPair> pair_of(const Text& public_key, std::string_view secret_key) {
   if (CurveKey::parse(public_key, &pair.public_key) &&
       CurveKey::parse(secret_key, &pair.secret_key))
     return pair;
-  return {RAFTCS_ERR_INTERNAL, "ZeroMQ made keys that are none"};
+  return {RAFTCS_ERR_INTERNAL, "ZeroMQ generated invalid keys"};
 }
 
 Status no_curve() {

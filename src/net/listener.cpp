@@ -116,8 +116,8 @@ void Listener::find_told(const std::string& host) {
       std::erase_if(own, [](const std::string& a) { return a.find(':') != std::string::npos; });
     told_ = endpoint_of(own.empty() ? "127.0.0.1" : own.front(), port);
     if (own.size() > 1)
-      remark_ = "it listens at every address of this machine, and others are told " + told_ +
-                "; there also is " + joined({own.begin() + 1, own.end()});
+      remark_ = "listening on all interfaces and advertising " + told_ +
+                "; other addresses: " + joined({own.begin() + 1, own.end()});
   } else if (is_name(host) && ::if_nametoindex(host.c_str()) == 0) {
     told_ = endpoint_of(host, port);
     if (is_local() && host != "localhost")
@@ -196,7 +196,7 @@ void Listener::take(const Socket::Event& event, Mono now) {
   } else {
     return;
   }
-  status_ = {RAFTCS_ERR_RESOURCE_LIMIT, "no further connections are taken at " + told_ +
+  status_ = {RAFTCS_ERR_RESOURCE_LIMIT, "no further connections are accepted at " + told_ +
                                             ": too few file descriptors are left" +
                                             sys::open_files_hint(EMFILE)};
   look_at_ = now + kLookForRoomNs;

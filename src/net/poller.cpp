@@ -22,7 +22,7 @@ Waker::~Waker() {
 Status Waker::status() const {
   if (fd_ >= 0) return Status::ok();
   return {RAFTCS_ERR_RESOURCE_LIMIT,
-          "cannot make an eventfd: " + std::generic_category().message(error_) +
+          "cannot create an eventfd: " + std::generic_category().message(error_) +
               sys::open_files_hint(error_)};
 }
 

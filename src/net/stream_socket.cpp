@@ -38,7 +38,7 @@ Result<int> open_at(const std::string& path, sockaddr_un* address) {
   std::memcpy(address->sun_path, path.c_str(), path.size());
   if (path.starts_with('@')) address->sun_path[0] = '\0';
   const int fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (fd < 0) return failed("cannot make a socket for", path);
+  if (fd < 0) return failed("cannot create a socket for", path);
   return fd;
 }
 
@@ -74,7 +74,7 @@ Result<std::unique_ptr<StreamSocket>> StreamSocket::listen(const std::string& pa
   std::unique_ptr<StreamSocket> socket(new StreamSocket(fd, -1));
   if (::bind(fd, reinterpret_cast<const sockaddr*>(&address), address_size(path)) != 0 ||
       ::listen(fd, 1) != 0)
-    return failed("cannot listen at", path);
+    return failed("cannot listen on", path);
   do_not_wait(fd);
   return socket;
 }

@@ -97,7 +97,8 @@ bool decode_peer_check(const Bytes& frame, const Limits& limits, PeerEnvelope* e
                        PeerCheck* check, DecodeError* error) {
   MsgpackIn in(frame);
   PeerFrameIn read;
-  if (!begin_peer_frame(in, frame, limits, kPeerCheckType, "this frame is no check", &read, error))
+  if (!begin_peer_frame(in, frame, limits, kPeerCheckType, "this frame is not a check", &read,
+                        error))
     return false;
   PeerCheck c;
   read_body(in, &c);

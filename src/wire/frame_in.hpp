@@ -80,7 +80,7 @@ bool decode_frame(const Bytes& frame, const Limits& limits, std::vector<Variant>
   if (!read_frame_head(in, limits, kMagic, frame.size(), &head, error)) return false;
   const bool in_range = head.version >= kVersionMin && head.version <= kVersionMax;
   if (!in_range && !(head.version == 1 && is_version_free(head.type)))
-    return refuse(DecodeError::Kind::version, head, "the frame's version is not spoken here",
+    return refuse(DecodeError::Kind::version, head, "the frame's version is not supported",
                   error);
   const size_t size_before = out->size();
   if (!read_items_of_type(head.type, in, limits, out))

@@ -31,7 +31,7 @@ const char* kind_of(uint8_t tag) {
   if (tag <= 0x7f || tag >= 0xe0 || (tag >= kUint8 && tag <= kInt64)) return "is an integer";
   if (tag <= 0x8f || tag == kMap16 || tag == kMap32) return "is a map";
   if (tag <= 0x9f || tag == kArray16 || tag == kArray32) return "is an array";
-  if (tag <= 0xbf || (tag >= kStr8 && tag <= kStr32)) return "is a text";
+  if (tag <= 0xbf || (tag >= kStr8 && tag <= kStr32)) return "is a string";
   if (tag >= kBin8 && tag <= kBin32) return "is a byte string";
   if (tag == kFloat32 || tag == kFloat64) return "is a float";
   if (tag == kFalse || tag == kTrue) return "is true or false";

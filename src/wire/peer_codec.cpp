@@ -198,7 +198,7 @@ class PeerReader {
   void fill(raft::SnapshotChunk* m) {
     ByteReader meta(in_.read_bin("meta", limits_.frame_bytes_max));
     if (!in_.failed() && !(raft::decode_snapshot_meta(&meta, &m->meta) && meta.at_end()))
-      in_.fail("meta", "is no description of a snapshot");
+      in_.fail("meta", "is not a description of a snapshot");
     m->offset = u64("offset");
     m->data = in_.read_bin("data", limits_.frame_bytes_max);
     m->last = in_.read_bool("last");
@@ -234,7 +234,7 @@ bool begin_peer_frame(MsgpackIn& in, const Bytes& frame, const Limits& limits, u
   FrameHead& head = out->head;
   if (!read_frame_head(in, limits, kPeerMagic, frame.size(), &head, error)) return false;
   if (head.version < kPeerVersionMin || head.version > kPeerVersionMax)
-    return refuse(Refusal::version, head, "the peer's version is not spoken here", error);
+    return refuse(Refusal::version, head, "the peer's version is not supported", error);
   if (head.type != type) return refuse(Refusal::unknown_type, head, other_type, error);
   const size_t begin = in.position();
   read_uuid(in, "cluster", out->envelope.cluster);
@@ -349,7 +349,7 @@ bool decode_peer_contact(const Bytes& frame, const Limits& limits, PeerEnvelope*
                          PeerContact* contact, DecodeError* error) {
   MsgpackIn in(frame);
   PeerFrameIn read;
-  if (!begin_peer_frame(in, frame, limits, kPeerContactType, "this frame is no contact", &read,
+  if (!begin_peer_frame(in, frame, limits, kPeerContactType, "this frame is not a contact", &read,
                         error))
     return false;
   PeerContact c;

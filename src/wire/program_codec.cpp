@@ -165,7 +165,7 @@ class ProgramReader {
   }
   Whole whole_of(const char* what, double v) {
     if (v != std::trunc(v) || v < -0x1p63 || v >= 0x1p64) {
-      in_.fail(what, "is a float that is no whole number of 64 bits");
+      in_.fail(what, "is a float that is not a whole number of 64 bits");
       return {};
     }
     if (v < 0) return {static_cast<uint64_t>(static_cast<int64_t>(v)), true};

@@ -112,13 +112,13 @@ TEST(ClientTelling, AServerThatOpensNoSessionYetIsQuotedAndNotCalledOverloaded) 
   run_refusing(w, 2 * kNsPerSecond, [](LinkId) -> std::optional<wire::SessionRejected> {
     wire::SessionRejected r;
     r.reason = wire::RejectReason::overloaded;
-    r.text = "a new cluster is making its first services";
+    r.text = "a new cluster is creating its first services";
     return r;
   });
   EXPECT_EQ(w.engine.info(s).trouble, RAFTCS_ERR_BUSY);
   auto reply = w.event(EventKind::reply);
   ASSERT_TRUE(reply);
-  EXPECT_NE(reply->text.find("making its first services"), std::string::npos) << reply->text;
+  EXPECT_NE(reply->text.find("creating its first services"), std::string::npos) << reply->text;
   EXPECT_EQ(reply->text.find("overloaded"), std::string::npos) << reply->text;
 }
 

@@ -67,7 +67,7 @@ TEST(AllowList, ErrorsNameTheLineAndTheCause) {  // kNameBytesMax
       {kAlice + " alice admin:kv", "only read and write"},
       {kAlice + " alice write:", "only read and write"},
       {kAlice + " " + std::string(256, 'a') + " read", "at most 255 bytes"},
-      {kAlice + " a read\n" + kAlice + " b read", "has a line already"},
+      {kAlice + " a read\n" + kAlice + " b read", "is listed twice"},
   };
   for (const auto& each : cases) {
     const auto list = parse_allow_list("# one\n" + each.line + "\n");

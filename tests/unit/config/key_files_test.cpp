@@ -41,7 +41,7 @@ TEST(KeyFiles, OneThatMayNotBeRead) {
   EXPECT_EQ(said_to_nobody(key), key + ": the user 'nobody' may not read it. As root: chgrp " +
                                      "nogroup " + key + " && chmod 640 " + key);
   ::chmod(folder.c_str(), 0700);
-  EXPECT_NE(said_to_nobody(key).find("may not enter a folder on the way"), std::string::npos);
+  EXPECT_NE(said_to_nobody(key).find("may not access a parent directory"), std::string::npos);
   EXPECT_FALSE(everybody_may(S_IROTH, key));
   EXPECT_TRUE(everybody_may(S_IROTH, path + ".pub"));
   std::filesystem::remove_all(folder);

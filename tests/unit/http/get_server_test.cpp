@@ -88,7 +88,7 @@ TEST(GetServer, SaysWhyItCannotListen) {
   const auto taken = GetServer::listen((*first)->address(), echo);
   ASSERT_FALSE(taken);
   EXPECT_EQ(taken.status().text(),
-            "cannot listen at " + (*first)->address() + ": Address already in use");
+            "cannot listen on " + (*first)->address() + ": Address already in use");
   for (const char* bad : {"127.0.0.1", "127.0.0.1:", "127.0.0.1:65536", "127.0.0.1:9x"})
     EXPECT_FALSE(GetServer::listen(bad, echo)) << bad;
 }

@@ -204,7 +204,7 @@ TEST(Hostile, DepthOfLaterFieldsIsBounded) {  // kDepthMax
 
 TEST(Hostile, ErrorsNameTheField) {
   const Decoded d = client("94 ce52435331 01 05 91 95 01 02 01 a26b76 a170");
-  EXPECT_EQ(d.error.text, "`payload` is a text instead of a byte string (byte 16)");
+  EXPECT_EQ(d.error.text, "`payload` is a string instead of a byte string (byte 16)");
   EXPECT_EQ(d.error.type, 5u);
   // A keep_alive of a client in JavaScript, whose library writes numbers from 2^32 on so.
   EXPECT_EQ(client("94 ce52435331 01 04 91 92 01 cb41f0000000000000").error.text,

@@ -140,13 +140,13 @@ TEST(Program, TextsAndBytesOfLanguagesThatHaveOneTypeForBoth) {
 TEST(Program, AWrongValueIsNamedWithWhatIsDue) {
   const std::string done = "95 a4 64 6f 6e 65 00 90 ";
   EXPECT_EQ(refusal(done + "cb 7f f8 00 00 00 00 00 00 00"),
-            "done: `next_timer_ns` is a float that is no whole number of 64 bits (byte 17)");
+            "done: `next_timer_ns` is a float that is not a whole number of 64 bits (byte 17)");
   EXPECT_EQ(refusal(done + "a1 35 00"),
-            "done: `next_timer_ns` is a text instead of an integer (byte 8)");
+            "done: `next_timer_ns` is a string instead of an integer (byte 8)");
   EXPECT_EQ(refusal(done + "00 cb 43 f0 00 00 00 00 00 00"),
-            "done: `digest` is a float that is no whole number of 64 bits (byte 18)");
+            "done: `digest` is a float that is not a whole number of 64 bits (byte 18)");
   EXPECT_EQ(refusal("92 a4 64 6f 6e 65 cb 3f f8 00 00 00 00 00 00"),
-            "done: `status` is a float that is no whole number of 64 bits (byte 15)");
+            "done: `status` is a float that is not a whole number of 64 bits (byte 15)");
   EXPECT_EQ(refusal("92 a4 64 6f 6e 65 cb 41 f0 00 00 00 00 00 00"),
             "done: `status` is out of range (byte 15)");
   EXPECT_EQ(refusal("93 a4 70 75 73 68 ff c0"), "push: `session` is out of range (byte 7)");

@@ -207,7 +207,7 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
                            {RAFTCS_ERR_INVALID_ARGUMENT, "the arguments must be a JSON object"});
   if (has_fraction)
     return clients_.answer(
-        asker, {RAFTCS_ERR_INVALID_ARGUMENT, "the numbers of the arguments must be whole ones"});
+        asker, {RAFTCS_ERR_INVALID_ARGUMENT, "numeric arguments must be integers"});
   const auto* verb = std::find_if(std::begin(kVerbs), std::end(kVerbs),
                                   [&](const Verb& each) { return name == each.name; });
   if (verb == std::end(kVerbs))
@@ -220,7 +220,7 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
         !allowed.is_ok())
       return clients_.answer(asker, allowed);
   if (verb->needs == Needs::leader && !node_.serving())
-    return clients_.answer(asker, {RAFTCS_ERR_NOT_LEADER, "this server does not lead"},
+    return clients_.answer(asker, {RAFTCS_ERR_NOT_LEADER, "this server is not the leader"},
                            asker.local ? kNeedsLeaderJson : "");
   if (verb->needs == Needs::data && node_.identity.witness)  // who names no server asks the leader
     return clients_.answer(asker, {RAFTCS_ERR_NOT_LEADER,

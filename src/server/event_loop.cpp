@@ -152,7 +152,7 @@ void RealServer::turn(std::vector<net::ServerInput>* inputs) {
   take_outbox(now);
   if (foreign_frames_ == 0 && sockets_->foreign_frames() != 0)
     log(RAFTCS_LOG_WARNING,
-        "a connection with an identity of its own or with messages of several parts was ignored");
+        "ignored a connection with a custom ZeroMQ identity or multipart messages");
   foreign_frames_ = sockets_->foreign_frames();
   tell_peer_trouble(now);
   for (const net::RefusedKey& each : sockets_->take_refused_keys()) node_->key_refused(each, now);
@@ -175,8 +175,7 @@ void RealServer::tell_peer_trouble(Mono now) {
   if (sockets_->peer_trouble() == peer_trouble_) return;
   peer_trouble_ = sockets_->peer_trouble();
   if (peer_trouble_.empty()) return;
-  const std::string line =
-      peer_troubles_.tell(peer_trouble_, peer_trouble_ + "; it is tried again", now);
+  const std::string line = peer_troubles_.tell(peer_trouble_, peer_trouble_ + "; retrying", now);
   if (!line.empty()) log(RAFTCS_LOG_WARNING, line);
 }
 
@@ -199,7 +198,7 @@ void RealServer::take_outbox(Mono now) {
   if (box.security) {
     sockets_->set_keys(box.security->keys, box.security->to_peers);
     node_->set_access(box.security->allows);
-    log(RAFTCS_LOG_INFO, "keys were read again");
+    log(RAFTCS_LOG_INFO, "keys were reloaded");
   }
   if (box.stop) node_->begin_stop(now);
 }

@@ -23,7 +23,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   if (!node_.finished) gateway_.serve_rest(now);
   if (node_.can_take_part() && check_failures() != checks_failed_)
     fail({RAFTCS_ERR_INTERNAL,
-          std::string("a check of raftcs itself failed: ") + first_check_failure()});
+          std::string("an internal check of raftcs failed: ") + first_check_failure()});
   checkpoints_.turn(now);
   if (checkpoints_.may_stop() && !node_.stopping) members_.transfer.begin_stop(now);
   if (node_.can_take_part()) {
@@ -200,7 +200,8 @@ void Node::Impl::lost_leadership() {
   members_.lost_leadership();
   sessions_.lost_leadership();
   read_indexes_.lost_leadership();
-  clients_.end_calls(AnsweredBy::leader, {RAFTCS_ERR_NOT_LEADER, "this node leads no more"});
+  clients_.end_calls(AnsweredBy::leader,
+                     {RAFTCS_ERR_NOT_LEADER, "this node is no longer the leader"});
   services_.levels.lost();
   upkeep_.lost_leadership();
 }
@@ -215,11 +216,11 @@ void Node::Impl::history_refused(NodeId by) {
               {RAFTCS_ERR_NOT_MEMBER,
                "this node has committed entries, up to " + to_string(node_.raft.commit_index()) +
                    ", that the others never had: node " + to_string(by) +
-                   " is of a cluster that was founded again without them, and its log contradicts "
-                   "what is committed here. Nothing here was changed. To keep this data: stop the "
-                   "others, raftcs force-new-cluster --data " +
+                   " belongs to a cluster that was bootstrapped again without them, and its log "
+                   "contradicts what is committed here. Nothing here was changed. To keep this "
+                   "data: stop the others, raftcs force-new-cluster --data " +
                    node_.options.data_dir +
-                   ", start this node and let the others join with empty directories. To go on "
+                   ", start this node and let the others join with empty directories. To continue "
                    "with theirs: move this directory away, and start with an empty one"});
     node_.log_line(RAFTCS_LOG_ERROR, node_.why(Trouble::contradicted).text());
   }
@@ -248,7 +249,7 @@ void Node::Impl::fail_everything(const Status& status) {
 void Node::Impl::fail(const Status& status) {
   node_.set(Trouble::failed, status);
   node_.log_line(RAFTCS_LOG_ERROR,
-                 "this node takes no part until it is restarted: " + status.text());
+                 "this node is out of service until it is restarted: " + status.text());
   sending_.drop_all();
   members_.fail();
   upkeep_.fail();

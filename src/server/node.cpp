@@ -311,8 +311,8 @@ void Node::Impl::key_refused(const net::RefusedKey& refused, Mono now) {
       key + (refused.is_peer ? "p" : "c"),
       refused.is_peer
           ? "a node with the key " + key +
-                " is turned away: security.allow does not give it the role `peer`"
-          : "a client with the key " + key + " is turned away: security.allow has no line for it",
+                " is rejected: security.allow does not give it the role `peer`"
+          : "a client with the key " + key + " is rejected: security.allow has no line for it",
       now);
   if (!line.empty()) node_.log_line(RAFTCS_LOG_WARNING, std::move(line));
 }
@@ -380,7 +380,7 @@ void Node::listening(const Status& status) {
   if (status.text() == node.why(Trouble::no_newcomers).text()) return;
   node.set(Trouble::no_newcomers, status);
   node.log_line(status.is_ok() ? RAFTCS_LOG_INFO : RAFTCS_LOG_ERROR,
-                status.is_ok() ? "connections are taken again" : status.text());
+                status.is_ok() ? "connections are accepted again" : status.text());
   node.update_health();
 }
 void Node::key_refused(const net::RefusedKey& refused, Mono now) {

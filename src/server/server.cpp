@@ -32,7 +32,7 @@ Status RealServer::start_monitor() {
   if (options_.http_listen.empty()) return Status::ok();
   RCS_ASSIGN(monitor, Monitor::listen(options_, *fs_));
   monitor_ = std::move(monitor);
-  log(RAFTCS_LOG_INFO, "metrics, health and a page: http://" + monitor_->address() + "/");
+  log(RAFTCS_LOG_INFO, "metrics, health and status page: http://" + monitor_->address() + "/");
   return Status::ok();
 }
 
@@ -93,21 +93,22 @@ void RealServer::tell_own(const net::Listener& own, const char* setting, std::st
   if (!told->empty()) return;
   *told = own.told();
   if (!own.remark().empty())
-    log(RAFTCS_LOG_WARNING, own.remark() + ". " + setting + " tells them another address");
+    log(RAFTCS_LOG_WARNING, own.remark() + ". Set " + setting + " to advertise another address");
 }
 
 // What bind_sockets() found is right for a new directory.
 void RealServer::settle_addresses(const raft::BootImage& image) {
   const Status kept = settle_whereabouts(*fs_, image, clients_, peers_, &options_);
   if (!kept.is_ok())
-    log(RAFTCS_LOG_WARNING, "the next start will not know where this one was: " + kept.text());
+    log(RAFTCS_LOG_WARNING,
+        "cannot record this node's addresses for the next start: " + kept.text());
   const Place listed{peers_.listed, clients_.listed};
   const Place told{options_.peer_advertise, options_.client_advertise};
   const bool is_set = !peers_.setting.empty() || !clients_.setting.empty();
   if (!listed.peer_address.empty() && listed != told && !is_set)
-    log(RAFTCS_LOG_INFO, "others are told that this node is at " + told.peer_address +
-                             ", and clients at " + told.client_address +
-                             ": server.cluster has it elsewhere");
+    log(RAFTCS_LOG_INFO, "advertising peer address " + told.peer_address +
+                             " and client address " + told.client_address +
+                             ", which differ from server.cluster");
 }
 
 // Only a new directory has to ask, and one whose identity is damaged.

@@ -11,7 +11,7 @@ constexpr size_t kAskedMax = 4096;  // nobody has so many under way
 
 uint64_t Audit::begin(const std::string& who, const std::string& verb, const std::string& args) {
   if (asked_.size() >= kAskedMax) asked_.erase(asked_.begin());
-  asked_[++last_] = (who.empty() ? "somebody without a key" : "'" + who + "'") + " asked for " +
+  asked_[++last_] = (who.empty() ? "an unauthenticated client" : "'" + who + "'") + " asked for " +
                     verb + " " + args.substr(0, kArgsBytesMax);
   return last_;
 }

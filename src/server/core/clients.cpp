@@ -50,7 +50,7 @@ void Clients::reject(Connection& c, wire::Channel channel, uint64_t nonce,
 
 Status Clients::too_large(const char* what, size_t bytes) const {
   return {RAFTCS_ERR_TOO_LARGE, std::string(what) + " has " + std::to_string(bytes) +
-                                    " bytes, which is larger than clients take: " +
+                                    " bytes, which is larger than clients accept: " +
                                     std::to_string(node_.wire_limits.payload_bytes_max)};
 }
 

@@ -199,7 +199,7 @@ bool NodeState::majority_has_space(Mono at) const {
 Status check_level(const NodeState& node, uint32_t level) {
   if (node.cluster_level >= level) return Status::ok();
   return {RAFTCS_ERR_BAD_STATE,
-          "the cluster is at level " + std::to_string(node.cluster_level) +
+          "the cluster is at feature level " + std::to_string(node.cluster_level) +
               ", and this needs level " + std::to_string(level) +
               ". When all members run this release of raftcs: raftcs level raise"};
 }

@@ -45,7 +45,7 @@ Result<std::vector<ServiceFiles>> decode_service_files(const Bytes& bytes) {
     RCS_ASSIGN(list, files::decode_list(in.blob()));
     each.list = std::move(list);
     if (in.failed() || !each.service || (!all.empty() && each.service <= all.back().service))
-      return Status(RAFTCS_ERR_MALFORMED, "this is no list of the files of services");
+      return Status(RAFTCS_ERR_MALFORMED, "malformed list of state files");
     all.push_back(std::move(each));
   }
   return all;

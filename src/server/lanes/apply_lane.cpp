@@ -44,7 +44,7 @@ void ApplyLane::drop_replaced(std::vector<ApplyJob>* jobs, ApplyDone* out) {
     const bool drop = i++ < last && (begins || std::holds_alternative<ApplyEntries>(job) ||
                                      std::holds_alternative<ApplyRestore>(job));
     if (drop && begins)
-      out->snapshot_failed = {RAFTCS_ERR_CANCELLED, "a snapshot of the leader came first"};
+      out->snapshot_failed = {RAFTCS_ERR_CANCELLED, "superseded by a snapshot from the leader"};
     return drop;
   });
   const auto restore_at = std::find_if(jobs->begin(), jobs->end(), [](const ApplyJob& job) {
@@ -247,7 +247,7 @@ Status ApplyLane::restore(const ApplyRestore& job, ApplyDone* out) {
   if (meta.index <= machine_.applied()) return Status::ok();
   RCS_ASSIGN(reader, dir_.open_snapshot(meta.index));
   RCS_TRY(machine_.restore([&](void* buffer, size_t size) -> Result<size_t> {
-    if (ended_ && ended_()) return Status(RAFTCS_ERR_CANCELLED, "the server ends");
+    if (ended_ && ended_()) return Status(RAFTCS_ERR_CANCELLED, "the server is stopping");
     return reader->read(buffer, size);
   }));
   if (machine_.applied() != meta.index)

@@ -21,7 +21,7 @@ std::string code_of(const std::string& type, const std::string& file, const std:
 
 std::string call_text(const storage::NotedCall& call) {
   return "service '" + call.service + "' " + code_of(call.type, call.file, call.version) +
-         " worked in " + call.function + (call.entry ? " at entry " + to_string(call.entry) : "");
+         " was running " + call.function + (call.entry ? " at entry " + to_string(call.entry) : "");
 }
 
 bool is_same(const storage::NotedCall& noted, const rsm::CallPlace& place) {
@@ -50,8 +50,8 @@ std::string ApplyWatch::last_end() const {
   if (note_.ends() == 0) return {};
   const std::string times =
       note_.ends() == 1 ? "" : ", " + std::to_string(note_.ends()) + " times in a row";
-  return "the process has ended while " + call_text(note_.ended_in()) + times +
-         ": if nobody ended it, the plugin did";
+  return "the process exited while " + call_text(note_.ended_in()) + times +
+         ": unless it was killed, the plugin crashed it";
 }
 
 std::optional<RunningCall> ApplyWatch::running() const {
@@ -88,9 +88,9 @@ Status ApplyWatch::skip(const std::string& service, Index entry, const SkipWish&
   const storage::NotedCall* call = place();
   if (call == &now_ && !wish.hangs) call = nullptr;
   if (call == nullptr)
-    return {RAFTCS_ERR_BAD_STATE, "this node does not stand at a call that can be skipped"};
+    return {RAFTCS_ERR_BAD_STATE, "this node has not halted at a call that can be skipped"};
   if (call->entry != entry || call->service != service)
-    return {RAFTCS_ERR_BAD_STATE, "this node stands at entry " + to_string(call->entry) +
+    return {RAFTCS_ERR_BAD_STATE, "this node has halted at entry " + to_string(call->entry) +
                                       ", in service '" + call->service + "'"};
   if (call == &now_ && (wish.hold || !wish.dry_run)) held_ = true;
   if (wish.dry_run) return Status::ok();
@@ -126,7 +126,7 @@ Status ApplyWatch::begins(const rsm::CallPlace& place) {
   if (repeats && note_.ends() >= kEndsMax && call.same_place(last) &&
       call.plugin_mark == last.plugin_mark) {
     refused_ = last;
-    return {RAFTCS_ERR_PLUGIN_FAILED, "the process ended " + std::to_string(note_.ends()) +
+    return {RAFTCS_ERR_PLUGIN_FAILED, "the process crashed " + std::to_string(note_.ends()) +
                                           " times in a row while it ran, so it is not run again "
                                           "until " +
                                           (call.file.empty() ? "the plugin" : call.file) +
@@ -158,7 +158,7 @@ raftcs_status_t ApplyWatch::ends(raftcs_status_t status, std::string* what) {
   const bool counts = !std::exchange(held_, false);
   if (!counts || status != RAFTCS_OK) refused_ = can_be_skipped(now_) ? now_ : refused_;
   if (counts) return status;
-  *what = "it came back after 'raftcs service skip' had given it up";
+  *what = "the call returned after 'raftcs service skip' had abandoned it";
   return RAFTCS_ERR_PLUGIN_FAILED;
 }
 
@@ -173,10 +173,11 @@ Status ApplyWatch::applied(const raft::Entry& entry, const rsm::Machine& machine
   if (history_.compare(now) != storage::History::Past::changed) return Status::ok();
   return {RAFTCS_ERR_VERSION_MISMATCH,
           "entry " + to_string(entry.index) +
-              " leads to something else than before this start, in " + services_of(entry, machine) +
-              ". Clients were told the old result, so nothing is served from the new one. Install "
-              "the plugin file that ran before and restart; new behaviour belongs behind a higher "
-              "version (raftcs service upgrade). If the new result is to stand, remove " +
+              " gives a different result than before this restart, in " +
+              services_of(entry, machine) +
+              ". Clients received the old result, so nothing is served from the new one. Install "
+              "the plugin file that ran before and restart; new behaviour needs a higher version "
+              "(raftcs service upgrade). To accept the new result, remove " +
               storage::join_path(directory_, storage::kHistoryName) + " and restart"};
 }
 

@@ -136,7 +136,7 @@ Result<Bytes> BackupSender::read_files(const Opened& opened, uint64_t offset, ui
     out->unreadable = {};
     return Bytes::adopt(std::move(data));
   }
-  return Status(RAFTCS_ERR_INVALID_ARGUMENT, "that is behind the backup");
+  return Status(RAFTCS_ERR_INVALID_ARGUMENT, "the offset is past the end of the backup");
 }
 
 Status BackupSender::read_service(const BackupRead& job, BackupPart* out) {

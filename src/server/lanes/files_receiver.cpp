@@ -76,7 +76,7 @@ Result<Bytes> FilesReceiver::go_on(const ApplyFiles& job) {
     RCS_TRY(begin());
   } else {
     if ((copy_ == nullptr && repair_ == nullptr) || job.round != first_.round)
-      return Status(RAFTCS_ERR_CANCELLED, "another copy has begun");
+      return Status(RAFTCS_ERR_CANCELLED, "another transfer has started");
     RCS_ASSIGN(decoded, files::decode_part(job.data));
     part = std::move(decoded);
   }

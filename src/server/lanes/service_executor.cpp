@@ -82,7 +82,7 @@ void ServiceExecutor::run(std::vector<ServiceJob>* jobs, ServiceDone* out) {
   if (!has_instance()) return;
   out->wishes = {machine_.next_timer(), machine_.wants_presence()};
   report(out);
-  if (is_broken()) fail({RAFTCS_ERR_CORRUPT, "its state files are damaged"}, {}, out);
+  if (is_broken()) fail({RAFTCS_ERR_CORRUPT, "its state files are corrupt"}, {}, out);
 }
 
 void ServiceExecutor::report(ServiceDone* out) {

@@ -56,7 +56,7 @@ Status ServiceHome::record(Index at) {
   if (!recorded_ && at && at <= stored_ && !std::exchange(has_warned_, true)) {
     const std::string text =
         "the data of a service has no recorded SQLite version; assuming " + own +
-        ". If another version wrote it, rows and indexes may now be wrong: end this server with "
+        ". If another version wrote it, rows and indexes may now be wrong: kill this server with "
         "SIGKILL, delete " +
         home_.where.path(kLibraryRecordName) + " and start it with the original " + file_;
     host()->log(host(), RAFTCS_LOG_WARNING, text.data(), text.size());

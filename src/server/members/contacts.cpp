@@ -275,7 +275,7 @@ void Contacts::hello(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mo
     if (reachable)
       refuse(e, c.address, wire::ContactReason::other_cluster,
              "this node belongs to cluster " + node_.identity.cluster.hex() + ", not to cluster " +
-                 e.cluster.hex() + ", of which the directory of node " + to_string(e.from) + " is",
+                 e.cluster.hex() + " like the data directory of node " + to_string(e.from),
              now);
     return;
   }
@@ -293,7 +293,7 @@ void Contacts::hello(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mo
   const raft::NodeStatus status = node_.raft.status();
   if (node_.view.leader && status.membership_settled && !node_.raft.membership().members.empty())
     refuse(e, c.address, wire::ContactReason::not_member,
-           "node " + to_string(e.from) + " is no member of the cluster", now);
+           "node " + to_string(e.from) + " is not a member of the cluster", now);
   if (!guests_.contains(e.from) && guests_.size() >= kGuestsMax) return;
   guests_[e.from] = {c.address, e.incarnation, now};
   update_addresses();
@@ -317,7 +317,7 @@ void Contacts::look_for_move(const raft::Member& member, const wire::PeerContact
   }
   if (!has_moved) return;
   node_.log_line(RAFTCS_LOG_INFO, "member " + to_string(id) + " is at " + addresses_[id] +
-                                      " now; nothing was heard from " + before);
+                                      " now; it was unreachable at " + before);
   tell_moved(id);
   if (node_.leads()) bind_at_ = std::min(bind_at_, now + kBindSoonNs);
 }
@@ -372,7 +372,7 @@ void Contacts::met_stranger(const wire::PeerEnvelope& e, const wire::PeerContact
   if (!strangers_.contains(e.from) && strangers_.size() >= kStrangersMax) return;
   Stranger& stranger = strangers_[e.from];
   stranger.heard = now;
-  std::string text = "node " + to_string(e.from) + " at " + c.address + " is of cluster " +
+  std::string text = "node " + to_string(e.from) + " at " + c.address + " is in cluster " +
                      e.cluster.hex().substr(0, kIdShown);
   if (text == stranger.text) return;
   stranger.text = std::move(text);
@@ -388,7 +388,7 @@ void Contacts::tell_strangers() {
     node_.set(
         Trouble::other_cluster,
         {RAFTCS_ERR_WRONG_CLUSTER,
-         text + "and this node is of " + node_.identity.cluster.hex().substr(0, kIdShown) +
+         text + "and this node is in " + node_.identity.cluster.hex().substr(0, kIdShown) +
              ". Was one started on an empty directory without --cluster, or with another "
              "list? Stop that one, move its directory away, and start it with the list of the "
              "others"});

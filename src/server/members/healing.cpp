@@ -67,7 +67,7 @@ void Healing::asked(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mon
   const raft::Member* member = raft::find_member(node_.raft.membership(), e.from);
   if (member == nullptr)
     return contacts_.refuse(e, c.address, wire::ContactReason::not_member,
-                            "node " + to_string(e.from) + " is no member of the cluster", now);
+                            "node " + to_string(e.from) + " is not a member of the cluster", now);
   if (member->incarnation == e.incarnation) return tell(wire::ContactReason::admitted, "");
   if (member->incarnation.is_zero() && member->role == raft::MemberRole::learner) {
     contacts_.has_known_disk(e, now);  // an operator readmits it already: this binds its disk

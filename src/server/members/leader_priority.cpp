@@ -44,8 +44,8 @@ void LeaderPriority::hand_over_if_better(Mono now) {
   if (best == nullptr || node_.faulty_services_of(best->id, now) >= node_.service_faults.size())
     return;
   again_ = now + kHandOnAgainNs;
-  node_.log_line(RAFTCS_LOG_WARNING, "member " + to_string(best->id) +
-                                         " is to lead: " + node_.why(Trouble::service).text());
+  node_.log_line(RAFTCS_LOG_WARNING, "transferring leadership to member " + to_string(best->id) +
+                                         ": " + node_.why(Trouble::service).text());
   transfer_.hand_over(now);
 }
 

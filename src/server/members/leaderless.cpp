@@ -37,13 +37,12 @@ void Leaderless::tell(Mono now) {
   // Told apart from a disk that was lost by a leader only, and that one went before it could.
   const bool unnamed = !node_.identity.joined && !eligibility_.may_vote() &&
                        !node_.has(Trouble::nameless) && !node_.raft.disk_is_named();
-  const std::string text = "the cluster has had no leader for " +
-                           std::to_string(alone / kNsPerSecond) + " s" +
-                           (silent.empty() ? "; all members are reachable" : silent) +
-                           (unnamed ? "; this node does not vote, as no configuration names its "
-                                      "disk yet: start the members that are missing; if they are "
-                                      "lost for good: raftcs force-new-cluster"
-                                    : "");
+  const std::string text =
+      "the cluster has had no leader for " + std::to_string(alone / kNsPerSecond) + " s" +
+      (silent.empty() ? "; all members are reachable" : silent) +
+      (unnamed ? "; this node does not vote, as no configuration names its disk yet: start the "
+                 "members that are missing; if they are permanently lost: raftcs force-new-cluster"
+               : "");
   node_.log_line(RAFTCS_LOG_WARNING, text);
   node_.set(Trouble::leaderless, {RAFTCS_ERR_NO_LEADER, text});
   node_.update_health();

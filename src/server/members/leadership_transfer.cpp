@@ -44,7 +44,7 @@ LeadershipTransfer::LeadershipTransfer(NodeState& node, Clients& clients, Eligib
       changes_(changes),
       pace_(pace),
       transfers_(clients, AnsweredBy::node, kTransfersWaitingMax,
-                 "too many wait for this transfer"),
+                 "too many calls are waiting for this transfer"),
       drains_(clients, AnsweredBy::node, kDrainsMax, "too many drain calls wait already") {}
 
 const raft::Member* LeadershipTransfer::best_successor() const {
@@ -107,8 +107,8 @@ void LeadershipTransfer::keep_handing_over(Mono now) {
   if (wanted && now >= again_) hand_over(now);
   if (now < drains_until_) return;
   answer_drains({RAFTCS_ERR_TIMED_OUT,
-                 "nobody else has taken over the leadership yet; this node keeps trying and serves "
-                 "until then"});
+                 "no other member has taken over the leadership yet; this node keeps trying and "
+                 "serves until then"});
 }
 
 // --- draining -----------------------------------------------------------------------------------
@@ -178,8 +178,9 @@ void LeadershipTransfer::asked(const AdminOrigin& origin, const json& args, Mono
     return refuse({RAFTCS_ERR_BAD_STATE,
                    "member " + to_string(to) + " is a witness: it has no data, and never leads"});
   if (m->id == node_.identity.node)
-    return clients_.answer(origin, Status::ok(),
-                           text_of(json{{"leader", to.value}, {"note", "it leads already"}}));
+    return clients_.answer(
+        origin, Status::ok(),
+        text_of(json{{"leader", to.value}, {"note", "it is already the leader"}}));
   if (op_ && op_->to != to)
     return refuse({RAFTCS_ERR_CONFIG_IN_PROGRESS,
                    "a transfer to " + to_string(op_->to) + " is already in progress"});

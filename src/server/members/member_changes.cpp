@@ -211,8 +211,8 @@ void MemberChanges::change(const AdminOrigin& origin, const json& args, Mono now
   if (!plans && (is_dry || !is_early)) return refuse(plans.status());
   if (is_dry) return tell_plans(origin, *plans);
   if (running())
-    return refuse({RAFTCS_ERR_CONFIG_IN_PROGRESS, "change " + std::to_string(op_->number) +
-                                                      " of the members is " +
+    return refuse({RAFTCS_ERR_CONFIG_IN_PROGRESS, "membership change " +
+                                                      std::to_string(op_->number) + " is " +
                                                       stage_text(op_->stage) + ": " + op_->text});
   uint64_t timeout_ms = number_arg(args, "timeout_ms");
   if (timeout_ms == 0) timeout_ms = kTimeoutMsDefault;
@@ -232,7 +232,7 @@ void MemberChanges::heal(const MemberChange& change, DurationNs patience, Mono n
 
 void MemberChanges::begin(MemberOp op, Mono now) {
   op.number = ++count_;
-  op.text = "it begins";
+  op.text = "started";
   op_ = std::move(op);
   drive(now);
 }
@@ -262,7 +262,7 @@ void MemberChanges::drive(Mono now) {
   if (op.stage == MemberOp::Stage::committing) return watch(op, now);
   if (!node_.serving())
     return end({op.step == 0 ? RAFTCS_ERR_NOT_LEADER : RAFTCS_ERR_BAD_STATE,
-                "this node does not lead any more; nothing more was changed"});
+                "this node is no longer the leader; nothing more was changed"});
   auto plan = plan_members(node_.raft.membership(), op.steps[op.step], node_.members_up(),
                            node_.identity.node);
   if (!plan && plan.status().code() != RAFTCS_ERR_CONFIG_IN_PROGRESS) return end(plan.status());
@@ -286,7 +286,7 @@ bool MemberChanges::propose(MemberOp& op, const MemberPlan& plan, Mono now) {
     op.stage = MemberOp::Stage::committing;
     op.result = plan.result;
     op.text = "waits for a majority at index " + to_string(op.index);
-    node_.log_line(RAFTCS_LOG_INFO, "change " + std::to_string(op.number) + " of the members" +
+    node_.log_line(RAFTCS_LOG_INFO, "membership change " + std::to_string(op.number) +
                                         (plan.next.joint ? " (joint)" : "") +
                                         " is proposed at index " + to_string(op.index));
     return true;
@@ -348,8 +348,8 @@ void MemberChanges::watch(MemberOp& op, Mono now) {
     if (kept && status.membership_settled) return next_step(op, now);
   }
   if (now >= op.deadline)
-    end({RAFTCS_ERR_TIMED_OUT, "no majority has it yet at index " + to_string(op.index) +
-                                   "; it may still come: see raftcs member list"});
+    end({RAFTCS_ERR_TIMED_OUT, "not yet committed at index " + to_string(op.index) +
+                                   "; it may still commit: see raftcs member list"});
 }
 
 void MemberChanges::next_step(MemberOp& op, Mono now) {
@@ -375,7 +375,7 @@ void MemberChanges::end(Status status) {
   if (op.step > 0) status = status.with_context(steps_done(op));
   op.text = status.is_ok() ? "committed at index " + to_string(op.index) : status.text();
   node_.log_line(status.is_ok() ? RAFTCS_LOG_INFO : RAFTCS_LOG_WARNING,
-                 "change " + std::to_string(op.number) + " of the members: " + op.text);
+                 "membership change " + std::to_string(op.number) + ": " + op.text);
   json reply = to_json();
   reply["members"] = json::parse(members_json(), nullptr, false);
   clients_.answer(op.origin, status, text_of(reply));

@@ -37,7 +37,7 @@ Status check_addresses(const Membership& m, const Member& fresh) {
   RCS_TRY(config::check_endpoint(fresh.client_address, false).with_context("the client address"));
   for (const std::string& address : {fresh.peer_address, fresh.client_address})
     if (net::is_wildcard(net::split_endpoint(address).host))
-      return bad_plan("nobody can connect to " + address +
+      return bad_plan("other machines cannot connect to " + address +
                       ": give an address of the machine, or its name");
   for (const Member& other : m.members) {
     if (other.id == fresh.id) continue;
@@ -59,7 +59,7 @@ Status add(Membership& m, const MemberChange& c) {
   if (!c.id) return bad_plan("a member's id is a number from 1");
   if (find(m, c.id) != nullptr)
     return {RAFTCS_ERR_ALREADY_EXISTS,
-            name_of(c.id) + " is there already; if its disk was lost: raftcs member replace " +
+            name_of(c.id) + " already exists; if its disk was lost: raftcs member replace " +
                 to_string(c.id) + " " + to_string(c.id)};
   if (m.members.size() >= raft::kMembersMax) return too_many_members();
   Member fresh;
@@ -170,7 +170,7 @@ Status carry_out(Membership& m, const MemberChange& c, MemberPlan* plan) {
     case MemberVerb::address:
       return set_addresses(m, c);
   }
-  return bad_plan("this change of members is not known");
+  return bad_plan("unknown membership change");
 }
 
 // Those that get their vote back count.
@@ -189,14 +189,14 @@ Status check_witness(const Membership& current, const Membership& result) {
   if (witness == nullptr || with_data % 2 == 0) return Status::ok();
   const std::string id = to_string(witness->id);
   if (raft::find_witness(current) == nullptr)
-    return bad_plan("a witness helps an even number of voters, such as 2, and " +
+    return bad_plan("a witness needs an even number of voters, such as 2, and " +
                     std::to_string(with_data) + (with_data == 1 ? " votes" : " vote") +
                     " here: add and promote another member with the data first, or have no "
                     "witness");
   if (with_data <= voters_with_data(current)) return Status::ok();
-  return bad_plan(name_of(witness->id) + " is a witness and helps an even number of voters, and " +
+  return bad_plan(name_of(witness->id) + " is a witness and needs an even number of voters, and " +
                   std::to_string(with_data) +
-                  " would vote beside it. To give its vote to the new one: raftcs member replace " +
+                  " would remain. To give its vote to the new one: raftcs member replace " +
                   id + " ID");
 }
 
@@ -258,7 +258,7 @@ void judge(const Membership& current, NodeId leader, MemberPlan* plan) {
     const size_t copies = after.voters - 1;
     plan->notes.push_back(std::to_string(copies) + (copies == 1 ? " voter has" : " voters have") +
                           " the data, and " + name_of(witness->id) + " is a witness" +
-                          (copies % 2 == 0 ? "" : " that helps no more: remove it too"));
+                          (copies % 2 == 0 ? "" : " that is no longer useful: remove it too"));
   }
   for (NodeId id : plan->down)
     plan->notes.push_back("voter " + to_string(id) + " is unreachable at the moment");
@@ -312,7 +312,7 @@ Result<MemberPlan> plan_members(const Membership& current, const MemberStep& ste
   if (plan.next.joint && has_readmit(step))
     return bad_plan("a member whose disk was lost must be readmitted in a separate change");
   if (!raft::is_valid_change(current, plan.next))
-    return {RAFTCS_ERR_INTERNAL, "this change of members cannot be expressed"};
+    return {RAFTCS_ERR_INTERNAL, "this membership change cannot be expressed"};
   for (const Member& m : plan.result.members)
     if (m.role == MemberRole::voter && !up.contains(m.id)) plan.down.push_back(m.id);
   judge(current, leader, &plan);

@@ -62,7 +62,7 @@ void SlowDisk::wrote(DurationNs took_ns) {
   quick_writes_ = kQuickTimes * took_ns <= slow_ns_ ? quick_writes_ + 1 : 0;
   if (quick_writes_ < kQuickWritesMin) return;
   node_.set(Trouble::slow_disk);
-  node_.log_line(RAFTCS_LOG_INFO, "the disk of this node is quick again");
+  node_.log_line(RAFTCS_LOG_INFO, "the disk of this node is fast again");
   node_.update_health();
   eligibility_.update();
 }

@@ -88,7 +88,7 @@ http::Answer Monitor::answer(std::string_view path) {
     answer.body = prometheus_text(*facts, around);
   } else {
     answer.status = 404;
-    answer.body = "there are /, /metrics, /healthz, /readyz and /readyz/SERVICE\n";
+    answer.body = "available paths: /, /metrics, /healthz, /readyz and /readyz/SERVICE\n";
   }
   return answer;
 }

@@ -131,8 +131,8 @@ Result<Archive::Walk> Archive::walk(const CheckedBackup& from, const Moment& unt
     if (i + 1 < logs_.size() && logs_[i + 1].index <= walk.last.next()) continue;
     RCS_ASSIGN(file, storage::ArchiveFile::open(fs_, logs_[i].path));
     if (file.cluster() != from.file.origin.cluster)
-      return {RAFTCS_ERR_WRONG_CLUSTER, logs_[i].path + " is of cluster " + file.cluster().hex() +
-                                            ", and the backup before it of " +
+      return {RAFTCS_ERR_WRONG_CLUSTER, logs_[i].path + " belongs to cluster " +
+                                            file.cluster().hex() + ", and the previous backup to " +
                                             from.file.origin.cluster.hex()};
     for (;;) {
       RCS_ASSIGN(part, file.next());
@@ -185,7 +185,7 @@ Status Archive::check_reached(const Walk& walk, const Moment& until) const {
     return {RAFTCS_ERR_NOT_FOUND, directory_ + " lacks the entries between " + there + " and " +
                                       moment_text(walk.gap_end, walk.gap_wall_ms) +
                                       ". Give server.restore_until=" + to_string(walk.last) +
-                                      " for what was before, or a later moment"};
+                                      " to stop before the gap, or a later recovery target"};
   if (until.index == 0) return Status::ok();
   return {RAFTCS_ERR_NOT_FOUND, directory_ + " ends with " + there};
 }
@@ -202,7 +202,7 @@ Result<Archive::Plan> Archive::plan(const Moment& until, std::vector<std::string
     if (!backup) {
       if (backup.status().code() != RAFTCS_ERR_CORRUPT) return backup.status();
       if (damage.is_ok()) damage = backup.status();
-      notes->push_back(backup.status().text() + "; the backup before it is taken");
+      notes->push_back(backup.status().text() + "; using the previous backup");
       continue;
     }
     RCS_ASSIGN(walk, this->walk(*backup, until, nullptr));

@@ -22,7 +22,7 @@ Status check_files(CheckedBackup& backup) {
     if (files.service != named[i].service || files.at != named[i].at ||
         digest != named[i].list.digest)
       return {RAFTCS_ERR_CORRUPT,
-              "the state files of service " + to_string(files.service) + " are damaged"};
+              "the state files of service " + to_string(files.service) + " are corrupt"};
   }
   return Status::ok();
 }
@@ -54,7 +54,7 @@ Result<CheckedBackup> check_backup(sys::FileSystem& fs, const std::string& path)
   if (crc != snapshot.meta.checksum) return storage::damaged_body(snapshot);
   if (contents->applied != snapshot.meta.index)
     return {RAFTCS_ERR_CORRUPT, path + " holds the state of index " + to_string(contents->applied) +
-                                    ", and its head says " + to_string(snapshot.meta.index)};
+                                    ", and its header says " + to_string(snapshot.meta.index)};
   CheckedBackup checked{std::move(file), std::move(*contents), {}};
   RCS_TRY(check_files(checked).with_context(path));
   return checked;

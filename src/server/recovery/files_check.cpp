@@ -65,7 +65,7 @@ Result<std::vector<storage::Finding>> check_state_files(sys::FileSystem& fs,
       continue;
     }
     if ((*store)->digest() != each.list.digest)
-      findings.push_back({true, name, 0, "they are not those that the snapshot names"});
+      findings.push_back({true, name, 0, "they are not those that the snapshot references"});
     RCS_TRY(check_pages(**store, name, &findings));
   }
   return findings;

@@ -176,12 +176,12 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
 
   rsm::Machine machine(types, {});
   RCS_TRY(bring_up(dir, *image, &machine)
-              .with_context("a new cluster begins with all that its services have done"));
+              .with_context("applying the services' backlogs for the new cluster"));
   RCS_ASSIGN(sql, sql_services(fs, directory, types, machine));
   const auto unaware = machine.leap(leap_from(machine.applied(), wall_ms), sql.unchanged);
   if (!unaware) return {RAFTCS_ERR_PLUGIN_LOAD, unaware.status().text()};  // at no entry
   const auto snapshot = write_snapshot(dir, machine, *image);
-  RCS_TRY(snapshot.status().with_context("writing the snapshot that the new cluster begins with"));
+  RCS_TRY(snapshot.status().with_context("writing the initial snapshot of the new cluster"));
   image->snapshot = *snapshot;
   image->entries.clear();
   image->commit = {};

@@ -37,8 +37,8 @@ Status refuse_unfinished_healing(sys::FileSystem& fs, const std::string& path) {
               " says that a crash has interrupted setting the data of this node aside. Take "
               "another survivor; or start this server once, which finishes it, stop it, move " +
               aside +
-              " to a place of its own, and give this command for that directory ('raftcs "
-              "log verify' tells whether its data is damaged)"};
+              " to a separate directory, and give this command for that directory ('raftcs log "
+              "verify' reports whether its data is corrupt)"};
 }
 
 }  // namespace
@@ -107,8 +107,8 @@ Result<Recovery> force_new_cluster(sys::FileSystem& fs, const std::string& path,
   if (dir->identity().witness)
     return {RAFTCS_ERR_BAD_STATE,
             "node " + to_string(dir->identity().node) +
-                " is a witness and has no data: choose a member that has. 'raftcs log verify' "
-                "tells, of this directory, up to which entry that one should have it"};
+                " is a witness and has no data: choose a member that has. 'raftcs log verify' on "
+                "this directory reports the log index that the member needs"};
   const raft::BootImage image = dir->take_boot_image();
   Recovery r;
   r.identity = dir->identity();

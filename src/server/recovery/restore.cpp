@@ -58,10 +58,9 @@ Result<Source> open_source(sys::FileSystem& fs, const Options& options,
   }
   RCS_ASSIGN(there, fs.exists(options.restore));
   if (there && !options.restore_until.is_none())
-    return {RAFTCS_ERR_INVALID_ARGUMENT,
-            options.restore +
-                " is the backup of one moment: server.restore_until needs a directory "
-                "that 'raftcs backup --follow' keeps"};
+    return {RAFTCS_ERR_INVALID_ARGUMENT, options.restore +
+                                             " is a single backup: server.restore_until needs an "
+                                             "archive directory of 'raftcs backup --follow'"};
   RCS_ASSIGN(backup, check_backup(fs, options.restore));
   source.plan.backup = std::move(backup);
   source.plan.last = source.plan.backup.file.snapshot.meta.index;
@@ -90,7 +89,7 @@ Status go_on(sys::FileSystem& fs, const Options& options, std::vector<std::strin
                                       "' was restored from another backup than " + options.restore +
                                       ": nothing was changed. Remove server.restore to keep its "
                                       "data, or give an empty directory"};
-  notes->push_back("server.restore is done since an earlier start; take it away");
+  notes->push_back("server.restore completed at an earlier start; remove the setting");
   return Status::ok();
 }
 

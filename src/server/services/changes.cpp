@@ -65,7 +65,7 @@ void ServiceChanges::rename(const AdminOrigin& origin, const json& args) {
     return clients_.answer(origin, good);
   if (node_.services.contains(to))
     return clients_.answer(origin,
-                           {RAFTCS_ERR_ALREADY_EXISTS, "there is a service '" + to + "' already"});
+                           {RAFTCS_ERR_ALREADY_EXISTS, "service '" + to + "' already exists"});
   if (const Status level = check_level(node_, rsm::kLevelServices); !level.is_ok())
     return clients_.answer(origin, level);
   if (proposed_.add(origin, {*service, to}) != 0)
@@ -161,8 +161,8 @@ void ServiceChanges::renamed(const rsm::ServiceRenamed& renamed) {
                                    [&](const auto& s) { return s.second.num == renamed.num; });
   if (before != node_.services.end() && before->first != renamed.name) {
     node_.edit(Owner<ServiceChanges>()).services_changed = true;
-    node_.log_line(RAFTCS_LOG_INFO, "service '" + before->first + "' is named '" + renamed.name +
-                                        "' from entry " + to_string(renamed.index) + " on");
+    node_.log_line(RAFTCS_LOG_INFO, "service '" + before->first + "' is renamed to '" +
+                                        renamed.name + "' at entry " + to_string(renamed.index));
     rsm::ServiceInfo service = before->second;
     node_.edit(Owner<ServiceChanges>()).services.erase(before);
     service.name = renamed.name;

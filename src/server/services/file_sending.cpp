@@ -149,7 +149,7 @@ void FileTransfers::read(FilesWereRead&& done, Mono now) {
   giving_.erase({answer.service, to});
   if (!done.status.is_ok()) {
     node_.log_line(RAFTCS_LOG_WARNING, "state files of service " + to_string(answer.service) +
-                                           " cannot be given to node " + to_string(to) + ": " +
+                                           " cannot be sent to node " + to_string(to) + ": " +
                                            done.status.text());
     if (asker.mapped().must_exist || done.status.code() == RAFTCS_ERR_CORRUPT)
       read_failed(answer.service, answer.index, done.status, now);

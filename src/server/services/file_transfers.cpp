@@ -59,7 +59,7 @@ void FileTransfers::worked(ServiceNum service, const ServiceDone& done, Mono now
     lost(service, done.files_lost == files::Lost::damaged, now);
   // Reopening alone would report good health until the page is read again.
   if (done.files_lost == files::Lost::damaged && !node_.is_alone())
-    corrupt(service, {RAFTCS_ERR_CORRUPT, "its state files are damaged"}, now);
+    corrupt(service, {RAFTCS_ERR_CORRUPT, "its state files are corrupt"}, now);
   for (const FilesTaken& taken : done.files_taken) {
     const auto it = wanted_.find(service);
     if (it == wanted_.end() || it->second.round != taken.round) continue;
@@ -78,8 +78,8 @@ void FileTransfers::worked(ServiceNum service, const ServiceDone& done, Mono now
         replicas_.files_are_over(service);
       }
     } else if (!taken.status.is_ok()) {
-      node_.log_line(RAFTCS_LOG_WARNING, "state files of service " + to_string(service) +
-                                             " are asked for again: " + taken.status.text());
+      node_.log_line(RAFTCS_LOG_WARNING, "requesting the state files of service " +
+                                             to_string(service) + " again: " + taken.status.text());
       wanted.doubts = true;
       wanted.again_at = now + kAnswerNs;
     } else if (!taken.ask.empty()) {
@@ -153,7 +153,7 @@ void FileTransfers::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles
   if (wanted.is_exact) {
     install_->unanswered = 0;
     if (f.status != RAFTCS_OK)
-      return give_up_install("node " + to_string(wanted.from) + " has them no more", now);
+      return give_up_install("node " + to_string(wanted.from) + " no longer has them", now);
   } else if (f.status != RAFTCS_OK || f.index > node_.applied) {  // its log is ahead of ours
     wanted.again_at = now + kLaterNs;
     return;
@@ -229,9 +229,9 @@ void FileTransfers::install(SnapshotWriteChunk&& last, const std::map<ServiceNum
     end_install();
   std::erase_if(wanted_, [](const auto& each) { return each.second.is_exact; });
   install_ = Install{std::move(last), std::move(states), lacks.size()};
-  node_.log_line(RAFTCS_LOG_INFO, "the snapshot at entry " +
+  node_.log_line(RAFTCS_LOG_INFO, "received the snapshot at entry " +
                                       to_string(install_->last.write.chunk.meta.index) +
-                                      " is here, and the state files that it needs come now");
+                                      "; fetching its state files");
   for (const auto& [service, at] : lacks) {
     Wanted& wanted = wanted_[service] = {};
     wanted.is_exact = true;
@@ -262,8 +262,8 @@ void FileTransfers::end_install() {
 
 void FileTransfers::give_up_install(const std::string& why, Mono now) {
   const raft::SnapshotMeta snapshot = install_->last.write.chunk.meta;
-  node_.log_line(RAFTCS_LOG_INFO, "the snapshot at entry " + to_string(snapshot.index) +
-                                      " is given up, for its state files do not come: " + why);
+  node_.log_line(RAFTCS_LOG_INFO, "abandoned the snapshot at entry " + to_string(snapshot.index) +
+                                      " because its state files cannot be fetched: " + why);
   end_install();
   node_.raft.snapshot_chunk_lost(snapshot, now);
 }
@@ -325,9 +325,9 @@ void FileTransfers::tick(Mono now) {
                 [&](auto& each) { return !each.second.is_exact && is_dropped(each.first); });
   while (const auto due = repair_due()) lost(*due, true, now);
   if (install_ && install_->last.write.chunk.meta.index <= node_.raft.commit_index())
-    give_up_install("the log has all that is in it", now);
+    give_up_install("the log already covers the snapshot", now);
   else if (install_ && install_->unanswered > kUnansweredMax)
-    give_up_install("nobody answers", now);
+    give_up_install("no member answers", now);
   for (auto& [service, wanted] : wanted_)
     for (Wanted* each : {&wanted, wanted.later.get()})
       if (each != nullptr && now >= each->again_at) begin(service, *each, now);

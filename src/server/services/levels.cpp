@@ -19,15 +19,15 @@ namespace {
 using nlohmann::json;
 
 constexpr size_t kRaisesMax = 64;  // asked for, and proposed
-constexpr const char* kTooManyRaises = "the level is being raised already";
+constexpr const char* kTooManyRaises = "the feature level is already being raised";
 constexpr DurationNs kLevelPatienceNs = 4 * kNsPerSecond;    // for members to tell what they know
 constexpr DurationNs kAskSilentAgainNs = 10 * kNsPerSecond;  // a new cluster, who is silent
 
 std::string what_it_knows(const MemberOffer& m) {
   const std::string name = "member " + to_string(m.id);
-  if (!m.told && !m.heard) return name + " is not heard of";
+  if (!m.told && !m.heard) return name + " is unreachable";
   if (!m.told || !m.has_type()) return name + " runs an older release of raftcs";
-  return name + " knows levels up to " + std::to_string(m.max);
+  return name + " supports levels up to " + std::to_string(m.max);
 }
 
 std::string who_does_not_know(const MemberOffers& offers, uint32_t level) {
@@ -51,11 +51,12 @@ Levels::Levels(NodeState& node, Clients& clients, Proposals& proposals, Offers& 
       proposals_(proposals),
       offers_(offers),
       asked_(clients, AnsweredBy::leader, kRaisesMax, kTooManyRaises,
-             {RAFTCS_ERR_NOT_LEADER, "this node leads no more"}),
-      proposed_(clients, AnsweredBy::leader, kRaisesMax, kTooManyRaises,
-                {RAFTCS_ERR_DROPPED,
-                 "this node leads no more, and another may complete it; ask again: what is done is "
-                 "not done twice"}) {}
+             {RAFTCS_ERR_NOT_LEADER, "this node is no longer the leader"}),
+      proposed_(
+          clients, AnsweredBy::leader, kRaisesMax, kTooManyRaises,
+          {RAFTCS_ERR_DROPPED,
+           "this node is no longer the leader, and another may complete it; it is safe to retry"}) {
+}
 
 void Levels::began_serving() {
   if (node_.services_made == 0 && node_.cluster_level < rsm::kLevelMax) ask_for_new_cluster();
@@ -96,7 +97,7 @@ void Levels::told(const Call& call) {
     const std::string lacking = who_does_not_know(call.about.offers, rsm::kLevelMax);
     return answer(call,
                   {RAFTCS_ERR_BAD_STATE, "the cluster stays at level " + std::to_string(now) +
-                                             ": not every member knows level " +
+                                             ": not every member supports level " +
                                              std::to_string(rsm::kLevelMax) + ": " + lacking},
                   now);
   }
@@ -106,9 +107,10 @@ void Levels::told(const Call& call) {
 
 void Levels::raised(const rsm::LevelRaised& raised) {
   if (node_.serving() && raised.level != node_.cluster_level)
-    node_.log_line(RAFTCS_LOG_INFO, "the cluster is at level " + std::to_string(raised.level) +
-                                        " from entry " + to_string(raised.index) +
-                                        " on: members of older releases cannot take part any more");
+    node_.log_line(RAFTCS_LOG_INFO, "the cluster is at feature level " +
+                                        std::to_string(raised.level) + " from entry " +
+                                        to_string(raised.index) +
+                                        " on: members of older releases can no longer participate");
   node_.edit(Owner<Levels>()).cluster_level = raised.level;
   if (node_.cluster_level >= rsm::kLevelMax) ask_again_at_ = Mono::never();
   for (const Call& call : proposed_.take_all())

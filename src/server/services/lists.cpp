@@ -20,7 +20,7 @@ Lists::Lists(NodeState& node, Clients& clients, SessionTable& sessions, Offers& 
       sessions_(sessions),
       offers_(offers),
       lists_(clients, AnsweredBy::apply_lane, kListsWaitingMax,
-             "too many lists are being asked for") {}
+             "too many list requests are in progress") {}
 
 void Lists::ask(const AdminOrigin& origin, ApplyList::What what, const json& args) {
   if (const Status& stands = node_.standstill(); !stands.is_ok())

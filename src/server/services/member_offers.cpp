@@ -9,17 +9,17 @@ namespace {
 
 std::string what_it_has(const MemberOffer& m) {
   const std::string name = "member " + to_string(m.id);
-  if (!m.told && !m.heard) return name + " is not heard of";
+  if (!m.told && !m.heard) return name + " is unreachable";
   if (!m.told)
     return name +
-           " does not tell what its plugins have: start it with this release of raftcs, if it does "
-           "not run or runs an older one";
+           " does not report its plugin versions: it is down or runs an older release; start it "
+           "with this release of raftcs";
   std::string text = name;
   if (m.has_type())
     text += " has " + std::to_string(m.min) + " to " + std::to_string(m.max);
   else
     text += " has no plugin with the type";
-  if (m.replaced) text += " loaded, and another file in its place: restart it";
+  if (m.replaced) text += " loaded, but the file has been replaced: restart it";
   return text;
 }
 

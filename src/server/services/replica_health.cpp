@@ -106,25 +106,26 @@ std::optional<ServiceFault> ServiceReplica::fault() const {
   if (phase() == ReplicaPhase::diverged) return divergence();
   if (phase() == ReplicaPhase::fetching_files)
     return ServiceFault{FaultCode::files_in_transfer,
-                        {RAFTCS_ERR_BUSY, "its state files come from another member"}};
+                        {RAFTCS_ERR_BUSY, "fetching its state files from another member"}};
   if (const auto* restoring = std::get_if<Restoring>(&phase_); restoring && restoring->fault)
     return restoring->fault;
   if (node_.now < stalls_at()) return std::nullopt;
   const Index entry = backlog_.next()->entry.index;
   return ServiceFault{FaultCode::stalled,
                       {RAFTCS_ERR_PLUGIN_FAILED,
-                       "it has not come back for " + std::to_string(kNoSignNs / kNsPerSecond) +
-                           " s from entry " + to_string(entry) + " or behind"},
+                       "a call has not returned for " + std::to_string(kNoSignNs / kNsPerSecond) +
+                           " s at entry " + to_string(entry) + " or later"},
                       entry};
 }
 
 ServiceFault ServiceReplica::divergence() const {
   const ReplyAudit::Mismatch* first = replies_.audit.divergence();
   if (first == nullptr)
-    return {FaultCode::diverged,
-            {RAFTCS_ERR_CORRUPT, "the state of this node differs from the majority's at index " +
-                                     to_string(condemned_at_) + " in " + label()},
-            condemned_at_};
+    return {
+        FaultCode::diverged,
+        {RAFTCS_ERR_CORRUPT, "the state of this node has diverged from the majority's at index " +
+                                 to_string(condemned_at_) + " in " + label()},
+        condemned_at_};
   std::string text = "replica diverged at log index " + to_string(first->expected.entry) + ": ";
   if (replies_.audit.is_outvoted())
     text +=
@@ -166,8 +167,8 @@ std::string ServiceReplica::advice(const ServiceFault& found) const {
     return replace;
   const std::string skip =
       "raftcs service skip " + context_.info(service_).name + " " + to_string(found.entry);
-  if (found.code == FaultCode::stalled) return ". If its command never ends, refuse that: " + skip;
-  return replace + ". If no file can run its command, refuse that: " + skip;
+  if (found.code == FaultCode::stalled) return ". If the command never returns, skip it: " + skip;
+  return replace + ". If no file can run its command, skip it: " + skip;
 }
 
 void ServiceReplica::publish_health() {

@@ -183,7 +183,7 @@ Status Replicas::check_backlog() const {
     const uint64_t bytes = find(service)->checkpoints().entry_bytes();
     if (bytes > kBacklogs * usual)
       return {RAFTCS_ERR_RESOURCE_LIMIT,
-              std::to_string(bytes >> 20) + " MiB of work wait for service '" +
+              std::to_string(bytes >> 20) + " MiB of backlog for service '" +
                   context_.info(service).name + "'; " + fault.status.text()};
   }
   return Status::ok();

@@ -154,7 +154,7 @@ void ServiceReplica::failed(ServiceFault failure) {
       (failure.code == FaultCode::process_killed && ++attempt.kills < kKillsMax);
   if (may_be_chance && !fault()) {
     node_.log_line(RAFTCS_LOG_WARNING,
-                   failure.status.text() + "; a new one runs from the last checkpoint");
+                   failure.status.text() + "; a new process resumes from the last checkpoint");
     attempt.until = std::max({attempt.until, failure.entry, backlog_.applied()});
     return restore(std::move(attempt), false);
   }
@@ -290,7 +290,7 @@ Status ServiceReplica::check_skip(Index entry) const {
   const Index waiting = backlog_.lag() == 0 ? Index() : backlog_.first_command_after(settled);
   if (waiting && entry == waiting) return Status::ok();
   return {RAFTCS_ERR_BAD_STATE,
-          label() + " does not stand at entry " + to_string(entry) +
+          label() + " is not halted or stalled at entry " + to_string(entry) +
               (waiting ? "; its first command without a reply is at entry " + to_string(waiting)
                        : std::string())};
 }
@@ -349,7 +349,7 @@ void ServiceReplica::checkpoint_written(CheckpointWritten&& written) {
 
 void ServiceReplica::checkpoint_failed(const Status& why) {
   node_.log_line(RAFTCS_LOG_WARNING,
-                 "the state of " + label() + " was not saved, and will be later: " + why.text());
+                 "the checkpoint of " + label() + " failed and will be retried: " + why.text());
   ++context_.failed_checkpoints;
   checkpoints_.failed(node_.now);
   throttle_.saved();

@@ -42,7 +42,8 @@ Services::Services(NodeState& node, Clients& clients, Proposals& proposals, Offe
       creations_(clients, AnsweredBy::leader, kServicesWaitingMax,
                  "too many services are being created",
                  {RAFTCS_ERR_DROPPED, "the node stopped leading before the change was applied"}),
-      lists_(clients, AnsweredBy::node, kPluginListsMax, "too many lists are being asked for") {}
+      lists_(clients, AnsweredBy::node, kPluginListsMax, "too many list requests are in progress") {
+}
 
 Status check_service_name(const std::string& name) {
   const bool is_good = std::all_of(name.begin(), name.end(), [](char c) {
@@ -56,7 +57,7 @@ Result<rsm::ServiceInfo> service_named(const NodeState& node, const std::string&
   const auto service = node.services.find(name);
   if (service != node.services.end()) return service->second;
   if (node.makes_service(name))
-    return Status(RAFTCS_ERR_BUSY, "a new cluster is making the service");
+    return Status(RAFTCS_ERR_BUSY, "a new cluster is creating the service");
   return Status(RAFTCS_ERR_NOT_FOUND,
                 "there is no service '" + name + "'; see: raftcs service list");
 }
@@ -163,9 +164,9 @@ Result<uint32_t> Services::version_for(const std::string& name, const std::strin
                       " " + type);
   Result<uint32_t> version = first_version(type, offers);
   if (version && *version < highest_of_any(offers))
-    node_.log_line(RAFTCS_LOG_INFO, "service '" + name + "' begins with behaviour version " +
+    node_.log_line(RAFTCS_LOG_INFO, "service '" + name + "' starts with behaviour version " +
                                         std::to_string(*version) +
-                                        ", for not every member has a higher one: " +
+                                        ", because not every member has a higher one: " +
                                         who_lacks(offers, highest_of_any(offers)) +
                                         ". Later: raftcs service upgrade " + name);
   return version;
@@ -174,7 +175,7 @@ Result<uint32_t> Services::version_for(const std::string& name, const std::strin
 void Services::not_made(const std::string& name, const Status& why) {
   initial().first_services.erase(name);
   initial().first_apart.erase(name);
-  node_.log_line(RAFTCS_LOG_WARNING, "no service is made: " + why.text());
+  node_.log_line(RAFTCS_LOG_WARNING, "no service is created: " + why.text());
 }
 
 void Services::create(const AdminOrigin& origin, const std::string& name, const std::string& type) {
@@ -182,7 +183,7 @@ void Services::create(const AdminOrigin& origin, const std::string& name, const 
     return clients_.answer(origin, good);
   if (node_.services.contains(name))
     return clients_.answer(
-        origin, {RAFTCS_ERR_ALREADY_EXISTS, "there is a service '" + name + "' already"}, {});
+        origin, {RAFTCS_ERR_ALREADY_EXISTS, "service '" + name + "' already exists"}, {});
   const uint64_t token = creations_.add(origin, {name, type, Stage::early, {}});
   // The first ones are made where there is no service: another must not come before them.
   if (token == 0 || node_.makes_services()) return;
@@ -337,7 +338,7 @@ void Services::created(const rsm::ServiceCreated& created) {
     status = {RAFTCS_ERR_ALREADY_EXISTS, created.refused};
   else if (created.type != creation.type)  // made by somebody else a moment before
     status = {RAFTCS_ERR_ALREADY_EXISTS,
-              "there is a service '" + created.name + "' already, of type '" + created.type + "'"};
+              "service '" + created.name + "' already exists, of type '" + created.type + "'"};
   clients_.answer(asked.front().origin, status, text_of(reply));
 }
 

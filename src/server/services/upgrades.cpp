@@ -28,11 +28,11 @@ Upgrades::Upgrades(NodeState& node, Clients& clients, Proposals& proposals, Offe
       proposals_(proposals),
       offers_(offers),
       asked_(clients, AnsweredBy::leader, kUpgradesMax, kTooManyUpgrades,
-             {RAFTCS_ERR_NOT_LEADER, "this node leads no more"}),
+             {RAFTCS_ERR_NOT_LEADER, "this node is no longer the leader"}),
       proposed_(clients, AnsweredBy::leader, kUpgradesMax, kTooManyUpgrades,
                 {RAFTCS_ERR_DROPPED,
-                 "this node leads no more, and another may complete the upgrade; ask again: what "
-                 "is done is not done twice"}) {}
+                 "this node is no longer the leader, and another may complete the upgrade; it is "
+                 "safe to retry"}) {}
 
 void Upgrades::upgrade(const AdminOrigin& origin, const json& args) {
   const std::string name = text_arg(args, "name");
@@ -40,9 +40,10 @@ void Upgrades::upgrade(const AdminOrigin& origin, const json& args) {
   if (!service) return clients_.answer(origin, service.status());
   const uint64_t version = number_arg(args, "version");
   if (args.contains("version") && (version == 0 || version > UINT32_MAX))
-    return clients_.answer(origin, {RAFTCS_ERR_INVALID_ARGUMENT,
-                                    "\"version\" is a number from 1; without it the highest that "
-                                    "all members have is taken"});
+    return clients_.answer(
+        origin,
+        {RAFTCS_ERR_INVALID_ARGUMENT,
+         "\"version\" must be at least 1; the default is the highest that all members support"});
   const uint64_t token =
       asked_.add(origin, {*service, static_cast<uint32_t>(version), flag_arg(args, "dry_run"), {}});
   if (token == 0) return;
@@ -71,7 +72,7 @@ void Upgrades::told(const Call& call) {
   if (version < now)
     return answer(call,
                   {RAFTCS_ERR_BAD_STATE, who + " runs version " + std::to_string(now) +
-                                             ", and a raise is final: there is no way back to " +
+                                             ", and an upgrade is final: cannot downgrade to " +
                                              std::to_string(version)},
                   now);
   const std::string waiting = wish.version == 0 ? who_was_replaced(offers) : std::string();

@@ -51,7 +51,7 @@ void Opening::reject_taken(Connection& c, wire::Channel channel, uint64_t nonce,
   m.channel = channel;
   m.nonce = nonce;
   m.reason = wire::RejectReason::taken_over;
-  m.text = "a newer holder or a newer attempt has the session";
+  m.text = "a newer client or connection attempt owns the session";
   m.holder = holder;
   clients_.send(c, m);
 }
@@ -94,8 +94,8 @@ void Opening::ended(const rsm::SessionEnded& ended) {
 // Of a cluster of one, this is the only word that a client gets.
 std::string Opening::why_not_serving() const {
   const Status& stands = node_.standstill();
-  return stands.is_ok() ? "this server does not lead"
-                        : "this server stands still: " + stands.text();
+  return stands.is_ok() ? "this server is not the leader"
+                        : "this server has halted: " + stands.text();
 }
 
 // Members report only that space is low. That their logs are full shows in entries that wait.
@@ -124,11 +124,11 @@ void Opening::create(Connection& c, wire::CreateSession&& m, Mono now) {
     return clients_.reject(c, m.channel, m.nonce, RejectReason::invalid, allowed.text());
   if (node_.stopping || (node_.draining && transfer_.best_successor()))
     return clients_.reject(c, m.channel, m.nonce, RejectReason::draining,
-                           "the server hands leadership over; ask again soon", kOpeningRetryMs);
+                           "the server is transferring leadership; retry shortly", kOpeningRetryMs);
   // Services are told of sessions that begin, and not of those that there were.
   if (!node_.first_services.empty())
     return clients_.reject(c, m.channel, m.nonce, RejectReason::overloaded,
-                           "a new cluster is making its first services", kOpeningRetryMs);
+                           "a new cluster is creating its first services", kOpeningRetryMs);
   if (m.nonce == 0 || m.proof.is_zero())
     return clients_.reject(c, m.channel, m.nonce, RejectReason::invalid,
                            "nonce and proof must not be zero");
@@ -244,7 +244,7 @@ void Opening::go_on(Connection& c, const wire::ContinueSession& m, bool sure, Mo
   if (m.received_push > s.pushes.last)
     return clients_.reject(c, m.channel, m.nonce, RejectReason::invalid,
                            "received_push is " + std::to_string(m.received_push.value) +
-                               ", but the last request that was ever sent is " +
+                               ", but the last push sent is " +
                                std::to_string(s.pushes.last.value));
   if (m.holder != s.holder) return take_over(c, m, s);
   if (m.nonce < s.nonce) return reject_taken(c, m.channel, m.nonce, s.holder);
@@ -262,7 +262,7 @@ void Opening::take_over(Connection& c, const wire::ContinueSession& m, Session& 
   if (again && m.nonce < pending->second.by.nonce)
     return reject_taken(c, m.channel, m.nonce, newest);
   if (!again) {
-    refuse_takeover(s, wire::RejectReason::taken_over, "a newer holder takes the session");
+    refuse_takeover(s, wire::RejectReason::taken_over, "a newer client is taking over the session");
     proposals_.add(rsm::TakeOver{s.num, m.holder});
   }
   takeovers_[s.num] = {{c.id, m.channel, m.nonce}, m.holder, m.received_push};
@@ -329,7 +329,7 @@ void Opening::refuse_creates() {
 void Opening::ask_first(Connection& c, const wire::ContinueSession& m) {
   if (unknown_.size() >= node_.options.bounds.continues_max)
     return clients_.reject(c, m.channel, m.nonce, wire::RejectReason::overloaded,
-                           "too many sessions are being continued", kContinueRetryMs);
+                           "too many sessions are being resumed", kContinueRetryMs);
   unknown_.push_back({c.id, m});
 }
 

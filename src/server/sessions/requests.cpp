@@ -22,21 +22,21 @@ constexpr const char* kNoSpaceText =
     "are answered. Free some where 'health' of 'raftcs status' says so";
 
 constexpr const char* kInDoubtText =
-    "the service does not go on at the moment: the command may still be applied";
+    "the service is halted or stalled: the command may still be applied";
 
 const char* busy_text(Verdict verdict) {
   switch (verdict) {
     case Verdict::share:
-      return "the cluster is overloaded and the session has its share of it under way";
+      return "the cluster is overloaded and the session has its share of requests in flight";
     case Verdict::rate:
       return "the session sends more than limits.commands_per_second";
     case Verdict::window:
-      return "the session has limits.requests_per_session requests under way";
+      return "the session has limits.requests_per_session requests in flight";
     case Verdict::full:
     case Verdict::accepted:
       break;
   }
-  return "the cluster is overloaded: it has as much accepted work as it gets done in time";
+  return "the cluster is overloaded: the limit of requests in flight is reached";
 }
 
 const char* refusal_text(rsm::RefusalCause cause) {
@@ -124,13 +124,13 @@ const char* Requests::why_not_now(const Decision& decision) const {
   if (!decision.accepted()) return busy_text(decision.verdict);
   return node_.first_services.empty() && node_.first_apart.empty()
              ? "a service that the session uses is catching up with earlier commands"
-             : "a new cluster is making the service";
+             : "a new cluster is creating the service";
 }
 
 Status Requests::check_name(const rsm::CommandName& name) const {
   if (name.name.empty() || name.name.size() > wire::kCommandNameBytesMax)
-    return {RAFTCS_ERR_INVALID_ARGUMENT, "the name of a command has 1 to " +
-                                             std::to_string(wire::kCommandNameBytesMax) + " bytes"};
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            "an idempotency key has 1 to " + std::to_string(wire::kCommandNameBytesMax) + " bytes"};
   return check_level(node_, rsm::kLevelNames);
 }
 
@@ -144,7 +144,8 @@ void Requests::query(Connection& c, const wire::Query& m, Mono now) {
   item.min_index = m.min_index;
   if (auto it = c.channels.find(m.channel); it != c.channels.end()) item.session = it->second->num;
   if (!m.cluster.is_zero() && m.cluster != node_.identity.cluster)
-    return refuse(item, RAFTCS_ERR_WRONG_CLUSTER, 0, "the index to see is of another cluster");
+    return refuse(item, RAFTCS_ERR_WRONG_CLUSTER, 0,
+                  "the minimum index belongs to another cluster");
   // Either the state that is applied here does, or a majority has to confirm a read index first.
   const bool does = sees_enough(m);
   const bool asks_leader = !does && m.channel == 0 && !node_.serving() && may_answer_here();
@@ -185,7 +186,8 @@ bool Requests::sees_enough(const wire::Query& m) const {
 }
 
 std::string Requests::too_large(size_t bytes) const {
-  return "it has " + std::to_string(bytes) + " bytes, and limits.payload_bytes of the servers is " +
+  return "the payload has " + std::to_string(bytes) +
+         " bytes, and limits.payload_bytes of the servers is " +
          std::to_string(node_.options.payload_bytes_max);
 }
 
@@ -199,7 +201,7 @@ std::string Requests::no_service(const std::string& name) const {
   size_t told = 0;
   for (const auto& [other, service] : node_.services) {
     if (told == kServicesToldMax) return text + " ...; see: raftcs service list";
-    text += (told++ == 0 ? "; there are: " : ", ") + other;
+    text += (told++ == 0 ? "; available services: " : ", ") + other;
   }
   return text;
 }
@@ -242,9 +244,9 @@ void Requests::round_failed(uint64_t token) {
 bool Requests::sees_index(const QueryItem& item, Index committed) {
   if (item.min_index <= committed) return true;
   refuse_accepted(item, RAFTCS_ERR_INVALID_ARGUMENT,
-                  "the query is to see index " + to_string(item.min_index) +
-                      ", but the cluster has come to " + to_string(committed) +
-                      " only: take the index from an event of this cluster");
+                  "the query requires index " + to_string(item.min_index) +
+                      ", but the cluster has only reached " + to_string(committed) +
+                      ": take the index from an event of this cluster");
   return false;
 }
 
@@ -331,7 +333,9 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
         continue;
       case rsm::ReplyKind::evicted:
         error.status = RAFTCS_ERR_EVICTED;
-        error.text = "the reply was given up as collected; the command is not run again";
+        error.text =
+            "the reply was discarded after the client acknowledged it; the command is not run "
+            "again";
         break;
       case rsm::ReplyKind::unknown_session:
         error.status = RAFTCS_ERR_SESSION_EXPIRED;
@@ -347,20 +351,19 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
         break;
       case rsm::ReplyKind::service_stands:
         error.status = RAFTCS_ERR_PLUGIN_FAILED;
-        error.text = "the service does not go on at the moment: the command is not applied";
+        error.text = "the service is halted or stalled: the command is not applied";
         break;
       case rsm::ReplyKind::in_doubt:
         continue;  // see tell_doubts
       case rsm::ReplyKind::name_misuse:
         error.status = RAFTCS_ERR_MISUSE;
-        error.text = "another command had this name";
+        error.text = "this idempotency key was used for another command";
         break;
       case rsm::ReplyKind::too_many_names:
         error.status = RAFTCS_ERR_RESOURCE_LIMIT;
         error.retry_after_ms = wire::kNeverAgain;
         error.text =
-            "the cluster knows as many commands with a name as it can: the oldest are forgotten "
-            "after limits.name_keep_ms";
+            "the limit of idempotency keys is reached: the oldest expire after limits.name_keep_ms";
         break;
       case rsm::ReplyKind::too_many_replies:
         error.status = RAFTCS_ERR_RESOURCE_LIMIT;

@@ -36,7 +36,7 @@ Uuid identity_of(const std::string& name, const raft::Membership& membership) {
 // Of a cluster that one node founds alone: as random as its incarnation, and recognised by it.
 Uuid lone_identity(const Uuid& incarnation) {
   ByteWriter text;
-  text.text("a cluster of one");
+  text.text("a single-node cluster");
   text.raw(incarnation.bytes.data(), incarnation.bytes.size());
   return hash_of(text);
 }
@@ -85,8 +85,8 @@ Status make(sys::FileSystem& fs, const Options& options, sys::RandomSource& rand
   identity.witness = founds_or_joins_as_witness(options);
   if (identity.witness && options.join.empty() && options.cluster.empty())
     return {RAFTCS_ERR_INVALID_ARGUMENT,
-            "a witness only votes, beside two members with the data: give it their client "
-            "addresses in server.join, or the first members of a new cluster in server.cluster"};
+            "a witness only votes, alongside two members with the data: give it their client "
+            "addresses in server.join, or the initial members of a new cluster in server.cluster"};
   if (!options.join.empty()) {
     identity.cluster = options.join_cluster;
     identity.joined = true;
@@ -142,8 +142,8 @@ Status reseed(sys::FileSystem& fs, const Options& options, sys::RandomSource& ra
       marked ? "an operator asked (raftcs member reseed)" : "storage.reseed asks";
   const Status done = heal_or_refuse(
       fs, asked, random,
-      {RAFTCS_ERR_CORRUPT, who + " to begin anew without the data of " + options.data_dir +
-                               (marked ? "" : " (take the setting away after one start)")},
+      {RAFTCS_ERR_CORRUPT, who + " to discard the data of " + options.data_dir +
+                               (marked ? "" : " (remove the setting after one start)")},
       notes);
   if (done.is_ok() || !marked) return done;
   return {done.code(), done.text() + ". To keep the existing data, remove the file " +
@@ -156,7 +156,7 @@ Result<std::unique_ptr<storage::DataDir>> make_and_open(sys::FileSystem& fs, con
                                                         std::vector<std::string>* notes,
                                                         bool accept_shortened = false) {
   RCS_ASSIGN(made, storage::DataDir::is_initialised(fs, options.data_dir));
-  if (!made) RCS_TRY(make(fs, options, random).with_context("making the data directory"));
+  if (!made) RCS_TRY(make(fs, options, random).with_context("creating the data directory"));
   storage::Options storage_options;
   storage_options.segment_bytes = options.segment_bytes;
   storage_options.direct_io = options.direct_io;

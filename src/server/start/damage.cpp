@@ -99,7 +99,7 @@ Status told_lost_end(const storage::DataDir& dir) {
   const Status shortened = dir.shortened();
   if (shortened.is_ok()) return shortened;
   return {shortened.code(),
-          "the log has lost its end: " + shortened.text() +
+          "the log is truncated: " + shortened.text() +
               ". This node is the only member and continues with the remaining entries; anything "
               "stored after that entry may be missing, acknowledged or not"};
 }

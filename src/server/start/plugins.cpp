@@ -54,7 +54,7 @@ void Plugins::write_order() {
   if (order == order_) return;
   const Status kept = write_plugin_order(fs_, options_.data_dir, order);
   if (!kept.is_ok())
-    log_(RAFTCS_LOG_WARNING, "the next start will not know which plugins ran: " + kept.text());
+    log_(RAFTCS_LOG_WARNING, "cannot record the loaded plugins for the next start: " + kept.text());
   order_ = std::move(order);
 }
 

@@ -35,10 +35,10 @@ std::vector<std::string> doubts_of(const Options& o, const net::KeyPair& own,
     doubts.push_back(std::move(doubt));
   const std::string &key = o.security.key, &allow = o.security.allow;
   if (config::everybody_may(S_IROTH, key))
-    doubts.push_back("security.key: everybody on this machine may read " + key +
+    doubts.push_back("security.key: every user on this machine may read " + key +
                      ", which is secret: chmod o= " + key);
   if (config::everybody_may(S_IWOTH, allow))
-    doubts.push_back("security.allow: everybody on this machine may write to " + allow +
+    doubts.push_back("security.allow: every user on this machine may write to " + allow +
                      ", and so become an administrator: chmod o-w " + allow);
   return doubts;
 }

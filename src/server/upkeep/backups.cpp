@@ -34,7 +34,8 @@ Backups::Backups(NodeState& node, Clients& clients)
     : node_(node),
       clients_(clients),
       reads_(clients, AnsweredBy::node, kPartsWaitingMax, "too many backups are read at once"),
-      log_reads_(clients, AnsweredBy::node, kPartsWaitingMax, "too many read the log at once") {}
+      log_reads_(clients, AnsweredBy::node, kPartsWaitingMax,
+                 "too many log reads are in progress") {}
 
 void Backups::begin(const AdminOrigin& origin, const json& args, const Replicas& replicas) {
   BackupRead job;
@@ -63,8 +64,9 @@ void Backups::read_log(const AdminOrigin& origin, const json& args, Mono now) {
   const Index commit = node_.raft.commit_index();
   const Index after = args.contains("after") ? Index(number_arg(args, "after")) : commit;
   if (after < commit && node_.raft.entry(after.next()) == nullptr)
-    return clients_.answer(origin, {RAFTCS_ERR_COMPACTED, "entry " + to_string(after.next()) +
-                                                              " is in a snapshot by now"});
+    return clients_.answer(
+        origin, {RAFTCS_ERR_COMPACTED,
+                 "entry " + to_string(after.next()) + " has been compacted into a snapshot"});
   const uint64_t bytes_max = node_.options.bounds.snapshot_chunk_bytes;
   if (const Index to = node_.raft.last_released(after.next(), bytes_max)) {
     if (const uint64_t token = log_reads_.add(origin, wall_ms_arg(args)))

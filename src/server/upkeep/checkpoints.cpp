@@ -25,7 +25,7 @@ Checkpoints::Checkpoints(NodeState& node, Clients& clients, Replicas& replicas,
       replicas_(replicas),
       snapshots_(snapshots),
       calls_(clients, AnsweredBy::apply_lane, kCheckpointCallsMax,
-             "too many snapshots are being asked for") {}
+             "too many snapshot requests are in progress") {}
 
 bool Checkpoints::is_needed() const {
   return node_.can_take_part() && node_.standstill().is_ok() && replicas_.may_need_replay();

@@ -223,11 +223,11 @@ void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
   if (news && verdict.wrong.empty())
     node_.log_line(RAFTCS_LOG_INFO, "the states of the replicas agree again" + at);
   else if (news && verdict.decided)
-    node_.log_line(
-        RAFTCS_LOG_ERROR,
-        "the state of node " + names_of(verdict.wrong) + " differs from the majority's" + at +
-            ": a plugin is not deterministic, its versions differ, or memory is bad; what "
-            "differs is out of service until it is re-seeded");
+    node_.log_line(RAFTCS_LOG_ERROR,
+                   "the state of node " + names_of(verdict.wrong) +
+                       " has diverged from the majority's" + at +
+                       ": a plugin is not deterministic, its versions differ, or memory is bad; "
+                       "the diverged replica is out of service until it is re-seeded");
   else if (news)
     node_.log_line(RAFTCS_LOG_ERROR, "the states of nodes " + names_of(verdict.wrong) + " differ" +
                                          at +
@@ -248,10 +248,10 @@ void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
   if (me)
     node_.set(Trouble::quarantined,
               {RAFTCS_ERR_CORRUPT,
-               "the state of this node differs from the majority's" + at +
-                   "; it votes and stores, but serves nobody and leads only where nobody else "
-                   "can. Compare 'raftcs plugin list --here' of the nodes, then 'raftcs member "
-                   "reseed " +
+               "the state of this node has diverged from the majority's" + at +
+                   "; it votes and stores entries, but serves no clients and leads only if no "
+                   "other member can. Compare 'raftcs plugin list --here' of the nodes, then "
+                   "'raftcs member reseed " +
                    to_string(node_.identity.node) +
                    "' and restart it, or start it once with storage.reseed=true, to get its "
                    "data from the others"});

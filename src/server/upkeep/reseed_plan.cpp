@@ -18,7 +18,7 @@ Result<ReseedPlan> plan_reseed(const raft::Membership& current, NodeId id,
   const bool votes = member->role == raft::MemberRole::voter;
   if (votes && plan.before.voters == 1)
     return {RAFTCS_ERR_BAD_STATE,
-            name + " is the only voter: nobody else is known to have its data"};
+            name + " is the only voter: no other member is known to have its data"};
   if (votes && up.contains(id)) --plan.meanwhile.up;
   bool others_begin_anew = false;
   for (const raft::Member& m : current.members) {

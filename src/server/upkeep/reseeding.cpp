@@ -26,7 +26,8 @@ constexpr size_t kReseedsWaitingMax = 16;
 Reseeding::Reseeding(NodeState& node, Clients& clients)
     : node_(node),
       clients_(clients),
-      marks_(clients, AnsweredBy::node, kReseedsWaitingMax, "too many such calls wait already") {}
+      marks_(clients, AnsweredBy::node, kReseedsWaitingMax,
+             "too many reseed requests are in progress") {}
 
 // Who was permitted to begin anew in this term, and has not yet.
 std::set<NodeId> Reseeding::permitted() {
@@ -95,8 +96,7 @@ void Reseeding::mark(const AdminOrigin& origin, const json& args) {
     return refuse(node_.why(Trouble::contradicted).text());
   if (!off && !(node_.can_take_part() && permitted))
     return refuse(
-        "the permit is not of the leader that this node follows now: ask the leader for a "
-        "reseed_plan again");
+        "the permit was not issued by the current leader: ask the leader for a reseed_plan again");
   if (const uint64_t token = marks_.add(origin); token != 0)
     node_.out.snapshot.push_back(MarkReseed{!off, token});
 }

@@ -57,7 +57,7 @@ bool Scrubbing::found(const storage::ScrubFinding& finding, Mono now) {
 
 void Scrubbing::damage_is_known(const storage::ScrubFinding& found) {
   ++found_;
-  std::string text = "damage: scrubbing found: " + found.text;
+  std::string text = "corruption: scrubbing found: " + found.text;
   text += node_.options.heal_damage ? "; it is rewritten from this node's state in memory"
                                     : "; nothing is done about it (storage.on_damage is refuse)";
   node_.log_line(RAFTCS_LOG_ERROR, std::move(text));
@@ -67,7 +67,7 @@ void Scrubbing::damage_is_known(const storage::ScrubFinding& found) {
 void Scrubbing::files_corrupt(ServiceNum service, const std::string& text) {
   if (!corrupt_files_.emplace(service, text).second) return;
   ++found_;
-  node_.log_line(RAFTCS_LOG_ERROR, "damage: scrubbing found: " + text + files_remedy());
+  node_.log_line(RAFTCS_LOG_ERROR, "corruption: scrubbing found: " + text + files_remedy());
   update_health();
 }
 
@@ -78,7 +78,7 @@ void Scrubbing::files_repaired(ServiceNum service) {
 
 const char* Scrubbing::files_remedy() const {
   return node_.is_alone() ? "; no other member has these state files: restore a backup"
-                          : "; the state files come from another member";
+                          : "; fetching the state files from another member";
 }
 
 void Scrubbing::update_health() {
@@ -86,11 +86,11 @@ void Scrubbing::update_health() {
   if (!corrupt_files_.empty())
     node_.set(Trouble::damaged,
               {RAFTCS_ERR_CORRUPT,
-               "damage on the disk: " + corrupt_files_.begin()->second + files_remedy()});
+               "corruption on the disk: " + corrupt_files_.begin()->second + files_remedy()});
   if (const MendPlan::Damage* damage = mend_.first_known())
     node_.set(Trouble::damaged,
               {RAFTCS_ERR_CORRUPT,
-               "damage on the disk: " + damage->found.text + "; the node takes part as before" +
+               "corruption on the disk: " + damage->found.text + "; the node stays in service" +
                    (node_.options.heal_damage ? ", and a new snapshot will replace the corrupt "
                                                 "data: do not restart the node before that"
                                               : "; it is not repaired (storage.on_damage is "
@@ -121,7 +121,7 @@ void Scrubbing::mended(const std::vector<MendPlan::Damage>& gone) {
   for (const MendPlan::Damage& d : gone) {
     ++mended_;
     node_.log_line(RAFTCS_LOG_WARNING,
-                   "the damage of " + d.found.file + " is repaired: the snapshot at entry " +
+                   "the corruption of " + d.found.file + " is repaired: the snapshot at entry " +
                        to_string(node_.snapshot_index) + " has taken its place");
   }
   if (!gone.empty()) update_health();

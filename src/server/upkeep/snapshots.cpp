@@ -20,7 +20,7 @@ Snapshots::Snapshots(NodeState& node, Clients& clients, Mono now)
       clients_(clients),
       not_before_(now),
       asked_(clients, AnsweredBy::apply_lane, kSnapshotsWaitingMax,
-             "too many snapshots are being asked for") {}
+             "too many snapshot requests are in progress") {}
 
 uint64_t Snapshots::log_bytes_since() const {
   const uint64_t bytes = node_.raft.log_bytes();

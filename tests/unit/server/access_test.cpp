@@ -150,7 +150,7 @@ TEST(Audit, SaysWhoDidWhatAndWhatCameOfIt) {  // kArgsBytesMax, kAskedMax
   EXPECT_EQ(audit.end(first, {}), R"('alice' asked for transfer {"to":2}: done)");
   EXPECT_EQ(audit.end(first, {}), "");
   EXPECT_EQ(audit.end(second, {RAFTCS_ERR_BUSY, "later"}),
-            "somebody without a key asked for drain " + std::string(400, 'x') + ": later");
+            "an unauthenticated client asked for drain " + std::string(400, 'x') + ": later");
   const uint64_t forgotten = audit.begin("a", "b", "");
   for (int i = 0; i < 4096; ++i) audit.begin("a", "b", "");
   EXPECT_EQ(audit.end(forgotten, {}), "");

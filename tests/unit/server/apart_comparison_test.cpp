@@ -58,7 +58,8 @@ class ApartComparison : public MembershipTest {
     c().run(3 * kNsPerSecond);
     for (uint64_t id = 1; id <= 3; ++id)
       for (const std::string& line : c().lines(id))
-        EXPECT_EQ(line.find("differ"), std::string::npos) << line;
+        for (const char* alarm : {"differ", "has diverged from"})
+          EXPECT_EQ(line.find(alarm), std::string::npos) << line;
   }
 
   std::unique_ptr<TestClient> client_;

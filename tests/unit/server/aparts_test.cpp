@@ -359,10 +359,10 @@ TEST_F(SlowApartsTest, OneThatHangsIsFoundOutAfterTenSeconds) {  // kNoSignNs
   EXPECT_EQ(status(leader_)["health"], "ok");
   c_.run(kNsPerSecond + 100 * kMs);
   EXPECT_TRUE(others_go_on());
-  EXPECT_NE(status(leader_)["health"].get<std::string>().find("has not come back for 10 s"),
+  EXPECT_NE(status(leader_)["health"].get<std::string>().find("has not returned for 10 s"),
             std::string::npos);
   EXPECT_NE(status(leader_)["health"].get<std::string>().find(
-                "or behind. If its command never ends, refuse that: raftcs service skip apart "),
+                "or later. If the command never returns, skip it: raftcs service skip apart "),
             std::string::npos);
   EXPECT_EQ(answer(3), "status " + std::to_string(RAFTCS_ERR_EVICTED));
   EXPECT_EQ(insist(4, "d"), "status " + std::to_string(RAFTCS_ERR_PLUGIN_FAILED));
@@ -389,7 +389,7 @@ TEST_F(ApartsTest, OneWhoseStateCannotBeSavedGoesOn) {
   EXPECT_EQ(status(leader_)["health"], "ok");
   const auto& lines = c_.lines(leader_);
   EXPECT_TRUE(std::any_of(lines.begin(), lines.end(), [](const std::string& line) {
-    return line.find("the state of service 'apart' was not saved") == 0;
+    return line.find("the checkpoint of service 'apart' failed") == 0;
   })) << lines.back();
   const std::string all = notes(leader_);
   unsaved = false;
@@ -459,7 +459,7 @@ TEST_F(ApartsTest, WhatWaitsForACopyIsBounded) {  // kBacklogs
   ask(1, "bad");
   EXPECT_EQ(status(other)["troubles"][0]["kind"], "service");
   for (uint64_t i = 2; i < 10; ++i) ask(i, std::string(100, 'x'));
-  EXPECT_NE(status(other)["health"].get<std::string>().find("of work wait for service 'apart'"),
+  EXPECT_NE(status(other)["health"].get<std::string>().find("of backlog for service 'apart'"),
             std::string::npos)
       << status(other)["health"];
   EXPECT_TRUE(others_go_on());

@@ -107,7 +107,7 @@ TEST_F(ApplyWatchTest, AnotherPastIsNotServed) {
   start();
   const ApplyDone done = apply(1, 7);
   EXPECT_EQ(done.halted.code(), RAFTCS_ERR_VERSION_MISMATCH);
-  EXPECT_NE(done.halted.text().find("entry 2 leads to something else than before this start, in "
+  EXPECT_NE(done.halted.text().find("entry 2 gives a different result than before this restart, in "
                                     "service 'talker' (org.test.answers, answers.so 1.2)"),
             std::string::npos)
       << done.halted.text();
@@ -138,7 +138,7 @@ TEST_F(ApplyWatchTest, OnlyTheLastEntriesAreKnown) {
   answer = 'b';
   start();
   const std::string said = apply(1, 20).halted.text();
-  EXPECT_EQ(said.find("entry 13 leads to something else"), 0u) << said;
+  EXPECT_EQ(said.find("entry 13 gives a different result"), 0u) << said;
 }
 
 TEST_F(ApplyWatchTest, AnotherEntryInItsPlaceIsAnotherPast) {
@@ -159,11 +159,11 @@ TEST_F(ApplyWatchTest, TheCallThatTheProcessEndedInIsNamed) {
   ASSERT_TRUE(calls().begins(place("apply", 4)).is_ok());
   ASSERT_TRUE(watch_->running());
   EXPECT_EQ(watch_->running()->text,
-            "service 'talker' (org.test.answers, answers.so 1.2) worked in apply at entry 4");
+            "service 'talker' (org.test.answers, answers.so 1.2) was running apply at entry 4");
   start();
   EXPECT_EQ(watch_->last_end(),
-            "the process has ended while service 'talker' (org.test.answers, answers.so 1.2) "
-            "worked in apply at entry 4: if nobody ended it, the plugin did");
+            "the process exited while service 'talker' (org.test.answers, answers.so 1.2) "
+            "was running apply at entry 4: unless it was killed, the plugin crashed it");
   EXPECT_TRUE(apply(1, 3).halted.is_ok());
   ASSERT_TRUE(calls().begins(place("apply", 4)).is_ok()) << "it is tried once more";
   start();

@@ -58,7 +58,7 @@ TEST_F(DivergenceTest, RC_08_AFollowerThatDiffersIsNamedEverywhereAndNeverLeads)
   work();
   for (uint64_t id = 1; id <= 3; ++id) {
     EXPECT_EQ(wrong(id), json::array({odd})) << id;
-    EXPECT_TRUE(told(id, "the state of node " + std::to_string(odd) + " differs")) << id;
+    EXPECT_TRUE(told(id, "the state of node " + std::to_string(odd) + " has diverged")) << id;
   }
   EXPECT_TRUE(status(odd)["divergence"]["quarantined"]);
   EXPECT_NE(status(odd)["health"].get<std::string>().find("storage.reseed"), std::string::npos);

@@ -77,7 +77,7 @@ TEST_F(HaltedTest, ClientsLearnWhyNobodyServesThem) {
   const auto rejected = client.last<wire::SessionRejected>();
   ASSERT_TRUE(rejected);
   EXPECT_EQ(rejected->reason, wire::RejectReason::not_leader);
-  EXPECT_EQ(rejected->text, "this server stands still: the plugin is missing");
+  EXPECT_EQ(rejected->text, "this server has halted: the plugin is missing");
 }
 
 TEST_F(HaltedTest, ADiskThatWasHeardIsBound) {
@@ -177,7 +177,7 @@ class SlowCall : public StandstillTest, public server::CallWatch {
  protected:
   std::optional<server::RunningCall> running() const override {
     if (!runs) return std::nullopt;
-    return server::RunningCall{"service 'sum' worked in apply", 600 * kMs};
+    return server::RunningCall{"service 'sum' was running apply", 600 * kMs};
   }
   std::map<std::string, DurationNs> spent() const override { return {{"sum", 3 * kNsPerSecond}}; }
   std::string way_past() const override { return {}; }
@@ -204,7 +204,8 @@ TEST_F(SlowCall, IsNamedWhileOthersWait) {  // kSlowCallNs
   EXPECT_EQ(health(slow), "ok");
   c_.run(600 * kMs);
   EXPECT_EQ(status(slow)["troubles"][0]["kind"], "slow_service");
-  EXPECT_EQ(health(slow).find("service 'sum' worked in apply and has not returned for 600 ms"), 0u)
+  EXPECT_EQ(health(slow).find("service 'sum' was running apply and has not returned for 600 ms"),
+            0u)
       << health(slow);
   c_.hold_apply(slow, false);
   runs = false;

@@ -216,7 +216,7 @@ TEST_F(Strangers, AreToldWhyUpToANumber) {  // kRefusalsMax, kRefusalKeptNs, kSt
   const auto named = [&] {
     const std::string text = c_.admin(1, "status").json;
     size_t count = 0;
-    for (size_t at = 0; (at = text.find(" is of cluster ", at)) != std::string::npos; ++at) ++count;
+    for (size_t at = 0; (at = text.find(" is in cluster ", at)) != std::string::npos; ++at) ++count;
     return count;
   };
   const auto told = [&](uint64_t first) {

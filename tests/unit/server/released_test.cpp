@@ -125,7 +125,7 @@ TEST_F(Released, AReadThatFailsForNowIsTriedAgain) {
   c_.start(late_);
   expect_caught_up();
   EXPECT_EQ(status(lead_)["snapshot_index"], 0);
-  EXPECT_FALSE(has_said("damage"));
+  EXPECT_FALSE(has_said("corrupt"));
 }
 
 TEST_F(Released, ASnapshotTakesThePlaceOfWhatTheDiskHasLost) {
@@ -135,7 +135,7 @@ TEST_F(Released, ASnapshotTakesThePlaceOfWhatTheDiskHasLost) {
   c_.start(late_);
   expect_caught_up();
   EXPECT_GT(status(late_)["snapshot_index"], 0);
-  EXPECT_TRUE(has_said("a record is damaged"));
+  EXPECT_TRUE(has_said("a record is corrupt"));
   EXPECT_TRUE(c_.run_until([&] { return has_said("is repaired"); }, 15 * kNsPerSecond));
   EXPECT_EQ(c_.node(lead_).raft().term(), term);
 }

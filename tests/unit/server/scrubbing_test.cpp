@@ -66,7 +66,7 @@ class ScrubbingTest : public testing::Test {
   void expect_mended(uint64_t id, const std::string& file, const json& before) {
     ASSERT_TRUE(c().run_until([&] { return times(id, "scrubbing found: " + file) > 0; },
                               5 * kNsPerSecond));
-    const std::string done = "the damage of " + file + " is repaired";
+    const std::string done = "the corruption of " + file + " is repaired";
     EXPECT_TRUE(c().run_until([&] { return times(id, done) > 0; }, 15 * kNsPerSecond))
         << status(id).dump(1);
     c().run(kNsPerSecond);
@@ -84,7 +84,7 @@ class ScrubbingTest : public testing::Test {
     leader();
     work(5);
     EXPECT_EQ(status(id)["incarnation"], before["incarnation"]) << "a start finds nothing";
-    EXPECT_EQ(times(id, "damage:"), 1u);
+    EXPECT_EQ(times(id, "corruption:"), 1u);
     EXPECT_EQ(status(id)["state_hash"], status(leader())["state_hash"]);
   }
 
@@ -193,7 +193,7 @@ TEST_F(ScrubbingTest, RefuseOnlyTells) {
 TEST_F(ScrubbingTest, AReadThatFailsIsToldAndMended) {
   found(1);
   work(100);
-  const size_t at_start = times(1, "damage:");
+  const size_t at_start = times(1, "corruption:");
   c().disk(1).fail_nth(Call::read, 3);
   ASSERT_TRUE(c().run_until([&] { return times(1, "is repaired") > 0; }, 10 * kNsPerSecond));
   EXPECT_EQ(times(1, "input/output error"), at_start + 1);
@@ -225,7 +225,7 @@ TEST_F(ScrubbingTest, ThereIsNoFalseAlarm) {
   for (uint64_t id = 1; id <= 3; ++id) {
     EXPECT_GT(status(id)["scrub"]["passes"], 5) << id;
     EXPECT_EQ(status(id)["scrub"]["found"], 0) << id;
-    EXPECT_EQ(times(id, "damage"), 0u) << id;
+    EXPECT_EQ(times(id, "corrupt"), 0u) << id;
     EXPECT_GT(status(id)["first_index"], 100) << id;
   }
 }
@@ -236,7 +236,7 @@ TEST_F(ScrubbingTest, NoughtIsOff) {
   ASSERT_TRUE(rot(1, files(1, "log-")[1]));
   c().run(10 * kNsPerSecond);
   EXPECT_EQ(status(1)["scrub"]["passes"], 0);
-  EXPECT_EQ(times(1, "damage"), 0u);
+  EXPECT_EQ(times(1, "corrupt"), 0u);
 }
 
 }  // namespace

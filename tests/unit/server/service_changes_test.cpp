@@ -117,7 +117,7 @@ TEST(LevelsTest, ANewClusterGetsItWhenItsLastMemberIsThere) {
   EXPECT_NE(refused.status.text().find("raftcs level raise"), std::string::npos);
   const auto early = c.admin(leader, "level_raise");
   EXPECT_EQ(early.status.code(), RAFTCS_ERR_BAD_STATE);
-  EXPECT_NE(early.status.text().find("member 3 is not heard of"), std::string::npos)
+  EXPECT_NE(early.status.text().find("member 3 is unreachable"), std::string::npos)
       << early.status.text();
   c.start(3);
   c.run(11 * kNsPerSecond);  // kAskSilentAgainNs

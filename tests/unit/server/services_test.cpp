@@ -223,14 +223,14 @@ TEST_F(ServicesTest, WhoMistypesANameLearnsWhichThereAre) {
     const auto answer = client.last<wire::QueryResponse>();
     return answer ? answer->result.str() : "no answer";
   };
-  EXPECT_EQ(ask("leger"), "no service is named 'leger'; there are: later, ledger, newest");
-  EXPECT_EQ(ask("\n"), "no service has this name; there are: later, ledger, newest");
+  EXPECT_EQ(ask("leger"), "no service is named 'leger'; available services: later, ledger, newest");
+  EXPECT_EQ(ask("\n"), "no service has this name; available services: later, ledger, newest");
   for (int i = 0; i < 9; ++i)
     ASSERT_TRUE(create("a" + std::to_string(i), "org.test.later").status.is_ok());
-  EXPECT_EQ(
-      ask("x"),
-      "no service is named 'x'; there are: a0, a1, a2, a3, a4, a5, a6, a7, a8, later ...; see: "
-      "raftcs service list");
+  EXPECT_EQ(ask("x"),
+            "no service is named 'x'; available services: a0, a1, a2, a3, a4, a5, a6, a7, a8, "
+            "later ...; see: "
+            "raftcs service list");
 }
 
 TEST_F(ServicesTest, OneThatCannotBeMadeIsRefusedAndNothingStops) {

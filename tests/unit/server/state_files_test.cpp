@@ -62,7 +62,7 @@ TEST_F(StateFilesTest, ThatAreGoneAreToldOfInFewLinesAndWithoutBlamingThePlugin)
     if (line.starts_with("service 'apart' is unhealthy")) told.push_back(line);
   ASSERT_EQ(told.size(), 2u) << testing::PrintToString(told);
   EXPECT_TRUE(told[0].ends_with("Other members are asked for its state files")) << told[0];
-  EXPECT_TRUE(told[1].ends_with("its state files come from another member")) << told[1];
+  EXPECT_TRUE(told[1].ends_with("fetching its state files from another member")) << told[1];
 }
 
 TEST_F(StateFilesTest, ComeAfterARestartWithALongLog) {
@@ -157,7 +157,7 @@ TEST_P(StateFilesAtTheStart, ComeWheneverTheServiceBegins) {
     return std::any_of(c().lines(away).begin(), c().lines(away).end(),
                        [&](const std::string& line) { return line.find(words) != line.npos; });
   };
-  ASSERT_TRUE(c().run_until([&] { return has_said("that it needs come now"); }, kNsPerSecond));
+  ASSERT_TRUE(c().run_until([&] { return has_said("; fetching its state files"); }, kNsPerSecond));
   c().run(late_ms * kMs);
   c().hold_apply(away, false);
   expect_all_the_same();

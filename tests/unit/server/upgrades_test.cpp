@@ -49,7 +49,8 @@ TEST_F(UpgradesTest, IsRefusedUntilEveryMemberHasTheVersionAndDoneOnceThen) {
   for (const json& wish : {json::object(), json{{"version", 2}}}) {
     const auto refused = upgrade(wish);
     EXPECT_EQ(refused.status.code(), RAFTCS_ERR_BAD_STATE);
-    EXPECT_TRUE(says(refused, "member 3 has 1 to 1 loaded, and another file in its place: restart"))
+    EXPECT_TRUE(
+        says(refused, "member 3 has 1 to 1 loaded, but the file has been replaced: restart"))
         << refused.status.text();
     EXPECT_FALSE(says(refused, wish.empty() ? "member 2" : "member 1")) << refused.status.text();
   }
@@ -66,7 +67,7 @@ TEST_F(UpgradesTest, IsRefusedUntilEveryMemberHasTheVersionAndDoneOnceThen) {
   }
   c_.run(kNsPerSecond);
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(version(id), 2u);
-  EXPECT_TRUE(says(upgrade({{"version", 1}}), "a raise is final"));
+  EXPECT_TRUE(says(upgrade({{"version", 1}}), "an upgrade is final"));
   EXPECT_TRUE(says(upgrade(), "member 1 has 1 to 2")) << "member 2 has version 3";
 }
 
@@ -77,7 +78,7 @@ TEST_F(UpgradesTest, WhoIsAwayBlocksUntilItIsRemoved) {
   c_.run(kNsPerSecond);
   const auto refused = upgrade();
   EXPECT_EQ(refused.status.code(), RAFTCS_ERR_BAD_STATE);
-  EXPECT_TRUE(says(refused, "member " + std::to_string(away) + " is not heard of"))
+  EXPECT_TRUE(says(refused, "member " + std::to_string(away) + " is unreachable"))
       << refused.status.text();
   const json change{{"changes", json::array({one("remove", away)})}, {"force", true}};
   ASSERT_TRUE(c_.admin(leader_, "member_change", change.dump()).status.is_ok());
@@ -93,7 +94,8 @@ TEST_F(UpgradesTest, WhoIsThereAndTellsNothingBlocksToo) {
   const auto refused = upgrade();
   EXPECT_EQ(refused.status.code(), RAFTCS_ERR_BAD_STATE);
   EXPECT_TRUE(says(refused, "member " + std::to_string(silent) +
-                                " does not tell what its plugins have: start it with this release"))
+                                " does not report its plugin versions: it is down or runs an older "
+                                "release; start it with this release"))
       << refused.status.text();
   c_.hold_apply(silent, false);
   EXPECT_TRUE(upgrade().status.is_ok());

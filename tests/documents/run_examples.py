@@ -291,7 +291,7 @@ class PluginGuide(Page):
         self.source = right.replace('batch->apply_version >= 2 && ', '')
         self.build(self.source)
         self.source = right
-        self.assertRaisesRegex(AssertionError, 'another reply\n  command  reset', run,
+        self.assertRaisesRegex(AssertionError, 'a different reply\n  command  reset', run,
                                ['sh', '-ec', script], cwd=self.folder, env=environment)
         run(['mv', newer + '.good', newer])
 
@@ -319,7 +319,7 @@ class PluginGuide(Page):
         first = self.build(self.source)
         os.rename(first, first + '.1')
         newer = self.second_version()
-        self.assertIn('ok   version 1, raised to the next version', self.check(newer))
+        self.assertIn('ok   version 1, upgrade to the next version', self.check(newer))
         for name in ('.2', '.3'):
             run(['cp', newer, newer + name])
         self.cluster.node(1).end()

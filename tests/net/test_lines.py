@@ -29,7 +29,7 @@ class Lines(suite.NetTest):
         for i in (1, 2):
             cluster.servers[i].start()
         for i in (1, 2):
-            cluster.servers[i].says('node 3 at ', 'speaks another protocol', 'it is tried again')
+            cluster.servers[i].says('node 3 at ', 'speaks another protocol', '; retrying')
         other.shutdown(socket.SHUT_RDWR)
         other.close()
         cluster.servers[3].start()
@@ -59,13 +59,13 @@ class Lines(suite.NetTest):
             held.append(s)
             s.settimeout(1)
             s.connect_ex((cluster.hosts[1].v4, CLIENT_PORT))
-        server.says('"health":"no further connections are taken', 'ulimit -n')
+        server.says('"health":"no further connections are accepted', 'ulimit -n')
         before = self.cpu_seconds(pid)
         time.sleep(2)
         self.assertLess(self.cpu_seconds(pid) - before, 0.4)
         while held:
             held.pop().close()
-        server.says('connections are taken again')
+        server.says('connections are accepted again')
         self.good(cluster.cli('kv', 'put', 'a', 'b'))
         self.assertEqual(self.status(cluster, 1)['health'], 'ok')
 

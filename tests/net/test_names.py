@@ -224,7 +224,7 @@ class Servers(suite.NetTest):
         refused = first.cli('member', 'add', 2, f'tcp://0.0.0.0:{PEER_PORT}',
                             f'tcp://{host}:{CLIENT_PORT}')
         self.assertEqual(refused.returncode, 1, refused)
-        self.assertIn('nobody can connect to tcp://0.0.0.0', refused.stderr)
+        self.assertIn('other machines cannot connect to tcp://0.0.0.0', refused.stderr)
         self.good(first.cli('member', 'add', 2, f'tcp://{host}:{PEER_PORT}',
                             f'tcp://{host}:{CLIENT_PORT}'))
 

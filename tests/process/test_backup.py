@@ -157,7 +157,7 @@ class Backup(unittest.TestCase):
 
     def test_an_entry_that_no_member_gives_is_a_gap_with_its_reason(self):
         said, gaps, _ = self.follow_past_damage(1, lambda leads: True, backups=2)
-        self.assertRegex(said, r'no member gives what follows entry \d+, .*/log-\w+ at offset \d+')
+        self.assertRegex(said, r'no member has the log after entry \d+, .*/log-\w+ at offset \d+')
         self.assertEqual(len(gaps), 1)
 
     def test_any_moment_can_be_restored(self):

@@ -27,7 +27,8 @@ class CommandNames(unittest.TestCase):
         self.assertEqual(self.cli(*incr), '1')
         self.cluster.servers[leader].start()
         self.assertEqual(self.cli('kv', 'incr', 'orders', '--name', 'order-4712'), '2')
-        self.assertIn('another command had this name', self.cli(*incr, '--by', '2', code=1))
+        self.assertIn('this idempotency key was used for another command',
+                      self.cli(*incr, '--by', '2', code=1))
         self.assertEqual(self.cli('kv', 'get', 'orders'), '2')
 
     def test_a_job_is_put_once(self):
@@ -59,7 +60,7 @@ class CommandNames(unittest.TestCase):
 
     def test_names_that_cannot_be(self):
         for name in ('', 'n' * 129):
-            self.assertIn('a name has 1 to 128 bytes',
+            self.assertIn('an idempotency key has 1 to 128 bytes',
                           self.cli('kv', 'incr', 'n', '--name', name, code=2))
         self.assertIn('--name is for commands', self.cli('call', 'kv', 'x', '--query', '--name',
                                                          'x', code=2))

@@ -49,13 +49,13 @@ class CorruptReaders(unittest.TestCase):
             self.assertTrue(self.cluster.must('call', 'journal', '--query', 0).strip() == RECORD)
             return is_repaired()
         wait_until(read, 'the repair')
-        self.cluster.servers[1].says('is damaged')
+        self.cluster.servers[1].says('is corrupt')
 
     def test_a_backup_tries_the_next_member_and_leaves_no_hold(self) -> None:
         checks = [self.corrupt(node) for node in (2, 3)]
         backup = self.cluster.cli('backup', os.path.join(self.cluster.folder, 'backup'))
         self.assertEqual(backup.returncode, 0, backup.stderr)
-        self.assertIn('the next member is asked', backup.stderr)
+        self.assertIn('trying the next member', backup.stderr)
         wait_until(lambda: any(is_repaired() for is_repaired in checks), 'the repair')
         for _ in range(2):  # the first merge may be of layers before the hold
             before = {node: self.merges(node) for node in (1, 2, 3)}

@@ -39,9 +39,9 @@ class Divergence(unittest.TestCase):
                 c.status(n).get('divergence', {}).get('wrong') == [2] for n in (1, 2, 3)))
             odd = c.status(2)
             self.assertTrue(odd['divergence']['quarantined'])
-            self.assertIn("differs from the majority's at index", odd['health'])
+            self.assertIn("has diverged from the majority's at index", odd['health'])
             for n in (1, 2, 3):
-                c.servers[n].says('the state of node 2 differs')
+                c.servers[n].says('the state of node 2 has diverged')
             # It has a vote, and that is all: when the leader dies the third one leads.
             leader = c.leader()
             third = 4 - leader

@@ -86,13 +86,13 @@ class Explained(unittest.TestCase):
         self.assertEqual(wrong.returncode, 2, wrong.stdout)
         self.assertIn('security.allow', wrong.stderr)
         with cluster:
-            alone.says(' is of cluster ', 'Stop that one, move its directory away')
+            alone.says(' is in cluster ', 'Stop that one, move its directory away')
             support.wait_until(lambda: 'these servers are 2 clusters' in
                                cluster.cli('status').stderr, 'status says so')
             support.wait_until(lambda: any('"role":"leader"' in cluster.servers[i].text()
                                            for i in (1, 2)), 'a leader of the two')
             leader = next(i for i in (1, 2) if '"role":"leader"' in cluster.servers[i].text())
-            cluster.servers[leader].says('node 3 at tcp://', ' is of cluster ')
+            cluster.servers[leader].says('node 3 at tcp://', ' is in cluster ')
             told = cluster.cli('-o', 'json', 'status').stdout
             nodes = {node['id']: node for node in json.loads(told)['nodes']}
             self.assertEqual([x['kind'] for x in nodes[leader]['troubles']], ['other_cluster'])
@@ -110,7 +110,7 @@ class Explained(unittest.TestCase):
     def test_a_full_disk(self):
         with support.Cluster(1, settings=('log.disk_reserve_bytes=1024GiB',)) as cluster:
             told = self.explain(cluster, 'session')
-            self.assertIn('commands end with NO_SPACE, queries are answered', told['facts'][0])
+            self.assertIn('commands fail with NO_SPACE, queries are answered', told['facts'][0])
             self.assertIn('bytes free', told['facts'][1])
             self.assertEqual((told['command'], told['where']), ('df -h', 'member 1'))
 

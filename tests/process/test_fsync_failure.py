@@ -148,7 +148,7 @@ class FsyncFailure(unittest.TestCase):
                 break
         self.assertTrue(failed, 'the fault was not there: INVALID\n' + self.server.text())
         self.assertEqual(claimed_after, [], 'success after a failed sync')
-        self.server.says('this node takes no part')
+        self.server.says('this node is out of service')
         self.assertRegex(self.server.text(), self.FAILS_IN)
         # The space is there again, and a retried sync would lie: the node must not be tempted.
         self.disk.give_back()

@@ -179,7 +179,7 @@ class GatewayTest(unittest.TestCase):
             self.assertEqual(self.gateway.ask('GET', address).body, b'5')
         never = self.gateway.ask('GET', '/v1/kv/price?min_index=999999999')
         self.assertEqual(never.status, 400, never)
-        self.assertIn('the cluster has come to', never.json()['detail'])
+        self.assertIn('the cluster has only reached', never.json()['detail'])
 
     def test_bytes_and_numbers_arrive_whole(self):
         value = bytes(range(256))

@@ -68,7 +68,7 @@ class Isolated(unittest.TestCase):
             nodes = cluster.converged()['nodes']
             self.assertEqual(len({json.dumps(n['state_hash']) for n in nodes}), 1)
             said = ''.join(s.text() for s in cluster.servers.values())
-            self.assertIn('its process was ended by signal 9 (Killed); a new one runs', said)
+            self.assertIn('the plugin process was killed by signal 9 (Killed); a new process', said)
             # A server that is killed takes them along, and they have nothing of it open.
             victims = support.processes_of(servers[0])
             self.assertEqual(len(victims), 1)
@@ -88,9 +88,9 @@ class Isolated(unittest.TestCase):
             self.assertTrue(file['isolated'])
             for n in range(1, 81):  # a mebibyte each
                 self.assertEqual(self.call(cluster, 'sum', '1'), str(n))
-            cluster.servers[1].says('its process had no memory left; a new one runs')
+            cluster.servers[1].says('the plugin process ran out of memory; a new process')
             cluster.cli('call', 'sum', 'die', timeout_ms=2000)
-            cluster.servers[1].says('its process was ended by signal 6 (Aborted)',
+            cluster.servers[1].says('the plugin process was killed by signal 6 (Aborted)',
                                     "service 'sum' is unhealthy on this node")
             self.assertTrue(cluster.servers[1].running())
 

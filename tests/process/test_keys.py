@@ -73,7 +73,7 @@ class Keys(unittest.TestCase):
         self.assertEqual(stat.S_IMODE(os.stat(self.path('one.key')).st_mode), 0o600)
         self.assertEqual(stat.S_IMODE(os.stat(self.path('one.pub')).st_mode), 0o644)
         before = os.stat(self.path('one.key'))
-        self.assertIn('is there already', self.done(support.cli('keygen', self.path('one')), 1))
+        self.assertIn('already exists', self.done(support.cli('keygen', self.path('one')), 1))
         self.assertEqual(os.stat(self.path('one.key')), before)
 
     def test_mistakes_are_told(self):
@@ -140,7 +140,7 @@ class Keys(unittest.TestCase):
             # A key is taken back, a role is given; a list that cannot be read changes nothing.
             self.allow(alice=None, bob='read,write')
             server.process.send_signal(signal.SIGHUP)
-            server.says('keys were read again')
+            server.says('keys were reloaded')
             self.be('bob', ['node'])
             self.done(cluster.cli('kv', 'put', 'a', '3'))
             self.be('alice', ['node'])
@@ -163,10 +163,10 @@ class Keys(unittest.TestCase):
             self.be('alice', ['node'])
             cluster.leader()
             first = cluster.servers[1]
-            first.says(f'a node with the key {self.public("other")} is turned away')
+            first.says(f'a node with the key {self.public("other")} is rejected')
             self.be('other', ['node'])
             self.done(cluster.cli('kv', 'get', 'a', timeout_ms=2000), 4)
-            first.says(f'a client with the key {self.public("other")} is turned away')
+            first.says(f'a client with the key {self.public("other")} is rejected')
             time.sleep(5)
             lines = [line for line in first.text().splitlines() if ' warning ' in line]
             self.assertLess(len(lines), 12, lines)
@@ -208,10 +208,10 @@ class Keys(unittest.TestCase):
             self.allow(next_1='peer')
             for server in cluster.servers.values():
                 server.process.send_signal(signal.SIGHUP)
-                server.says('keys were read again')
+                server.says('keys were reloaded')
             shutil.copy(self.path('next_1.key'), self.path('node1.key'))
             cluster.servers[1].process.send_signal(signal.SIGHUP)
-            support.wait_until(lambda: cluster.servers[1].text().count('were read again') == 2,
+            support.wait_until(lambda: cluster.servers[1].text().count('were reloaded') == 2,
                                'the new key')
             self.allow(node1=None)
             for i in (2, 3):

@@ -132,7 +132,7 @@ class Membership(unittest.TestCase):
             self.assertEqual(refused.returncode, 1, refused.stderr)
             self.assertIn('--force', refused.stderr)
             for arguments, text in (
-                    (('add', 4, '127.0.0.1:1', '127.0.0.1:2'), 'there already'),
+                    (('add', 4, '127.0.0.1:1', '127.0.0.1:2'), 'already exists'),
                     (('add', 5, c.peer[1], '127.0.0.1:2'), 'has the address'),
                     (('remove', 9), 'no member 9'),
                     (('change', 'remove 1', 'remove 2', 'remove 3'), 'no voter')):

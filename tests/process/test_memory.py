@@ -50,7 +50,7 @@ class WhoLooksAtTheSize(unittest.TestCase):
             for total in ('1', '2', '3'):
                 self.assertEqual(cluster.must('call', 'sum', 1).strip(), total)
                 time.sleep(LATE_S)
-            self.assertNotIn('a new one runs', cluster.servers[1].text())
+            self.assertNotIn('; a new process', cluster.servers[1].text())
 
     def test_leaves_no_standard_stream_closed(self):
         with self.cluster('<&-') as cluster:

@@ -152,7 +152,7 @@ class Monitoring(unittest.TestCase):
                                        '--peer-listen', 'tcp://127.0.0.1:*',
                                        '--http-listen', f'127.0.0.1:{cluster.http_ports[1]}')
             self.assertEqual(taken.returncode, 1)
-            self.assertIn('server.http_listen: cannot listen at 127.0.0.1:', taken.stderr)
+            self.assertIn('server.http_listen: cannot listen on 127.0.0.1:', taken.stderr)
 
 
 if __name__ == '__main__':

@@ -51,7 +51,7 @@ class OnlyCopy(unittest.TestCase):
         cluster.servers[1].says('that the others never had', 'force-new-cluster')
         explained = cluster.cli('explain', 'member', 1)
         self.assertIn('has committed entries that the others never had', explained.stdout)
-        self.assertIn('do, at member 1: raftcs force-new-cluster --data', explained.stdout)
+        self.assertIn('run on member 1: raftcs force-new-cluster --data', explained.stdout)
         for text in (health, explained.stdout, cluster.cli('explain').stdout,
                      cluster.cli('status').stdout, cluster.servers[1].text(),
                      cluster.servers[2].text(), cluster.servers[3].text()):

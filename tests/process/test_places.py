@@ -95,7 +95,7 @@ class Places(unittest.TestCase):
     def test_what_takes_no_backup_is_refused_and_left(self):  # kLinksMax
         for name, kind in ((self.link('null', '/dev/null'), 'a device'),
                            (self.folder, 'a directory'),
-                           (self.link('loop', 'loop'), 'a symbolic link that leads nowhere')):
+                           (self.link('loop', 'loop'), 'a dangling symbolic link')):
             with self.subTest(name):
                 result = self.backup(name)
                 self.assertEqual(result.returncode, 2, result.stderr)
@@ -141,7 +141,7 @@ class Places(unittest.TestCase):
         path = self.here('backup')
         result = support.cli('-e', self.cluster.addresses[leader], 'backup', path, timeout_ms=3000)
         self.assertEqual(result.returncode, 0, result.stderr)
-        self.assertIn('the next member is asked', result.stderr)
+        self.assertIn('trying the next member', result.stderr)
 
     def test_settings_that_could_not_be_printed_are_told(self):
         for arguments in (['--print-settings'],

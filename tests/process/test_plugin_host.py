@@ -122,7 +122,7 @@ class Resources(unittest.TestCase):
             cluster.must('snapshot')
             status = json.loads(cluster.must('-o', 'json', 'status'))
             self.assertEqual(status['health'], 'ok')
-            self.assertNotIn('was not saved', server.text())
+            self.assertNotIn('the checkpoint of', server.text())
 
 
 if __name__ == '__main__':

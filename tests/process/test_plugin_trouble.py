@@ -42,8 +42,8 @@ class PluginTrouble(unittest.TestCase):
         self.call('die', timeout_ms=2000)
         servers = [self.cluster.servers[n] for n in NODES]
         # Whoever ends is started again, as a supervisor does it; in the end all stand, and live.
-        said = 'has ended while service \'sum\' (org.test.sum, sum.so 1.0.0) worked in apply'
-        stands = 'the process ended 2 times in a row while it ran'
+        said = 'exited while service \'sum\' (org.test.sum, sum.so 1.0.0) was running apply'
+        stands = 'the process crashed 2 times in a row while it ran'
 
         def all_stand():
             for server in servers:
@@ -58,7 +58,7 @@ class PluginTrouble(unittest.TestCase):
         index = int(re.search(r'service skip sum (\d+)', self.health(1)).group(1))
         refused = self.cluster.cli('service', 'skip', 'sum', index + 1)
         self.assertEqual(refused.returncode, 1)
-        self.assertIn(f'stands at entry {index}', refused.stderr)
+        self.assertIn(f'has halted at entry {index}', refused.stderr)
         servers[0].kill()
         self.assertEqual(self.cluster.cli('service', 'skip', 'sum', index).returncode, 1)
         servers[0].start()
@@ -103,7 +103,7 @@ class PluginTrouble(unittest.TestCase):
         install(self.cluster.plugins, 'unguarded')
         self.cluster.servers[1].stop()
         self.cluster.servers[1].start()
-        said = ("leads to something else than before this start, in service 'sum' "
+        said = ("gives a different result than before this restart, in service 'sum' "
                 '(org.test.sum, sum.so 1.0.0)')
         self.cluster.wait('a sentence', lambda: said in self.health(1))
         self.assertEqual(self.call('1')['data'], '11', 'the others go on')

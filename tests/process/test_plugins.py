@@ -90,7 +90,7 @@ class OnSomeMembers(unittest.TestCase):
         create = ('service', 'create', 'sum', 'org.test.sum')
         with cluster:
             leader = cluster.leader()
-            cluster.servers[leader].says('no service is made', 'member 3 has no plugin')
+            cluster.servers[leader].says('no service is created', 'member 3 has no plugin')
             refused = cluster.cli(*create)
             self.assertEqual(refused.returncode, 1, refused.stdout)
             self.assertIn("would stop members that cannot run it: member 3 has no plugin with the "
@@ -100,7 +100,7 @@ class OnSomeMembers(unittest.TestCase):
             cluster.servers[3].kill()
             made = cluster.cli(*create, timeout_ms=20000)
             self.assertEqual(made.returncode, 0, made.stderr)
-            self.assertIn('member 3 is not heard of', made.stdout + made.stderr)
+            self.assertIn('member 3 is unreachable', made.stdout + made.stderr)
             shutil.copy(sum_so, lone)
             cluster.servers[3].start()
             cluster.converged()

@@ -96,12 +96,13 @@ class Replay(unittest.TestCase):
             self.assertRegex(said, r'done: \d+ entries; sum: 5 commands, 3 refused')
             code, said = tool('2_unguarded')
             self.assertEqual(code, 1, said)
-            self.assertRegex(said, r'DIFFERENT at entry \d+  sum  session \d+ #1: another reply\n'
+            self.assertRegex(said, r'DIFFERENT at entry \d+  sum  session \d+ #1: '
+                               r'a different reply\n'
                                    r'  command  reset\n  before   refused with 1\n  now      0\n')
             code, said = tool('2_drifts')
             self.assertEqual(code, 1, said)
             self.assertRegex(said, self.drifts_at
-                             + r'\nDIFFERENT at entry \d+  sum: another state, though')
+                             + r'\nDIFFERENT at entry \d+  sum: a different state, though')
 
     def test_a_backup(self):
         whole = (sum_file(1), sum_file(2), '--data', self.backup)
@@ -132,7 +133,7 @@ class Replay(unittest.TestCase):
         self.assertIn('6  ->  11', crashed.stdout, 'what came before is printed')
         hung = self.replay('--plugin', sum_file('2_hangs'), '--timeout', 1000)
         self.assertEqual(hung.returncode, 1)
-        self.assertRegex(hung.stderr, r'has not come back for 1 s in apply at entry \d+ of service')
+        self.assertRegex(hung.stderr, r'has not returned for 1 s in apply at entry \d+ of service')
 
     def test_usage(self):
         missing = self.replay('--plugin', sum_file(1), data=self.cluster.folder)
@@ -165,11 +166,11 @@ class Checks(unittest.TestCase):
             self.assertRegex(said, f'FAIL version {version}, same commands, other batches: the '
                                    r'plugin crashed \(Aborted\) in apply at command \d+, in '
                                    r"hexadecimal '646965'")
-            self.assertIn(f'version {version}, a stopped snapshot stops: the plugin crashed', said)
+            self.assertIn(f'version {version}, snapshot cancellation: the plugin crashed', said)
 
     def test_a_hang_is_a_finding(self):
         self.assertRegex(self.findings('2_hangs', '--timeout', 400),
-                         'FAIL version 2, snapshot and restore: the plugin has not come back for '
+                         'FAIL version 2, snapshot and restore: the plugin has not returned for '
                          '400 ms in apply at command')
 
 

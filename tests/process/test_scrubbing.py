@@ -46,7 +46,7 @@ class Scrubbing(unittest.TestCase):
             c.wait('it is mended', lambda: c.status(bad)['scrub']['mended'] == 1)
             c.servers[bad].says(f'scrubbing found: {path} at offset ',
                                 f'(the last good entry is {index - 1})',
-                                f'the damage of {path} is repaired')
+                                f'the corruption of {path} is repaired')
             self.assertFalse(os.path.exists(path))
             done = load.finish(c)
             now = c.status(bad)

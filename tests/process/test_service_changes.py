@@ -31,7 +31,7 @@ class ServiceChanges(suite.Suite):
         client = self.connected()
         notes = kv.Kv(client, service='notes')
         notes.put('k', 'v')
-        self.assertIn('named memos', self.must('service', 'rename', 'notes', 'memos'))
+        self.assertIn('renamed to memos', self.must('service', 'rename', 'notes', 'memos'))
         with self.assertRaises(errors.NotFound):
             notes.put('k', 'lost')
         memos = kv.Kv(client, service='memos')
@@ -42,7 +42,7 @@ class ServiceChanges(suite.Suite):
         self.assertEqual(asked.returncode, 2, 'a script has to say that it means it')
         self.assertIn('--yes', asked.stderr)
         self.assertEqual(memos.get('k'), b'v')
-        self.assertIn('memos is gone', self.must(*drop, '--yes'))
+        self.assertIn('memos was dropped', self.must(*drop, '--yes'))
         with self.assertRaises(errors.NotFound):
             memos.get('k')
         self.assertEqual(self.services(), ['kv'])

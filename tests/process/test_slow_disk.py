@@ -54,7 +54,7 @@ class SlowDisk(unittest.TestCase):
                                  ('iostat -x 1 5', f'member {slow}'), told)
 
                 disks[slow][shim.SYNC_DELAY_US] = QUICK_US
-                cluster.servers[slow].says('the disk of this node is quick again')
+                cluster.servers[slow].says('the disk of this node is fast again')
                 load.finish(cluster)
             finally:
                 load.end()

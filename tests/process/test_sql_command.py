@@ -143,7 +143,7 @@ class Scripts(SqlCommand):
         lines.append('insert into t values (7, null);')
         error = self.refusal(stdin='\n'.join(lines))
         self.assertIn('statement 502, line 502: UNIQUE constraint failed: t.id', error)
-        before = int(error.split('What stands before line ')[1].split(' ')[0])
+        before = int(error.split('Everything before line ')[1].split(' ')[0])
         self.assertTrue(1 < before <= 502, error)
         self.assertEqual(self.rows('select count(*) from t'), [(before - 2,)])
         together = '\n'.join(['begin;', *lines[1:-1], 'commit;'])
@@ -215,7 +215,7 @@ class Import(SqlCommand):
 
     def test_what_does_not_fit_is_refused_with_its_line(self):
         self.sql('create table t(id integer primary key, price real)')
-        for content, why in (('id,price\n1,2.5\n2,"3,5"\n', 'line 3: "3,5" is no number'),
+        for content, why in (('id,price\n1,2.5\n2,"3,5"\n', 'line 3: "3,5" is not a number'),
                              ('Prices,\nid,price\n1,2\n', 'line 1 has no name for column 2'),
                              ('id,cost\n1,2\n', 'no column cost'),
                              ('id,price\n1,2,3\n', 'line 2 has 3 values'),
@@ -242,7 +242,7 @@ class Import(SqlCommand):
         other = self.file('other/many.csv'.replace('/', '-'), 'n,text\n1,x\n')
         self.assertIn('an import was interrupted', self.refusal('import', other, 'many', code=2))
         _, error = self.run_sql('import', path)
-        self.assertIn('goes on at line', error)
+        self.assertIn('resuming at line', error)
         self.assertEqual(self.rows('select count(*), count(distinct n), min(n), max(n) from many'),
                          [(count, count, 0, count - 1)])
         self.assertEqual(self.sql('.tables'), 'many\n')
@@ -309,7 +309,7 @@ class Import(SqlCommand):
         half = ('INSERT INTO p(a) VALUES(1);' + child) * 50
         dump = ('CREATE TABLE p(id integer primary key, a); CREATE TABLE t(p, b);' + child +
                 'INSERT INTO p VALUES(5000000000, 1);' + half + 'DROP TABLE gate;' + half)
-        self.assertIn('the same command goes on', self.refusal('import', '-', stdin=dump))
+        self.assertIn('repeat the command to resume', self.refusal('import', '-', stdin=dump))
         self.sql('create table gate(a)')
         self.sql('import', '-', stdin=dump)
         with sqlite3.connect(':memory:') as database:
@@ -490,7 +490,7 @@ class Shell(SqlCommand):
                 holds.say('begin immediate;', '*> ')
                 said = waits.say('begin immediate;')
                 self.assertIn('database is locked', said)
-                self.assertNotIn('has ended', said)
+                self.assertNotIn('was rolled back', said)
                 os.write(holds.terminal, b'.quit\n')
                 self.assertEqual(holds.process.wait(60), 0)
             waits.say('begin immediate; create table t(a);', '*> ')
@@ -521,7 +521,8 @@ class Shell(SqlCommand):
             self.assertEqual(self.rows('select n from t'), [(2,)])
             shell.say('begin; select n from t;', '*> ')
             self.sql('update t set n = 7')
-            self.assertIn('others have changed', shell.say('insert into t(n) values (8); commit;'))
+            self.assertIn('another client has changed',
+                          shell.say('insert into t(n) values (8); commit;'))
             shell.say('begin; delete from t;', '*> ')
             shell.say('rollback;')
             self.assertEqual(self.rows('select n from t'), [(7,)])

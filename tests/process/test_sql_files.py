@@ -180,13 +180,13 @@ class Files(unittest.TestCase):
                  'has these already: ORDERS. Import'),
                 (self.database('version.db', 'create table t(a); pragma user_version = 3'),
                  'has user_version 3, and service'),
-                (no_function, 'cannot have the index i of this file: '),
+                (no_function, 'does not support the index i of this file: '),
                 (self.database('bare.db', "create virtual table f using fts5(a, content = '')"),
-                 'table f has an index of texts that are not in the file'),
+                 'table f is a contentless full-text index'),
                 (self.database('last.db', 'create table t(a); insert into t(rowid) values '
                                           '(9223372036854775807)'),
                  'the number 9223372036854775807'),
-                (packed, 'encrypted'), (cut, 'is damaged'), (empty, 'is empty')):
+                (packed, 'encrypted'), (cut, 'is corrupt'), (empty, 'is empty')):
             self.assertIn(why, self.sql('import', path, code=2))
             self.assertEqual(self.sql('.tables'), 'orders\n')
 
@@ -223,7 +223,7 @@ class Files(unittest.TestCase):
         self.assertEqual(digest(out), before)
         with open(out + '-wal', 'wb') as file:
             file.write(b'x')
-        self.assertIn('copy.db-wal is there', self.sql('export', '--force', out, code=2))
+        self.assertIn('copy.db-wal exists', self.sql('export', '--force', out, code=2))
         os.remove(out + '-wal')
         self.sql('export', '--force', out)
         self.assertEqual(contents(out)[b't'], [(1, 1)])

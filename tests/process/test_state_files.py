@@ -157,7 +157,7 @@ class StateFiles(unittest.TestCase):
         server.arguments += ['--set', 'storage.scrub_period_ms=200', '--set',
                              'storage.scrub_mib_per_s=100']
         server.start()
-        server.says('damage: scrubbing found: page 2')
+        server.says('corruption: scrubbing found: page 2')
         self.write(5)
         self.has_all(2)
         self.cluster.converged()

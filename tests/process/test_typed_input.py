@@ -90,7 +90,7 @@ class TypedInput(unittest.TestCase):
 
     def test_a_refusal_names_what_was_wrong_and_what_is_right(self):
         for arguments in (('kv', 'get', 'a'), ('kv', 'put', 'a', '1')):
-            self.assertIn("no service is named 'vk'; there are: kv, queue",
+            self.assertIn("no service is named 'vk'; available services: kv, queue",
                           self.refused(1, *arguments, '--service', 'vk'))
         error = self.refused(1, 'kv', 'put', 'a', stdin=b'x' * 2_000_000)
         self.assertRegex(error, 'has 2000[0-9]* bytes, and limits.payload_bytes .* is 1048576')

@@ -98,7 +98,7 @@ class Upgrade(unittest.TestCase):
         (file,) = json.loads(self.cluster.must('-o', 'json', 'plugin', 'list').stdout)
         self.assertEqual((file['version'], file['state']), ('1.0.0', 'replaced'))
         for node in (1, 2, 3):
-            self.assertIn(f'member {node} has 1 to 1 loaded, and another file in its place: '
+            self.assertIn(f'member {node} has 1 to 1 loaded, but the file has been replaced: '
                           'restart it', self.refused('2'))
             self.assertEqual(self.cluster.servers[node].stop(), 0)
             self.cluster.servers[node].start()
@@ -118,7 +118,7 @@ class Upgrade(unittest.TestCase):
         self.assertEqual(self.call('0')['data'], str(total))
         self.assertEqual(self.call('reset')['app_code'], 0)
         self.equal(3)
-        self.assertIn('a raise is final', self.refused('1'))
+        self.assertIn('an upgrade is final', self.refused('1'))
         self.joins_with_the_old_file()
 
     def at_a_terminal(self, answer):
@@ -128,7 +128,7 @@ class Upgrade(unittest.TestCase):
             command = ['-e', self.cluster.endpoints(), 'service', 'upgrade', 'sum']
             os.execv(support.CLI, [support.CLI, *command])
         told = b''
-        while b'Go on? [y/N]' not in told:
+        while b'Continue? [y/N]' not in told:
             told += os.read(terminal, 4096)
         os.write(terminal, answer)
         code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])

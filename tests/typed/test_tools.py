@@ -133,7 +133,7 @@ class PluginCheck(unittest.TestCase):
         program.write_text(LANGUAGES['python'].seats.read_text().replace(
             'return ctx.index', 'return __import__("os").getpid()'))
         program.chmod(0o755)
-        self.assertIn('the same commands give another reply', self.check(program))
+        self.assertIn('the same commands give a different reply', self.check(program))
 
 
 if __name__ == '__main__':

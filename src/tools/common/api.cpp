@@ -49,8 +49,9 @@ int exit_code_of(raftcs_status_t status, raftcs::Outcome outcome) {
 
 void fail(const std::string& what, raftcs_status_t status, raftcs::Outcome outcome,
           std::string_view text) {
-  const char* also = outcome == raftcs::Outcome::kUnknown ? " (it may have happened, at most once)"
-                                                          : "";
+  const char* also = outcome == raftcs::Outcome::kUnknown
+                         ? " (outcome unknown: it may have been applied, at most once)"
+                         : "";
   throw Failure(exit_code_of(status, outcome), what + ": " + describe(status, text) + also);
 }
 

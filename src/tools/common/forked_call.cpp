@@ -116,7 +116,7 @@ bool follow(pid_t child, int fd, int64_t call_timeout_ms, const Shared& shared, 
 
 std::string how_it_ended(int status) {
   if (!WIFSIGNALED(status))
-    return "ended the process with exit code " + std::to_string(WEXITSTATUS(status));
+    return "exited the process with code " + std::to_string(WEXITSTATUS(status));
   return std::string("crashed (") + strsignal(WTERMSIG(status)) + ")";
 }
 
@@ -157,7 +157,7 @@ Ending run_apart(int64_t call_timeout_ms, const Work& work) {
   const bool hung = follow(child, ends[0], call_timeout_ms, *shared, &ending.said, &status);
   close(ends[0]);
   if (hung)
-    ending.cut_short = "has not come back for " + seconds(call_timeout_ms);
+    ending.cut_short = "has not returned for " + seconds(call_timeout_ms);
   else if (!shared->finished || !WIFEXITED(status))
     ending.cut_short = how_it_ended(status);
   else

@@ -30,7 +30,7 @@ std::string notify_service_manager(const std::string& state) {
     if (fd >= 0) close(fd);
   }
   if (sent) return "";
-  return std::string("cannot tell the service manager at ") + path + ": " + std::strerror(errno);
+  return std::string("cannot notify the service manager at ") + path + ": " + std::strerror(errno);
 }
 
 }  // namespace tools

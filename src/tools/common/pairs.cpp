@@ -89,10 +89,10 @@ PairLines read_pair_lines(std::string_view text) {
     if (line.ends_with('\r')) line.remove_suffix(1);
     if (line.find_first_not_of(' ') == std::string_view::npos) continue;
     const size_t tab = line.find('\t');
-    if (tab == std::string_view::npos) refuse(number, "has no tab; wanted is KEY<TAB>VALUE");
-    if (line.size() == 1) refuse(number, "has a tab only; wanted is KEY<TAB>VALUE");
+    if (tab == std::string_view::npos) refuse(number, "has no tab; expected KEY<TAB>VALUE");
+    if (line.size() == 1) refuse(number, "has a tab only; expected KEY<TAB>VALUE");
     if (line.find('\t', tab + 1) != std::string_view::npos)
-      refuse(number, "has a second tab; wanted is KEY<TAB>VALUE, and a tab in one of them is \\t");
+      refuse(number, "has a second tab; expected KEY<TAB>VALUE, and a tab in one of them is \\t");
     const std::string_view key = line.substr(0, tab), value = line.substr(tab + 1);
     if ((key.starts_with('"') && key.ends_with('"')) || is_quoted(value)) quoted.add(number);
     if (key.starts_with(' ') || key.ends_with(' ')) spaced.add(number);
@@ -103,7 +103,7 @@ PairLines read_pair_lines(std::string_view text) {
       "has double quotes around a field, as spreadsheets write them: they are kept as part "
       "of it",
       &out.notes);
-  spaced.tell("has a blank beside its key: it is kept as part of it", &out.notes);
+  spaced.tell("has whitespace around its key: it is kept as part of it", &out.notes);
   foreign.tell(
       "is not UTF-8: its bytes are kept as they are. If it is text, save the file as UTF-8 "
       "and load it again",

@@ -77,7 +77,7 @@ namespace {
 Child::Child(const std::vector<std::string>& arguments, const std::string& log) : log_(log) {
   int to_child[2], from_child[2], log_fd = -1;
   if (pipe2(to_child, O_CLOEXEC) != 0 || pipe2(from_child, O_CLOEXEC) != 0) {
-    throw Failure(kFailed, std::string("making pipes: ") + std::strerror(errno));
+    throw Failure(kFailed, std::string("creating pipes: ") + std::strerror(errno));
   }
   if (!log.empty()) {
     log_fd = open(log.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);

@@ -104,7 +104,7 @@ double cpu_of(const std::vector<pid_t>& pids) {
 // Puts one generator's line into the run.
 void merge(const std::string& line, Histogram& histogram, Run& run) {
   Json result = Json::parse(line, nullptr, false);
-  if (!result.is_object()) throw Failure(kFailed, "a generator process printed nonsense");
+  if (!result.is_object()) throw Failure(kFailed, "a generator process printed malformed output");
   for (const Json& bucket : result["buckets"]) {
     histogram.merge_bucket(bucket[0].get<size_t>(), bucket[1].get<uint64_t>());
   }

@@ -47,11 +47,12 @@ Workload parse_workload(const std::string& text) {
                                        "sqlinsert", "sqlselect", "sqlupdate"};
   if (parts.size() < 3 || parts.size() > 4 ||
       std::find(std::begin(kKinds), std::end(kKinds), parts[0]) == std::end(kKinds)) {
-    throw Failure(kUsage, "\"" + text +
-                              "\" is no workload; wanted is put:SESSIONS:IN_FLIGHT, "
-                              "get:SESSIONS:IN_FLIGHT, overload:SESSIONS:IN_FLIGHT, "
-                              "failover:SESSIONS:IN_FLIGHT, sqlinsert, sqlselect or "
-                              "sqlupdate:SESSIONS:IN_FLIGHT, or standard");
+    throw Failure(
+        kUsage,
+        "\"" + text +
+            "\" is not a workload; expected put:SESSIONS:IN_FLIGHT, get:SESSIONS:IN_FLIGHT, "
+            "overload:SESSIONS:IN_FLIGHT, failover:SESSIONS:IN_FLIGHT, sqlinsert, sqlselect or "
+            "sqlupdate:SESSIONS:IN_FLIGHT, or standard");
   }
   Workload workload;
   workload.kind = parts[0];

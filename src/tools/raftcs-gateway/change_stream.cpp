@@ -40,7 +40,7 @@ std::optional<Answer> ChangeStream::answered(const Reply& reply) {
     const std::string sentence = raftcs_kv_code_text(reply.app_code);
     return refusal(409, sentence.empty() ? "the service refused it" : sentence, reply.app_code);
   }
-  if (status != RAFTCS_OK) return problem(500, "The reply is none of a kv service.");
+  if (status != RAFTCS_OK) return problem(500, "The reply is not from a kv service.");
   const Step step = write_changes();
   const bool was_listing = std::exchange(phase_, step.next) == RAFTCS_KV_STEP_QUERY;
   const bool is_listing = phase_ == RAFTCS_KV_STEP_QUERY;

@@ -236,10 +236,10 @@ std::variant<std::shared_ptr<Subscription>, Answer> Gateway::watch(const Accepte
   if (route.from) from = ChangeStream::Place{*route.from, 0};
   if (!request.last_event_id.empty()) {
     from = ChangeStream::place_of(request.last_event_id);
-    if (!from) return problem(400, "The Last-Event-ID is none that this gateway gives.");
+    if (!from) return problem(400, "The Last-Event-ID was not issued by this gateway.");
   }
   if (*subscriptions_ >= kSubscriptionsMax)
-    return problem(503, "There are 2,000 streams of changes already. Ask again later.",
+    return problem(503, "The limit of 2,000 change streams is reached. Retry later.",
                    "not_applied");
   ++*subscriptions_;
   auto* made =

@@ -96,7 +96,7 @@ Answer kv_refusal(const Reply& reply) {
   }();
   std::string sentence = raftcs_kv_code_text(reply.app_code);
   if (sentence.empty()) sentence = "the service refused it";
-  if (reply.app_code == RAFTCS_KV_CODE_MALFORMED) sentence += ": is the service one for keys?";
+  if (reply.app_code == RAFTCS_KV_CODE_MALFORMED) sentence += ": is it a kv service?";
   return refusal(static_cast<unsigned>(status), sentence, reply.app_code);
 }
 
@@ -155,7 +155,7 @@ Answer kv_answer(const Route& route, const Reply& reply, bool as_json) {
         return version_answer(std::get<0>(raftcs::unpack<uint64_t>(reply.data)), as_json);
     }
   } catch (const raftcs::Error&) {  // it has another form
-    return problem(500, "It was done, but the reply is none of a kv service.", "done");
+    return problem(500, "The request ran, but the reply is not from a kv service.", "done");
   }
 }
 

@@ -24,7 +24,7 @@ Listener::Listener(boost::asio::io_context& io, const boost::asio::ip::tcp::endp
   if (!error) acceptor_.bind(at, error);
   if (!error) acceptor_.listen(boost::asio::socket_base::max_listen_connections, error);
   if (error)
-    throw tools::Failure(tools::kFailed, "cannot listen at " + at.address().to_string() + ":" +
+    throw tools::Failure(tools::kFailed, "cannot listen on " + at.address().to_string() + ":" +
                                              std::to_string(at.port()) + ": " + error.message());
   accept();
   watch_times();

@@ -135,7 +135,7 @@ class Program {
       gateway::Tokens tokens = read_tokens(options_.tokens);
       listener_.set_tls(read_certificate(options_));
       gateway_.set_tokens(std::move(tokens));
-      say("tokens and certificate were read again");
+      say("tokens and certificate were reloaded");
     } catch (const Failure& failure) {
       say(std::string("nothing was changed: ") + failure.what());
     }

@@ -103,9 +103,10 @@ boost::asio::ip::tcp::endpoint listening_at(const Options& options) {
                                      ": ADDRESS:PORT is expected, as 127.0.0.1:7080, 0.0.0.0:7080 "
                                      "or [::]:7080");
   if (!address.is_loopback() && options.tokens.empty())
-    throw Failure(tools::kUsage, "--listen " + options.listen +
-                                     " is open to others, who could read and write everything: "
-                                     "say who they are with --tokens FILE, or listen at 127.0.0.1");
+    throw Failure(tools::kUsage,
+                  "--listen " + options.listen +
+                      " is open to others, who could read and write everything: require "
+                      "authentication with --tokens FILE, or listen on 127.0.0.1");
   return {address, port};
 }
 

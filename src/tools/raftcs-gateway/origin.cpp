@@ -71,7 +71,8 @@ std::optional<Answer> refuse_foreign(const Head& head, const std::vector<std::st
   const bool is_foreign =
       !head.fetch_site.empty() && head.fetch_site != "same-origin" && head.fetch_site != "none";
   if (is_foreign || !is_same_origin(head))
-    return problem(403, "Pages of other origins may not use the gateway: let your own server ask.");
+    return problem(403,
+                   "Cross-origin requests are not allowed. Call the gateway from your own server.");
   return std::nullopt;
 }
 

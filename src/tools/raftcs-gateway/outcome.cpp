@@ -51,10 +51,10 @@ std::string sentence_of(const Reply& reply) {
 
 std::string advice_of(Repetition repetition) {
   if (repetition == Repetition::named)
-    return " It may have happened. Send the same request again with the same Idempotency-Key: it "
-           "runs once.";
-  return " It may have happened, or may happen yet, at most once. Look before you send it again, "
-         "or give such requests an Idempotency-Key.";
+    return " The request may have been applied. Send the same request again with the same "
+           "Idempotency-Key: it runs once.";
+  return " The request may have been applied, or may be applied later, at most once. Check before "
+         "you retry, or give such requests an Idempotency-Key.";
 }
 
 }  // namespace
@@ -90,7 +90,7 @@ Answer failure(const Reply& reply, Repetition repetition) {
   Answer answer =
       repetition == Repetition::named
           ? problem(504, sentence + "." + advice_of(repetition), "unknown")
-          : problem(503, sentence + ". Nothing has happened: send it again.", "not_applied");
+          : problem(503, sentence + ". The request was not applied: send it again.", "not_applied");
   const int64_t pause_s = (reply.retry_after_ms + kMsPerSecond - 1) / kMsPerSecond;
   answer.retry_after_s = static_cast<int>(std::max<int64_t>(pause_s, 1));
   return answer;

@@ -47,11 +47,11 @@ bool read_number(std::string_view text, Number& number) {
 }
 
 Answer bad_escape() {
-  return problem(400,
-                 "In the address % begins two hexadecimal digits, as in %2F; % itself is %25.");
+  return problem(
+      400, "In a URL, % must be followed by two hexadecimal digits, as in %2F; % itself is %25.");
 }
 Answer wrong_method(std::string_view allow) {
-  Answer answer = problem(405, "This address takes " + std::string(allow) + ".");
+  Answer answer = problem(405, "This path allows " + std::string(allow) + ".");
   answer.allow = allow;
   return answer;
 }
@@ -97,8 +97,7 @@ std::optional<Answer> take_parameters(Route& route, std::string_view query) {
     if (!value) return bad_escape();
     if (!pair.empty() && !take_parameter(route, name, *value))
       return problem(400, "The parameter " + std::string(pair.substr(0, 80)) +
-                              " is not known here, or not with this value; /openapi.yaml has "
-                              "those that there are.");
+                              " is unknown or has an invalid value; see /openapi.yaml.");
   }
   return std::nullopt;
 }
@@ -124,9 +123,7 @@ std::variant<Route, Answer> key_route(Method method, std::string_view path,
       route.action = is_stream ? Action::watch : route.is_prefix ? Action::list : Action::get;
     } else if (method == Method::put || method == Method::erase) {
       if (route.is_prefix)
-        return problem(400,
-                       "A key is needed. That of a key which ends with a slash is written "
-                       "%2F.");
+        return problem(400, "A key is required. Write a trailing slash in a key as %2F.");
       route.action = method == Method::put ? Action::put : Action::erase;
     } else {
       return wrong_method("GET, HEAD, PUT, DELETE");
@@ -146,11 +143,10 @@ std::variant<Route, Answer> service_route(Method method, Action action, std::str
   route.action = action;
   auto service = decode(name);
   if (!service) return bad_escape();
-  if (!is_service(*service))
-    return problem(404, "Which service? Its name is the last part of the address.");
+  if (!is_service(*service)) return problem(404, "The path must end with a service name.");
   route.service = std::move(*service);
   if (!query.empty() && action != Action::query)
-    return problem(400, "This address has no parameters.");
+    return problem(400, "This path takes no parameters.");
   if (auto refused = take_parameters(route, query)) return std::move(*refused);
   return route;
 }
@@ -165,7 +161,7 @@ std::variant<Route, Answer> typed_route(Method method, std::string_view path,
   auto name = decode(describes ? "" : path.substr(slash + 1));
   if (!service || !name) return bad_escape();
   if (!is_service(*service)) return problem(404, "Name a service: /v1/services/SERVICE.");
-  if (describes && !query.empty()) return problem(400, "This address has no parameters.");
+  if (describes && !query.empty()) return problem(400, "This path takes no parameters.");
   Route route;
   route.action = describes ? Action::methods : Action::invoke;
   route.service = std::move(*service);
@@ -193,8 +189,7 @@ std::variant<Route, Answer> route_of(Method method, std::string_view target) {
   if (path.starts_with("/v1/query/"))
     return service_route(method, Action::query, behind("/v1/query/"), query);
   if (path.starts_with("/v1/services/")) return typed_route(method, behind("/v1/services/"), query);
-  if (path != "/openapi.yaml")
-    return problem(404, "There is nothing at this address; /openapi.yaml lists what there is.");
+  if (path != "/openapi.yaml") return problem(404, "No such path; see /openapi.yaml.");
   if (method != Method::get && method != Method::head) return wrong_method("GET, HEAD");
   Route route;
   route.action = Action::description;

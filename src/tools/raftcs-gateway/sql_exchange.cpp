@@ -152,7 +152,7 @@ SqlExchange::Next SqlExchange::finish() {
   if (size_ > kResultBytesMax)  // only a query has so much
     return problem(413, "The result is larger than 16 MiB. Ask for less at once, with LIMIT.");
   if (!keep_results())
-    return problem(500, "It was done, but the reply is none of an SQL service.", "done");
+    return problem(500, "The request ran, but the reply is not from an SQL service.", "done");
   if (has_more_) return after(raftcs_sql_protocol_more(protocol_.get(), more_of_, &turn_));
   return Answer{.type = kJsonType, .body = text_of(is_list_ ? results_ : results_[0]) + "\n"};
 }

@@ -59,10 +59,11 @@ std::optional<std::string> Tokens::add(std::string_view line) {
   for (std::string_view word; !(word = take_word(line, ", \t\r")).empty(); ++roles)
     if (!add_role(word, grant))
       return "'" + std::string(word.substr(0, 80)) +
-             "' is not a role here; there are read and write, also for one service, as write:kv";
+             "' is not a role here; the roles are read and write, also for one service, as "
+             "write:kv";
   if (roles == 0) return "TOKEN NAME ROLE[,ROLE...] is expected: it has no role";
   if (!grants_.emplace(digest(token), std::make_shared<Grant>(std::move(grant))).second)
-    return "the token has a line already";
+    return "the token is listed twice";
   return std::nullopt;
 }
 

@@ -17,7 +17,7 @@ namespace tools {
 
 EndOnSignal::EndOnSignal(int signals) {
   if (pipe2(end_, O_CLOEXEC) != 0)
-    throw Failure(kFailed, std::string("cannot make a pipe: ") + strerror(errno));
+    throw Failure(kFailed, std::string("cannot create a pipe: ") + strerror(errno));
   thread_ = std::thread([signals, ended = end_[0]] {
     pollfd fds[2] = {{signals, POLLIN, 0}, {ended, POLLIN | POLLHUP, 0}};
     while (poll(fds, 2, -1) < 0 && errno == EINTR) {

@@ -110,14 +110,14 @@ class Daemon {
     if (info.ssi_signo == SIGHUP) return reload.run();
     if (stopping_at_ms_ != 0) {
       if (tools::mono_ms() - stopping_at_ms_ < kOneSignalMs) return;
-      tools::log_line(RAFTCS_LOG_WARNING, "second signal: leaving without a graceful stop");
+      tools::log_line(RAFTCS_LOG_WARNING, "second signal: exiting without a graceful stop");
       std::fflush(nullptr);
       // Not by returning: to destroy the server waits for its threads, and one may be in a plugin
       // or a disk call that never ends. What was acknowledged is on the disk, as after SIGKILL.
       _exit(tools::kFailed);
     }
     stopping_at_ms_ = tools::mono_ms();
-    tools::log_line(RAFTCS_LOG_INFO, "stopping (once more to leave at once)");
+    tools::log_line(RAFTCS_LOG_INFO, "stopping (signal again to exit immediately)");
     tools::tell_service_manager("STOPPING=1");
     try {
       server_.stop();
@@ -220,7 +220,7 @@ int serve(const tools::ServerOptions& options) {
   if (!config.get("security.key").empty())
     reload.add("keys", [&server] {
       tools::expect(tools::kFailed, "", [&] { server.reload(); });
-      return std::string("they and the allow-list were read");
+      return std::string("reloaded with the allow list");
     });
   daemon.run(signals, reload);
   return tools::kDone;

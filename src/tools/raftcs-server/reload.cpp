@@ -14,7 +14,7 @@ void Reload::add(std::string what, std::function<std::string()> read) {
 }
 
 void Reload::run() const {
-  if (parts_.empty()) log_line(RAFTCS_LOG_INFO, "SIGHUP: there is nothing to read again");
+  if (parts_.empty()) log_line(RAFTCS_LOG_INFO, "SIGHUP: there is nothing to reload");
   for (const Part& part : parts_) {
     try {
       const std::string said = part.read();

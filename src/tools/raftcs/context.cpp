@@ -110,7 +110,7 @@ void add_name(CLI::App* command, std::string* name) {
           "idempotency key, such as order-4711-pay: a retry with the same key gets the first reply")
       ->check(CLI::Validator(
           [](const std::string& text) {
-            return text.empty() || text.size() > 128 ? "a name has 1 to 128 bytes" : "";
+            return text.empty() || text.size() > 128 ? "an idempotency key has 1 to 128 bytes" : "";
           },
           std::string()));
 }

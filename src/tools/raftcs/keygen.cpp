@@ -15,8 +15,8 @@ void add_keygen_command(CLI::App& app, Context& context) {
       if (status != RAFTCS_OK)
         throw Failure(status == RAFTCS_ERR_INVALID_ARGUMENT ? kUsage : kFailed,
                       "keygen: " + take_error(error, status));
-      write_out(*path + ".key is secret: the setting security.key of whoever it belongs to\n" +
-                    *path + ".pub is for the others: security.allow and security.server_keys\n",
+      write_out(*path + ".key is secret: the setting security.key of its owner\n" + *path +
+                    ".pub is for the others: security.allow and security.server_keys\n",
                 After::kDoing);
       return static_cast<int>(kDone);
     };

@@ -119,7 +119,7 @@ int parse_and_run(int argc, char** argv) {
     return tools::kDone;
   }
   if (!context.action) {
-    throw tools::Failure(tools::kUsage, "which command? raftcs --help lists them");
+    throw tools::Failure(tools::kUsage, "a command is required; raftcs --help lists them");
   }
   return context.action();
 }

@@ -146,7 +146,7 @@ TEST(CsvTable, FitsATableThatIsThere) {
   EXPECT_EQ(table.columns()[0].name, "Item");
   EXPECT_EQ(text_of(table.rows()), "2:|1|3:tea|2|");
   CsvTable numbers = table_of("item,price\na,\"1,5\"\n");
-  EXPECT_NE(refusal_of([&] { numbers.fit(columns); }).find("line 2: \"1,5\" is no number"),
+  EXPECT_NE(refusal_of([&] { numbers.fit(columns); }).find("line 2: \"1,5\" is not a number"),
             std::string::npos);
   CsvTable other = table_of("1,tea\n2,coffee\n");
   EXPECT_NE(refusal_of([&] { other.fit(columns); }).find("--no-header"), std::string::npos);

@@ -63,8 +63,7 @@ TEST(Explanation, NothingIsWrong) {
   EXPECT_EQ(e.answer, "nothing is wrong: there is a leader: member 1 leads in term 4 and serves");
   EXPECT_TRUE(e.facts.empty() && e.command.empty()) << all_of(e);
   EXPECT_TRUE(why_member_lags(facts, 3).is_well);
-  EXPECT_EQ(why_session_waits(facts).answer,
-            "nothing holds sessions up: a new one was open after 12 ms");
+  EXPECT_EQ(why_session_waits(facts).answer, "nothing blocks sessions: a new one opened in 12 ms");
 }
 
 TEST(Explanation, NoServerAnswers) {
@@ -75,10 +74,10 @@ TEST(Explanation, NoServerAnswers) {
   };
   const Case cases[] = {
       {"does not answer", "systemctl start raftcs-server", "tcp://127.0.0.1:7001"},
-      {"cannot be reached: the server there asks for a key: set security.key and "
+      {"cannot be reached: the server asks for a key: set security.key and "
        "security.server_keys",
        "raftcs --key FILE --server-key FILE,... status", ""},
-      {"cannot be reached: the server there does not allow the key K: its security.allow has no "
+      {"cannot be reached: the server does not allow the key K: its security.allow has no "
        "line for it",
        "systemctl reload raftcs-server  # after a line for this key", "tcp://127.0.0.1:7001"},
       {"cannot be reached: the name '127.0.0.1' cannot be resolved: it has no address",
@@ -207,7 +206,7 @@ TEST(Explanation, FullDisks) {
   const Explanation e = why_session_waits(facts_of(alone));
   ASSERT_FALSE(e.facts.empty());
   EXPECT_EQ(e.facts[0],
-            "commands end with NO_SPACE, queries are answered: the disks of 1 of 1 voters are "
+            "commands fail with NO_SPACE, queries are answered: the disks of 1 of 1 voters are "
             "nearly full");
   EXPECT_EQ(e.command, "df -h");
   EXPECT_EQ(e.where, "member 1");
@@ -271,7 +270,7 @@ TEST(Explanation, ATryThatWasHurriedBlamesNobody) {
       EXPECT_TRUE(e.is_well) << all_of(e);
       EXPECT_TRUE(says(e, "--timeout left 655 ms to open a session")) << all_of(e);
     }
-    EXPECT_EQ(why_session_waits(facts).answer, "nothing at the servers holds sessions up");
+    EXPECT_EQ(why_session_waits(facts).answer, "nothing on the servers blocks sessions");
     facts.session_try->is_hurried = false;
     EXPECT_EQ(what_is_wrong(facts).answer, "sessions wait, or their commands do");
   }
@@ -349,14 +348,14 @@ TEST(Explanation, AMemberThatGetsStateFiles) {
   for (const Explanation& e :
        {why_member_lags(facts_of(nodes), 3), what_is_wrong(facts_of(nodes))}) {
     EXPECT_FALSE(e.is_well);
-    EXPECT_EQ(e.answer, "member 3 gets the state files of service shop: 1.2 of 5.0 GB");
+    EXPECT_EQ(e.answer, "member 3 is fetching the state files of service shop: 1.2 of 5.0 GB");
     EXPECT_EQ(e.command, "") << all_of(e);
   }
   EXPECT_TRUE(why_member_lags(facts_of(nodes), 1).is_well);
   silence(nodes[2]);  // then who gives them tells
   files(1, copy("to", 3, 4'100'000, 12'000'000));
   EXPECT_EQ(why_member_lags(facts_of(nodes), 3).answer,
-            "member 3 gets the state files of service shop: 4.1 of 12.0 MB");
+            "member 3 is fetching the state files of service shop: 4.1 of 12.0 MB");
 
   nodes = cluster();
   nodes[0].status["store_us"] = 1'200;

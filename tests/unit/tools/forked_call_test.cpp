@@ -33,8 +33,8 @@ TEST(Apart, NamesACrashAnExitAndAHang) {
   };
   EXPECT_EQ(in("apply", 60'000, [] { std::abort(); }), "crashed (Aborted) in apply at entry 7");
   EXPECT_EQ(in("query", 60'000, [] { _exit(0); }),
-            "ended the process with exit code 0 in query at entry 7");
-  EXPECT_EQ(in("timer", 300, [] { pause(); }), "has not come back for 300 ms in timer at entry 7");
+            "exited the process with code 0 in query at entry 7");
+  EXPECT_EQ(in("timer", 300, [] { pause(); }), "has not returned for 300 ms in timer at entry 7");
 }
 
 TEST(Apart, OnlyTheForeignPartHasALimit) {

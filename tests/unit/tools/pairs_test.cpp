@@ -68,7 +68,7 @@ TEST(PairLines, WhatMayBeMeantOtherwiseIsKeptAndTold) {
   EXPECT_EQ(read.pairs[5], (std::pair<std::string, std::string>(" f", " ")));
   ASSERT_EQ(read.notes.size(), 3u);
   EXPECT_EQ(read.notes[0].rfind("line 1 (and 1 more) has double quotes", 0), 0u) << read.notes[0];
-  EXPECT_EQ(read.notes[1].rfind("line 6 has a blank beside its key", 0), 0u) << read.notes[1];
+  EXPECT_EQ(read.notes[1].rfind("line 6 has whitespace around its key", 0), 0u) << read.notes[1];
   EXPECT_EQ(read.notes[2].rfind("line 3 is not UTF-8", 0), 0u) << read.notes[2];
   EXPECT_EQ(read_pair_lines("\"a\"\t\"1\"\n").notes.size(), 1u);  // all fields in quotes
   EXPECT_TRUE(read_pair_lines("a\tM\xc3\xbcnchen \xf0\x9f\x98\x80\n").notes.empty());

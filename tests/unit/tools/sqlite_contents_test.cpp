@@ -131,7 +131,8 @@ TEST_F(SqliteContents, VirtualTablesAreFilledThroughThemselves) {
                       R"(insert into "r"(rowid,"id","x0","x1") values(?,?,?,?))",
                   }));
   write("create virtual table g using fts5(a, content = '')");
-  EXPECT_NE(refusal().find("table g has an index of texts"), std::string::npos) << refusal();
+  EXPECT_NE(refusal().find("table g is a contentless full-text index"), std::string::npos)
+      << refusal();
 }
 
 TEST_F(SqliteContents, WhatCannotBeReadSaysWhatToDo) {

@@ -12,18 +12,18 @@ namespace tools {
 namespace {
 
 std::string text_of_log(const std::string& path, const Json& log) {
-  return path + ": whole, up to entry " + cell_of(log["last_index"]) + "\ncluster " +
+  return path + ": intact, up to entry " + cell_of(log["last_index"]) + "\ncluster " +
          cell_of(log["cluster"]) + ", " + time_text(log["wall_time_ms"]) + "\n";
 }
 
 std::string text_of_archive(const std::string& path, const Json& archive) {
-  std::string text = path + ": whole, entries " + cell_of(archive["first_index"]) + " to " +
+  std::string text = path + ": intact, entries " + cell_of(archive["first_index"]) + " to " +
                      cell_of(archive["last_index"]) + "\ncluster " + cell_of(archive["cluster"]) +
                      ", " + time_text(archive["backups"][0]["wall_time_ms"]) + " to " +
                      time_text(archive["wall_time_ms"]) + "\n";
   for (const Json& gap : archive["gaps"])
     text += "entries " + cell_of(gap["first_index"]) + " to " + cell_of(gap["last_index"]) +
-            " are missing: no moment between them can be restored\n";
+            " are missing: no point in time between them can be restored\n";
   return text;
 }
 
@@ -100,8 +100,7 @@ void add_backup_commands(CLI::App& app, Context& context) {
       context.action = [&context, follow] { return follow_log(context, *follow); };
       return;
     }
-    if (file->empty())
-      throw Failure(kUsage, "where is the backup to be written? Give FILE or --follow DIR");
+    if (file->empty()) throw Failure(kUsage, "no backup destination: give FILE or --follow DIR");
     context.action = [&context, file] { return run_backup(context, *file); };
   });
   CLI::App* verify = backup->add_subcommand("verify", "check every byte of a backup");

@@ -71,7 +71,7 @@ Json read_part(Session& session, const std::string& source, const std::string& v
 }
 
 void end_if_interrupted() {
-  if (interrupted()) throw Failure(kFailed, "interrupted: nothing of it was kept");
+  if (interrupted()) throw Failure(kFailed, "interrupted: the partial backup was discarded");
 }
 
 // Identifies a transfer to the member, which cannot merge state files until the transfer ends.
@@ -111,7 +111,7 @@ void read_parts(const Context& context, const std::string& source, const std::st
     const Json part = read_part(session, source, verb, which);
     if (part.value("last", false)) hold.has_read_all();
     const auto data = from_base64(part.value("data", ""));
-    if (!data || data->empty()) throw Failure(kFailed, source + " sent an impossible answer");
+    if (!data || data->empty()) throw Failure(kFailed, source + " sent an invalid answer");
     const size_t size = std::min<uint64_t>(data->size(), end - at);
     target.write(std::string_view(*data).substr(0, size));
     at += size;
@@ -152,7 +152,7 @@ Json state_of(const Context& context, const std::string& source, const std::stri
     which["index"] = state["index"];
     usleep(kPauseMs * 1'000);
   }
-  throw Failure(kUnavailable, source + " has not saved the state of service " + service);
+  throw Failure(kUnavailable, source + " has not checkpointed service " + service);
 }
 
 Json read_state_file(const Context& context, const std::string& source, const std::string& service,
@@ -221,7 +221,9 @@ Json leader_status(const Context& context) {
     at = at.empty() ? status.value("leader_address", "") : "";
     usleep(kPauseMs * 1'000);
   } while (context.left_ms() > 1);
-  throw Failure(kUnavailable, "no leader serves, so nobody knows what is done; see raftcs status");
+  throw Failure(
+      kUnavailable,
+      "cannot determine the commit index: no leader is available. Run 'raftcs status' for details");
 }
 
 namespace {
@@ -241,9 +243,9 @@ Json fetch_from_any(const Context& context, BackupTarget& target, const FetchFro
     } catch (const Failure& failure) {
       if (!target.restart())
         throw Failure(failure.exit_code(),
-                      failure.what() + std::string("; what was written is no backup"));
+                      failure.what() + std::string("; what was written is not a backup"));
       if (i + 1 == sources.size() || interrupted()) throw;
-      std::fprintf(stderr, "raftcs: %s; the next member is asked\n", failure.what());
+      std::fprintf(stderr, "raftcs: %s; trying the next member\n", failure.what());
     }
   }
 }

@@ -68,7 +68,7 @@ class Follower {
       } catch (const Final&) {
         throw;
       } catch (const Failure& failure) {
-        say(std::string(failure.what()) + "; it is tried again");
+        say(std::string(failure.what()) + "; retrying");
         ++turn_;
         news_ms_ = 0;
         pause(kTryAgainMs);
@@ -100,7 +100,7 @@ class Follower {
 
   void open_directory() {
     if (::mkdir(options_.directory.c_str(), 0700) != 0 && errno != EEXIST)
-      fail("cannot make " + options_.directory);
+      fail("cannot create " + options_.directory);
     directory_fd_ = ::open(options_.directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory_fd_ < 0) fail("cannot open " + options_.directory);
     lock(directory_fd_, "another process");
@@ -114,7 +114,7 @@ class Follower {
     if (::flock(fd, LOCK_EX | LOCK_NB) == 0) return;
     if (errno == EWOULDBLOCK) throw Final(options_.directory + " is being written by " + other);
     say(options_.directory + " cannot be locked (" + strerror(errno) +
-        "): nobody else may write to it");
+        "): make sure that no other process writes to it");
   }
 
   std::string path_of(const char* kind, uint64_t index) const {
@@ -156,7 +156,7 @@ class Follower {
         last_ = std::max(last_, last);
         first = log->index;
       } catch (const Failure& failure) {
-        say(std::string(failure.what()) + "; the archive begins anew behind it");
+        say(std::string(failure.what()) + "; the archive resumes with a new backup");
         break;
       }
     }
@@ -216,8 +216,8 @@ class Follower {
     const Json part = parse_reply(reply, "log_read");
     const std::string cluster = part.value("cluster", "");
     if (!cluster_.empty() && cluster != cluster_)
-      throw Final(options_.directory + " is of cluster " + cluster_ + ", and this is " + cluster +
-                  ": give another directory");
+      throw Final(options_.directory + " belongs to cluster " + cluster_ + ", and this is " +
+                  cluster + ": give another directory");
     cluster_ = cluster;
     const std::string data = from_base64(part.value("data", "")).value_or("");
     if (!data.empty()) {
@@ -239,15 +239,15 @@ class Follower {
     asked_[source_] = why;
     // One that does not answer is not asked again, or it would hold up all further backups.
     for (const std::string& other : sources_)
-      if (asked_.emplace(other, "it has not given it").second) {
+      if (asked_.emplace(other, "the member did not send it").second) {
         source_ = other;
         return;
       }
     std::string reasons;
     for (const auto& [member, reason] : std::exchange(asked_, {}))
       reasons.append("; ").append(member).append(": ").append(reason);
-    say("no member gives what follows entry " + std::to_string(last_) +
-        ", so no moment from there to the next backup can be restored" + reasons);
+    say("no member has the log after entry " + std::to_string(last_) +
+        ", so no point in time from there to the next backup can be restored" + reasons);
     last_ = 0;
     backup_due_ = true;
   }
@@ -257,7 +257,7 @@ class Follower {
     if (log_fd_ >= 0) ::close(log_fd_);
     const std::string path = path_of("log", first);
     log_fd_ = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (log_fd_ < 0) fail("cannot make " + path);
+    if (log_fd_ < 0) fail("cannot create " + path);
     begins_anew_ = false;
     append(head);
     sync();

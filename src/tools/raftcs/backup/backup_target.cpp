@@ -76,12 +76,12 @@ Destination destination_of(const std::string& name) {
     if (own < 0) fail_with_errno("cannot write to " + name);
     return {{}, own};
   }
-  refuse(name, "a symbolic link that leads nowhere");
+  refuse(name, "a dangling symbolic link");
 }
 
 NewFile::NewFile(const std::string& part) : part_(part) {
   fd_ = ::open(part_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (fd_ < 0) fail_with_errno("cannot make " + part_);
+  if (fd_ < 0) fail_with_errno("cannot create " + part_);
   if (::flock(fd_, LOCK_EX | LOCK_NB) != 0) {
     ::close(fd_);
     throw LocalFailure(part_ + " is being written by another process");
@@ -117,7 +117,7 @@ void NewFile::sync() {
 }
 
 void NewFile::publish(const std::string& path) {
-  if (::rename(part_.c_str(), path.c_str()) != 0) fail_with_errno("cannot make " + path);
+  if (::rename(part_.c_str(), path.c_str()) != 0) fail_with_errno("cannot create " + path);
   done_ = true;
   sync_directory_of(path);
 }
@@ -134,9 +134,9 @@ void Stream::write(std::string_view bytes) {
       pollfd room{fd_, POLLOUT, 0};
       (void)::poll(&room, 1, -1);
     } else if (errno != EINTR) {
-      fail_with_errno("the backup broke off");
+      fail_with_errno("the backup was aborted");
     }
-    if (interrupted()) throw LocalFailure("interrupted: what was written is no backup");
+    if (interrupted()) throw LocalFailure("interrupted: what was written is not a backup");
   }
 }
 

@@ -18,23 +18,22 @@ void explain(const Json& r, After after) {
     if (member["id"] != r["node"])
       others += (others.empty() ? "" : ", ") + cell_of(member["id"]) + " (" +
                 cell_of(member["peer_address"]) + ")";
-  write_out(
-      "node " + cell_of(r["node"]) + " of cluster " + cell_of(r["cluster"]) + "\n" +
-          "kept:    everything up to index " + cell_of(r["last_index"]) + ", term " +
-          cell_of(r["last_term"]) + "\n" +
-          "lost:    whatever only the other members hold, also what was acknowledged to "
-          "clients\n" +
-          "         the other members: " + others +
-          "; they can only come back with empty "
-          "directories\n" +
-          "         up to " + cell_of(r["sessions_ended"]) +
-          " sessions: they end, and their "
-          "clients are refused; what they had not heard an answer to stays unknown\n" +
-          (r.value("reseed", false)
-               ? "marked:  it was to begin anew without its data (member reseed): that may be "
-                 "wrong. Take another survivor if there is one; --yes takes the mark away\n"
-               : ""),
-      after);
+  write_out("node " + cell_of(r["node"]) + " of cluster " + cell_of(r["cluster"]) + "\n" +
+                "kept:    everything up to index " + cell_of(r["last_index"]) + ", term " +
+                cell_of(r["last_term"]) + "\n" +
+                "lost:    whatever only the other members hold, also what was acknowledged to "
+                "clients\n" +
+                "         the other members: " + others +
+                "; they can only come back with empty "
+                "directories\n" +
+                "         up to " + cell_of(r["sessions_ended"]) +
+                " sessions: they end, and their clients are refused; the outcome of their "
+                "unanswered commands stays unknown\n" +
+                (r.value("reseed", false)
+                     ? "marked:  a reseed is pending (member reseed), so its data may be wrong. "
+                       "Use another survivor if there is one; --yes cancels the reseed\n"
+                     : ""),
+            after);
 }
 
 int run(const Context& context, const std::string& data_dir, bool yes) {
@@ -60,7 +59,7 @@ int run(const Context& context, const std::string& data_dir, bool yes) {
     return kFailed;
   }
   std::fprintf(stderr,
-               "raftcs: the directory is a cluster of one now, cluster %s; start its server "
+               "raftcs: the directory is a single-node cluster now, cluster %s; start its server "
                "without --cluster, then let new nodes join\n",
                cell_of(r["new_cluster"]).c_str());
   return kDone;

@@ -90,7 +90,7 @@ void add_service_commands(CLI::App& app, Context& context) {
   create->callback([&context, name, type] {
     context.action = [&context, name, type] {
       Json answer = ask(context, {}, "service_create", {{"name", *name}, {"type", *type}});
-      std::string text = "service " + *name + " is there";
+      std::string text = "service " + *name + " exists";
       if (const std::string silent = answer.value("not_asked", ""); !silent.empty())
         text += ". It cannot run on members that lack its plugin, and not all could be checked: " +
                 silent;
@@ -167,7 +167,7 @@ void add_admin_commands(CLI::App& app, Context& context) {
       Json answer = ask(context, context.endpoint_list().front(), "drain", {{"on", !*off}});
       return print_answer(context, answer,
                           *off ? "the node may lead again"
-                               : "the node does not lead; stop it, or: raftcs drain --off");
+                               : "the node is not the leader; stop it, or: raftcs drain --off");
     };
   });
   add_session_commands(app, context);

@@ -66,7 +66,7 @@ uint64_t member_of(const Question& question) {
   const char* end = question.which.data() + question.which.size();
   const auto [stop, error] = std::from_chars(question.which.data(), end, id);
   if (error != std::errc() || stop != end || id == 0)
-    throw Failure(kUsage, "which member? For example: raftcs explain member 3");
+    throw Failure(kUsage, "a member id is required, for example: raftcs explain member 3");
   return id;
 }
 
@@ -115,7 +115,7 @@ int run_explain(const Context& context, const Question& question) {
     for (size_t i = 0; i < explanation.facts.size(); ++i)
       text += "  " + std::to_string(i + 1) + ". " + explanation.facts[i] + "\n";
     if (!explanation.command.empty())
-      text += (explanation.where.empty() ? "do: " : "do, at " + explanation.where + ": ") +
+      text += (explanation.where.empty() ? "run: " : "run on " + explanation.where + ": ") +
               explanation.command + "\n";
     write_out(text);
   }

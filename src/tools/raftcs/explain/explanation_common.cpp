@@ -47,7 +47,7 @@ std::string copies_text(const NodeAnswer& node, const char* way, uint64_t id,
     if (copies == files.end()) return;
     for (const Json& copy : *copies)
       if (copy.contains(way) && (id == 0 || number(copy, way) == id))
-        text += say(text.empty() ? "" : "; ", to.name(), " gets the state files of service ",
+        text += say(text.empty() ? "" : "; ", to.name(), " is fetching the state files of service ",
                     service, ": ", part_text(copy));
   });
   return text;

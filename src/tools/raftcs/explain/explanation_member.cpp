@@ -65,7 +65,7 @@ void add_applying(Explanation& e, const Facts& facts, const ClusterView& view,
   const uint64_t waiting = commit - number(status, "applied");
   if (waiting <= kLagNone) return;
   e.facts.push_back(say("it has stored more than it has applied: ", waiting,
-                        " entries wait for its state machines, which do ",
+                        " entries wait for its state machines, which apply ",
                         per_second(facts, *member.asked, "applied"), " a second"));
   suggest(e, command_at(view, "top"));
 }
@@ -147,7 +147,7 @@ Explanation why_member_lags(const Facts& facts, uint64_t id) {
   if (has_what_others_lack(facts, view, *member)) return explain_only_copy(view, *member);
   if (view.leader == nullptr) {
     e = why_no_leader(facts);
-    e.answer = say(member->name(), " gets nothing new: ", e.answer);
+    e.answer = say(member->name(), " receives no new entries: ", e.answer);
     return e;
   }
   const std::string files = files_on_their_way(view, *member);

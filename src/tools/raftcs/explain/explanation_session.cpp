@@ -22,7 +22,7 @@ void add_full_disks(Explanation& e, const ClusterView& view) {
     }
   }
   if (full < view.needed()) return;
-  e.facts.push_back(say("commands end with NO_SPACE, queries are answered: the disks of ", full,
+  e.facts.push_back(say("commands fail with NO_SPACE, queries are answered: the disks of ", full,
                         " of ", view.count_voters(false), " voters are nearly full"));
   e.facts.insert(e.facts.end(), disks.facts.begin(), disks.facts.end());
   suggest(e, disks.command, disks.where);
@@ -109,7 +109,7 @@ Explanation why_session_waits(const Facts& facts) {
   if (const auto& tried = facts.session_try; tried && !tried->connected) {
     if (e.facts.empty() && proves_nothing(*tried)) {
       e.is_well = true;
-      e.answer = "nothing at the servers holds sessions up";
+      e.answer = "nothing on the servers blocks sessions";
       e.facts.push_back(say("--timeout left ", seconds_text(tried->took_ms),
                             " to open a session, which was not enough: ask again with more time"));
       return e;
@@ -121,9 +121,9 @@ Explanation why_session_waits(const Facts& facts) {
   }
   e.is_well = e.facts.empty();
   e.answer = !e.is_well          ? "sessions wait, or their commands do"
-             : facts.session_try ? say("nothing holds sessions up: a new one was open after ",
+             : facts.session_try ? say("nothing blocks sessions: a new one opened in ",
                                        facts.session_try->took_ms, " ms")
-                                 : std::string("nothing at the servers holds this session up");
+                                 : std::string("nothing on the servers blocks this session");
   return e;
 }
 

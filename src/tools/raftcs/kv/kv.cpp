@@ -165,10 +165,10 @@ void add_cas(CLI::App& parent, Context& context) {
   command->add_flag("--remove", kv->remove, "delete the key instead")->excludes(value);
   finish(command, context, [&context, kv, expected, value] {
     if (expected->count() == 0 && !kv->expect_absent) {
-      throw Failure(kUsage, "kv cas: say what the key must hold: --expect TEXT or --absent");
+      throw Failure(kUsage, "kv cas: specify the expected value: --expect TEXT or --absent");
     }
     if (value->count() == 0 && !kv->remove) {
-      throw Failure(kUsage, "kv cas: say what to write: --value TEXT or --remove");
+      throw Failure(kUsage, "kv cas: specify what to write: --value TEXT or --remove");
     }
     using Maybe = std::optional<std::string>;
     return run_command(context, *kv,

@@ -76,7 +76,7 @@ struct Comparison {
 
 std::string make_mark(const std::string& path) {
   std::ofstream out(path, std::ios::app);  // what is there stays
-  return out ? std::string() : "cannot make " + path;
+  return out ? std::string() : "cannot create " + path;
 }
 
 Comparison compare(Session& session, const BulkOptions& bulk, const Pairs& pairs) {
@@ -282,9 +282,9 @@ int run_count(const Context& context, const BulkOptions& bulk) {
   }
   if (tally.exit_code() != kDone) {
     throw Failure(tally.exit_code(),
-                  "kv count: the first that did not end well: " + tally.first_error);
+                  "kv count: first failure: " + tally.first_error);
   }
-  if (sent < bulk.times) throw Failure(kFailed, "kv count: interrupted before the last");
+  if (sent < bulk.times) throw Failure(kFailed, "kv count: interrupted before the last increment");
   return kDone;
 }
 

@@ -51,7 +51,7 @@ std::string refusal(const WatchOptions& watch, const raftcs::Event& reply) {
   if (reply.app_code() == RAFTCS_KV_CODE_FORGOTTEN) {
     const auto [oldest] = raftcs::unpack<uint64_t>(reply.data());
     text += ". The oldest is " + std::to_string(oldest) +
-            "; without --from the watch begins with the keys that are there";
+            "; without --from the watch begins with the existing keys";
   }
   return text;
 }
@@ -71,8 +71,7 @@ void go_on(Session& session, WatchOptions watch, uint64_t version) {
     begin(session, watch);
   } catch (const Failure& failure) {
     throw Failure(kFailed,
-                  "the watch has ended, as too many changes were not taken in time, and "
-                  "does not go on: " +
+                  "the watch fell too far behind and cannot resume: " +
                       std::string(failure.what()));
   }
 }
@@ -115,7 +114,7 @@ void follow(const Context& context, const WatchOptions& watch, Session& session)
     ++seen;
   }
   if (watch.count > seen && !interrupted()) {
-    throw Failure(kFailed, "only " + std::to_string(seen) + " changes in the time given");
+    throw Failure(kFailed, "only " + std::to_string(seen) + " changes before the timeout");
   }
 }
 
@@ -127,7 +126,7 @@ int run_watch(const Context& context, const WatchOptions& watch) {
   std::fprintf(stderr, "watching %s\n", tsv_escape(watch.key).c_str());
   follow(context, watch, session);
   expect_ok(session.submit(watch.service, pack("unwatch", watch.key, watch.prefix)),
-            "taking the watch back");
+            "cancelling the watch");
   return kDone;
 }
 

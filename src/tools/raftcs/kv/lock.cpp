@@ -64,7 +64,7 @@ class Holder {
     while (fence == 0) {
       if (g_signal != 0) return 128 + g_signal;
       if (mono_ms() >= end_ms) {
-        std::fprintf(stderr, "raftcs: another holds the lock \"%s\"\n", name().c_str());
+        std::fprintf(stderr, "raftcs: another session holds the lock \"%s\"\n", name().c_str());
         return kNotInTime;
       }
       if (look(std::min<int64_t>(200, end_ms - mono_ms()))) fence = ask();
@@ -134,7 +134,7 @@ class Holder {
         command.send(signal);
       }
       if (!lost_ && !at_risk_) continue;
-      std::fprintf(stderr, "raftcs: the lock \"%s\" %s; ending the command\n", name().c_str(),
+      std::fprintf(stderr, "raftcs: the lock \"%s\" %s; terminating the command\n", name().c_str(),
                    lost_ ? "is lost" : "may be lost soon, as the cluster does not answer");
       // At risk is the last 15 % of the session's time.
       command.end(lost_ ? 0 : lock_.session_timeout_ms / 20);

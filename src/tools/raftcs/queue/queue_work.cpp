@@ -175,7 +175,7 @@ class Work {
   void tell_of_lost_session() {
     const uint64_t lost = worker_.client().info().sessions_lost;
     if (lost != std::exchange(sessions_lost_, lost))
-      std::fprintf(stderr, "raftcs: the session has expired; working on in a new one\n");
+      std::fprintf(stderr, "raftcs: the session has expired; continuing in a new one\n");
   }
 
   void print(const raftcs::Job& job, const char* result, int exit_code) const {

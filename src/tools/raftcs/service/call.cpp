@@ -47,7 +47,7 @@ std::string payload_of(const CallOptions& call) {
 
 int run_call(const Context& context, const CallOptions& call) {
   if (call.query && !call.name.empty())
-    throw Failure(kUsage, "--name is for commands: a query may be asked as often as you like");
+    throw Failure(kUsage, "--name is for commands: a query needs no idempotency key");
   std::string payload = payload_of(call);
   Session session(context.endpoint_list(), context.timeout_ms);
   call.query ? session.open_for(call.fresh) : session.open();

@@ -99,7 +99,7 @@ int upgrade_service(const Context& context, const Upgrade& wish) {
                                cell_of(plan["version"]);
   if (changes && !wish.dry_run && !wish.yes) {
     if (!is_wanted("service " + wish.name + " will run version " + cell_of(plan["version"]) +
-                   is_final + ". Go on?"))
+                   is_final + ". Continue?"))
       throw Failure(kFailed, "nothing was changed");
     context.restart_timeout();
   }

@@ -45,13 +45,13 @@ int drop_service(const Context& context, const std::string& name, const Wish& wi
     context.restart_timeout();
   }
   const Json answer = ask(context, "service_drop", {{"name", name}});
-  return tell(context, answer, true, "service " + name + " is gone");
+  return tell(context, answer, true, "service " + name + " was dropped");
 }
 
 int rename_service(const Context& context, const std::string& name, const std::string& to) {
   const Json answer = ask(context, "service_rename", {{"name", name}, {"to", to}});
   return tell(context, answer, true,
-              "service " + name + " is named " + to + ": clients that ask for " + name +
+              "service " + name + " was renamed to " + to + ": clients that ask for " + name +
                   " are refused from now on");
 }
 
@@ -88,10 +88,11 @@ int raise_level(const Context& context, const Wish& wish) {
   const bool changes = plan["level"] != plan["from"];
   if (!changes) return tell(context, plan, false, "the cluster is at level " + to + " already");
   const std::string is_final =
-      "level " + to + ". That is final: members of older releases of raftcs cannot take part then";
+      "level " + to +
+      ". That is final: members of older releases of raftcs can no longer participate";
   if (wish.dry_run) return tell(context, plan, false, "the cluster would go to " + is_final);
   if (!wish.yes) {
-    if (!is_wanted("The cluster will go to " + is_final + ". Go on?"))
+    if (!is_wanted("The cluster will go to " + is_final + ". Continue?"))
       throw Failure(kFailed, "nothing was changed");
     context.restart_timeout();
   }

@@ -85,8 +85,8 @@ class CsvReader {
       return std::nullopt;
     }
     throw Failure(kUsage, "line " + std::to_string(begun) +
-                              " has a double quote that nothing ends; one that is meant is "
-                              "written twice, in a cell with quotes around it");
+                              " has a double quote that is never closed; write a literal quote "
+                              "twice, inside a quoted field");
   }
 
   void end_line() {

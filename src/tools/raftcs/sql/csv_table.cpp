@@ -271,7 +271,7 @@ std::string CsvTable::type_of(size_t column) {
                      terminal_text(*other->cells[column]) +
                      " as written; to have numbers, create the table with a REAL column");
   else if (2 * (integers + reals) >= values)
-    notes_.push_back(name + " was kept as text: most of it are numbers, but line " +
+    notes_.push_back(name + " was kept as text: most values are numbers, but line " +
                      std::to_string(other->line) + " has \"" +
                      terminal_text(*other->cells[column]) + "\"");
   return "TEXT";
@@ -297,7 +297,7 @@ void CsvTable::read_numbers(size_t column) {
     if (!is_decimal(number)) {
       const bool may_be_comma = numeric_kind(with_point(text)) != Numeric::kNo;
       refuse_line(row.line,
-                  ": \"" + terminal_text(text) + "\" is no number, and column " +
+                  ": \"" + terminal_text(text) + "\" is not a number, and column " +
                       terminal_text(columns_[column].name) + " has numbers" +
                       (may_be_comma ? ". If it has a decimal comma, give --decimal-comma" : ""));
     }

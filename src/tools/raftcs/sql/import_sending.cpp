@@ -18,12 +18,12 @@ namespace {
   if (refusal != nullptr && refusal->statement() < source.count)
     text = source.place(refusal->statement()) + ": " + text;
   if (failure.exit_code() == kUnknown)
-    text += ". The same command finds out, and does the rest";
+    text += ". Repeat the command to check and resume the import";
   else if (begun == 0)
     text += ". Nothing was imported";
   else
-    text += ". What stands before " + source.place(begun) +
-            " is imported; the same command goes on there";
+    text +=
+        ". Everything before " + source.place(begun) + " is imported; repeat the command to resume";
   throw Failure(failure.exit_code(), text);
 }
 
@@ -42,9 +42,9 @@ void send_import(SqlService& service, const ImportSource& source) {
   if (begin == 0 && source.check) source.check();
   if (source.on_done) source.on_done(0, begin);
   if (begin == source.count)
-    tell_note("all of it was there already, from an import that was interrupted");
+    tell_note("an interrupted import had already imported everything");
   else if (begin > 0)
-    tell_note("goes on at " + source.place(begin) + ", where this import was interrupted");
+    tell_note("resuming at " + source.place(begin) + ", where this import was interrupted");
   SqlBatches batches(service);
   try {
     Progress bar("importing", source.count);
@@ -72,8 +72,9 @@ void send_import(SqlService& service, const ImportSource& source) {
   try {
     progress.finish(service);
   } catch (const Failure& failure) {
-    throw Failure(failure.exit_code(), std::string(failure.what()) +
-                                           ". All is imported, and the same command tidies up");
+    throw Failure(
+        failure.exit_code(),
+        std::string(failure.what()) + ". Everything is imported; repeat the command to clean up");
   }
 }
 

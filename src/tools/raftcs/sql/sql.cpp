@@ -58,14 +58,15 @@ int run_sql(const Context& context, const SqlOptions& options) {
   }
   const std::vector<Statement> statements = statements_of(options.sql);
   if (!options.name.empty() && statements.size() != 1)
-    throw Failure(
-        kUsage, "--name is for one statement, and these are " + std::to_string(statements.size()));
+    throw Failure(kUsage, "--name is for one statement, but the input has " +
+                              std::to_string(statements.size()));
   service.name_command(options.name);
   SqlRunner runner(context, service, false);
   if (statements.size() != 1) {
     if (!options.parameters.empty())
-      throw Failure(kUsage, "values are for the question marks of one statement, and these are " +
-                                std::to_string(statements.size()));
+      throw Failure(kUsage,
+                    "values are for the question marks of one statement, but the input has " +
+                        std::to_string(statements.size()));
     runner.run(statements);
     return kDone;
   }

@@ -28,16 +28,16 @@ void check_beside(const std::string& path) {
   for (const char* ending : {"-wal", "-journal"})
     if (const std::string beside = path + ending;
         fs::exists(beside, none) && fs::file_size(beside, none) > 0)
-      throw Failure(kUsage, terminal_text(beside) +
-                                " is there: a program has such a database open, or ended before it "
-                                "closed it. Choose another name, or remove that file if nobody "
-                                "needs it");
+      throw Failure(kUsage,
+                    terminal_text(beside) +
+                        " exists: a program has the database open, or exited without closing it. "
+                        "Choose another name, or remove that file if it is not needed");
 }
 
 void check_free(const std::string& path, bool replaces) {
   std::error_code none;
   if (!replaces && fs::exists(path, none))
-    throw Failure(kUsage, terminal_text(path) + " is there already; --force replaces it");
+    throw Failure(kUsage, terminal_text(path) + " already exists; --force replaces it");
 }
 
 void check_type(const Context& context, const std::string& service) {

@@ -141,7 +141,7 @@ void print_changes(const Context& context, const std::string& service, raftcs_sq
     ++seen;
   }
   if (options.count > seen && !interrupted())
-    throw Failure(kFailed, "only " + std::to_string(seen) + " changes in the time given");
+    throw Failure(kFailed, "only " + std::to_string(seen) + " changes before the timeout");
 }
 
 }  // namespace

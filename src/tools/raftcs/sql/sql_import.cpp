@@ -45,9 +45,10 @@ bool is_sqlite(const std::string& path) {
   const bool is_named_so = std::any_of(std::begin(kSqliteNames), std::end(kSqliteNames),
                                        [&](const char* ending) { return path.ends_with(ending); });
   if (!file || !is_named_so) return false;
-  throw Failure(kUsage, path + (size == 0 ? " is empty: there is nothing to import"
-                                          : " is no SQLite file, or an encrypted one, which needs "
-                                            "a copy without encryption"));
+  throw Failure(
+      kUsage,
+      path + (size == 0 ? " is empty: there is nothing to import"
+                        : " is not an SQLite file, or is encrypted and must be decrypted first"));
 }
 
 size_t after_sql_comments(std::string_view text) {
@@ -219,7 +220,7 @@ void import_csv(const Context& context, SqlService& service, const std::string& 
     return i > 1 ? pack_sql({}, all[i - 1].cells) : pack_sql(insert, all[0].cells);
   };
   send_import(service, source);
-  if (existing.empty()) tell_note("made the table " + made);
+  if (existing.empty()) tell_note("created the table " + made);
   if (context.json())
     print_json({{"table", table}, {"rows", all.size()}, {"created", existing.empty()}},
                After::kDoing);
@@ -266,7 +267,7 @@ int import_file(const Context& context, SqlService& service, const ImportOptions
     return kDone;
   }
   if (options.table.empty() && is_stream)
-    throw Failure(kUsage, "say which table the rows are for: import - TABLE");
+    throw Failure(kUsage, "specify the target table: import - TABLE");
   if (begins_with_sql(text) && options.separator.empty())
     throw Failure(kUsage,
                   "the input is SQL, not CSV: import it without a table name, from a file that "

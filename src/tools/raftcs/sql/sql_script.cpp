@@ -35,7 +35,7 @@ std::string effect_of(const std::vector<Statement>& statements, size_t begun, bo
   if (statements.size() < 2 || begun >= statements.size()) return {};
   const std::string line = "line " + std::to_string(statements[begun].line);
   if (!has_changed) return is_unknown ? "" : ". Nothing has changed";
-  return ". What stands before " + line + " has taken effect" +
+  return ". Everything before " + line + " has taken effect" +
          (is_unknown ? "" : ", and nothing from there on");
 }
 
@@ -50,7 +50,7 @@ std::vector<ScriptPart> parts_of(const std::vector<Statement>& statements) {
   for (size_t i = 0; i < statements.size(); ++i) {
     const Statement& statement = statements[i];
     if (statement.text.starts_with('.'))
-      refuse_script(statement, "commands with a point are for the shell, not for scripts");
+      refuse_script(statement, "dot commands are for the shell, not for scripts");
     switch (statement.kind) {
       case StatementKind::kBegin:
         if (begun != nullptr) refuse_script(statement, "BEGIN within a transaction");
@@ -133,8 +133,7 @@ void SqlRunner::query(const std::vector<std::string>& packed) {
     last.bytes = 0;
   }
   throw Failure(kFailed,
-                "the database changes again and again while these rows are read: ask for fewer at "
-                "a time");
+                "the database keeps changing while these rows are read: ask for fewer at a time");
 }
 
 void SqlRunner::run(const Statement& statement, const SqlParameters& parameters) {

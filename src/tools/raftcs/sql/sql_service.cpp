@@ -43,7 +43,7 @@ SqlMoment new_moment() {
 
 Failure no_such_service(const std::string& name, std::string_view text) {
   return {kFailed, "service " + name + ": " + describe(RAFTCS_ERR_NOT_FOUND, text) +
-                       "; to make it: raftcs service create " + name + " org.raftcs.sql"};
+                       "; to create it: raftcs service create " + name + " org.raftcs.sql"};
 }
 
 SqlResult result_of(Json& packed) {
@@ -126,7 +126,7 @@ Json SqlService::unpacked(const raftcs::Event& reply, size_t before, size_t coun
   const std::string_view data = reply.data();
   Json packed = Json::from_msgpack(data.begin(), data.end(), true, false);
   if (reply.app_code() != 0 && !packed.is_array())
-    throw Failure(kFailed, "service " + name_ + " refuses in another form: is it org.raftcs.sql?");
+    throw Failure(kFailed, "service " + name_ + " sent a malformed error: is it org.raftcs.sql?");
   if (reply.app_code() != 0) throw refusal_of(reply.app_code(), packed, before, count);
   return packed;
 }
@@ -150,7 +150,7 @@ std::vector<SqlResult> SqlService::results_of(const raftcs::Event& reply, size_t
     results.clear();
   }
   if (results.size() <= settings_.size())
-    throw Failure(kUnknown, "service " + name_ + " answers in another form: is it org.raftcs.sql?");
+    throw Failure(kUnknown, "service " + name_ + " sent a malformed reply: is it org.raftcs.sql?");
   results.erase(results.begin(), results.begin() + static_cast<std::ptrdiff_t>(settings_.size()));
   return results;
 }

@@ -22,11 +22,11 @@ namespace {
 
 constexpr const char* kShellHelp =
     ".tables           names of the tables and views\n"
-    ".schema [TABLE]   how they were made\n"
+    ".schema [TABLE]   their CREATE statements\n"
     ".help             this list\n"
-    ".quit             ends the shell, as Ctrl-D does\n"
+    ".quit             exit the shell, as Ctrl-D does\n"
     "All else is SQL, and ends with a semicolon. COMMIT is refused\n"
-    "if others have changed meanwhile what the transaction has read.\n";
+    "if another client has changed what the transaction read.\n";
 
 // In the transaction, if there is one.
 using Ask = std::function<Json(const std::string& sql)>;
@@ -75,7 +75,7 @@ bool run_point_command(const Ask& ask, const std::string& line) {
   else if (command == ".help")
     write_out(kShellHelp);
   else
-    throw Failure(kUsage, terminal_text(command) + " is not known; .help lists what is");
+    throw Failure(kUsage, terminal_text(command) + " is not a known command; see .help");
   return true;
 }
 
@@ -163,8 +163,7 @@ class SqlShell {
       const bool is_refused = dynamic_cast<const SqlRefusal*>(&failure) != nullptr;
       if (!transaction_->is_open()) transaction_.reset();
       if (was_open && !transaction_ && is_refused)
-        throw Failure(kUsage, std::string(failure.what()) +
-                                  ". The transaction has ended, and nothing of it has changed");
+        throw Failure(kUsage, std::string(failure.what()) + ". The transaction was rolled back");
       throw;
     }
   }
@@ -184,7 +183,7 @@ bool run_point_command(SqlService& service, const std::string& line) {
 
 int run_sql_shell(const Context& context, SqlService& service) {
   service.rows_of("select 1");  // what stands in the way is told before anything is typed
-  std::fprintf(stderr, "service %s; .help lists what is not SQL\n", service.name().c_str());
+  std::fprintf(stderr, "service %s; .help lists the dot commands\n", service.name().c_str());
   LineInput input(history_file());
   SqlShell shell(context, service);
   while (true) {

@@ -58,7 +58,7 @@ SqlResult SqlTransaction::finish() {
   if (turn_.code == RAFTCS_SQL_CONFLICT) {
     if (is_open()) run("rollback");
     throw SqlRefusal(SqlRefusal::kConflict, 0,
-                     "others have changed what this transaction has read");
+                     "another client has changed what this transaction has read");
   }
   if (turn_.code != RAFTCS_SQL_OK)
     throw SqlRefusal(SqlRefusal::kRefused, 0, terminal_text(turn_.text));

@@ -102,10 +102,10 @@ void add_virtual(const SqliteFile& file, const std::vector<Object>& objects, con
       }))
     return;  // it shows what others have
   if (is_without_content(table.sql))
-    throw Failure(kUsage, "table " + terminal_text(table.name) +
-                              " has an index of texts that are not in the file (content=''), so it "
-                              "cannot be made again. Drop it in a copy of the file, import that, "
-                              "and fill it anew");
+    throw Failure(kUsage,
+                  "table " + terminal_text(table.name) +
+                      " is a contentless full-text index (content=''), so it cannot be rebuilt. "
+                      "Drop it in a copy of the file, import that, and repopulate it");
   const std::string settings = table.name + "_config";  // of FTS5
   const std::string name = quoted_name(table.name);
   if (has([&](const Object& each) { return each.name == settings; }))

@@ -71,10 +71,9 @@ void SqliteFile::open(const std::string& address) {
 }
 
 void SqliteFile::fail_damaged(const std::string& what) const {
-  throw Failure(kUsage,
-                terminal_text(path_) + " is damaged: " + terminal_text(what) +
-                    ". What can be saved of it: sqlite3 FILE .recover | sqlite3 new.db, and "
-                    "import that");
+  throw Failure(
+      kUsage, terminal_text(path_) + " is corrupt: " + terminal_text(what) +
+                  ". To salvage its data: sqlite3 FILE .recover | sqlite3 new.db, and import that");
 }
 
 void SqliteFile::fail(int code) const {
@@ -82,22 +81,21 @@ void SqliteFile::fail(int code) const {
   const std::string name = terminal_text(path_);
   switch (code & 0xff) {
     case SQLITE_NOTADB:
-      throw Failure(kUsage, name +
-                                " is damaged at its beginning, or encrypted: an encrypted one "
-                                "needs a copy without encryption, which its program can make");
+      throw Failure(kUsage,
+                    name + " has a corrupt header, or is encrypted and must be decrypted first");
     case SQLITE_CORRUPT:
       fail_damaged(words);
     case SQLITE_READONLY:
-      throw Failure(kUsage, "a program ended while it wrote " + name +
-                                ". Open it once, which undoes the half of a change: sqlite3 FILE "
-                                ".tables. Then import it");
+      throw Failure(kUsage, "a program crashed while it wrote " + name +
+                                ". Open it once, which rolls back the incomplete transaction: "
+                                "sqlite3 FILE .tables. Then import it");
     case SQLITE_BUSY:
     case SQLITE_LOCKED:
       throw Failure(kUsage, "a program is writing " + name + ": import it when that is done");
     case SQLITE_CANTOPEN:
       throw Failure(kUsage, "cannot open " + name +
-                                ". If another file beside it ends with -wal, copy both to a "
-                                "folder that you may write to, and import it there");
+                                ". If it has a -wal file, copy both to a folder that you may write "
+                                "to, and import it there");
     default:
       throw Failure(kUsage, "cannot read " + name + ": " + terminal_text(words));
   }

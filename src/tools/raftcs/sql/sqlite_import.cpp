@@ -63,7 +63,7 @@ void try_schema(SqlService& service, const std::vector<SqlitePart>& parts) {
   } catch (const SqlRefusal& refusal) {
     // Too much to be tried at once: then it shows while it is made.
     if (refusal.why() != SqlRefusal::kRefused || refusal.statement() >= tried.size()) return;
-    throw Failure(kUsage, "the service cannot have the " +
+    throw Failure(kUsage, "the service does not support the " +
                               terminal_text(tried[refusal.statement()]->what) + " of this file: " +
                               refusal.what() + ". Drop it in a copy of the file, and import that");
   }

@@ -105,8 +105,8 @@ std::string utf8_of(std::string_view bytes, const std::string& encoding, std::st
   if (is_utf8(bytes)) return std::string(bytes);
   if (bytes.find('\0') != std::string_view::npos)
     throw Failure(kUsage,
-                  "the input is no text: save a spreadsheet as CSV, unpack a packed file, and copy "
-                  "an encrypted database without encryption");
+                  "the input is not text: save a spreadsheet as CSV, decompress a compressed file, "
+                  "and copy an encrypted database without encryption");
   if (const size_t at = damage_in(bytes); at < bytes.size())
     throw Failure(kUsage, "line " + std::to_string(line_at(bytes, at)) +
                               " has a byte that is not UTF-8, and the rest is: correct it, or "

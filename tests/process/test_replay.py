@@ -97,7 +97,7 @@ class Replay(unittest.TestCase):
             code, said = tool('2_unguarded')
             self.assertEqual(code, 1, said)
             self.assertRegex(said, r'DIFFERENT at entry \d+  sum  session \d+ #1: '
-                               r'a different reply\n'
+                                   r'a different reply\n'
                                    r'  command  reset\n  before   refused with 1\n  now      0\n')
             code, said = tool('2_drifts')
             self.assertEqual(code, 1, said)

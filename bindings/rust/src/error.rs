@@ -62,6 +62,8 @@ pub struct Error {
     pub app_code: i32,
 }
 
+pub type Result<T> = std::result::Result<T, Error>;
+
 impl Error {
     /// A service that is older than a command does not know it.
     pub(crate) fn of_since(mut self, version: i32) -> Error {
@@ -114,7 +116,7 @@ impl fmt::Display for Error {
 
 impl std::error::Error for Error {}
 
-pub(crate) fn check(status: i32) -> Result<(), Error> {
+pub(crate) fn check(status: i32) -> Result<()> {
     if status == sys::OK {
         return Ok(());
     }

@@ -35,7 +35,7 @@ mod watcher;
 
 pub use call::{block_on, Call};
 pub use client::{Client, Options};
-pub use error::{status, Error, Outcome};
+pub use error::{status, Error, Outcome, Result};
 pub use kv::{Change, Comparison, Entry, Holder, Kv, Write};
 pub use locks::{Lock, Locks};
 pub use queue::{Job, Queue};
@@ -43,5 +43,3 @@ pub use requests::Request;
 pub use scan::Scan;
 pub use slot::Reply;
 pub use watcher::Watcher;
-
-pub type Result<T> = std::result::Result<T, Error>;

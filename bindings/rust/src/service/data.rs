@@ -61,6 +61,28 @@ pub trait Data {
         Self: Sized;
 }
 
+impl Writer {
+    #[doc(hidden)]
+    pub fn of(value: &dyn Data, purpose: Purpose) -> Writer {
+        let mut out = Writer::new(purpose);
+        value.write(&mut out);
+        out
+    }
+
+    pub(crate) fn put(&mut self, value: &dyn Data) -> &mut Writer {
+        value.write(self);
+        self
+    }
+}
+
+/// Encodes `[name, field...]`.
+pub(crate) fn message(name: &str, fields: &[&dyn Data]) -> Writer {
+    let mut out = Writer::new(Purpose::Call);
+    out.array(1 + fields.len()).text(name);
+    fields.iter().for_each(|field| field.write(&mut out));
+    out
+}
+
 /// The type `bytes`. A `Vec<u8>` is a list of numbers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Bytes(pub Vec<u8>);

@@ -6,87 +6,26 @@
 //! deterministic. A panic in one of them halts the service.
 
 mod channel;
+mod context;
 mod data;
+mod definition;
 mod macros;
+mod program;
 mod replica;
 mod server;
 mod timers;
 mod wire;
 
-pub use channel::{serve, ServiceType};
+pub use context::Context;
 pub use data::{Bytes, Data, Fields, Kind};
-pub use replica::Context;
+pub use definition::{default_service, Answer, Method, Methods, Refused, Service};
+pub use definition::{SessionHook, SnapshotHooks, TimerHook};
+pub use definition::{BAD_RESULT, NO_SUCH_METHOD, WRONG_ARGUMENTS};
+pub use program::{serve, ServiceType};
 pub use server::{Leadership, Server, ServerOptions, TestCluster};
 pub use wire::{Purpose, Value, Writer};
 
 use crate::{sys, Call, Client, Error, Outcome, Reply, Request};
-use std::io::{self, Read, Write};
-
-/// [`Error::app_code`] of a call to a method that does not exist.
-pub const NO_SUCH_METHOD: i32 = 1_000_001;
-/// [`Error::app_code`] of a call whose arguments do not match the method.
-pub const WRONG_ARGUMENTS: i32 = 1_000_002;
-/// [`Error::app_code`] of a method that ran, but whose result could not be sent.
-pub const BAD_RESULT: i32 = 1_000_003;
-
-/// Refuses a call with a code from 1 to 999,999 and a sentence. Nothing is rolled back. The caller
-/// gets an [`Error`] with this `app_code` and `text`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refused(pub i32, pub String);
-
-/// What a method returns.
-pub type Answer<T = ()> = Result<T, Refused>;
-
-pub type TimerHook<S> = Option<fn(&mut S, &mut Context, &str)>;
-pub type SessionHook<S> = Option<fn(&mut S, &mut Context)>;
-/// Writes the state; and reads it, given the snapshot's version.
-pub type SnapshotHooks<S> = Option<(
-    fn(&S, &mut dyn Write) -> io::Result<()>,
-    fn(&mut S, &mut dyn Read, u32) -> io::Result<()>,
-)>;
-
-/// A replicated struct. Its `Default` is the initial state.
-pub trait Service: Fields + Methods + 'static {
-    /// Such as "org.example.seats". Its last part names the default service.
-    const ID: &'static str;
-    /// The highest behaviour version, if no method has a higher one.
-    const VERSION: u32 = 1;
-    /// The snapshot format that this build writes.
-    const SNAPSHOT_VERSION: u32 = 1;
-    /// False turns off replica comparison, which encodes the whole state.
-    const COMPARE: bool = true;
-    /// True replies after one commit instead of two; see execution-modes.md.
-    const EARLY_REPLIES: bool = false;
-    const ON_TIMER: TimerHook<Self> = None;
-    const ON_SESSION_START: SessionHook<Self> = None;
-    const ON_SESSION_END: SessionHook<Self> = None;
-    /// Called when a new cluster starts from old data.
-    const ON_INDEX_JUMP: Option<fn(&mut Self, u64)> = None;
-    /// Replaces the automatic snapshot of the fields. Equal states must give equal bytes.
-    const SNAPSHOT: SnapshotHooks<Self> = None;
-}
-
-/// Implemented by [`methods!`](crate::methods).
-pub trait Methods: Sized {
-    #[doc(hidden)]
-    fn methods() -> Vec<Method<Self>>;
-}
-
-#[doc(hidden)]
-pub struct Method<S> {
-    pub name: &'static str,
-    pub kind: &'static str,
-    pub since: u32,
-    pub arguments: Vec<(&'static str, Kind)>,
-    pub result: Kind,
-    /// None: the arguments are wrong, and nothing ran.
-    pub run: fn(&mut S, &mut Context, &[Value]) -> Option<Answer<Writer>>,
-}
-
-#[doc(hidden)]
-pub fn default_service(id: &str) -> &str {
-    id.rsplit('.').next().unwrap_or(id)
-}
 
 #[doc(hidden)]
 pub fn call<R: Data>(
@@ -97,7 +36,7 @@ pub fn call<R: Data>(
     arguments: &[&dyn Data],
 ) -> Call<R> {
     // The service refuses an argument that is not valid.
-    client.start(kind == "query", service, &channel::message(name, arguments).bytes, read_reply)
+    client.start(kind == "query", service, &data::message(name, arguments).bytes, read_reply)
 }
 
 fn read_reply<R: Data>(reply: Reply) -> crate::Result<R> {

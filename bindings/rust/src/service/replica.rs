@@ -1,6 +1,7 @@
 //! One replica's state, driven by the calls of docs/extend/plugin-protocol.md.
 
-use super::channel::{message, Channel, PART_BYTES};
+use super::channel::{Channel, PART_BYTES};
+use super::context::{Context, PAYLOAD_BYTES_MAX};
 use super::timers::Timers;
 use super::wire::{split_call, STATE_DEPTH_MAX};
 use super::{Bytes, Data, Kind, Method, Purpose, Refused, Service, Value, Writer};
@@ -8,8 +9,6 @@ use super::{BAD_RESULT, NO_SUCH_METHOD, WRONG_ARGUMENTS};
 use std::io::{self, BufWriter, Read, Write};
 
 const NS_PER_MS: i64 = 1_000_000;
-const DEADLINE_MAX_MS: i64 = 9_000_000_000_000;
-const PAYLOAD_BYTES_MAX: usize = 16 << 20;
 const REFUSAL_BYTES_MAX: usize = 1 << 16;
 const TIMERS_PER_CALL_MAX: usize = 1000;
 const STATE_MARKER: &str = "raftcs.state/1";
@@ -18,43 +17,6 @@ const CORRUPT: &str = "the snapshot is corrupt, or no typed service wrote it";
 
 /// An error fails the node's call.
 pub(crate) type Fallible<T = ()> = Result<T, Box<dyn std::error::Error>>;
-
-/// What a command or hook can see and do besides changing the state.
-pub struct Context<'a> {
-    /// Of the command in the log; 0 in hooks.
-    pub index: u64,
-    /// That sent the command, or that starts or ends; 0 in a timer.
-    pub session: u64,
-    /// Cluster time, not the time of day.
-    pub now_ms: i64,
-    /// The behaviour version in force.
-    pub version: u32,
-    has_timer_hook: bool,
-    timers: &'a mut Timers,
-    channel: &'a mut Channel,
-}
-
-impl Context<'_> {
-    /// Sets or replaces a timer, which calls [`Service::ON_TIMER`] once.
-    pub fn after(&mut self, delay_ms: i64, name: &str) {
-        assert!(self.has_timer_hook, "a timer needs Service::ON_TIMER");
-        self.timers.set(name, self.now_ms.saturating_add(delay_ms.max(1)).min(DEADLINE_MAX_MS));
-    }
-
-    /// Removes a timer, if it exists.
-    pub fn cancel(&mut self, name: &str) {
-        self.timers.cancel(name);
-    }
-
-    /// Sends values to a session. False if its window is full or the push exceeds 16 MiB.
-    pub fn push(&mut self, session: u64, name: &str, values: &[&dyn Data]) -> bool {
-        let payload = message(name, values);
-        assert!(payload.is_valid, "a push has a float that is not finite, or nested Options");
-        // If the channel has closed, the node has discarded this replica.
-        payload.bytes.len() <= PAYLOAD_BYTES_MAX
-            && self.channel.deliver("push", &[&session, &Bytes(payload.bytes)]).is_ok()
-    }
-}
 
 pub(crate) trait Handler {
     /// Returns the call's `done`.

@@ -1,6 +1,7 @@
 //! A cluster node inside this process, and a whole cluster for tests.
 
-use super::channel::{copy, explain, hello, Channel, Handle, LOG_WARNING};
+use super::channel::{copy, explain, Channel, Handle, LOG_WARNING};
+use super::program::{hello, serve_instance};
 use super::{Service, ServiceType};
 use crate::client::{c_text, set};
 use crate::error::{check, text_of};
@@ -143,7 +144,7 @@ fn accept(program: Handle, types: Vec<ServiceType>) -> Result<()> {
             sys::raftcs_program_accept(program.0, -1, out)
         })?;
         let types = types.clone();
-        spawn("raftcs service", move || Channel(handle).serve(&types))?;
+        spawn("raftcs service", move || serve_instance(Channel(handle), &types))?;
     }
 }
 

@@ -1,7 +1,5 @@
 //! All of MessagePack, in the shortest forms, as typed services require it.
 
-use super::Data;
-
 const CALL_DEPTH_MAX: usize = 32;
 pub(crate) const STATE_DEPTH_MAX: usize = 200;
 
@@ -123,7 +121,7 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// What [`Data::write`] writes to.
+/// What [`Data::write`](super::Data::write) writes to.
 pub struct Writer {
     pub(crate) bytes: Vec<u8>,
     pub(crate) purpose: Purpose,
@@ -134,13 +132,6 @@ pub struct Writer {
 impl Writer {
     pub(crate) fn new(purpose: Purpose) -> Writer {
         Writer { bytes: Vec::new(), purpose, is_valid: true }
-    }
-
-    #[doc(hidden)]
-    pub fn of(value: &dyn Data, purpose: Purpose) -> Writer {
-        let mut out = Writer::new(purpose);
-        value.write(&mut out);
-        out
     }
 
     /// `code` is that of a number of one byte; the codes of larger ones follow it.
@@ -186,10 +177,5 @@ impl Writer {
     pub(crate) fn binary(&mut self, data: &[u8]) {
         self.sized(0xc4, data.len() as i128, 0);
         self.bytes.extend_from_slice(data);
-    }
-
-    pub(crate) fn put(&mut self, value: &dyn Data) -> &mut Writer {
-        value.write(self);
-        self
     }
 }

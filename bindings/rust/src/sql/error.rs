@@ -1,7 +1,6 @@
 //! What can go wrong with a database.
 
 use crate::sql::sys;
-use crate::sql::FromSqlError;
 use std::fmt;
 
 /// SQLite's result codes, to compare [`Error::code`] with. Extended ones, such as 2067 for a value
@@ -44,6 +43,16 @@ pub enum Error {
 
 /// Of what this module does.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// Why a value is not of the type that was asked for.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum FromSqlError {
+    InvalidType,
+    /// The integer does not fit.
+    OutOfRange(i64),
+    Other(Box<dyn std::error::Error + Send + Sync>),
+}
 
 impl Error {
     /// May the statement, or the transaction with all that it has done, have taken effect although

@@ -1,6 +1,6 @@
 //! SQLite's values, and how the types of a program become them and are made of them.
 
-use crate::sql::{Error, Result};
+use crate::sql::{Error, FromSqlError, Result};
 
 /// A value that is borrowed: of a row, or of a parameter.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -79,16 +79,6 @@ impl From<i64> for ToSqlOutput<'_> {
 /// ```
 pub trait ToSql {
     fn to_sql(&self) -> Result<ToSqlOutput<'_>>;
-}
-
-/// Why a value is not of the type that was asked for.
-#[derive(Debug)]
-#[non_exhaustive]
-pub enum FromSqlError {
-    InvalidType,
-    /// The integer does not fit.
-    OutOfRange(i64),
-    Other(Box<dyn std::error::Error + Send + Sync>),
 }
 
 /// A type that can be made of a column's value. For one of your own:

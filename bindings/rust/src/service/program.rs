@@ -1,0 +1,94 @@
+//! Offers service types to a node and serves their instances, in a plugin or an embedded node.
+
+use super::channel::{Channel, Handle};
+use super::data::message;
+use super::replica::{Fallible, Handler, Replica};
+use super::wire::split_call;
+use super::{default_service, Purpose, Service, Writer};
+use crate::client::c_text;
+use crate::{sys, Result};
+use std::any::Any;
+use std::panic::{catch_unwind, AssertUnwindSafe};
+
+const HAS_DIGEST: u32 = 8;
+const BEGINS_HIGHEST: u32 = 16;
+const EARLY_REPLIES: u32 = 32;
+const DIGEST_KIND: u64 = 6 << 32;
+
+/// A [`Service`], for [`serve`].
+#[derive(Clone)]
+pub struct ServiceType {
+    id: &'static str,
+    offer: Vec<u8>,
+    create: fn() -> Box<dyn Handler>,
+}
+
+impl ServiceType {
+    /// Panics if the declaration is not supported.
+    pub fn of<S: Service>() -> ServiceType {
+        assert!(S::IS_RECORD || S::SNAPSHOT.is_some(), "{} needs record! or SNAPSHOT", S::ID);
+        let calls = S::ON_SESSION_START.map_or(0, |_| 1)
+            | S::ON_SESSION_END.map_or(0, |_| 2)
+            | S::ON_TIMER.map_or(0, |_| 8)
+            | S::ON_INDEX_JUMP.map_or(0, |_| 16);
+        let flags = BEGINS_HIGHEST | if S::COMPARE { HAS_DIGEST } else { 0 };
+        let flags = flags | if S::EARLY_REPLIES { EARLY_REPLIES } else { 0 };
+        let version = S::methods().iter().map(|method| method.since).fold(S::VERSION, u32::max);
+        let format = u64::from(S::SNAPSHOT_VERSION);
+        let offer =
+            message(S::ID, &[&calls, &flags, &1, &version, &1, &format, &(DIGEST_KIND + format)]);
+        ServiceType { id: S::ID, offer: offer.bytes, create: Replica::<S>::create }
+    }
+}
+
+/// The version is the binding's. The node notices a correction by the changed executable.
+pub(crate) fn hello(types: &[ServiceType]) -> Vec<u8> {
+    let mut out = Writer::new(Purpose::Call);
+    let name = types.first().map_or("", |first| default_service(first.id));
+    out.array(5).text("hello").put(&1).text(name).text(concat!("rust-", env!("CARGO_PKG_VERSION")));
+    out.array(types.len()).bytes.extend(types.iter().flat_map(|each| &each.offer));
+    out.bytes
+}
+
+/// Runs this program as a plugin: install it as NAME.run in the plugins directory of each node.
+/// The node ends the process, so this returns only on failure.
+pub fn serve(types: &[ServiceType]) -> Result<()> {
+    let address = c_text(&std::env::args().nth(1).unwrap_or_default())?;
+    let hello = hello(types);
+    let handle = Handle::new(sys::raftcs_channel_destroy, |out, failure| unsafe {
+        sys::raftcs_channel_connect(
+            address.as_ptr(),
+            hello.as_ptr().cast(),
+            hello.len(),
+            out,
+            failure,
+        )
+    })?;
+    serve_instance(Channel(handle), types)
+}
+
+fn panic_text(cause: Box<dyn Any + Send>) -> String {
+    let owned = cause.downcast_ref::<String>().map(String::as_str);
+    format!("panic: {}", owned.or_else(|| cause.downcast_ref().copied()).unwrap_or("unknown"))
+}
+
+pub(crate) fn serve_instance(mut channel: Channel, types: &[ServiceType]) -> Result<()> {
+    let mut replica = None;
+    loop {
+        let call = channel.receive()?;
+        // After a failed command the node discards the replica, so no broken state is seen.
+        let done = catch_unwind(AssertUnwindSafe(|| -> Fallible<Writer> {
+            let (name, fields) = split_call(&call).ok_or("the node sent a malformed call")?;
+            if name == "create" {
+                let found = types.iter().find(|each| fields[0].text() == Some(each.id));
+                replica = found.map(|each| (each.create)());
+            }
+            replica.as_mut().ok_or("no such type")?.handle(&mut channel, name, &fields)
+        }));
+        match done {
+            Ok(Ok(done)) => channel.send(done)?,
+            Ok(Err(error)) => channel.fail(error.to_string())?,
+            Err(cause) => channel.fail(panic_text(cause))?,
+        }
+    }
+}

@@ -2,6 +2,7 @@
 // includes msgpack-cxx.
 #include "common/msgpack.hpp"
 
+#include <bit>
 #include <cmath>
 #include <iterator>
 #include <msgpack.hpp>
@@ -95,9 +96,33 @@ struct StringReader : msgpack::null_visitor {
 };
 
 struct StringSink {
+  explicit StringSink(std::string& target) : out(target) {}
   void write(const char* data, size_t size) { out.append(data, size); }
   std::string& out;
 };
+
+struct StringPacker : private StringSink, msgpack::packer<StringSink> {
+  explicit StringPacker(std::string& target) : StringSink(target), packer(this) {}
+};
+
+// msgpack-cxx cannot be made to choose these forms: it packs 1.0 as an integer, and a length in as
+// few bytes as possible. Each has the layout of a fixed-width integer with another type byte.
+enum class WideForm : uint8_t {
+  bin32 = 0xc6,
+  float64 = 0xcb,
+  str32 = 0xdb,
+  array32 = 0xdd,
+  map32 = 0xdf
+};
+
+void put_wide(std::string& out, WideForm form, uint64_t bits) {
+  const size_t type_at = out.size();
+  if (form == WideForm::float64)
+    StringPacker(out).pack_fix_uint64(bits);
+  else
+    StringPacker(out).pack_fix_uint32(static_cast<uint32_t>(bits));
+  out[type_at] = static_cast<char>(form);
+}
 
 }  // namespace
 
@@ -110,11 +135,57 @@ std::optional<Json> json_of_msgpack(std::string_view bytes, BytesAs form) {
 }
 
 void append_count(std::string& out, bool is_map, size_t count) {
-  StringSink sink{out};
-  msgpack::packer<StringSink> packer(sink);
+  StringPacker packer(out);
   const auto size = static_cast<uint32_t>(count);
   is_map ? packer.pack_map(size) : packer.pack_array(size);
 }
+
+void put_nil(std::string& out) { StringPacker(out).pack_nil(); }
+
+void put_integer(std::string& out, int64_t number) {
+  StringPacker packer(out);
+  if (number >= 0 && number <= INT8_MAX)
+    packer.pack_int64(number);
+  else if (std::in_range<int8_t>(number))
+    packer.pack_fix_int8(static_cast<int8_t>(number));
+  else if (std::in_range<int16_t>(number))
+    packer.pack_fix_int16(static_cast<int16_t>(number));
+  else if (std::in_range<int32_t>(number))
+    packer.pack_fix_int32(static_cast<int32_t>(number));
+  else
+    packer.pack_fix_int64(number);
+}
+
+void put_real(std::string& out, double number) {
+  put_wide(out, WideForm::float64, std::bit_cast<uint64_t>(number));
+}
+
+void put_text(std::string& out, std::string_view text) {
+  if (text.size() > UINT8_MAX)
+    put_wide(out, WideForm::str32, text.size());
+  else
+    StringPacker(out).pack_str(static_cast<uint32_t>(text.size()));
+  out += text;
+}
+
+void put_blob(std::string& out, std::string_view bytes) {
+  if (bytes.size() > UINT8_MAX)
+    put_wide(out, WideForm::bin32, bytes.size());
+  else
+    StringPacker(out).pack_bin(static_cast<uint32_t>(bytes.size()));
+  out += bytes;
+}
+
+void put_array(std::string& out, size_t count) {
+  constexpr size_t kFixArrayMax = 15;
+  count > kFixArrayMax ? put_wide(out, WideForm::array32, count) : append_count(out, false, count);
+}
+
+void put_map(std::string& out, size_t count) { put_wide(out, WideForm::map32, count); }
+
+// msgpack-cxx does not report where the head of an array ends.
+Unpacked::Unpacked(std::string_view array)
+    : left_(array.substr(array.starts_with(static_cast<char>(WideForm::array32)) ? 5 : 1)) {}
 
 bool Unpacked::next() {
   StringReader reader;

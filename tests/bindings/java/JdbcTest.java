@@ -24,6 +24,9 @@ import java.util.ArrayList;
 import java.util.Calendar;
 import java.util.List;
 import java.util.TimeZone;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.stream.IntStream;
 import org.raftcs.Client;
 import org.raftcs.jdbc.OutcomeUnknownSqlException;
@@ -328,6 +331,32 @@ final class JdbcTest {
         }
     }
 
+    private static void idempotencyKeyUnderWriteLock() throws Exception {
+        try (Connection writer = connect();
+                Connection holder =
+                        DriverManager.getConnection(URL + "?transaction_mode=immediate")) {
+            run(writer, "create table locked(n int)");
+            RaftcsPreparedStatement insert =
+                    writer.prepareStatement("insert into locked select count(*) from locked")
+                            .unwrap(RaftcsPreparedStatement.class);
+            holder.setAutoCommit(false);
+            run(holder, "insert into locked values (0)");
+            run(writer, "pragma busy_timeout = 0");
+            insert.setCommandName("locked-1");
+            Tests.equal(5, Tests.fails(SQLException.class, insert::executeUpdate).getErrorCode());
+            run(writer, "pragma busy_timeout = 60000");
+            insert.setCommandName("locked-1");
+            FutureTask<Integer> waiting = new FutureTask<>(insert::executeUpdate);
+            new Thread(waiting).start();
+            Tests.fails(TimeoutException.class, () -> waiting.get(500, TimeUnit.MILLISECONDS));
+            holder.commit();
+            Tests.equal(1, waiting.get());
+            insert.setCommandName("locked-1");
+            Tests.equal(1, insert.executeUpdate());
+            Tests.equal(List.of(0L, 1L), ask(writer, "select n from locked"));
+        }
+    }
+
     private static void transactions() throws SQLException {
         try (Connection connection = connect(); Connection other = connect()) {
             run(connection, "create table steps(n integer primary key)");
@@ -455,6 +484,8 @@ final class JdbcTest {
         Tests.test("a failed batch leaves nothing in its transaction",
                 JdbcTest::failedBatchInTransaction);
         Tests.test("a name is for one run outside of a transaction", JdbcTest::names);
+        Tests.test("a statement waits for the write lock and keeps its idempotency key",
+                JdbcTest::idempotencyKeyUnderWriteLock);
         Tests.test("nothing takes effect outside a transaction that is wanted",
                 JdbcTest::transactions);
         Tests.test("transactions that meet are repeated", JdbcTest::together);

@@ -17,6 +17,8 @@ import sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, '..', 'process'))
 sys.path.insert(0, os.environ.get('RAFTCS_PYTHON', os.path.join(HERE, '../../bindings/python')))
+sys.path.append(os.path.join(HERE, '../../packaging'))
+import describe  # noqa: E402  pylint: disable=wrong-import-position
 import support  # noqa: E402  pylint: disable=wrong-import-position
 
 MODULES = ('raftcs', 'raftcs.errors', 'raftcs.kv', 'raftcs.queue', 'raftcs.msgpack')
@@ -114,7 +116,7 @@ def run(*command, **keywords):
 
 def help_of(program, *verbs):
     """Flags (true: with a value), positionals and verbs below, of a program and of all its verbs."""
-    text = run(program, *verbs, '--help').stdout
+    text = describe.in_old_layout(program, run(program, *verbs, '--help').stdout)
     flags = {}
     for names, value in re.findall(r'^  (-[\w,-]+)(?: (?!Excludes|Needs)(\S.*))?', text, re.M):
         for name in names.split(','):

@@ -138,7 +138,7 @@ class Unpacker {
 };
 
 inline Error unknown_form(Outcome outcome) {
-  return {RAFTCS_ERR_MALFORMED, "the service's answer has an unknown form", outcome};
+  return {RAFTCS_ERR_MALFORMED, "the service's reply is malformed", outcome};
 }
 
 }  // namespace detail

@@ -56,7 +56,7 @@ class QueueError : public Error {
       case kExists:
         return "the queue exists with other settings";
       case kNotHeld:
-        return "the job is not held (any more): it was finished, or given to another";
+        return "the job is not held: it was completed or reassigned";
       case kMalformed:
         return "the service does not understand this command";
       case kTooLarge:
@@ -364,7 +364,7 @@ class Worker {
       return error.what();
     } catch (...) {  // the thread is to end: others need not wait for the job
       try {
-        Jobs(client_, service_, {kLastWord}).fail(job, "the worker ends");
+        Jobs(client_, service_, {kLastWord}).fail(job, "the worker is stopping");
       } catch (const Error&) {  // they wait until its time is over
       }
       throw;

@@ -224,7 +224,7 @@ func (c *Client) Companion(ctx context.Context) (*Client, context.Context, error
 
 func set(config *C.raftcs_config_t, name, value string) error {
 	if strings.ContainsRune(name+value, 0) {
-		return refusal(C.RAFTCS_ERR_INVALID_ARGUMENT, "a setting has a NUL in it")
+		return refusal(C.RAFTCS_ERR_INVALID_ARGUMENT, "a setting contains a NUL byte")
 	}
 	cName, cValue := C.CString(name), C.CString(value)
 	defer C.free(unsafe.Pointer(cName))

@@ -87,7 +87,7 @@ func (kv Kv) read(reply Reply, err error, command kvCommand) ([]any, bool, error
 		return nil, false, err
 	}
 	if reply.AppCode == KvMalformed && command.since > 1 {
-		text := fmt.Sprintf("the service has this from version %d on: raftcs service upgrade %s",
+		text := fmt.Sprintf("this needs behaviour version %d: run raftcs service upgrade %s",
 			command.since, kv.service())
 		return nil, false, rejected(KvMalformed, map[int]string{KvMalformed: text})
 	}

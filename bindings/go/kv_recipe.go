@@ -98,7 +98,7 @@ func (r recipe) answer(reply Reply, err error) error {
 func (r recipe) wait(ctx context.Context, requests <-chan Request) error {
 	request, isOpen := <-requests
 	if !isOpen { // a watcher whose ctx has ended reports no error
-		return refusal(statusOf(ctx), "another holds the lock")
+		return refusal(statusOf(ctx), "the lock has another holder")
 	}
 	if request.Err != nil {
 		C.raftcs_kv_recipe_lost(r.handle)

@@ -103,7 +103,7 @@ func (l *Lock) Proclaim(ctx context.Context, value []byte) error {
 			return err
 		}
 	}
-	return &Error{Status: SessionExpired, Outcome: NotApplied, Text: "this one does not lead any more"}
+	return &Error{Status: SessionExpired, Outcome: NotApplied, Text: "leadership was lost"}
 }
 
 // Release gives the lock back. An error says that it was lost before, or that no server has heard

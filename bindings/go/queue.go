@@ -15,7 +15,7 @@ import (
 
 var queueSentences = map[int]string{
 	1: "no such queue or job", 2: "the queue exists with other settings",
-	3: "the job is not held (any more)", 4: "not a command of queue",
+	3: "the job is not held by this worker", 4: "unknown or malformed queue command",
 	5: "payload or reason is too large", 6: "the queue is full", 7: "the queue still has jobs",
 }
 

@@ -15,7 +15,7 @@ fi
 here=$(cd "$(dirname "$0")" && pwd)
 jdk=${JAVA_HOME:-$(dirname "$(dirname "$(readlink -f "$(command -v javac)")")")}
 if [ ! -f "$jdk/include/jni.h" ]; then
-  echo "build.sh: $jdk is no JDK. On Debian: apt-get install default-jdk-headless" >&2
+  echo "build.sh: $jdk is not a JDK. On Debian: apt-get install default-jdk-headless" >&2
   exit 1
 fi
 

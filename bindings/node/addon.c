@@ -136,7 +136,7 @@ static bool bytes_of(napi_env env, napi_value value, void** data, size_t* length
   return is_buffer && napi_get_buffer_info(env, value, data, length) == napi_ok;
 }
 
-// A copy that the caller frees; NULL when it is no text, has a NUL in it or memory is out.
+// A copy that the caller frees; NULL when it is no text, contains a NUL byte or memory is out.
 static char* copy_text(napi_env env, napi_value value) {
   size_t length = 0;
   if (napi_get_value_string_utf8(env, value, NULL, 0, &length) != napi_ok) return NULL;
@@ -157,18 +157,18 @@ static napi_value load(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   arguments(env, info, values, NULL);
   char* path = copy_text(env, values[0]);
-  if (path == NULL) return fail(env, "the path of the library is no text");
+  if (path == NULL) return fail(env, "the library path must be a string");
   void* library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
   free(path);
   if (library == NULL) {
     napi_throw_error(env, NULL, dlerror());
     return NULL;
   }
-#define X(name)                                     \
-  *(void**)&api.name = dlsym(library, #name);       \
-  if (api.name == NULL) {                           \
-    napi_throw_error(env, NULL, "it lacks " #name); \
-    return NULL;                                    \
+#define X(name)                                           \
+  *(void**)&api.name = dlsym(library, #name);             \
+  if (api.name == NULL) {                                 \
+    napi_throw_error(env, NULL, "missing symbol " #name); \
+    return NULL;                                          \
   }
   FUNCTIONS(X)
 #undef X
@@ -246,7 +246,7 @@ static napi_value create(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   arguments(env, info, values, NULL);
   client_t* self = calloc(1, sizeof *self);
-  if (self == NULL) return fail(env, "no memory");
+  if (self == NULL) return fail(env, "out of memory");
   raftcs_config_t* config = NULL;
   raftcs_error_t* error = NULL;
   raftcs_status_t status = api.raftcs_config_create(&config);
@@ -374,7 +374,7 @@ static napi_value start(napi_env env, napi_callback_info info) {
     return number(env, RAFTCS_ERR_INVALID_ARGUMENT);
   }
   if (!bytes_of(env, values[4], &payload, &length)) {
-    return fail(env, "the payload is no Buffer or Uint8Array");
+    return fail(env, "the payload must be a Buffer or Uint8Array");
   }
   raftcs_call_options_t options = {
       .struct_size = sizeof options,

@@ -61,16 +61,16 @@ function pairsOf(settings) {
 function milliseconds(timeout) {
   if (timeout === undefined) return 0;
   if (timeout === Infinity) return -1;
-  if (!(timeout >= 0)) throw new RangeError('timeout is a number of milliseconds, or Infinity');
+  if (!(timeout >= 0)) throw new RangeError('timeout must be in milliseconds, or Infinity');
   return Math.min(Math.max(1, Math.ceil(timeout)), 2 ** 40);
 }
 
 /** What a query says of how new its answer has to be; 0: nothing. */
 function bounds(maxAge, minIndex) {
   if (!(maxAge >= 0 && maxAge <= 2 ** 40))
-    throw new RangeError('maxAge is a number of milliseconds');
+    throw new RangeError('maxAge must be a number of milliseconds');
   if (!(Number.isSafeInteger(minIndex) && minIndex >= 0))
-    throw new RangeError('minIndex is the index of a reply, or the version of a key');
+    throw new RangeError('minIndex must be a log index or a key version');
   return { maxAge: Math.ceil(maxAge), minIndex };
 }
 

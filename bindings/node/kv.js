@@ -40,7 +40,7 @@ class Kv {
     const { appCode, data } = reply;
     if (appCode === kvCode.MALFORMED && since > 1) {
       const upgrade = `raftcs service upgrade ${this.service}`;
-      throw refused(reply, { [appCode]: `the service has this from version ${since} on: ${upgrade}` });
+      throw refused(reply, { [appCode]: `this needs behaviour version ${since}: run ${upgrade}` });
     }
     if (appCode !== 0 && !results.includes(appCode)) throw refused(reply, sentences);
     return { done: appCode === 0, answer: data.length > 0 ? unpack(data) : [] };

@@ -61,7 +61,7 @@ class Locks {
   /** The number of the grant. `claim` is "lock" or "campaign". */
   async claim(service, claim, name, recipe, { timeout, signal } = {}) {
     if (timeout !== undefined && !(timeout >= 0)) {
-      throw new RangeError('timeout is a number of milliseconds, or Infinity');
+      throw new RangeError('timeout must be in milliseconds, or Infinity');
     }
     if (signal?.aborted) throw cancelled(signal);
     const { over, clear } = limit(timeout, signal);

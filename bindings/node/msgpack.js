@@ -107,7 +107,7 @@ function write(out, value) {
   else if (Array.isArray(value)) {
     out.array(value.length);
     for (const item of value) write(out, item);
-  } else throw new TypeError(`not text, bytes or a whole number: ${String(value)}`);
+  } else throw new TypeError(`not a string, bytes or an integer: ${String(value)}`);
 }
 
 /** An array of simple values, and of such arrays, as msgpack. */
@@ -121,7 +121,7 @@ function pack(items) {
 function bytesOf(value) {
   if (typeof value === 'string') return Buffer.from(value);
   if (value === null || isUint8Array(value)) return value;
-  throw new TypeError(`text or bytes are needed, not ${typeof value}`);
+  throw new TypeError(`expected a string or bytes, not ${typeof value}`);
 }
 
 /** As a number, where one can hold it. */
@@ -147,7 +147,7 @@ class Reader {
   /** Passes over so many bytes; where they begin. */
   #skip(size) {
     const at = this.#at;
-    if (at + size > this.#bytes.length) throw new RangeError('the value is cut short');
+    if (at + size > this.#bytes.length) throw new RangeError('the value is truncated');
     this.#at = at + size;
     return at;
   }
@@ -203,7 +203,7 @@ class Reader {
       case 0xd3: return whole(this.#bytes.readBigInt64BE(this.#skip(8)));
       case 0xd9: case 0xda: case 0xdb: return this.#text(this.#length(code - 0xd9));
       case 0xdc: case 0xdd: return this.#items(this.#length(code - 0xdb));
-      default: throw new RangeError(`msgpack code ${code} is not in use here`);
+      default: throw new RangeError(`msgpack code ${code} is not supported`);
     }
   }
 }

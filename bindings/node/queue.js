@@ -11,7 +11,7 @@ const { onAbort } = require('./signals.js');
 const NOT_HELD = 3;
 const SESSION_EXPIRED = -302;
 const SENTENCES = { 1: 'no such queue or job', 2: 'the queue exists with other settings',
-  3: 'the job is not held (any more)', 4: 'not a command of queue',
+  3: 'the job is not held by this worker', 4: 'unknown or malformed queue command',
   5: 'payload or reason is too large', 6: 'the queue is full', 7: 'the queue still has jobs' };
 
 const isExpired = (error) => error instanceof RaftcsError && error.status === SESSION_EXPIRED;

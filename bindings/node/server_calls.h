@@ -93,7 +93,7 @@ static napi_value new_events(napi_env env, napi_value* in) {
   napi_value made = NULL;
   if (events == NULL || napi_create_external(env, events, finalize, NULL, &made) != napi_ok) {
     free(events);
-    return fail(env, "no memory");
+    return fail(env, "out of memory");
   }
   const raftcs_status_t status = api.raftcs_queue_create(NULL, &events->queue);
   return status == RAFTCS_OK ? made : outcome(env, status, NULL, NULL);
@@ -178,7 +178,7 @@ static void finish_job(napi_env env, napi_status status, void* data) {
 
 static napi_value begin_job(napi_env env, napi_value* in, napi_async_execute_callback run) {
   job_t* job = calloc(1, sizeof *job);
-  if (job == NULL) return fail(env, "no memory");
+  if (job == NULL) return fail(env, "out of memory");
   job->server = pointer_of(env, in[0]);
   job->flags = (uint32_t)double_of(env, in[1]);
   job->timeout_ms = (int64_t)double_of(env, in[2]);

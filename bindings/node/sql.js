@@ -56,7 +56,7 @@ class Connection {
     const seen = new Set();
     const see = (name, flag) => {
       if (!seen.has(name) && !protocol.isIn(transaction)) {
-        throw new Error(`${name} may be another one by now: look at it within the transaction`);
+        throw new Error(`${name} may have changed at commit: read it inside the transaction`);
       }
       seen.add(name);
       protocol.saw(result, 0, flag);

@@ -162,9 +162,9 @@ class Follower {
 async function follow(link, tables = [], { since = FROM_NOW_ON, signal, ...options } = {}) {
   const names = [tables].flat();
   if (!names.every((name) => typeof name === 'string')) {
-    throw new TypeError('tables are the name of one, or an array of names');
+    throw new TypeError('tables must be a name or an array of names');
   }
-  if (!Number.isSafeInteger(since)) throw new TypeError('since is a version, as a change has it');
+  if (!Number.isSafeInteger(since)) throw new TypeError('since must be the version of a change');
   if (link.isClosed) throw new RaftcsError(CLOSED);
   const handle = check(native.sqlFollow(link.service, pack(names), since));
   const follower = new Follower(handle, link.client.companion(), link.service, signal);

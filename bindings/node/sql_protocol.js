@@ -77,7 +77,7 @@ class Protocol {
     const changes = (statement) => native.sqlChanges(Buffer.from([statement].flat()[0]));
     if (this.transaction !== undefined || !statements.some(changes)) {
       throw sqlError(MISUSE,
-        'a name is for a statement that changes something, outside of a transaction');
+        'an idempotency key needs a write statement outside of a transaction');
     }
   }
 

@@ -38,7 +38,7 @@ function writeParameters(out, parameters) {
   }
   if (typeof parameters !== 'object' || parameters === null || isBytes(parameters) ||
       isDate(parameters)) {
-    throw new TypeError('parameters are an array of values, or an object with one for each name');
+    throw new TypeError('parameters must be an array, or an object of named values');
   }
   const entries = Object.entries(parameters);
   out.map(entries.length);
@@ -60,7 +60,7 @@ function packStatements(statements, hasName) {
   out.array(statements.length);
   for (const statement of statements) {
     const [sql, parameters = []] = typeof statement === 'string' ? [statement] : statement;
-    if (typeof sql !== 'string') throw new TypeError(`a statement is text, not ${typeof sql}`);
+    if (typeof sql !== 'string') throw new TypeError(`SQL must be a string, not ${typeof sql}`);
     out.array(2);
     out.text(sql);
     writeParameters(out, parameters);

@@ -96,7 +96,7 @@ func (c *conn) ExecContext(ctx context.Context, text string,
 func (c *conn) QueryContext(ctx context.Context, text string,
 	values []driver.NamedValue) (driver.Rows, error) {
 	if manyOf(values) != nil {
-		return nil, errors.New("raftcs: Many is for Exec, which gives no rows")
+		return nil, errors.New("raftcs: Many works only with Exec, not with Query")
 	}
 	found, err := c.run(ctx, text, values)
 	if err != nil {

@@ -107,8 +107,8 @@ func TestValuesThatFitNoStatementAreRefused(t *testing.T) {
 		said   string
 	}{
 		{"delete from a where n = ?; delete from b", []any{1}, "take values by name"},
-		{"select ?, :n", []any{1, sql.Named("n", 1)}, "have names"},
-		{"select ?, ?", []any{1, Many{{1}}}, "the only value"},
+		{"select ?, :n", []any{1, sql.Named("n", 1)}, "cannot mix named"},
+		{"select ?, ?", []any{1, Many{{1}}}, "only argument"},
 		{"select ?", []any{Many{{1}, {struct{}{}}}}, "value 1 of row 2"},
 	} {
 		if _, err := db.Exec(each.text, each.values...); err == nil ||

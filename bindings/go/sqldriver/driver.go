@@ -91,12 +91,12 @@ func (n *named) set(option, value string) (err error) {
 	case option == "_txlock": // as other drivers for SQLite call it
 		n.Locks = value == "immediate" || value == "exclusive"
 		if !n.Locks && value != "deferred" {
-			err = errors.New("it is deferred, immediate or exclusive")
+			err = errors.New("must be deferred, immediate or exclusive")
 		}
 	case strings.HasPrefix(option, "client."): // the library knows which ones there are
 		n.options.Settings[option] = value
 	default:
-		return fmt.Errorf("raftcs: no option %q: there are timeout, stale, _txlock and client.SETTING",
+		return fmt.Errorf("raftcs: unknown option %q: use timeout, stale, _txlock and client.SETTING",
 			option)
 	}
 	if err != nil {

@@ -37,7 +37,7 @@ type OutcomeUnknown struct {
 	Cause *raftcs.Error
 }
 
-func (e *OutcomeUnknown) Error() string { return "it may have happened: " + e.Cause.Error() }
+func (e *OutcomeUnknown) Error() string { return "outcome unknown: " + e.Cause.Error() }
 
 // Unwrap lets errors.Is ask for the cause, as for context.DeadlineExceeded.
 func (e *OutcomeUnknown) Unwrap() error { return e.Cause }

@@ -91,7 +91,7 @@ func connectorOf(ctx context.Context, db *sql.DB) (found Connector, err error) {
 	err = one.Raw(func(raw any) error {
 		own, isOwn := raw.(*conn)
 		if !isOwn {
-			return errors.New("raftcs: only a database of the driver raftcs can be followed")
+			return errors.New("raftcs: Follow needs a database opened with the raftcs driver")
 		}
 		found = own.protocol.client
 		return nil

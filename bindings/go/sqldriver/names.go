@@ -30,5 +30,5 @@ func checkName(ctx context.Context, statements []statement, isInTransaction bool
 		return nil
 	}
 	return &Error{Code: misuse,
-		Text: "a name is for a statement that changes something, outside of a transaction"}
+		Text: "an idempotency key needs a write statement outside of a transaction"}
 }

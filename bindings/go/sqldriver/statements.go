@@ -135,7 +135,7 @@ func appendValues(out []byte, values []driver.NamedValue) ([]byte, error) {
 	}
 	for _, each := range values {
 		if (each.Name != "") != hasNames {
-			return nil, errors.New("raftcs: either all values have names (sql.Named), or none")
+			return nil, errors.New("raftcs: cannot mix named (sql.Named) and positional values")
 		}
 		if hasNames {
 			out = msgpack.Append(out, each.Name)
@@ -150,7 +150,7 @@ func appendValues(out []byte, values []driver.NamedValue) ([]byte, error) {
 			}
 			out = msgpack.Append(out, value)
 		case rowsOfValues:
-			return nil, errors.New("raftcs: Many is the only value of its statement")
+			return nil, errors.New("raftcs: Many must be the statement's only argument")
 		default:
 			out = msgpack.Append(out, value)
 		}

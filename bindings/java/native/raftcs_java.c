@@ -127,10 +127,10 @@ NATIVE(jlong, load, jbyteArray path, jobjectArray why) {
   void* library = dlopen(text_of(&name), RTLD_NOW | RTLD_LOCAL);
   close_bytes(env, &name);
   const char* reason = library == NULL ? dlerror() : NULL;
-#define X(function)                                           \
-  if (reason == NULL) {                                       \
-    *(void**)&api.function = dlsym(library, #function);       \
-    if (api.function == NULL) reason = "it lacks " #function; \
+#define X(function)                                                 \
+  if (reason == NULL) {                                             \
+    *(void**)&api.function = dlsym(library, #function);             \
+    if (api.function == NULL) reason = "missing symbol " #function; \
   }
   FUNCTIONS(X)
 #undef X

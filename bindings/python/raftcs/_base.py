@@ -108,7 +108,7 @@ def call_options(timeout: Optional[float], stale: bool = False, name: Optional[s
     options.min_index = min_index
     if max_age is not None:
         if not max_age > 0:
-            raise ValueError("max_age is above 0; without it a query is linearizable")
+            raise ValueError("max_age must be positive; omit it for a linearizable read")
         options.max_age_ms = max(1, milliseconds(max_age))
     if name is not None:
         options.name = c_text("name", name.encode())
@@ -170,7 +170,7 @@ def settings_of(source: Source) -> Settings:
     if isinstance(source, (str, list, tuple)):
         return {"client.endpoints": source}
     if not isinstance(source, Mapping):
-        raise TypeError("settings are a mapping of names to values, or the addresses of servers, "
+        raise TypeError("settings must be a mapping of names to values, or server addresses, "
                         f"not {type(source).__name__}")
     return source
 

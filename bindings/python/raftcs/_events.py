@@ -249,8 +249,8 @@ class Mailbox(HasLock):
 
     def _wait_once(self, ms: int) -> None:
         if self.is_below():
-            raise RuntimeError("a signal handler cannot wait here for the client that the code it "
-                               "interrupted waits for; submit(), query() and admin() can")
+            raise RuntimeError("a signal handler cannot wait for a client that the interrupted "
+                               "code is waiting for; use submit(), query() or admin()")
         if self._taker is not None:
             self._changed.wait(ms / 1000)
             return

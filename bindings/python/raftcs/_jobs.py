@@ -22,7 +22,8 @@ TOO_LARGE = 5
 FULL = 6
 NOT_EMPTY = 7
 _SENTENCES = {NOT_FOUND: "no such queue or job", EXISTS: "the queue exists with other settings",
-              NOT_HELD: "the job is not held (any more)", MALFORMED: "not a command of queue",
+              NOT_HELD: "the job is not held by this worker",
+              MALFORMED: "unknown or malformed queue command",
               TOO_LARGE: "payload or reason is too large", FULL: "the queue is full",
               NOT_EMPTY: "the queue still has jobs"}
 QUEUE_FIELDS = ("name", "policy", "visibility_ms", "grace_ms", "attempts_max", "jobs_max",

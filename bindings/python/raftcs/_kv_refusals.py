@@ -18,7 +18,7 @@ class ServiceTooOld(KvError):
 
     def __init__(self, service: str = "NAME", version: int = 2) -> None:
         super().__init__(MALFORMED)
-        self.args = (f"the service has this from version {version} on: "
+        self.args = (f"this needs behaviour version {version}: run "
                      f"raftcs service upgrade {service}",)
 
 

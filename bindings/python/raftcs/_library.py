@@ -47,7 +47,7 @@ def _find() -> str:
 
 def _checked(api: _ffi.Api, path: str) -> _ffi.Api:
     if api.raftcs_version is None:
-        raise ImportError(f"{path} is no libraftcs")
+        raise ImportError(f"{path} is not libraftcs")
     version = api.raftcs_version()
     major, minor = version >> 24, version >> 16 & 0xFF
     if major != _ffi.HEADER_VERSION_MAJOR or minor < _ffi.HEADER_VERSION_MINOR:
@@ -75,7 +75,7 @@ api = _load()
 def c_text(name: str, raw: bytes) -> bytes:
     """What may be passed as a C string, which would end at a NUL; `name` is for the exception."""
     if b"\0" in raw:
-        raise ValueError(f"{name} has a NUL in it")
+        raise ValueError(f"{name} contains a NUL byte")
     return raw
 
 

@@ -95,7 +95,7 @@ class BaseConnection:
     def _unsupported(self, *_: Any, **__: Any) -> NoReturn:
         """Not on a cluster: functions, collations and the like are those of the service."""
         self._check()
-        raise sqlite3.NotSupportedError("the database is on a cluster, which cannot call a program")
+        raise sqlite3.NotSupportedError("callbacks are not supported: SQL runs on the servers")
 
     create_function = create_aggregate = create_window_function = create_collation = _unsupported
     set_authorizer = set_progress_handler = set_trace_callback = _unsupported
@@ -159,7 +159,7 @@ class BaseCursor(Generic[Owner]):
     def _begin(self, sql: str) -> None:
         self._check()
         if not isinstance(sql, str):
-            raise TypeError(f"a statement is a str, not {type(sql).__name__}")
+            raise TypeError(f"a statement must be a str, not {type(sql).__name__}")
         self._sql, self._result, self.description, self._at = sql, None, None, 0
         self._is_at_end = False
 

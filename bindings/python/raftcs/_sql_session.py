@@ -102,8 +102,8 @@ class Session:
             kinds = kinds[1:-1]
         if self.in_transaction or set(kinds) - {ffi.SQL_KIND_QUERY} != {ffi.SQL_KIND_COMMAND}:
             raise ProgrammingError(
-                "a name is for a script that changes something, outside of a transaction. BEGIN "
-                "and COMMIT may only be around all of it, and settings go before it")
+                "an idempotency key needs a script that writes, outside of a transaction. BEGIN "
+                "and COMMIT may only enclose the whole script; run PRAGMA settings before it")
         yield from self._run(msgpack.pack([[script, []]]), name)
 
     def _begins(self, statement: Statement) -> bool:
@@ -112,7 +112,7 @@ class Session:
     def _execute(self, statement: Statement, packed: Iterable[bytes],
                  name: Optional[str]) -> Talk[Result]:
         if name is not None and (self.in_transaction or statement.kind != ffi.SQL_KIND_COMMAND):
-            raise ProgrammingError("a name is for a statement that changes something, outside of a "
+            raise ProgrammingError("an idempotency key needs a write statement outside of a "
                                    "transaction")
         begins = name is None and self._begins(statement)
         if begins:

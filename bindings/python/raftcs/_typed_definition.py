@@ -45,7 +45,7 @@ class Method:
             raise TypeError("a command takes a raftcs.Context after self")
         if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function) or any(
                 each.kind is not each.POSITIONAL_OR_KEYWORD for each in parameters):
-            raise TypeError("a method is a plain function: no async, yield, * or /")
+            raise TypeError("a method must be a plain function: no async, yield, * or /")
         self.parameters = inspect.Signature(parameters[1 if self.is_query else 2:])
         if not {"return", *self.parameters.parameters} <= hints.keys():
             raise TypeError("annotate every argument and the result; write -> None for no result")

@@ -54,7 +54,7 @@ class AsyncLock:
         """The fencing number. `timeout`: None is that of the object, 0 does not wait for others."""
         if self._is_used:
             raise RuntimeError("this object holds the lock or waits for it; "
-                               "each user needs one of its own")
+                               "create one object per contender")
         self._is_used = True
         client: Optional[AsyncClient] = None
         try:
@@ -73,7 +73,7 @@ class AsyncLock:
         try:
             grant = await self._recipe().run_async(client, lambda: left_until(end), waits)
         except asyncio.TimeoutError:
-            raise not_in_time("another holds the lock") from None
+            raise not_in_time("the lock has another holder") from None
         except errors.TimedOut as error:
             raise not_in_time(error.args[0]) from None
         self._losses = grant.sessions_lost
@@ -137,7 +137,7 @@ class AsyncElection(AsyncLock):
     async def proclaim(self, value: Union[bytes, str]) -> None:
         """Another value, while it leads."""
         if self._client is None:
-            raise RuntimeError("this one does not lead")
+            raise RuntimeError("this candidate is not the leader")
         self.value = bytes_of(value)
         command = ["campaign", self.name, self.value]
         if not self.held() or (await self._run(self._client, command))[0] != self.fence:

@@ -185,8 +185,8 @@ class AsyncConnection(BaseConnection):
         `async for` alone: then it begins with the first change that is asked for."""
         self._check()
         if isinstance(self._config, AsyncClient):
-            raise ProgrammingError("this connection has a client of yours, whose settings it does "
-                                   "not know: make an AsyncFollower with them")
+            raise ProgrammingError("this connection uses your client, whose settings are "
+                                   "unknown: create an AsyncFollower with them")
         return AsyncFollower(self._config, *tables, since=since, service=self.service)
 
     # ---- transactions

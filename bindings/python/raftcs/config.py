@@ -61,7 +61,7 @@ def _written(name: str, value: Value) -> str:
         return str(value)
     if isinstance(value, Iterable) and not isinstance(value, (bytes, bytearray, memoryview)):
         return ",".join(str(item) for item in value)
-    raise TypeError(f"the value of {name} is a text, a number, True, False or a list of texts, not "
+    raise TypeError(f"the value of {name} must be a str, a number, a bool or a list of str, not "
                     f"{type(value).__name__}")
 
 
@@ -92,7 +92,7 @@ class Config(HasLock):
         if isinstance(source, Config):
             return source
         if not isinstance(source, Mapping):
-            raise TypeError("settings are a Config, or a mapping of names to values, not "
+            raise TypeError("settings must be a Config, or a mapping of names to values, not "
                             f"{type(source).__name__}")
         return cls(source)
 

@@ -137,8 +137,8 @@ def make(status: int, sentence: str = "", outcome: Optional[int] = None,
     """The exception for a status, to be raised by the caller."""
     if status == _ffi.ERR_SESSION_EXPIRED:
         sentence = ((sentence or text(api.raftcs_status_text(status))).rstrip(".") +
-                    "; reopen() begins a new one, and the setting client.expiry = renew does it by "
-                    "itself")
+                    "; reopen() opens a new session; the setting client.expiry = renew does so "
+                    "automatically")
     made = BY_STATUS.get(status, family(status))
     if outcome == _ffi.OUTCOME_UNKNOWN:
         made = _UNKNOWN[made]

@@ -73,7 +73,7 @@ class Lock:
         """The fencing number. `timeout`: None is that of the object, 0 does not wait for others."""
         if not self._used.acquire(blocking=False):
             raise RuntimeError("this object holds the lock or waits for it; "
-                               "each user needs one of its own")
+                               "create one object per contender")
         client: Optional[Client] = None
         try:
             client = Client(self._config)
@@ -93,7 +93,7 @@ class Lock:
         except errors.TimedOut as error:
             raise not_in_time(error.args[0]) from None
         if grant is None:
-            raise not_in_time("another holds the lock")
+            raise not_in_time("the lock has another holder")
         self._losses = grant.sessions_lost
         return int(grant.number)
 
@@ -154,7 +154,7 @@ class Election(Lock):
     def proclaim(self, value: Union[bytes, str]) -> None:
         """Another value, while it leads."""
         if self._client is None:
-            raise RuntimeError("this one does not lead")
+            raise RuntimeError("this candidate is not the leader")
         self.value = bytes_of(value)
         command = ["campaign", self.name, self.value]
         if not self.held() or self._run(self._client, command)[0] != self.fence:

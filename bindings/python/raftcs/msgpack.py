@@ -53,7 +53,7 @@ def _pack(value: Any, out: List[bytes]) -> None:
             _pack(key, out)
             _pack(item, out)
     else:
-        raise TypeError(f"no msgpack form for {type(value).__name__}")
+        raise TypeError(f"MessagePack cannot encode {type(value).__name__}")
 
 
 _BYTE_CODES, _TEXT_CODES = (0xC4, 0xC5, 0xC6), (0xD9, 0xDA, 0xDB)
@@ -107,7 +107,7 @@ _READERS = {code: struct.Struct(form) for code, form in
 def unpack_at(raw: bytes, at: int, depth: int = 0) -> Tuple[Any, int]:
     """The value that begins at `at`, and where it ends."""
     if at >= len(raw):
-        raise ValueError("the value is cut short")
+        raise ValueError("the value is truncated")
     if depth > DEPTH_MAX:
         raise ValueError("nested too deeply")
     code = raw[at]
@@ -120,11 +120,11 @@ def unpack_at(raw: bytes, at: int, depth: int = 0) -> Tuple[Any, int]:
     if code in _FIXED:
         return _FIXED[code], at
     if code not in _READERS:
-        raise ValueError(f"msgpack code {code:#x} is not in use here")
+        raise ValueError(f"msgpack code {code:#x} is not supported")
     reader = _READERS[code]
     end = at + reader.size
     if end > len(raw):
-        raise ValueError("the value is cut short")
+        raise ValueError("the value is truncated")
     number = reader.unpack_from(raw, at)[0]
     return (number, end) if code in _NUMBERS else _sized(raw, end, depth, _SIZED[code][0], number)
 
@@ -133,7 +133,7 @@ def _sized(raw: bytes, at: int, depth: int, kind: str, size: int) -> Tuple[Any, 
     if kind in ("bin", "str"):
         end = at + size
         if end > len(raw):
-            raise ValueError("the value is cut short")
+            raise ValueError("the value is truncated")
         return (raw[at:end] if kind == "bin" else raw[at:end].decode()), end
     items = []
     for _ in range(size if kind == "array" else 2 * size):

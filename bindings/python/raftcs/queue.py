@@ -141,8 +141,8 @@ class Queue:
             if is_job(request):
                 ended += self._handle(handle, read_job(request), retry_ms)
             else:
-                warnings.warn("a worker's client was asked something that is no job, such as a "
-                              "change of a watched key: it is passed over", RuntimeWarning, 2)
+                warnings.warn("the worker ignored a server request that is not a job, such as "
+                              "a watch event: use a separate client", RuntimeWarning, 2)
         return ended
 
     def _handle(self, handle: Callable[[Job], Any], job: Job, retry_ms: int) -> int:

@@ -238,8 +238,8 @@ class Connection(BaseConnection):
         its own, with the settings of this connection."""
         self._check()
         if isinstance(self._config, Client):
-            raise ProgrammingError("this connection has a client of yours, whose settings it does "
-                                   "not know: make a raftcs.sql.Follower with them")
+            raise ProgrammingError("this connection uses your client, whose settings are "
+                                   "unknown: create a raftcs.sql.Follower with them")
         changes = Follower(self._config, *tables, since=since, service=self.service)
         try:
             changes.begin(self.timeout)

@@ -65,7 +65,7 @@ impl Wake for Parked {
 
 /// Runs a future on this thread until its end: for programs without a runtime.
 pub fn block_on<F: Future>(future: F) -> F::Output {
-    block_until(None, future).expect("a future that has ended")
+    block_until(None, future).expect("future polled after completion")
 }
 
 /// None: it had not ended then, and is dropped.

@@ -108,7 +108,7 @@ pub(crate) fn set(config: *mut c_void, name: &str, value: &str) -> Result<()> {
 
 pub(crate) fn c_text(text: &str) -> Result<CString> {
     CString::new(text)
-        .map_err(|_| Error::refusal(sys::ERR_INVALID_ARGUMENT, "a text has a NUL in it"))
+        .map_err(|_| Error::refusal(sys::ERR_INVALID_ARGUMENT, "a string contains a NUL byte"))
 }
 
 pub(crate) fn explained(status: i32, failure: *mut c_void) -> Result<()> {

@@ -69,7 +69,7 @@ impl Error {
     pub(crate) fn of_since(mut self, version: i32) -> Error {
         if self.app_code == kv_code::MALFORMED && version > 1 {
             self.text = format!(
-                "the service has this from version {} on: raftcs service upgrade NAME",
+                "this needs behaviour version {}: run raftcs service upgrade NAME",
                 version
             );
         }

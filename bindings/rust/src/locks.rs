@@ -122,7 +122,7 @@ impl Lock {
                 return Ok(());
             }
         }
-        Err(Error::refusal(status::ERR_SESSION_EXPIRED, "this one does not lead any more"))
+        Err(Error::refusal(status::ERR_SESSION_EXPIRED, "leadership was lost"))
     }
 
     /// Gives it back. An error says that it was lost before.

@@ -126,7 +126,7 @@ pub(crate) fn pack_integer(out: &mut Vec<u8>, value: i64) {
 pub(crate) fn unpack(data: &[u8], length: usize) -> Result<Vec<Value>> {
     let found = Reader(data).value().map_or_else(Vec::new, Value::array);
     if found.len() < length {
-        return Err(Error::refusal(sys::ERR_MALFORMED, "not the msgpack that was expected"));
+        return Err(Error::refusal(sys::ERR_MALFORMED, "unexpected MessagePack in the reply"));
     }
     Ok(found)
 }

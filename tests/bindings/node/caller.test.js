@@ -54,8 +54,8 @@ test('bytes of another realm are bytes, as under jsdom', () => withClient(async 
 
 test('a service that is too old for a command says what to do', async () => {
   const kv = new Kv({ submit: async () => ({ appCode: 4, data: Buffer.alloc(0) }) }, 'store');
-  await assert.rejects(kv.transact([], {}), /from version 2 on: raftcs service upgrade store/);
-  await assert.rejects(kv.watch('k', { from: 1 }), /from version 3 on/);
+  await assert.rejects(kv.transact([], {}), /version 2: run raftcs service upgrade store/);
+  await assert.rejects(kv.watch('k', { from: 1 }), /needs behaviour version 3/);
   await assert.rejects(kv.put('k', 'v'), { appCode: 4, message: /not a command of kv/ });
 });
 

@@ -39,15 +39,15 @@ test('what no column can have is refused by its name, and nothing is sent', asyn
     [{ n: { m: 1 } }, /the parameter n is object/],
     [[2n ** 63n], /the parameter 1 needs more than 64 bits/],
     [[new Date('never')], /the parameter 1 is an invalid Date/],
-    [5, /an array of values, or an object/],
-    [Buffer.from('x'), /an array of values, or an object/],
-    [null, /an array of values, or an object/],
+    [5, /must be an array, or an object/],
+    [Buffer.from('x'), /must be an array, or an object/],
+    [null, /must be an array, or an object/],
   ];
   for (const [parameters, message] of wrong) {
     await assert.rejects(db.run('select ?', parameters), { name: 'TypeError', message });
     await assert.rejects(db.all('select ?', parameters), { name: 'TypeError', message });
   }
-  await assert.rejects(db.run(undefined), /a statement is text, not undefined/);
+  await assert.rejects(db.run(undefined), /SQL must be a string, not undefined/);
   assert.deepStrictEqual(client.sent, []);
   assert.deepStrictEqual(await db.run('insert into a values (1)'), { changes: 1, lastId: 7 });
 });
@@ -146,8 +146,8 @@ test('connections with the same settings share a session, and the last one ends 
 
 test('a follower wants names of tables and the version of a change', async () => {
   const db = sql.connect(clientOf());
-  await assert.rejects(db.follow(5), { name: 'TypeError', message: /the name of one, or an array/ });
-  await assert.rejects(db.follow('x', { since: '5' }), { name: 'TypeError', message: /a version/ });
+  await assert.rejects(db.follow(5), { name: 'TypeError', message: /a name or an array/ });
+  await assert.rejects(db.follow('x', { since: '5' }), { name: 'TypeError', message: /a change/ });
   await db.close();
   await assert.rejects(db.follow('x'), { code: 'CLOSED' });
 });

@@ -117,7 +117,7 @@ class Statements(OneServer, unittest.TestCase):
         for script in ("", "select 1; select 2", "begin; delete from stock",
                        "pragma foreign_keys = on; delete from stock",
                        "delete from stock; begin; delete from stock; commit"):
-            self.assertRaisesRegex(sql.ProgrammingError, "a name is for a script",
+            self.assertRaisesRegex(sql.ProgrammingError, "key needs a script",
                                    self.db.executescript, script, name="script-2")
         self.assertEqual(len(other.execute("select * from stock").fetchall()), 1)
 
@@ -129,7 +129,7 @@ class Statements(OneServer, unittest.TestCase):
         self.assertTrue(self.db.in_transaction)
         self.db.rollback()
         for statement in ("select 1", "begin", "savepoint a", "pragma foreign_keys = on"):
-            self.assertRaisesRegex(sql.ProgrammingError, "that changes something",
+            self.assertRaisesRegex(sql.ProgrammingError, "needs a write statement",
                                    self.db.execute, statement, name="tea-1")
         self.assertFalse(self.db.in_transaction)
 

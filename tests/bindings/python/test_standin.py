@@ -568,7 +568,7 @@ class Work(unittest.TestCase):
     def test_what_is_no_job_is_passed_over(self):
         self.ask(1, "put", b"k", b"v", 9)
         self.job(2)
-        with self.assertWarnsRegex(RuntimeWarning, "no job"):
+        with self.assertWarnsRegex(RuntimeWarning, "not a job"):
             self.assertEqual(self.queue.work(lambda job: None, count=1), 1)
         self.assertEqual(self.sent, [["extend", 2], ["done", 2]])
 
@@ -588,12 +588,12 @@ class Arguments(unittest.TestCase):
         for given in ("tcp://127.0.0.1:1", ["127.0.0.1:1", "127.0.0.1:2"]):
             raftcs.Client(given).close()
         for given in (5, b"tcp://127.0.0.1:1"):
-            with self.assertRaisesRegex(TypeError, "settings are"):
+            with self.assertRaisesRegex(TypeError, "settings must be"):
                 raftcs.Client(given)
         for given in (b"tcp://127.0.0.1:1", 1.5, None):
-            with self.assertRaisesRegex(TypeError, "the value of client.endpoints is"):
+            with self.assertRaisesRegex(TypeError, "the value of client.endpoints must"):
                 raftcs.Client({"client.endpoints": given})
-        with self.assertRaisesRegex(TypeError, "settings are"):
+        with self.assertRaisesRegex(TypeError, "settings must be"):
             raftcs.Server("tcp://127.0.0.1:1")
 
     def test_a_value_of_another_type_is_refused_before_the_call(self):

@@ -311,7 +311,7 @@ class Work(unittest.IsolatedAsyncioTestCase):
 
             c.reopen = reopen_and_get_a_job
             ask("job", b"q", 1, 1, b"x", 30000)
-            with self.assertWarnsRegex(RuntimeWarning, "no job"):
+            with self.assertWarnsRegex(RuntimeWarning, "not a job"):
                 self.assertEqual(await worker.work(handle, count=2), 2)
             self.assertEqual(sent, [["extend", 1], ["fail", 1], ["extend", 2], ["done", 2]])
 

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrForm says that the data is something else.
-var ErrForm = errors.New("raftcs: the answer is not the msgpack that was expected")
+var ErrForm = errors.New("raftcs: unexpected MessagePack in the reply")
 
 // Append adds nil, a bool, int, int64, float64, string or []byte, or an array of such values.
 func Append(out []byte, item any) []byte {
@@ -38,7 +38,7 @@ func Append(out []byte, item any) []byte {
 		}
 		return out
 	}
-	panic(fmt.Sprintf("raftcs: no msgpack form for %T", item))
+	panic(fmt.Sprintf("raftcs: MessagePack cannot encode %T", item))
 }
 
 // AppendArray begins an array of so many values, which follow.

@@ -72,7 +72,7 @@ impl Error {
 
     pub(crate) fn of_column(column: &str, wanted: &str, cause: FromSqlError) -> Error {
         Error::Value(match cause {
-            FromSqlError::InvalidType => format!("column {} is no {}", column, wanted),
+            FromSqlError::InvalidType => format!("column {} is not of type {}", column, wanted),
             FromSqlError::OutOfRange(value) => {
                 format!("column {} has {}, which is too large for {}", column, value, wanted)
             }
@@ -86,10 +86,10 @@ impl fmt::Display for Error {
         match self {
             Error::Sqlite { code, text, .. } => write!(f, "{} (SQLite's code {})", text, code),
             Error::Conflict => f.write_str(
-                "what was read has changed meanwhile; nothing has happened, run it again",
+                "transaction conflict: the read set changed; nothing was applied, so retry",
             ),
             Error::Client(error) => error.fmt(f),
-            Error::QueryReturnedNoRows => f.write_str("the query gives no row"),
+            Error::QueryReturnedNoRows => f.write_str("the query returned no rows"),
             Error::Value(text) => f.write_str(text),
             Error::Other(error) => error.fmt(f),
         }

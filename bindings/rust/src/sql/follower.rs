@@ -85,7 +85,7 @@ impl Follower {
         match self.place.next()? {
             Step::Changes(packed) => {
                 self.ready = Change::read_all(packed).ok_or_else(|| {
-                    crate::Error::refusal(crate::sys::ERR_MALFORMED, "not the changes expected")
+                    crate::Error::refusal(crate::sys::ERR_MALFORMED, "malformed change event")
                 })?;
             }
             Step::Begun => {}
@@ -189,7 +189,7 @@ impl Place {
         pack_count(&mut packed, 0x90, 0xdd, tables.len());
         tables.iter().for_each(|name| pack_bytes(&mut packed, STR, name.as_bytes()));
         let service = CString::new(service)
-            .map_err(|_| Error::Value("the name of the service has a NUL in it".into()))?;
+            .map_err(|_| Error::Value("the service name contains a NUL byte".into()))?;
         let (data, length) = (packed.as_ptr().cast(), packed.len());
         let mut handle = null_mut();
         check(unsafe {

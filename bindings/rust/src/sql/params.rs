@@ -175,7 +175,7 @@ mod tests {
     #[test]
     fn an_integer_that_sqlite_does_not_have_is_an_error() {
         let error = [u64::MAX].pack(&mut Vec::new()).unwrap_err();
-        assert_eq!(error.to_string(), "18446744073709551615 is too large for an integer of SQLite");
+        assert_eq!(error.to_string(), "18446744073709551615 is too large for an SQLite integer");
         assert_eq!(packed([i64::MAX as u64]), packed([i64::MAX]));
     }
 }

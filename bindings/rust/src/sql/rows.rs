@@ -201,7 +201,7 @@ mod tests {
         let row = found.next().unwrap();
         let text = |result: Result<u8>| result.unwrap_err().to_string();
         assert_eq!(text(row.get("n")), "column \"n\" has 300, which is too large for u8");
-        assert_eq!(text(row.get(0)), "column 0 is no u8");
+        assert_eq!(text(row.get(0)), "column 0 is not of type u8");
         assert_eq!(text(row.get(2)), "there is no column 2");
         found.next().unwrap();
         assert!(found.is_cut());

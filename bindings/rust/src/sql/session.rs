@@ -62,7 +62,7 @@ impl Session {
             return Err(Error::Sqlite { code: sys::SQL_MISUSE, statement: 0, text: text.into() });
         }
         if name.is_some() && (self.in_transaction() || !statements.changes_anything) {
-            let text = "a name is for a statement that changes something, outside of a transaction";
+            let text = "an idempotency key needs a write statement outside of a transaction";
             return Err(Error::Sqlite { code: sys::SQL_MISUSE, statement: 0, text: text.into() });
         }
         if statements.may_commit {
@@ -180,7 +180,7 @@ impl Session {
     }
 
     fn send(&self, name: Option<&str>) -> Call<Reply> {
-        let message = self.protocol.message().expect("one that is to be sent");
+        let message = self.protocol.message().expect("a pending message");
         let client = match (name, message.same) {
             (Some(name), Some(same)) => self.client.with_name_of(name, same),
             _ if self.in_transaction() => self.client.fresh(),
@@ -221,7 +221,7 @@ impl Session {
             }
         }
         found.pop().ok_or_else(|| {
-            crate::Error::refusal(crate::sys::ERR_MALFORMED, "not the results that were expected")
+            crate::Error::refusal(crate::sys::ERR_MALFORMED, "malformed SQL result")
                 .into()
         })
     }

@@ -103,7 +103,7 @@ macro_rules! integers {
             fn to_sql(&self) -> Result<ToSqlOutput<'_>> {
                 let value = i64::try_from(*self);
                 value.map(Into::into).map_err(|_| {
-                    Error::Value(format!("{} is too large for an integer of SQLite", self))
+                    Error::Value(format!("{} is too large for an SQLite integer", self))
                 })
             }
         }

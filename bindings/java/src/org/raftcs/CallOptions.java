@@ -102,7 +102,7 @@ public final class CallOptions {
     /** At least 1, as 0 has a meaning of its own. */
     static long milliseconds(Duration timeout) {
         if (timeout.isNegative()) {
-            throw new IllegalArgumentException("a timeout is not negative: " + timeout);
+            throw new IllegalArgumentException("a timeout must not be negative: " + timeout);
         }
         // More than this is no time limit, and would not fit into nanoseconds.
         Duration most = Duration.ofDays(36500);

@@ -156,7 +156,7 @@ public final class Client implements AutoCloseable {
             Function<Reply, T> read) {
         byte[] place = Native.text(service);
         byte[] name = isQuery || with.name() == null ? null : Native.text(with.name());
-        Objects.requireNonNull(payload, "there are no bytes to send");
+        Objects.requireNonNull(payload, "the payload is null");
         return begin(
                 (handle, tag) ->
                         Native.start(

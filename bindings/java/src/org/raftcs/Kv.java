@@ -360,7 +360,7 @@ public final class Kv<K, V> {
         if (code == KvCode.MALFORMED && since > 1) {
             String needed =
                     String.format(
-                            "the service has this from version %d on: raftcs service upgrade %s",
+                            "this needs behaviour version %d: run raftcs service upgrade %s",
                             since, service);
             return RefusedException.of(code, Map.of(code, needed));
         }

@@ -89,7 +89,7 @@ public final class Reader<T> implements Iterable<T>, Iterator<T>, AutoCloseable 
                     return last;
                 }
                 if (!asked.isDone()) {
-                    throw new IllegalStateException("the item before this one is not there yet");
+                    throw new IllegalStateException("the previous read is still pending");
                 }
                 asked = new CompletableFuture<>();
             }

@@ -21,8 +21,8 @@ public final class WorkQueue {
             Map.of(
                     1, "no such queue or job",
                     2, "the queue exists with other settings",
-                    NOT_HELD, "the job is not held (any more)",
-                    4, "not a command of queue",
+                    NOT_HELD, "the job is not held by this worker",
+                    4, "unknown or malformed queue command",
                     5, "payload or reason is too large",
                     6, "the queue is full",
                     7, "the queue still has jobs");

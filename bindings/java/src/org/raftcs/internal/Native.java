@@ -28,7 +28,7 @@ public final class Native {
      */
     public static byte[] text(String text) {
         if (text.indexOf('\0') >= 0) {
-            throw new IllegalArgumentException("a text for raftcs has a NUL character in it");
+            throw new IllegalArgumentException("a string contains a NUL character");
         }
         return (text + '\0').getBytes(StandardCharsets.UTF_8);
     }

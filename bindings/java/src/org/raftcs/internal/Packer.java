@@ -57,7 +57,7 @@ public final class Packer {
             map.forEach((name, each) -> value(name).value(each));
             return this;
         }
-        throw new IllegalArgumentException("no value of MessagePack: " + value.getClass());
+        throw new IllegalArgumentException("MessagePack cannot encode: " + value.getClass());
     }
 
     public byte[] toBytes() {

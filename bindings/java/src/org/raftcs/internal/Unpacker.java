@@ -44,7 +44,7 @@ public final class Unpacker {
         try {
             return next();
         } catch (BufferUnderflowException error) {
-            throw new IllegalArgumentException("the answer ends too early", error);
+            throw new IllegalArgumentException("the reply is truncated", error);
         }
     }
 
@@ -117,6 +117,6 @@ public final class Unpacker {
     }
 
     private static IllegalArgumentException unknown(int code) {
-        return new IllegalArgumentException("the answer has an unknown code " + code);
+        return new IllegalArgumentException("the reply has an unknown MessagePack code " + code);
     }
 }

@@ -71,8 +71,8 @@ record Address(
             } else if (name.equals("transaction_mode")) { // as other drivers for SQLite call it
                 isLocking = choice(name, value.toLowerCase(), "immediate", "deferred");
             } else {
-                throw refusal("there is no option " + name
-                        + ": there are timeout, stale, transaction_mode, date_class,"
+                throw refusal("unknown option " + name
+                        + ": use timeout, stale, transaction_mode, date_class,"
                         + " date_precision, date_string_format and client.SETTING");
             }
         }
@@ -92,7 +92,7 @@ record Address(
             case "integer" -> DateStorage.Format.INTEGER;
             case "real" -> DateStorage.Format.REAL;
             case "text" -> DateStorage.Format.TEXT;
-            default -> throw refusal("the option date_class is integer, real or text, not " + kind);
+            default -> throw refusal("date_class must be integer, real or text, not " + kind);
         };
         boolean isSeconds = unit != null && choice(
                 "date_precision", unit.toLowerCase(Locale.ROOT), "seconds", "milliseconds");
@@ -109,7 +109,7 @@ record Address(
     private static boolean choice(String name, String value, String yes, String no)
             throws SQLNonTransientConnectionException {
         if (!value.equals(yes) && !value.equals(no)) {
-            throw refusal("the option " + name + " is " + yes + " or " + no + ", not " + value);
+            throw refusal("option " + name + " must be " + yes + " or " + no + ", not " + value);
         }
         return value.equals(yes);
     }
@@ -119,7 +119,7 @@ record Address(
             long ms = (long) (Double.parseDouble(seconds) * 1000);
             return String.valueOf(Duration.ofMillis(Math.max(1, ms)).toMillis());
         } catch (NumberFormatException error) {
-            throw refusal("the option timeout is a number of seconds, not " + seconds);
+            throw refusal("the option timeout must be a number of seconds, not " + seconds);
         }
     }
 

@@ -15,7 +15,7 @@ final class Columns extends Wrapped implements ResultSetMetaData {
     private Column column(int i) throws SQLException {
         if (i < 1 || i > columns.size()) {
             throw new SQLException(
-                    "there is no column " + i + ": they are 1 to " + columns.size(), "07009");
+                    "there is no column " + i + ": the range is 1 to " + columns.size(), "07009");
         }
         return columns.get(i - 1);
     }

@@ -87,6 +87,6 @@ final class Errors {
     }
 
     static SQLFeatureNotSupportedException unsupported(String what) {
-        return new SQLFeatureNotSupportedException("raftcs has no " + what, "0A000");
+        return new SQLFeatureNotSupportedException("raftcs does not support " + what, "0A000");
     }
 }

@@ -13,7 +13,7 @@ public final class OutcomeUnknownSqlException extends SQLNonTransientException {
     private static final String RESOLUTION_UNKNOWN = "08007";
 
     OutcomeUnknownSqlException(RaftcsException cause) {
-        super("it may have happened: " + cause.getMessage(), RESOLUTION_UNKNOWN,
+        super("outcome unknown: " + cause.getMessage(), RESOLUTION_UNKNOWN,
                 cause.status().code(), cause);
     }
 }

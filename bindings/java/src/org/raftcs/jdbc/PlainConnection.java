@@ -43,7 +43,7 @@ abstract class PlainConnection extends Wrapped implements Connection {
 
     private static void checkKind(int type, int concurrency) throws SQLException {
         if (type != ResultSet.TYPE_FORWARD_ONLY || concurrency != ResultSet.CONCUR_READ_ONLY) {
-            throw Errors.unsupported("results but those that are read forward, and only read");
+            throw Errors.unsupported("scrollable or updatable result sets");
         }
     }
 
@@ -90,6 +90,6 @@ abstract class PlainConnection extends Wrapped implements Connection {
     }
 
     private static SQLException noLocator() {
-        return Errors.unsupported("objects for large values: use bytes, text or streams");
+        return Errors.unsupported("large objects: use bytes, text or streams");
     }
 }

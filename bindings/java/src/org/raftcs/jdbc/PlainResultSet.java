@@ -23,11 +23,11 @@ import java.util.Map;
 /** What a result is in any case: one that is read forward, and whose columns have names. */
 abstract class PlainResultSet extends Wrapped implements ResultSet {
     private static SQLException readOnly() {
-        return Errors.unsupported("change of rows: use an UPDATE");
+        return Errors.unsupported("updatable result sets: use an UPDATE");
     }
 
     private static SQLException forwardOnly() {
-        return Errors.unsupported("way back in a result: it goes forward only");
+        return Errors.unsupported("scrolling: result sets are forward-only");
     }
 
     // ---- columns by name

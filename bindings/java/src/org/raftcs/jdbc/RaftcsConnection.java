@@ -103,7 +103,7 @@ final class RaftcsConnection extends PlainConnection {
         if (isManual || protocol.transaction() != 0 || !isChange) {
             throw Errors.refusal(
                     Errors.MISUSE,
-                    "a name is for a statement that changes something, outside of a transaction");
+                    "an idempotency key needs a write statement outside of a transaction");
         }
         checkWritable(pieces);
         return protocol.runNamed(name, message, options);
@@ -112,7 +112,7 @@ final class RaftcsConnection extends PlainConnection {
     private void begin(CallOptions options) throws SQLException {
         if (isBegun && protocol.transaction() == 0) {
             throw new SQLException(
-                    "SQLite has ended the transaction, and nothing of it has happened: roll back",
+                    "SQLite aborted the transaction and discarded its changes: call rollback()",
                     "25P02");
         }
         if (protocol.transaction() == 0) {
@@ -208,7 +208,7 @@ final class RaftcsConnection extends PlainConnection {
     @Override
     public void setTransactionIsolation(int level) throws SQLException {
         if (level == Connection.TRANSACTION_NONE) {
-            throw Errors.unsupported("connection without transactions");
+            throw Errors.unsupported("TRANSACTION_NONE");
         }
     }
 
@@ -300,7 +300,7 @@ final class RaftcsConnection extends PlainConnection {
     @Override
     public synchronized boolean isValid(int seconds) throws SQLException {
         if (seconds < 0) {
-            throw new SQLException("0 is no time limit, and " + seconds + " is none", "22003");
+            throw new SQLException("the timeout must not be negative: " + seconds, "22003");
         }
         if (isClosed) {
             return false;

@@ -30,7 +30,7 @@ public final class RaftcsDataSource extends Wrapped implements DataSource {
     public static RaftcsDataSource of(String url) {
         if (!url.startsWith(Address.PREFIX)) {
             throw new IllegalArgumentException(
-                    "a URL of raftcs begins with " + Address.PREFIX + ", and not so: " + url);
+                    "the URL must start with " + Address.PREFIX + ", but is " + url);
         }
         return new RaftcsDataSource(() -> RaftcsDriver.open(url, new Properties()));
     }
@@ -67,6 +67,6 @@ public final class RaftcsDataSource extends Wrapped implements DataSource {
     @Override public int getLoginTimeout() { return 0; }
     @Override public void setLoginTimeout(int seconds) { }
     @Override public Logger getParentLogger() throws SQLFeatureNotSupportedException {
-        throw Errors.unsupported("logger: nothing is logged");
+        throw Errors.unsupported("getParentLogger");
     }
 }

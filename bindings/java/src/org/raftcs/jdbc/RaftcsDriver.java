@@ -67,9 +67,9 @@ public final class RaftcsDriver implements Driver {
     @Override
     public DriverPropertyInfo[] getPropertyInfo(String url, Properties options) {
         return new DriverPropertyInfo[] {
-            info("timeout", "seconds for each message"),
-            info("stale", "any member answers what only reads, and may be behind", "false", "true"),
-            info("transaction_mode", "do transactions wait in line?", "deferred", "immediate"),
+            info("timeout", "request timeout in seconds"),
+            info("stale", "allow stale reads from any member", "false", "true"),
+            info("transaction_mode", "immediate takes the write lock", "deferred", "immediate"),
             info("date_class", "how dates are stored", "integer", "real", "text"),
             info("date_precision", "unit of dates stored as integers", "milliseconds", "seconds"),
             info("date_string_format", "SimpleDateFormat pattern of dates stored as text"),
@@ -101,6 +101,6 @@ public final class RaftcsDriver implements Driver {
 
     @Override
     public Logger getParentLogger() throws SQLFeatureNotSupportedException {
-        throw Errors.unsupported("logger: nothing is logged");
+        throw Errors.unsupported("getParentLogger");
     }
 }

@@ -37,7 +37,7 @@ public final class RaftcsPreparedStatement extends Parameters {
     void set(int i, Object value) throws SQLException {
         checkOpen();
         if (i < 1 || i > MOST) {
-            throw new SQLException("there is no parameter " + i + ": they begin with 1", "07009");
+            throw new SQLException("there is no parameter " + i + ": indexes start at 1", "07009");
         }
         while (values.size() < i) {
             values.add(UNSET);
@@ -74,7 +74,7 @@ public final class RaftcsPreparedStatement extends Parameters {
             throw new SQLException("the parameter " + (unset + 1) + " has no value", "07001");
         }
         if (!named.isEmpty() && !values.isEmpty()) {
-            throw new SQLException("either all parameters have names, or none", "07001");
+            throw new SQLException("cannot mix named and positional parameters", "07001");
         }
         return named.isEmpty() ? new ArrayList<>(values) : new LinkedHashMap<>(named);
     }
@@ -127,13 +127,13 @@ public final class RaftcsPreparedStatement extends Parameters {
 
     @Override
     public ParameterMetaData getParameterMetaData() throws SQLException {
-        throw Errors.unsupported("knowledge of parameters: SQLite takes any value for each");
+        throw Errors.unsupported("parameter metadata: SQLite parameters are untyped");
     }
 
     // ---- those of a statement without a text of its own
 
     private static SQLException hasText() {
-        return new SQLException("this statement has a text: call the method without one", "07005");
+        return new SQLException("this statement is prepared: call the method without SQL", "07005");
     }
 
     @Override boolean runText(String other, KeyColumns wanted) throws SQLException {

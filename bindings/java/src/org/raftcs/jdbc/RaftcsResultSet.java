@@ -96,11 +96,11 @@ final class RaftcsResultSet extends PlainResultSet {
         checkOpen();
         List<?> row = isAtEnd ? null : rows.row();
         if (row == null) {
-            throw new SQLException("the result is at no row: call next() before", "24000");
+            throw new SQLException("no current row: call next() first", "24000");
         }
         if (column < 1 || column > row.size()) {
             throw new SQLException(
-                    "there is no column " + column + ": they are 1 to " + row.size(), "07009");
+                    "there is no column " + column + ": the range is 1 to " + row.size(), "07009");
         }
         Object found = row.get(column - 1);
         wasNull = found == null;
@@ -279,6 +279,6 @@ final class RaftcsResultSet extends PlainResultSet {
     @Override public boolean rowInserted() { return false; }
     @Override public boolean rowUpdated() { return false; }
     @Override public String getCursorName() throws SQLException {
-        throw Errors.unsupported("names of cursors");
+        throw Errors.unsupported("named cursors");
     }
 }

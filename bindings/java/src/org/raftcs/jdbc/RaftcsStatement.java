@@ -301,7 +301,7 @@ class RaftcsStatement extends Wrapped implements Statement {
 
     private static int notNegative(int number) throws SQLException {
         if (number < 0) {
-            throw new SQLException("0 is no limit, and " + number + " is none either", "22003");
+            throw new SQLException("the limit must not be negative: " + number, "22003");
         }
         return number;
     }
@@ -356,6 +356,6 @@ class RaftcsStatement extends Wrapped implements Statement {
     @Override public SQLWarning getWarnings() { return null; }
     @Override public void clearWarnings() { }
     @Override public void setCursorName(String name) throws SQLException {
-        throw Errors.unsupported("names of cursors");
+        throw Errors.unsupported("named cursors");
     }
 }

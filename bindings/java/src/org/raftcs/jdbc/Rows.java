@@ -71,7 +71,7 @@ final class Rows implements Cursor {
             }
             if (transaction != protocol.transaction()) {
                 throw new SQLException(
-                        "the transaction is over: read its large results before that", "24000");
+                        "read large results before their transaction ends", "24000");
             }
             begin(protocol.more(result, options));
         }

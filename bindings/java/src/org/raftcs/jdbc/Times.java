@@ -132,6 +132,6 @@ final class Times {
     }
 
     private static SQLDataException refusal(Object value) {
-        return new SQLDataException("it is no time: " + value, "22007");
+        return new SQLDataException("not a valid date or time: " + value, "22007");
     }
 }

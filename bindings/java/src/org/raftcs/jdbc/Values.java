@@ -51,8 +51,8 @@ final class Values {
             return Times.text(time.toInstant());
         }
         throw new SQLDataException(
-                "a parameter is of " + value.getClass().getName()
-                        + ", which no column can have: give a number, text, bytes or a time",
+                "a parameter has the unsupported type " + value.getClass().getName()
+                        + ": pass a number, a string, bytes or a time",
                 "22005");
     }
 
@@ -120,7 +120,7 @@ final class Values {
         try {
             return value == null ? BigDecimal.ZERO : new BigDecimal(text(value).strip());
         } catch (NumberFormatException error) {
-            throw new SQLDataException("it is no number: " + text(value), "22018");
+            throw new SQLDataException("not a number: " + text(value), "22018");
         }
     }
 

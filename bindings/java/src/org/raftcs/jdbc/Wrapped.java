@@ -8,7 +8,7 @@ abstract class Wrapped implements Wrapper {
     @Override
     public <T> T unwrap(Class<T> type) throws SQLException {
         if (!type.isInstance(this)) {
-            throw new SQLException(getClass().getName() + " is no " + type.getName());
+            throw new SQLException(getClass().getName() + " does not implement " + type.getName());
         }
         return type.cast(this);
     }

@@ -62,12 +62,14 @@ pub struct Error {
     pub app_code: i32,
 }
 
+pub type Result<T> = std::result::Result<T, Error>;
+
 impl Error {
     /// A service that is older than a command does not know it.
     pub(crate) fn of_since(mut self, version: i32) -> Error {
         if self.app_code == kv_code::MALFORMED && version > 1 {
             self.text = format!(
-                "the service has this from version {} on: raftcs service upgrade NAME",
+                "this needs behaviour version {}: run raftcs service upgrade NAME",
                 version
             );
         }
@@ -114,7 +116,7 @@ impl fmt::Display for Error {
 
 impl std::error::Error for Error {}
 
-pub(crate) fn check(status: i32) -> Result<(), Error> {
+pub(crate) fn check(status: i32) -> Result<()> {
     if status == sys::OK {
         return Ok(());
     }

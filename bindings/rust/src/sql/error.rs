@@ -1,7 +1,6 @@
 //! What can go wrong with a database.
 
 use crate::sql::sys;
-use crate::sql::FromSqlError;
 use std::fmt;
 
 /// SQLite's result codes, to compare [`Error::code`] with. Extended ones, such as 2067 for a value
@@ -45,6 +44,16 @@ pub enum Error {
 /// Of what this module does.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
+/// Why a value is not of the type that was asked for.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum FromSqlError {
+    InvalidType,
+    /// The integer does not fit.
+    OutOfRange(i64),
+    Other(Box<dyn std::error::Error + Send + Sync>),
+}
+
 impl Error {
     /// May the statement, or the transaction with all that it has done, have taken effect although
     /// the call failed? Look before you repeat it.
@@ -63,7 +72,7 @@ impl Error {
 
     pub(crate) fn of_column(column: &str, wanted: &str, cause: FromSqlError) -> Error {
         Error::Value(match cause {
-            FromSqlError::InvalidType => format!("column {} is no {}", column, wanted),
+            FromSqlError::InvalidType => format!("column {} is not of type {}", column, wanted),
             FromSqlError::OutOfRange(value) => {
                 format!("column {} has {}, which is too large for {}", column, value, wanted)
             }
@@ -77,10 +86,10 @@ impl fmt::Display for Error {
         match self {
             Error::Sqlite { code, text, .. } => write!(f, "{} (SQLite's code {})", text, code),
             Error::Conflict => f.write_str(
-                "what was read has changed meanwhile; nothing has happened, run it again",
+                "transaction conflict: the read set changed; nothing was applied, so retry",
             ),
             Error::Client(error) => error.fmt(f),
-            Error::QueryReturnedNoRows => f.write_str("the query gives no row"),
+            Error::QueryReturnedNoRows => f.write_str("the query returned no rows"),
             Error::Value(text) => f.write_str(text),
             Error::Other(error) => error.fmt(f),
         }

@@ -1,6 +1,6 @@
 //! SQLite's values, and how the types of a program become them and are made of them.
 
-use crate::sql::{Error, Result};
+use crate::sql::{Error, FromSqlError, Result};
 
 /// A value that is borrowed: of a row, or of a parameter.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -81,16 +81,6 @@ pub trait ToSql {
     fn to_sql(&self) -> Result<ToSqlOutput<'_>>;
 }
 
-/// Why a value is not of the type that was asked for.
-#[derive(Debug)]
-#[non_exhaustive]
-pub enum FromSqlError {
-    InvalidType,
-    /// The integer does not fit.
-    OutOfRange(i64),
-    Other(Box<dyn std::error::Error + Send + Sync>),
-}
-
 /// A type that can be made of a column's value. For one of your own:
 ///
 /// ```
@@ -113,7 +103,7 @@ macro_rules! integers {
             fn to_sql(&self) -> Result<ToSqlOutput<'_>> {
                 let value = i64::try_from(*self);
                 value.map(Into::into).map_err(|_| {
-                    Error::Value(format!("{} is too large for an integer of SQLite", self))
+                    Error::Value(format!("{} is too large for an SQLite integer", self))
                 })
             }
         }

@@ -22,19 +22,19 @@ static inline const char* raftcs_kv_code_text(int code) {
     case RAFTCS_KV_CODE_NOT_FOUND:
       return "no such key";
     case RAFTCS_KV_CODE_COMPARE_FAILED:
-      return "another value is there";
+      return "the comparison failed";
     case RAFTCS_KV_CODE_NOT_A_NUMBER:
       return "the value is not a number";
     case RAFTCS_KV_CODE_MALFORMED:
-      return "not a command of kv";
+      return "unknown or malformed kv command";
     case RAFTCS_KV_CODE_TOO_LARGE:
-      return "key or value is too large, or there is too much to watch";
+      return "key or value is too large, or there are too many watches";
     case RAFTCS_KV_CODE_NOT_HELD:
-      return "the lock is not held, or not any more";
+      return "the lock is not held, or was lost";
     case RAFTCS_KV_CODE_ELECTION:
-      return "the key belongs to an election, or the election's name to a key";
+      return "a key and an election cannot share a name";
     case RAFTCS_KV_CODE_FORGOTTEN:
-      return "the changes since this version are not remembered";
+      return "the changes since this version are no longer retained";
     default:
       return "";
   }

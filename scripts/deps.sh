@@ -20,6 +20,7 @@ full_packages=(
   libclang-rt-dev llvm  # the sanitizers, and function names in their reports
   python3-pip iproute2 iptables nftables
   systemd-container adduser  # the Debian packages are installed in a container
+  doxygen  # the C reference
   meson  # a project that links the installed library
   git  # the library and the bindings are installed from a repository
   perl e2fsprogs tzdata  # an HTTP client, disks that fail, Django's time zone

@@ -31,13 +31,13 @@ class Command(NamedTuple):
 
 REFUSALS = (
     Refusal("not_found", 1, "no such key"),
-    Refusal("compare_failed", 2, "another value is there"),
+    Refusal("compare_failed", 2, "the comparison failed"),
     Refusal("not_a_number", 3, "the value is not a number"),
-    Refusal("malformed", 4, "not a command of kv"),
-    Refusal("too_large", 5, "key or value is too large, or there is too much to watch"),
-    Refusal("not_held", 6, "the lock is not held, or not any more"),
-    Refusal("election", 7, "the key belongs to an election, or the election's name to a key"),
-    Refusal("forgotten", 8, "the changes since this version are not remembered"),
+    Refusal("malformed", 4, "unknown or malformed kv command"),
+    Refusal("too_large", 5, "key or value is too large, or there are too many watches"),
+    Refusal("not_held", 6, "the lock is not held, or was lost"),
+    Refusal("election", 7, "a key and an election cannot share a name"),
+    Refusal("forgotten", 8, "the changes since this version are no longer retained"),
 )
 
 MISSING = ("not_found",)

@@ -18,13 +18,13 @@ const (
 
 var kvSentences = map[int]string{
 	KvNotFound:      "no such key",
-	KvCompareFailed: "another value is there",
+	KvCompareFailed: "the comparison failed",
 	KvNotANumber:    "the value is not a number",
-	KvMalformed:     "not a command of kv",
-	KvTooLarge:      "key or value is too large, or there is too much to watch",
-	KvNotHeld:       "the lock is not held, or not any more",
-	KvElection:      "the key belongs to an election, or the election's name to a key",
-	KvForgotten:     "the changes since this version are not remembered",
+	KvMalformed:     "unknown or malformed kv command",
+	KvTooLarge:      "key or value is too large, or there are too many watches",
+	KvNotHeld:       "the lock is not held, or was lost",
+	KvElection:      "a key and an election cannot share a name",
+	KvForgotten:     "the changes since this version are no longer retained",
 }
 
 // kvCommand has the version of the service that knows it, and the refusals that are no errors.

@@ -17,13 +17,13 @@ const kvCode = Object.freeze({
 
 const sentences = {
   1: 'no such key',
-  2: 'another value is there',
+  2: 'the comparison failed',
   3: 'the value is not a number',
-  4: 'not a command of kv',
-  5: 'key or value is too large, or there is too much to watch',
-  6: 'the lock is not held, or not any more',
-  7: 'the key belongs to an election, or the election\'s name to a key',
-  8: 'the changes since this version are not remembered',
+  4: 'unknown or malformed kv command',
+  5: 'key or value is too large, or there are too many watches',
+  6: 'the lock is not held, or was lost',
+  7: 'a key and an election cannot share a name',
+  8: 'the changes since this version are no longer retained',
 };
 
 /** `since`: version of the service; `results`: refusals that are no errors. */

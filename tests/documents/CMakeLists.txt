@@ -11,6 +11,14 @@ foreach(mode check selftest)  # what is cited by a code, a number or a path
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/print_pages.py ${mode})
   set_tests_properties(documents_printed_${mode} PROPERTIES TIMEOUT 60 LABELS documents)
 endforeach()
+find_program(RAFTCS_DOXYGEN doxygen)
+if(RAFTCS_DOXYGEN)
+  add_test(NAME documents_c_reference
+    COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/test_c_reference.py)
+  set_tests_properties(documents_c_reference PROPERTIES TIMEOUT 60 LABELS documents)
+else()
+  rcs_skip(documents_c_reference "needs doxygen")
+endif()
 if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANITIZE)
   set(pages readme getting_started installation migration recipes plugin_guide python_readme
     embedding)

@@ -72,7 +72,8 @@ struct Probe {
 
 // Had automatic snapshots in format 1, and writes its own in format 2.
 struct Tape {
-  static constexpr raftcs::ServiceInfo kService{.id = "org.test.tape", .snapshot_version = 2};
+  static constexpr raftcs::ServiceInfo kService{
+      .id = "org.test.tape", .snapshot_version = 2, .early_replies = true};
   std::string text;
   RAFTCS_FIELDS(text)
 

@@ -92,7 +92,7 @@ class Probe:
         self.total = index
 
 
-@raftcs.service('org.test.tape', snapshot_version=2)
+@raftcs.service('org.test.tape', snapshot_version=2, early_replies=True)
 class Tape:
     """Had automatic snapshots in format 1, and writes its own in format 2."""
 

@@ -21,6 +21,13 @@ class Scenario(unittest.TestCase):
     def test_embedded(self) -> None:
         self.run_scenario(embedded=True)
 
+    def test_a_type_can_request_early_replies(self) -> None:
+        with TypedCluster(LANGUAGE, embedded=False) as cluster:
+            cluster.bootstrap((1,), 'org.test.probe', 'org.test.tape')
+            listed = json.loads(cluster.must('-o', 'json', 'service', 'list').stdout)
+        self.assertEqual({each['name']: each['replies'] for each in listed},
+                         {'probe': 'logged', 'tape': 'early'})
+
     def run_scenario(self, embedded: bool) -> None:
         self.cluster = self.enterContext(TypedCluster(LANGUAGE, embedded, SETTINGS))
         self.cluster.bootstrap((1, 2, 3), 'org.example.seats', 'org.test.probe')

@@ -20,13 +20,13 @@ FORGOTTEN = 8
 
 SENTENCES = {
     NOT_FOUND: "no such key",
-    COMPARE_FAILED: "another value is there",
+    COMPARE_FAILED: "the comparison failed",
     NOT_A_NUMBER: "the value is not a number",
-    MALFORMED: "not a command of kv",
-    TOO_LARGE: "key or value is too large, or there is too much to watch",
-    NOT_HELD: "the lock is not held, or not any more",
-    ELECTION: "the key belongs to an election, or the election's name to a key",
-    FORGOTTEN: "the changes since this version are not remembered",
+    MALFORMED: "unknown or malformed kv command",
+    TOO_LARGE: "key or value is too large, or there are too many watches",
+    NOT_HELD: "the lock is not held, or was lost",
+    ELECTION: "a key and an election cannot share a name",
+    FORGOTTEN: "the changes since this version are no longer retained",
 }
 
 # Commands that not every version of the service has.

@@ -5,13 +5,13 @@ use crate::msgpack::{pack, Value};
 pub(crate) const SENTENCES: [&str; 9] = [
     "",
     "no such key",
-    "another value is there",
+    "the comparison failed",
     "the value is not a number",
-    "not a command of kv",
-    "key or value is too large, or there is too much to watch",
-    "the lock is not held, or not any more",
-    "the key belongs to an election, or the election's name to a key",
-    "the changes since this version are not remembered",
+    "unknown or malformed kv command",
+    "key or value is too large, or there are too many watches",
+    "the lock is not held, or was lost",
+    "a key and an election cannot share a name",
+    "the changes since this version are no longer retained",
 ];
 
 /// `since` is the version of the service that knows it.

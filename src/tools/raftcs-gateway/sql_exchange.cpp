@@ -39,14 +39,9 @@ bool pack_value(std::string& out, const Json& value) {
   return true;
 }
 
-void pack_map_head(std::string& out, size_t count) {
-  out += '\xdf';
-  tools::put_number(out, count, 4);
-}
-
 bool pack_arguments(std::string& out, const Json& args) {
   if (!args.is_array() && !args.is_object()) return false;
-  args.is_array() ? tools::put_array(out, args.size()) : pack_map_head(out, args.size());
+  args.is_array() ? tools::put_array(out, args.size()) : tools::put_map(out, args.size());
   for (const auto& [name, value] : args.items()) {
     if (args.is_object()) tools::put_text(out, name);
     if (!pack_value(out, value)) return false;

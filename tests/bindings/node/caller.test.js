@@ -56,7 +56,7 @@ test('a service that is too old for a command says what to do', async () => {
   const kv = new Kv({ submit: async () => ({ appCode: 4, data: Buffer.alloc(0) }) }, 'store');
   await assert.rejects(kv.transact([], {}), /version 2: run raftcs service upgrade store/);
   await assert.rejects(kv.watch('k', { from: 1 }), /needs behaviour version 3/);
-  await assert.rejects(kv.put('k', 'v'), { appCode: 4, message: /not a command of kv/ });
+  await assert.rejects(kv.put('k', 'v'), { appCode: 4, message: /malformed kv command/ });
 });
 
 test('the stack of an error names the line that made the call', () => withClient(async (client) => {

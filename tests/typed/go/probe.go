@@ -54,6 +54,7 @@ type tape struct{ Text string }
 var tapeType = &service.Type[tape]{
 	ID:              "org.test.tape",
 	SnapshotVersion: 2,
+	EarlyReplies:    true,
 	WriteSnapshot: func(t *tape, out io.Writer) error {
 		size := binary.LittleEndian.AppendUint64(nil, uint64(len(t.Text)))
 		_, err := out.Write(append(size, t.Text...))

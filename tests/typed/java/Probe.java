@@ -71,7 +71,7 @@ interface Probe {
         public void onIndexJump(long index) { total = index; }
     }
 
-    @Service(value = "org.test.tape", snapshotVersion = 2)
+    @Service(value = "org.test.tape", snapshotVersion = 2, earlyReplies = true)
     interface Tape {
         @Command("more") void append(String more);
     }

@@ -60,7 +60,7 @@ class Probe {
 }
 
 class Tape {
-  static service = { id: 'org.test.tape', snapshotVersion: 2 };
+  static service = { id: 'org.test.tape', snapshotVersion: 2, earlyReplies: true };
   static commands = { append: { args: { more: 'str' } } };
 
   text = '';

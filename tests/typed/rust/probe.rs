@@ -100,6 +100,7 @@ impl Tape {
 
 impl Service for Tape {
     const ID: &'static str = "org.test.tape";
+    const EARLY_REPLIES: bool = true;
     const SNAPSHOT_VERSION: u32 = 2;
     const SNAPSHOT: SnapshotHooks<Self> = Some((
         |tape, out| {

@@ -9,13 +9,24 @@
 
 #include "common/packing.hpp"
 #include "common/payload.hpp"
+#include "raftcs/sql/statements.hpp"
 #include "raftcs_sql.h"
 
 namespace tools {
 
 namespace {
 
-constexpr std::chrono::milliseconds kLockedPauseFirst{10}, kLockedPauseLast{2560};  // 5 s in all
+constexpr std::chrono::milliseconds kLockedPauseFirst{10}, kLockedPauseMax{500};
+
+// The last PRAGMA busy_timeout among the settings and the packed statements applies.
+std::chrono::milliseconds busy_timeout(const std::map<std::string, std::string>& settings,
+                                       const std::string* statements, size_t count) {
+  int32_t ms = 5'000;
+  for (const auto& [name, sql] : settings) ms = busy_timeout_ms_of(sql).value_or(ms);
+  for (size_t i = 0; i < count; ++i)
+    if (Unpacked sql(statements[i]); sql.next()) ms = busy_timeout_ms_of(sql.bytes()).value_or(ms);
+  return std::chrono::milliseconds(ms);
+}
 
 // [statement, code, message], [statement, message] or [message]; `before`: statements of our own
 SqlRefusal refusal_of(int32_t why, const Json& reply, size_t before, size_t count) {
@@ -160,13 +171,17 @@ std::vector<SqlResult> SqlService::run_command(const std::string* statements, si
   std::string same;
   for (size_t i = 0; i < count; ++i) same += statements[i];
   const std::string name = std::exchange(command_name_, {});
-  for (auto pause = kLockedPauseFirst;; pause *= 2) {
+  std::optional<std::chrono::milliseconds> left;  // of the wait for the write lock
+  for (auto pause = kLockedPauseFirst;; pause = std::min(2 * pause, kLockedPauseMax)) {
     try {
       return results_of(session().submit(name_, run_of(statements, count, {}), name, same), count);
     } catch (const SqlRefusal& refusal) {
-      if (refusal.code() != RAFTCS_SQL_BUSY || pause > kLockedPauseLast) throw;
+      if (refusal.code() != RAFTCS_SQL_BUSY) throw;
+      if (!left) left = busy_timeout(settings_, statements, count);
+      if (left->count() <= 0) throw;
+      std::this_thread::sleep_for(std::min(pause, *left));
+      *left -= pause;
     }
-    std::this_thread::sleep_for(pause);
   }
 }
 

@@ -1,9 +1,14 @@
 // statements.cpp: see statements.hpp.
 #include "raftcs/sql/statements.hpp"
 
+#include <strings.h>
+
 #include <algorithm>
+#include <memory>
 
 #include "common/api.hpp"
+#include "common/msgpack.hpp"
+#include "common/packing.hpp"
 #include "raftcs_sql.h"
 
 namespace tools {
@@ -25,8 +30,9 @@ std::string name_in(const raftcs_sql_text_t& found) {
   return name;
 }
 
-StatementKind kind_of(int32_t kind) {
-  switch (kind) {
+StatementKind kind_of(const raftcs_sql_text_t& found) {
+  if (busy_timeout_ms_of({found.text, found.text_len})) return StatementKind::kSetting;
+  switch (found.kind) {
     case RAFTCS_SQL_KIND_QUERY:
       return StatementKind::kQuery;
     case RAFTCS_SQL_KIND_SETTING:
@@ -54,7 +60,7 @@ Script split_statements(std::string_view text) {
     if (found.text_len == 0) return script;
     line += static_cast<size_t>(std::count(counted, found.text, '\n'));
     counted = found.text;
-    Statement one{{found.text, found.text_len}, line, kind_of(found.kind)};
+    Statement one{{found.text, found.text_len}, line, kind_of(found)};
     if (found.is_complete == 0) {
       script.rest = std::move(one);
       return script;
@@ -64,11 +70,36 @@ Script split_statements(std::string_view text) {
   }
 }
 
-StatementKind kind_of_statement(std::string_view statement) {
-  return kind_of(first_of(statement).kind);
+StatementKind kind_of_statement(std::string_view statement) { return kind_of(first_of(statement)); }
+
+// The library parses it: it is the only PRAGMA that a protocol answers with a row by itself.
+std::optional<int32_t> busy_timeout_ms_of(std::string_view statement) {
+  constexpr std::string_view kPragma = "pragma";
+  if (statement.size() < kPragma.size() ||
+      strncasecmp(statement.data(), kPragma.data(), kPragma.size()) != 0 ||
+      first_of(statement).kind != RAFTCS_SQL_KIND_COMMAND)
+    return std::nullopt;
+  std::string packed;
+  put_array(packed, 1);
+  put_array(packed, 2);
+  put_text(packed, statement);
+  put_array(packed, 0);
+  raftcs_sql_protocol_t* protocol = nullptr;
+  raftcs_status_t status = raftcs_sql_protocol_create(nullptr, &protocol);
+  const std::unique_ptr<raftcs_sql_protocol_t, decltype(&raftcs_sql_protocol_destroy)> owner(
+      protocol, raftcs_sql_protocol_destroy);
+  raftcs_sql_turn_t turn = {};
+  turn.struct_size = sizeof turn;
+  if (status == RAFTCS_OK)
+    status = raftcs_sql_protocol_run(protocol, packed.data(), packed.size(), &turn);
+  if (status != RAFTCS_OK) throw Failure(kFailed, describe(status));
+  if (turn.next != RAFTCS_SQL_NEXT_DONE || turn.code != RAFTCS_SQL_OK) return std::nullopt;
+  const auto result = json_of_msgpack({static_cast<const char*>(turn.data), turn.data_len});
+  return result.value().at(1).at(0).at(0).get<int32_t>();  // [columns, rows, ...]
 }
 
 std::string setting_of(std::string_view statement) {
+  if (busy_timeout_ms_of(statement)) return "busy_timeout";
   const raftcs_sql_text_t found = first_of(statement);
   if (found.kind != RAFTCS_SQL_KIND_SETTING) return {};
   return name_in(found);

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +31,8 @@ StatementKind kind_of_statement(std::string_view statement);
 
 // What a PRAGMA sets that belongs to a connection, such as "foreign_keys"; else nothing.
 std::string setting_of(std::string_view statement);
+// The value that the statement sets, if it is PRAGMA busy_timeout.
+std::optional<int32_t> busy_timeout_ms_of(std::string_view statement);
 
 // SAVEPOINT, RELEASE or ROLLBACK TO.
 bool is_about_savepoint(std::string_view statement);

@@ -67,7 +67,7 @@ void Node::Impl::on_append(const Message& message, AppendRequest& request) {
 // --- a leader of another history ---------------------------------------------------------
 // Members that lost their disks, or were cut off from the first moment, may have founded the
 // cluster a second time while those that know better were down
-// (docs/decisions/0047-founders-ask.md). No election rule tells such a leader from a right one, but
+// (docs/decisions/0047-bootstrap.md). No election rule tells such a leader from a right one, but
 // what is committed here does.
 
 bool Node::Impl::contradicts_commit(const AppendRequest& request) const {

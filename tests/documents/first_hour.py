@@ -67,9 +67,6 @@ class GettingStarted(Installed):
 class Installation(Installed):
     page = 'docs/operate/installation.md'
 
-    def test_settings(self):
-        self.found(blocks(self.page, 'The server as a service', 'toml')[0])
-
     def test_settings_of_a_cluster(self):
         self.found(blocks('docs/operate/run-a-cluster.md', 'Start with the Debian packages',
                           'toml')[0])
@@ -93,7 +90,7 @@ class Installation(Installed):
     def test_building(self):
         for name, example in (('program.c', 'poll_loop.c'), ('tickets.c', 'tickets.c')):
             shutil.copy(os.path.join(ROOT, 'examples', example), os.path.join(self.folder, name))
-        self.script(blocks(self.page, 'A static library', 'sh')[0])
+        self.script(blocks(self.page, 'Static linking', 'sh')[0])
         found, source, *_, target, plugin = filter(
             None, blocks(self.page, 'From CMake', 'cmake')[0].splitlines())
         self.assertTrue(source.startswith('add_subdirectory'), 'see tests/install for this way')
@@ -126,19 +123,19 @@ class Migration(Page):
 
     def test_own_state(self):
         self.write('state.json', '{"hall": 40, "yard": 90}')
-        heading = '1 From state in one process'
+        heading = '1 From in-process state'
         self.assertEqual(self.run_here('python', self.beginning + ''.join(
             blocks(self.page, heading, 'python'))), "b'38' b'45'\n")
         self.stand_in('export-state', '#!/bin/sh\nprintf "seats/hall\\t12\\nseats/yard\\t7\\n"\n')
-        lock, load = blocks(self.page, '2 From replication of your own', 'sh')
-        self.assertRegex(self.run_here('sh', lock), r'^primary number \d+\n$')
+        lock, load = blocks(self.page, '2 From custom replication', 'sh')
+        self.assertRegex(self.run_here('sh', lock), r'^primary with token \d+\n$')
         self.run_here('sh', load)
         self.assertEqual(self.raftcs('kv', 'get', 'seats/yard'), '7\n')
 
     def test_other_stores(self):
         """They are played: what etcd 3.4 and Consul print, and the calls of kazoo."""
         self.write('import.py', self.beginning + blocks(
-            self.page, '3 The data of another store', 'python')[0])
+            self.page, '3 Import from another store', 'python')[0])
         self.stand_in('etcdctl', """#!/bin/sh
 echo '{"header":{"revision":4},"kvs":[{"key":"Y29sb3Vy","mod_revision":2,"value":"Ymx1ZQ=="},'
 echo '{"key":"ZW1wdHk=","mod_revision":3},{"key":"Ynl0ZXM=","mod_revision":4,"value":"YQli/w=="}]}'

@@ -105,7 +105,7 @@ class SqlFromPython(Page):
         run(['sh', '-ec', blocks(self.page, 'SQL from Python', 'sh')[0]],
             env={**self.environment(), 'PATH': path, 'RAFTCS_ENDPOINTS': endpoint})
         said = "tea 2\nbought\nupdate stock {'item': 'tea', 'n': 3}\ntea 3\n"
-        headings = ['SQL from Python', 'Transactions', 'Following tables', 'asyncio']
+        headings = ['SQL from Python', 'Transactions', 'Change feed', 'asyncio']
         with self.subTest('SQLAlchemy'):
             if not importlib.util.find_spec('sqlalchemy'):
                 self.skipTest(f'needs SQLAlchemy for {sys.executable}')
@@ -148,7 +148,7 @@ class SqlFromC(Page):
         run(['raftcs', 'sql', '-s', 'shop', "create table stock(item text primary key, n int);"
              "insert into stock values ('tea', 3)"], env=self.variables)
         program = self.program(
-            self.source.split('int main')[0] + blocks(self.page, 'Following tables', 'c')[0] +
+            self.source.split('int main')[0] + blocks(self.page, 'Change feed', 'c')[0] +
             'int main(void) { raftcs_sql_t *db; setvbuf(stdout, NULL, _IONBF, 0);'
             ' raftcs_sql_open(NULL, "shop", &db); return print_changes(db); }')
         with subprocess.Popen([program], env=self.variables, stdout=subprocess.PIPE,
@@ -177,16 +177,16 @@ class Recipes(Page):
 
     def test_lock(self):
         out = self.run_below('Lock')
-        self.assertRegex(out, r'^working as number \d+\nwritten\n$')
+        self.assertRegex(out, r'^fencing token \d+\nwritten\n$')
         shell = blocks(self.page, 'Lock', 'sh')[0]
         path = tool('') + os.pathsep + os.environ['PATH']
         later = run(['sh', '-ec', shell],
                     env={**self.environment(), 'PATH': path, 'RAFTCS_ENDPOINTS': self.endpoint})
-        self.assertGreater(int(later.split()[-1]), int(out.split()[3]))
+        self.assertGreater(int(later.split()[-1]), int(out.split()[2]))
 
     def test_the_others(self):
         out = self.run_below('Leader election', 'Configuration', 'Service registry', 'Counter')
-        self.assertRegex(out, r'leading as number \d+\nthe leader is host-1:8080\n')
+        self.assertRegex(out, r'leading with token \d+\nthe leader is host-1:8080\n')
         self.assertIn("{b'config/host': b'db-2', b'config/port': b'5432'}\n", out)
         self.assertIn("[b'host-1:2525']\nvisit 1\n", out)
 
@@ -232,14 +232,14 @@ class PluginGuide(Page):
         self.plugins = os.path.join(self.folder, 'plugins')
         os.mkdir(self.plugins, 0o755)
         os.symlink(os.path.join(ROOT, 'include'), os.path.join(self.folder, 'include'))
-        self.source = blocks(self.page, 'The smallest one, in C', 'c')[0]
+        self.source = blocks(self.page, 'A minimal plugin in C', 'c')[0]
 
     def build(self, source):
         """By the line of the page; the file it gives."""
         path = self.write('sum.c', source)
         run([CC, '-std=c99', '-Wall', '-Wextra', WERROR, '-fsyntax-only', '-Iinclude', path],
             cwd=self.folder)
-        run(['sh', '-ec', blocks(self.page, 'The smallest one, in C', 'sh')[0]], cwd=self.folder)
+        run(['sh', '-ec', blocks(self.page, 'A minimal plugin in C', 'sh')[0]], cwd=self.folder)
         return os.path.join(self.folder, 'sum.so')
 
     def install(self, built):
@@ -281,7 +281,7 @@ class PluginGuide(Page):
         os.mkdir(os.path.join(self.folder, 'old'))
         run(['cp', older, os.path.join(self.folder, 'old', 'sum.so')])
         os.symlink(os.path.join(self.cluster.folder, 'node1'), os.path.join(self.folder, 'node-1'))
-        script = blocks(self.page, 'Rehearsing it', 'sh')[0]
+        script = blocks(self.page, 'Testing an upgrade', 'sh')[0]
         environment = {**os.environ, 'PATH': tool('') + os.pathsep + os.environ['PATH']}
         out = run(['sh', '-ec', script], cwd=self.folder, env=environment)
         self.assertIn('sum: 2 commands, 1 refused', out)
@@ -332,7 +332,7 @@ class PluginGuide(Page):
         restart_with(newer)  # the way back is open
         self.assertEqual(call('0'), '10')
         restart_with(newer + '.2')
-        script = blocks(self.page, 'Rolling it out', 'sh')[0]
+        script = blocks(self.page, 'Rolling upgrade', 'sh')[0]
         out = run(['sh', '-ec', script], env={
             **os.environ, 'RAFTCS_ENDPOINTS': endpoint,
             'PATH': os.path.join(BUILD, 'bin') + ':' + os.environ['PATH']})
@@ -353,7 +353,7 @@ class PluginGuide(Page):
     def test_state_in_files(self):
         """The page shows the plugin that process_state_files runs."""
         with open(f'{ROOT}/tests/plugin/journal.cpp', encoding='utf-8') as file:
-            self.assertIn(blocks(self.page, 'State in files', 'cpp')[0], file.read())
+            self.assertIn(blocks(self.page, 'State files', 'cpp')[0], file.read())
 
     def test_sqlite(self):
         path = self.write('orders.cpp', blocks(self.page, 'An SQLite database', 'cpp')[0])

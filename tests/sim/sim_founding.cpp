@@ -3,7 +3,7 @@
 // One member goes down when it has little more than the first configuration; the two others work
 // on; then one of them loses its disk, and the leader goes down. The first and the empty one are a
 // majority, and come back before the leader. They must wait for it
-// (docs/decisions/0047-founders-ask.md): all that was acknowledged is there alone.
+// (docs/decisions/0047-bootstrap.md): all that was acknowledged is there alone.
 #include "sim/sim_world.hpp"
 
 namespace raftcs::sim {

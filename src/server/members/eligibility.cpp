@@ -9,7 +9,7 @@
 // An initial member has only the first configuration. So does a member restarted with its original
 // settings after losing its disk; two of those are a majority of three and would bootstrap an empty
 // cluster despite the third's data. So an initial member first contacts the others
-// (docs/decisions/0047-founders-ask.md), and participates once all respond or after a timeout. A
+// (docs/decisions/0047-bootstrap.md), and participates once all respond or after a timeout. A
 // member that knows another incarnation of its id rejects it (contacts.cpp), preventing bootstrap.
 //
 // That member may be down. So an empty node also suspects a lost disk when a candidate with more

@@ -94,8 +94,8 @@ bool InsertText::resolve(const std::vector<std::string>& columns, const std::str
   if (columns_.size() != width_) return false;
   id_at_ = width_;
   for (size_t i = 0; i < width_; ++i) {
-    const auto is = [&](const auto& name) {
-      return sqlite3_stricmp(columns_[i].c_str(), &name[0]) == 0;
+    const auto is = [&](const std::string& name) {
+      return sqlite3_stricmp(columns_[i].c_str(), name.c_str()) == 0;
     };
     const bool is_alias = (is("rowid") || is("oid") || is("_rowid_")) &&
                           std::none_of(columns.begin(), columns.end(), is);

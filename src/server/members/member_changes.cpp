@@ -22,7 +22,6 @@ namespace {
 
 using nlohmann::json;
 
-constexpr DurationNs kLookAgainNs = 20 * kNsPerMs;
 constexpr uint64_t kTimeoutMsDefault = 30'000;
 constexpr uint64_t kChangeTimeoutMsMax = 86'400'000;
 constexpr size_t kChangesMax = 2 * raft::kMembersMax;

@@ -45,6 +45,12 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
     services_.replicas.condemn(service, at);
     members_.second_choice.look(node_.now);
   };
+  members_.changes.ask_level = [this](NodeId member, std::function<void(uint32_t)> done) {
+    services_.offers.ask_one(member, rsm::kLevelType, node_.options.election_timeout_ns / 2,
+                             [done = std::move(done)](const MemberOffers& offers, Mono) {
+                               done(highest_of_any(offers));
+                             });
+  };
   node_.edit(Owner<Node>()).view.term = node_.raft.term();
   membership_changed(now);
   node_.update_health();

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import unittest
 
+import members
 import support
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -119,6 +120,20 @@ class MixedRelease(unittest.TestCase):
             self.install(1, 'current')
             cluster.servers[1].start()
             self.assertEqual(len(cluster.converged()['nodes']), 3)
+
+    def test_an_earlier_release_cannot_vote_above_its_feature_level(self) -> None:
+        with members.Members(2, ['raft.election_timeout_ms=5000']) as cluster:
+            cluster.found()
+            cluster.must('kv', 'put', 'key', 'value')
+            server = cluster.servers[2] = cluster.server(2, '--join', cluster.client[1])
+            server.arguments[len(support.WITH_US)] = str(BUILDS['earlier'] / 'bin/raftcs-server')
+            server.start()
+            cluster.must('member', 'add', 2, cluster.peer[2], cluster.client[2])
+            self.assertIn('feature level 5', cluster.cli('member', 'promote', 2, '--wait').stderr)
+            self.assertEqual(cluster.roles()[2], 'learner')
+            server.stop()
+            cluster.start_joining(2)
+            cluster.must('member', 'promote', 2, '--wait')
 
 
 if __name__ == '__main__':

@@ -270,13 +270,36 @@ void MemberChanges::drive(Mono now) {
     op.catch_up_until =
         op.wait || op.steps.size() > 1 ? op.deadline : now + node_.options.election_timeout_ns;
     op.round_end = Index();
+    op.levels_awaited.reset();
   }
-  if (plan && caught_up(op, plan->catch_up, now)) {
+  if (plan && caught_up(op, plan->catch_up, now) && are_levels_checked(op, plan->catch_up, now)) {
     if (!plan->refusal.is_ok() && !op.force) return end(plan->refusal);
     if (propose(op, *plan, now)) return;
   }
   if (now >= op.deadline || (op.stage == MemberOp::Stage::catching_up && now >= op.catch_up_until))
     end({RAFTCS_ERR_BAD_STATE, op.text + (op.wait ? "; timed out" : "; --wait gives it time")});
+}
+
+// A member of an older release stores entries above its feature level, and so catches up, but it
+// can never apply them.
+bool MemberChanges::are_levels_checked(MemberOp& op, const std::vector<NodeId>& learners, Mono now) {
+  if (learners.empty() || op.force || op.heals || node_.cluster_level <= 1) return true;
+  if (op.levels_awaited) return *op.levels_awaited == 0;
+  op.levels_awaited = learners.size();
+  op.text = "waiting for the new voters to report their feature level";
+  op.catch_up_until = std::max(op.catch_up_until, now + node_.options.election_timeout_ns);
+  for (const NodeId id : learners) {
+    ask_level(id, [this, id, number = op.number, step = op.step](uint32_t level) {
+      if (!running() || op_->number != number || op_->step != step) return;
+      --*op_->levels_awaited;
+      if (level == 0 || level >= node_.cluster_level) return;
+      end({RAFTCS_ERR_BAD_STATE,
+           "member " + to_string(id) + " cannot become a voter: it supports feature level " +
+               std::to_string(level) + ", but the cluster is at level " +
+               std::to_string(node_.cluster_level) + ". Upgrade raftcs on that member first"});
+    });
+  }
+  return false;
 }
 
 bool MemberChanges::propose(MemberOp& op, const MemberPlan& plan, Mono now) {

@@ -1,6 +1,7 @@
 // member_changes.hpp: changes of the members as operations with an outcome (member_changes.cpp).
 #pragma once
 
+#include <functional>
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
@@ -29,6 +30,7 @@ struct MemberOp {
   // catching_up: rounds of thesis 4.2.1
   Index round_end;  // what the log held when the round began
   Mono round_began;
+  std::optional<size_t> levels_awaited;  // learners that were asked for their feature level
   // committing
   Index index;
   Term term;
@@ -56,7 +58,11 @@ class MemberChanges {
   // The configuration in force; a leader adds what it knows of each member.
   std::string members_json() const;
 
+  // Asks a member for its highest feature level. Calls back later, with 0 if it does not answer.
+  std::function<void(NodeId member, std::function<void(uint32_t level)> done)> ask_level;
+
  private:
+  bool are_levels_checked(MemberOp& op, const std::vector<NodeId>& learners, Mono now);
   void begin(MemberOp op, Mono now);
   Result<std::vector<MemberPlan>> plan_all(const MemberOp& op) const;
   void tell_plans(const AdminOrigin& origin, const std::vector<MemberPlan>& plans);

@@ -14,6 +14,7 @@ namespace {
 constexpr DurationNs kIdleServiceNs = 10 * kNsPerSecond;
 constexpr DurationNs kIdleTimesCheckpoint = 100;  // bounds the share of time spent on it
 constexpr uint64_t kIdleWorthBytes = 64 << 10;
+constexpr uint64_t kShrunkBytesMin = 16 << 20, kShrunkShare = 16;
 constexpr size_t kLayersPerSnapshot = 64;  // each holds a descriptor
 constexpr DurationNs kCheckpointRetryNs = kNsPerSecond;
 
@@ -46,9 +47,18 @@ uint64_t CheckpointSet::layer_bytes_through(Index at) const {
   return bytes;
 }
 
+void CheckpointSet::set_files(const files::Sizes& sizes) {
+  files_ = sizes;
+  peak_bytes_ = std::max(peak_bytes_, sizes.bytes);
+}
+
+bool CheckpointSet::has_shrunk() const {
+  return files_.bytes + std::max(kShrunkBytesMin, peak_bytes_ / kShrunkShare) <= peak_bytes_;
+}
+
 bool CheckpointSet::wants_snapshot(bool is_space_short) const {
   const Index pinned = in_snapshot();
-  if (pinned && pinned < oldest_) return true;
+  if ((pinned && pinned < oldest_) || pinned < shrunk_at_) return true;
   if (layers_.size() > kLayersPerSnapshot &&
       layers_[layers_.size() - kLayersPerSnapshot].at > pinned)
     return true;
@@ -71,6 +81,8 @@ Mono CheckpointSet::due_at(const Backlog& backlog, bool is_space_short) const {
     return not_before_;
   const Index limit = merge_limit();
   if (is_space_short && has_files() && limit > merged_) return not_before_;
+  if (shrunk_at_ > merged_ && limit >= shrunk_at_) return not_before_;
+  if (has_shrunk()) return std::max(not_before_, begun_at_ + kIdleServiceNs);
   const bool may_shrink = entries_ > 0 && backlog.last_command() > latest_.at &&
                           backlog.bytes() + latest_.base.size() > kIdleWorthBytes;
   if (!may_shrink && layer_bytes_through(limit) <= kIdleWorthBytes) return Mono::never();
@@ -81,7 +93,7 @@ Mono CheckpointSet::due_at(const Backlog& backlog, bool is_space_short) const {
 TakeCheckpoint CheckpointSet::begin(Mono now) {
   RCS_CHECK(!pending_);
   begun_at_ = now;
-  pending_ = Pending{merge_limit(), files_.changed_bytes, replay_.take(), entries_};
+  pending_ = Pending{merge_limit(), files_.changed_bytes, replay_.take(), entries_, has_shrunk()};
   return {pending_->merge_limit};
 }
 
@@ -100,6 +112,10 @@ DurationNs CheckpointSet::commit() {
   if (done.written.value().at > latest_.at) {
     latest_ = std::move(*done.written);
     if (done.changed_bytes > 0) layers_.push_back({latest_.at, done.changed_bytes});
+  }
+  if (done.has_shrunk) {
+    shrunk_at_ = latest_.at;
+    peak_bytes_ = files_.bytes;
   }
   merged_ = std::max(merged_, done.merge_limit);
   while (!layers_.empty() && layers_.front().at <= merged_) layers_.pop_front();

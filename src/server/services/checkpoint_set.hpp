@@ -40,7 +40,7 @@ class CheckpointSet {
   // What makes the next checkpoint due.
   void add_entry(uint64_t bytes);
   void add_work(DurationNs took_ns) { replay_.add(took_ns); }
-  void set_files(const files::Sizes& sizes) { files_ = sizes; }
+  void set_files(const files::Sizes& sizes);
   void request() { is_requested_ = true; }
   uint64_t entry_bytes() const { return entry_bytes_; }
   bool has_files() const { return files_.bytes > 0; }
@@ -64,6 +64,7 @@ class CheckpointSet {
     uint64_t changed_bytes = 0;
     DurationNs replay_ns = 0;
     uint64_t entries = 0;  // later ones count towards the next checkpoint
+    bool has_shrunk = false;
     std::optional<Checkpoint> written{};
   };
   struct Layer {
@@ -71,6 +72,7 @@ class CheckpointSet {
     uint64_t bytes = 0;
   };
   uint64_t layer_bytes_through(Index at) const;
+  bool has_shrunk() const;
 
   const Options* options_;
   Checkpoint latest_;
@@ -81,6 +83,9 @@ class CheckpointSet {
   Index merged_;
   uint64_t entries_ = 0, entry_bytes_ = 0;  // since the last attempt ended
   files::Sizes files_;
+  // Truncation, as by VACUUM, frees disk space only after a checkpoint, a snapshot and a merge.
+  uint64_t peak_bytes_ = 0;  // of the files, since `shrunk_at_`
+  Index shrunk_at_;          // the last checkpoint with much smaller files
   ReplayTime replay_;
   bool is_requested_ = false;
   Mono begun_at_, not_before_;

@@ -15,7 +15,7 @@
  *     which copies them.
  *   Errors: an application's refusal is a reply with an app_code and leaves the state as it
  *     was. A status other than RAFTCS_OK from apply means "cannot go on deterministically":
- *     the node stops applying and says why; the entry is never skipped.
+ *     the replica halts and says why (with an inline service, the whole node).
  *
  * Versions: every struct begins with struct_size. Fields are only ever added at the end;
  * a reader never looks beyond the size it was given. A wrong major version has another

@@ -129,7 +129,7 @@ start one --id 1 --data "$work/one" --client-listen tcp://127.0.0.1:0 \
 got=$("$bin/raftcs" -e "$(client_of one)" kv get greeting) || fail "kv get after a restart"
 [ "$got" = "hello from $(uname -n)" ] || fail "after a restart kv get gave \"$got\""
 stop one TERM || fail "the server did not stop cleanly"
-say "put, got, stopped, started again, got: \"$got\""
+say "value after a restart: \"$got\""
 
 step "gathering at least $keys_min keys from this machine"
 export LC_ALL=C
@@ -200,7 +200,7 @@ wait $killer
 unset "pid_of[node-$leader]"
 cat "$work/load.out"
 stall=$(sed -n 's/.*longest stall \([0-9]*\) ms.*/\1/p' "$work/load.out")
-say "node $leader was killed with SIGKILL; no answer came for $stall ms, then the same session went on"
+say "node $leader was killed with SIGKILL; the same session resumed after $stall ms"
 
 step "reading every value back through another node"
 other=$((leader % 3 + 1))
@@ -208,7 +208,7 @@ other=$((leader % 3 + 1))
   fail "not every value is there"
 new_leader=$("$bin/raftcs" -e "${client_address[other]}" leader show | cut -f1)
 [ "$new_leader" != "$leader" ] || fail "the dead node is said to lead"
-say "asked at node $other; node $new_leader leads now"
+say "read through node $other; the new leader is node $new_leader"
 
 step "the watch, across the change of leader"
 raftcs kv put watched/after "after the leader died" || fail "kv put"
@@ -272,12 +272,12 @@ if [ $keep -eq 1 ]; then
   say "  $bin/raftcs status"
   say "  $bin/raftcs kv get started"
   say "  $bin/raftcs call words leader --query"
-  say "To end it: kill ${pid_of[node-1]} ${pid_of[node-2]} ${pid_of[node-3]}; then remove $work"
+  say "To stop it: kill ${pid_of[node-1]} ${pid_of[node-2]} ${pid_of[node-3]}; then remove $work"
 else
-  say "To start one that stays: scripts/run.sh --keep, or a cluster of one:"
+  say "To keep the cluster running, use scripts/run.sh --keep. To start a single node:"
   say "  $bin/raftcs-server --id 1 --data ./data --plugins $build/plugins-out &"
   say "  export RAFTCS_ENDPOINTS=tcp://127.0.0.1:7001"
   say "  $bin/raftcs kv put colour blue; $bin/raftcs kv get colour; $bin/raftcs status"
 fi
-say "All commands: $bin/raftcs --help; what they mean: docs/operate/command-line.md"
+say "All commands: $bin/raftcs --help; reference: docs/operate/command-line.md"
 exit 0

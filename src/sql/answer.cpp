@@ -8,13 +8,13 @@ namespace raftcs::sql {
 namespace {
 
 constexpr char kChangedText[] =
-    "what was read has changed meanwhile; nothing has happened, run it again";
+    "conflict: another client changed the data that was read. Nothing was applied; run it again";
 
 }  // namespace
 
 Refusal unreadable_answer() {
-  return {RAFTCS_ERR_MALFORMED, "the service answers in another form: is it org.raftcs.sql?", 0,
-          false};
+  return {RAFTCS_ERR_MALFORMED, "cannot decode the reply: is the service of type org.raftcs.sql?",
+          0, false};
 }
 
 std::optional<Refusal> refusal_of(const Answer& answer) {

@@ -202,10 +202,10 @@ TEST_F(Follow, SaysWhatStandsInTheWayAndAsksAgain) {
             "shop");
   next();
   answer({}, kMalformed);  // of a service of another type
-  EXPECT_EQ(next(), "-403 the service answers in another form: is it org.raftcs.sql?");
+  EXPECT_EQ(next(), "-403 cannot decode the reply: is the service of type org.raftcs.sql?");
   next();
   answer(Message().array(1).text("what?").take());
-  EXPECT_EQ(next(), "-403 the service answers in another form: is it org.raftcs.sql?");
+  EXPECT_EQ(next(), "-403 cannot decode the reply: is the service of type org.raftcs.sql?");
 }
 
 TEST_F(Follow, NamesThatCannotBeHaveTheServicesWords) {  // more than kTablesMax
@@ -223,7 +223,7 @@ TEST_F(Follow, AnAnswerThatCannotBeReadLosesNothing) {
   follower.heard();
   next();
   changes(3, false, {{2, 3}, {3, 3, "?"}});
-  EXPECT_EQ(next(), "-403 the service answers in another form: is it org.raftcs.sql?");
+  EXPECT_EQ(next(), "-403 cannot decode the reply: is the service of type org.raftcs.sql?");
   EXPECT_EQ(follower.version(), 1);
   EXPECT_EQ(next(), "['follow',['orders'],1]");
 }

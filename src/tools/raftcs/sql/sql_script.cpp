@@ -114,7 +114,7 @@ void SqlRunner::query(const std::vector<std::string>& packed) {
     } catch (const SqlRefusal& refusal) {
       if (refusal.why() != SqlRefusal::kChanged) throw;
       if (output)
-        throw Failure(kFailed, "the database has changed meanwhile, so these are not all rows");
+        throw Failure(kFailed, "the database changed during the query, so these are not all rows");
       held.clear();
       ++reads;
       continue;

@@ -116,7 +116,7 @@ plugins=$work/plugins
 install -D -m 755 "$build/plugins-out/kv.so" "$plugins/kv.so" || fail "copying the kv plugin"
 say "binaries in $bin, data in $work"
 
-step "a cluster of one, from an empty directory"
+step "a single node, from an empty directory"
 start one --id 1 --data "$work/one" --client-listen tcp://127.0.0.1:0 \
   --peer-listen tcp://127.0.0.1:0
 one=$(client_of one)
@@ -220,7 +220,7 @@ cat "$work/watch.out"
 [ "$(cut -f2 "$work/watch.out" | tr '\n' ' ')" = "watched/before watched/after watched/counter " ] ||
   fail "the changes are not the expected ones, in order"
 
-step "node $leader again; all three must reach one state"
+step "restarting node $leader; all three must converge"
 start_node "$leader"
 raftcs status --converged || fail "the nodes did not reach one state"
 say "equal state hash at equal index on all three"
@@ -263,11 +263,11 @@ say "all $lines replies are exact, and so are the counts of $(wc -l <"$work/coun
 say "most frequent: $(sort -k2,2nr <<<"$counts" | awk 'NR <= 5 { printf "%s%s", sep, $0; sep = ", " }')"
 
 say ""
-say "Every step held: $keys keys through one session, unavailable for $stall ms at most."
+say "All steps passed: $keys keys through one session, unavailable for $stall ms at most."
 say "The example plugin counted $words words exactly once through a leader kill."
 say ""
 if [ $keep -eq 1 ]; then
-  say "The cluster stays. Its data and logs are in $work; to use it:"
+  say "The cluster keeps running. Its data and logs are in $work; to use it:"
   say "  export RAFTCS_ENDPOINTS=$all"
   say "  $bin/raftcs status"
   say "  $bin/raftcs kv get started"

@@ -19,7 +19,10 @@ cd "$(dirname "$0")/.." || exit
 work=$(realpath -m "${RAFTCS_BUILD:-build/package}")
 export PYTHONDONTWRITEBYTECODE=1 RAFTCS_PLATFORMS_DIR=$work
 
-install_interpreters() { conda_environment "$work/runtimes" python pip pyzmq nodejs openjdk; }
+install_interpreters() {
+  conda_environment "$work/runtimes" python pip pyzmq nodejs openjdk \
+    django sqlalchemy pytest
+}
 
 # run_isolated FILE: in namespaces of its own, so ports are free and no process outlives the test.
 run_isolated() {
@@ -64,18 +67,24 @@ check_musl() {
 
 check_git() { /usr/bin/python3 tests/platforms/test_git_install.py -v; }
 
+# test_bindings PYTHON_PREFIX LANGUAGES: without optimisation, which halves the build time.
+test_bindings() {
+  configure release "$work/bindings" -DCMAKE_BUILD_TYPE=None -DPython3_EXECUTABLE="$1/bin/python3" &&
+    compile "$work/bindings" -k 0 {plugins,tests/bindings,tests/typed}/all \
+      raftcs-{server,cli,gateway,plugin-host,plugin-check} &&
+    ctest --test-dir "$work/bindings" --output-on-failure -j 3 -R "^(bindings\.|typed_.*)($2)"
+}
+
 check_runtimes() {
-  local build=$work/bindings
+  local status=0
   install_interpreters
   conda_environment "$work/compilers" go-nocgo rust
   conda_environment "$work/python3.9" python=3.9
   export PATH=$work/runtimes/bin:$work/compilers/bin:$PATH CGO_ENABLED=1 CC=cc
   unset GOROOT JAVA_HOME
-  configure release "$build" -DPython3_EXECUTABLE="$work/runtimes/bin/python3"
-  compile "$build"
-  ctest --test-dir "$build" --output-on-failure -R '^bindings\.(python|node|java|go|rust)'
-  configure release "$build" -DPython3_EXECUTABLE="$work/python3.9/bin/python3"
-  ctest --test-dir "$build" --output-on-failure -R '^bindings\.python'
+  python3 --version; node --version; javac -version; go version; rustc --version
+  test_bindings "$work/runtimes" 'python|node|java|go|rust' || status=1
+  test_bindings "$work/python3.9" python && return $status
 }
 
 check_trixie() { scripts/test-bare.sh trixie; }

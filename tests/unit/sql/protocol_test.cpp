@@ -200,7 +200,7 @@ TEST_F(Talk, ATransactionSaysWhatTheProgramHasSeen) {
   turn = run("insert into t values (1)");
   EXPECT_EQ(shown(turn.data),
             "['try',[['select n from t',[],5,7,[2,false,<digest 1>]],"
-            "['insert into t values (1)',[],5,8,nil]],[<me>,0,1]]");
+            "['insert into t values (1)',[],5,8,nil]],[<me>,0,1,true]]");
   tried(0, 1, 17);
   // Asked for after a statement that has inserted nothing: the number is still that one's.
   turn = run("select n from t");

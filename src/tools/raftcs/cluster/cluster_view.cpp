@@ -6,9 +6,9 @@
 
 namespace tools {
 
-namespace {
-
 using Json = nlohmann::ordered_json;
+
+namespace {
 
 const Json& list_of(const Json& object, const char* name) {
   static const Json none = Json::array();

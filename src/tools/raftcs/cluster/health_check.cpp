@@ -11,9 +11,9 @@
 
 namespace tools {
 
-namespace {
-
 using Json = nlohmann::ordered_json;
+
+namespace {
 
 constexpr int64_t kCutMs = 3'000;  // a connection that has ended is made anew sooner
 

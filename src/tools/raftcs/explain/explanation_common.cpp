@@ -5,9 +5,9 @@
 
 namespace tools {
 
-namespace {
-
 using Json = nlohmann::ordered_json;
+
+namespace {
 
 std::string list_of_nodes(const std::vector<const NodeAnswer*>& nodes) {
   std::string names;

@@ -4,9 +4,9 @@
 
 namespace tools {
 
-namespace {
-
 using Json = nlohmann::ordered_json;
+
+namespace {
 
 void add_silent_voters(Explanation& e, const ClusterView& view) {
   for (const MemberView& member : view.members) {

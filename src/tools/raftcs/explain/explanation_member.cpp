@@ -3,9 +3,9 @@
 
 namespace tools {
 
-namespace {
-
 using Json = nlohmann::ordered_json;
+
+namespace {
 
 constexpr uint32_t kSnapshotsMany = 3;  // one is usual, a second may come while it is sent
 constexpr uint64_t kSlowTimes = 5;      // its disk, beside the leader's

@@ -5,9 +5,9 @@
 
 namespace tools {
 
-namespace {
-
 using Json = nlohmann::ordered_json;
+
+namespace {
 
 void add_full_disks(Explanation& e, const ClusterView& view) {
   size_t full = 0;

@@ -50,7 +50,8 @@ METRICS = '''# Metrics
 
 Printed from `src/server/monitor/prometheus.cpp`; a test compares the two.
 
-These are exported at [`/metrics`](monitoring.md#http-endpoints). Times are in seconds, sizes in bytes.
+These are exported at [`/metrics`](monitoring.md#http-endpoints). Times are in seconds, sizes in
+bytes.
 
 | metric | type | meaning |
 |---|---|---|'''

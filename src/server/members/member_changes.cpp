@@ -282,7 +282,8 @@ void MemberChanges::drive(Mono now) {
 
 // A member of an older release stores entries above its feature level, and so catches up, but it
 // can never apply them.
-bool MemberChanges::are_levels_checked(MemberOp& op, const std::vector<NodeId>& learners, Mono now) {
+bool MemberChanges::are_levels_checked(MemberOp& op, const std::vector<NodeId>& learners,
+                                       Mono now) {
   if (learners.empty() || op.force || op.heals || node_.cluster_level <= 1) return true;
   if (op.levels_awaited) return *op.levels_awaited == 0;
   op.levels_awaited = learners.size();

@@ -117,7 +117,7 @@ class SqlFollow(unittest.TestCase):
                       self.sql('follow', 'orders', '--for', 0.1, '--count', 1, code=1))
         self.sql('follow', 'orders', '--from', '-1', code=2)
         self.service = 'kv'
-        self.assertIn('is it org.raftcs.sql?', self.sql('follow', code=1))
+        self.assertIn('of type org.raftcs.sql?', self.sql('follow', code=1))
         self.service = 'nobody'
         self.assertIn('raftcs service create nobody org.raftcs.sql', self.sql('follow', code=1))
 

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 """Seat reservations: a hold expires unless it is confirmed, and its client is notified."""
+from typing import Optional
+
 import raftcs
 
 
@@ -23,7 +25,7 @@ class Seats:
         ctx.cancel(seat)
 
     @raftcs.query
-    def owner(self, seat: str) -> str | None:
+    def owner(self, seat: str) -> Optional[str]:
         return self.held[seat][0] if seat in self.held else None
 
     def on_timer(self, ctx: raftcs.Context, seat: str) -> None:

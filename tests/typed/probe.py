@@ -2,7 +2,7 @@
 """Services that exercise the typed layer. probe.hpp has the same in C++."""
 import os
 from dataclasses import dataclass
-from typing import BinaryIO
+from typing import BinaryIO, Optional
 
 import raftcs
 from raftcs import Context
@@ -11,7 +11,7 @@ from raftcs import Context
 @dataclass
 class Guest:
     name: str
-    age: int | None
+    age: Optional[int]
 
 
 @dataclass
@@ -57,7 +57,7 @@ class Probe:
         return bytes(size)
 
     @raftcs.command
-    def alarm(self, ctx: Context, name: str, ms: int | None) -> None:
+    def alarm(self, ctx: Context, name: str, ms: Optional[int]) -> None:
         if ms is None:
             ctx.cancel(name)
         else:

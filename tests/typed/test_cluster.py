@@ -29,7 +29,8 @@ class Scenario(unittest.TestCase):
                          {'probe': 'logged', 'tape': 'early'})
 
     def run_scenario(self, embedded: bool) -> None:
-        self.cluster = self.enterContext(TypedCluster(LANGUAGE, embedded, SETTINGS))
+        self.cluster = TypedCluster(LANGUAGE, embedded, SETTINGS).__enter__()
+        self.addCleanup(self.cluster.__exit__)  # Python 3.9 has no enterContext()
         self.cluster.bootstrap((1, 2, 3), 'org.example.seats', 'org.test.probe')
         self.book('A1')
         self.kill_the_leader()

@@ -3,6 +3,7 @@ import functools
 import hashlib
 import math
 import random
+import shutil
 import sys
 import tempfile
 import unittest
@@ -44,7 +45,8 @@ def snapshot_of(fields: Any) -> bytes:
 class Convention(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        folder = cls.enterClassContext(tempfile.TemporaryDirectory())
+        folder = tempfile.mkdtemp()
+        cls.addClassCleanup(shutil.rmtree, folder)
         LANGUAGES[NAME].install(folder)
         cls.plugin = open_plugin(f'{folder}/probe{LANGUAGES[NAME].suffix}')
 

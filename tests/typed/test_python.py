@@ -101,8 +101,8 @@ class Declarations(unittest.TestCase):
 
 class Clients(unittest.TestCase):
     def test_in_a_test_cluster(self) -> None:
-        cluster = self.enterContext(
-            raftcs.TestCluster(3, [Probe], {'client.request.timeout_ms': 60000}))
+        cluster = raftcs.TestCluster(3, [Probe], {'client.request.timeout_ms': 60000}).__enter__()
+        self.addCleanup(cluster.__exit__, None, None, None)
         client = cluster.client()
         declared, described = client.service(Probe), client.service('probe')
         self.assertEqual([declared.add(), declared.add(n=2), described.add(n=3)], [1, 3, 6])

@@ -20,3 +20,13 @@ def as_sqlite_has_it(connection, _):
     connection.execute("PRAGMA foreign_keys = OFF")
     if isinstance(connection, sqlite3.Connection):
         connection.execute("PRAGMA synchronous = OFF")
+
+
+@pytest.fixture(autouse=True)
+def missing_requirements(request):
+    """SQLAlchemy 2 runs these although requirements.py lacks what they need."""
+    params = getattr(getattr(request.node, "callspec", None), "params", {})
+    if params.get("use_schema") or params.get("use_schema_fixture"):
+        pytest.skip("needs ATTACH")
+    if request.node.name == "test_dialect_user_setting_is_restored":
+        pytest.skip("needs a second isolation level")

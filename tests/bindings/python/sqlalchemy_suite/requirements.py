@@ -1,4 +1,5 @@
 """What SQLite has, of what SQLAlchemy's tests ask for, without ATTACH and TEMP."""
+from sqlalchemy.dialects.sqlite.base import SQLiteDialect as SQLite
 from sqlalchemy.testing import exclusions
 from sqlalchemy.testing.requirements import SuiteRequirements
 
@@ -29,7 +30,14 @@ HAS_NOT = """
 
 class Requirements(SuiteRequirements):
     def get_isolation_levels(self, config):
-        return {"default": "SERIALIZABLE", "supported": ["SERIALIZABLE", "AUTOCOMMIT"]}
+        levels = ["SERIALIZABLE", "AUTOCOMMIT"]
+        if config.db.driver == "pysqlite":
+            levels.insert(0, "READ UNCOMMITTED")
+        return {"default": "SERIALIZABLE", "supported": levels}
+
+    @property
+    def reflect_table_options(self):
+        return exclusions.open() if "get_table_options" in vars(SQLite) else exclusions.closed()
 
     def get_order_by_collation(self, config):
         return "NOCASE"

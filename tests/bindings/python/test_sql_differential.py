@@ -90,7 +90,10 @@ class PythonDriver:
             if how == "commit":  # before rowcount and lastrowid are read
                 self.db.commit()
             adds_row = text.startswith(("insert into c", "replace"))
-            return 0, rows, cursor.rowcount, adds_row and cursor.lastrowid
+            # For RETURNING, an older sqlite3 module reports the previous statement's count.
+            is_stale = sys.version_info < (3, 11) and type(self.db) is sqlite3.Connection
+            count = len(rows) if is_stale and "returning" in text else cursor.rowcount
+            return 0, rows, count, adds_row and cursor.lastrowid
         except sqlite3.Error as error:
             return type(error).__name__, str(error)
 

@@ -24,9 +24,10 @@ def as_sqlite_has_it(connection, _):
 
 @pytest.fixture(autouse=True)
 def missing_requirements(request):
-    """SQLAlchemy 2 runs these although requirements.py lacks what they need."""
+    """Leaves these out on both drivers, which requirements.py cannot express."""
     params = getattr(getattr(request.node, "callspec", None), "params", {})
     if params.get("use_schema") or params.get("use_schema_fixture"):
         pytest.skip("needs ATTACH")
-    if request.node.name == "test_dialect_user_setting_is_restored":
+    if request.node.name in ("test_dialect_user_setting_is_restored",
+                             "test_non_default_isolation_level"):
         pytest.skip("needs a second isolation level")

@@ -101,7 +101,7 @@ void SqlService::try_steps(Unpacker in, uint32_t fields, bool is_large, const Qu
   };
   try {
     trial->engine.hold(query, [&] { try_steps(trial->engine, steps, before, program, part, out); });
-  } catch (const raftcs_sm::Sqlite::Refused&) {  // the program has seen that, and may go on
+  } catch (const raftcs_sm::Sqlite::Refused&) {  // the transaction continues after an error
     trial_has_ended_ = trial->engine.db().has_ended();
     keep(at_ + 1);
     throw;

@@ -1,4 +1,4 @@
-// repeated_logs_test.cpp: a line that comes again and again is told once, and then with a count.
+// repeated_logs_test.cpp: a repeated event is logged once, and then with a count.
 #include "server/core/repeated_logs.hpp"
 
 #include <gtest/gtest.h>

@@ -21,6 +21,16 @@ ROUNDS_PER_STEP = 5
 DIVERGED = re.compile('diverged|otherwise than')
 SETTINGS = ('snapshot.entries=100', 'snapshot.trailing_entries=0', 'log.segment_bytes=65536',
             'raft.election_timeout_ms=1000')
+TRANSACTIONS = """
+import sys
+from raftcs import sql
+a, b = sql.connect(sys.argv[1]), sql.connect(sys.argv[1])
+rows = [(db.execute('insert into t(v) values (?)', [n]).lastrowid, n)
+        for n, db in enumerate((a, b, a))]
+b.commit()
+a.commit()
+assert b.execute('select * from t').fetchall() == sorted(rows), rows
+"""
 
 
 class Load:
@@ -120,6 +130,18 @@ class MixedRelease(unittest.TestCase):
             self.install(1, 'current')
             cluster.servers[1].start()
             self.assertEqual(len(cluster.converged()['nodes']), 3)
+
+    def test_inserting_transactions_work_with_a_server_of_the_other_release(self) -> None:
+        for client, server in (('current', 'earlier'), ('earlier', 'current')):
+            cluster = self.cluster = support.Cluster(1)
+            self.install(1, server)
+            with self.subTest(client=client), cluster:
+                support.wait_until(lambda: cluster.cli('sql', 'select 1').returncode == 0, 'SQL')
+                cluster.must('sql', 'create table t(id integer primary key autoincrement, v)')
+                subprocess.run(
+                    [sys.executable, '-B', '-c', TRANSACTIONS, cluster.endpoints], check=True,
+                    timeout=60, env={**os.environ, 'PYTHONPATH': str(BINDINGS[client]),
+                                     'RAFTCS_LIBRARY': str(BUILDS[client] / 'libraftcs.so')})
 
     def test_an_earlier_release_cannot_vote_above_its_feature_level(self) -> None:
         with members.Members(2, ['raft.election_timeout_ms=5000']) as cluster:

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <vector>
 
 #include "raft/types.hpp"
 
@@ -17,19 +18,24 @@ inline std::string text_of(const nlohmann::json& j) {
 // The arguments of a verb, discarded when they are no JSON. Some languages write whole numbers as
 // floats, 2.0: these are taken as what they are. `has_fraction`: one is no whole number.
 inline nlohmann::json parse_arguments(const std::string& text, bool* has_fraction) {
-  constexpr double kExactMax = 9007199254740992.0;  // 2^53: beyond, a float is one of several
-  const auto look = [&](int, nlohmann::json::parse_event_t, nlohmann::json& value) {
-    if (!value.is_number_float()) return true;
+  constexpr double kExactMax = 9007199254740992.0;  // 2^53, to which 2^53 + 1 is rounded
+  if (text.empty()) return nlohmann::json::object();
+  // Not with a parser callback, which takes quadratic time for an array of objects.
+  nlohmann::json args = nlohmann::json::parse(text, nullptr, false);
+  for (std::vector<nlohmann::json*> left{&args}; !left.empty();) {
+    nlohmann::json& value = *left.back();
+    left.pop_back();
+    if (value.is_structured())
+      for (nlohmann::json& item : value) left.push_back(&item);
+    if (!value.is_number_float()) continue;
     const double number = value.get<double>();
-    if (number >= 0 && number <= kExactMax && number == std::floor(number)) {
+    if (number >= 0 && number < kExactMax && number == std::floor(number)) {
       value = static_cast<uint64_t>(number);
     } else {
       *has_fraction = true;
     }
-    return true;
-  };
-  if (text.empty()) return nlohmann::json::object();
-  return nlohmann::json::parse(text, look, false);
+  }
+  return args;
 }
 
 inline std::string text_arg(const nlohmann::json& args, const char* name) {

@@ -7,6 +7,8 @@
 #include <random>
 
 #include "common/methods.hpp"
+#include "common/msgpack.hpp"
+#include "common/payload.hpp"
 
 namespace plugin_check {
 namespace {
@@ -95,6 +97,14 @@ std::vector<std::string> generate_calls(const raftcs_sm_type_t* type, const Opti
     for (int n = method.is_query ? kCallsPerQuery : kCallsPerCommand; n > 0; --n)
       calls.push_back(tools::encode_call(method, generator.fields(method.arguments)));
   return calls;
+}
+
+std::string refusing_method(const std::string& call, int32_t code) {
+  constexpr int32_t kOwnCodeMax = 999'999;
+  if (code > kOwnCodeMax) return "";
+  const auto items = tools::json_of_msgpack(call);
+  const bool has_name = items && items->is_array() && !items->empty() && items->at(0).is_string();
+  return has_name ? tools::terminal_text(items->at(0).get<std::string>()) : "";
 }
 
 }  // namespace plugin_check

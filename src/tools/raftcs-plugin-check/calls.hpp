@@ -12,4 +12,7 @@ namespace plugin_check {
 std::vector<std::string> generate_calls(const raftcs_sm_type_t* type, const Options& options,
                                         const OnCall& on_call);
 
+// For Options::refusing_method.
+std::string refusing_method(const std::string& call, int32_t code);
+
 }  // namespace plugin_check

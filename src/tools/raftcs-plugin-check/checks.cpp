@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <map>
 #include <random>
 
 #include "instance.hpp"
@@ -68,6 +69,7 @@ class Checker {
   Finding leapt();
   Finding concurrent_snapshot();
   Finding queries();
+  Finding refusals();
   Finding cut_snapshots();
   Finding damaged_snapshots();
   Finding cancelled();
@@ -249,6 +251,21 @@ class Checker {
     return wrong;
   }
 
+  // Like play, but `step` applies each command, given its position.
+  std::string play_each(Instance* sm, const std::function<std::string(size_t)>& step) {
+    std::string wrong = start(sm);
+    size_t at = 0;
+    for (uint32_t stop = 1; wrong.empty() && stop <= kStops; ++stop) {
+      while (wrong.empty() && at < commands_.size() * stop / kStops) wrong = step(at++);
+      if (wrong.empty()) wrong = pause(stop, sm);
+    }
+    return wrong;
+  }
+  std::string apply_one(Instance* sm, size_t at) {
+    const raftcs_status_t s = sm->apply(at + 1, &commands_[at], 1);
+    return s == RAFTCS_OK ? "" : status_text("apply", s, *sm);
+  }
+
   std::string snapshot_bytes() {
     Instance sm = fresh();
     std::string bytes;
@@ -378,6 +395,43 @@ Finding Checker::queries() {
   return found(wrong, "500 queries");
 }
 
+// A refusal rolls nothing back. A first run finds the refused commands, so that the second needs
+// snapshots only around those.
+Finding Checker::refusals() {
+  constexpr int kSamplesMax = 100;  // for each method and code
+  std::map<std::pair<std::string, int32_t>, int> counts;
+  std::map<size_t, std::pair<std::string, int32_t>> samples;  // by position
+  Instance scout = fresh(), sm = fresh();
+  std::string wrong = play_each(&scout, [&](size_t at) {
+    const uint64_t refused_before = scout.refused();
+    std::string failed = apply_one(&scout, at);
+    if (scout.refused() == refused_before) return failed;
+    const std::pair kind{options_.refusing_method(commands_[at].data, scout.last_code()),
+                         scout.last_code()};
+    if (!kind.first.empty() && counts[kind]++ < kSamplesMax) samples[at] = kind;
+    return failed;
+  });
+  if (!wrong.empty()) return found(wrong, "");
+  std::map<std::string, std::string> culprits;  // the first report for each method
+  wrong = play_each(&sm, [&](size_t at) {
+    if (!samples.contains(at) || culprits.contains(samples[at].first)) return apply_one(&sm, at);
+    const auto& [method, code] = samples[at];
+    std::string before, after;
+    raftcs_status_t s = sm.snapshot(&before);
+    if (std::string failed = apply_one(&sm, at); !failed.empty()) return failed;
+    if (s == RAFTCS_OK) s = sm.snapshot(&after);
+    if (s != RAFTCS_OK) return status_text("snapshot", s, sm);
+    if (before != after)
+      culprits[method] = method + " changed the state and then refused with code " +
+                         std::to_string(code) + ", " + describe(at + 1, &commands_[at], 1) + ". ";
+    return std::string();
+  });
+  if (culprits.empty()) return found(wrong, std::to_string(samples.size()) + " refusals");
+  std::string report;
+  for (const auto& culprit : culprits) report += culprit.second;
+  return found(report + "A refusal rolls nothing back: refuse before the first change", "");
+}
+
 Finding Checker::cut_snapshots() {
   const std::string bytes = snapshot_bytes();
   std::string wrong;
@@ -465,6 +519,10 @@ constexpr Row kRows[] = {
        return (t.flags & RAFTCS_SM_CONCURRENT_SNAPSHOT) != 0;
      }},
     {"queries only read", &Checker::queries},
+    {"refusals change nothing", &Checker::refusals,
+     [](const raftcs_sm_type_t&, uint32_t, const Options& options) {
+       return options.refusing_method != nullptr;
+     }},
     {"truncated snapshots are refused", &Checker::cut_snapshots},
     {"corrupt snapshots do no harm", &Checker::damaged_snapshots},
     {"snapshot cancellation", &Checker::cancelled},

@@ -19,6 +19,9 @@ struct Options {
   std::vector<std::string> samples;  // real commands; without them only noise is sent
   // Its code runs in this process, so what it asks the machine for can be seen and changed.
   bool in_process = true;
+  // Set for a typed service: the method that refused this call with this code. Empty if the code is
+  // a reserved one.
+  std::string (*refusing_method)(const std::string& call, int32_t code) = nullptr;
 };
 
 struct Finding {

@@ -79,7 +79,10 @@ raftcs_status_t Instance::sink_reply(const raftcs_sink_t* sink, uint32_t entry, 
   if (call->replied[entry]) return RAFTCS_ERR_BAD_STATE;
   if (!call->is_query && len > kAnswerBytesMax) return RAFTCS_ERR_TOO_LARGE;
   call->replied[entry] = true;
-  if (app_code != 0) ++call->refused;
+  if (app_code != 0) {
+    ++call->refused;
+    call->self->last_code_ = app_code;
+  }
   if (app_code == 0 && call->result) call->result->assign(static_cast<const char*>(data), len);
   call->replies[entry] = "reply " + std::to_string(app_code) + " ";
   call->replies[entry].append(static_cast<const char*>(data), len);

@@ -75,6 +75,7 @@ class Instance {
   // Of the commands. Most need no reply when they are done.
   uint64_t refused() const { return refused_; }
   uint64_t done() const { return done_; }
+  int32_t last_code() const { return last_code_; }  // of the latest refusal
   bool threw() const { return threw_; }
   // What is known of the last call that failed: "three, at command 17, in hexadecimal '646965'".
   const std::string& failure() const { return failure_; }
@@ -106,6 +107,7 @@ class Instance {
   std::vector<const char*> names_, values_;
   uint64_t refused_ = 0;
   uint64_t done_ = 0;
+  int32_t last_code_ = 0;
   bool threw_ = false;
   std::string logged_;  // the last error that the plugin logged in this call
   std::string failure_;

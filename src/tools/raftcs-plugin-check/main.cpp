@@ -190,6 +190,7 @@ plugin_check::Options options_for_type(const Arguments& arguments, uint32_t i) {
     return report(plugin_check::generate_calls(raftcs_plugin_type(plugin, i), options, on_call));
   }));
   if (!calls.empty()) std::printf("ok   description: generated %zu calls\n", calls.size());
+  if (!calls.empty()) options.refusing_method = plugin_check::refusing_method;
   const auto& given = arguments.options.samples;  // half of the commands, however few they are
   while (!given.empty() && options.samples.size() < calls.size())
     options.samples.insert(options.samples.end(), given.begin(), given.end());

@@ -20,7 +20,8 @@
 
 namespace raftcs {
 
-// Calls throw Refused for a refusal of the service, and Error as the client does.
+// Calls throw Refused for a refusal of the service, and Error as the client does. If a method ran
+// but has no valid result, the Error has RAFTCS_ERR_MALFORMED and, for a command, kApplied.
 template <class T>
 class Proxy {
   template <auto kFunction>
@@ -75,14 +76,21 @@ class Proxy {
 
   template <auto kFunction>
   static typename Shape<kFunction>::Result decode(const Event& reply) {
+    const auto bad_result = [] {
+      constexpr bool kIsQuery = Shape<kFunction>::kIsQuery;
+      return Error(RAFTCS_ERR_MALFORMED,
+                   std::string(kIsQuery ? "the query ran" : "the command was applied") +
+                       ", but its result is too large or not of the declared type",
+                   kIsQuery ? Outcome::kNone : Outcome::kApplied);
+    };
+    if (reply.app_code() == Refused::kBadResult) throw bad_result();
     if (reply.app_code() != 0) throw Refused(reply.app_code(), std::string(reply.data()));
     if constexpr (!std::is_void_v<typename Shape<kFunction>::Result>) {
       msgpack::zone zone;
       const auto value = detail::typed::parse(reply.data(), zone);
       typename Shape<kFunction>::Result result{};
       if (!value || !detail::typed::Decoder<detail::typed::Use::call>().get(*value, result))
-        throw Error(RAFTCS_ERR_MALFORMED, "the result is not of the type that the client declares",
-                    reply.outcome());
+        throw bad_result();
       return result;
     }
   }

@@ -4,6 +4,7 @@
 const native = require('./library.js');
 
 const OUTCOMES = ['none', 'applied', 'not_applied', 'unknown'];
+const MALFORMED = -403;
 const APPLY_REJECTED = -503;
 
 const table = new Map(native.statuses().map(
@@ -41,6 +42,13 @@ function refused(reply, sentences) {
   return new RaftcsError(APPLY_REJECTED, sentence, 1, { appCode: reply.appCode });
 }
 
+/** The error of a typed method that ran, but has no valid result. */
+function badResult(isCommand, details) {
+  const sentence = `${isCommand ? 'the command was applied' : 'the query ran'}, but its result ` +
+    'is too large or not of the declared type';
+  return new RaftcsError(MALFORMED, sentence, isCommand ? 1 : 0, details);
+}
+
 /** An error of an event was made by nobody's code. Caught where a call is awaited, it is given the
  * stack of who awaits it. */
 function located(error) {
@@ -48,4 +56,4 @@ function located(error) {
   return error;
 }
 
-module.exports = { OUTCOMES, RaftcsError, located, refused };
+module.exports = { OUTCOMES, RaftcsError, badResult, located, refused };

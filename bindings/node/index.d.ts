@@ -509,6 +509,7 @@ export interface Client {
 export class Refused extends Error {
   static readonly NO_SUCH_METHOD: number;
   static readonly WRONG_ARGUMENTS: number;
+  /** Not a refusal: the `appCode` of a RaftcsError MALFORMED. A command was applied. */
   static readonly BAD_RESULT: number;
   /** A method's own codes are 1 to 999,999. */
   constructor(code: number, message: string);

@@ -210,6 +210,7 @@ paths:
     post:
       operationId: callService
       summary: Sends the body to a service as a command.
+      description: A typed method without a valid result gives 500, as in invokeMethod.
       parameters:
         - $ref: '#/components/parameters/idempotencyKey'
       requestBody:
@@ -233,6 +234,7 @@ paths:
     post:
       operationId: queryService
       summary: Sends the body to a service as a query, which changes nothing.
+      description: A typed method without a valid result gives 500, as in invokeMethod.
       parameters:
         - $ref: '#/components/parameters/maxAge'
         - $ref: '#/components/parameters/minIndex'
@@ -286,7 +288,7 @@ paths:
         - $ref: '#/components/parameters/maxAge'
         - $ref: '#/components/parameters/minIndex'
       requestBody:
-        description: The arguments, by name or in order.
+        description: The arguments, by name or in order. An omitted one gets its described default.
         content:
           application/json:
             schema:
@@ -468,7 +470,9 @@ components:
       description: There is no such key or service.
       content: *problem
     Refused:
-      description: The service refused it. Nothing has changed.
+      description: >-
+        The service refused it. The built-in services change nothing then. A service of your own
+        keeps whatever it changed before it refused.
       content: *problem
     ConditionFailed:
       description: If-Match or If-None-Match does not hold. Nothing has changed.
@@ -480,7 +484,9 @@ components:
       description: The Idempotency-Key belongs to another request. Nothing has changed.
       content: *problem
     MethodFailed:
-      description: The service failed. With the outcome `done`, the method ran but has no valid result.
+      description: >-
+        The service failed. With the outcome `done`, the method ran but has no valid result: a
+        command was applied, so do not repeat it.
       content: *problem
     NotApplied:
       description: The request was not applied. Retry after the time in Retry-After.

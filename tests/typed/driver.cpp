@@ -50,6 +50,23 @@ void run_client(const raftcs::Config& config, const std::string& seat) {
   say(seats.call<&Seats::owner>(seat).value());
 }
 
+struct Squares {
+  static constexpr raftcs::ServiceInfo kService{.id = "org.test.probe"};
+  double square(raftcs::Context&, double x) { return x * x; }
+  static constexpr std::tuple kMethods{raftcs::Method<&Squares::square>("square", "x")};
+};
+
+void run_overflow(const raftcs::Config& config) {
+  raftcs::PumpThread pump;
+  raftcs::Client client(config, pump);
+  try {
+    raftcs::Proxy<Squares>(client.open()).call<&Squares::square>(1e200);
+  } catch (const raftcs::Error& error) {
+    std::cout << "applied=" << (error.outcome() == raftcs::Outcome::kApplied) << " ";
+    say(error.what());
+  }
+}
+
 // Prints how many add(1) complete in a second, after one second of warm-up.
 void run_load(const raftcs::Config& config, const std::string& service, int in_flight,
               double seconds) {
@@ -90,6 +107,8 @@ int main(int argc, char** argv) {
     run_node(config);
   else if (words[0] == "client")
     run_client(config, words.at(1));
+  else if (words[0] == "overflow")
+    run_overflow(config);
   else
     run_load(config, words.at(1), std::stoi(words.at(2)), std::stod(words.at(3)));
 }

@@ -45,9 +45,19 @@ def run_client(settings: dict[str, str], seat: str) -> None:
         say(seats.owner(seat))
 
 
+def run_overflow(settings: dict[str, str]) -> None:
+    with raftcs.Client(settings) as client:
+        try:
+            client.service(Probe).square(1e200)
+        except raftcs.errors.Malformed as error:
+            say(f'applied={int(error.outcome == raftcs.APPLIED)} {error}')
+
+
 if __name__ == '__main__':
     given = dict(word.split('=', 1) for word in sys.argv[1:] if '=' in word)
     if sys.argv[1] == 'node':
         run_node(given)
+    elif sys.argv[1] == 'overflow':
+        run_overflow(given)
     else:
         run_client(given, sys.argv[2])

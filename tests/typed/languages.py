@@ -4,6 +4,7 @@ Each language has the seat service of examples/seats, the services of probe.hpp,
 
     DRIVER node SETTING=VALUE...          an embedded server with Seats and Probe
     DRIVER client SEAT SETTING=VALUE...   calls the seat service through the typed client
+    DRIVER overflow SETTING=VALUE...      prints the error of a command that has no valid result
     DRIVER cluster                        for test_embedded.py; not in C++ and Python
 
 Import this module before raftcs: it selects the library of RAFTCS_BUILD_DIR.

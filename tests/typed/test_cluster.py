@@ -33,6 +33,7 @@ class Scenario(unittest.TestCase):
         self.addCleanup(self.cluster.__exit__)  # Python 3.9 has no enterContext()
         self.cluster.bootstrap((1, 2, 3), 'org.example.seats', 'org.test.probe')
         self.book('A1')
+        self.get_a_bad_result()
         self.kill_the_leader()
         self.add_a_member_from_a_snapshot()
         self.fail_in_mid_batch()
@@ -47,6 +48,14 @@ class Scenario(unittest.TestCase):
             [*LANGUAGES[LANGUAGE.caller].driver, 'client', seat, 'client.request.timeout_ms=60000',
              f'client.endpoints={self.cluster.endpoints()}'], text=True, timeout=90)
         self.assertEqual(out.splitlines(), [f'{seat} expired', '1 taken', 'ann'])
+
+    def get_a_bad_result(self) -> None:
+        """The language's own client must not report an applied command as refused."""
+        out = subprocess.check_output(
+            [*LANGUAGE.driver, 'overflow', 'client.request.timeout_ms=60000',
+             f'client.endpoints={self.cluster.endpoints()}'], text=True, timeout=90)
+        self.assertEqual(out, 'applied=1 MALFORMED: the command was applied, but its result is too '
+                              'large or not of the declared type\n')
 
     def kill_the_leader(self) -> None:
         leader = self.cluster.servers[self.cluster.leader()]

@@ -56,7 +56,7 @@ class Calls(unittest.TestCase):
                 ('invoke probe get --name x', 2, 'is a query'),
                 ('invoke probe nope', 2, 'raftcs service describe probe'),
                 ('invoke probe add -1', 1, 'out of range (code 7)'),
-                ('invoke probe square 1e200', 3, 'the method ran'),
+                ('invoke probe square 1e200', 3, 'the command was applied'),
                 ('invoke kv get x', 1, 'does not describe'),
                 ('service describe baseline', 1, 'does not describe'),
                 ('call kv --json [', 2, 'not valid JSON'),

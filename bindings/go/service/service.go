@@ -66,7 +66,7 @@ type Refused struct {
 const (
 	NoSuchMethod   = 1000001
 	WrongArguments = 1000002
-	BadResult      = 1000003 // the command has taken effect
+	BadResult      = 1000003 // not a refusal: the AppCode of a *raftcs.Error, see Method.Call
 )
 
 // Refuse returns a *Refused.
@@ -160,6 +160,8 @@ func (m Method[A, R]) Stale() Method[A, R] {
 }
 
 // Call runs the method. A refusal is a *Refused, and a failure of the cluster a *raftcs.Error.
+// If the method ran but has no valid result, the *raftcs.Error has the status Malformed and, for a
+// command, the outcome Applied.
 func (m Method[A, R]) Call(ctx context.Context, client *raftcs.Client, args A) (R, error) {
 	var result R
 	call := []any{m.declared.Name}
@@ -177,7 +179,9 @@ func (m Method[A, R]) Call(ctx context.Context, client *raftcs.Client, args A) (
 	default:
 		reply, err = client.Query(ctx, m.service, payload)
 	}
-	if err == nil && reply.AppCode != 0 {
+	if err == nil && reply.AppCode == BadResult {
+		err = m.declared.badResult(BadResult, "")
+	} else if err == nil && reply.AppCode != 0 {
 		err = Refuse(reply.AppCode, string(reply.Data))
 	}
 	if err != nil || m.declared.Result == "nil" {
@@ -188,9 +192,18 @@ func (m Method[A, R]) Call(ctx context.Context, client *raftcs.Client, args A) (
 		err = values.Decode(parsed, reflect.ValueOf(&result).Elem())
 	}
 	if err != nil {
-		err = fmt.Errorf("raftcs: %s ran, but its result is unexpected: %w", m.declared.Name, err)
+		err = m.declared.badResult(0, ": "+err.Error())
 	}
 	return result, err
+}
+
+func (m *method) badResult(appCode int, detail string) error {
+	what, outcome := "the command was applied", raftcs.Applied
+	if m.Kind == "query" {
+		what, outcome = "the query ran", raftcs.OutcomeNone
+	}
+	return &raftcs.Error{Status: raftcs.Malformed, Outcome: outcome, AppCode: appCode,
+		Text: what + ", but its result is too large or not of the declared type" + detail}
 }
 
 // splitCall parses [name, value...]. The name is empty if the payload is something else.

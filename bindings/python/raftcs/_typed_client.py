@@ -20,13 +20,20 @@ class Stub(NamedTuple):
     decode: Callable[[bytes], Any]
 
     def result(self, reply: Reply) -> Any:
+        if reply.app_code == Refused.BAD_RESULT:
+            raise self._bad_result(reply)
         if reply.app_code != 0:
             raise Refused(reply.app_code, reply.data.decode(errors="replace"))
         try:
             return self.decode(reply.data)
-        except ValueError as error:
-            outcome = _ffi.OUTCOME_NONE if self.is_query else _ffi.OUTCOME_APPLIED
-            raise errors.make(_ffi.ERR_MALFORMED, f"unexpected result: {error}", outcome) from None
+        except (ValueError, Refused) as error:  # also from a dataclass that validates itself
+            raise self._bad_result(reply) from error
+
+    def _bad_result(self, reply: Reply) -> errors.RaftcsError:
+        what = "the query ran" if self.is_query else "the command was applied"
+        return errors.make(
+            _ffi.ERR_MALFORMED, f"{what}, but its result is too large or not of the declared type",
+            _ffi.OUTCOME_NONE if self.is_query else _ffi.OUTCOME_APPLIED, app_code=reply.app_code)
 
 
 def _declared(name: str, method: Method) -> Stub:
@@ -44,14 +51,37 @@ def _declared(name: str, method: Method) -> Stub:
     return Stub(method.is_query, encode, lambda raw: method.result.read(parse(raw)))
 
 
+def _with_defaults(kind: Any, value: Any) -> Any:
+    """Fills in the omitted fields of the records in a plain value. `kind` is its described type."""
+    if isinstance(kind, str):
+        return value
+    if kind[0] == "optional":
+        return _with_defaults(kind[1], value)
+    if kind[0] == "list" and isinstance(value, list):
+        return [_with_defaults(kind[1], item) for item in value]
+    if kind[0] == "map" and isinstance(value, dict):
+        return {key: _with_defaults(kind[2], item) for key, item in value.items()}
+    if kind[0] == "record" and isinstance(value, dict):
+        kinds = {each["name"]: each["type"] for each in kind[1]}
+        omitted = {each["name"]: each["default"] for each in kind[1]
+                   if "default" in each and each["name"] not in value}
+        return omitted | {key: _with_defaults(kinds.get(key, "unknown"), item)
+                          for key, item in value.items()}
+    return value
+
+
 def _described(method: Dict[str, Any]) -> Stub:
-    """The service checks the values. It refuses nil for an omitted argument unless optional."""
+    """The service checks the values. An omitted argument without a default is sent as nil."""
     def encode(values: Sequence[Any], named: Mapping[str, Any]) -> bytes:
-        rest = [each["name"] for each in method["arguments"][len(values):]]
-        for name in named.keys() - rest:
+        arguments = method["arguments"]
+        rest = {each["name"]: each.get("default") for each in arguments[len(values):]}
+        for name in named.keys() - rest.keys():
             raise Refused(Refused.WRONG_ARGUMENTS,
                           f"wrong arguments: '{name}' is unknown, or given twice")
-        return pack(plain([method["name"], *values, *map(named.get, rest)]))
+        given = plain([*values, *{**rest, **named}.values()])
+        for i, each in enumerate(arguments):
+            given[i] = _with_defaults(each["type"], given[i])
+        return pack([method["name"], *given])
 
     return Stub(method["kind"] == "query", encode, unpack)
 

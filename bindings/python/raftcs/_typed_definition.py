@@ -21,7 +21,7 @@ class Refused(errors.ApplyRejected):
     CODE_MAX = 999_999
     NO_SUCH_METHOD = 1_000_001
     WRONG_ARGUMENTS = 1_000_002
-    BAD_RESULT = 1_000_003  # the command has taken effect
+    BAD_RESULT = 1_000_003  # not a refusal: the app_code of an errors.Malformed
 
     def __init__(self, code: int, text: str = "") -> None:
         super().__init__(text or f"code {code}", app_code=code)
@@ -52,7 +52,8 @@ class Method:
         self.arguments = {each: type_of(hints[each]) for each in self.parameters.parameters}
         self.readers = [kind.read for kind in self.arguments.values()]
         self.result = NIL if hints["return"] in (None, type(None)) else type_of(hints["return"])
-        arguments, text = describe_fields(self.arguments)
+        arguments, text = describe_fields(self.arguments, {
+            each.name: each.default for each in self.parameters.parameters.values()})
         self.wrong_arguments = f"wrong arguments: expected {checked_name(name)}({text})"
         self.description = {"name": name, "kind": "query" if self.is_query else "command",
                             "arguments": arguments, "result": self.result.description}

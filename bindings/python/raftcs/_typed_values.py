@@ -9,6 +9,8 @@ import types
 import typing
 from typing import Any, Callable, Dict, List, NamedTuple, Tuple
 
+from .msgpack import pack
+
 DEPTH_MAX = 32
 
 
@@ -156,11 +158,36 @@ def _optional(item: ValueType) -> ValueType:
                      lambda value: None if value is None else item.write(value))
 
 
-def describe_fields(fields: Dict[str, ValueType]) -> Tuple[List[Any], str]:
-    """The fields of a record or the arguments of a method: for $methods, and for a signature."""
-    return ([{"name": checked_name(name), "type": kind.description}
-             for name, kind in fields.items()],
+def _describe_field(name: str, kind: ValueType, default: Any) -> Dict[str, Any]:
+    described = {"name": checked_name(name), "type": kind.description}
+    try:
+        value = kind.write(default)
+        pack(value)  # fails for a lone surrogate
+    except ValueError:  # there is no default, or a caller could not send it
+        return described
+    return {**described, "default": value}
+
+
+def describe_fields(fields: Dict[str, ValueType],
+                    defaults: Dict[str, Any]) -> Tuple[List[Any], str]:
+    """The fields of a record or the arguments of a method: for $methods, and for a signature.
+
+    The signature has no defaults, because it is part of replies, which replicas compare."""
+    return ([_describe_field(name, kind, defaults[name]) for name, kind in fields.items()],
             ", ".join(f"{name}: {kind.text}" for name, kind in fields.items()))
+
+
+def _default_of(field: dataclasses.Field[Any]) -> Any:
+    """Calls a factory only if it must always return the same: list, dict, or a function that uses
+    no names, such as `lambda: [1]`. Clients would reuse one result of uuid4() or time()."""
+    factory: Any = field.default_factory
+    if isinstance(factory, types.FunctionType):
+        code = factory.__code__
+        is_constant = not (code.co_names or code.co_freevars or code.co_argcount
+                           or any(isinstance(each, types.CodeType) for each in code.co_consts))
+    else:
+        is_constant = factory in (list, dict, str, bytes, int, float, bool)
+    return factory() if is_constant else field.default
 
 
 def checked_name(name: str) -> str:
@@ -186,7 +213,8 @@ def _record(cls: Any, outer: Tuple[type, ...]) -> ValueType:
         _expect(value, cls)
         return {name: kind.write(getattr(value, name)) for name, kind in fields.items()}
 
-    description, text = describe_fields(fields)
+    description, text = describe_fields(
+        fields, {field.name: _default_of(field) for field in dataclasses.fields(cls)})
     return ValueType(["record", description], "{" + text + "}", read, write)
 
 

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cmath>
 #include <utility>
 
+#include "common/json_input.hpp"
 #include "common/msgpack.hpp"
 #include "common/packing.hpp"
 #include "common/payload.hpp"
@@ -27,13 +27,20 @@ std::string fields_text(const std::vector<ValueType>& fields) {
   return text;
 }
 
+void append_typed(std::string& out, const ValueType& type, const Json& value,
+                  const std::string& path);
+
 // The parse functions throw for a malformed description.
 ValueType parse_type(const Json& type);
 
 std::vector<ValueType> parse_fields(const Json& fields) {
   std::vector<ValueType> all;
-  for (const Json& field : fields)
-    all.emplace_back(parse_type(field.at("type"))).name = field.at("name").get<std::string>();
+  for (const Json& field : fields) {
+    ValueType& type = all.emplace_back(parse_type(field.at("type")));
+    type.name = field.at("name").get<std::string>();
+    if (field.contains("default"))
+      append_typed(type.encoded_default.emplace(), type, field["default"], type.name);
+  }
   return all;
 }
 
@@ -113,27 +120,25 @@ std::optional<Json> integer_of(const ValueType& type, const Json& value) {
     return integer_of(type, digits.starts_with('-') ? integer_of_digits<int64_t>(digits)
                                                     : integer_of_digits<uint64_t>(digits));
   }
-  if (!value.is_number()) return std::nullopt;
-  const auto real = value.get<double>();
-  if (value.is_number_float() && (std::fabs(real) > 0x1p53 || real != std::trunc(real)))
-    return std::nullopt;
-  if (real < 0 ? value.get<int64_t>() < type.min : value.get<uint64_t>() > type.max)
-    return std::nullopt;
-  return real < 0 ? Json(value.get<int64_t>()) : Json(value.get<uint64_t>());
+  const auto number = exact_integer(value);
+  if (!number) return std::nullopt;
+  const bool fits = number->get<double>() < 0 ? number->get<int64_t>() >= type.min
+                                              : number->get<uint64_t>() <= type.max;
+  return fits ? number : std::nullopt;
 }
 
 std::optional<Json> scalar_of(const ValueType& type, const Json& value) {
   if (type.kind == ValueKind::integer) return integer_of(type, value);
   if (type.kind == ValueKind::bytes) return binary_of(value);
-  if (type.kind == ValueKind::real && value.is_number()) return Json(value.get<double>());
+  if (type.kind == ValueKind::real) {
+    const auto real = nearest_float(value);
+    return real ? std::make_optional<Json>(*real) : std::nullopt;
+  }
   const bool fits = value.is_string()
                         ? type.kind == ValueKind::string && is_utf8(value.get<std::string>())
                         : type.kind == ValueKind::boolean && value.is_boolean();
   return fits ? std::make_optional(value) : std::nullopt;
 }
-
-void append_typed(std::string& out, const ValueType& type, const Json& value,
-                  const std::string& path);
 
 // `prefix` is empty for arguments, which are written without their names.
 void append_fields(std::string& out, const std::vector<ValueType>& fields, const Json& values,
@@ -144,12 +149,17 @@ void append_fields(std::string& out, const std::vector<ValueType>& fields, const
                        [&](const ValueType& field) { return field.name == given.key(); }))
         throw WrongArguments(prefix + payload_text(given.key()) + " is unknown");
   if (values.size() > fields.size()) throw WrongArguments("there are too many");
+  // Each "{}" in a list expands to all fields of its record.
+  constexpr size_t kCallBytesMax = 64 << 20;  // the highest limits.payload_bytes
+  if (out.size() > kCallBytesMax) throw WrongArguments("they take more than 64 MiB");
   for (size_t i = 0; i < fields.size(); ++i) {
     const ValueType& field = fields[i];
     if (!prefix.empty()) append_scalar(out, field.name);
     if (values.is_array() ? i < values.size() : values.contains(field.name))
       append_typed(out, field, values.is_array() ? values[i] : values[field.name],
                    prefix + field.name);
+    else if (field.encoded_default)
+      out += *field.encoded_default;
     else if (field.kind == ValueKind::optional)
       put_nil(out);
     else
@@ -195,7 +205,30 @@ void append_untyped(std::string& out, const Json& value, int depth_left) {
   }
 }
 
+std::optional<ServiceDescription> description_of(const std::optional<Json>& marked) {
+  try {
+    if (!marked || marked->at(0) != "raftcs.methods/1") return std::nullopt;
+    ServiceDescription description{marked->at(1), {}};
+    for (const Json& method : description.document.at("methods"))
+      description.methods.push_back(
+          {method.at("name").get<std::string>(), method.at("kind").get<std::string>() == "query",
+           parse_fields(method.at("arguments")), parse_type(method.at("result"))});
+    return description;
+  } catch (const Json::exception&) {
+    return std::nullopt;
+  } catch (const std::invalid_argument&) {
+    return std::nullopt;
+  } catch (const WrongArguments&) {
+    return std::nullopt;
+  }
+}
+
 }  // namespace
+
+std::string bad_result_text(bool is_query) {
+  return std::string(is_query ? "the query ran" : "the command was applied") +
+         ", but its result is too large or not of the declared type";
+}
 
 std::string ServiceMethod::signature() const { return name + "(" + fields_text(arguments) + ")"; }
 
@@ -206,20 +239,10 @@ const ServiceMethod* ServiceDescription::find(std::string_view name) const {
 }
 
 std::optional<ServiceDescription> parse_description(int32_t app_code, std::string_view reply) {
-  const auto marked = json_of_msgpack(reply);
-  try {
-    if (app_code != 0 || !marked || marked->at(0) != "raftcs.methods/1") return std::nullopt;
-    ServiceDescription description{marked->at(1), {}};
-    for (const Json& method : description.document.at("methods"))
-      description.methods.push_back(
-          {method.at("name").get<std::string>(), method.at("kind") == "query",
-           parse_fields(method.at("arguments")), parse_type(method.at("result"))});
-    return description;
-  } catch (const Json::exception&) {
-    return std::nullopt;
-  } catch (const std::invalid_argument&) {
-    return std::nullopt;
-  }
+  if (app_code != 0) return std::nullopt;
+  // The first form keeps defaults that are bytes. The second reads names that are written as bin.
+  auto description = description_of(json_of_msgpack(reply, BytesAs::object));
+  return description ? description : description_of(json_of_msgpack(reply));
 }
 
 std::string encode_call(const ServiceMethod& method, const Json& arguments) {
@@ -242,8 +265,11 @@ Json arguments_of_words(const ServiceMethod& method, const std::vector<std::stri
     const ValueType& type = method.arguments[i];
     const ValueKind kind = type.kind == ValueKind::optional ? type.parts[0].kind : type.kind;
     if (kind == ValueKind::string || kind == ValueKind::bytes) continue;
-    if (Json value = Json::parse(words[i], nullptr, false); !value.is_discarded())
-      arguments[i] = std::move(value);
+    try {
+      arguments[i] = read_json(words[i]);
+    } catch (const BadJson&) {
+      continue;  // It stays a string, which encode_call checks against the type.
+    }
   }
   return arguments;
 }

@@ -21,6 +21,9 @@ enum ReservedCode : int32_t {
   kBadResult = 1'000'003,
 };
 
+// The message for a reply with kBadResult, which is not a refusal.
+std::string bad_result_text(bool is_query);
+
 struct ValueType {
   enum class Kind { nil, boolean, integer, real, string, bytes, list, map, optional, record };
   Kind kind = Kind::nil;
@@ -29,6 +32,7 @@ struct ValueType {
   std::vector<ValueType> parts{};  // the item; the key and the value; or the fields
   int64_t min = 0;                 // of an integer
   uint64_t max = 0;
+  std::optional<std::string> encoded_default{};  // of the argument or field
 };
 
 struct ServiceMethod {
@@ -55,12 +59,13 @@ class WrongArguments : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// `arguments` is an array, or an object by name. Throws WrongArguments, which has the signature.
+// `arguments` is an array, or an object by name, as read_json returns them. Omitted arguments and
+// fields get their defaults. Throws WrongArguments, which has the signature.
 std::string encode_call(const ServiceMethod& method, const nlohmann::ordered_json& arguments);
 // For the command line: a word is a string where the method takes one, and JSON elsewhere.
 nlohmann::ordered_json arguments_of_words(const ServiceMethod& method,
                                           const std::vector<std::string>& words);
-// Any value, with {"base64": "..."} as bytes. Throws WrongArguments.
+// Any value of read_untyped_json, with {"base64": "..."} as bytes. Throws WrongArguments.
 std::string msgpack_of_json(const nlohmann::ordered_json& value);
 
 }  // namespace tools

@@ -23,7 +23,8 @@ using Json = nlohmann::ordered_json;
 // A visitor rather than msgpack::unpack, which allocates whatever size a header claims.
 class JsonBuilder : public msgpack::null_visitor {
  public:
-  explicit JsonBuilder(BytesAs form) : form_(form), open_(1) {}
+  JsonBuilder(BytesAs form, size_t input_bytes)
+      : form_(form), key_bytes_left_(16 * input_bytes), open_(1) {}
   Json take() { return std::move(open_.front().front()); }
 
   bool visit_nil() { return add(nullptr); }
@@ -57,6 +58,8 @@ class JsonBuilder : public msgpack::null_visitor {
       const Json& key = items[i];
       entries.emplace_back(key.is_string() ? key.get<std::string>() : key.dump(),
                            std::move(items[i + 1]));
+      if (entries.back().first.size() > key_bytes_left_) return false;
+      key_bytes_left_ -= entries.back().first.size();
     }
     return add(Json::object_t(std::make_move_iterator(entries.begin()),
                               std::make_move_iterator(entries.end())));
@@ -79,6 +82,7 @@ class JsonBuilder : public msgpack::null_visitor {
   }
 
   const BytesAs form_;
+  size_t key_bytes_left_;  // Each map that is used as a key doubles the escapes of its own keys.
   std::vector<Json::array_t> open_;  // the result, then the items of each unfinished container
 };
 
@@ -127,7 +131,7 @@ void put_wide(std::string& out, WideForm form, uint64_t bits) {
 }  // namespace
 
 std::optional<Json> json_of_msgpack(std::string_view bytes, BytesAs form) {
-  JsonBuilder builder(form);
+  JsonBuilder builder(form, bytes.size());
   size_t end = 0;
   if (!msgpack::parse(bytes.data(), bytes.size(), end, builder) || end != bytes.size())
     return std::nullopt;

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "common/methods.hpp"
 #include "raftcs-gateway/description.hpp"
 #include "raftcs-gateway/idempotency.hpp"
 #include "raftcs-gateway/json_values.hpp"
@@ -19,7 +20,8 @@ namespace {
 constexpr size_t kSubscriptionsMax = 2'000;
 
 // The reply of a service that only its users understand.
-Answer service_answer(const Reply& reply, bool as_json) {
+Answer service_answer(const Reply& reply, Repetition repetition, bool as_json) {
+  if (reply.app_code == tools::kBadResult) return bad_result(repetition);
   if (reply.app_code != 0)
     return refusal(409, "The service refused it with code " + std::to_string(reply.app_code) + ".",
                    reply.app_code, reply.data);
@@ -184,7 +186,7 @@ void Gateway::run_service(const Accepted& request, std::string_view body, Done d
   const Repetition repetition = repetition_of(message, request.command_name);
   cluster_.ask(request.route.service, std::move(message), request.command_name,
                [as_json = request.as_json, repetition, done = std::move(done)](const Reply& reply) {
-                 done(reply.status == RAFTCS_OK ? service_answer(reply, as_json)
+                 done(reply.status == RAFTCS_OK ? service_answer(reply, repetition, as_json)
                                                 : failure(reply, repetition));
                });
 }

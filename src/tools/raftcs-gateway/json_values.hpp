@@ -16,8 +16,8 @@ using Json = nlohmann::ordered_json;
 std::string text_of(const Json& json);
 void put_bytes(Json& json, const std::string& name, std::string_view bytes);
 
-// A sentence instead of a document that is not JSON, is nested too deeply, or has a whole number
-// that does not fit into 64 bits: it would lose digits.
+// For SQL. Returns a message if the text is not JSON, is nested too deeply, or has an integer that
+// does not fit into SQLite's signed 64 bits.
 std::variant<Json, std::string> parse_json(std::string_view text);
 
 }  // namespace gateway

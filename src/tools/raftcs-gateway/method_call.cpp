@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "common/json_input.hpp"
 #include "common/methods.hpp"
 #include "common/msgpack.hpp"
 #include "raftcs-gateway/json_values.hpp"
@@ -13,8 +14,8 @@ namespace gateway {
 
 namespace {
 
-Answer method_answer(const Reply& reply) {
-  if (reply.app_code == tools::kBadResult) return problem(500, reply.data, "done");
+Answer method_answer(const Reply& reply, Repetition repetition) {
+  if (reply.app_code == tools::kBadResult) return bad_result(repetition);
   if (reply.app_code == tools::kNoSuchMethod) return refusal(404, reply.data, reply.app_code);
   if (reply.app_code == tools::kWrongArguments) return refusal(400, reply.data, reply.app_code);
   if (reply.app_code != 0) return refusal(409, reply.data, reply.app_code);
@@ -43,12 +44,13 @@ std::variant<Message, Answer> method_message(const Accepted& request, std::strin
     return std::move(*refused);
   if (!method->is_query && (route.bounds.max_age_ms != 0 || route.bounds.min_index != 0))
     return problem(400, "This method is a command; max_age_ms and min_index are for queries.");
-  const auto arguments = parse_json(body.empty() ? "{}" : body);
-  if (const auto* complaint = std::get_if<std::string>(&arguments)) return problem(400, *complaint);
   try {
-    return Message{.payload = tools::encode_call(*method, std::get<Json>(arguments)),
+    const Json arguments = tools::read_json(body.empty() ? "{}" : body);
+    return Message{.payload = tools::encode_call(*method, arguments),
                    .is_query = method->is_query,
                    .bounds = route.bounds};
+  } catch (const tools::BadJson& bad) {
+    return problem(400, std::string("the body ") + bad.what());
   } catch (const tools::WrongArguments& wrong) {
     return refusal(400, wrong.what(), tools::kWrongArguments);
   }
@@ -70,7 +72,8 @@ void run_method_call(Cluster& cluster, const Accepted& request, std::string_view
     auto& call = std::get<Message>(next);
     const auto on_reply =
         [respond, repetition = repetition_of(call, request.command_name)](const Reply& reply) {
-          respond(reply.status == RAFTCS_OK ? method_answer(reply) : failure(reply, repetition));
+          respond(reply.status == RAFTCS_OK ? method_answer(reply, repetition)
+                                            : failure(reply, repetition));
         };
     cluster.ask(request.route.service, std::move(call), request.command_name, on_reply, deadline);
   };

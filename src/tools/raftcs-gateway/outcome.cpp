@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "common/methods.hpp"
 #include "raftcs-gateway/json_values.hpp"
 
 namespace gateway {
@@ -75,6 +76,12 @@ Answer refusal(unsigned status, std::string_view detail, int32_t code, std::stri
   json["code"] = code;
   if (!reply.empty()) put_bytes(json, "reply", reply);
   return answer_of(status, json);
+}
+
+Answer bad_result(Repetition repetition) {
+  Json json = document(500, tools::bad_result_text(repetition == Repetition::harmless), "done");
+  json["code"] = int32_t{tools::kBadResult};
+  return answer_of(500, json);
 }
 
 Answer failure(const Reply& reply, Repetition repetition) {

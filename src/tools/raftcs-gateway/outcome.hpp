@@ -43,6 +43,8 @@ bool may_repeat(const Reply& reply, Repetition repetition);
 Answer problem(unsigned status, std::string_view detail, std::string_view outcome = "refused");
 // The same for a refusal of the service, with its code and what it says of it.
 Answer refusal(unsigned status, std::string_view detail, int32_t code, std::string_view reply = {});
+// For a typed method that ran, but whose result could not be sent.
+Answer bad_result(Repetition repetition);
 
 // Requires: the status is not OK.
 Answer failure(const Reply& reply, Repetition repetition);

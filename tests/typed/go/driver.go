@@ -62,6 +62,19 @@ func runClient(settings service.Settings, seat string) {
 	fmt.Println(*must(seats.Owner.Call(ctx, client, seats.SeatArgs{Seat: seat})))
 }
 
+func runOverflow(settings service.Settings) {
+	client := must(raftcs.Open(raftcs.Options{Settings: settings}))
+	defer client.Close()
+	type args struct{ X float64 }
+	square := service.Command[probe, args, float64](&service.Type[probe]{ID: "probe"}, "square", nil)
+	_, err := square.Call(ctx, client, args{1e200})
+	var failed *raftcs.Error
+	if errors.As(err, &failed) && failed.Outcome == raftcs.Applied {
+		fmt.Print("applied=1 ")
+	}
+	fmt.Println(err)
+}
+
 func runCluster() {
 	_, err := service.Start(service.Config{Types: []service.AnyType{seats.Type}})
 	fmt.Println(err)
@@ -89,6 +102,8 @@ func main() {
 		runNode(settings)
 	case "client":
 		runClient(settings, os.Args[2])
+	case "overflow":
+		runOverflow(settings)
 	case "cluster":
 		runCluster()
 	default:

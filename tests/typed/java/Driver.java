@@ -6,6 +6,7 @@ import java.util.concurrent.Flow;
 import org.raftcs.CallOptions;
 import org.raftcs.Client;
 import org.raftcs.ClientOptions;
+import org.raftcs.Outcome;
 import org.raftcs.RaftcsException;
 import org.raftcs.Request;
 import org.raftcs.service.Refused;
@@ -48,12 +49,25 @@ final class Driver {
         Thread.sleep(Long.MAX_VALUE);
     }
 
-    private static void runClient(Map<String, String> settings, String seat) {
+    private static Client connect(Map<String, String> settings) {
         ClientOptions options = ClientOptions.of();
         for (String name : settings.keySet()) {
             options = options.withSetting(name, settings.get(name));
         }
-        try (Client client = new Client(options)) {
+        return new Client(options);
+    }
+
+    private static void runOverflow(Map<String, String> settings) {
+        try (Client client = connect(settings)) {
+            Services.proxy(client, Probe.class).square(1e200);
+        } catch (RaftcsException error) {
+            int applied = error.outcome() == Outcome.APPLIED ? 1 : 0;
+            System.out.println("applied=" + applied + " " + error.getMessage());
+        }
+    }
+
+    private static void runClient(Map<String, String> settings, String seat) {
+        try (Client client = connect(settings)) {
             Seats seats = Services.proxy(client, Seats.class);
             FirstPush push = new FirstPush();
             client.requests().subscribe(push);
@@ -104,6 +118,7 @@ final class Driver {
         switch (words[0]) {
             case "node" -> runNode(settings);
             case "client" -> runClient(settings, words[1]);
+            case "overflow" -> runOverflow(settings);
             default -> runCluster();
         }
     }

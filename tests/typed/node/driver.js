@@ -41,6 +41,23 @@ const modes = {
     await client.close();
   },
 
+  async overflow() {
+    const client = new Client(settings);
+    await client.service('probe').square(1e200).catch(({ outcome, message }) =>
+      console.log(`applied=${Number(outcome === 'applied')} ${message}`));
+    await client.close();
+  },
+
+  /** Calls the service of shop.py. */
+  async defaults() {
+    const client = new Client(settings);
+    const shop = client.service('shop');
+    for (const args of [[], [undefined], [null], [5]]) console.log(await shop.page(...args));
+    console.log(await shop.orders([{ item: 'tea' }, { item: 'jam', count: null }]));
+    console.log(await shop.kinds(undefined, undefined, undefined, null, null));
+    await client.close();
+  },
+
   async cluster() {
     const report = (error) => console.log(error.message);
     await Server.start({}, [SEATS]).catch(report);

@@ -6,7 +6,7 @@ mod seats;
 
 use probe::{Probe, Tape};
 use raftcs::service::{read_push, serve, ServerOptions, ServiceType, TestCluster};
-use raftcs::{block_on, Options, Result};
+use raftcs::{block_on, Client, Options, Outcome, Result};
 use seats::{Seats, SeatsClient};
 use std::time::Duration;
 
@@ -30,11 +30,21 @@ fn run_node(settings: &[(&str, &str)]) -> Result<()> {
     }
 }
 
+fn connect(settings: &[(&str, &str)]) -> Result<Client> {
+    settings.iter().fold(Options::default(), |all, (name, value)| all.set(name, value)).open()
+}
+
+raftcs::methods! { Squares; command square(x: f64) -> f64; }
+
+fn run_overflow(settings: &[(&str, &str)]) -> Result<()> {
+    let client = connect(settings)?;
+    let error = Squares::on(&client, "probe").square(1e200).wait().unwrap_err();
+    println!("applied={} {}", u8::from(error.outcome == Outcome::Applied), error);
+    Ok(())
+}
+
 async fn run_client(settings: &[(&str, &str)], seat: &str) -> Result<()> {
-    let client = settings
-        .iter()
-        .fold(Options::default(), |all, (name, value)| all.set(name, value))
-        .open()?;
+    let client = connect(settings)?;
     let seats = SeatsClient::new(&client);
     seats.hold(seat.into(), "bob".into(), 1).await?;
     let push = client.next_request().await?.unwrap();
@@ -71,6 +81,7 @@ fn main() -> Result<()> {
     match words[1].as_str() {
         "node" => run_node(&settings),
         "client" => block_on(run_client(&settings, &words[2])),
+        "overflow" => run_overflow(&settings),
         "cluster" => run_cluster(),
         _ if std::env::var_os("SERVE_SEATS").is_some() => seats::main(),
         _ => serve(&[ServiceType::of::<Probe>(), ServiceType::of::<Tape>()]),

@@ -8,6 +8,7 @@ pub const NO_SUCH_METHOD: i32 = 1_000_001;
 /// [`app_code`](crate::Error::app_code) of a call whose arguments do not match the method.
 pub const WRONG_ARGUMENTS: i32 = 1_000_002;
 /// [`app_code`](crate::Error::app_code) of a method that ran, but whose result could not be sent.
+/// This is not a refusal: the status is `ERR_MALFORMED`, and a command was applied.
 pub const BAD_RESULT: i32 = 1_000_003;
 
 /// Refuses a call with a code from 1 to 999,999 and a sentence. Nothing is rolled back. The caller

@@ -35,23 +35,34 @@ pub fn call<R: Data>(
     name: &str,
     arguments: &[&dyn Data],
 ) -> Call<R> {
+    let is_query = kind == "query";
+    let read = if is_query { read_reply::<R, true> } else { read_reply::<R, false> };
     // The service refuses an argument that is not valid.
-    client.start(kind == "query", service, &data::message(name, arguments).bytes, read_reply)
+    client.start(is_query, service, &data::message(name, arguments).bytes, read)
 }
 
-fn read_reply<R: Data>(reply: Reply) -> crate::Result<R> {
+fn read_reply<R: Data, const IS_QUERY: bool>(reply: Reply) -> crate::Result<R> {
     let app_code = reply.app_code;
-    let error = |status, text: &str| Error {
-        outcome: Outcome::Applied,
-        app_code,
-        ..Error::refusal(status, text)
+    let error =
+        |status, outcome, text: &str| Error { outcome, app_code, ..Error::refusal(status, text) };
+    let bad_result = || {
+        let (what, outcome) = match IS_QUERY {
+            true => ("the query ran", Outcome::None),
+            false => ("the command was applied", Outcome::Applied),
+        };
+        let text = format!("{what}, but its result is too large or not of the declared type");
+        error(sys::ERR_MALFORMED, outcome, &text)
     };
-    if app_code != 0 {
-        return Err(error(sys::ERR_APPLY_REJECTED, &String::from_utf8_lossy(&reply.data)));
+    match app_code {
+        0 => Value::parse(&reply.data, wire::STATE_DEPTH_MAX)
+            .and_then(|value| R::read(&value, Purpose::Call))
+            .ok_or_else(bad_result),
+        BAD_RESULT => Err(bad_result()),
+        _ => {
+            let text = String::from_utf8_lossy(&reply.data);
+            Err(error(sys::ERR_APPLY_REJECTED, Outcome::Applied, &text))
+        }
     }
-    Value::parse(&reply.data, wire::STATE_DEPTH_MAX)
-        .and_then(|value| R::read(&value, Purpose::Call))
-        .ok_or_else(|| error(sys::ERR_MALFORMED, "the method ran, but its result has another type"))
 }
 
 /// The value at `position`, from 0, of a push with this name. None for any other request.

@@ -1,6 +1,7 @@
 // call.cpp: `raftcs call`: any bytes to any service, for services this program knows nothing of.
 #include <unistd.h>
 
+#include "common/json_input.hpp"
 #include "common/methods.hpp"
 #include "common/msgpack.hpp"
 #include "common/text.hpp"
@@ -22,10 +23,10 @@ struct CallOptions {
 };
 
 std::string payload_of_json(const std::string& text) {
-  const Json value = Json::parse(text, nullptr, false);
-  if (value.is_discarded()) throw Failure(kUsage, "the value of --json is not valid JSON");
   try {
-    return msgpack_of_json(value);
+    return msgpack_of_json(read_untyped_json(text, IntegerRange::int64_and_uint64));
+  } catch (const BadJson& bad) {
+    throw Failure(kUsage, std::string("the value of --json ") + bad.what());
   } catch (const WrongArguments& wrong) {
     throw Failure(kUsage, std::string("--json: ") + wrong.what());
   }
@@ -68,6 +69,8 @@ int run_call(const Context& context, const CallOptions& call) {
   } else {
     write_out(reply.data(), after);
   }
+  if (reply.app_code() == kBadResult)
+    throw Failure(call.query ? kFailed : kUnknown, bad_result_text(call.query));
   if (reply.app_code() != 0) {
     throw Failure(kFailed, "the service refused with code " + std::to_string(reply.app_code()));
   }

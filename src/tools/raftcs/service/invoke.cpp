@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/json_input.hpp"
 #include "common/methods.hpp"
 #include "common/msgpack.hpp"
 #include "common/payload.hpp"
@@ -51,11 +52,11 @@ std::string payload_of(const Invocation& call, const ServiceMethod& method) {
     throw Failure(kUsage, method.name + " is a query; --name is for commands");
   if (!method.is_query && !call.fresh.needs_leader())
     throw Failure(kUsage, method.name + " is a command; --stale and its bounds are for queries");
-  const Json arguments =
-      call.json ? Json::parse(*call.json, nullptr, false) : arguments_of_words(method, call.words);
-  if (arguments.is_discarded()) throw Failure(kUsage, "the value of --json is not valid JSON");
   try {
-    return encode_call(method, arguments);
+    return encode_call(method,
+                       call.json ? read_json(*call.json) : arguments_of_words(method, call.words));
+  } catch (const BadJson& bad) {
+    throw Failure(kUsage, std::string("the value of --json ") + bad.what());
   } catch (const WrongArguments& wrong) {
     throw Failure(kUsage, terminal_text(wrong.what()));
   }
@@ -67,11 +68,13 @@ int print_method_reply(const Context& context, const ServiceMethod& method,
   const int exit_if_ran = method.is_query ? kFailed : kUnknown;  // a script must not repeat it
   Json document = {{"app_code", reply.app_code()}, {"index", reply.index()}};
   if (reply.app_code() != 0) {
-    document["error"] = reply.data();
+    const bool has_run = reply.app_code() == kBadResult;
+    const std::string text = has_run ? bad_result_text(method.is_query) : std::string(reply.data());
+    document["error"] = text;
     if (context.json()) print_json(document, after);
-    throw Failure(reply.app_code() == kBadResult ? exit_if_ran : kFailed,
-                  method.name + ": " + terminal_text(reply.data()) + " (code " +
-                      std::to_string(reply.app_code()) + ")");
+    throw Failure(has_run ? exit_if_ran : kFailed, method.name + ": " + terminal_text(text) +
+                                                       " (code " +
+                                                       std::to_string(reply.app_code()) + ")");
   }
   const auto result = json_of_msgpack(reply.data(), BytesAs::object);
   if (!result) throw Failure(exit_if_ran, method.name + " ran, but its result is not MessagePack");

@@ -10,7 +10,7 @@ public final class Refused extends RuntimeException {
     public static final int NO_SUCH_METHOD = 1_000_001;
     public static final int WRONG_ARGUMENTS = 1_000_002;
 
-    /** The command has taken effect, but its result could not be sent. */
+    /** The code of a reply whose result could not be sent. It is not thrown as a refusal. */
     public static final int BAD_RESULT = 1_000_003;
 
     private static final long serialVersionUID = 1;

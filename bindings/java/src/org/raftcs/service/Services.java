@@ -30,7 +30,8 @@ public final class Services {
 
     /**
      * A client of the default service. Its methods block, and throw {@link Refused} or {@link
-     * org.raftcs.RaftcsException}. Any thread may use it.
+     * org.raftcs.RaftcsException}. If a method ran but has no valid result, that has the status
+     * MALFORMED and, for a command, the outcome APPLIED. Any thread may use the client.
      */
     public static <T> T proxy(Client client, Class<T> api) {
         String service = ServiceType.defaultName(ServiceType.infoOf(api));
@@ -62,16 +63,25 @@ public final class Services {
     }
 
     private static Object resultOf(Operation operation, Reply reply) {
-        if (reply.appCode() != 0) {
+        if (reply.appCode() == Refused.BAD_RESULT) {
+            throw badResult(operation);
+        } else if (reply.appCode() != 0) {
             throw new Refused(reply.appCode(), new String(reply.data(), StandardCharsets.UTF_8));
         }
         try {
             Object parsed = Wire.parse(reply.data(), Wire.STATE_DEPTH_MAX);
             return Decoder.CALLS.value(operation.result, parsed);
         } catch (IllegalArgumentException error) {
-            String sentence = operation.signature + " ran, but its result has another type";
-            throw RaftcsException.of(Status.MALFORMED, Outcome.APPLIED, sentence);
+            throw badResult(operation);
         }
+    }
+
+    private static RaftcsException badResult(Operation operation) {
+        return RaftcsException.of(
+                Status.MALFORMED,
+                operation.isCommand ? Outcome.APPLIED : Outcome.NONE,
+                (operation.isCommand ? "the command was applied" : "the query ran")
+                        + ", but its result is too large or not of the declared type");
     }
 
     /** The values of a push as the fields of a record, or empty if it has another name. */

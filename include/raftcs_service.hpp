@@ -209,6 +209,12 @@ class Service final : public raftcs_sm::StateMachine {
   static_assert(kHasOwnSnapshot || detail::typed::Record<T>,
                 "list the state with RAFTCS_FIELDS, or define write_snapshot and read_snapshot");
 
+  static constexpr uint64_t layout_hash() {
+    if constexpr (kHasOwnSnapshot)
+      return 0;
+    else
+      return (detail::typed::layout_hash<T>() & 0x7fffff) | 1;
+  }
   template <class... Methods>
   static constexpr uint32_t highest_version(const std::tuple<Methods...>& all) {
     return std::max({T::kService.version, std::get<Methods>(all).since_...});
@@ -230,7 +236,7 @@ class Service final : public raftcs_sm::StateMachine {
       .apply_version_max = highest_version(T::kMethods),
       .timers = kHasTimers,
       .host_minor_required = 2,
-      .digest_kind = uint64_t{1} << 32 | T::kService.snapshot_version,
+      .digest_kind = layout_hash() << 40 | uint64_t{1} << 32 | T::kService.snapshot_version,
       .leaps = kHasJumpHook};
 
   void apply(const raftcs_sm::Command& command, raftcs_sm::Answer& answer) override {
@@ -260,7 +266,7 @@ class Service final : public raftcs_sm::StateMachine {
   }
 
   std::unique_ptr<raftcs_sm::Snapshot> snapshot() override {
-    return std::make_unique<Checkpoint>(state_, timers_);
+    return std::make_unique<Checkpoint>(state_, timers_, detail::typed::Form::snapshot);
   }
   void restore([[maybe_unused]] uint32_t snapshot_version, raftcs_sm::Reader& in) override {
     const std::string bytes = in.bytes();
@@ -288,7 +294,7 @@ class Service final : public raftcs_sm::StateMachine {
     };
     const raftcs_writer_t hasher{sizeof(raftcs_writer_t), 0, &hash, add};
     raftcs_sm::Writer out(&hasher);
-    Checkpoint(state_, timers_).write(out);
+    Checkpoint(state_, timers_, detail::typed::Form::digest).write(out);
     return hash;
   }
 
@@ -300,12 +306,13 @@ class Service final : public raftcs_sm::StateMachine {
 
   class Checkpoint final : public raftcs_sm::Snapshot {
    public:
-    Checkpoint(const T& state, const detail::typed::Timers& timers) : source_(state) {
+    Checkpoint(const T& state, const detail::typed::Timers& timers, detail::typed::Form form)
+        : source_(state), header_(form) {
       header_.array(3).put(kStateMarker).put(timers.deadlines());
       if constexpr (kHasOwnSnapshot)
         header_.nil();
       else
-        header_.put(state);
+        header_.put_state(state);
     }
     void write(raftcs_sm::Writer& out) override {
       out.bytes(header_.bytes);
@@ -430,7 +437,7 @@ class Service final : public raftcs_sm::StateMachine {
   void restore_fields([[maybe_unused]] const msgpack::object& encoded) {
     if constexpr (detail::typed::Record<T>) {
       detail::typed::Decoder<Use::state> decoder;
-      if (decoder.get_fields(encoded, state_)) return;
+      if (decoder.get_state(encoded, state_)) return;
       if (decoder.unknown_field.empty()) corrupt("a field has another type in this build");
       corrupt("this build has no field '" + decoder.unknown_field + "'");
     }

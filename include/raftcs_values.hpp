@@ -10,6 +10,7 @@
 #endif
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cmath>
 #include <cstdint>
@@ -18,6 +19,7 @@
 #include <msgpack.hpp>
 #include <optional>
 #include <set>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -60,6 +62,28 @@ concept Tuple = kIs<T, std::tuple> || kIs<T, std::pair>;
 // Calls have strict types. The state keeps any string and float, and omits initial values.
 enum class Use { call, state };
 
+// Which fields a record in the state has. A digest has all, so that it does not depend on defaults.
+enum class Form { snapshot, stored_default, digest };
+
+// The first key of a record in a stored default.
+inline constexpr std::string_view kRecordMark = "$record";
+inline constexpr std::string_view kKeyStep = "$key";
+
+// Extends a path, which lists the fields that lead to a value in the state, while it exists.
+template <Use kUse>
+class Step {
+ public:
+  Step(std::string& path, std::string_view name) : path_(path), length_(path.size()) {
+    if constexpr (kUse == Use::state) path.append(path.empty() ? "" : ".").append(name);
+  }
+  Step(const Step&) = delete;
+  ~Step() { path_.resize(length_); }
+
+ private:
+  std::string& path_;
+  size_t length_;
+};
+
 inline bool is_utf8(std::string_view text) {
   for (size_t at = 0; at < text.size();) {
     const auto first = static_cast<uint8_t>(text[at++]);
@@ -95,19 +119,59 @@ template <class T>
 inline constexpr size_t kFieldCount =
     std::tuple_size_v<decltype(std::declval<T>().raftcs_fields())>;
 
+// Changes with the names of the fields at any depth, as the digest of an equal state does.
+template <class T, class... Open>
+constexpr uint32_t layout_hash() {
+  uint32_t hash = 0;
+  if constexpr ((std::is_same_v<T, Open> || ...)) {
+    return hash;
+  } else if constexpr (Record<T>) {
+    for (const char c : T::raftcs_field_names()) hash = hash * 131 + static_cast<uint8_t>(c);
+    return hash * 131 + layout_hash<decltype(std::declval<T>().raftcs_fields()), T, Open...>();
+  } else if constexpr (Tuple<T>) {
+    [&hash]<size_t... kAt>(std::index_sequence<kAt...>) {
+      ((hash =
+            hash * 131 + layout_hash<std::remove_cvref_t<std::tuple_element_t<kAt, T>>, Open...>()),
+       ...);
+    }
+    (std::make_index_sequence<std::tuple_size_v<T>>());
+  } else if constexpr (Sequence<T> || kIs<T, std::map> || kIs<T, std::optional>) {
+    hash = layout_hash<typename T::value_type, Open...>();
+  }
+  return hash;
+}
+
+template <class T>
+concept HasOwnOrder = !std::is_empty_v<typename T::key_compare>;
+
+// False if a comparator visibly differs. One that may point into the state cannot be compared.
+template <HasOwnOrder T>
+bool has_same_order(const T& a, const T& b) {
+  using Compare = typename T::key_compare;
+  if constexpr (std::has_unique_object_representations_v<Compare> &&
+                (std::is_pointer_v<Compare> || sizeof(Compare) < sizeof(void*))) {
+    using Raw = std::array<char, sizeof(Compare)>;
+    return std::bit_cast<Raw>(a.key_comp()) == std::bit_cast<Raw>(b.key_comp());
+  } else if constexpr (std::is_constructible_v<bool, Compare>) {
+    return static_cast<bool>(a.key_comp()) == static_cast<bool>(b.key_comp());
+  } else {
+    return true;
+  }
+}
+
 using EncodedFields = std::vector<std::pair<std::string_view, std::string>>;
 
 // Hidden, or two plugins with a class of the same name would share its static variable.
 template <class T>
 __attribute__((visibility("hidden"))) const EncodedFields& initial_fields();
-template <class T>
-EncodedFields encode_fields(const T& record);
 
 template <Use kUse>
 class Encoder {
  public:
   std::string bytes;
   bool is_valid = true;  // false: a string was not UTF-8, or a float not finite
+
+  explicit Encoder(Form form = Form::snapshot) : form_(form) {}
 
   void write(const char* data, size_t size) { bytes.append(data, size); }
   Encoder& array(size_t size) { return packer().pack_array(length(size)), *this; }
@@ -133,16 +197,18 @@ class Encoder {
       bytes += value.data;
     } else if constexpr (kIs<T, std::optional>) {
       static_assert(!kIs<typename T::value_type, std::optional>, "optionals cannot be nested");
-      value ? put(*value) : nil();
+      value ? put_item(*value) : nil();
     } else if constexpr (Sequence<T>) {
       array(value.size());
-      for (auto&& item : value) put<typename T::value_type>(item);
+      for (auto&& item : value) put_item<typename T::value_type>(item);
     } else if constexpr (kIs<T, std::map>) {
       map(value.size());
-      for (const auto& [key, item] : value) put(key).put(item);
+      for (const auto& [key, item] : value) put_at(kKeyStep, key).put_item(item);
     } else if constexpr (Tuple<T>) {
       array(std::tuple_size_v<T>);
-      std::apply([&](const auto&... item) { (this->put(item), ...); }, value);
+      [[maybe_unused]] int at = 0;
+      std::apply([&](const auto&... item) { (this->put_at(std::to_string(at++), item), ...); },
+                 value);
     } else {
       static_assert(Record<T>,
                     "unsupported type: give a struct RAFTCS_FIELDS, and use std::map and std::set "
@@ -152,7 +218,77 @@ class Encoder {
     return *this;
   }
 
+  // The fields of a service, with the defaults of all fields that are omitted at any depth.
+  template <Record T>
+  void put_state(const T& state) {
+    EncodedFields fields = encode_fields(state);
+    if (!omitted_.empty()) {
+      if (fields.empty()) {
+        const std::string_view names = T::raftcs_field_names();
+        for (const auto& field : initial_fields<T>())
+          if (field.first == names.substr(0, names.find_first_of(", "))) fields.push_back(field);
+      }
+      // The defaults go under a repeated key, the only place that release 0.4 skips.
+      const Bytes table{Encoder().put(omitted_).bytes};
+      fields.insert(fields.begin(), {fields[0].first, Encoder().put(table).bytes});
+    }
+    put_fields(fields);
+  }
+
+  // Those that the form includes, sorted by name.
+  template <Record T>
+  EncodedFields encode_fields(const T& record, bool may_omit = true) {
+    EncodedFields fields;
+    fields.reserve(kFieldCount<T> + 1);
+    if (form_ == Form::stored_default) fields.emplace_back(kRecordMark, "\xc0");
+    std::string outer = std::exchange(bytes, {});
+    for_each_field(record, [&]<class F>(std::string_view name, const F& member) {
+      const Step<kUse> step(path_, name);
+      if constexpr (HasOwnOrder<F>) this->template check_order_of_field<T>(name, member);
+      fields.emplace_back(name, std::exchange(this->put(member).bytes, {}));
+      if (!may_omit || form_ != Form::snapshot) return;
+      const EncodedFields& initial = initial_fields<T>();
+      if (!std::binary_search(initial.begin(), initial.end(), fields.back())) return;
+      fields.pop_back();
+      if (const auto [entry, is_new] = omitted_.try_emplace(path_); is_new)
+        entry->second.data = Encoder(Form::stored_default).put(member).bytes;
+    });
+    bytes = std::move(outer);
+    std::sort(fields.begin(), fields.end());
+    return fields;
+  }
+
  private:
+  Form form_;
+  std::string path_;
+  std::map<std::string, Bytes> omitted_;  // by path
+
+  template <class T>
+  Encoder& put_item(const T& item) {
+    if constexpr (kUse == Use::state && HasOwnOrder<T>) check_order(item, T{});
+    return put(item);
+  }
+  template <class T>
+  Encoder& put_at(std::string_view name, const T& item) {
+    const Step<kUse> step(path_, name);
+    return put_item(item);
+  }
+  template <class T, class F>
+  void check_order_of_field(std::string_view name, const F& member) const {
+    const T fresh{};
+    for_each_field(fresh, [&]<class G>(std::string_view other, const G& restored) {
+      if constexpr (std::is_same_v<F, G>)
+        if (other == name) this->check_order(member, restored);
+    });
+  }
+  template <class T>
+  void check_order(const T& now, const T& restored) const {
+    if (has_same_order(now, restored)) return;
+    throw std::logic_error("cannot snapshot the field '" + path_ +
+                           "': a restore would change the comparator of its map or set. Use a "
+                           "comparator without state, or define write_snapshot and read_snapshot");
+  }
+
   msgpack::packer<Encoder> packer() { return msgpack::packer<Encoder>(*this); }
   static uint32_t length(size_t size) { return msgpack::checked_get_container_size(size); }
 
@@ -174,32 +310,18 @@ class Encoder {
       map(kFieldCount<T>);
       for_each_field(record, [&](auto name, const auto& member) { this->put(name).put(member); });
     } else {
-      const EncodedFields& initial = initial_fields<T>();
-      EncodedFields fields = encode_fields(record);
-      std::erase_if(fields, [&](const auto& field) {
-        return std::binary_search(initial.begin(), initial.end(), field);
-      });
-      map(fields.size());
-      for (const auto& [name, encoded] : fields) put(name).bytes += encoded;
+      put_fields(encode_fields(record));
     }
+  }
+  void put_fields(const EncodedFields& fields) {
+    map(fields.size());
+    for (const auto& [name, encoded] : fields) put(name).bytes += encoded;
   }
 };
 
-// Sorted by name.
-template <class T>
-EncodedFields encode_fields(const T& record) {
-  EncodedFields fields;
-  fields.reserve(kFieldCount<T>);
-  for_each_field(record, [&](std::string_view name, const auto& member) {
-    fields.emplace_back(name, std::move(Encoder<Use::state>().put(member).bytes));
-  });
-  std::sort(fields.begin(), fields.end());
-  return fields;
-}
-
 template <class T>
 const EncodedFields& initial_fields() {
-  static const EncodedFields fields = encode_fields(T{});
+  static const EncodedFields fields = Encoder<Use::state>().encode_fields(T{}, false);
   return fields;
 }
 
@@ -235,6 +357,34 @@ inline std::optional<std::string_view> take_name(msgpack::object& message) {
   if (message.type != msgpack::type::ARRAY || message.via.array.size == 0) return std::nullopt;
   --message.via.array.size;
   return string_of(*message.via.array.ptr++);
+}
+
+inline std::map<std::string_view, const msgpack::object*> by_name(const msgpack::object& from) {
+  std::map<std::string_view, const msgpack::object*> named;
+  for (uint32_t i = 0; from.type == msgpack::type::MAP && i < from.via.map.size; ++i)
+    named[string_of(from.via.map.ptr[i].key).value_or("")] = &from.via.map.ptr[i].val;
+  return named;
+}
+
+// Whether two parsed defaults are equal, apart from fields that only one build has.
+inline bool agrees(const msgpack::object& stored, const msgpack::object& own) {
+  if (stored.type != own.type) return false;
+  if (own.type == msgpack::type::FLOAT64)
+    return std::bit_cast<uint64_t>(stored.via.f64) == std::bit_cast<uint64_t>(own.via.f64);
+  if (own.type == msgpack::type::ARRAY) {
+    const auto &a = stored.via.array, &b = own.via.array;
+    return std::equal(a.ptr, a.ptr + a.size, b.ptr, b.ptr + b.size, agrees);
+  }
+  if (own.type != msgpack::type::MAP) return stored == own;
+  const auto &a = stored.via.map, &b = own.via.map;
+  if (const auto fields = by_name(own); fields.contains(kRecordMark))
+    return std::all_of(a.ptr, a.ptr + a.size, [&](const msgpack::object_kv& field) {
+      const auto other = fields.find(string_of(field.key).value_or(""));
+      return other == fields.end() || agrees(field.val, *other->second);
+    });
+  return std::equal(a.ptr, a.ptr + a.size, b.ptr, b.ptr + b.size, [](const auto& x, const auto& y) {
+    return agrees(x.key, y.key) && agrees(x.val, y.val);
+  });
 }
 
 // Each get() returns false if the value is not of the type.
@@ -302,7 +452,8 @@ class Decoder {
     for (uint32_t i = 0; i < from.via.map.size; ++i) {
       Key key{};
       Value item{};
-      if (!get(from.via.map.ptr[i].key, key) || !get(from.via.map.ptr[i].val, item)) return false;
+      if (!get_at(kKeyStep, from.via.map.ptr[i].key, key) || !get(from.via.map.ptr[i].val, item))
+        return false;
       to.insert_or_assign(to.end(), std::move(key), std::move(item));
     }
     return true;
@@ -311,32 +462,84 @@ class Decoder {
   bool get(const msgpack::object& from, T& to) {
     if (from.type != msgpack::type::ARRAY || from.via.array.size != std::tuple_size_v<T>)
       return false;
-    [[maybe_unused]] const msgpack::object* next = from.via.array.ptr;
-    return std::apply([&](auto&... item) { return (this->get(*next++, item) && ...); }, to);
+    [[maybe_unused]] uint32_t at = 0;
+    [[maybe_unused]] const auto get_next = [&](auto& item) {
+      const msgpack::object& next = from.via.array.ptr[at];
+      return this->get_at(std::to_string(at++), next, item);
+    };
+    return std::apply([&](auto&... item) { return (get_next(item) && ...); }, to);
   }
   template <Record T>
   bool get(const msgpack::object& from, T& to) {
     to = T{};  // omitted fields have the record's own defaults, not those of its owner
-    return get_fields(from, to);
+    return from.type == msgpack::type::MAP && get_fields(by_name(from), to);
+  }
+
+  // Gives a new service the fields that put_state() wrote.
+  template <Record T>
+  bool get_state(const msgpack::object& from, T& to) {
+    if (from.type != msgpack::type::MAP) return false;
+    auto given = by_name(from);
+    msgpack::zone zone;
+    const msgpack::object_kv* const entries = from.via.map.ptr;
+    if (from.via.map.size > 1 && entries[0].key == entries[1].key) {
+      const auto table = parse(string_of(entries[0].val).value_or(""), zone);
+      if (!table) return false;
+      for (const auto& [path, bytes] : by_name(*table)) {
+        const auto value = parse(string_of(*bytes).value_or(""), zone, SIZE_MAX);
+        if (!value) return false;
+        defaults_[path].value = *value;
+        given.erase(path);
+      }
+    }
+    const bool ok = get_fields(std::move(given), to);
+    defaults_.clear();
+    return ok;
+  }
+
+ private:
+  struct StoredDefault {
+    msgpack::object value;
+    std::optional<bool> is_own;  // whether this build has the same default, once that is known
+  };
+
+  std::string path_;
+  std::map<std::string_view, StoredDefault> defaults_;  // the writer's, by path
+
+  template <class T>
+  bool get_at(std::string_view name, const msgpack::object& from, T& to) {
+    const Step<kUse> step(path_, name);
+    return get(from, to);
+  }
+  template <class T>
+  bool get_omitted(T& member) {
+    if constexpr (kUse == Use::call) {
+      return get(msgpack::object(), member);
+    } else {
+      const auto found = defaults_.find(path_);
+      if (found == defaults_.end()) return true;
+      StoredDefault& stored = found->second;
+      if (!stored.is_own.has_value()) {
+        const std::string bytes = Encoder<kUse>(Form::stored_default).put(member).bytes;
+        msgpack::zone zone;
+        const auto own = parse(bytes, zone, SIZE_MAX);
+        stored.is_own = own && agrees(stored.value, *own);
+      }
+      return *stored.is_own || get(stored.value, member);
+    }
   }
   template <Record T>
-  bool get_fields(const msgpack::object& from, T& to) {
-    if (from.type != msgpack::type::MAP) return false;
-    std::map<std::string_view, const msgpack::object*> given;
-    for (uint32_t i = 0; i < from.via.map.size; ++i) {
-      const auto name = string_of(from.via.map.ptr[i].key);
-      if (!name) return false;
-      given[*name] = &from.via.map.ptr[i].val;
-    }
+  bool get_fields(std::map<std::string_view, const msgpack::object*> given, T& to) {
     bool ok = true;
     for_each_field(to, [&](std::string_view name, auto& member) {
-      if (const auto field = given.extract(name))
-        ok = ok && this->get(*field.mapped(), member);
-      else if (kUse == Use::call)
-        ok = ok && this->get(msgpack::object(), member);
+      const Step<kUse> step(path_, name);
+      const auto field = given.extract(name);
+      ok = ok && (field ? this->get(*field.mapped(), member) : this->get_omitted(member));
     });
-    if (!given.empty()) unknown_field = given.begin()->first;
-    return ok && given.empty();
+    // A later build may have added fields to a stored default.
+    if (given.empty() || (kUse == Use::state && given.contains(kRecordMark))) return ok;
+    unknown_field = given.begin()->first;
+    return false;
   }
 };
 

@@ -15,11 +15,17 @@ const HOOKS = { onSessionStart: 1, onSessionEnd: 2, onTimer: 8, onIndexJump: 16 
 const HAS_DIGEST = 8;
 const BEGINS_HIGHEST = 16;
 const EARLY_REPLIES = 32;
-const DIGEST_KIND = 4 * 2 ** 32;
+const DIGEST_KIND = 4n << 32n;
 
 function unwrap(result) {
   if (Array.isArray(result)) throw new RaftcsError(...result);
   return result;
+}
+
+/** Changes with the names of the fields, as the digest of an equal state does. */
+function layoutOf(Class) {
+  const hash = createHash('sha256').update(Object.keys(new Class()).sort().join()).digest();
+  return BigInt(hash.readUInt32LE() & 0x7fffff | 1) << 40n;
 }
 
 /** Reports mistakes at startup, because later they would halt the service. */
@@ -39,7 +45,8 @@ function offerOf({ Class, id, methods, version, snapshotVersion, compare }) {
   const calls = hooks.reduce((sum, name) => sum + HOOKS[name], 0);
   const flags = BEGINS_HIGHEST | (compare ? HAS_DIGEST : 0) |
     (Class.service.earlyReplies ? EARLY_REPLIES : 0);
-  return [id, calls, flags, 1, version, 1, snapshotVersion, DIGEST_KIND + snapshotVersion];
+  const digestKind = (manual.length ? 0n : layoutOf(Class)) + DIGEST_KIND + BigInt(snapshotVersion);
+  return [id, calls, flags, 1, version, 1, snapshotVersion, digestKind];
 }
 
 /** The version is a hash of the classes' source, so the node notices a correction. */

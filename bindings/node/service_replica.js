@@ -2,7 +2,7 @@
 'use strict';
 
 const { createHash } = require('node:crypto');
-const { changedFields, restoreFields } = require('./service_state.js');
+const { StateCodec } = require('./service_state.js');
 const { Refused, convert, convertArguments } = require('./service_types.js');
 const { STATE_DEPTH_MAX, encode, isText, parse } = require('./service_wire.js');
 
@@ -112,18 +112,16 @@ function replyWith(type, result) {
 
 class Replica {
   #definition;
+  #codec; // null if the service writes its own snapshot
   timers = new Timers();
 
   /** `ask` sends a question to the node and returns the first field of the answer. */
   constructor(definition, ask) {
     this.#definition = definition;
     this.ask = ask;
-    this.state = this.#initial();
-  }
-
-  /** Sealed, because a restore knows only the fields that the constructor creates. */
-  #initial() {
-    return Object.seal(new this.#definition.Class());
+    const { Class } = definition;
+    this.#codec = Class.prototype.writeSnapshot ? null : new StateCodec(Class);
+    this.state = this.#codec?.create() ?? Object.seal(new Class());
   }
 
   /** Returns the call's `done`. An exception fails the call. */
@@ -204,8 +202,8 @@ class Replica {
     }
   }
 
-  #write(out) {
-    const fields = this.state.writeSnapshot ? null : changedFields(this.state, this.#initial());
+  #write(out, isForDigest = false) {
+    const fields = this.state.writeSnapshot ? null : this.#codec.encode(this.state, isForDigest);
     const header = encode([STATE_MARKER, this.timers.deadlinesMs(), fields]);
     const size = Buffer.alloc(8);
     size.writeBigUInt64LE(BigInt(header.length));
@@ -224,7 +222,7 @@ class Replica {
 
   #digest() {
     const hash = createHash('sha256');
-    this.#write((data) => hash.update(data));
+    this.#write((data) => hash.update(data), true);
     return hash.digest().readBigUInt64LE();
   }
 
@@ -238,10 +236,13 @@ class Replica {
       throw new RangeError('the snapshot is corrupt, or no typed service wrote it');
     }
     this.timers = new Timers(convert(['map', 'str', 'int'], deadlinesMs));
-    const state = this.#initial();
-    if (fields === null && state.readSnapshot) state.readSnapshot(data.subarray(end), format);
-    else restoreFields(state, fields);
-    this.state = state;
+    const { Class } = this.#definition;
+    if (fields === null && this.state.readSnapshot) {
+      this.state = Object.seal(new Class());
+      this.state.readSnapshot(data.subarray(end), format);
+    } else {
+      this.state = (this.#codec ?? new StateCodec(Class)).decode(fields);
+    }
   }
 }
 

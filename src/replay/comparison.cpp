@@ -114,7 +114,8 @@ Result<Comparison::Difference> Comparison::compare_states(Index index) {
     RCS_ASSIGN(before, earlier_.save(a));
     auto after = later_.save(b);
     if (!after) return Difference(difference_at(index, name, after.status().text()));
-    if (before.format != after->format) {
+    // A typed service stores its defaults, so equal states of two builds can differ in bytes.
+    if (before.format != after->format || before.bytes != after->bytes) {
       auto converted = later_.convert(b, before);
       if (!converted) return Difference(difference_at(index, name, converted.status().text()));
       before = std::move(*converted);

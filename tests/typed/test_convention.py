@@ -7,7 +7,7 @@ import shutil
 import sys
 import tempfile
 import unittest
-from typing import Any
+from typing import Any, Optional
 
 from languages import LANGUAGES
 
@@ -16,14 +16,19 @@ from raftcs.msgpack import pack, unpack
 
 NAME = sys.argv.pop(1)
 PROBE, TAPE = 0, 1
+NO_EVENTS = None if NAME == 'go' else []
 NO_METHOD = (1000001, b'no such method')
 BAD_RESULT = (1000003, b'the method ran, but its result is too large or not of the declared type')
 SAMPLE = {'flag': True, 'real': 2.0, 'blob': b'\xff', 'rooms': {-200: [{'name': 'é', 'age': None}]}}
 ECHO = ('echo(sample: {flag: bool, real: float, blob: bytes, '
         'rooms: map[int, list[{name: str, age: optional[int]}]]})')
-# A stored format: this sample must restore for ever.
-SNAPSHOT = (b'\x2e\0\0\0\0\0\0\0\x93\xaeraftcs.state/1\x82\xa1a\xcd\x03\xf1\xa1b\xcd\x03\xed'
-            b'\x82\xa6events\x91\xa23+\xa5total\x05')
+# Stored formats: these samples must restore for ever. Release 0.4 stored no defaults.
+TIMERS = b'\x93\xaeraftcs.state/1\x82\xa1a\xcd\x03\xf1\xa1b\xcd\x03\xed'
+RELEASED = b'\x2e\0\0\0\0\0\0\0' + TIMERS + b'\x82\xa6events\x91\xa23+\xa5total\x05'
+SNAPSHOT = (b'\x45\0\0\0\0\0\0\0' + TIMERS + b'\x83\xa6events\xc4\x0e\x81\xa5label\xc4\x05\xa4none'
+            b'\xa6events\x91\xa23+\xa5total\x05')
+DIGESTED = (b'\x39\0\0\0\0\0\0\0' + TIMERS
+            + b'\x83\xa6events\x91\xa23+\xa5label\xa4none\xa5total\x05')
 DIGESTS = {
     'cpp': lambda raw: functools.reduce(lambda h, byte: (h ^ byte) * 0x100000001b3 % 2**64, raw,
                                         0xcbf29ce484222325),
@@ -37,8 +42,12 @@ def wrong(signature: str) -> tuple[int, bytes]:
     return 1000002, f'wrong arguments: expected {signature}'.encode()
 
 
-def snapshot_of(fields: Any) -> bytes:
+def snapshot_of(fields: Any, defaults: Optional[dict[str, Any]] = None) -> bytes:
     header = pack(['raftcs.state/1', {}, fields])
+    if defaults:
+        table = pack({name: pack(value) for name, value in sorted(defaults.items())})
+        header = (header[:-len(pack(fields))] + bytes([0x81 + len(fields)]) + pack(min(fields))
+                  + pack(table) + pack(fields)[1:])
     return len(header).to_bytes(8, 'little') + header
 
 
@@ -72,7 +81,8 @@ class Convention(unittest.TestCase):
         for change in ({'flag': 1}, {'real': math.inf}, {'more': 1}, {'rooms': {'1': []}},
                        {'rooms': []}, {'rooms': {1: [{'age': 1}]}}):
             self.assertEqual(probe.query(['echo', SAMPLE | change]), wrong(ECHO), change)
-        self.assertEqual(probe.snapshot(), snapshot_of({}))
+        initial = {'events': NO_EVENTS, 'label': 'none', 'total': 0}
+        self.assertEqual(probe.snapshot(), snapshot_of({'total': 0}, initial))
 
     def test_results(self) -> None:
         probe = self.machine()
@@ -107,7 +117,8 @@ class Convention(unittest.TestCase):
                                       'arguments': [{'name': 'text', 'type': 'str'}]})
         self.assertEqual(new, old['methods'])
         self.assertEqual(probe.apply(['relabel', '']), [(0, b'\xc0')])
-        self.assertEqual(probe.snapshot(), snapshot_of({'label': ''}))
+        self.assertEqual(probe.snapshot(),
+                         snapshot_of({'label': ''}, {'events': NO_EVENTS, 'total': 0}))
 
     def test_timers_and_hooks(self) -> None:
         probe = self.machine()
@@ -130,13 +141,26 @@ class Convention(unittest.TestCase):
         probe = self.machine()
         probe.session('session_started', 3)
         probe.apply(['add', 5], ['alarm', 'b', 5], ['alarm', 'a', 9])
-        for each in (probe, self.machine().restore(SNAPSHOT)):
+        for each in (probe, self.machine().restore(SNAPSHOT), self.machine().restore(RELEASED)):
             self.assertEqual((each.snapshot(), each.digest(), each.next_timer_ns()),
-                             (SNAPSHOT, DIGESTS[NAME](SNAPSHOT), 1_005_000_000))
+                             (SNAPSHOT, DIGESTS[NAME](DIGESTED), 1_005_000_000))
         with self.assertRaisesRegex(Failed, "this build has no field 'sum'"):
             self.machine().restore(snapshot_of({'sum': 1}))
         for corrupt in (SNAPSHOT[:-1], SNAPSHOT + b'\0'):
             self.assertRaises(Failed, self.machine().restore, corrupt)
+
+    def test_a_changed_default_keeps_the_stored_value(self) -> None:
+        other_build = snapshot_of({'total': 5}, {'events': NO_EVENTS, 'label': 'old'})
+        self.assertEqual(self.machine().restore(other_build).snapshot(),
+                         snapshot_of({'label': 'old', 'total': 5}, {'events': NO_EVENTS}))
+        untouched = snapshot_of({'total': 9}, {'events': NO_EVENTS, 'label': 'none', 'total': 9})
+        self.assertEqual(self.machine().restore(untouched).query(['get']), (0, pack(9)))
+
+    def test_a_field_of_a_later_build_is_skipped_until_it_is_used(self) -> None:
+        later = snapshot_of({'total': 5}, {'added': 3, 'events': NO_EVENTS, 'label': 'none'})
+        self.assertEqual(self.machine().restore(later).query(['get']), (0, pack(5)))
+        untouched = snapshot_of({'added': 3}, {'added': 3, 'total': 0})
+        self.assertEqual(self.machine().restore(untouched).query(['get']), (0, pack(0)))
 
     def test_own_snapshot(self) -> None:
         text = 'x' * (3 << 20)

@@ -20,6 +20,8 @@ const (
 	refusalCodeMax    = 999_999
 	timersPerCallMax  = 1000
 	digestKindGo      = 3 << 32
+	layoutMask        = 0x7fffff
+	layoutShift       = 40
 	flagHasDigest     = 8
 	flagBeginsHighest = 16
 	flagEarlyReplies  = 32
@@ -50,8 +52,10 @@ func (t *Type[S]) hello() []any {
 	if typeOf[S]().Kind() != reflect.Struct || (t.WriteSnapshot == nil) != (t.ReadSnapshot == nil) {
 		panic("raftcs: " + t.ID + " needs a struct as its state, and both snapshot functions or none")
 	}
+	digestKind := uint64(digestKindGo)
 	if t.WriteSnapshot == nil {
 		values.CheckState(typeOf[S]())
+		digestKind += (values.LayoutHash(typeOf[S]())&layoutMask | 1) << layoutShift
 	}
 	calls, flags := 0, flagBeginsHighest
 	for bit, isWanted := range map[int]bool{1: t.OnSessionStart != nil, 2: t.OnSessionEnd != nil,
@@ -70,7 +74,7 @@ func (t *Type[S]) hello() []any {
 	for _, m := range t.methods {
 		version = higher(version, m.since)
 	}
-	return []any{t.ID, calls, flags, 1, version, 1, format, digestKindGo + format}
+	return []any{t.ID, calls, flags, 1, version, 1, format, digestKind + format}
 }
 
 func (t *Type[S]) initial() *S {
@@ -93,13 +97,18 @@ func (t *Type[S]) describe(version uint64) any {
 
 type instance[S any] struct {
 	*Type[S]
-	state  *S
-	timers *timers
-	node   link
+	state         *S
+	timers        *timers
+	node          link
+	initialFields values.Initial
 }
 
 func (t *Type[S]) instantiate(node link) handler {
-	return (&instance[S]{t, t.initial(), newTimers(map[string]int64{}), node}).handle
+	in := &instance[S]{Type: t, state: t.initial(), timers: newTimers(map[string]int64{}), node: node}
+	if t.WriteSnapshot == nil {
+		in.initialFields = values.InitialOf(reflect.ValueOf(t.initial()).Elem())
+	}
+	return in.handle
 }
 
 func (in *instance[S]) handle(name string, fields []any) []any {

@@ -18,12 +18,13 @@ const (
 	partBytes   = 1 << 20
 )
 
-func (in *instance[S]) write(out io.Writer) {
+// write omits the fields that have their initial value. A digest passes nil.
+func (in *instance[S]) write(out io.Writer, initial values.Initial) {
 	header, err := values.Encode([]any{stateMarker, in.timers.deadlinesMs, nil})
 	must(err)
 	if in.WriteSnapshot == nil { // the fields replace the final nil
 		header, err = values.AppendState(header[:len(header)-1],
-			reflect.ValueOf(in.state).Elem(), reflect.ValueOf(in.initial()).Elem())
+			reflect.ValueOf(in.state).Elem(), initial)
 		must(err)
 	}
 	must(binary.Write(out, binary.LittleEndian, uint64(len(header))))
@@ -36,13 +37,13 @@ func (in *instance[S]) write(out io.Writer) {
 
 func (in *instance[S]) snapshot() {
 	out := bufio.NewWriterSize(&snapshotStream{node: in.node}, partBytes)
-	in.write(out)
+	in.write(out, in.initialFields)
 	must(out.Flush())
 }
 
 func (in *instance[S]) digest() uint64 {
 	hash := fnv.New64a()
-	in.write(hash)
+	in.write(hash, nil)
 	return hash.Sum64()
 }
 

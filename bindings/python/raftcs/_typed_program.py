@@ -23,6 +23,7 @@ from .msgpack import pack
 HOOKS = {"on_session_start": 1, "on_session_end": 2, "on_timer": 8, "on_index_jump": 16}
 HAS_DIGEST, BEGIN_HIGHEST, EARLY_REPLIES = 8, 16, 32
 DIGEST_KIND = 2 << 32
+LAYOUT_MASK, LAYOUT_SHIFT = 0x7FFFFF, 40
 LOG_ERROR = 4
 FOREVER = -1
 _DONE_HEAD = b"\x95\xa4done\x00\xdd"  # ["done", 0, [ and then a count of 32 bits
@@ -166,16 +167,16 @@ class Instance:
 
     def on_digest(self, *_: Any) -> bytes:
         digest = hashlib.sha256()
-        self._write_snapshot(digest.update)
+        self._write_snapshot(digest.update, is_digest=True)
         return self._done(digest=int.from_bytes(digest.digest()[:8], "little"))
 
     def on_restore(self, snapshot_version: int, *_: Any) -> None:
         self._replica.read_snapshot(io.BufferedReader(_Source(self._channel)), snapshot_version)
 
-    def _write_snapshot(self, consume: Callable[[bytes], None]) -> None:
+    def _write_snapshot(self, consume: Callable[[bytes], None], is_digest: bool = False) -> None:
         with _Sink(consume) as sink:  # closed first, so that nothing is flushed after a failure
             out = io.BufferedWriter(sink, PART_BYTES)
-            self._replica.write_snapshot(out)
+            self._replica.write_snapshot(out, is_digest)
             out.close()
 
 
@@ -186,8 +187,6 @@ class Program:
         definitions = [definition_of(cls) for cls in classes]
         if not definitions:
             raise TypeError("name at least one service class")
-        for each in definitions:  # a state that cannot be snapshotted is an error now, not later
-            Replica(each, lambda _session, _payload: False)
         self._definitions = {each.id.encode(): each for each in definitions}
         self._hello = pack(["hello", 1, definitions[0].id.rpartition(".")[2],
                             version or _source_hash(definitions), list(map(_offer, definitions))])
@@ -228,10 +227,14 @@ class Program:
 
 
 def _offer(service: Definition) -> List[Any]:
+    # A state that cannot be snapshotted is an error now, not later.
+    codec = Replica(service, lambda _session, _payload: False).codec
+    layout = (codec.layout_hash() & LAYOUT_MASK | 1) << LAYOUT_SHIFT if codec else 0
     calls = sum(bit for hook, bit in HOOKS.items() if hasattr(service.cls, hook))
     flags = BEGIN_HIGHEST | (HAS_DIGEST if service.compare else 0)
     return [service.id, calls, flags | (EARLY_REPLIES if service.early_replies else 0),
-            1, service.version, 1, service.snapshot_version, DIGEST_KIND + service.snapshot_version]
+            1, service.version, 1, service.snapshot_version,
+            layout + DIGEST_KIND + service.snapshot_version]
 
 
 def _source_hash(definitions: List[Definition]) -> str:

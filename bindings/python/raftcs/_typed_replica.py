@@ -8,7 +8,7 @@ from collections import ChainMap
 from typing import Any, BinaryIO, Callable, Dict, List, Optional, Tuple
 
 from ._typed_definition import Definition, Refused
-from ._typed_state import PARSE_DEPTH_MAX, decode_state, encode_state, initial_fields
+from ._typed_state import PARSE_DEPTH_MAX, StateCodec, decode_state
 from ._typed_values import pairs, parse, plain
 from .msgpack import pack
 
@@ -84,7 +84,7 @@ class Replica:
             getattr(sys.modules.get(definition.cls.__module__), "__dict__", {}),
             *(inspect.unwrap(each.function).__globals__ for each in definition.methods.values()))
         # From a second instance, so that a random initial value shows in snapshots.
-        self._initial = None if hasattr(self.state, "write_snapshot") else initial_fields(
+        self.codec = None if hasattr(self.state, "write_snapshot") else StateCodec(
             definition.cls(), self._classes)
 
     def call(self, payload: bytes, version: int, context: Optional[Context]) -> Tuple[int, bytes]:
@@ -133,13 +133,14 @@ class Replica:
             context.cancel(first[1])
             self.state.on_timer(context, first[1])
 
-    def write_snapshot(self, out: BinaryIO) -> None:
+    def write_snapshot(self, out: BinaryIO, is_digest: bool = False) -> None:
         head = b"\x93" + pack(STATE_MARKER) + pack(dict(sorted(self.timers.deadlines.items())))
-        fields = pack(None) if self._initial is None else encode_state(
-            self.state, self._initial, self._classes)
+        fields = pack(None)
+        if self.codec:
+            fields = (self.codec.encode_for_digest if is_digest else self.codec.encode)(self.state)
         out.write((len(head) + len(fields)).to_bytes(8, "little") + head)
         out.write(fields)
-        if self._initial is None:
+        if self.codec is None:
             self.state.write_snapshot(out)
 
     def read_snapshot(self, source: BinaryIO, snapshot_version: int) -> None:

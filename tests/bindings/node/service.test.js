@@ -4,38 +4,133 @@
 const assert = require('node:assert/strict');
 const { test } = require('node:test');
 const { helloOf } = require('../../../bindings/node/service_channel.js');
-const { changedFields, restoreFields } = require('../../../bindings/node/service_state.js');
+const { StateCodec } = require('../../../bindings/node/service_state.js');
 const { definitionOf } = require('../../../bindings/node/service_types.js');
 const { encode, parse } = require('../../../bindings/node/service_wire.js');
 
-function restored(state, initial) {
-  restoreFields(initial, parse(encode(changedFields(state, initial))));
-  return initial;
+const PENDING = Object.freeze({});
+const STATUS = Object.freeze({ PAID: Object.freeze({}), SENT: { name: 'sent' } });
+
+class Box {
+  value = 0;
+
+  isConstant() {
+    return [PENDING, STATUS.PAID, STATUS.SENT].includes(this.value);
+  }
 }
+
+/** A snapshot of an instance after `change`. */
+function saved(Class, change) {
+  const codec = new StateCodec(Class);
+  const state = codec.create();
+  change(state);
+  return encode(codec.encode(state));
+}
+
+const restore = (Class, bytes) => new StateCodec(Class).decode(parse(bytes));
+const boxed = (make) => saved(Box, (box) => { box.value = make(); });
+const restored = (value) => restore(Box, boxed(() => value)).value;
 
 test('types and order survive a restore', () => {
   const value = [new Map([[2, 1], ['2', undefined], [1, null]]), new Set([3, 1]), -0, NaN, 1e300,
-    -129, 2 ** 53 - 1, 1n, 2n ** 70n, '\ud800', '\ufffd', Buffer.from('x'),
-    JSON.parse('{"z": 1, "__proto__": []}')];
-  const copy = restored({ value }, { value: 0 }).value;
+    -129, 2 ** 53 - 1, 1n, 2n ** 70n, '\ud800', '\ufffd', Buffer.from('x'), { '\ud83d': 1 },
+    JSON.parse('{"z": 1, "__proto__": []}'), new Date(-1), Object.create(null)];
+  const copy = restored(value);
   assert.deepEqual(copy, value);
   assert.deepEqual([...copy[0].keys(), ...copy[1]], [2, '2', 1, 3, 1]);
 });
 
+test('the stored format of dates, prototypes, locks and constants', () => {
+  const bytes = Buffer.from('81a576616c756594' + '92d4000605' + '93d40007c080' +
+    '94d400089101a47365616cc0' + '94d4000880a6667265657a65a750454e44494e47', 'hex');
+  const value = [new Date(5), Object.create(null), Object.seal([1]), PENDING];
+  assert.deepEqual([boxed(() => value), restore(Box, bytes).value], [bytes, value]);
+});
+
+test('an assignment to the key __proto__ survives', () => {
+  for (const item of [{ age: 3 }, [1], new Map([[1, 2]])]) {
+    const users = { ann: 1 };
+    users[['__proto__']] = item;
+    const copy = restored(users);
+    assert.deepEqual([Object.entries(copy), Object.getPrototypeOf(copy)], [[['ann', 1]], item]);
+  }
+});
+
 test('shared objects stay shared, and separate ones separate', () => {
-  const list = [];
-  const cycle = { list };
-  cycle.self = cycle;
-  const copy = restored({ a: list, b: cycle }, { a: [], b: null });
+  class Two {
+    a = [];
+    b = this.a;
+  }
+  const copy = restore(Two, saved(Two, (two) => { two.b = { list: two.a }; two.b.self = two.b; }));
   assert.equal(copy.b.self.list, copy.a);
-  const separate = restored({ a: [], b: [] }, { a: list, b: list });
+  const separate = restore(Two, saved(Two, (two) => { two.b = []; }));
   assert.notEqual(separate.a, separate.b);
 });
 
-test('other values are refused', () => {
-  for (const value of [new Date(), () => 1, Symbol('x'), new Array(2), new (class {})()]) {
-    assert.throws(() => restored({ value }, { value: 0 }), /a snapshot cannot hold/);
+test('constants keep their identity, and frozen data stays frozen', () => {
+  const constants = [PENDING, STATUS.PAID, STATUS.SENT, STATUS.PAID];
+  restored(constants).forEach((copy, i) => assert.equal(copy, constants[i]));
+  assert.notEqual(restored({ name: 'sent' }), STATUS.SENT);
+  const copy = restore(Box, boxed(() => Object.freeze({ id: 1 })));
+  assert.deepEqual([copy.value, Object.isFrozen(copy.value)], [{ id: 1 }, true]);
+});
+
+test('a shared default keeps its changes', () => {
+  const build = (limits) => class { limits = limits; };
+  const bytes = saved(build(new Map()), ({ limits }) => limits.set('a', 1));
+  assert.deepEqual(restore(build(new Map()), bytes).limits, new Map([['a', 1]]));
+});
+
+test('a changed default keeps the stored value', () => {
+  const bytes = saved(class { prices = { currency: 'EUR' }; mode = PENDING; }, () => {});
+  const copy = restore(class { prices = { currency: 'USD' }; mode = STATUS.PAID; }, bytes);
+  assert.deepEqual(copy.prices, { currency: 'EUR' });
+  assert.equal(copy.mode, PENDING);
+});
+
+test('hidden fields are refused by name once they change', () => {
+  const _Compiled_last = new WeakMap(); // as tsc writes #last for ES2021
+  const key = Symbol('last');
+  class Native {
+    #last = 0;
+    next() { this.#last++; }
   }
+  class Compiled {
+    constructor() { _Compiled_last.set(this, 0); }
+    next() { _Compiled_last.set(this, _Compiled_last.get(this) + 1); }
+  }
+  class Nested {
+    #ids = new Native();
+    next() { this.#ids.next(); }
+  }
+  class Keyed {
+    [key] = [];
+    next() { this[key].push(1); }
+  }
+  for (const [Base, name] of [[Native, '#last'], [Compiled, '_Compiled_last'], [Nested, '#ids'],
+    [Keyed, 'Symbol(last)']]) {
+    class Ids extends Base { count = 0; }
+    assert.equal(restore(Ids, saved(Ids, (ids) => { ids.count = 1; })).count, 1);
+    assert.throws(() => saved(Ids, (ids) => ids.next()),
+      ({ message }) => message.includes(`field '${name}'`));
+  }
+});
+
+test('other values are refused by name', () => {
+  const bytes = Buffer.alloc(4);
+  const unknownConstant = require('node:os').constants.signals;
+  for (const value of [/x/, () => 1, Symbol('x'), new Array(2), new (class {})(), unknownConstant,
+    { [Symbol('x')]: 1 }, { get x() { return 1; } }, Object.assign(new Map(), { x: 1 }),
+    new (class extends Map {})(), new Proxy({}, {}), [bytes, bytes.subarray(1)],
+    Object.defineProperty({}, 'x', { value: 1, writable: true })]) {
+    assert.throws(() => restored(value), /field 'value': a snapshot cannot hold/);
+  }
+});
+
+test('a change of Object.prototype is refused', (t) => {
+  t.after(() => { delete Object.prototype.visits; });
+  const visit = (box) => { box.value = {}; (box.value[['__proto__']] ??= {}).visits = 1; };
+  assert.throws(() => saved(Box, visit), /field '__proto__'/);
 });
 
 test('mistakes in a class are refused at the start', () => {

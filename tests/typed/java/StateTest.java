@@ -1,8 +1,12 @@
 package org.raftcs.service;
 
+import java.math.BigDecimal;
+import java.time.LocalDate;
+import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,6 +14,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 
 /** A snapshot preserves what code can observe, or refuses the state. */
 final class StateTest {
@@ -31,11 +38,47 @@ final class StateTest {
         }
     }
 
+    private record Status(String name) {}
+
+    private record Cents(long amount) {
+        Cents {
+            amount *= 100;
+        }
+    }
+
+    private static final Status PAID = new Status("paid");
+
+    private static final class Shop extends StateMachine {
+        Map<String, Long> cache = new LinkedHashMap<>(16, 0.75f, true);
+        Map<String, Long> limits;
+        List<Optional<String>> notes;
+        Status status;
+        Cents price;
+    }
+
+    private static final class Library extends StateMachine {
+        BigDecimal amount;
+        String cut;
+        LocalDate day;
+        ZonedDateTime at;
+        UUID id;
+    }
+
+    private static <S extends StateMachine> byte[] saved(Supplier<S> build, Consumer<S> change) {
+        StateCodec codec = new StateCodec(build.get());
+        S state = build.get();
+        change.accept(state);
+        return Wire.encode(codec.encode(state, false));
+    }
+
+    private static <S extends StateMachine> S restore(byte[] snapshot, S fresh)
+            throws IllegalAccessException {
+        StateCodec.restore(fresh, Wire.parse(snapshot, Wire.STATE_DEPTH_MAX));
+        return fresh;
+    }
+
     private static State restored(State state) throws IllegalAccessException {
-        byte[] snapshot = Wire.encode(Encoder.forState().changedFields(state, new State()));
-        State copy = new State();
-        Decoder.restoreFields(copy, Wire.parse(snapshot, Wire.STATE_DEPTH_MAX));
-        return copy;
+        return restore(Wire.encode(new StateCodec(new State()).encode(state, false)), new State());
     }
 
     private static void expectRefusal(State state, String words) throws IllegalAccessException {
@@ -46,7 +89,79 @@ final class StateTest {
         }
     }
 
+    private static void expectRefusal(Consumer<Shop> change, String words)
+            throws IllegalAccessException {
+        try {
+            throw new AssertionError("restored " + restore(saved(Shop::new, change), new Shop()));
+        } catch (IllegalArgumentException refusal) {
+            Wire.require(refusal.getMessage().contains(words), refusal.getMessage());
+        }
+    }
+
+    private static void aSharedDefaultKeepsItsChanges() throws IllegalAccessException {
+        Map<String, Long> shared = new LinkedHashMap<>();
+        Supplier<Shop> build =
+                () -> {
+                    Shop shop = new Shop();
+                    shop.limits = shared;
+                    return shop;
+                };
+        byte[] snapshot = saved(build, shop -> shop.limits.put("a", 1L));
+        shared.clear(); // as in a new process
+        Wire.require(restore(snapshot, build.get()).limits.containsKey("a"), "the write is lost");
+    }
+
+    private static void accessOrderAndConstantsSurvive() throws IllegalAccessException {
+        Consumer<Shop> change =
+                shop -> {
+                    shop.cache.put("a", 1L);
+                    shop.cache.put("b", 2L);
+                    shop.status = PAID;
+                };
+        Shop copy = restore(saved(Shop::new, change), new Shop());
+        copy.cache.get("a");
+        Wire.require(copy.cache.toString().equals("{b=2, a=1}"), "the order is " + copy.cache);
+        Wire.require(copy.status == PAID, "the constant is a copy");
+    }
+
+    private static void libraryClassesSurvive() throws IllegalAccessException {
+        Library state = new Library();
+        state.amount = new BigDecimal("1.50");
+        state.cut = "\ud83d";
+        state.day = LocalDate.of(2024, 2, 29);
+        state.at = ZonedDateTime.parse("2024-10-27T02:30+01:00[Europe/Paris]");
+        state.id = new UUID(1, 2);
+        byte[] snapshot = Wire.encode(new StateCodec(new Library()).encode(state, false));
+        Library copy = restore(snapshot, new Library());
+        for (Shape.Member member : Shape.membersOf(Library.class)) {
+            Wire.require(member.get(copy).equals(member.get(state)), member.name() + " differs");
+        }
+        String storedFormat = "82a6616d6f756e74a4312e3530a363757491c402d83d";
+        copy = restore(HexFormat.of().parseHex(storedFormat), new Library());
+        Wire.require(copy.amount.equals(state.amount) && copy.cut.equals(state.cut), "the sample");
+    }
+
+    @SuppressWarnings("serial")
+    private static void otherValuesAreRefusedByName() throws IllegalAccessException {
+        expectRefusal(shop -> shop.limits = new LinkedHashMap<>(16, 0.75f, true), "'limits'");
+        expectRefusal(shop -> shop.cache = new LinkedHashMap<>(), "'cache'");
+        expectRefusal(shop -> (shop.notes = new ArrayList<>()).add(null), "'notes'");
+        expectRefusal(shop -> shop.price = new Cents(1), "Cents.amount");
+        Map<String, Long> withFallback =
+                new TreeMap<>() {
+                    @Override
+                    public Long get(Object key) {
+                        return 0L;
+                    }
+                };
+        expectRefusal(shop -> shop.limits = withFallback, "'limits'");
+    }
+
     public static void main(String[] arguments) throws IllegalAccessException {
+        aSharedDefaultKeepsItsChanges();
+        accessOrderAndConstantsSurvive();
+        libraryClassesSurvive();
+        otherValuesAreRefusedByName();
         State state = new State();
         for (long key : new long[] {Long.MAX_VALUE, -129, 65_536, -128, Long.MIN_VALUE, 255}) {
             state.ordered.put(key, null);

@@ -12,15 +12,6 @@ import (
 // Decode stores a parsed value of a call, a reply or a push in out.
 func Decode(parsed any, out reflect.Value) error { return decoder{}.value(parsed, out) }
 
-// DecodeState sets the struct fields that AppendState wrote, and leaves the others.
-func DecodeState(parsed any, out reflect.Value) error {
-	pairs, ok := parsed.(Pairs)
-	if !ok {
-		return mismatch(out)
-	}
-	return decoder{isState: true}.record(pairs, out)
-}
-
 type decoder struct{ isState bool }
 
 func mismatch(out reflect.Value) error { return fmt.Errorf("not a valid %v", out.Type()) }
@@ -35,6 +26,8 @@ func (d decoder) value(parsed any, out reflect.Value) error {
 	case kind == reflect.Pointer:
 		out.Set(reflect.New(out.Type().Elem()))
 		return d.value(parsed, out.Elem())
+	case d.isState && isLibraryType(out.Type()):
+		return d.libraryValue(parsed, out)
 	case isList && kind == reflect.Slice && !isBytes(out.Type()):
 		return d.list(items, out)
 	case isMap && kind == reflect.Map:
@@ -96,11 +89,7 @@ func (d decoder) entries(pairs Pairs, out reflect.Value) error {
 }
 
 func (d decoder) record(pairs Pairs, out reflect.Value) error {
-	given := map[string]any{}
-	for i := 0; i < len(pairs); i += 2 {
-		name, _ := pairs[i].([]byte)
-		given[string(name)] = pairs[i+1]
-	}
+	given := byName(pairs)
 	for _, field := range Fields(out.Type()) {
 		if item, found := given[field.Name]; found || !d.isState {
 			if err := d.value(item, out.FieldByIndex(field.Index)); err != nil {
@@ -108,6 +97,9 @@ func (d decoder) record(pairs Pairs, out reflect.Value) error {
 			}
 		}
 		delete(given, field.Name)
+	}
+	if _, isDefault := given[recordMark]; isDefault && d.isState {
+		return nil // a later build may have added fields to it
 	}
 	for name := range given {
 		return fmt.Errorf("this build has no field '%s' in %v", name, out.Type())

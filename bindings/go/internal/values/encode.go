@@ -21,18 +21,12 @@ func Encode(value any) ([]byte, error) {
 	return e.out, e.err
 }
 
-// AppendState writes the fields of a struct whose encoding differs from that in initial.
-func AppendState(out []byte, state, initial reflect.Value) ([]byte, error) {
-	e := encoder{out: out, seen: map[uintptr]bool{}}
-	e.changedFields(state, initial)
-	return e.out, e.err
-}
-
 type encoder struct {
-	out   []byte
-	err   error
-	depth int
-	seen  map[uintptr]bool // only for state: the memory written so far
+	out     []byte
+	err     error
+	depth   int
+	memory  *memory // only for state: the memory written so far
+	isWhole bool    // a stored default: its structs have all their fields
 }
 
 func (e *encoder) length(short, long byte, count int) {
@@ -57,7 +51,7 @@ func (e *encoder) text(text string) {
 func isFinite(number float64) bool { return !math.IsNaN(number) && !math.IsInf(number, 0) }
 
 func (e *encoder) value(v reflect.Value) {
-	isCall := e.seen == nil
+	isCall := e.memory == nil
 	switch kind := v.Kind(); {
 	case e.err != nil:
 	case kind == reflect.Invalid:
@@ -82,9 +76,11 @@ func (e *encoder) value(v reflect.Value) {
 		e.text(v.String())
 	case e.depth >= StateDepthMax-2: // a snapshot's header adds two levels
 		e.err = fmt.Errorf("a %v is nested too deeply", v.Type())
+	case !isCall && isLibraryType(v.Type()):
+		e.value(libraryParts(v))
 	case !isCall && kind != reflect.Struct && v.IsNil(): // code can tell nil from empty
 		e.out = append(e.out, 0xc0)
-	case !isCall && e.isShared(v):
+	case !isCall && e.memory.isRepeated(v):
 		e.err = fmt.Errorf("a %v occurs twice in the state, and a restore would make two copies: "+
 			"store a key or a copy", v.Type())
 	default:
@@ -94,27 +90,12 @@ func (e *encoder) value(v reflect.Value) {
 	}
 }
 
-func (e *encoder) isShared(v reflect.Value) bool {
-	var address uintptr
-	switch kind := v.Kind(); {
-	case kind == reflect.Map, kind == reflect.Pointer && v.Type().Elem().Size() > 0:
-		address = v.Pointer()
-	case kind == reflect.Slice && v.Cap() > 0 && v.Type().Elem().Size() > 0:
-		address = v.Pointer() + uintptr(v.Cap())*v.Type().Elem().Size() - 1 // the same in subslices
-	default:
-		return false
-	}
-	wasSeen := e.seen[address]
-	e.seen[address] = true
-	return wasSeen
-}
-
 func (e *encoder) container(v reflect.Value) {
 	switch kind := v.Kind(); {
 	case kind == reflect.Pointer:
 		start := len(e.out)
 		e.value(v.Elem())
-		if e.seen != nil && e.err == nil && e.out[start] == 0xc0 {
+		if e.memory != nil && e.err == nil && e.out[start] == 0xc0 {
 			e.err = fmt.Errorf("a %v points to nil, which a restore cannot preserve", v.Type())
 		}
 	case isBytes(v.Type()):
@@ -132,8 +113,8 @@ func (e *encoder) container(v reflect.Value) {
 			e.value(key)
 			e.value(v.MapIndex(key))
 		}
-	case kind == reflect.Struct && e.seen != nil:
-		e.changedFields(v, reflect.Zero(v.Type()))
+	case kind == reflect.Struct && e.memory != nil:
+		e.stateFields(v)
 	case kind == reflect.Struct:
 		fields := Fields(v.Type())
 		e.length(0x80, 0xde, len(fields))
@@ -156,24 +137,28 @@ func isLess(a, b reflect.Value) bool {
 	return a.String() < b.String()
 }
 
-// changedFields lets a build that adds a field write the same bytes until that field is used.
-func (e *encoder) changedFields(v, initial reflect.Value) {
-	fields := append([]Field(nil), Fields(v.Type())...)
-	sort.Slice(fields, func(i, j int) bool { return fields[i].Name < fields[j].Name })
-	body, count := encoder{seen: e.seen, depth: e.depth}, 0
-	for _, field := range fields {
+// stateFields omits zero values, so a build that adds a field writes the same bytes until that
+// field is used.
+func (e *encoder) stateFields(v reflect.Value) {
+	body, count := encoder{memory: e.memory, depth: e.depth, isWhole: e.isWhole}, 0
+	if e.isWhole {
+		body.text(recordMark)
+		body.out, count = append(body.out, 0xc0), 1
+	}
+	for _, field := range sortedFields(v.Type()) {
 		start := len(body.out)
 		body.text(field.Name)
 		valueStart := len(body.out)
-		body.value(v.FieldByIndex(field.Index))
-		unchanged := encoder{seen: map[uintptr]bool{}}
-		unchanged.value(initial.FieldByIndex(field.Index))
-		if bytes.Equal(body.out[valueStart:], unchanged.out) {
+		if body.value(v.FieldByIndex(field.Index)); body.err != nil {
+			e.err = fmt.Errorf("%s: %w", field.Name, body.err)
+			return
+		}
+		if !e.isWhole && bytes.Equal(body.out[valueStart:], alone(reflect.Zero(field.Type), false)) {
 			body.out = body.out[:start]
 		} else {
 			count++
 		}
 	}
 	e.length(0x80, 0xde, count)
-	e.out, e.err = append(e.out, body.out...), body.err
+	e.out = append(e.out, body.out...)
 }

@@ -93,6 +93,8 @@ func describe(t reflect.Type, open map[reflect.Type]bool, mayRecur bool) any {
 		return scalars[kind]
 	case isBytes(t):
 		return "bytes"
+	case mayRecur && isLibraryType(t):
+		return nil
 	case kind == reflect.Slice:
 		return []any{"list", inner(t.Elem())}
 	case kind == reflect.Map && isKey(t.Key()):
@@ -102,12 +104,22 @@ func describe(t reflect.Type, open map[reflect.Type]bool, mayRecur bool) any {
 	case kind == reflect.Struct:
 		members := []Member{}
 		for _, field := range Fields(t) {
-			members = append(members, Member{field.Name, inner(field.Type)})
+			func() {
+				defer nameField(field, t)
+				members = append(members, Member{field.Name, inner(field.Type)})
+			}()
 		}
 		return []any{"record", members}
 	}
 	panic(fmt.Sprintf("raftcs: the type %v is not supported: use bool, integers, float64, string, "+
 		"slices, maps, pointers and structs", t))
+}
+
+// nameField adds the field to the message of a panic.
+func nameField(field Field, owner reflect.Type) {
+	if problem := recover(); problem != nil {
+		panic(fmt.Sprintf("%v; in the field %s of %v", problem, field.StructField.Name, owner))
+	}
 }
 
 // Signature spells a description, or a list of members, as refusals quote it.

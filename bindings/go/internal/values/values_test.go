@@ -4,9 +4,11 @@ package values
 
 import (
 	"math"
+	"math/big"
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 )
 
 type state struct {
@@ -17,14 +19,89 @@ type state struct {
 	Next    *state
 }
 
-func restored(original, initial state) (state, error) {
-	data, err := AppendState(nil, reflect.ValueOf(original), reflect.ValueOf(initial))
+func save(original, initial any) ([]byte, error) {
+	return AppendState(nil, reflect.ValueOf(original), InitialOf(reflect.ValueOf(initial)))
+}
+
+func restore[S any](data []byte, initial S) (S, error) {
+	parsed, _ := Parse(data, StateDepthMax)
+	err := DecodeState(parsed, reflect.ValueOf(&initial).Elem())
+	return initial, err
+}
+
+func restored[S any](original, initial S) (S, error) {
+	data, err := save(original, initial)
 	if err != nil {
 		return initial, err
 	}
-	parsed, _ := Parse(data, StateDepthMax)
-	err = DecodeState(parsed, reflect.ValueOf(&initial).Elem())
-	return initial, err
+	return restore(data, initial)
+}
+
+func TestASharedDefaultKeepsItsChanges(t *testing.T) {
+	shared := state{Named: map[string][]byte{}}
+	early := InitialOf(reflect.ValueOf(shared))
+	shared.Named["a"] = []byte{1}
+	// A later instance of the same process finds the default changed already.
+	for _, initial := range []Initial{early, InitialOf(reflect.ValueOf(shared))} {
+		data, _ := AppendState(nil, reflect.ValueOf(shared), initial)
+		found, err := restore(data, state{Named: map[string][]byte{}})
+		if err != nil || !reflect.DeepEqual(found, shared) {
+			t.Error(found, err)
+		}
+	}
+}
+
+func TestAStructInADefaultGainsAndLosesAField(t *testing.T) {
+	type before struct{ Rules struct{ Limit int } }
+	type after struct{ Rules struct{ Limit, Fee int } }
+	var old, changed before
+	var later after
+	old.Rules.Limit, changed.Rules.Limit, later.Rules.Limit, later.Rules.Fee = 5, 6, 5, 2
+	data, _ := save(old, old)
+	if found, err := restore(data, later); err != nil || found != later {
+		t.Error(found, err)
+	}
+	data, _ = save(later, later)
+	for _, initial := range []before{old, changed} {
+		if found, err := restore(data, initial); err != nil || found != old {
+			t.Error(found, err)
+		}
+	}
+}
+
+func TestTimesAndBigNumbersSurvive(t *testing.T) {
+	type library struct {
+		Times []time.Time
+		Sum   *big.Int
+	}
+	CheckState(reflect.TypeOf(library{}))
+	at := time.Unix(5, 6)
+	original := library{[]time.Time{{}, at, at.UTC(), at.In(time.FixedZone("west", -3600))},
+		new(big.Int).Lsh(big.NewInt(-1), 70)}
+	if found, err := restored(original, library{}); err != nil || !reflect.DeepEqual(found, original) {
+		t.Error(found, err)
+	}
+	// A stored format.
+	sample := "\x82\xa3sum\xa2-7\xa5times\x91\x83\xa8location\xa3UTC\xabnanoseconds\x06\xa7seconds\x05"
+	data, err := save(library{[]time.Time{at.UTC()}, big.NewInt(-7)}, library{})
+	if string(data) != sample {
+		t.Errorf("%q %v", data, err)
+	}
+}
+
+func TestAPointerIntoASliceIsRefusedByName(t *testing.T) {
+	type queue struct {
+		Items []state
+		Head  *state
+	}
+	items := []state{{}, {}}
+	_, err := restored(queue{items, &items[0]}, queue{})
+	if err == nil || !strings.Contains(err.Error(), "cannot snapshot the field '") {
+		t.Error(err)
+	}
+	if _, err := restored(queue{items, &items[0]}, queue{items, &items[0]}); err != nil {
+		t.Error("New builds it again:", err)
+	}
 }
 
 func TestRestoreGivesAnEqualState(t *testing.T) {
@@ -44,6 +121,7 @@ func TestSharedMemoryIsRefused(t *testing.T) {
 	cycle.Next = cycle
 	for i, shared := range []state{
 		{Numbers: numbers[:1], Next: &state{Numbers: numbers[1:]}},
+		{Numbers: numbers[:1:1], Next: &state{Numbers: numbers}},
 		{Named: named, Next: &state{Named: named}},
 		*cycle,
 	} {

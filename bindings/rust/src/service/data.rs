@@ -1,5 +1,7 @@
 //! The types of arguments, results and state.
 
+pub(crate) mod state;
+
 use super::{Purpose, Value, Writer};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -59,6 +61,13 @@ pub trait Data {
     fn read(value: &Value, purpose: Purpose) -> Option<Self>
     where
         Self: Sized;
+    /// Adds the field names of each record type in this type.
+    #[doc(hidden)]
+    fn add_layout(_layout: &mut state::Layout)
+    where
+        Self: Sized,
+    {
+    }
 }
 
 impl Writer {
@@ -166,6 +175,9 @@ impl<T: Data> Data for Option<T> {
             _ => T::read(value, purpose).map(Some),
         }
     }
+    fn add_layout(layout: &mut state::Layout) {
+        T::add_layout(layout)
+    }
 }
 
 macro_rules! list {
@@ -180,6 +192,9 @@ macro_rules! list {
             }
             fn read(value: &Value, purpose: Purpose) -> Option<Self> {
                 value.items()?.iter().map(|item| T::read(item, purpose)).collect()
+            }
+            fn add_layout(layout: &mut state::Layout) {
+                T::add_layout(layout)
             }
         }
     };
@@ -197,11 +212,18 @@ impl<K: Data + Ord, V: Data> Data for BTreeMap<K, V> {
     }
     fn write(&self, out: &mut Writer) {
         out.map(self.len());
-        self.iter().for_each(|(key, value)| value.write(out.put(key)));
+        for (key, value) in self {
+            state::write_at(out, state::KEY_STEP, |out| key.write(out));
+            value.write(out);
+        }
     }
     fn read(value: &Value, purpose: Purpose) -> Option<Self> {
-        let entry = |pair: &[Value]| K::read(&pair[0], purpose).zip(V::read(&pair[1], purpose));
-        value.pairs()?.map(entry).collect()
+        let key = |key: &Value| state::read_at(purpose, state::KEY_STEP, || K::read(key, purpose));
+        value.pairs()?.map(|pair| key(&pair[0]).zip(V::read(&pair[1], purpose))).collect()
+    }
+    fn add_layout(layout: &mut state::Layout) {
+        K::add_layout(layout);
+        V::add_layout(layout);
     }
 }
 
@@ -223,36 +245,32 @@ pub trait Fields: Default {
     }
 
     #[doc(hidden)]
+    fn add_own_layout(_layout: &mut state::Layout) {}
+
+    #[doc(hidden)]
     fn write_fields(&self, out: &mut Writer) {
-        let purpose = out.purpose;
-        let encode = |(name, value)| (name, Writer::of(value, purpose));
-        let mut fields: Vec<(&str, Writer)> = self.fields().into_iter().map(encode).collect();
-        out.is_valid &= fields.iter().all(|(_, value)| value.is_valid);
-        if purpose == Purpose::State {
-            let initial = Self::default();
-            let mut before = initial.fields().into_iter().map(|field| Writer::of(field.1, purpose));
-            fields.retain(|(_, now)| before.next().map_or(true, |old| old.bytes != now.bytes));
-            fields.sort_by_key(|field| field.0);
+        if out.purpose == Purpose::State {
+            return state::write_record(self, out);
         }
+        let fields = self.fields();
         out.map(fields.len());
         for (name, value) in fields {
-            out.text(name).bytes.extend(value.bytes);
+            out.text(name).put(value);
         }
     }
 
     #[doc(hidden)]
     fn read_fields(value: &Value, purpose: Purpose) -> Result<Self, String> {
-        let mut record = Self::default();
-        let mut given = BTreeMap::new();
-        if purpose == Purpose::Call {
-            given.extend(record.fields().iter().map(|field| (field.0, &Value::Nil)));
+        let mut given = state::by_name(value).ok_or("the fields are not a map")?;
+        if purpose == Purpose::State {
+            return state::read_record(given);
         }
-        for pair in value.pairs().ok_or("the fields are not a map")? {
-            given.insert(pair[0].text().unwrap_or(""), &pair[1]);
+        let mut record = Self::default();
+        for (name, _) in record.fields() {
+            given.entry(name).or_insert(&Value::Nil);
         }
         for (name, item) in given {
-            let wrong = || format!("this build has no field '{}' that can hold its value", name);
-            record.set_field(name, item, purpose).ok_or_else(wrong)?;
+            record.set_field(name, item, purpose).ok_or_else(|| state::no_field(name))?;
         }
         Ok(record)
     }

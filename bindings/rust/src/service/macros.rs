@@ -21,6 +21,13 @@ macro_rules! record {
                 })*
                 None
             }
+            fn add_own_layout(layout: &mut ::std::collections::BTreeMap<&'static str,
+                                                                        Vec<&'static str>>) {
+                let names = vec![$($crate::methods!(@name $field)),*];
+                if layout.insert(::std::any::type_name::<Self>(), names).is_none() {
+                    $(<$type as $crate::service::Data>::add_layout(layout);)*
+                }
+            }
         }
 
         impl $crate::service::Data for $name {
@@ -33,6 +40,10 @@ macro_rules! record {
             fn read(value: &$crate::service::Value, purpose: $crate::service::Purpose)
                     -> Option<Self> {
                 $crate::service::Fields::read_fields(value, purpose).ok()
+            }
+            fn add_layout(layout: &mut ::std::collections::BTreeMap<&'static str,
+                                                                    Vec<&'static str>>) {
+                <Self as $crate::service::Fields>::add_own_layout(layout)
             }
         }
     )*};

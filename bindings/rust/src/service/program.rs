@@ -2,7 +2,7 @@
 
 use super::channel::{Channel, Handle};
 use super::data::message;
-use super::replica::{Fallible, Handler, Replica};
+use super::replica::{layout_hash, Fallible, Handler, Replica};
 use super::wire::split_call;
 use super::{default_service, Purpose, Service, Writer};
 use crate::client::c_text;
@@ -14,6 +14,8 @@ const HAS_DIGEST: u32 = 8;
 const BEGINS_HIGHEST: u32 = 16;
 const EARLY_REPLIES: u32 = 32;
 const DIGEST_KIND: u64 = 6 << 32;
+const LAYOUT_MASK: u64 = 0x7f_ffff;
+const LAYOUT_SHIFT: u32 = 40;
 
 /// A [`Service`], for [`serve`].
 #[derive(Clone)]
@@ -35,8 +37,9 @@ impl ServiceType {
         let flags = flags | if S::EARLY_REPLIES { EARLY_REPLIES } else { 0 };
         let version = S::methods().iter().map(|method| method.since).fold(S::VERSION, u32::max);
         let format = u64::from(S::SNAPSHOT_VERSION);
-        let offer =
-            message(S::ID, &[&calls, &flags, &1, &version, &1, &format, &(DIGEST_KIND + format)]);
+        let layout = S::SNAPSHOT.map_or(layout_hash::<S>() & LAYOUT_MASK | 1, |_| 0);
+        let digest_kind = (layout << LAYOUT_SHIFT) + DIGEST_KIND + format;
+        let offer = message(S::ID, &[&calls, &flags, &1, &version, &1, &format, &digest_kind]);
         ServiceType { id: S::ID, offer: offer.bytes, create: Replica::<S>::create }
     }
 }

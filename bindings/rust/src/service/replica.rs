@@ -2,6 +2,7 @@
 
 use super::channel::{Channel, PART_BYTES};
 use super::context::{Context, PAYLOAD_BYTES_MAX};
+use super::data::state::{self, Form};
 use super::timers::Timers;
 use super::wire::{split_call, STATE_DEPTH_MAX};
 use super::{Bytes, Data, Kind, Method, Purpose, Refused, Service, Value, Writer};
@@ -42,15 +43,17 @@ fn field<T: Data>(fields: &[Value], i: usize) -> Fallible<T> {
 impl<S: Service> Handler for Replica<S> {
     fn handle(&mut self, channel: &mut Channel, name: &str, fields: &[Value]) -> Fallible<Writer> {
         let mut replies = Replies::new();
-        let mut digest = Fnv1a(0xcbf2_9ce4_8422_2325);
+        let mut digest = Fnv1a::new();
         match name {
             "create" => {}
             "leap" => {
                 S::ON_INDEX_JUMP.ok_or(MALFORMED_CALL)?(&mut self.machine.state, field(fields, 1)?)
             }
-            "snapshot" => self.write(&mut BufWriter::with_capacity(PART_BYTES, channel))?,
+            "snapshot" => {
+                self.write(&mut BufWriter::with_capacity(PART_BYTES, channel), Form::Snapshot)?
+            }
             "restore" => self.restore(channel, field(fields, 0)?)?,
-            "digest" => self.write(&mut digest)?,
+            "digest" => self.write(&mut digest, Form::Digest(state::layout_of::<S>()))?,
             _ => {
                 let mut context = Context {
                     index: 0,
@@ -83,15 +86,17 @@ impl<S: Service> Replica<S> {
         Box::new(Replica { machine, timers: Timers::default() })
     }
 
-    fn write(&self, out: &mut dyn Write) -> Fallible {
+    fn write(&self, out: &mut dyn Write, form: Form) -> Fallible {
         let mut header = Writer::new(Purpose::State);
         header.array(3).text(STATE_MARKER).put(&self.timers.deadlines_ms);
         match S::SNAPSHOT {
             Some(_) => ().write(&mut header),
-            None => self.machine.state.write_fields(&mut header),
+            None => state::write_state(&self.machine.state, form, &mut header),
         }
         if !header.is_valid || Value::parse(&header.bytes, STATE_DEPTH_MAX).is_none() {
-            return Err("a snapshot cannot hold Some(None), or more than 200 nested values".into());
+            let name = state::invalid_field(&self.machine.state).unwrap_or_default();
+            let reason = "it holds Some(None), or more than 200 nested values";
+            return Err(format!("cannot snapshot the field '{name}': {reason}").into());
         }
         out.write_all(&(header.bytes.len() as u64).to_le_bytes())?;
         out.write_all(&header.bytes)?;
@@ -118,7 +123,7 @@ impl<S: Service> Replica<S> {
         self.machine.state = S::default();
         match (fields, S::SNAPSHOT) {
             (Value::Nil, Some((_, read))) => read(&mut self.machine.state, &mut source, format)?,
-            _ => self.machine.state = S::read_fields(fields, Purpose::State)?,
+            _ => self.machine.state = state::read_state(fields)?,
         }
         match source.read(&mut [0])? {
             0 => Ok(()),
@@ -224,13 +229,32 @@ fn refusal(code: i32, sentence: &str) -> (i32, Bytes) {
     (code, Bytes(sentence[..end.unwrap_or(0)].into()))
 }
 
+/// Changes with the names of the fields, as the digest of an equal state does.
+pub(crate) fn layout_hash<S: Service>() -> u64 {
+    let mut records: Vec<_> = state::layout_of::<S>().values().map(|all| all.join(" ")).collect();
+    records.sort();
+    let mut hash = Fnv1a::new();
+    hash.add(records.join(",").as_bytes());
+    hash.0
+}
+
 struct Fnv1a(u64);
 
-impl Write for Fnv1a {
-    fn write(&mut self, data: &[u8]) -> io::Result<usize> {
+impl Fnv1a {
+    fn new() -> Fnv1a {
+        Fnv1a(0xcbf2_9ce4_8422_2325)
+    }
+
+    fn add(&mut self, data: &[u8]) {
         for &byte in data {
             self.0 = (self.0 ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
         }
+    }
+}
+
+impl Write for Fnv1a {
+    fn write(&mut self, data: &[u8]) -> io::Result<usize> {
+        self.add(data);
         Ok(data.len())
     }
 

@@ -1,5 +1,7 @@
 //! All of MessagePack, in the shortest forms, as typed services require it.
 
+use super::data::state::Writing;
+
 const CALL_DEPTH_MAX: usize = 32;
 pub(crate) const STATE_DEPTH_MAX: usize = 200;
 
@@ -127,11 +129,12 @@ pub struct Writer {
     pub(crate) purpose: Purpose,
     /// False after a value that has no encoding.
     pub(crate) is_valid: bool,
+    pub(crate) state: Writing,
 }
 
 impl Writer {
     pub(crate) fn new(purpose: Purpose) -> Writer {
-        Writer { bytes: Vec::new(), purpose, is_valid: true }
+        Writer { bytes: Vec::new(), purpose, is_valid: true, state: Writing::default() }
     }
 
     /// `code` is that of a number of one byte; the codes of larger ones follow it.

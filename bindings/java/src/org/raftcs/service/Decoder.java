@@ -1,6 +1,7 @@
 package org.raftcs.service;
 
 import java.lang.reflect.Constructor;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -8,22 +9,32 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
 /** Checks parsed values against a type and converts them; throws IllegalArgumentException. */
-enum Decoder {
-    CALLS,
-    STATE;
+final class Decoder {
+    static final Decoder CALLS = new Decoder(null);
 
     private static final double EXACT_MAX = 0x1p53;
+
+    private final Constants constants; // only for state
+
+    Decoder(Constants constants) {
+        this.constants = constants;
+    }
+
+    private boolean isState() {
+        return constants != null;
+    }
 
     Object value(Shape shape, Object parsed) {
         if (parsed == null && shape.raw() == Optional.class) {
             return Optional.empty();
-        } else if (parsed == null && this == STATE && !shape.raw().isPrimitive()) {
+        } else if (parsed == null && isState() && !shape.raw().isPrimitive()) {
             return null;
         }
         return switch (shape.kind()) {
@@ -34,7 +45,10 @@ enum Decoder {
             case "int32" -> Integer.valueOf((int) integer(parsed, 32));
             case "int" -> Long.valueOf(integer(parsed, 64));
             case "float" -> real(parsed);
-            case "str" -> Wire.text(parsed);
+            case "str" -> parsed instanceof List<?> utf16 && isState()
+                    ? ByteBuffer.wrap(Wire.as(byte[].class, utf16.get(0))).asCharBuffer().toString()
+                    : Wire.text(parsed);
+            case "text" -> Shape.PARSERS.get(shape.raw()).apply(Wire.text(parsed));
             case "bytes" -> Wire.as(byte[].class, parsed);
             case "enum" -> constant(shape.raw(), Wire.text(parsed));
             case "optional" -> Optional.of(value(shape.parts().get(0), parsed));
@@ -42,7 +56,7 @@ enum Decoder {
             case "set" -> parsed instanceof Wire.Pairs sorted
                     ? fill(new TreeSet<>(), shape, sorted.items().get(1))
                     : fill(new LinkedHashSet<>(), shape, parsed);
-            case "map" -> parsed instanceof List<?> sorted && this == STATE
+            case "map" -> parsed instanceof List<?> sorted && isState()
                     ? entries(shape, sorted.get(0), true)
                     : entries(shape, parsed, SortedMap.class.isAssignableFrom(shape.raw()));
             default -> construct(shape.raw(), parsed);
@@ -60,7 +74,7 @@ enum Decoder {
 
     private Double real(Object parsed) {
         double value = Wire.as(Number.class, parsed).doubleValue();
-        Wire.require(this == STATE || Double.isFinite(value), "a double is not finite");
+        Wire.require(isState() || Double.isFinite(value), "a double is not finite");
         return value;
     }
 
@@ -100,7 +114,7 @@ enum Decoder {
         return named;
     }
 
-    private static void refuseUnknown(Map<String, Object> fields, Class<?> type) {
+    static void refuseUnknown(Map<String, Object> fields, Class<?> type) {
         for (String name : fields.keySet()) {
             throw new IllegalArgumentException("this build has no field '" + name + "' in " + type);
         }
@@ -112,15 +126,18 @@ enum Decoder {
         List<Class<?>> types = new ArrayList<>();
         for (Shape.Member member : Shape.membersOf(type)) {
             Shape shape = member.shape();
-            boolean isOmitted = this == STATE && !given.containsKey(member.name());
+            boolean isOmitted = isState() && !given.containsKey(member.name());
             values.add(isOmitted ? shape.zero() : value(shape, given.remove(member.name())));
             types.add(shape.raw());
         }
-        refuseUnknown(given, type);
+        if (!isState() || !given.containsKey(Encoder.RECORD_MARK)) {
+            refuseUnknown(given, type); // a later build may have added fields to a stored default
+        }
         try {
             Constructor<?> canonical = type.getDeclaredConstructor(types.toArray(Class<?>[]::new));
             canonical.setAccessible(true);
-            return canonical.newInstance(values.toArray());
+            Object made = canonical.newInstance(values.toArray());
+            return isState() ? constants.resolve(unchanged(made, values, parsed)) : made;
         } catch (ReflectiveOperationException error) {
             if (error.getCause() instanceof Error fatal) {
                 throw fatal; // may differ between replicas, so it must not become a refusal
@@ -129,13 +146,18 @@ enum Decoder {
         }
     }
 
-    static void restoreFields(StateMachine state, Object parsed) throws IllegalAccessException {
-        Map<String, Object> given = byName(parsed);
-        for (Shape.Member member : Shape.membersOf(state.getClass())) {
-            if (given.containsKey(member.name())) {
-                member.field().set(state, STATE.value(member.shape(), given.remove(member.name())));
+    /** A record's constructor runs again in a restore, and must keep the stored values. */
+    private static Object unchanged(Object made, List<Object> values, Object parsed) {
+        List<Shape.Member> members = Shape.membersOf(made.getClass());
+        for (int i = 0; i < members.size(); i++) {
+            Shape.Member member = members.get(i);
+            boolean isScalar = member.shape().parts().isEmpty() && !member.shape().raw().isRecord();
+            if (isScalar && !Objects.deepEquals(member.get(made), values.get(i))) {
+                Wire.require(
+                        !byName(parsed).containsKey(member.name()),
+                        "a constructor changes the stored value of " + member.field());
             }
         }
-        refuseUnknown(given, state.getClass());
+        return made;
     }
 }

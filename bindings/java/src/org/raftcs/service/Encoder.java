@@ -1,10 +1,13 @@
 package org.raftcs.service;
 
+import java.lang.reflect.Field;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -18,16 +21,45 @@ import java.util.TreeSet;
 
 /** Turns Java values into those of {@link Wire}, in the one form that all replicas agree on. */
 final class Encoder {
-    static final Encoder CALLS = new Encoder(null);
+    static final Encoder CALLS = new Encoder(null, false);
+
+    /** The first key of a record in a stored default. */
+    static final String RECORD_MARK = "$record";
 
     private final Set<Object> seen; // only for state: the mutable objects written so far
+    private final boolean isWhole; // a stored default: its records have all their fields
 
-    private Encoder(Set<Object> seen) {
+    private Encoder(Set<Object> seen, boolean isWhole) {
         this.seen = seen;
+        this.isWhole = isWhole;
     }
 
-    static Encoder forState() {
-        return new Encoder(Collections.newSetFromMap(new IdentityHashMap<>()));
+    static Encoder forState(boolean isWhole) {
+        return new Encoder(Collections.newSetFromMap(new IdentityHashMap<>()), isWhole);
+    }
+
+    /** A field of a state machine. A restore gives a map the order of its initial value. */
+    Object field(Object value, boolean startsInAccessOrder) {
+        if (!startsInAccessOrder || !(value instanceof LinkedHashMap)) {
+            return value(value);
+        }
+        Wire.require(isInAccessOrder(value), "a map that starts in access order must stay in it");
+        checkNotSeen(value);
+        return entries((Map<?, ?>) value);
+    }
+
+    /** LinkedHashMap does not report its order, so this tries it on an emptied clone. */
+    static boolean isInAccessOrder(Object value) {
+        if (!(value instanceof LinkedHashMap<?, ?> map) || map.getClass() != LinkedHashMap.class) {
+            return false;
+        }
+        @SuppressWarnings("unchecked")
+        Map<Object, Object> trial = (Map<Object, Object>) map.clone();
+        trial.clear();
+        trial.put(0, 0);
+        trial.put(1, 1);
+        trial.get(0);
+        return trial.keySet().iterator().next().equals(1);
     }
 
     Object value(Object value) {
@@ -51,27 +83,65 @@ final class Encoder {
         } else if (value instanceof Map<?, ?> map) {
             return map instanceof TreeMap && seen != null ? List.of(entries(map)) : entries(map);
         } else if (value instanceof Record) {
-            return seen == null ? allFields(value) : changedFields(value, null);
+            return seen == null ? allFields(value) : stateFields(value);
+        } else if (value instanceof String text && seen != null) {
+            return text(text);
+        } else if (Shape.of(value.getClass()).kind().equals("text")) { // throws unless a scalar
+            Wire.require(seen != null, "only the state can hold a " + value.getClass().getName());
+            return value.toString();
         }
-        Shape.of(value.getClass()); // throws unless it is a scalar
         return value;
+    }
+
+    /** UTF-8 cannot hold half of a surrogate pair. */
+    private static Object text(String text) {
+        if (text.codePoints().noneMatch(c -> Character.getType(c) == Character.SURROGATE)) {
+            return text;
+        }
+        ByteBuffer utf16 = ByteBuffer.allocate(2 * text.length());
+        utf16.asCharBuffer().put(text);
+        return List.of(utf16.array());
+    }
+
+    /** Whether a class is `base`, or a subclass that only fills it. */
+    private static boolean behavesAs(Class<?> type, Class<?> base) {
+        return type == base
+                || type.getSuperclass() == base
+                        && Arrays.stream(type.getDeclaredMethods()).allMatch(Method::isSynthetic)
+                        && Arrays.stream(type.getDeclaredFields()).allMatch(Encoder::holdsNoState);
+    }
+
+    private static boolean holdsNoState(Field field) {
+        return field.isSynthetic() || Modifier.isStatic(field.getModifiers());
     }
 
     private void checkRestorable(Object value) {
         boolean isKeyed = value instanceof Map || value instanceof Set;
         Wire.require(
                 !isKeyed
-                        || value.getClass() == LinkedHashMap.class
+                        || value.getClass() == LinkedHashMap.class && !isInAccessOrder(value)
                         || value.getClass() == LinkedHashSet.class
                         || value instanceof TreeMap<?, ?> map && map.comparator() == null
                         || value instanceof TreeSet<?> set && set.comparator() == null,
-                "a restore would change the order of a map or set: use LinkedHashMap,"
-                        + " LinkedHashSet, or TreeMap and TreeSet in natural order");
+                "a restore would change the order of a map or set: use LinkedHashMap in"
+                        + " insertion order, LinkedHashSet, or TreeMap and TreeSet in natural"
+                        + " order");
+        Wire.require(
+                !(value instanceof TreeMap || value instanceof TreeSet)
+                        || behavesAs(value.getClass(), TreeMap.class)
+                        || behavesAs(value.getClass(), TreeSet.class),
+                "a restore would change the class of a map or set: use no subclass");
         Wire.require(
                 !(value instanceof List) || value.getClass() == ArrayList.class,
                 "a restore would change the class of a list: use ArrayList");
+        if (isKeyed || value instanceof List || value instanceof byte[]) {
+            checkNotSeen(value);
+        }
+    }
+
+    private void checkNotSeen(Object value) {
         Wire.require(
-                !(isKeyed || value instanceof List || value instanceof byte[]) || seen.add(value),
+                seen.add(value),
                 "a collection or array occurs twice in the state, and a restore would make two"
                         + " copies: store a key or a copy");
     }
@@ -99,19 +169,21 @@ final class Encoder {
         return new Wire.Pairs(items);
     }
 
-    /** The fields that differ from those of `initial`, or from zero if that is null. */
-    Wire.Pairs changedFields(Object owner, Object initial) {
-        List<Shape.Member> members = new ArrayList<>(Shape.membersOf(owner.getClass()));
-        members.sort(Comparator.comparing(Shape.Member::name));
+    /** Omits zero values, so that a build can add a field to a record. */
+    private Wire.Pairs stateFields(Object owner) {
         List<Object> items = new ArrayList<>();
-        for (Shape.Member member : members) {
-            Wire.require(
-                    member.get(owner) != null || member.shape().raw() != Optional.class,
-                    "an Optional in the state is null");
-            Object now = value(member.get(owner));
-            Object before = initial == null ? member.shape().zero() : member.get(initial);
-            if (!Arrays.equals(Wire.encode(now), Wire.encode(forState().value(before)))) {
-                Collections.addAll(items, member.name(), now);
+        if (isWhole) {
+            Collections.addAll(items, RECORD_MARK, null);
+        }
+        for (Shape.Member member : Shape.sortedMembersOf(owner.getClass())) {
+            try {
+                Object now = value(member.checked(owner));
+                byte[] zero = Wire.encode(value(member.shape().zero()));
+                if (isWhole || !Arrays.equals(Wire.encode(now), zero)) {
+                    Collections.addAll(items, member.name(), now);
+                }
+            } catch (IllegalArgumentException refusal) {
+                throw new IllegalArgumentException(member.name() + ": " + refusal.getMessage());
             }
         }
         return new Wire.Pairs(items);

@@ -29,12 +29,14 @@ final class Replica {
     final ServiceType type;
     final Channel channel;
     Timers timers = new Timers();
+    private final StateCodec codec; // null if the service writes its own snapshot
     private StateMachine state;
 
     Replica(ServiceType type, Channel channel) {
         this.type = type;
         this.channel = channel;
         state = type.factory.get();
+        codec = type.hasOwnSnapshot ? null : new StateCodec(type.factory.get());
     }
 
     /** Returns the call's `done`. An exception fails the call. */
@@ -53,7 +55,7 @@ final class Replica {
             case "session_started" -> enter(fields, fields.get(2), 0L).onSessionStart();
             case "session_ended" -> enter(fields, fields.get(2), 0L).onSessionEnd();
             case "leap" -> state.onIndexJump((Long) fields.get(1));
-            case "snapshot" -> write(channel.snapshotOutput());
+            case "snapshot" -> write(channel.snapshotOutput(), false);
             case "restore" -> restore(channel.snapshotInput(), ((Long) fields.get(0)).intValue());
             case "digest" -> digest = digest();
             default -> {}
@@ -150,11 +152,8 @@ final class Replica {
         return ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    private void write(OutputStream out) throws IOException {
-        Object fields =
-                type.hasOwnSnapshot
-                        ? null
-                        : Encoder.forState().changedFields(state, type.factory.get());
+    private void write(OutputStream out, boolean isForDigest) throws IOException {
+        Object fields = codec == null ? null : codec.encode(state, isForDigest);
         Object deadlinesMs = Encoder.CALLS.value(timers.byName());
         byte[] header = Wire.encode(Arrays.asList(STATE_MARKER, deadlinesMs, fields));
         out.write(littleEndian(new byte[8]).putLong(header.length).array());
@@ -165,7 +164,7 @@ final class Replica {
 
     private long digest() throws IOException, NoSuchAlgorithmException {
         MessageDigest hash = MessageDigest.getInstance("SHA-256");
-        write(new DigestOutputStream(OutputStream.nullOutputStream(), hash));
+        write(new DigestOutputStream(OutputStream.nullOutputStream(), hash), true);
         return littleEndian(hash.digest()).getLong();
     }
 
@@ -182,7 +181,7 @@ final class Replica {
         if (header.get(2) == null) {
             state.readSnapshot(in, format);
         } else {
-            Decoder.restoreFields(state, header.get(2));
+            StateCodec.restore(state, header.get(2));
         }
         Wire.require(in.read() < 0, "the snapshot is longer than what was read of it");
     }

@@ -19,6 +19,8 @@ public final class ServiceType {
     private static final int BEGINS_HIGHEST = 16;
     private static final int EARLY_REPLIES = 32;
     private static final long DIGEST_KIND = 5L << 32;
+    private static final long LAYOUT_MASK = 0x7fffff;
+    private static final int LAYOUT_SHIFT = 40;
 
     final Service info;
     final Map<String, Operation> operations;
@@ -47,7 +49,7 @@ public final class ServiceType {
             Wire.require(overridden.contains("readSnapshot"), "writeSnapshot needs readSnapshot");
         } else {
             Shape.membersOf(implementation).forEach(m -> m.shape().checkState(new HashSet<>()));
-            Encoder.forState().changedFields(initial, initial);
+            new StateCodec(initial).encode(initial, false);
         }
     }
 
@@ -79,7 +81,9 @@ public final class ServiceType {
             version = Math.max(version, operation.since);
         }
         int format = info.snapshotVersion();
-        return List.of(info.value(), calls, flags, 1, version, 1, format, DIGEST_KIND + format);
+        long layout = hasOwnSnapshot ? 0 : StateCodec.layoutHash(implementation) & LAYOUT_MASK | 1;
+        long digestKind = (layout << LAYOUT_SHIFT) + DIGEST_KIND + format;
+        return List.of(info.value(), calls, flags, 1, version, 1, format, digestKind);
     }
 
     /** The version is a checksum of the class files, so the node notices a correction. */

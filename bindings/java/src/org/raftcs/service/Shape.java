@@ -5,8 +5,21 @@ import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
+import java.math.BigDecimal;
+import java.math.BigInteger;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.LocalDateTime;
+import java.time.LocalTime;
+import java.time.OffsetDateTime;
+import java.time.Period;
+import java.time.YearMonth;
+import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -19,14 +32,23 @@ import java.util.SortedSet;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
+import java.util.function.Function;
 
 /** A supported Java type, taken apart. `parts` are the type arguments. */
 record Shape(String kind, Class<?> raw, List<Shape> parts) {
     /** A field of a record or of a state machine. */
     record Member(String name, Shape shape, Field field) {
         Member(Field field) {
-            this(checkName(field.getName()), of(field.getGenericType()), field);
+            this(checkName(field.getName()), of(field), field);
             field.setAccessible(true);
+        }
+
+        /** Its value for a snapshot. */
+        Object checked(Object owner) {
+            Object value = get(owner);
+            Wire.require(!shape.hasNullOptional(value), "an Optional is null");
+            return value;
         }
 
         Object get(Object owner) {
@@ -37,6 +59,22 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
             }
         }
     }
+
+    /** The classes of the kind "text", which the state holds as their toString(). */
+    static final Map<Class<?>, Function<String, Object>> PARSERS =
+            Map.ofEntries(
+                    Map.entry(BigDecimal.class, BigDecimal::new),
+                    Map.entry(BigInteger.class, BigInteger::new),
+                    Map.entry(Duration.class, Duration::parse),
+                    Map.entry(Instant.class, Instant::parse),
+                    Map.entry(LocalDate.class, LocalDate::parse),
+                    Map.entry(LocalDateTime.class, LocalDateTime::parse),
+                    Map.entry(LocalTime.class, LocalTime::parse),
+                    Map.entry(OffsetDateTime.class, OffsetDateTime::parse),
+                    Map.entry(Period.class, Period::parse),
+                    Map.entry(UUID.class, UUID::fromString),
+                    Map.entry(YearMonth.class, YearMonth::parse),
+                    Map.entry(ZonedDateTime.class, ZonedDateTime::parse));
 
     private static final Map<Class<?>, String> KINDS = new HashMap<>();
 
@@ -54,6 +92,7 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
         register("optional", Optional.class);
         register("map", Map.class, LinkedHashMap.class, SortedMap.class, TreeMap.class);
         register("set", Set.class, LinkedHashSet.class, SortedSet.class, TreeSet.class);
+        PARSERS.keySet().forEach(type -> register("text", type));
     }
 
     private static final ClassValue<List<Member>> MEMBERS =
@@ -73,6 +112,15 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
     static String checkName(String name) {
         Wire.require(name.matches("[A-Za-z_]\\w*"), "'" + name + "' is not a valid name");
         return name;
+    }
+
+    private static Shape of(Field field) {
+        try {
+            return of(field.getGenericType());
+        } catch (IllegalArgumentException refusal) {
+            throw new IllegalArgumentException(
+                    "the field '" + field.getName() + "': " + refusal.getMessage());
+        }
     }
 
     static Shape of(Type type) {
@@ -98,6 +146,10 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
     /** In declared order for a record, and by name for a state machine. */
     static List<Member> membersOf(Class<?> type) {
         return MEMBERS.get(type);
+    }
+
+    static List<Member> sortedMembersOf(Class<?> type) {
+        return membersOf(type).stream().sorted(Comparator.comparing(Member::name)).toList();
     }
 
     private static List<Member> findMembers(Class<?> type) {
@@ -129,9 +181,9 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
     Object describe(int depth) {
         boolean hasBadKey = kind.equals("map") && !parts.get(0).kind.matches("str|int.*");
         Wire.require(
-                depth < Wire.CALL_DEPTH_MAX && !hasBadKey && !kind.matches("set|enum"),
-                "a method cannot use sets, enums, recursive records, or map keys other than"
-                        + " strings and integers");
+                depth < Wire.CALL_DEPTH_MAX && !hasBadKey && !kind.matches("set|enum|text"),
+                "a method cannot use sets, enums, dates, big numbers, UUIDs, recursive records, or"
+                        + " map keys other than strings and integers");
         List<Object> description = new ArrayList<>(List.of(kind));
         parts.forEach(part -> description.add(part.describe(depth + 1)));
         if (raw.isRecord()) {
@@ -152,6 +204,24 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
             return fields.toString();
         }
         return parts.isEmpty() ? kind : kind + parts.stream().map(Shape::signature).toList();
+    }
+
+    /** A restore would turn such a null into Optional.empty(). */
+    private boolean hasNullOptional(Object value) {
+        if (value == null || parts.stream().allMatch(Shape::isScalarOrRecord)) {
+            return value == null && raw == Optional.class;
+        }
+        Shape last = parts.get(parts.size() - 1);
+        if (value instanceof Map<?, ?> map) {
+            return map.keySet().stream().anyMatch(parts.get(0)::hasNullOptional)
+                    || map.values().stream().anyMatch(last::hasNullOptional);
+        }
+        return (value instanceof Optional<?> one ? one.stream() : ((Collection<?>) value).stream())
+                .anyMatch(last::hasNullOptional);
+    }
+
+    private boolean isScalarOrRecord() {
+        return parts.isEmpty();
     }
 
     /** The value of a record's field that a snapshot omits. */

@@ -23,6 +23,9 @@ final class Wire {
         }
     }
 
+    /** Bytes that are MessagePack already. */
+    record Encoded(byte[] bytes) {}
+
     /** Valid MessagePack that matches no type. */
     private record Extension(byte[] data) {}
 
@@ -122,8 +125,17 @@ final class Wire {
 
     /** Takes strings and the smaller integers too. */
     static byte[] encode(Object value) {
+        return encode(value, STATE_DEPTH_MAX);
+    }
+
+    /** A snapshot's header adds two levels. */
+    static byte[] encodeField(Object value) {
+        return encode(value, STATE_DEPTH_MAX - 2);
+    }
+
+    private static byte[] encode(Object value, int depthMax) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
-        write(out, value, STATE_DEPTH_MAX);
+        write(out, value, depthMax);
         return out.toByteArray();
     }
 
@@ -157,6 +169,8 @@ final class Wire {
         } else if (value instanceof byte[] data) {
             sized(out, 0xc4, data.length, 0);
             out.writeBytes(data);
+        } else if (value instanceof Encoded encoded) {
+            out.writeBytes(encoded.bytes());
         } else if (value instanceof Pairs pairs) {
             writeItems(out, true, pairs.items(), depth);
         } else {

@@ -18,11 +18,11 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   if(NOT RAFTCS_MPFR OR NOT RAFTCS_MPFR_INCLUDE)
     message(FATAL_ERROR "The plugin sql needs MPFR 4: install libmpfr-dev, or run scripts/deps.sh")
   endif()
-  add_library(sql_objects OBJECT sql.cpp dates.cpp digests.cpp engine.cpp functions.cpp
-    held_pages.cpp history.cpp id_allocator.cpp insert_text.cpp limits.cpp local_files.cpp lock.cpp
-    memory.cpp parts.cpp recorder.cpp regexp.cpp reservations.cpp results.cpp row_numbers.cpp
-    service_commits.cpp service_trials.cpp shared_transaction.cpp skipped_ids.cpp
-    sqlite_randomness.cpp steps.cpp tuning.cpp)
+  add_library(sql_objects OBJECT sql.cpp child_rows.cpp dates.cpp digests.cpp engine.cpp
+    functions.cpp held_pages.cpp history.cpp id_allocator.cpp insert_text.cpp limits.cpp
+    local_files.cpp lock.cpp memory.cpp parts.cpp recorder.cpp regexp.cpp reservations.cpp
+    results.cpp row_numbers.cpp service_commits.cpp service_trials.cpp shared_transaction.cpp
+    skipped_ids.cpp sqlite_randomness.cpp steps.cpp tuning.cpp)
   rcs_unity(sql_objects)
   set_source_files_properties(regexp.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # another Step
   target_compile_definitions(sql_objects PRIVATE SQLITE_ENABLE_PREUPDATE_HOOK)  # for sqlite3.h
@@ -41,7 +41,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   set(first_counts -Wl,--allow-multiple-definition)  # sqlite_randomness.cpp comes before SQLite
 
   # Odd versions from 3 on are left for this: they have the rules of the version before.
-  set(RAFTCS_SQLITE_NEXT_FROM 9 CACHE STRING "the behaviour version that begins another SQLite")
+  set(RAFTCS_SQLITE_NEXT_FROM 11 CACHE STRING "the behaviour version that begins another SQLite")
 
   # sql_moving(NAME BEFORE NEXT): the plugin with two versions of SQLite (two_engines.cpp). Each is joined
   # with the plugin's objects to one, in which only the function sql_before or sql_next is global.
@@ -77,7 +77,7 @@ if(RAFTCS_SQLITE_HAS_HOOK)
   set(RAFTCS_SQLITE_TESTED_NEXT "" CACHE FILEPATH
     "another libsqlite3.a for the tests of a move; without it they have the same one twice")
   if(NOT RAFTCS_SANITIZE)  # for tests
-    set(RAFTCS_SQLITE_NEXT_FROM 9)  # whatever the cache has
+    set(RAFTCS_SQLITE_NEXT_FROM 11)  # whatever the cache has
     if(RAFTCS_SQLITE_TESTED_NEXT)
       sql_moving(sql_moving ${RAFTCS_SQLITE_STATIC} ${RAFTCS_SQLITE_TESTED_NEXT})
       raftcs_add_plugin(sql_next $<TARGET_OBJECTS:sql_objects>)

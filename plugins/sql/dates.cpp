@@ -245,8 +245,9 @@ void difference(const Call& call) {
   if (a && b) call.give(a->us - b->us);
 }
 
-// Sums and differences of moments and of microseconds.
-void sum(const Call& call) {
+// As before behaviour version 10, for old logs: any operator but + subtracts, and an invalid
+// operand counts as INT64_MAX microseconds.
+void sum_before_10(const Call& call) {
   constexpr int64_t kMost = 10'000LL * 366 * kDay;
   const int64_t sign = call.text(0).find('+') != std::string_view::npos ? 1 : -1;
   const auto value = [&](int i) {
@@ -254,23 +255,82 @@ void sum(const Call& call) {
                               : moment_of(call.text(i)).value_or(Moment{INT64_MAX, false});
   };
   const Moment a = value(1), b = value(2);
-  if (std::max(std::abs(a.us + 1), std::abs(b.us + 1)) > kMost) return;
+  const auto is_too_far = [](int64_t us) {
+    return us != INT64_MAX && (us >= kMost || us < -kMost - 1);
+  };
+  if (is_too_far(a.us) || is_too_far(b.us)) return;
+  const auto plus = [](int64_t x, int64_t y) {
+    return static_cast<int64_t>(static_cast<uint64_t>(x) + static_cast<uint64_t>(y));
+  };
   const bool is_duration = call.is_integer(1) == call.is_integer(2);
   if (is_duration) {
-    if (call.is_integer(1) || sign < 0) call.give(duration_text(a.us + sign * b.us));
+    if (call.is_integer(1) || sign < 0) call.give(duration_text(plus(a.us, sign * b.us)));
     return;
   }
   if (call.is_integer(1) && sign < 0) return;
   const Moment &from = call.is_integer(1) ? b : a, &by = call.is_integer(1) ? a : b;
   const Moment change{sign * by.us, false};
-  const Moment out{from.us + (from.has_time ? change.us : change.day() * kDay), from.has_time};
+  const Moment out{plus(from.us, from.has_time ? change.us : change.day() * kDay), from.has_time};
   const int year{out.date().year()};
   if (year >= 1 && year <= 9999) call.give(text_of(out));
 }
 
+// A duration in microseconds, times or divided by a number.
+void scale(const Call& call, bool multiplies) {
+  for (const int i : {1, 2})
+    if (!call.is_integer(i) && !call.is_real(i))
+      throw std::runtime_error("a duration can be multiplied or divided only by a number");
+  if (!multiplies) {
+    if (call.real(2) == 0) throw std::runtime_error("a duration cannot be divided by zero");
+    return call.give(call.real(1) / call.real(2));
+  }
+  if (call.is_real(1) || call.is_real(2)) return call.give(call.real(1) * call.real(2));
+  int64_t product = 0;
+  if (__builtin_mul_overflow(call.integer(1), call.integer(2), &product))
+    throw std::runtime_error("the duration does not fit in 64 bits of microseconds");
+  call.give(product);
+}
+
+// Each operand is a date, a date with a time, or a duration in microseconds.
+void add_or_subtract(const Call& call, bool adds) {
+  const auto operand = [&](int i) {
+    return call.is_integer(i) ? Moment{call.integer(i), false} : moment_of(call.text(i));
+  };
+  std::optional<Moment> a = operand(1), b = operand(2);
+  if (!a || !b) return;
+  bool a_is_duration = call.is_integer(1), b_is_duration = call.is_integer(2);
+  if (adds && a_is_duration) {
+    std::swap(a, b);
+    std::swap(a_is_duration, b_is_duration);
+  }
+  if (!b_is_duration && (adds || a_is_duration || a->has_time != b->has_time))
+    throw std::runtime_error(
+        "cannot add two dates, subtract a date from a duration, or mix dates and datetimes");
+  // A date without a time moves by the whole days of the duration, in either direction.
+  const bool moves_date = b_is_duration && !a_is_duration && !a->has_time;
+  int64_t by = b->us, us = 0;
+  const bool overflows =
+      (moves_date && __builtin_mul_overflow(b->day(), kDay, &by)) ||
+      (adds ? __builtin_add_overflow(a->us, by, &us) : __builtin_sub_overflow(a->us, by, &us));
+  constexpr int64_t kFirstDay = -719'162, kLastDay = 2'932'896;  // of the years 1 to 9999
+  const Moment out{us, a->has_time};
+  const bool gives_duration = a_is_duration == b_is_duration;
+  if (overflows || us < INT64_MIN + kDay ||
+      (!gives_duration && (out.day() < kFirstDay || out.day() > kLastDay)))
+    throw std::runtime_error("the resulting date or duration is out of range");
+  call.give(gives_duration ? duration_text(us) : text_of(out));
+}
+
+void combine(const Call& call) {
+  if (!*static_cast<const bool*>(sqlite3_user_data(call.context()))) return sum_before_10(call);
+  if (call.has_null()) return;
+  const auto has = [&](char sign) { return call.text(0).find(sign) != std::string_view::npos; };
+  has('+') || has('-') ? add_or_subtract(call, has('+')) : scale(call, has('*'));
+}
+
 }  // namespace
 
-void add_date_functions(sqlite3* db) {
+void add_date_functions(sqlite3* db, bool* has_corrected_durations) {
   add_function<extract<0>>(db, "django_date_extract", 2);
   add_function<truncate<false>>(db, "django_date_trunc", 4);
   add_function<cast_date>(db, "django_datetime_cast_date", 3);
@@ -281,7 +341,7 @@ void add_date_functions(sqlite3* db) {
   add_function<time_truncate>(db, "django_time_trunc", 4);
   add_function<time_difference>(db, "django_time_diff", 2);
   add_function<difference>(db, "django_timestamp_diff", 2);
-  add_function<sum>(db, "django_format_dtdelta", 3);
+  add_function<combine>(db, "django_format_dtdelta", 3, has_corrected_durations);
 }
 
 }  // namespace sql

@@ -154,6 +154,7 @@ void Engine::add_functions(raftcs_sm::Sqlite& db) {
                                      function, nullptr, nullptr));
   };
   sql::add_functions(db.c(), &deadline_);
+  add_date_functions(db.c(), &has_corrected_durations_);
   add("rand", [](sqlite3_context* call, int, sqlite3_value**) {  // from 0 to 1, as elsewhere
     auto& of = *static_cast<Engine*>(sqlite3_user_data(call));
     sqlite3_result_double(call, static_cast<double>(of.db_.draw() >> 11) * 0x1p-53);
@@ -206,7 +207,33 @@ void Engine::apply_setting() {
   const size_t comma = value.find(',');
   if (db_.setting_name() == "last_insert_rowid" && comma != std::string::npos)
     earlier_changes_ = std::strtoll(value.c_str() + comma + 1, nullptr, 10);
+  has_set_keys_ = has_set_keys_ || db_.setting_name() == "foreign_keys";
   db_.apply_setting();
+}
+
+bool Engine::first_step(const Prepared& one, std::string_view text, ChildGuard& guard) {
+  if (!keeps_children() || !one.counts ||
+      !delete_actions_.may_replace_parent(text, one.mentions_replace)) {
+    begin(one);
+    if (one.is_setting) apply_setting();
+    return !one.is_setting && step(one);
+  }
+  if (is_shared_) throw NotPlain();
+  // The first run checks the foreign keys. If it is undone, the second must see the same values.
+  const Random random = random_;
+  const auto next_id = ids_.next();
+  const int64_t last_id = sqlite3_last_insert_rowid(db_.c());
+  if (!earlier_changes_) earlier_changes_ = sqlite3_changes64(db_.c());
+  guard.watch(delete_actions_);
+  begin(one);
+  const bool has_first_row = step(one);  // it has made all its changes, also with RETURNING
+  if (!guard.has_lost_children()) return has_first_row;
+  sqlite3_reset(one.made);
+  guard.undo();
+  random_ = random;
+  ids_.rewind(next_id);
+  sqlite3_set_last_insert_rowid(db_.c(), last_id);
+  return step(one);
 }
 
 const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
@@ -245,6 +272,7 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
     one.is_setting = is_corrected() && db_.is_setting() && sqlite3_stmt_isexplain(one.made) == 0;
     one.is_recursive = db_.is_recursive();
     one.may_ask_changes = contains(sql.substr(0, size), "changes");
+    one.mentions_replace = one.counts && contains(sql.substr(0, size), "replace");
     one.columns = packed_columns(one.made, one.width);
   }
   const bool alters = db_.alterations() != alterations_;
@@ -349,6 +377,7 @@ void Engine::use_version(uint32_t apply_version) {
   const bool was_strict = is_strict();
   version_ = apply_version;
   use_portable_math(is_corrected());
+  has_corrected_durations_ = version_ >= kKeepsChildrenFrom;
   if (is_strict() != was_strict) forget();
   db_.let_pass_as_before(!is_strict());
   db_.use_revision(revision_of(apply_version));

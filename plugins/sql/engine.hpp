@@ -9,6 +9,7 @@
 #include <string_view>
 #include <unordered_map>
 
+#include "child_rows.hpp"
 #include "functions.hpp"
 #include "id_allocator.hpp"
 #include "limits.hpp"
@@ -37,6 +38,8 @@ constexpr uint32_t kStrictFrom = 4;
 constexpr uint32_t kCorrectedFrom = 6;
 // From this one on, transactions reserve ranges of row ids.
 constexpr uint32_t kReservationsFrom = 8;
+// From this one on, child_rows.hpp applies, and Django's arithmetic on durations is corrected.
+constexpr uint32_t kKeepsChildrenFrom = 10;
 
 // The statements would exceed a limit.
 struct TooMuchWork {
@@ -57,6 +60,7 @@ struct Prepared {
   bool is_setting = false;       // which is applied instead of running the statement
   bool is_plain = false;         // reads or changes rows, and nothing else
   bool may_ask_changes = false;  // its text has the name of that function
+  bool mentions_replace = false;
 };
 
 class Engine {
@@ -158,6 +162,8 @@ class Engine {
     for (;;) {
       changes_ = 0;
       std::string_view rest;
+      ChildGuard guard(db_, recorder_);
+      if (keeps_children() && ChildGuard::drops_or_alters(sql)) guard.suspend_keys();
       const Prepared& one = ids_.is_active() ? prepare_with_ids(sql, &rest) : prepare(sql, &rest);
       const bool is_last = rest.empty();
       if (one.made != nullptr && !one.reads)
@@ -168,9 +174,8 @@ class Engine {
       if (is_shared_ && (one.may_ask_changes || schema_may_ask_changes_)) db_.zero_old_changes();
       if (one.made != nullptr) {
         bind(one, in);
-        begin(one);
-        if (one.is_setting) apply_setting();
-        while (!one.is_setting && step(one))
+        for (bool has_next = first_step(one, sql.substr(0, sql.size() - rest.size()), guard);
+             has_next; has_next = step(one))
           if (is_last && !each_row(one)) break;
       } else if (in != nullptr && is_corrected()) {
         in->skip();
@@ -189,6 +194,7 @@ class Engine {
       engine->files_.end_overlay();
       engine->ids_.end_transaction();
       engine->earlier_changes_.reset();
+      engine->has_set_keys_ = false;
       if (engine->db_.connections() != engine->connection_) engine->forget();
     }
   };
@@ -227,6 +233,9 @@ class Engine {
   void start(const raftcs_sm::Command& command);
   void start(const raftcs_sm::Query& query);
   void apply_setting();
+  bool keeps_children() const { return version_ >= kKeepsChildrenFrom && !has_set_keys_; }
+  // Runs a statement up to its first row. False: it has none.
+  bool first_step(const Prepared& one, std::string_view text, ChildGuard& guard);
   void begin(const Prepared& one);
   static int count_steps(void* self);
   bool step(const Prepared& one);
@@ -242,6 +251,7 @@ class Engine {
   Recorder* const recorder_;
   uint32_t version_;
   Deadline deadline_;
+  bool has_corrected_durations_ = false;
   Random random_;
   Random::Origin origin_{};  // of a `run`
   StatementMemory memory_;
@@ -254,7 +264,9 @@ class Engine {
   bool has_read_limits_ = false;
   raftcs_sm::Sqlite db_;
   IdAllocator ids_{db_};
-  std::list<Prepared> kept_;  // the last one that was used is the first
+  DeleteActions delete_actions_{db_};
+  bool has_set_keys_ = false;  // this transaction has run PRAGMA foreign_keys
+  std::list<Prepared> kept_;   // the last one that was used is the first
   std::unordered_map<std::string_view, std::list<Prepared>::iterator> found_;
   Prepared once_;  // one that is not kept
   uint64_t connection_ = 0, alterations_ = 0;

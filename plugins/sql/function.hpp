@@ -27,6 +27,7 @@ class Call {
   }
   bool is_null(int i) const { return sqlite3_value_type(values_[i]) == SQLITE_NULL; }
   bool is_integer(int i) const { return sqlite3_value_type(values_[i]) == SQLITE_INTEGER; }
+  bool is_real(int i) const { return sqlite3_value_type(values_[i]) == SQLITE_FLOAT; }
   int64_t integer(int i) const { return sqlite3_value_int64(values_[i]); }
   double real(int i) const { return sqlite3_value_double(values_[i]); }
   // As UTF-8; empty for NULL.

@@ -145,7 +145,6 @@ void add_functions(sqlite3* db, Deadline* deadline) {
   add_aggregate(db, "var_samp", spread<true, false>);
   add_aggregate(db, "stddev_pop", spread<false, true>);
   add_aggregate(db, "stddev_samp", spread<true, true>);
-  add_date_functions(db);
   add_digest_functions(db);
 }
 

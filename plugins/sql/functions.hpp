@@ -23,8 +23,10 @@ struct Deadline {
 // Throws std::bad_alloc.
 void add_functions(sqlite3* db, Deadline* deadline);
 
-// Those of dates.cpp and digests.cpp, for add_functions.
-void add_date_functions(sqlite3* db);
+// Each call reads `has_corrected_durations`, which follows the behaviour version.
+void add_date_functions(sqlite3* db, bool* has_corrected_durations);
+
+// Those of digests.cpp, for add_functions.
 void add_digest_functions(sqlite3* db);
 
 }  // namespace sql

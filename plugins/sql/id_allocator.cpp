@@ -192,6 +192,13 @@ int64_t IdAllocator::grant(const std::string& table, int64_t first, bool is_unch
   return std::max({first, highest_reserved(table) + 1, known != nullptr ? usual_id(*known) : 0});
 }
 
+bool IdAllocator::is_far_ahead(const std::string& table, int64_t first) {
+  constexpr int64_t kAheadMax = 1 << 20;  // more rows than an optimistic transaction can insert
+  if (first - kAheadMax <= highest_reserved(table)) return false;
+  const Table* const known = find(table);
+  return known == nullptr || first - kAheadMax > usual_id(*known);
+}
+
 // For rows from a SELECT or a trigger, which cannot be rewritten.
 void IdAllocator::advance_sequences(std::string_view statement, const Table* except) {
   const std::vector<std::string> targets = insert_targets(statement);

@@ -28,6 +28,10 @@ class IdAllocator {
     int64_t first = 0, count = 0;
     bool is_reserved = false;
   };
+  struct Next {  // for the statement that runs
+    int64_t id;
+    int64_t free_from;  // no row or reservation has this id or a larger one
+  };
   struct Rewritten {
     std::string sql;      // empty: the statement runs as it is
     size_t replaced = 0;  // bytes of the original text
@@ -50,10 +54,15 @@ class IdAllocator {
   // still as that trial saw it.
   int64_t grant(const std::string& table, int64_t first, bool is_unchanged);
   int64_t highest_reserved(const std::string& table) const;  // by others; 0 if none
+  // Whether ids from `first` on are so far above the table's that they follow an explicit id.
+  bool is_far_ahead(const std::string& table, int64_t first);
 
   bool is_active() const { return pinned_ || next_ || !others_.empty(); }
   // Must precede each statement while is_active().
   Rewritten prepare(std::string_view sql);
+  // For a statement that is undone and run again.
+  const std::optional<Next>& next() const { return next_; }
+  void rewind(const std::optional<Next>& to) { next_ = to; }
 
  private:
   struct Table {
@@ -73,10 +82,6 @@ class IdAllocator {
   struct Insert {
     InsertText text;
     const Table* table;
-  };
-  struct Next {  // for the statement that runs
-    int64_t id;
-    int64_t free_from;  // no row or reservation has this id or a larger one
   };
 
   Schema& schema();

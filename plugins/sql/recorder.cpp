@@ -76,13 +76,16 @@ void Recorder::attach(sqlite3* db) {
       db,
       [](void* self, sqlite3* of, int what, const char*, const char* table, sqlite3_int64 before,
          sqlite3_int64 after) {
-        auto& recorder = *static_cast<Recorder*>(self);
-        if (recorder.db_ == nullptr) return;
-        if (what != SQLITE_INSERT) recorder.touch(of, table, before, true);
-        if (what == SQLITE_INSERT || (what == SQLITE_UPDATE && before != after))
-          recorder.touch(of, table, after, false);
+        static_cast<Recorder*>(self)->note(of, what, table, before, after);
       },
       this);
+}
+
+void Recorder::note(sqlite3* db, int what, const char* table, int64_t before, int64_t after) {
+  if (db_ == nullptr) return;
+  if (what != SQLITE_INSERT) touch(db, table, before, true);
+  if (what == SQLITE_INSERT || (what == SQLITE_UPDATE && before != after))
+    touch(db, table, after, false);
 }
 
 void Recorder::begin(raftcs_sm::Sqlite& db) {

@@ -55,6 +55,8 @@ class Recorder {
   static std::string name_of(raftcs_sm::Sqlite& db, std::string_view table);
 
   void attach(sqlite3* db);  // each new connection
+  // For a pre-update hook that takes the place of this object's.
+  void note(sqlite3* db, int what, const char* table, int64_t before, int64_t after);
 
   // Around the statements of a command, in its transaction. Between them comes the text of each.
   void begin(raftcs_sm::Sqlite& db);

@@ -14,6 +14,8 @@ constexpr int64_t kOwnedNs = 10'000'000'000;
 constexpr size_t kOwnersMax = 1'000;
 // Left free for rows that others add without a trial, when there are others.
 constexpr int64_t kGap = 16;
+// For the ids of transactions that were rolled back, below those that are still held.
+constexpr int64_t kUnusedIdsMax = 1'024;
 
 // Whether the rows have numbers that SQLite chooses, and none of the columns is that number.
 bool is_number(sqlite3* db, const std::string& table, const std::string& column) {
@@ -187,21 +189,29 @@ void RowNumbers::retire(uint64_t owner, uint32_t last_change) {
   }
 }
 
+void RowNumbers::Held::add(int64_t number, const Program& program) {
+  count += number > most ? 1 : 0;
+  most = std::max(most, number);
+  time_ns = program.time_ns;
+  turn = std::max(turn, program.turn);
+}
+
 void RowNumbers::hold(Engine& engine, const std::string& table, const Program& program,
                       int64_t number) {
+  if (number > IdAllocator::kIdMax) return;
   const std::lock_guard lock(mutex_);
   Held& mine = held(engine, table)[program.name];
   if (mine.most == 0) mine.first = number;
-  mine.most = std::max(mine.most, number);
-  mine.time_ns = program.time_ns;
-  mine.turn = std::max(mine.turn, program.turn);
+  mine.add(number, program);
 }
 
 int64_t RowNumbers::next(Engine& engine, const NumberedInsert& insert, const Program& program) {
   const std::string& table = insert.table;
   const uint64_t owner = program.name, session = program.session;
   const int64_t largest = first_value(engine, "select max(rowid) from " + quoted(table));
-  const int64_t usual = std::max(largest, sequence_of(engine, table).value_or(largest)) + 1;
+  const int64_t highest = std::max(largest, sequence_of(engine, table).value_or(largest));
+  const int64_t usual = std::min(highest, INT64_MAX - 1) + 1;
+  if (usual > IdAllocator::kIdMax) return usual;
   int64_t number = usual;
 
   const std::lock_guard lock(mutex_);
@@ -219,19 +229,21 @@ int64_t RowNumbers::next(Engine& engine, const NumberedInsert& insert, const Pro
     number = std::max(number, mine.first);
   else
     mine.first = number += has_others ? kGap : 0;
+  const int64_t reserved = engine.ids().highest_reserved(table);
+  // A trial needs no right to write, and its ids follow any explicit id that it has inserted. So
+  // others skip only about as many ids as were handed out.
+  int64_t reach = std::max(number, reserved) + kUnusedIdsMax;
+  for (const auto& each : all) reach += each.second.count + kGap;
   for (const auto& [other, theirs] : all)
-    if (other != owner) number = std::max(number, theirs.most + 1);
+    if (other != owner && theirs.most <= reach) number = std::max(number, theirs.most + 1);
   if (const auto retired = retired_.find(table);
       retired != retired_.end() && program.last_change <= retired->second.last_change)
     number = std::max(number, retired->second.most + 1);
-  if (const int64_t reserved = engine.ids().highest_reserved(table); reserved != 0)
-    number = std::max(number, reserved + 1);
+  if (reserved != 0) number = std::max(number, reserved + 1);
   if (number != usual && number == insert.ambiguous_number) ++number;
   writer = session;
   last = is_alone ? number : 0;
-  mine.most = std::max(mine.most, number);
-  mine.time_ns = program.time_ns;
-  mine.turn = std::max(mine.turn, program.turn);
+  mine.add(number, program);
   return number;
 }
 

@@ -73,6 +73,8 @@ class RowNumbers {
  private:
   struct Held {
     int64_t first = 0, most = 0, time_ns = 0, turn = 0;
+    int64_t count = 0;  // how often `most` has grown
+    void add(int64_t number, const Program& program);
   };
   using Owners = std::map<uint64_t, Held>;
   Owners& held(Engine& engine, const std::string& table);

@@ -23,7 +23,7 @@ class SqlService : public raftcs_sm::FilesMachine {
   static constexpr raftcs_sm::Type kType{.id = "org.raftcs.sql",
                                          .flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY |
                                                   RAFTCS_SM_BEGIN_HIGHEST | RAFTCS_SM_EARLY_REPLIES,
-                                         .apply_version_max = kReservationsFrom,
+                                         .apply_version_max = kKeepsChildrenFrom,
                                          .leaps = true};
 
   void begin() override;

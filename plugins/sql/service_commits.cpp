@@ -70,6 +70,11 @@ void SqlService::reserve_ids(const Command& command, Unpacker in, Packer* out) {
       range.owner = name;
       range.until_ns = command.time_ns + Reservations::kLeaseNs;
     }
+    // Other inserts would continue above such a range, even if its transaction is rolled back.
+    if (command.apply_version >= kKeepsChildrenFrom)
+      std::erase_if(ranges, [&](const Reservation& range) {
+        return engine_->ids().is_far_ahead(range.table, range.first);
+      });
   });
   for (Reservation& range : ranges)
     if (range.last < IdAllocator::kIdMax) reservations_.add(std::move(range));

@@ -314,7 +314,7 @@ uint32_t SqlService::version() const {
 // Members that have another SQLite are found by it.
 static const char* version() {
   static char text[64];
-  std::snprintf(text, sizeof text, "1.5.0 (SQLite %s)", sqlite3_libversion());
+  std::snprintf(text, sizeof text, "1.6.0 (SQLite %s)", sqlite3_libversion());
   const size_t size = std::string_view(text).size();
   std::snprintf(text + size, sizeof text - size, " fingerprint %08x", sql::engine_fingerprint());
   return text;

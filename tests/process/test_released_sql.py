@@ -25,6 +25,14 @@ STATEMENTS = (
     'delete from items where id = 13',
 )
 
+# Their results depend on the behaviour version.
+SINCE_10 = (
+    'create table parent(id integer primary key); insert into parent values (1);'
+    'create table child(p references parent on delete cascade, d); insert into child(p) values (1)',
+    'replace into parent values (1)',
+    'drop table parent',
+    "update child set d = django_format_dtdelta('*', 3600000000, 2)",
+)
 
 # Messages of version 2 (plugins/sql/README.md): ["follow", nil], ["lock", name, 600000, 60000],
 # ["lock", name], and ["changes", nil, version] without the version.
@@ -94,7 +102,9 @@ class ReleasedSql(unittest.TestCase):
                         commit_ticket(endpoint, ticket)
                     self.assertEqual(ask('select * from tickets'),
                                      ['1,76B8E0ADA0F13D90', '3,76B8E0ADA0F13D90'])
-                if sample.endswith('version-8.tar.xz'):
+                if sample.endswith('version-10.tar.xz'):
+                    self.assertEqual(ask('select * from child'), ['1,7200000000'])
+                if sample.endswith(('version-8.tar.xz', 'version-10.tar.xz')):
                     self.assertEqual(ask('insert into tickets default values returning id'), ['9'])
                 for n, name in enumerate(('more', 'later'), 1):
                     ask(f"insert into items(name) values ('{name}')")

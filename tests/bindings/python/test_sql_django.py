@@ -23,8 +23,8 @@ django.setup()
 
 from django.contrib.auth.models import Group, User  # noqa: E402  (need the settings)
 from django.db import IntegrityError, OperationalError, connection, transaction  # noqa: E402
-from django.db.models import (Count, DateTimeField, ExpressionWrapper, F,  # noqa: E402
-                              StdDev, functions)
+from django.db.models import (Count, DateTimeField, DurationField,  # noqa: E402
+                              ExpressionWrapper, F, StdDev, functions)
 from django.db.models.functions import TruncDate, TruncMonth, TruncTime  # noqa: E402
 from django.test import TestCase, TransactionTestCase  # noqa: E402
 from django.test.runner import DiscoverRunner  # noqa: E402
@@ -63,6 +63,15 @@ class Queries(TestCase):
         later = User.objects.annotate(later=ExpressionWrapper(
             F("date_joined") + datetime.timedelta(days=1), DateTimeField()))
         self.assertEqual(later.get(username="1").later, summer + datetime.timedelta(days=1))
+
+    def test_a_missing_time_gives_none(self) -> None:
+        User.objects.create(username="new")
+        for hours in (1, -1):
+            User.objects.update(last_login=F("last_login") - datetime.timedelta(hours=hours))
+            self.assertEqual(User.objects.filter(last_login=None).count(), 1)
+        waited = ExpressionWrapper(F("last_login") - F("date_joined"), DurationField())
+        User.objects.update(last_login=F("date_joined") - waited)
+        self.assertEqual(User.objects.filter(last_login=None).count(), 1)
 
     def test_dbshell_opens_the_service(self) -> None:
         command, _ = connection.client.settings_to_cmd_args_env(connection.settings_dict, [])

@@ -35,7 +35,7 @@ def main(name):
         test_released_sql.call(cluster.endpoints, test_released_sql.RESERVE)
         reply = test_released_sql.call(cluster.endpoints, test_released_sql.FOLLOW)
         run(cluster, (f'insert into followed values ({reply[1]})',  # below 128, so a byte
-                      *test_released_sql.STATEMENTS[4:]))
+                      *test_released_sql.STATEMENTS[4:], *test_released_sql.SINCE_10))
         test_released_sql.call(cluster.endpoints, test_released_sql.LOCK)
         cluster.servers[1].stop()
         with tarfile.open(name, 'w:xz') as archive:

@@ -204,7 +204,7 @@ class Machine {
   std::vector<std::pair<uint64_t, std::string>> pushed;  // to whom, and what
   uint64_t index = 0, session = 1;
   int64_t time_ns = 1'000'000'000;
-  uint32_t apply_version = 8;
+  uint32_t apply_version = 10;
 
  private:
   static Machine& of(const raftcs_host_t* host) { return *static_cast<Machine*>(host->ctx); }

@@ -22,7 +22,7 @@ namespace {
 
 constexpr int kEnginePollUs = 100'000;
 constexpr int64_t kEngineRetryMs = 2'000, kEngineProgressMs = 10'000, kEngineMoveMs = 3'600'000;
-constexpr int kPortableMathFrom = 6;
+constexpr int kPortableMathFrom = 6, kCorrectedDurationsFrom = 10;
 
 // Indexes with computed keys or a condition, if they or their table mention such a function.
 constexpr std::string_view kMathIndexes = R"sql(
@@ -30,7 +30,7 @@ constexpr std::string_view kMathIndexes = R"sql(
     from sqlite_schema t, pragma_index_list(t.name) i join sqlite_schema s on s.name = i.name
     where t.type = 'table' and t.rootpage != 0 and s.type = 'index'
       and lower(t.sql || ifnull(s.sql, '')) regexp
-        '\W(a?(sin|cos|tan)h?|atan2|cot|exp|ln|log(2|10)?|pow(er)?)\W*\('
+        '\W(a?(sin|cos|tan)h?|atan2|cot|exp|ln|log(2|10)?|pow(er)?|django_format_dtdelta)\W*\('
       and (i.partial or exists (
         select 1 from pragma_index_xinfo(i.name) c where c.cid = -2 or c.cid in (
           select cid from pragma_table_xinfo(t.name) where hidden = 2))))sql";
@@ -275,8 +275,11 @@ void add_upgrade_engine_command(CLI::App& sql, Context& context) {
 }
 
 void rebuild_math_indexes(const Context& context, const Json& upgrade) {
-  if (upgrade.value("type", "") != "org.raftcs.sql" || upgrade["from"] >= kPortableMathFrom ||
-      upgrade["version"] < kPortableMathFrom)
+  const auto passes = [&](int version) {
+    return upgrade["from"] < version && upgrade["version"] >= version;
+  };
+  if (upgrade.value("type", "") != "org.raftcs.sql" ||
+      !(passes(kPortableMathFrom) || passes(kCorrectedDurationsFrom)))
     return;
   try {
     SqlService service(context, upgrade.value("name", ""));

@@ -264,7 +264,11 @@ enum raftcs_sql_mode {
   /* Nothing is sent, and the turn has only the number of the first result. The results precede
    * those of the next statement that is sent; they are lost if its turn has both a code and a
    * `result`. An error of a deferred statement fails the transaction. */
-  RAFTCS_SQL_MODE_DEFERRED = 2
+  RAFTCS_SQL_MODE_DEFERRED = 2,
+  /* For the BEGIN, COMMIT and ROLLBACK of a driver that begins transactions by itself. Without a
+   * transaction, COMMIT and ROLLBACK do nothing. But after a failed COMMIT, another one sends the
+   * transaction again or fails: it never succeeds without those changes. */
+  RAFTCS_SQL_MODE_IMPLICIT = 3
 };
 
 /* `options` may be NULL. */

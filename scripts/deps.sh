@@ -27,7 +27,7 @@ full_packages=(
   clang-format clang-tidy flake8 mypy shellcheck valgrind gdb
   python3-zmq python3-msgpack  # the state machine in Python
   python3-yaml curl openssl  # the gateway's description, its page and TLS
-  python3-sqlalchemy python3-django python3-pytest  # run on the SQL driver for Python
+  python3-sqlalchemy python3-alembic python3-django python3-pytest  # run on the SQL driver
 )
 
 # PROGRAM:PACKAGE. Many have these programs from elsewhere, so only missing ones are installed.

@@ -10,6 +10,7 @@ Turn Connection::run(const Bytes& statements, const Moment& now, raftcs_sql_mode
   if (commit_ || protocol_.then_ != nullptr)
     return protocol_.refuse(RAFTCS_SQL_MISUSE, "the last message has no answer yet");
   running_.reset();
+  sent_.reset();
   wire::MsgpackIn in(statements);
   if (in.next_is_str()) {
     const std::string_view text = in.read_str("script", UINT32_MAX);
@@ -19,16 +20,65 @@ Turn Connection::run(const Bytes& statements, const Moment& now, raftcs_sql_mode
         whole_text(text, protocol_.in_transaction()))
       return run(Message().array(1).array(2).text(text).array(0).take(), now);
     wanted_.clear();
+    if (failed_) follow_failure({}, false);
     running_.emplace(text, mode);
     return continue_script(run_batch(now), now);
   }
   const auto wanted = std::exchange(wanted_, {});
-  if (wanted.empty() || !commits(statements)) return protocol_.run(statements, now, mode);
+  const bool is_implicit = mode == RAFTCS_SQL_MODE_IMPLICIT;
+  if (!protocol_.in_transaction() && !failed_ && !is_implicit)
+    return protocol_.run(statements, now, mode);
+  const Statement control = control_of(statements);
+  if (failed_) {
+    if (auto turn = follow_failure(control, is_implicit)) return std::move(*turn);
+  }
+  const bool commits = control.kind == Kind::kCommit;
+  if (commits && protocol_.in_transaction()) return note_commit(commit(statements, now, wanted));
+  if (is_implicit && !protocol_.in_transaction() && (commits || control.kind == Kind::kRollback))
+    return protocol_.done();
+  return protocol_.run(statements, now, is_implicit ? RAFTCS_SQL_MODE_ATOMIC : mode);
+}
+
+Turn Connection::commit(const Bytes& statements, const Moment& now,
+                        const std::map<uint64_t, uint32_t>& wanted) {
+  Transaction& open = *protocol_.transaction_;
+  if (open.writes || open.failed) sent_.emplace(open);
+  if (wanted.empty() || open.failed || !open.writes) return protocol_.run(statements, now);
   protocol_.now_ = now;
-  auto commit = std::make_unique<CheckedCommit>(protocol_, wanted);
-  Turn turn = commit->start();
-  if (turn.next != RAFTCS_SQL_NEXT_DONE) commit_ = std::move(commit);
+  auto checked = std::make_unique<CheckedCommit>(protocol_, wanted);
+  Turn turn = checked->start();
+  if (turn.next != RAFTCS_SQL_NEXT_DONE) commit_ = std::move(checked);
   return turn;
+}
+
+Turn Connection::note_commit(Turn turn) {
+  if (!sent_ || turn.next != RAFTCS_SQL_NEXT_DONE) return turn;
+  if (turn.code != RAFTCS_SQL_OK && !protocol_.in_transaction())
+    failed_.emplace(std::move(*sent_)).fail(turn);
+  sent_.reset();
+  return turn;
+}
+
+// Returns the result of the statement, unless it is to run as usual.
+std::optional<Turn> Connection::follow_failure(const Statement& next, bool is_implicit) {
+  std::optional<Transaction>& open = protocol_.transaction_;
+  if (next.kind == Kind::kBegin || next.kind == Kind::kBeginLocked) {
+    if (!is_implicit && !open) failed_.reset();  // the program knows that no transaction is open
+  } else if (next.kind == Kind::kRollback) {
+    failed_.reset();
+    if (!open) return protocol_.done();
+  } else if (next.kind != Kind::kCommit) {
+    if (!next.is_busy_timeout && !failed_->outlasts_statement()) failed_.reset();
+  } else if (open || is_implicit) {
+    if (std::optional<Transaction> again = failed_->take_transaction())
+      open = std::move(again);
+    else if (!open)
+      return failed_->report();
+    else if (!failed_->is_repeated_by(open->steps))
+      open->failed = failed_->report();
+    failed_.reset();
+  }
+  return std::nullopt;
 }
 
 Turn Connection::answer(const Answer& answer, const Moment& now) {
@@ -37,7 +87,7 @@ Turn Connection::answer(const Answer& answer, const Moment& now) {
   Turn turn = commit ? commit->answer(answer, now) : protocol_.answer(answer, now);
   if (commit && turn.next != RAFTCS_SQL_NEXT_DONE) commit_ = std::move(commit);
   if (running_) return continue_script(std::move(turn), now);
-  return turn;
+  return note_commit(std::move(turn));
 }
 
 void Connection::saw(uint64_t result, uint64_t rows, uint32_t flags) {
@@ -59,18 +109,17 @@ void Connection::saw(uint64_t result, uint64_t rows, uint32_t flags) {
   }
 }
 
-// True if running `statements` would send the transaction as a command.
-bool Connection::commits(const Bytes& statements) const {
-  const std::optional<Transaction>& open = protocol_.transaction_;
-  if (!open || open->failed || !open->writes) return false;
+// The only statement, or else an ordinary one. A RELEASE that ends the transaction is a COMMIT.
+Statement Connection::control_of(const Bytes& statements) const {
   wire::MsgpackIn in(statements);
-  if (in.read_array("statements") != 1 || in.read_array("statement") != 2) return false;
-  const auto statement = whole_text(in.read_str("sql", UINT32_MAX), true);
-  if (!statement) return false;
-  if (statement->kind != Kind::kRelease) return statement->kind == Kind::kCommit;
+  if (in.read_array("statements") != 1 || in.read_array("statement") != 2) return {};
+  Statement statement = whole_text(in.read_str("sql", UINT32_MAX), true).value_or(Statement{});
+  const std::optional<Transaction>& open = protocol_.transaction_;
+  if (statement.kind != Kind::kRelease || !open || !open->of_savepoint) return statement;
   const auto& names = open->savepoints;
-  return open->of_savepoint &&
-         names.rend() - std::find(names.rbegin(), names.rend(), folded(statement->name)) == 1;
+  if (names.rend() - std::find(names.rbegin(), names.rend(), folded(statement.name)) == 1)
+    statement.kind = Kind::kCommit;
+  return statement;
 }
 
 void Connection::RunningScript::add(Turn& turn) {
@@ -97,9 +146,9 @@ void Connection::RunningScript::add(Turn& turn) {
 }
 
 Turn Connection::run_batch(const Moment& now) {
-  const bool has_set_keys = protocol_.settings_.contains("foreign_keys");
-  return protocol_.run(running_->script.next(protocol_.in_transaction(), has_set_keys), now,
-                       running_->mode);
+  running_->had_set_keys = protocol_.settings_.contains("foreign_keys");
+  return protocol_.run(running_->script.next(protocol_.in_transaction(), running_->had_set_keys),
+                       now, running_->mode);
 }
 
 Turn Connection::continue_script(Turn turn, const Moment& now) {
@@ -116,6 +165,9 @@ Turn Connection::continue_script(Turn turn, const Moment& now) {
       }
     } else {
       running.add(turn);
+      // SQLite ignores this PRAGMA between BEGIN and COMMIT, so it must not outlast the block.
+      if (running.script.was_whole_block() && !running.had_set_keys)
+        protocol_.settings_.erase("foreign_keys");
       if (!running.script.at_end()) {
         turn = run_batch(now);
         continue;

@@ -1,5 +1,5 @@
 // connection.hpp: the calls of a driver that take several calls of Protocol: a script, and a COMMIT
-// whose row counts and row ids are read afterwards. All other calls pass through.
+// whose row counts and row ids are read afterwards or that is repeated. Other calls pass through.
 #pragma once
 
 #include <cstdint>
@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "sql/checked_commit.hpp"
+#include "sql/failed_commit.hpp"
 #include "sql/protocol.hpp"
 #include "sql/script.hpp"
 
@@ -34,16 +35,23 @@ class Connection {
     raftcs_sql_mode mode;
     uint32_t count = 0;  // of the statements that have run
     int64_t changes = 0, last_id = 0;
+    bool had_set_keys = false;    // before the last batch
     std::optional<Turn> failure;  // reported when the rollback is done
   };
 
-  bool commits(const Bytes& statements) const;
+  Statement control_of(const Bytes& statements) const;
+  std::optional<Turn> follow_failure(const Statement& next, bool is_implicit);
+  Turn commit(const Bytes& statements, const Moment& now,
+              const std::map<uint64_t, uint32_t>& wanted);
+  Turn note_commit(Turn turn);
   Turn run_batch(const Moment& now);
   Turn continue_script(Turn turn, const Moment& now);
 
   Protocol& protocol_;
   std::map<uint64_t, uint32_t> wanted_;  // by result: what may be read after the next statement
   std::unique_ptr<CheckedCommit> commit_;
+  std::optional<FailedCommit> sent_;    // for the COMMIT in flight, in case it fails
+  std::optional<FailedCommit> failed_;  // until the program has rolled back or moved on
   std::optional<RunningScript> running_;
 };
 

@@ -217,8 +217,11 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
     before = one.statement.text;
     if (!is_bare) out.shortest(one.parameters);
     only_reads = only_reads && one.statement.kind == Kind::kQuery;
-    for_each_part(one.statement, [this](const Statement& part) {
-      if (part.kind == Kind::kSetting) run_.settings[folded(part.name)] = part.text;
+    for_each_part(one.statement, [&](const Statement& part) {
+      // SQLite ignores foreign_keys between BEGIN and COMMIT, so the connection must not keep it.
+      const std::string name = folded(part.name);
+      if (part.kind == Kind::kSetting && !(one.statement.is_block && name == "foreign_keys"))
+        run_.settings[name] = part.text;
       if (part.busy_timeout_ms) set_busy_timeout(*part.busy_timeout_ms);
       run_.ends_with_change = changes_rows(part);
       run_.has_change = run_.has_change || run_.ends_with_change;

@@ -8,7 +8,8 @@
 // protocol_large.cpp).
 //
 // Invariants
-//  1 Sending COMMIT ends the transaction here, whatever the reply. A resend could apply it twice.
+//  1 Sending COMMIT ends the transaction here, whatever the reply. It is sent again only if it
+//    was certainly not applied, and the program commits again (failed_commit.hpp).
 //  2 A rejected statement stays in the transaction: the program has seen the error.
 //  3 After a conflict the transaction runs nothing more. Otherwise a program that continues would
 //    commit only its second half.

@@ -22,7 +22,7 @@ Bytes Script::next(bool in_transaction, bool has_set_keys) {
   if (!in_transaction && (is(first, Kind::kBegin) || is(first, Kind::kBeginLocked))) {
     size_t end = next_control(first + 1);
     if (is(end, Kind::kCommit)) {  // one command is atomic, and cannot conflict
-      next_ = end + 1;
+      whole_block_end_ = next_ = end + 1;
       return batch(first + 1, end, has_set_keys);
     }
     while (end < size && !is(end, Kind::kCommit) && !is(end, Kind::kRollback)) ++end;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,8 @@ class Script {
   Bytes next(bool in_transaction, bool has_set_keys);
   // True if the last batch is inside a block that the script both begins and ends.
   bool is_in_block() const { return next_ <= block_end_; }
+  // True if the last batch was all of a BEGIN ... COMMIT block.
+  bool was_whole_block() const { return next_ == whole_block_end_; }
 
  private:
   size_t next_control(size_t from) const;
@@ -33,6 +36,7 @@ class Script {
   const std::string text_;
   std::vector<Statement> statements_;
   size_t next_ = 0;
+  size_t whole_block_end_ = SIZE_MAX;
   size_t block_end_ = 0;  // the position of its COMMIT or ROLLBACK
 };
 

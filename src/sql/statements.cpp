@@ -253,7 +253,9 @@ std::optional<Statement> whole_text(std::string_view text, bool within) {
     all.push_back(next);
   }
   const auto begins = [](Kind kind) { return kind == Kind::kBegin || kind == Kind::kBeginLocked; };
-  if (all.size() > 1 && !within && begins(all.front().kind) && all.back().kind == Kind::kCommit) {
+  const bool is_block =
+      all.size() > 1 && !within && begins(all.front().kind) && all.back().kind == Kind::kCommit;
+  if (is_block) {
     all.erase(all.begin());
     all.pop_back();
   }
@@ -261,6 +263,7 @@ std::optional<Statement> whole_text(std::string_view text, bool within) {
   if (all.size() == 1) return all.front();
   Statement whole;
   whole.is_several = true;
+  whole.is_block = is_block;
   const auto is = [&](Kind kind) {
     return [kind](const Statement& one) { return one.kind == kind; };
   };

@@ -33,6 +33,7 @@ struct Statement {
   size_t behind = 0;                       // where the next one begins
   bool is_complete = false;                // a semicolon ends it
   bool is_several = false;                 // with whole_text()
+  bool is_block = false;                   // whole_text() has left out BEGIN and COMMIT
   bool is_busy_timeout = false;            // that PRAGMA, which a client answers itself
   std::optional<int32_t> busy_timeout_ms;  // that it sets
 };

@@ -104,6 +104,7 @@ class Steps {
   size_t known() const { return known_; }
   void know_all();
   Step& operator[](size_t i) { return steps_[i]; }
+  const Step& operator[](size_t i) const { return steps_[i]; }
   Step* find(uint64_t result);
   // The program has looked at last_insert_rowid() as it was after this step. The number is that of
   // the last one before that inserts; until somebody has seen it, each attempt may give another.

@@ -43,7 +43,7 @@
   X(raftcs_client_destroy)        \
   X(raftcs_sql_protocol_create)   \
   X(raftcs_sql_protocol_destroy)  \
-  X(raftcs_sql_protocol_run)      \
+  X(raftcs_sql_protocol_run_with) \
   X(raftcs_sql_protocol_more)     \
   X(raftcs_sql_protocol_answer)   \
   X(raftcs_sql_protocol_saw)      \
@@ -397,12 +397,12 @@ static jint give_turn(JNIEnv* env, raftcs_status_t status, const raftcs_sql_turn
 }
 
 // `same` is null if nobody asks for it.
-NATIVE(jint, sqlRun, jlong protocol, jbyteArray statements, jlongArray row, jobjectArray bytes,
-       jobjectArray same) {
+NATIVE(jint, sqlRun, jlong protocol, jbyteArray statements, jint mode, jlongArray row,
+       jobjectArray bytes, jobjectArray same) {
   bytes_t message = open_bytes(env, statements);
   raftcs_sql_turn_t turn = {.struct_size = sizeof turn};
-  raftcs_status_t status = api.raftcs_sql_protocol_run(POINTER(raftcs_sql_protocol_t, protocol),
-                                                       message.data, (size_t)message.length, &turn);
+  raftcs_status_t status = api.raftcs_sql_protocol_run_with(
+      POINTER(raftcs_sql_protocol_t, protocol), message.data, (size_t)message.length, mode, &turn);
   close_bytes(env, &message);
   if (status == RAFTCS_OK && same != NULL && turn.same != NULL &&
       !put_bytes(env, same, 0, turn.same, turn.same_len)) {

@@ -12,7 +12,7 @@ from ._base import BaseClient
 from ._sql_ffi import SQL_SAW_CHANGES, SQL_SAW_END, SQL_SAW_LAST_ID
 from ._sql_protocol import Talk
 from ._sql_rows import Result
-from ._sql_session import Session
+from ._sql_session import LEGACY_TRANSACTION_CONTROL, Session
 from ._sql_text import statement_of
 from ._sql_values import Description, Parameters, Reader, Row, plain
 
@@ -47,7 +47,7 @@ class BaseConnection:
 
     def __init__(self, service: str, timeout: Optional[float], detect_types: int,
                  isolation_level: Optional[str], lock_timeout: float, late_errors: bool = False,
-                 stale: bool = False) -> None:
+                 stale: bool = False, autocommit: int = LEGACY_TRANSACTION_CONTROL) -> None:
         self.service = service
         self.timeout = timeout
         self.stale = stale
@@ -55,6 +55,7 @@ class BaseConnection:
         self.text_factory: Callable[[bytes], Any] = str
         self._row_factory: RowFactory = None
         self._session = Session(checked_level(isolation_level), lock_timeout, late_errors)
+        next(self._session.set_autocommit(autocommit), None)  # sends nothing
 
     def _check(self) -> None:
         if self._client is None:

@@ -2,7 +2,7 @@
 executemany, executescript, and the values that cursors show."""
 from __future__ import annotations
 
-from sqlite3 import OperationalError, ProgrammingError
+from sqlite3 import Error, OperationalError, ProgrammingError
 from typing import Iterable, List, Optional, Set
 from weakref import WeakKeyDictionary
 
@@ -14,6 +14,7 @@ from ._sql_rows import Result
 from ._sql_text import Statement, statement_of, statements
 from ._sql_values import Plain
 
+LEGACY_TRANSACTION_CONTROL = -1  # as in sqlite3 from Python 3.12 on
 LOCKING = frozenset(("IMMEDIATE", "EXCLUSIVE"))  # isolation levels
 LOCKED_FROM = 3  # the attempt of a conflicting transaction that first takes the lock
 BATCH_BYTES = 512 * 1024  # a larger command may be refused
@@ -33,6 +34,7 @@ class Session:
     def __init__(self, isolation_level: Optional[str], lock_timeout: float,
                  late_errors: bool) -> None:
         self.isolation_level = isolation_level
+        self.autocommit: int = LEGACY_TRANSACTION_CONTROL  # or True or False
         self.late_errors = late_errors
         self.changes = 0  # of all statements so far
         self.last_id = 0
@@ -43,6 +45,7 @@ class Session:
         self.readable: WeakKeyDictionary[object, List[Result]] = WeakKeyDictionary()  # by cursor
         self._deferred: List[Result] = []
         self._changes_before = 0
+        self._is_early = False  # sqlite3 would not have begun it yet
         timeout_ms = round(min(max(lock_timeout * 1000, 0), 2 ** 31 - 1))
         next(self._control(f"PRAGMA busy_timeout = {timeout_ms}"), None)  # sends nothing
 
@@ -57,7 +60,9 @@ class Session:
         """One statement. With a name it commits by itself, whatever the isolation level is."""
         statement = statement_of(sql)
         if statement.kind in _COMMITS and name is None:
-            return self._commit(sql)
+            return self._commit(sql, ffi.SQL_MODE_PARTIAL)
+        if self._is_early and statement.sets_foreign_keys and name is None:
+            return self._set_between_transactions(sql)
         return self._execute(statement, [msgpack.pack(values)], name)
 
     def execute_many(self, sql: str, all_values: Iterable[Plain],
@@ -90,7 +95,9 @@ class Session:
     def execute_script(self, script: str, name: Optional[str] = None) -> Talk[None]:
         """With a name the script is one command."""
         if name is None:
-            yield from self.commit()
+            if self._is_legacy and self.in_transaction:
+                yield from self.commit()
+            self._is_early = False
             before = self.changes
             try:
                 yield from self._run(msgpack.pack(script))
@@ -107,16 +114,20 @@ class Session:
         yield from self._run(msgpack.pack([[script, []]]), name)
 
     def _begins(self, statement: Statement) -> bool:
-        return self.isolation_level is not None and statement.changes and not self.in_transaction
+        return (self._is_legacy and self.isolation_level is not None and statement.changes
+                and not self.in_transaction)
 
     def _execute(self, statement: Statement, packed: Iterable[bytes],
                  name: Optional[str]) -> Talk[Result]:
         if name is not None and (self.in_transaction or statement.kind != ffi.SQL_KIND_COMMAND):
             raise ProgrammingError("an idempotency key needs a write statement outside of a "
                                    "transaction")
+        if statement.changes or statement.kind >= ffi.SQL_KIND_BEGIN:
+            self._is_early = False
         begins = name is None and self._begins(statement)
         if begins:
-            yield from self.begin(str(self.isolation_level).upper() in LOCKING)
+            yield from self.begin(str(self.isolation_level).upper() in LOCKING,
+                                  ffi.SQL_MODE_IMPLICIT)
         all_values = list(packed)  # after BEGIN, because a generator may read the database
         if not all_values:
             return Result()
@@ -137,14 +148,15 @@ class Session:
         result.writes = statement.kind == ffi.SQL_KIND_COMMAND
         return result
 
-    def _run(self, batch: bytes, name: Optional[str] = None) -> Talk[Result]:
+    def _run(self, batch: bytes, name: Optional[str] = None,
+             mode: int = ffi.SQL_MODE_PARTIAL) -> Talk[Result]:
         turn = self._turn
         if turn.in_transaction:
             self._report_seen()
         else:
             self._changes_before = self.changes
         try:
-            data = yield from self._protocol.run(batch, ffi.SQL_MODE_PARTIAL, name)
+            data = yield from self._protocol.run(batch, mode, name)
         finally:
             # A refusal loses the results of the deferred statements before it.
             if self._deferred and (turn.code and turn.result or not turn.in_transaction):
@@ -153,6 +165,7 @@ class Session:
                 self._deferred.clear()
             if self._seen and not turn.in_transaction:
                 self._seen.clear()
+            self._is_early = self._is_early and self.in_transaction
         results = []
         if turn.result:  # else nothing was sent
             results, self._deferred = self._deferred, []
@@ -165,8 +178,8 @@ class Session:
             self.last_id = result.last_id or self.last_id
         return results[-1]
 
-    def _control(self, sql: str) -> Talk[Result]:
-        return self._run(_batch(statement_of(sql), [b"\x90"]))
+    def _control(self, sql: str, mode: int = ffi.SQL_MODE_PARTIAL) -> Talk[Result]:
+        return self._run(_batch(statement_of(sql), [b"\x90"]), mode=mode)
 
     def next_part(self, result: Result) -> Talk[None]:
         """Replaces the rows of a large result with the next ones."""
@@ -207,12 +220,49 @@ class Session:
 
     # ---- transactions
 
-    def begin(self, locks: bool = False) -> Talk[Result]:
+    @property
+    def _is_legacy(self) -> bool:
+        return self.autocommit == LEGACY_TRANSACTION_CONTROL
+
+    def set_autocommit(self, mode: int) -> Talk[None]:
+        """True commits an open transaction, and False begins one."""
+        if not isinstance(mode, int) or (not isinstance(mode, bool)
+                                         and mode != LEGACY_TRANSACTION_CONTROL):
+            raise ValueError("autocommit must be True, False, or LEGACY_TRANSACTION_CONTROL")
+        self.autocommit = mode
+        if mode is True and self.in_transaction:
+            yield from self.commit(forced=True)
+        self.keep_open()
+
+    def keep_open(self) -> None:
+        """With autocommit=False a transaction is always open."""
+        if self.autocommit is False and not self.in_transaction and not self._turn.next:
+            next(self.begin(mode=ffi.SQL_MODE_IMPLICIT), None)
+
+    def begin(self, locks: bool = False, mode: int = ffi.SQL_MODE_PARTIAL) -> Talk[Result]:
         """Without the lock this sends nothing."""
-        return self._control("BEGIN IMMEDIATE" if locks else "BEGIN")
+        return self._control("BEGIN IMMEDIATE" if locks else "BEGIN", mode)
+
+    def begin_early(self) -> None:
+        """Begins a transaction for a program that expects none before its first change of rows."""
+        next(self.begin(), None)
+        self._is_early = True
+
+    def _set_between_transactions(self, sql: str) -> Talk[Result]:
+        """The program relies on this PRAGMA, which a transaction would ignore."""
+        yield from self._commit("COMMIT", ffi.SQL_MODE_IMPLICIT)
+        result = yield from self._control(sql)
+        self.begin_early()
+        return result
 
     def begin_attempt(self, number: int) -> Talk[None]:
         """After `number` conflicts. If the lock is not free in time, it continues without it."""
+        if self.autocommit is False:  # a conflict must not roll back earlier statements
+            try:
+                yield from self._commit("COMMIT", ffi.SQL_MODE_IMPLICIT)
+            except Error:
+                self.keep_open()
+                raise
         try:
             yield from self.begin(number >= LOCKED_FROM)
         except OperationalError as error:
@@ -220,21 +270,27 @@ class Session:
                 raise
             yield from self.begin()
 
-    def rollback(self) -> Talk[None]:
-        """Harmless outside a transaction."""
+    def rollback(self, forced: bool = False) -> Talk[None]:
+        """Harmless outside a transaction. Does nothing with autocommit=True, unless `forced`."""
+        if self.autocommit is True and not forced:
+            return
         try:
-            if self.in_transaction:
-                yield from self._control("ROLLBACK")
+            yield from self._control("ROLLBACK", ffi.SQL_MODE_IMPLICIT)
+            self.keep_open()
         except ServiceError as error:
             if error.status != _ffi.ERR_FORKED:  # then the transaction is the parent's
                 raise
 
-    def commit(self) -> Talk[None]:
-        """Harmless outside a transaction."""
-        if self.in_transaction:
-            yield from self._commit("COMMIT")
+    def commit(self, forced: bool = False) -> Talk[None]:
+        """As rollback. After a failed commit, the library sends it again or refuses."""
+        if self.autocommit is True and not forced:
+            return
+        try:
+            yield from self._commit("COMMIT", ffi.SQL_MODE_IMPLICIT)
+        finally:
+            self.keep_open()
 
-    def _commit(self, sql: str) -> Talk[Result]:
+    def _commit(self, sql: str, mode: int) -> Talk[Result]:
         """Runs COMMIT or RELEASE, and corrects the values that live cursors can still show."""
         readable = {result for results in self.readable.values() for result in results}
         has_deferred = bool(self._deferred)
@@ -246,7 +302,7 @@ class Session:
             self._protocol.saw(result.number, result.count if result.count != 1 else 0,
                                flag | ffi.SQL_SAW_CHANGES_LATER)
         changes = self.changes
-        done = yield from self._control(sql)
+        done = yield from self._control(sql, mode)
         if not self.in_transaction:
             self.readable.clear()
             corrected = {row[0]: row[1:] for row in done.rows}

@@ -21,6 +21,7 @@ class Statement(NamedTuple):
     kind: int  # raftcs_sql_kind
     changes: bool  # sqlite3 begins a transaction for it, and counts its rows
     can_wait: bool  # it returns no rows, so late_errors defers it
+    sets_foreign_keys: bool
 
 
 def statements(script: str) -> Iterator[Tuple[int, str]]:
@@ -45,4 +46,5 @@ def statement_of(sql: str) -> Statement:
         raise ProgrammingError("You can only execute one statement at a time.")
     # sqlite3 does not recognize a verb after a byte order mark.
     changes = bool(_CHANGING.match(text)) and not sql.startswith("\ufeff")
-    return Statement(msgpack.pack(text), kind, changes, changes and not _RETURNING.search(text))
+    return Statement(msgpack.pack(text), kind, changes, changes and not _RETURNING.search(text),
+                     kind == ffi.SQL_KIND_SETTING and "foreign_keys" in text.lower())

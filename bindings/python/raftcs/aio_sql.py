@@ -24,6 +24,7 @@ from ._sql_cursor import (ATTEMPTS, LOCK_TIMEOUT_S, BaseConnection, BaseCursor, 
                           pause_s)
 from ._sql_errors import Conflict
 from ._sql_protocol import Ask, Talk
+from ._sql_session import LEGACY_TRANSACTION_CONTROL
 from ._sql_values import Parameters
 from .aio import AsyncClient
 from .config import Config
@@ -126,8 +127,9 @@ class AsyncConnection(BaseConnection):
     def __init__(self, config: Union[Source, AsyncClient], service: str, *,
                  timeout: Optional[float] = None, detect_types: int = 0,
                  isolation_level: Optional[str] = "", lock_timeout: float = LOCK_TIMEOUT_S,
-                 stale: bool = False) -> None:
-        super().__init__(service, timeout, detect_types, isolation_level, lock_timeout, stale=stale)
+                 stale: bool = False, autocommit: int = LEGACY_TRANSACTION_CONTROL) -> None:
+        super().__init__(service, timeout, detect_types, isolation_level, lock_timeout, stale=stale,
+                         autocommit=autocommit)
         self._config = config
         self._turn = asyncio.Lock()
         self._is_borrowed = not isinstance(config, AsyncClient)
@@ -202,9 +204,25 @@ class AsyncConnection(BaseConnection):
             raise ProgrammingError("isolation_level cannot change within a transaction")
         self._session.isolation_level = checked_level(level)
 
+    @property
+    def autocommit(self) -> int:
+        """As in raftcs.sql, but it cannot change within a transaction."""
+        self._check()
+        return self._session.autocommit
+
+    @autocommit.setter
+    def autocommit(self, mode: int) -> None:
+        self._check()
+        if mode is not self._session.autocommit and (self.in_transaction or self._turn.locked()):
+            raise ProgrammingError("autocommit cannot change within a transaction or statement: "
+                                   'await execute("COMMIT") first')
+        if not self.in_transaction:
+            next(self._session.set_autocommit(mode), None)  # sends nothing
+
     async def commit(self) -> None:
         """Makes the transaction take effect, all of it or, if this raises, nothing; after
-        OutcomeUnknown, or if it is cancelled, it is one of the two. It is over in any case."""
+        OutcomeUnknown, or if it is cancelled, it is one of the two. It is over in any case, but
+        another commit() sends it again or raises."""
         self._check()
         await self._talk(self._session.commit())
 
@@ -223,14 +241,15 @@ class AsyncConnection(BaseConnection):
             await self._talk(self._session.begin_attempt(attempt))
             try:
                 found = await function(self)
-                await self.commit()
+                self._check()
+                await self._talk(self._session.commit(forced=True))
                 return found
             except Conflict:
-                await self._talk(self._session.rollback())
+                await self._talk(self._session.rollback(forced=True))
                 if attempt == attempts - 1:
                     raise
             except BaseException:
-                await self._talk(self._session.rollback())
+                await self._talk(self._session.rollback(forced=True))
                 raise
             await asyncio.sleep(random.uniform(0, pause_s(attempt)))
         raise ValueError("attempts must be at least 1")
@@ -238,7 +257,7 @@ class AsyncConnection(BaseConnection):
     async def close(self) -> None:
         """Ends the connection. A transaction that was not committed is forgotten."""
         try:
-            await self._talk(self._session.rollback())
+            await self._talk(self._session.rollback(forced=True))
         finally:
             client, self._client = self._client, None
             if client is not None and self._is_borrowed:

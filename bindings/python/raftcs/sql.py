@@ -25,6 +25,7 @@ from ._sql_cursor import (ATTEMPTS, LOCK_TIMEOUT_S, BaseConnection, BaseCursor, 
                           pause_s)
 from ._sql_errors import Conflict, OutcomeUnknown, ServiceError
 from ._sql_protocol import Ask, Talk
+from ._sql_session import LEGACY_TRANSACTION_CONTROL
 from ._sql_stream import Change
 from ._sql_values import Parameters, Row
 from .client import Client
@@ -32,7 +33,8 @@ from .sql_followers import Follower
 
 __all__ = ["Binary", "Change", "Conflict", "Connection", "Cursor", "DataError", "DatabaseError",
            "Date", "DateFromTicks", "Error", "Follower", "IntegrityError",
-           "InterfaceError", "InternalError", "NotSupportedError", "OperationalError",
+           "InterfaceError", "InternalError", "LEGACY_TRANSACTION_CONTROL",
+           "NotSupportedError", "OperationalError",
            "OutcomeUnknown", "PARSE_COLNAMES", "PARSE_DECLTYPES", "ProgrammingError",
            "Row", "ServiceError", "Time", "TimeFromTicks", "Timestamp",
            "TimestampFromTicks", "Warning", "apilevel", "connect", "paramstyle",
@@ -137,9 +139,9 @@ class Connection(BaseConnection):
                  timeout: Optional[float] = None, detect_types: int = 0,
                  isolation_level: Optional[str] = "", check_same_thread: bool = True,
                  lock_timeout: float = LOCK_TIMEOUT_S, late_errors: bool = False,
-                 stale: bool = False) -> None:
+                 stale: bool = False, autocommit: int = LEGACY_TRANSACTION_CONTROL) -> None:
         super().__init__(service, timeout, detect_types, isolation_level, lock_timeout, late_errors,
-                         stale)
+                         stale, autocommit)
         self._config = config
         self._thread = threading.get_ident() if check_same_thread else None
         # One statement at a time. Its parameters may come from another cursor.
@@ -260,12 +262,25 @@ class Connection(BaseConnection):
     @isolation_level.setter
     def isolation_level(self, level: Optional[str]) -> None:
         self._session.isolation_level = checked_level(level)
-        if level is None:
+        if level is None and self.in_transaction:
             self.commit()
+
+    @property
+    def autocommit(self) -> int:
+        """As in sqlite3. True: statements take effect by themselves, and commit() and rollback() do
+        nothing. False: a transaction is always open. By default isolation_level decides."""
+        self._check()
+        return self._session.autocommit
+
+    @autocommit.setter
+    def autocommit(self, mode: int) -> None:
+        self._check()
+        self._talk(self._session.set_autocommit(mode))
 
     def commit(self) -> None:
         """Makes the transaction take effect, all of it or, if this raises, nothing; after
-        OutcomeUnknown it is one of the two. It is over in any case."""
+        OutcomeUnknown it is one of the two. It is over in any case, but another commit() sends it
+        again or raises."""
         self._check()
         self._talk(self._session.commit())
 
@@ -283,14 +298,15 @@ class Connection(BaseConnection):
             self._talk(self._session.begin_attempt(attempt))
             try:
                 found = function(cast(Self, self))
-                self.commit()
+                self._check()
+                self._talk(self._session.commit(forced=True))
                 return found
             except Conflict:
-                self.rollback()
+                self._talk(self._session.rollback(forced=True))
                 if attempt == attempts - 1:
                     raise
             except BaseException:
-                self.rollback()
+                self._talk(self._session.rollback(forced=True))
                 raise
             time.sleep(random.uniform(0, pause_s(attempt)))
         raise ValueError("attempts must be at least 1")
@@ -299,7 +315,7 @@ class Connection(BaseConnection):
         """Ends the connection. A transaction that was not committed is forgotten."""
         self._check_thread()
         try:
-            self._talk(self._session.rollback())
+            self._talk(self._session.rollback(forced=True))
         finally:
             self._let_go(True)
 
@@ -318,10 +334,14 @@ class Connection(BaseConnection):
 
     def __exit__(self, kind: Optional[Type[BaseException]], value: Optional[BaseException],
                  trace: Optional[TracebackType]) -> None:
-        if kind is None:
-            self.commit()
-        else:
+        if kind is not None:
             self.rollback()
+            return
+        try:
+            self.commit()
+        except Error:
+            self.rollback()
+            raise
 
 
 def connect(config: Union[Source, Client] = None, service: str = "sql", *,
@@ -331,7 +351,7 @@ def connect(config: Union[Source, Client] = None, service: str = "sql", *,
     `config` has settings of a client, or only the addresses of servers; without it they are those
     of the variable RAFTCS_ENDPOINTS. Connections with the same settings share a client. It may also
     be a raftcs.Client of your own. `timeout` is for each message, in seconds. detect_types,
-    isolation_level, check_same_thread and factory are as in sqlite3.
+    isolation_level, autocommit, check_same_thread and factory are as in sqlite3.
 
     Writes and BEGIN IMMEDIATE wait up to `lock_timeout` seconds for the write lock.
 

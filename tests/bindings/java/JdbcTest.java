@@ -387,6 +387,26 @@ final class JdbcTest {
         }
     }
 
+    private static void secondCommit() throws SQLException {
+        try (Connection connection = connect(); Connection other = connect()) {
+            run(other, "create table owner(id integer primary key);"
+                    + "create table pet(o references owner deferrable initially deferred)");
+            connection.setAutoCommit(false);
+            run(connection, "insert into pet values (1)");
+            Tests.fails(SQLIntegrityConstraintViolationException.class, connection::commit);
+            run(other, "insert into owner values (1)");
+            connection.commit();
+            run(connection, "insert into pet values (2)");
+            Tests.fails(SQLIntegrityConstraintViolationException.class, connection::commit);
+            run(connection, "insert into owner values (2)");
+            Tests.fails(SQLException.class, connection::commit);
+            Tests.fails(SQLException.class, connection::commit);
+            connection.rollback();
+            connection.commit();
+            Tests.equal(List.of(1L), ask(other, "select o from pet"));
+        }
+    }
+
     private static void together() throws Exception {
         try (Connection connection = connect()) {
             run(connection, "create table sum(n integer); insert into sum values (0)");
@@ -488,6 +508,7 @@ final class JdbcTest {
                 JdbcTest::idempotencyKeyUnderWriteLock);
         Tests.test("nothing takes effect outside a transaction that is wanted",
                 JdbcTest::transactions);
+        Tests.test("a second commit commits or throws", JdbcTest::secondCommit);
         Tests.test("transactions that meet are repeated", JdbcTest::together);
         Tests.test("a statement can be given up", JdbcTest::givingUp);
         Tests.test("what tools ask for first", JdbcTest::metadata);

@@ -77,7 +77,7 @@ class Transactions(OneServer, unittest.TestCase):
             with self.assertRaises(sql.Conflict):
                 self.db.execute("update stock set n = 0 where item = 'milk'")
         self.assertRaises(sql.Conflict, self.db.commit)
-        self.db.commit()  # nothing is left
+        self.assertRaisesRegex(sql.OperationalError, "earlier commit failed", self.db.commit)
         self.assertEqual(self.stock(), {"tea": 9, "milk": 7})
 
     def test_what_was_not_read_is_none(self):

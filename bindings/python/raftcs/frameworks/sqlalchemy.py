@@ -80,8 +80,9 @@ class Dialect(SQLiteDialect_pysqlite):  # type: ignore[misc]
     def do_begin(self, dbapi_connection: Any) -> None:
         """Costs no message."""
         connection = dbapi_connection.driver_connection
-        if connection.isolation_level is not None and not connection.in_transaction:
-            dbapi_connection.execute("BEGIN")
+        if (connection.isolation_level is not None and connection.autocommit is not True
+                and not connection.in_transaction):
+            connection._session.begin_early()
 
     def _get_server_version_info(self, connection: Any) -> Tuple[int, ...]:
         version = connection.exec_driver_sql("select sqlite_version()").scalar()

@@ -87,7 +87,7 @@ public final class Native {
     public static native void sqlDestroy(long protocol);
 
     public static native int sqlRun(
-            long protocol, byte[] statements, long[] turn, byte[][] bytes, byte[][] same);
+            long protocol, byte[] statements, int mode, long[] turn, byte[][] bytes, byte[][] same);
 
     public static native int sqlMore(long protocol, long result, long[] turn, byte[][] bytes);
 

@@ -30,7 +30,7 @@ final class Errors {
     /** The caller has done what cannot be done. */
     static final int MISUSE = 21;
 
-    private static final int ERROR = 1;
+    static final int ERROR = 1;
     private static final int BUSY = 5;
     private static final int CONSTRAINT = 19;
     private static final int RANGE = 25;

@@ -36,6 +36,9 @@ final class Protocol {
     static final int SAW_CHANGES = 4;
     static final int SAW_ENOUGH = 8;
 
+    static final int MODE_ATOMIC = 0;
+    static final int MODE_IMPLICIT = 3;
+
     private static final Cleaner CLEANER = Cleaner.create();
     private static final CallOptions FOR_OTHERS =
             CallOptions.DEFAULTS.withTimeout(Duration.ofSeconds(1));
@@ -71,12 +74,17 @@ final class Protocol {
     }
 
     /** Runs statements, packed as raftcs_sql_protocol_run wants them. */
-    synchronized Turn run(byte[] statements, CallOptions options) throws SQLException {
+    Turn run(byte[] statements, CallOptions options) throws SQLException {
+        return run(statements, MODE_ATOMIC, options);
+    }
+
+    /** The same with a raftcs_sql_mode. */
+    synchronized Turn run(byte[] statements, int mode, CallOptions options) throws SQLException {
         checkOpen();
         Turn first =
                 Turn.of(
                         Outcome.NOT_APPLIED,
-                        (row, bytes) -> Native.sqlRun(handle, statements, row, bytes, null));
+                        (row, bytes) -> Native.sqlRun(handle, statements, mode, row, bytes, null));
         return talk(first, options);
     }
 
@@ -88,7 +96,8 @@ final class Protocol {
         Turn first =
                 Turn.of(
                         Outcome.NOT_APPLIED,
-                        (row, bytes) -> Native.sqlRun(handle, statements, row, bytes, same));
+                        (row, bytes) ->
+                                Native.sqlRun(handle, statements, MODE_ATOMIC, row, bytes, same));
         // Without it the text is refused, and nothing is sent.
         CallOptions named = same[0] == null ? options : options.withName(name).withSame(same[0]);
         return talk(first, options, named);

@@ -135,6 +135,7 @@ final class RaftcsConnection extends PlainConnection {
     private void send(String sql, CallOptions options) throws SQLException {
         protocol.run(
                 RaftcsStatement.message(1, i -> new RaftcsStatement.Packed(sql, List.of())),
+                Protocol.MODE_IMPLICIT,
                 options);
     }
 
@@ -164,7 +165,11 @@ final class RaftcsConnection extends PlainConnection {
     public synchronized void setAutoCommit(boolean isOn) throws SQLException {
         checkOpen();
         if (isOn && isManual) {
-            commit();
+            if (isBegun) {
+                commit();
+            } else if (protocol.transaction() == 0) {
+                forget(); // a commit that has failed
+            }
         }
         isManual = !isOn;
     }
@@ -173,10 +178,12 @@ final class RaftcsConnection extends PlainConnection {
     @Override
     public synchronized void commit() throws SQLException {
         checkManual();
-        if (isBegun) { // else there is nothing to end
-            isBegun = false;
-            send("COMMIT", options());
+        boolean wasAborted = isBegun && protocol.transaction() == 0;
+        isBegun = false;
+        if (wasAborted) {
+            throw Errors.refusal(Errors.ERROR, "cannot commit - no transaction is active");
         }
+        send("COMMIT", options());
     }
 
     @Override
@@ -194,9 +201,7 @@ final class RaftcsConnection extends PlainConnection {
 
     private void forget() throws SQLException {
         isBegun = false;
-        if (protocol.transaction() != 0) {
-            send("ROLLBACK", options());
-        }
+        send("ROLLBACK", options());
     }
 
     /** All transactions are serializable, which is more than any other level asks for. */

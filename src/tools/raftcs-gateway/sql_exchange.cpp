@@ -1,7 +1,12 @@
 // sql_exchange.cpp: see sql_exchange.hpp.
 #include "raftcs-gateway/sql_exchange.hpp"
 
+#include <strings.h>
+
+#include <cctype>
+#include <cstdlib>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "common/msgpack.hpp"
@@ -77,6 +82,48 @@ std::optional<Answer> pack_statement(std::string& out, const Json& statement) {
   return std::nullopt;
 }
 
+// As SQLite reads the value of a setting.
+bool turns_on(const raftcs_sql_text_t& setting) {
+  std::string value(setting.name + setting.name_len, setting.text + setting.text_len);
+  value.erase(0, value.find_first_of("=("));
+  std::erase_if(value, [](unsigned char c) { return std::isalnum(c) == 0; });
+  for (const char* yes : {"on", "yes", "true"})
+    if (strcasecmp(value.c_str(), yes) == 0) return true;
+  return std::strtol(value.c_str(), nullptr, 10) != 0;
+}
+
+// A setting that differs from its default and precedes no statement is meant for later requests,
+// which would run without it.
+std::optional<Answer> refuse_unused_setting(const Json& request) {
+  std::set<std::string> unused;
+  const auto read = [&](const Json& statement) {
+    raftcs_sql_text_t one{};
+    one.struct_size = sizeof one;
+    for (std::string_view rest = statement["sql"].get_ref<const std::string&>();
+         raftcs_sql_first_statement(rest.data(), rest.size(), &one) == RAFTCS_OK &&
+         one.text_len > 0;
+         rest.remove_prefix(one.behind)) {
+      if (one.kind != RAFTCS_SQL_KIND_SETTING) {
+        if (one.text_len < 6 || strncasecmp(one.text, "pragma", 6) != 0) unused.clear();
+        continue;
+      }
+      std::string name(one.name, one.name_len);
+      for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+      unused.erase(name);
+      if (turns_on(one) != (name == "foreign_keys")) unused.insert(name);
+    }
+  };
+  if (!request.is_array()) {
+    read(request);
+  } else {
+    for (const Json& statement : request) read(statement);
+  }
+  if (unused.empty()) return std::nullopt;
+  return bad_request("PRAGMA " + *unused.begin() +
+                     " lasts only for this request, and no statement follows it. Send it in one "
+                     "array with the statements that need it.");
+}
+
 // [columns, rows, changes, last_id], of which the names of the columns are enough.
 Json readable(Json& packed) {
   Json result;
@@ -111,6 +158,7 @@ SqlExchange::Next SqlExchange::begin(std::string_view body, Repetition repetitio
   const Json& request = std::get<Json>(parsed);
   auto packed = packed_statements(request);
   if (auto* wrong = std::get_if<Answer>(&packed)) return std::move(*wrong);
+  if (auto wrong = refuse_unused_setting(request)) return std::move(*wrong);
   statements_ = std::get<std::string>(std::move(packed));
   is_list_ = request.is_array();
   repetition_ = repetition;

@@ -79,7 +79,11 @@ Numeric numeric_kind(std::string_view text) {
 std::string with_point(std::string_view text) {
   const size_t comma = std::min(text.find(','), text.size());
   std::string whole(text.substr(0, comma));
-  const size_t sign = whole.starts_with('-') ? 1 : 0;
+  const size_t sign = whole.starts_with('-') || whole.starts_with('+') ? 1 : 0;
+  // The first group of thousands has up to three digits and no leading zero, unlike 0.125.
+  const size_t point = whole.find('.');
+  if (point != std::string::npos && (point > sign + 3 || whole[sign] == '0'))
+    return std::string(text);
   // Points stand before three digits each.
   for (size_t at = whole.size(); at > sign + 4 && whole[at - 4] == '.'; at -= 4)
     whole.erase(at - 4, 1);
@@ -87,6 +91,17 @@ std::string with_point(std::string_view text) {
       digits_at(std::string_view(whole).substr(sign)) + sign != whole.size())
     return std::string(text);
   return comma == text.size() ? whole : whole + "." + std::string(text.substr(comma + 1));
+}
+
+// $12.50, 15 % and 1 234,5.
+bool is_formatted_number(std::string_view text) {
+  std::string bare(text);
+  for (const std::string_view mark : {"$", "€", "£", "¥", "%", "'", " ", "\u00a0", "\u202f"})
+    for (size_t at = 0; (at = bare.find(mark, at)) != std::string::npos;)
+      bare.erase(at, mark.size());
+  if (numeric_kind(with_point(bare)) != Numeric::kNo) return true;
+  std::erase(bare, ',');
+  return numeric_kind(bare) != Numeric::kNo;
 }
 
 bool has_numbers(const std::string& type) {
@@ -274,6 +289,11 @@ std::string CsvTable::type_of(size_t column) {
     notes_.push_back(name + " was kept as text: most values are numbers, but line " +
                      std::to_string(other->line) + " has \"" +
                      terminal_text(*other->cells[column]) + "\"");
+  else if (std::all_of(rows_.begin(), rows_.end(), [&](const CsvRow& row) {
+             return !row.cells[column] || is_formatted_number(*row.cells[column]);
+           }))
+    notes_.push_back(name + " was kept as text, because \"" + terminal_text(*other->cells[column]) +
+                     "\" has a unit or groups of digits; to have numbers, remove those");
   return "TEXT";
 }
 
@@ -284,7 +304,31 @@ void CsvTable::choose_types() {
   }
 }
 
+// With --decimal-comma, 2.125 is 2125. That is doubtful next to a value such as 0.125 or 1.5.
+void CsvTable::check_decimal_points(size_t column) {
+  const CsvRow *fraction = nullptr, *thousands = nullptr;
+  for (const CsvRow& row : rows_) {
+    const std::string_view text = row.cells[column] ? trimmed(*row.cells[column]) : "";
+    if (text.find('.') == std::string_view::npos || !is_decimal(text)) continue;
+    const CsvRow*& first = with_point(text) == text ? fraction : thousands;
+    if (first == nullptr) first = &row;
+  }
+  if (fraction == nullptr) return;
+  const std::string name = "column " + terminal_text(columns_[column].name);
+  const std::string example = "line " + std::to_string(fraction->line) + " has " +
+                              std::string(trimmed(*fraction->cells[column]));
+  if (thousands != nullptr)
+    refuse_line(thousands->line, ": " + std::string(trimmed(*thousands->cells[column])) + " in " +
+                                     name + " is ambiguous: with --decimal-comma its point " +
+                                     "separates thousands, but " + example +
+                                     ". Use one decimal separator in this column");
+  notes_.push_back(example + " in " + name +
+                   ", which was read with a decimal point despite --decimal-comma. In other " +
+                   "columns, a value such as 2.125 is 2125");
+}
+
 void CsvTable::read_numbers(size_t column) {
+  if (options_.has_decimal_comma) check_decimal_points(column);
   for (CsvRow& row : rows_) {
     auto& cell = row.cells[column];
     if (!cell || blob_at(row, column)) continue;

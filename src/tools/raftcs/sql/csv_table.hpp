@@ -40,6 +40,7 @@ class CsvTable {
   std::string type_of(size_t column);
   bool has_codes(size_t column);
   bool may_have_thousands(size_t column);
+  void check_decimal_points(size_t column);
   void read_numbers(size_t column);
 
   CsvOptions options_;

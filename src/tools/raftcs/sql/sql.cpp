@@ -60,6 +60,11 @@ int run_sql(const Context& context, const SqlOptions& options) {
   if (!options.name.empty() && statements.size() != 1)
     throw Failure(kUsage, "--name is for one statement, but the input has " +
                               std::to_string(statements.size()));
+  const auto is_setting = [](const Statement& one) { return one.kind == StatementKind::kSetting; };
+  if (!statements.empty() && std::all_of(statements.begin(), statements.end(), is_setting))
+    std::fprintf(stderr,
+                 "raftcs: this PRAGMA lasts only for one 'raftcs sql' command: put the statements "
+                 "that need it in the same command\n");
   service.name_command(options.name);
   SqlRunner runner(context, service, false);
   if (statements.size() != 1) {

@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <cstring>
 #include <memory>
+#include <sstream>
 #include <utility>
 
 #include "common/packing.hpp"
@@ -100,6 +101,54 @@ bool is_dump(const std::string& path, const std::string& text) {
   return false;
 }
 
+// A CSV header may begin with a bracket too, as in [id],[name].
+bool is_json(std::string_view text) {
+  const auto next = [&](size_t from) {
+    return std::min(text.find_first_not_of(" \t\r\n\x1e", from), text.size());
+  };
+  size_t first = next(0);
+  for (const std::string_view before : {"```", "//", "/*", "#"})  // a code fence or comments
+    while (text.substr(first).starts_with(before)) first = next(text.find('\n', first));
+  const size_t second = next(first + 1);
+  if (second == text.size() || (text[first] != '{' && text[first] != '[')) return false;
+  if (text[second] == '"' || text[second] == '{') return true;
+  const std::string_view all = text.substr(first);
+  return Json::accept(all.substr(0, all.find('\n'))) || Json::accept(all);
+}
+
+bool is_markup(const std::string& text) {
+  const size_t at = std::min(text.find_first_not_of(" \t\r\n"), text.size());
+  for (const char* begin : {"<?xml", "<!doctype", "<html", "<table"})
+    if (strncasecmp(text.c_str() + at, begin, strlen(begin)) == 0) return true;
+  return false;
+}
+
+// A dump is written for sqlite3, which has foreign keys off. It creates tables in any order, and
+// deletes or replaces parent rows without their children.
+bool needs_keys_off(const Statement& one) {
+  std::istringstream in(one.text.substr(0, 64));
+  std::string words;
+  for (std::string word; in >> word;) words += word + " ";
+  for (const char* begin : {"create table", "drop table", "alter table", "delete ", "replace ",
+                            "insert or replace", "update or replace"})
+    if (strncasecmp(words.c_str(), begin, strlen(begin)) == 0) return true;
+  return false;
+}
+
+// sqlite3 ignores this PRAGMA in a transaction, and an import leaves out BEGIN and COMMIT.
+void remove_ignored_pragmas(std::vector<Statement>& statements) {
+  std::vector<Statement> kept;
+  bool is_in_block = false;
+  for (Statement& one : statements) {
+    if (one.kind == StatementKind::kBegin) is_in_block = true;
+    if (one.kind == StatementKind::kCommit) is_in_block = false;
+    const bool is_setting = one.kind == StatementKind::kSetting;
+    if (!is_in_block || !is_setting || setting_of(one.text) != "foreign_keys")
+      kept.push_back(std::move(one));
+  }
+  statements = std::move(kept);
+}
+
 // Only the last statement of a text gives its rows, and an import shows none.
 std::string without_rows(const Statement& one) {
   const bool has_rows =
@@ -133,14 +182,12 @@ void import_dump(const Context& context, SqlService& service, const std::string&
         "the dump has a virtual table, as FTS5 makes them, and only the SQLite file itself "
         "has all of it: raftcs sql -s " +
             service.name() + " import FILE");
+  if (std::any_of(statements.begin(), statements.end(), needs_keys_off)) {
+    service.keep_setting("foreign_keys", "pragma foreign_keys = off");
+    remove_ignored_pragmas(statements);
+  }
   statements = for_the_service(std::move(statements));
   if (statements.empty()) throw Failure(kUsage, "the input has no statements");
-  // A dump lists tables in any order, and is written for sqlite3, which has foreign keys off.
-  const auto creates = [](const Statement& one) {
-    return strncasecmp(one.text.c_str(), "CREATE TABLE", 12) == 0;
-  };
-  if (std::any_of(statements.begin(), statements.end(), creates))
-    service.keep_setting("foreign_keys", "pragma foreign_keys = off");
   size_t shortened = SIZE_MAX;
   std::string shorter;
   ImportSource source{
@@ -262,6 +309,11 @@ int import_file(const Context& context, SqlService& service, const ImportOptions
   std::string note;
   const std::string text = utf8_of(bytes, options.encoding, &note);
   tell_note(note);
+  if (options.separator.empty() && (is_json(text) || is_markup(text)))
+    throw Failure(kUsage, std::string("the input is ") +
+                              (is_markup(text) ? "XML or HTML" : "JSON") +
+                              ": import takes an SQLite file, a dump or CSV. If it is CSV, give "
+                              "--separator");
   if (options.table.empty() && is_dump(options.file, text)) {
     import_dump(context, service, text);
     return kDone;

@@ -82,10 +82,13 @@ std::vector<ScriptPart> parts_of(const std::vector<Statement>& statements) {
 }
 
 void keep_settings(SqlService& service, const std::vector<Statement>& statements, size_t first,
-                   size_t end) {
-  for (size_t i = first; i < end; ++i)
-    if (statements[i].kind == StatementKind::kSetting)
-      service.keep_setting(setting_of(statements[i].text), statements[i].text);
+                   size_t end, bool is_block) {
+  for (size_t i = first; i < end; ++i) {
+    if (statements[i].kind != StatementKind::kSetting) continue;
+    const std::string name = setting_of(statements[i].text);
+    // SQLite ignores foreign_keys between BEGIN and COMMIT, so it must not outlast the block.
+    if (!is_block || name != "foreign_keys") service.keep_setting(name, statements[i].text);
+  }
 }
 
 void SqlRunner::print(const SqlResult& result, After after) const {
@@ -147,22 +150,24 @@ void SqlRunner::run(const Statement& statement, const SqlParameters& parameters)
 
 void SqlRunner::run(const std::vector<Statement>& statements) {
   SqlBatches batches(service_);
+  bool is_block = false;
   const SqlBatches::Source source{[&](size_t i, bool) { return pack_sql(statements[i].text); },
                                   [&](size_t first, const std::vector<SqlResult>& results) {
                                     keep_settings(service_, statements, first,
-                                                  first + results.size());
+                                                  first + results.size(), is_block);
                                     service_.keep_last_id(results.back().last_id);
                                     for (const SqlResult& result : results)
                                       print(result, After::kDoing);
                                   }};
   bool has_changed = false;
   for (const ScriptPart& part : parts_of(statements)) {
+    is_block = part.is_together;
     try {
       if (part.is_query) {
         std::vector<std::string> packed;
         for (size_t i = part.first; i < part.end; ++i) packed.push_back(source.statement(i, true));
         query(packed);
-        keep_settings(service_, statements, part.first, part.end);
+        keep_settings(service_, statements, part.first, part.end, is_block);
       } else {
         batches.send(source, part.first, part.end, part.is_together);
         has_changed = true;

@@ -23,7 +23,7 @@ std::vector<ScriptPart> parts_of(const std::vector<Statement>& statements);
 
 // Those of the statements that set something go before what follows.
 void keep_settings(SqlService& service, const std::vector<Statement>& statements, size_t first,
-                   size_t end);
+                   size_t end, bool is_block = false);
 
 class SqlRunner {
  public:

@@ -106,12 +106,15 @@ class ReleasedSql(unittest.TestCase):
                     self.assertEqual(ask('select * from child'), ['1,7200000000'])
                 if sample.endswith(('version-8.tar.xz', 'version-10.tar.xz')):
                     self.assertEqual(ask('insert into tickets default values returning id'), ['9'])
+                # Its keys change with version 10.
+                ask("create index doubled on items(django_format_dtdelta('*', id, 2))")
                 for n, name in enumerate(('more', 'later'), 1):
                     ask(f"insert into items(name) values ('{name}')")
                     self.assertEqual(ask(f"select id from items where name = '{name}'"),
                                      [str(ROWS + n)])
                     upgraded = cli('-e', endpoint, 'service', 'upgrade', 'shop')
                     self.assertEqual(upgraded.returncode, 0, upgraded.stderr)
+                self.assertEqual(ask('pragma integrity_check'), ['ok'])
             finally:
                 server.stop()
 

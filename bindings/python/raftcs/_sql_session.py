@@ -287,6 +287,9 @@ class Session:
             return
         try:
             yield from self._commit("COMMIT", ffi.SQL_MODE_IMPLICIT)
+        except ServiceError as error:
+            if error.status != _ffi.ERR_FORKED or self.in_transaction:  # else nothing is lost
+                raise
         finally:
             self.keep_open()
 

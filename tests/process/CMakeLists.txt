@@ -23,7 +23,7 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
     rcs_process_tests(sql_command sql_follow sql_files sql_versions sql_comparison released_sql)
     rcs_process_tests(sql_os_upgrade sql_engine)
     if(TARGET raftcs-gateway)
-      rcs_process_tests(gateway gateway_counting gateway_protocol gateway_settings)
+      rcs_process_tests(gateway gateway_counting gateway_protocol gateway_settings sql_kept_rows)
     endif()
   endif()
   # Skipped, and counted so, where no browser or no Prometheus is installed.

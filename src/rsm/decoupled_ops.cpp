@@ -217,12 +217,15 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
              op.replies[i].data);
   }
   commands.erase(commands.begin(), commands.begin() + static_cast<ptrdiff_t>(answered));
-  apart.at = op.entry;
-  apart.part = op.part + 1;
-  if (op.last) {
-    apart.answered = op.entry;
-    if (is_open) apart.open.pop_front();
+  // Timers and session hooks in a skipped entry still run, so the entry stays unanswered for them.
+  const bool awaits_pushes = op.refused && s_.level >= kLevelSkips;
+  const bool is_answered = op.last && !awaits_pushes;
+  if (!awaits_pushes) {
+    apart.at = op.entry;
+    apart.part = op.part + 1;
   }
+  if (is_answered) apart.answered = op.entry;
+  if (is_open && (op.last || awaits_pushes)) apart.open.pop_front();
   if (op.refused) {
     forget_commands(apart, op.entry);
     for (Reply& reply : std::span(out_->replies).subspan(first_reply))
@@ -241,7 +244,8 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
   if (apart.open.empty() && std::exchange(apart.stands, false))
     give(*service, all_sessions(*service));
   out_->answers_taken.push_back(
-      {op.service, op.entry, op.part, op.last, op.refused, digest_of(op), index_, term_});
+      {op.service, op.entry, op.part, is_answered, op.refused, digest_of(op), index_, term_});
+  if (!op.refused && op.entry > apart.base_at) apart.logged.push_back(out_->answers_taken.back());
   return Status::ok();
 }
 

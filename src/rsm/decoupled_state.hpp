@@ -15,6 +15,7 @@
 
 #include "base/time.hpp"
 #include "raft/types.hpp"
+#include "rsm/machine.hpp"
 #include "rsm/ops.hpp"
 
 namespace raftcs::rsm {
@@ -63,7 +64,8 @@ struct Apart {
   // Of this member alone, and no part of any hash: from where its copy can begin.
   Bytes base;  // a snapshot of its machine; empty: it begins with its first work
   Index base_at;
-  std::deque<raft::Entry> work;  // after `base_at`
+  std::deque<raft::Entry> work;     // after `base_at`
+  std::deque<AnswersTaken> logged;  // the replies to `work`, against which a replay is checked
 
   OpsWriter next;  // of the entry at hand
 };

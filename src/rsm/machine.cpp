@@ -346,7 +346,8 @@ std::vector<Beginning> Machine::beginnings(ServiceNum only) const {
                    {apart.work.begin(), apart.work.end()},
                    apart.answered,
                    apart.engines,
-                   s->early_until()});
+                   s->early_until(),
+                   {apart.logged.begin(), apart.logged.end()}});
   }
   return all;
 }
@@ -363,6 +364,7 @@ void Machine::advance(ServiceNum num, Index at, Bytes base) {
   if (service == nullptr || service->apart == nullptr || at <= service->apart->base_at) return;
   Apart& apart = *service->apart;
   while (!apart.work.empty() && apart.work.front().index <= at) apart.work.pop_front();
+  while (!apart.logged.empty() && apart.logged.front().entry <= at) apart.logged.pop_front();
   apart.base_at = at;
   apart.base = std::move(base);
 }

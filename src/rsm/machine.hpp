@@ -212,7 +212,7 @@ struct AnswersTaken {
   ServiceNum service;
   Index entry;
   uint32_t part = 0;
-  bool last = true;
+  bool last = true;  // false for a skip from kLevelSkips on: the entry's pushes may still follow
   bool refused = false;
   uint64_t digest = 0;
   Index logged_at{};  // the entry that holds them, and its term
@@ -288,6 +288,9 @@ struct Beginning {
   Index answered;  // the log has what it said up to here
   std::vector<EngineChange> engines{};
   Index early_until{};
+  // The logged replies to `work`, oldest first, without skips. Incomplete if the state comes from a
+  // snapshot below kLevelDigests.
+  std::vector<AnswersTaken> logged{};
 };
 
 // Over the digests of all services. Only those of equal kind can be compared: the kind follows from

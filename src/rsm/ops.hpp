@@ -117,7 +117,9 @@ constexpr uint32_t kLevelWitness = 4;   // configurations with a witness; snapsh
 constexpr uint32_t kLevelEarly = 5;     // replies that leave before their answers are in the log
 constexpr uint32_t kLevelWriters = 6;   // Apart::writers; snapshots have format 6
 constexpr uint32_t kLevelReplyModes = 6;  // Apart::early_until
-constexpr uint32_t kLevelMax = kLevelWriters;
+constexpr uint32_t kLevelDigests = 7;     // snapshots have format 7, with Apart::logged
+constexpr uint32_t kLevelSkips = 7;       // a skip keeps the pushes of timers and session hooks
+constexpr uint32_t kLevelMax = 7;
 // Members tell the levels that they know as the versions of this type.
 constexpr const char* kLevelType = "raftcs.level";
 

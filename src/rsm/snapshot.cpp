@@ -56,7 +56,8 @@ class StateSnapshot final : public Snapshot {
                          {apart->work.begin(), apart->work.end()},
                          apart->writers,
                          apart->engines,
-                         apart->early_until};
+                         apart->early_until,
+                         {apart->logged.begin(), apart->logged.end()}};
       parts_.push_back({service, nullptr, service->apply_version, service->name, std::move(copy)});
       return Status::ok();
     }
@@ -183,7 +184,7 @@ Status restore_service(TypeSource& types, ChunkReader* in, const SnapshotHead& h
     apart->name = about.name;
     apart->type_id = about.type;
     apart->apply_version = about.apply_version;
-    apart->apart = decode_apart(in, head);
+    apart->apart = decode_apart(in, head, apart->num);
     in->end_section();
     state->services.push_back(std::move(apart));
     return in->status();

@@ -139,6 +139,36 @@ Writers get_writers(ChunkReader* in, const SnapshotHead& head) {
   return writers;
 }
 
+void put_logged(const std::vector<AnswersTaken>& logged, ByteWriter* out) {
+  out->varint(logged.size());
+  for (const AnswersTaken& taken : logged) {
+    out->varint(taken.entry.value);
+    out->varint(taken.part);
+    out->u8(taken.last ? 1 : 0);
+    out->u64(taken.digest);
+    out->varint(taken.logged_at.value);
+    out->varint(taken.term.value);
+  }
+}
+
+void get_logged(ChunkReader* in, const SnapshotHead& head, ServiceNum service, Apart* apart) {
+  std::pair<Index, uint32_t> before{apart->base_at, UINT32_MAX};
+  for (uint64_t n = in->varint(); n > 0 && in->ok(); --n) {
+    AnswersTaken taken;
+    taken.service = service;
+    taken.entry = Index(in->varint());
+    taken.part = get_u32(in);
+    taken.last = in->u8() != 0;
+    taken.digest = in->u64();
+    taken.logged_at = Index(in->varint());
+    taken.term = Term(in->varint());
+    if (std::pair(taken.entry, taken.part) <= before || taken.logged_at > head.applied)
+      in->fail("the reply digests of a service are not in order");
+    before = {taken.entry, taken.part};
+    apart->logged.push_back(taken);
+  }
+}
+
 }  // namespace
 
 void encode(const SnapshotHead& head, ByteWriter* out) {
@@ -376,6 +406,7 @@ bool write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out) {
     if (!out->add(piece)) return false;
     piece.clear();
   }
+  if (version >= 7) put_logged(apart.logged, &piece);
   return out->add(piece);
 }
 
@@ -408,7 +439,7 @@ std::unique_ptr<Apart> decode_before_base(ChunkReader* in, const SnapshotHead& h
   return apart;
 }
 
-std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head) {
+std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head, ServiceNum service) {
   std::unique_ptr<Apart> apart = decode_before_base(in, head);
   apart->base = in->blob();
   Index before = apart->base_at;
@@ -424,6 +455,7 @@ std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head) {
     before = work.index;
     apart->work.push_back(std::move(work));
   }
+  if (in->version() >= 7) get_logged(in, head, service, apart.get());
   return apart;
 }
 

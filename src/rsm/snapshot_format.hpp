@@ -27,8 +27,9 @@ namespace raftcs::rsm {
 constexpr uint32_t kSnapshotMagic = 0x4D534352;  // "RCSM"
 // 2: sessions have a holder and are connected or not. 3: there is a level, and numbers of services
 // may lack. 4: commands have names. 5: as 4, for members that know no level 4. 6: decoupled
-// services list their writers. Lower levels are written as 2 to 5, which the releases before read.
-constexpr uint32_t kSnapshotVersion = 6;
+// services list their writers. 7: their backlogs have the digests of the logged replies. Lower
+// levels are written as 2 to 6, which the releases before read.
+constexpr uint32_t kSnapshotVersion = 7;
 constexpr uint32_t kSnapshotVersionMin = 1;
 constexpr size_t kSnapshotChunk = 64 * 1024;
 
@@ -105,6 +106,7 @@ struct SnapshotHead {
   uint32_t level = 1;
 
   uint32_t version() const {
+    if (level >= kLevelDigests) return 7;
     if (level >= kLevelWriters) return 6;
     if (level >= kLevelWitness) return 5;
     if (level >= kLevelNames) return 4;
@@ -136,9 +138,10 @@ struct SnapshotApart {
   std::optional<Writers> writers;  // from format 6 on
   std::vector<EngineChange> engines{};
   std::optional<Index> early_until{};
+  std::vector<AnswersTaken> logged{};  // from format 7 on
 };
 bool write(const SnapshotApart& apart, uint32_t version, ChunkWriter* out);
-std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head);
+std::unique_ptr<Apart> decode_apart(ChunkReader* in, const SnapshotHead& head, ServiceNum service);
 // Its beginning, up to the base itself, which comes as a blob.
 std::unique_ptr<Apart> decode_before_base(ChunkReader* in, const SnapshotHead& head);
 SnapshotHead decode_head(ChunkReader* in);

@@ -53,7 +53,7 @@ void EarlyReplies::propose(const rsm::Answers& answers) {
 
 void EarlyReplies::taken(const rsm::AnswersTaken& taken) {
   const auto service = services_.find(taken.service);
-  if (service == services_.end() || !taken.last) return;
+  if (service == services_.end() || !(taken.last || taken.refused)) return;
   for (std::deque<Open>* open : {&service->second.sent, &service->second.waiting})
     while (!open->empty() && open->front().entry.index <= taken.entry) open->pop_front();
   send(service->first, service->second);

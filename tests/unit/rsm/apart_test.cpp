@@ -279,4 +279,64 @@ TEST(Apart, LargeAnswersComeInParts) {
   EXPECT_EQ(say(late), 0u);
 }
 
+TEST(Apart, SnapshotsKeepReplyDigestsUntilACheckpointCoversThem) {
+  for (const uint32_t level : {kLevelWriters, kLevelDigests}) {
+    Rig log;
+    log.apply({RaiseLevel{level}, CreateService{"c", "org.test.alarm", 1, true}, new_session(1)});
+    for (uint64_t id = 1; id <= 2; ++id) log.apply({cmd(1, id, "line a", 1, 1)});
+    Copy copy(log.machine.beginnings()[0]);
+    std::vector<uint64_t> digests;
+    while (!copy.todo.empty())
+      for (const Answers& answers : copy.step()) {
+        digests.push_back(digest_of(answers));
+        log.apply({answers});
+      }
+    const auto logged = [&] {
+      std::vector<uint64_t> all;
+      const Beginning from = log.machine.beginnings()[0];
+      for (const AnswersTaken& taken : from.logged) all.push_back(taken.digest);
+      return all;
+    };
+    ASSERT_GE(digests.size(), 2u);
+    EXPECT_EQ(logged(), digests);
+    const std::string bytes = bytes_of(log.machine);
+    ASSERT_TRUE(log.machine.restore(reader_of(bytes)).is_ok());
+    EXPECT_EQ(bytes_of(log.machine), bytes);
+    EXPECT_EQ(logged(), level < kLevelDigests ? std::vector<uint64_t>() : digests);
+    if (level < kLevelDigests) continue;
+    log.machine.advance(ServiceNum(1), Index(2), Bytes());
+    EXPECT_EQ(logged(), std::vector<uint64_t>{digests.back()});
+  }
+}
+
+TEST(Apart, ASkipKeepsThePushOfATimerInItsEntry) {
+  for (const uint32_t level : {kLevelWriters, kLevelSkips}) {
+    Rig log;
+    log.apply({RaiseLevel{level}, CreateService{"c", "org.test.alarm", 1, true}, new_session(1)});
+    std::map<uint64_t, std::vector<std::string>> pushed;
+    const auto replay = [&] {
+      for (Copy copy(log.machine.beginnings()[0]); !copy.todo.empty();)
+        for (const Answers& answers : copy.step()) note(log.apply({answers}), &pushed);
+    };
+    log.apply({cmd(1, 1, "alarm 20", 1, 1)});
+    replay();
+    pushed.clear();
+    log.now_ms = 20;
+    log.apply({Tick{}, cmd(1, 2, "push 1 x", 1, 1)});
+    Answers skip;
+    skip.service = ServiceNum(1);
+    skip.entry = log.machine.applied();
+    skip.refused = true;
+    EXPECT_EQ(log.apply({skip}).replies.at(0).cause, RefusalCause::skipped);
+    EXPECT_EQ(log.apply({skip}).refusals_in_vain.size(), 1u);
+    const std::string bytes = bytes_of(log.machine);
+    ASSERT_TRUE(log.machine.restore(reader_of(bytes)).is_ok());
+    replay();
+    replay();  // by the next leader
+    std::vector<std::string> expected;
+    if (level >= kLevelSkips) expected.emplace_back("rang 20");
+    EXPECT_EQ(pushed[1], expected);
+  }
+}
+
 }  // namespace raftcs::rsm::testing::TEST_FILE

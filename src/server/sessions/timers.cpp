@@ -5,6 +5,9 @@
 // time and not more often than every 10 ms (decision 0018). Presence is proposed when a session
 // has been without its client for longer than a moment, or has it again, and only while a state
 // machine asks for it (decision 0019).
+//
+// The next leader continues from the time of the last entry. So while a timer is pending, an
+// otherwise idle log gets an empty entry every second.
 #include "server/sessions/timers.hpp"
 
 #include <algorithm>
@@ -13,6 +16,7 @@ namespace raftcs::server {
 namespace {
 constexpr DurationNs kTickSpacingNs = 10 * kNsPerMs;
 constexpr DurationNs kTimerWaitMaxNs = 3600 * kNsPerSecond;
+constexpr DurationNs kLogTimeEveryNs = kNsPerSecond;
 constexpr DurationNs kPresenceIntervalNs = 200 * kNsPerMs;
 constexpr DurationNs kPresenceManyNs = kNsPerSecond;  // with so many sessions that a walk costs
 constexpr DurationNs kGoneAfterNs = 500 * kNsPerMs;   // shorter absences do not show
@@ -38,11 +42,23 @@ void Timers::want(const Wishes& wishes, Mono now) {
 
 void Timers::tick(Mono now) {
   if (now >= timer_at_) propose_tick(now);
+  if (now >= log_time_at()) log_time(now);
   if (node_.serving() && wants_presence_ && now >= presence_at_) look_who_is_here(now);
 }
 
 Mono Timers::next() const {
-  return wants_presence_ ? std::min(timer_at_, presence_at_) : timer_at_;
+  return std::min({timer_at_, log_time_at(), wants_presence_ ? presence_at_ : Mono::never()});
+}
+
+Mono Timers::log_time_at() const {
+  if (next_timer_ == LogTime::never() || !node_.serving()) return Mono::never();
+  return std::max(proposals_.last_at(), time_logged_at_) + kLogTimeEveryNs;
+}
+
+// Not a Tick, which would grow the backlog of every decoupled service.
+void Timers::log_time(Mono now) {
+  time_logged_at_ = now;
+  if (proposals_.empty() && node_.raft.has_quorum_contact(now)) proposals_.add(rsm::Touch{});
 }
 
 void Timers::arm(Mono now) {

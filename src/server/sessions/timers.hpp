@@ -22,6 +22,8 @@ class Timers {
  private:
   void arm(Mono now);
   void propose_tick(Mono now);
+  Mono log_time_at() const;
+  void log_time(Mono now);
   void presence_begins(Mono now);
   void look_who_is_here(Mono now);
 
@@ -32,6 +34,7 @@ class Timers {
   LogTime next_timer_ = LogTime::never();  // of the state machines
   Mono timer_at_ = Mono::never();          // when to look at it
   Mono tick_proposed_at_;
+  Mono time_logged_at_;
   bool tick_asked_ = false;
   bool wants_presence_ = false;
   Mono presence_at_;

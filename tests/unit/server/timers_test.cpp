@@ -97,6 +97,7 @@ class FarTimer : public raftcs_sm::StateMachine {
 TEST(Timers, OneThatIsHoursAwayComesInTime) {  // kTimerWaitMaxNs
   Cluster cluster(1, nullptr, Cluster::Types{raftcs_sm::type_of<FarTimer>()});
   ASSERT_EQ(cluster.wait_for_leader(), 1u);
+  cluster.node(1).set_invariant_checks(true, 10'000);  // each scan reads an entry for every second
   TestClient client(cluster, 1);
   ASSERT_TRUE(client.create(1, 5));
   client.send(wire::Request{1, RequestId(1), RequestId(1), "far", Bytes()});
@@ -110,6 +111,36 @@ TEST(Timers, OneThatIsHoursAwayComesInTime) {  // kTimerWaitMaxNs
   EXPECT_EQ(rung(), "0");
   cluster.run(2 * kNsPerSecond);
   EXPECT_EQ(rung(), "1");
+}
+
+TEST(Timers, LoseLittleTimeWhenAnIdleClusterChangesItsLeaderOrRestarts) {
+  Cluster cluster(3, nullptr, Cluster::Types{raftcs_sm::type_of<FarTimer>()});
+  uint64_t leader = cluster.wait_for_leader();
+  const auto cluster_time = [&] { return cluster.node(leader).raft().cluster_time(cluster.now()); };
+  const auto entries_in = [&](DurationNs time) {
+    const uint64_t before = cluster.last_index(leader);
+    cluster.run(time);
+    return cluster.last_index(leader) - before;
+  };
+  cluster.run(kNsPerSecond);
+  EXPECT_EQ(entries_in(9 * kNsPerSecond), 0u) << "no timer is pending";
+  TestClient client(cluster, leader);
+  ASSERT_TRUE(client.create(1, 5));
+  client.send(wire::Request{1, RequestId(1), RequestId(1), "far", Bytes()});
+  cluster.run(100 * kMs);
+  client.send(wire::CloseSession{1});
+  cluster.run(100 * kMs);
+  for (const bool restarts_all : {false, true}) {
+    EXPECT_LE(entries_in(9 * kNsPerSecond), 9u);
+    const LogTime before = cluster_time();
+    for (uint64_t id = 1; id <= 3; ++id)
+      if (restarts_all || id == leader) cluster.kill(id);
+    for (uint64_t id = 1; id <= 3; ++id)
+      if (!cluster.up(id)) cluster.start(id);
+    ASSERT_NE(leader = cluster.wait_for_leader(), 0u);
+    EXPECT_LE(before - cluster_time(), kNsPerSecond) << restarts_all;
+  }
+  EXPECT_EQ(cluster.counter(leader, "ticks"), 0u);
 }
 
 TEST(Timers, SurviveTheLeaderAndStandStillWithoutAMajority) {

@@ -28,6 +28,7 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
 void ServiceManager::restored(const Restored& state) {
   changes.restored(state);
   levels.restored(state.level);
+  catalog.restored(state.sessions);
 }
 
 Status ServiceManager::applied(ApplyDone& done, Mono now) {
@@ -36,6 +37,7 @@ Status ServiceManager::applied(ApplyDone& done, Mono now) {
     changes.created(created);
     catalog.created(created);
   }
+  catalog.sessions_changed(output);
   for (const auto& raised : output.versions_raised) {
     upgrades.raised(raised);  // compares with the previous version
     changes.version_raised(raised);

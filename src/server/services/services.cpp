@@ -25,12 +25,26 @@ constexpr uint64_t kLateServices = kOfLists - 1;
 // For members to tell what their plugins have. Those of a new cluster may still be starting.
 constexpr DurationNs kCreatePatienceNs = kNsPerSecond;
 constexpr DurationNs kFirstPatienceNs = 3 * kNsPerSecond;
+// A member that is reachable and ignores this many such questions runs the first release.
+constexpr uint32_t kSilentRoundsMax = 5;
+constexpr DurationNs kClientsWaitNs = 30 * kNsPerSecond;  // for a late member, under one leader
 // For those that run apart to begin. Else a plugin that hangs would hold up the others.
 constexpr DurationNs kFirstHeldNs = 5 * kNsPerSecond;
 // A decoupled service holds 3 descriptors from its start, 5 more from its first concurrent query,
 // and some for the duration of a checkpoint or transfer.
 constexpr uint64_t kDescriptorsPerService = 10;
 constexpr uint64_t kDescriptorsForClients = 128;  // also for peers, the log and snapshots
+
+// The name of the service that a new cluster creates for a type.
+std::string name_for(const std::string& type) { return type.substr(type.rfind('.') + 1); }
+
+bool has_silent(const MemberOffers& members) {
+  return std::ranges::any_of(members, [](const MemberOffer& m) { return !m.told; });
+}
+
+bool has_unreachable(const MemberOffers& members) {
+  return std::ranges::any_of(members, [](const MemberOffer& m) { return !m.told && !m.heard; });
+}
 
 }  // namespace
 
@@ -67,13 +81,14 @@ void Services::try_first() {
   initial().first_services.clear();
   initial().first_apart.clear();
   held_.clear();
-  unfinished_.clear();
+  unfinished_.reset();
+  late_ = {late_.attempt + 1};
+  if (pending_) let_clients_wait(true);
   if (!node_.options.auto_services || node_.services_made != 0 || !node_.environment.list_plugins)
     return;
   std::map<std::string, std::string> wanted;
   for (const PluginFile& file : node_.environment.list_plugins())
-    for (const std::string& type : file.types)
-      wanted.emplace(type.substr(type.rfind('.') + 1), type);
+    for (const std::string& type : file.types) wanted.emplace(name_for(type), type);
   keep_named(&wanted);
   if (wanted.empty()) return;
   std::vector<std::string> types;
@@ -86,19 +101,17 @@ void Services::try_first() {
               [this, wanted](const OffersByType& offers, Mono) {
                 if (!node_.serving() || node_.services_made != 0)
                   return initial().first_services.clear();  // the log had them, or another leads
-                const uint32_t level =
-                    std::max(node_.cluster_level, level_of_all(node_, offers.at(rsm::kLevelType)));
-                if (level > node_.cluster_level) proposals_.add_alone(rsm::RaiseLevel{level});
-                first_level_ = level;
                 const MemberOffers& members = offers.at(rsm::kLevelType);
-                has_late_members_ =
-                    std::any_of(members.begin(), members.end(),
-                                [](const MemberOffer& m) { return !m.told && !m.heard; });
+                uint32_t level = first_level_ = raise_level(members);
+                if (has_silent(members)) {
+                  unfinished_.emplace();
+                  level = std::max(level, rsm::kLevelServices);  // such services wait for it
+                }
                 ApplyTryServices job{kAutoServices, {}};
                 for (const auto& [name, type] : wanted) {
                   const Result<uint32_t> version = version_for(name, type, offers.at(type));
-                  if (has_late_members_ && version && *version < highest_of_any(offers.at(type)))
-                    unfinished_.emplace(name, type);
+                  if (unfinished_ && version && *version < highest_of_any(offers.at(type)))
+                    unfinished_->insert(type);
                   if (version)
                     job.wanted.push_back(creation_of(name, type, *version, level));
                   else
@@ -106,6 +119,13 @@ void Services::try_first() {
                 }
                 node_.out.apply.push_back(std::move(job));
               });
+}
+
+// Requires: the cluster is new. Returns the level in force for the operations that follow.
+uint32_t Services::raise_level(const MemberOffers& members) {
+  const uint32_t level = std::max(node_.cluster_level, level_of_all(node_, members));
+  if (level > node_.cluster_level) proposals_.add_alone(rsm::RaiseLevel{level});
+  return level;
 }
 
 // Then nothing that happens to it holds up another (replicas.hpp).
@@ -188,20 +208,45 @@ void Services::create(const AdminOrigin& origin, const std::string& name, const 
   // The first ones are made where there is no service: another must not come before them.
   if (token == 0 || node_.makes_services()) return;
   creations_.find(token)->stage = Stage::tried;
-  offers_.ask({type}, kCreatePatienceNs, Offers::Absent::skip_soon,
-              [this, token, name, type](const OffersByType& offers, Mono) {
+  std::vector<std::string> types{type};
+  if (is_new_cluster()) types.emplace_back(rsm::kLevelType);
+  offers_.ask(std::move(types), kCreatePatienceNs, Offers::Absent::skip_soon,
+              [this, token](const OffersByType& offers, Mono) {
                 Creation* creation = creations_.find(token);
                 if (creation == nullptr) return;
-                const Result<uint32_t> version = version_for(name, type, offers.at(type));
-                if (!version)
-                  return clients_.answer(creations_.take(token)->origin, version.status());
-                creation->not_asked = who_was_not_asked(offers.at(type));
-                node_.out.apply.push_back(ApplyTryServices{
-                    token, {creation_of(name, type, *version, node_.cluster_level)}});
+                const Result<rsm::CreateService> op = plan(creation, offers);
+                if (!op) return clients_.answer(creations_.take(token)->origin, op.status());
+                node_.out.apply.push_back(ApplyTryServices{token, {*op}});
               });
 }
 
+bool Services::is_new_cluster() const {
+  return node_.cluster_level < rsm::kLevelMax && (pending_ || node_.services_made == 0);
+}
+
+// An inline service stays inline, so a new cluster settles its level before it chooses the mode.
+Result<rsm::CreateService> Services::plan(Creation* creation, const OffersByType& offers) {
+  const std::string &name = creation->name, &type = creation->type;
+  RCS_ASSIGN(version, version_for(name, type, offers.at(type)));
+  creation->not_asked = who_was_not_asked(offers.at(type));
+  creation->level = node_.cluster_level;
+  if (is_new_cluster() && offers.contains(rsm::kLevelType)) {
+    const MemberOffers& members = offers.at(rsm::kLevelType);
+    creation->level = raise_level(members);
+    if (has_silent(members)) record_pending({});
+    if (has_silent(members) && creation->level < rsm::kLevelServices &&
+        runs_apart(type, rsm::kLevelServices))
+      return Status(RAFTCS_ERR_BAD_STATE,
+                    "service '" + name + "' was not created: a new cluster needs all its initial " +
+                        "members before it can run a plugin in its own process, and " +
+                        who_was_not_asked(members) + ". Start or remove that member, and retry");
+  }
+  return creation_of(name, type, version, creation->level);
+}
+
 void Services::turn() {
+  if (pending_ && !late_.is_asking && node_.serving() && !node_.makes_services())
+    await_late_members();
   if (creations_.empty() || node_.makes_services()) return;
   for (const auto& [origin, asked] :
        creations_.take_if([](const Creation& c) { return c.stage == Stage::early; }))
@@ -213,6 +258,7 @@ void Services::turn() {
 void Services::tried_first(ServicesTried& done) {
   if (!node_.serving() || (node_.services_made != 0 && !done.in_own_process)) {
     held_.clear();
+    unfinished_.reset();
     return initial().first_services.clear();
   }
   ApplyTryServices apart{kAutoServices, {}, true};
@@ -220,10 +266,13 @@ void Services::tried_first(ServicesTried& done) {
     if (done.in_own_process && !node_.first_apart.contains(op.name)) continue;  // of another term
     if (status.is_ok() && op.apart && first_level_ < rsm::kLevelServices) {
       status = check_level(node_, rsm::kLevelServices);
-      if (!status.is_ok() && has_late_members_) {
-        unfinished_.emplace(op.name, op.type);
-        status = {status.code(),
-                  "service '" + op.name + "' waits for all initial members to start"};
+      if (unfinished_) {
+        unfinished_->insert(op.type);
+        initial().first_services.erase(op.name);
+        initial().first_apart.insert(op.name);
+        node_.log_line(RAFTCS_LOG_WARNING,
+                       "service '" + op.name + "' waits for all initial members to start");
+        continue;
       }
     }
     if (!status.is_ok()) {
@@ -236,7 +285,6 @@ void Services::tried_first(ServicesTried& done) {
       held_.push_back(op);
     }
   }
-  if (!done.in_own_process) await_late_members();
   if (apart.wanted.empty()) return propose_first();
   held_until_ = node_.now + kFirstHeldNs;
   initial().first_apart_by = node_.now + kFirstPatienceNs;
@@ -244,39 +292,87 @@ void Services::tried_first(ServicesTried& done) {
 }
 
 void Services::propose_first() {
+  const auto unfinished = std::exchange(unfinished_, std::nullopt);
+  if (unfinished && node_.serving()) record_pending(*unfinished);
   for (const rsm::CreateService& op : std::exchange(held_, {}))
     if (node_.serving()) proposals_.add(op);
 }
 
+// --- late members -------------------------------------------------------------------------------
+//
 // An initial member that has not started may run any release, so the cluster begins with what every
-// release can apply. The rest follows when all members have reported what they support.
+// release can apply. Whichever member leads does the rest when all have reported what they support.
+
+void Services::record_pending(const std::set<std::string>& types) {
+  if (!pending_) proposals_.add(PendingBootstrap::record(types, node_.environment.random->uuid()));
+}
+
+void Services::restored(const std::vector<rsm::SessionInfo>& sessions) {
+  pending_.reset();
+  for (const rsm::SessionInfo& session : sessions)
+    if (!pending_) pending_ = PendingBootstrap::of(session.num, session.id, session.capabilities);
+}
+
+void Services::sessions_changed(const rsm::ApplyOutput& output) {
+  for (const rsm::SessionStarted& session : output.sessions_started)
+    if (!pending_) pending_ = PendingBootstrap::of(session.num, session.id, session.capabilities);
+  for (const rsm::SessionEnded& session : output.sessions_ended) {
+    if (!pending_ || pending_->session != session.num) continue;
+    let_clients_wait(false);
+    pending_.reset();
+  }
+}
+
+// Clients of a pending service either retry until it exists, or fail with the reason.
+void Services::let_clients_wait(bool wait) {
+  for (const std::string& type : pending_->types) {
+    const std::string name = name_for(type);
+    if (wait && !node_.services.contains(name))
+      initial().first_apart.insert(name);
+    else
+      initial().first_apart.erase(name);
+  }
+}
+
 void Services::await_late_members() {
-  if (unfinished_.empty()) return;
-  std::vector<std::string> types{rsm::kLevelType};
-  for (const auto& [name, type] : unfinished_) types.push_back(type);
-  const auto reported = [this, term = node_.view.term](const OffersByType& offers, Mono) {
-    if (!node_.serving() || node_.view.term != term) return;
-    const MemberOffers& members = offers.at(rsm::kLevelType);
-    if (!who_was_not_asked(members).empty() || node_.makes_services()) return await_late_members();
-    late_term_ = term;
-    first_level_ = std::max(node_.cluster_level, level_of_all(node_, members));
-    if (first_level_ > node_.cluster_level) proposals_.add_alone(rsm::RaiseLevel{first_level_});
-    ApplyTryServices job{kLateServices, {}};
-    for (const auto& [name, type] : std::exchange(unfinished_, {})) {
-      if (!offers.contains(type)) continue;
-      const Result<uint32_t> version = version_for(name, type, offers.at(type));
-      if (version)
-        job.wanted.push_back(creation_of(name, type, *version, first_level_));
-      else if (!node_.services.contains(name))
-        not_made(name, version.status());
+  late_.is_asking = true;
+  std::vector<std::string> types(pending_->types.begin(), pending_->types.end());
+  types.emplace_back(rsm::kLevelType);
+  offers_.ask(std::move(types), kFirstPatienceNs, Offers::Absent::wait,
+              [this, attempt = late_.attempt](const OffersByType& offers, Mono) {
+                if (attempt == late_.attempt && pending_) late_members_reported(offers);
+              });
+}
+
+void Services::late_members_reported(const OffersByType& offers) {
+  const MemberOffers& members = offers.at(rsm::kLevelType);
+  late_.silent_rounds = has_unreachable(members) ? 0 : late_.silent_rounds + 1;
+  let_clients_wait(!has_unreachable(members) || node_.now - node_.serving_since < kClientsWaitNs);
+  if (!node_.serving() || (has_silent(members) && late_.silent_rounds < kSilentRoundsMax)) {
+    late_.is_asking = false;
+    return;
+  }
+  first_level_ = raise_level(members);
+  ApplyTryServices job{kLateServices, {}};
+  for (const std::string& type : pending_->types) {
+    const std::string name = name_for(type);
+    const bool exists = node_.services.contains(name);
+    if (!exists && node_.services_changed) continue;  // it may have been dropped
+    const Result<uint32_t> version = version_for(name, type, offers.at(type));
+    if (version) {
+      job.wanted.push_back(creation_of(name, type, *version, first_level_));
+      late_.on_trial.insert(name);
+    } else if (!exists) {
+      not_made(name, version.status());
     }
-    node_.out.apply.push_back(std::move(job));
-  };
-  offers_.ask(std::move(types), kFirstPatienceNs, Offers::Absent::wait, reported);
+  }
+  if (job.wanted.empty()) return proposals_.add(rsm::CloseSession{pending_->session});
+  node_.out.apply.push_back(std::move(job));
 }
 
 void Services::tried_late(const ServicesTried& done) {
-  if (!node_.serving() || node_.view.term != late_term_) return;
+  if (!node_.serving()) late_ = {late_.attempt + 1};  // turn() starts over
+  if (!pending_ || late_.on_trial.empty()) return;
   for (const auto& [op, status] : done.tried) {
     if (const auto made = node_.services.find(op.name); made != node_.services.end()) {
       const rsm::ServiceInfo& service = made->second;
@@ -288,10 +384,13 @@ void Services::tried_late(const ServicesTried& done) {
       not_made(op.name, check_level(node_, rsm::kLevelServices));
     } else if (op.apart && !done.in_own_process) {
       node_.out.apart.push_back({ServiceNum(), ApplyTryServices{kLateServices, {op}, true}});
+      continue;
     } else {
       proposals_.add(op);
     }
+    late_.on_trial.erase(op.name);
   }
+  if (late_.on_trial.empty()) proposals_.add(rsm::CloseSession{pending_->session});
 }
 
 void Services::tried(ServicesTried&& done) {
@@ -305,7 +404,8 @@ void Services::tried(ServicesTried&& done) {
   Creation* creation = creations_.find(done.token);
   if (creation == nullptr || done.tried.empty()) return;
   auto& [op, status] = done.tried.front();
-  if (status.is_ok() && op.apart) status = check_level(node_, rsm::kLevelServices);
+  if (status.is_ok() && op.apart && creation->level < rsm::kLevelServices)
+    status = check_level(node_, rsm::kLevelServices);
   if (status.is_ok() && op.apart) status = check_descriptors(op);
   if (status.is_ok() && op.apart && !done.in_own_process)
     return node_.out.apart.push_back({ServiceNum(), ApplyTryServices{done.token, {op}, true}});

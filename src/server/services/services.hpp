@@ -3,11 +3,14 @@
 
 #include <map>
 #include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "server/core/waiting_calls.hpp"
 #include "server/services/offers.hpp"
+#include "server/sessions/pending_bootstrap.hpp"
 #include "server/sessions/proposals.hpp"
 
 namespace raftcs::server {
@@ -31,9 +34,15 @@ class Services {
   Mono next() const { return held_.empty() ? Mono::never() : held_until_; }
   void tried(ServicesTried&& done);
   void created(const rsm::ServiceCreated& created);
+  void restored(const std::vector<rsm::SessionInfo>& sessions);
+  void sessions_changed(const rsm::ApplyOutput& output);
   void answer_lists();  // of plugins, with what is known
 
  private:
+  struct Creation;
+  bool is_new_cluster() const;  // and below the highest level
+  uint32_t raise_level(const MemberOffers& members);
+  Result<rsm::CreateService> plan(Creation* creation, const OffersByType& offers);
   rsm::CreateService creation_of(const std::string& name, const std::string& type, uint32_t version,
                                  uint32_t level) const;
   bool runs_apart(const std::string& type, uint32_t level) const;
@@ -43,7 +52,10 @@ class Services {
                                const MemberOffers& offers);
   void tried_first(ServicesTried& done);
   void propose_first();
+  void record_pending(const std::set<std::string>& types);
+  void let_clients_wait(bool wait);
   void await_late_members();
+  void late_members_reported(const OffersByType& offers);
   void tried_late(const ServicesTried& done);
   void not_made(const std::string& name, const Status& why);
   std::string plugins_json() const;
@@ -62,15 +74,23 @@ class Services {
     std::string name, type;
     Stage stage = Stage::early;
     std::string not_asked;  // members that may lack its plugin
+    uint32_t level = 1;     // in force when it is applied
   };
   WaitingCalls<Creation> creations_;
   std::vector<rsm::CreateService> held_;  // first ones that are proposed with those apart
   Mono held_until_;
-  WaitingCalls<> lists_;           // of plugins
-  uint32_t first_level_ = 1;       // at which a new cluster makes its first services
-  bool has_late_members_ = false;  // initial members that had not started by then
-  std::map<std::string, std::string> unfinished_;  // first services that await them, with types
-  Term late_term_;  // in which they arrived; another term may have lost the raised level
+  WaitingCalls<> lists_;      // of plugins
+  uint32_t first_level_ = 1;  // at which a new cluster makes its first services
+  // Set if an initial member had not started by then: the types to record with `held_`.
+  std::optional<std::set<std::string>> unfinished_;
+  std::optional<PendingBootstrap> pending_;  // as applied
+  // This leader's attempt to finish it.
+  struct Late {
+    uint64_t attempt = 0;
+    bool is_asking = false;      // stays set once the members have reported
+    uint32_t silent_rounds = 0;  // in a row, with all members reachable
+    std::set<std::string> on_trial{};
+  } late_;
 };
 
 }  // namespace raftcs::server

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "membership_fixture.hpp"
+#include "raftcs_plugin.hpp"
 #include "server/services/levels.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -102,6 +103,14 @@ TEST_F(ServiceChangesTest, OnlySoManyWait) {  // kChangesMax, kRaisesMax
   EXPECT_EQ(refused("level_raise", "{}", 70), 6u);
 }
 
+struct Decoupled : raftcs_sm::StateMachine {
+  static constexpr raftcs_sm::Type kType{.id = "org.test.apart"};
+  void apply(const raftcs_sm::Command&, raftcs_sm::Answer&) override {}
+  void query(const raftcs_sm::Query&, raftcs_sm::Answer&) override {}
+  std::unique_ptr<raftcs_sm::Snapshot> snapshot() override { return nullptr; }
+  void restore(uint32_t, raftcs_sm::Reader&) override {}
+};
+
 TEST(LevelsTest, ANewClusterGetsItWhenItsLastMemberIsThere) {
   NodeHarness c(3, [](server::Options& o) { o.auto_services = true; });
   c.kill(3);
@@ -122,6 +131,35 @@ TEST(LevelsTest, ANewClusterGetsItWhenItsLastMemberIsThere) {
   c.start(3);
   c.run(11 * kNsPerSecond);  // kAskSilentAgainNs
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(level(id), rsm::kLevelMax) << id;
+}
+
+TEST(LevelsTest, AnyLeaderFinishesTheBootstrapAndClientsLearnWhyItWaits) {
+  NodeHarness c(3, [](server::Options& o) { o.auto_services = true; },
+                {raftcs_sm::type_of<Decoupled>()});
+  c.kill(3);
+  c.run(10 * kNsPerSecond);
+  const uint64_t first = c.wait_for_leader();
+  c.kill(first);
+  c.start(first);
+  c.run(5 * kNsPerSecond);
+  const uint64_t leader = c.wait_for_leader();
+  const auto query = [&] {
+    TestClient client(c, leader);
+    client.send(wire::Query{0, 1, "apart", {}, wire::Consistency::stale});
+    c.run(100 * kMs);
+    return client.last<wire::QueryResponse>().value().status;
+  };
+  EXPECT_EQ(query(), RAFTCS_ERR_BUSY);
+  c.run(40 * kNsPerSecond);  // kClientsWaitNs
+  EXPECT_EQ(query(), RAFTCS_ERR_NOT_FOUND);
+  c.start(3);
+  c.run(3 * kNsPerSecond);
+  EXPECT_EQ(query(), RAFTCS_OK);
+  for (uint64_t id = 1; id <= 3; ++id) {
+    EXPECT_EQ(json::parse(c.admin(id, "status").json).at("level"), rsm::kLevelMax);
+    EXPECT_EQ(json::parse(c.admin(id, "services").json).back().at("apart"), true);
+    EXPECT_EQ(json::parse(c.admin(id, "sessions").json).size(), 0u);
+  }
 }
 
 // The services that a new cluster makes by itself are made where there is none.

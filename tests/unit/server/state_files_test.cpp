@@ -427,7 +427,7 @@ TEST(StateFiles, NeedAServiceApart) {
   };
   const server::AdminResult early = create();
   EXPECT_EQ(early.status.code(), RAFTCS_ERR_BAD_STATE);
-  EXPECT_NE(early.status.text().find("raftcs level raise"), std::string::npos)
+  EXPECT_NE(early.status.text().find("member 3 is unreachable"), std::string::npos)
       << early.status.text();
   EXPECT_EQ(cluster.admin(leader, "services").json.find("org.test.apart"), std::string::npos);
   cluster.start(3);

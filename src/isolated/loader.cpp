@@ -65,8 +65,7 @@ Result<plugin::LoadedPlugin> Loader::load_for(Purpose purpose, const std::string
                                               const raftcs_host_t* host,
                                               const plugin::AcceptType& accept,
                                               std::shared_ptr<sys::Descriptor> opened) {
-  RCS_ASSIGN(mark,
-             plugin::check_file(opened ? "/proc/self/fd/" + std::to_string(opened->get()) : path));
+  RCS_ASSIGN(mark, opened ? plugin::check_file(*opened) : plugin::check_file(path));
   const auto before = refused_.find(path);
   if (before != refused_.end() && before->second.mark == mark &&
       sys::mono_now() < before->second.again)

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "plugin/embedded_type.hpp"
 #include "sys/clock.hpp"
 
 namespace raftcs::isolated {
@@ -27,7 +28,7 @@ bool is_program(const fs::path& path) { return ::access(path.c_str(), X_OK) == 0
 
 Result<std::string> find_host() {
   std::error_code ec;
-  std::vector<fs::path> folders{fs::read_symlink("/proc/self/exe", ec).parent_path()};
+  std::vector<fs::path> folders{fs::path(plugin::executable_path()).parent_path()};
   Dl_info library{};
   if (::dladdr(reinterpret_cast<const void*>(&find_host), &library) != 0) {
     const fs::path folder = fs::canonical(library.dli_fname, ec).parent_path();
@@ -48,7 +49,7 @@ Result<std::string> find_host() {
 }
 
 Status Launch::check_file() const {
-  const auto now = plugin::mark_of("/proc/self/fd/" + std::to_string(file->get()));
+  const auto now = plugin::mark_of(*file);
   if (now && *now == mark) return Status::ok();
   return {RAFTCS_ERR_PLUGIN_FAILED,
           "the file " + name +

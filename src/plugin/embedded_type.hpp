@@ -14,6 +14,9 @@ struct EmbeddedType {
   std::string program{};  // name of the program that serves it over channels; empty: native code
 };
 
+// The path of this process's executable. Without /proc, it is the path that exec was given.
+std::string executable_path();
+
 struct CodeFile {
   std::string path;  // for stat
   std::string name;  // for messages

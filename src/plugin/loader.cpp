@@ -40,15 +40,23 @@ FileMark mark_from(const struct stat& st) {
           st.st_mtim.tv_nsec};
 }
 
-}  // namespace
-
-Result<FileMark> check_file(const std::string& path) {
-  struct stat st;
-  if (stat(path.c_str(), &st) != 0)
-    return refuse(std::string("it cannot be opened: ") + std::strerror(errno));
+Result<FileMark> check_stat(int result, const struct stat& st) {
+  if (result != 0) return refuse(std::string("it cannot be opened: ") + std::strerror(errno));
   if (!S_ISREG(st.st_mode)) return refuse("it is not a regular file");
   if ((st.st_mode & S_IWOTH) != 0) return refuse("it is world-writable");
   return mark_from(st);
+}
+
+}  // namespace
+
+Result<FileMark> check_file(const std::string& path) {
+  struct stat st {};
+  return check_stat(stat(path.c_str(), &st), st);
+}
+
+Result<FileMark> check_file(const sys::Descriptor& file) {
+  struct stat st {};
+  return check_stat(fstat(file.get(), &st), st);
 }
 
 Status check_exports(const std::string& path) {
@@ -224,6 +232,12 @@ Result<LoadedPlugin> load_plugin(const std::string& path, const raftcs_host_t* h
 std::optional<FileMark> mark_of(const std::string& path) {
   struct stat st;
   if (stat(path.c_str(), &st) != 0) return std::nullopt;
+  return mark_from(st);
+}
+
+std::optional<FileMark> mark_of(const sys::Descriptor& file) {
+  struct stat st {};
+  if (fstat(file.get(), &st) != 0) return std::nullopt;
   return mark_from(st);
 }
 

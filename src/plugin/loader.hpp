@@ -65,10 +65,12 @@ class ApartLoader {
 
 // A regular file that not everybody may write to.
 Result<FileMark> check_file(const std::string& path);
+Result<FileMark> check_file(const sys::Descriptor& file);
 // Step 2 of load_plugin().
 Status check_exports(const std::string& path);
 // Of what is there now; nothing: there is no such file.
 std::optional<FileMark> mark_of(const std::string& path);
+std::optional<FileMark> mark_of(const sys::Descriptor& file);
 void unload_plugin(const LoadedPlugin& plugin);  // deinit; the code stays mapped
 
 }  // namespace raftcs::plugin

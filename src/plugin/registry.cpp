@@ -167,12 +167,16 @@ bool Registry::runs_in_process(const LoadedPlugin& plugin) const {
 // Loads the very file that was inspected. By its name where possible, for $ORIGIN.
 Result<LoadedPlugin> Registry::load_in_process(const LoadedPlugin& inspected,
                                                const AcceptType& accept) {
+  if (mark_of(*inspected.opened) != inspected.mark)
+    return Status(RAFTCS_ERR_PLUGIN_LOAD,
+                  "it was modified after its inspection; rename a new file over it");
   std::string path = inspected.path;
   if (mark_of(path) != inspected.mark)
     path = "/proc/self/fd/" + std::to_string(inspected.opened->get());
-  if (mark_of(path) != inspected.mark)
+  if (!mark_of(path))
     return Status(RAFTCS_ERR_PLUGIN_LOAD,
-                  "it was modified after its inspection; rename a new file over it");
+                  "it was replaced after its inspection, and without /proc the old file cannot be "
+                  "loaded; restart the node");
   RCS_ASSIGN(plugin, load_plugin(path, &host_, accept, inspected.path));
   plugin.path = inspected.path;
   plugin.file = inspected.file;

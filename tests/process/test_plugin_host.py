@@ -12,6 +12,7 @@ from unittest import mock
 
 import ports
 import support
+from test_late_member import TALLY, TALLY_ENVIRONMENT
 
 NOISY = os.path.join(support.BUILD, 'plugins-hostile', 'noisy.so')
 INLINE = ('plugins.in_node=*',)
@@ -123,6 +124,28 @@ class Resources(unittest.TestCase):
             status = json.loads(cluster.must('-o', 'json', 'status'))
             self.assertEqual(status['health'], 'ok')
             self.assertNotIn('the checkpoint of', server.text())
+
+    @unittest.skipUnless(can_mount(), 'a mount namespace needs root')
+    def test_plugins_run_without_proc(self) -> None:
+        cluster = support.Cluster(1, plugins=('kv.so', 'sql.so'))
+        program = pathlib.Path(cluster.plugins, 'tally.run')
+        program.write_text(TALLY, encoding='utf-8')
+        program.chmod(0o755)
+        server = cluster.servers[1]
+        script = 'mount -t tmpfs none /proc && exec "$@"'
+        server.arguments = [*OWN_MOUNTS, 'sh', '-c', script, 'sh', *server.arguments]
+        # The dynamic linker needs /proc for $ORIGIN.
+        with mock.patch.dict(os.environ, LD_LIBRARY_PATH=support.BUILD, **TALLY_ENVIRONMENT):
+            with cluster:
+                cluster.must('kv', 'put', 'a', '1')
+                cluster.must('sql', 'create table t(a)')
+                self.assertEqual(cluster.must('invoke', 'tally', 'add', '2'), '2\n')
+                server = add_noisy(cluster)
+                self.assertEqual(ask(cluster, 'hello'), 'hello')
+                self.assertFalse(has_loaded(server))
+                server.stop()
+                server.start()
+                self.assertEqual(cluster.must('invoke', 'tally', 'add', '3'), '5\n')
 
 
 if __name__ == '__main__':

@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/auxv.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -50,10 +51,13 @@ double cpu_seconds_with_children(pid_t pid) {
 double cpu_seconds_self() { return cpu_seconds(getpid()); }
 
 std::string self_path() {
-  char path[4096];
-  ssize_t size = readlink("/proc/self/exe", path, sizeof path);
-  if (size <= 0) throw Failure(kFailed, "cannot find this program's own file");
-  return {path, static_cast<size_t>(size)};
+  std::error_code error;
+  std::filesystem::path path = std::filesystem::read_symlink("/proc/self/exe", error);
+  // NOLINTNEXTLINE(performance-no-int-to-ptr)
+  const auto* started_as = reinterpret_cast<const char*>(getauxval(AT_EXECFN));
+  if (error && started_as != nullptr) path = std::filesystem::canonical(started_as, error);
+  if (error) throw Failure(kFailed, "cannot find this program's own file");
+  return path;
 }
 
 namespace {

@@ -36,6 +36,7 @@ constexpr char kUsage[] =
     "raftcs-plugin-host is started by a raftcs node, for out-of-process state machines\n"
     "(the setting plugins.isolated, and *.run files in the plugins directory):\n"
     "  raftcs-plugin-host ADDRESS PATH NODE_PID MEMORY_BYTES\n";
+constexpr int kFileDescriptor = 3;
 constexpr char kFile[] = "/proc/self/fd/3";
 constexpr int kFirstUnwanted = 4;
 constexpr int kFailed = 1, kWrongUse = 2;
@@ -70,7 +71,7 @@ void end_group_with(pid_t node) {
 const char* name_of_file(const char* path) {
   struct stat opened {};
   struct stat named {};
-  const bool is_same = stat(kFile, &opened) == 0 && stat(path, &named) == 0 &&
+  const bool is_same = fstat(kFileDescriptor, &opened) == 0 && stat(path, &named) == 0 &&
                        opened.st_dev == named.st_dev && opened.st_ino == named.st_ino;
   return is_same ? path : kFile;
 }
@@ -118,6 +119,10 @@ int main(int argc, char** argv) {
   leave_stopping_to_the_node();
   bound_memory(std::strtoull(argv[4], nullptr, 10));
   if (std::strcmp(address, "--probe") == 0) probe(path);
+  if (access(name_of_file(path), F_OK) != 0) {
+    std::fputs("its file was replaced, and without /proc the old one cannot be run\n", stderr);
+    return kFailed;
+  }
   if (is_program(path)) {
     end_group_with(node);
     prctl(PR_SET_THP_DISABLE, 0, 0, 0, 0);  // it would keep what daemon/huge_pages.cpp has set

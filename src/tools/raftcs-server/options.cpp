@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "common/process.hpp"
 #include "raftcs-server/log.hpp"
 
 namespace tools {
@@ -68,7 +69,7 @@ void check_needed(const raftcs::Config& config) {
 // The plugins that were installed with this program; in a build folder there are none.
 std::string installed_plugins() {
   std::error_code problem;
-  const auto program = std::filesystem::read_symlink("/proc/self/exe", problem);
+  const std::filesystem::path program = self_path();
   const auto folder = (program.parent_path() / RAFTCS_PLUGINS_FROM_BIN).lexically_normal();
   return std::filesystem::is_directory(folder, problem) ? folder.string() : std::string();
 }

@@ -80,6 +80,52 @@ TEST_F(Skips, NotAfterAMemberWasRemoved) {
   expect_needs_force("membership has changed");
 }
 
+// The command "set" starts a timer that pushes to its sender, and "fail" throws.
+class Reminder : public raftcs_sm::StateMachine {
+ public:
+  static constexpr raftcs_sm::Type kType{.id = "org.test.apart", .timers = true};
+  void apply(const raftcs_sm::Command& c, raftcs_sm::Answer&) override {
+    if (c.data == "fail") throw std::runtime_error("it fails");
+    if (c.data != "set") return;
+    due_ = c.time_ns + 200 * kMs;
+    session_ = c.session;
+  }
+  void query(const raftcs_sm::Query&, raftcs_sm::Answer&) override {}
+  int64_t next_timer_ns() override { return due_; }
+  void timer(const raftcs_sm::Timer&, raftcs_sm::Answer& answer) override {
+    due_ = INT64_MAX;
+    answer.push(session_, "due");
+  }
+  std::unique_ptr<raftcs_sm::Snapshot> snapshot() override { return nullptr; }
+  void restore(uint32_t, raftcs_sm::Reader&) override {}
+
+ private:
+  int64_t due_ = INT64_MAX;
+  uint64_t session_ = 0;
+};
+
+class SkipsWithATimer : public Skips {
+  void SetUp() override { start(3, raftcs_sm::type_of<Reminder>()); }
+};
+
+TEST_F(SkipsWithATimer, ItsPushArrivesAlthoughItsEntryIsSkipped) {
+  submit("set");
+  // With the pipeline full, the tick and the failing command share the next entry.
+  for (uint64_t node = 1; node <= 3; ++node) c().hold_log(node);
+  for (size_t n = 0; n < c().options(1).bounds.pipelined_batches; ++n) submit();
+  c().run(200 * kMs);
+  entry_ = submit("fail");
+  for (uint64_t node = 1; node <= 3; ++node) c().hold_log(node, false);
+  c().run(kNsPerSecond);
+  ASSERT_TRUE(client_->all<wire::Push>().empty());
+  ASSERT_TRUE(skip().is_ok());
+  c().run(3 * kNsPerSecond);
+  EXPECT_EQ(client_->all<wire::Push>().size(), 1u);
+  EXPECT_EQ(status(first_)["counters"]["ticks"], 1);
+  reboot(first_);
+  expect_healthy({1, 2, 3}, "");
+}
+
 TEST_F(Skips, TheWriterLearnsThatItsCommandWasSkipped) {
   fail_on({1, 2, 3});
   ASSERT_TRUE(skip().is_ok());

@@ -3,6 +3,7 @@
 
 #include "net/endpoint.hpp"
 #include "server/core/admin_json.hpp"
+#include "server/core/library_record.hpp"
 #include "server/monitor/prometheus.hpp"
 #include "server/real_server.hpp"
 #include "server/recovery/index_jump.hpp"
@@ -158,6 +159,8 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   environment.wall_offset_ns = sys::wall_offset_ns;
   environment.process_stats = sys::process_stats;
   if (runs_services_) RCS_TRY(watch_calls(&environment, &image));
+  RCS_ASSIGN(libraries, read_known_libraries(*fs_, options_.data_dir));
+  options_.known_libraries = std::move(libraries);
   node_ = std::make_unique<Node>(options_, dir_->identity(), std::move(image), environment,
                                  sys::mono_now());
   node_->set_access(security_.allows);

@@ -14,6 +14,7 @@
 #include "storage/reseed_mark.hpp"
 #include "storage/scrub.hpp"
 #include "storage/shared_mark.hpp"
+#include "storage/skips.hpp"
 #include "storage/snapshot_files.hpp"
 #include "storage/witness_dir.hpp"
 
@@ -185,6 +186,7 @@ Result<std::unique_ptr<DataDir>> DataDir::open(sys::FileSystem& fs, const std::s
     RCS_TRY(fs.sync_directory(path));
   }
   if (identity.witness) return open_witness(fs, path, identity, std::move(lock), notes);
+  RCS_TRY(read_skips(fs, path).status());  // without them, the log replays to another state
   auto dir = std::make_unique<DataDirFiles>(fs, path, options, identity, std::move(lock));
   RCS_TRY(dir->open(notes));
   return std::unique_ptr<DataDir>(std::move(dir));

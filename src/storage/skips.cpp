@@ -3,23 +3,25 @@
 
 #include <charconv>
 
-#include "storage/identity_file.hpp"
 #include "storage/record.hpp"
+#include "storage/text_file.hpp"
 
 namespace raftcs::storage {
 namespace {
 
-constexpr size_t kSkipsBytesMax = 1 << 20;
+// Earlier releases read a skip of entry 0, which does not exist. If they add a skip, that line
+// comes first, so the file has no checksum.
+constexpr std::string_view kSkipsLabel = "0 crc32c ";
 
 }  // namespace
 
 Result<Skips> read_skips(sys::FileSystem& fs, const std::string& directory) {
   const std::string path = join_path(directory, kSkipsName);
-  RCS_ASSIGN(there, fs.exists(path));
+  RCS_ASSIGN(file, read_text_file(fs, path, kSkipsLabel));
+  if (file.state == TextFile::State::corrupt)
+    return {RAFTCS_ERR_CORRUPT, path + ": the list of skipped calls is corrupt"};
   Skips skips;
-  if (!there) return skips;
-  RCS_ASSIGN(bytes, read_small_file(fs, path, kSkipsBytesMax));
-  std::string_view text = bytes.view();
+  std::string_view text = file.text;
   while (!text.empty()) {
     const std::string_view line = text.substr(0, text.find('\n'));
     uint64_t index = 0;
@@ -28,7 +30,7 @@ Result<Skips> read_skips(sys::FileSystem& fs, const std::string& directory) {
     if (read.ec != std::errc() || end - read.ptr < 2 || *read.ptr != ' ' ||
         line.size() == text.size())
       return {RAFTCS_ERR_CORRUPT, path + " has a line that is not ENTRY SERVICE"};
-    skips.emplace(Index(index), std::string(read.ptr + 1, end));
+    if (index != 0) skips.emplace(Index(index), std::string(read.ptr + 1, end));
     text.remove_prefix(line.size() + 1);
   }
   return skips;
@@ -37,7 +39,7 @@ Result<Skips> read_skips(sys::FileSystem& fs, const std::string& directory) {
 Status write_skips(sys::FileSystem& fs, const std::string& directory, const Skips& skips) {
   std::string text;
   for (const auto& [index, service] : skips) text += to_string(index) + " " + service + "\n";
-  RCS_TRY(replace_file(fs, join_path(directory, kSkipsName), Bytes::copy(text)));
+  RCS_TRY(write_text_file(fs, join_path(directory, kSkipsName), text, kSkipsLabel));
   return fs.sync_directory(directory);
 }
 

@@ -4,14 +4,15 @@
 
 #include <sstream>
 
-#include "storage/identity_file.hpp"
+#include "storage/text_file.hpp"
 
 namespace raftcs::server {
 namespace {
 
 // Release 64bdd57 reads only the first file, and at most 64 bytes of it.
 constexpr char kDiffersName[] = "differs", kVotesName[] = "votes";
-constexpr size_t kAuditFileBytesMax = 128 * (wire::kOverruledMax + 1);
+// Release eb4dfb2a ignores a line "own" that does not repeat the first file.
+constexpr std::string_view kVotesLabel = "own 0 0 0 0 0 ";
 
 void write_replies(std::ostream& out, const wire::ReplyDigest& replies) {
   out << std::to_string(replies.entry.value) << ' ' << std::to_string(replies.part) << ' '
@@ -22,21 +23,30 @@ std::istream& read_replies(std::istream& in, wire::ReplyDigest* replies) {
   return in >> replies->entry.value >> replies->part >> replies->digest;
 }
 
+std::optional<AuditRecord> parse_votes(const std::string& text) {
+  AuditRecord record;
+  std::istringstream in(text);
+  for (std::string kind; in >> kind;) {
+    AuditRecord::Divergence line;
+    read_replies(in, &line.expected) >> line.expected.term.value;
+    if (kind == "majority" && in)
+      record.overruled.push_back(line.expected);
+    else if (kind == "own" && in >> line.vote >> line.tainted_to.value)
+      record.divergence = line;
+    else
+      return std::nullopt;
+  }
+  return record;
+}
+
 }  // namespace
 
 // An empty text removes the file.
-Status DivergenceRecord::store(const char* name, const std::string& text) {
+Status DivergenceRecord::store(const char* name, const std::string& text, std::string_view label) {
   const std::string path = where_.path(name);
-  if (!text.empty()) return storage::replace_file(fs_, path, Bytes::copy(text));
+  if (!text.empty()) return storage::write_text_file(fs_, path, text, label);
   RCS_ASSIGN(exists, fs_.exists(path));
   return exists ? fs_.remove(path) : Status::ok();
-}
-
-Result<std::optional<std::string>> DivergenceRecord::load(const char* name) const {
-  RCS_ASSIGN(exists, fs_.exists(where_.path(name)));
-  if (!exists) return std::optional<std::string>();
-  RCS_ASSIGN(bytes, storage::read_small_file(fs_, where_.path(name), kAuditFileBytesMax));
-  return std::optional(bytes.str());
 }
 
 void DivergenceRecord::write() {
@@ -53,38 +63,48 @@ void DivergenceRecord::write() {
     write_replies(votes << "majority ", verdict);
     votes << ' ' << to_string(verdict.term) << '\n';
   }
-  if (store(kVotesName, votes.str()).is_ok() && store(kDiffersName, differs.str()).is_ok() &&
+  if (store(kVotesName, votes.str(), kVotesLabel).is_ok() &&
+      store(kDiffersName, differs.str(), storage::kChecksumLabel).is_ok() &&
       fs_.sync_directory(where_.directory).is_ok())
     unwritten_.reset();
 }
 
-Result<AuditRecord> DivergenceRecord::recall() const {
+// A corrupt verdict must never reach the other members. They repeat the verdicts that are lost.
+Result<AuditRecord> DivergenceRecord::recall() {
+  using State = storage::TextFile::State;
   if (unwritten_) return *unwritten_;
-  const auto corrupt = [this](const char* name) {
-    return Status(RAFTCS_ERR_CORRUPT, where_.path(name) + " is corrupt: remove it if this member " +
-                                          "has the same plugin file as the others");
-  };
+  RCS_ASSIGN(differs, storage::read_text_file(fs_, where_.path(kDiffersName)));
+  RCS_ASSIGN(votes, storage::read_text_file(fs_, where_.path(kVotesName), kVotesLabel));
   AuditRecord record;
-  RCS_ASSIGN(differs, load(kDiffersName));
-  if (differs) {
-    std::istringstream in(*differs);
-    record.divergence = AuditRecord::Divergence{};
-    if (!read_replies(in, &record.divergence->expected)) return corrupt(kDiffersName);
+  if (auto parsed = parse_votes(votes.text))
+    record = std::move(*parsed);
+  else
+    votes.state = State::corrupt;
+
+  AuditRecord::Divergence noted;
+  if (std::istringstream in(differs.text); differs.state == State::missing) {
+    record.divergence.reset();
+  } else if (!read_replies(in, &noted.expected)) {
+    differs.state = State::corrupt;
+    if (!record.divergence)
+      return Status(RAFTCS_ERR_CORRUPT, where_.path(kDiffersName) +
+                                            " is corrupt: remove it if this member has the " +
+                                            "same plugin file as the others");
+  } else {
+    // Without the line "own", any checkpoint since the divergence may be wrong.
+    if (votes.state == State::corrupt) noted.tainted_to = Index(UINT64_MAX);
+    wire::ReplyDigest repeated = record.divergence.value_or(noted).expected;
+    repeated.term = {};
+    if (!record.divergence || repeated != noted.expected) record.divergence = noted;
   }
-  RCS_ASSIGN(votes, load(kVotesName));
-  std::istringstream in(votes.value_or(""));
-  for (std::string kind; in >> kind;) {
-    AuditRecord::Divergence line;
-    read_replies(in, &line.expected);
-    const bool is_noted = record.divergence && record.divergence->expected == line.expected;
-    in >> line.expected.term.value;
-    if (kind == "majority" && in)
-      record.overruled.push_back(line.expected);
-    else if (kind != "own" || !(in >> line.vote >> line.tainted_to.value))
-      return corrupt(kVotesName);
-    else if (is_noted)
-      record.divergence = line;
+
+  for (const auto& [name, state] :
+       {std::pair(+kDiffersName, differs.state), std::pair(+kVotesName, votes.state)}) {
+    if (state == State::corrupt && warn_)
+      warn_(where_.path(name) + " is corrupt and is rewritten; check the disk");
+    if (state == State::corrupt || state == State::unchecked) unwritten_ = record;
   }
+  write();
   return record;
 }
 

@@ -6,7 +6,10 @@
 // Threads: the service's worker thread.
 #pragma once
 
+#include <functional>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include "files/paths.hpp"
 #include "server/core/audit_record.hpp"
@@ -15,19 +18,22 @@ namespace raftcs::server {
 
 class DivergenceRecord {
  public:
-  DivergenceRecord(sys::FileSystem& fs, files::Where where) : fs_(fs), where_(std::move(where)) {}
+  using Warn = std::function<void(const std::string& text)>;
+  DivergenceRecord(sys::FileSystem& fs, files::Where where, Warn warn = {})
+      : fs_(fs), where_(std::move(where)), warn_(std::move(warn)) {}
 
   void note(const AuditRecord& record) { unwritten_ = record; }
   // If the disk fails, a later call writes the record.
   void write();
-  Result<AuditRecord> recall() const;
+  // Rewrites a file that is corrupt or has no checksum.
+  Result<AuditRecord> recall();
 
  private:
-  Status store(const char* name, const std::string& text);
-  Result<std::optional<std::string>> load(const char* name) const;
+  Status store(const char* name, const std::string& text, std::string_view label);
 
   sys::FileSystem& fs_;
   const files::Where where_;
+  const Warn warn_;
   std::optional<AuditRecord> unwritten_;
 };
 

@@ -6,24 +6,21 @@
 #include <utility>
 #include <vector>
 
-#include "storage/identity_file.hpp"
 #include "storage/record.hpp"
+#include "storage/text_file.hpp"
 
 namespace raftcs::server {
 namespace {
 
 constexpr size_t kPassedMax = 1000;  // files: then the next start begins anew
-constexpr size_t kPassedBytesMax = 1 << 16;
 
 }  // namespace
 
 PluginTrials::PluginTrials(sys::FileSystem& fs, const std::string& directory)
     : fs_(fs), path_(storage::join_path(directory, kPassedName)) {
-  const auto there = fs.exists(path_);
-  if (!there || !*there) return;
-  const auto bytes = storage::read_small_file(fs, path_, kPassedBytesMax);
-  if (!bytes) return;
-  const std::string_view text = bytes->view();
+  const auto file = storage::read_text_file(fs, path_);
+  if (!file) return;
+  const std::string_view text = file->text;
   const char* const end = text.data() + text.size();
   for (const char* at = text.data(); at < end;) {
     uint64_t mark = 0;
@@ -73,7 +70,7 @@ void PluginTrials::save() {
     char digits[16];
     text.append(digits, std::to_chars(digits, digits + sizeof digits, mark, 16).ptr) += '\n';
   }
-  (void)storage::replace_file(fs_, path_, Bytes::copy(text));
+  (void)storage::write_text_file(fs_, path_, text);
 }
 
 }  // namespace raftcs::server

@@ -13,9 +13,10 @@ void ServiceHome::begins(plugin::Edition leaders, Index stored, EnginePlan engin
   engines_ = std::move(engines);
   verdict_ = EngineVerdict::Kind::runs;
   // A record that was a wrong guess would reject the right plugin for ever.
+  const plugin::Edition& expected = engines_.writer.version.empty() ? leaders_ : engines_.writer;
   if (is_guess_ && recorded_ && engines_.changes.empty() &&
       plugin::are_unlike(library_of(*recorded_, recorded_->apply_version_max),
-                         library_of(leaders_, recorded_->apply_version_max)))
+                         library_of(expected, recorded_->apply_version_max)))
     (void)home_.fs->remove(home_.where.path(kLibraryRecordName));
   runs_ = {};
   apply_version_ = 0;
@@ -39,6 +40,7 @@ Status ServiceHome::before(const raft::Entry& work) {
     }
   }
   if (!has_command) return Status::ok();
+  has_new_command_ = has_new_command_ || work.index > stored_;
   const Status recorded = record(work.index);
   return work.index <= stored_ ? Status::ok() : recorded;  // old data opens on a full disk too
 }
@@ -46,6 +48,28 @@ Status ServiceHome::before(const raft::Entry& work) {
 Status ServiceHome::note_library() {
   RCS_TRY(record({}));
   is_guess_ = false;
+  // New commands need a leader, and with a leader no checkpoint precedes the members' verdict.
+  if (is_assumed_ && has_new_command_ && recorded_)
+    is_assumed_ = !write_library_record(*home_.fs, home_.where, *recorded_).is_ok();
+  return Status::ok();
+}
+
+void ServiceHome::warn(const std::string& text) {
+  host()->log(host(), RAFTCS_LOG_WARNING, text.data(), text.size());
+}
+
+// A corrupt record counts as missing, so it is written again and compared with the other members'.
+Status ServiceHome::load_record() {
+  RCS_ASSIGN(stored, load_library_record(*home_.fs, home_.where));
+  recorded_ = stored.edition;
+  is_assumed_ = stored.is_assumed;
+  const std::string path = home_.where.path(kLibraryRecordName);
+  if (stored.is_corrupt) {
+    warn(path + " is corrupt and is discarded; check the disk");
+    return home_.fs->remove(path);
+  }
+  if (stored.lacks_checksum)  // the old file still serves if the disk is full
+    (void)write_library_record(*home_.fs, home_.where, *recorded_, is_assumed_);
   return Status::ok();
 }
 
@@ -53,16 +77,17 @@ Status ServiceHome::record(Index at) {
   if (recorded_ && recorded_->apply_version_max >= apply_version_) return Status::ok();
   const std::string own = library_of(runs_, apply_version_);
   if (own.empty() || engines_.in_force() != nullptr) return Status::ok();
-  if (!recorded_ && at && at <= stored_ && !std::exchange(has_warned_, true)) {
+  if (!recorded_) is_assumed_ = at && at <= stored_;
+  if (!recorded_ && is_assumed_ && !std::exchange(has_warned_, true)) {
     const std::string text =
         "the data of a service has no recorded SQLite version; assuming " + own +
         ". If another version wrote it, rows and indexes may now be wrong: kill this server with "
         "SIGKILL, delete " +
         home_.where.path(kLibraryRecordName) + " and start it with the original " + file_;
-    host()->log(host(), RAFTCS_LOG_WARNING, text.data(), text.size());
+    warn(text);
   }
   plugin::Edition edition{runs_.version, apply_version_};
-  RCS_TRY(write_library_record(*home_.fs, home_.where, edition));
+  RCS_TRY(write_library_record(*home_.fs, home_.where, edition, is_assumed_));
   if (!recorded_) is_guess_ = leaders_.version.empty();
   recorded_ = std::move(edition);
   return Status::ok();
@@ -92,10 +117,9 @@ bool ServiceHome::accepts(uint32_t apply_version) {
   apply_version_ = apply_version;
   const std::string own = library_of(runs_, apply_version);
   if (own.empty()) return true;
-  const auto read = read_library_record(*home_.fs, home_.where);
-  other_library_ = read ? std::string() : read.status().text();
-  if (!read) return false;
-  recorded_ = *read;
+  const Status loaded = load_record();
+  other_library_ = loaded.is_ok() ? std::string() : loaded.text();
+  if (!loaded.is_ok()) return false;
   const EngineVerdict judged = judge_engine(engines_, apply_version, runs_, leaders_, recorded_);
   verdict_ = judged.kind;
   if (verdict_ == EngineVerdict::Kind::runs) return true;

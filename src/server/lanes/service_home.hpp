@@ -28,7 +28,8 @@ class ServiceHome final : public rsm::TypeSource {
       : types_(types),
         supervised_(types.host(), rsm::kSupervisionExtension, &supervision_),
         host_(supervised_.get(), files::kHomeExtension, &home_),
-        difference_(fs, files_of(directory, service)) {
+        difference_(fs, files_of(directory, service),
+                    [this](const std::string& text) { warn(text); }) {
     home_.fs = &fs;
     home_.where = files_of(directory, service);
     home_.bounds = bounds;
@@ -59,6 +60,8 @@ class ServiceHome final : public rsm::TypeSource {
   bool may_run(const std::string& type_id, const raftcs_sm_type_t* type, uint32_t apply_version);
   bool accepts(uint32_t apply_version);
   Status record(Index at);
+  Status load_record();
+  void warn(const std::string& text);
 
   rsm::TypeSource& types_;
   files::Home home_;
@@ -74,6 +77,8 @@ class ServiceHome final : public rsm::TypeSource {
   EnginePlan engines_;
   EngineVerdict::Kind verdict_ = EngineVerdict::Kind::runs;
   bool is_guess_ = false;  // recorded without knowing the leader's library, and no checkpoint since
+  bool is_assumed_ = false;       // see LibraryRecord
+  bool has_new_command_ = false;  // one that was not in the log at startup
   bool has_warned_ = false;
   std::string other_library_;  // why what was found last may not run; empty: it may
 };

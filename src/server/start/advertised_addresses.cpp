@@ -8,15 +8,14 @@
 #include "net/endpoint.hpp"
 #include "raft/membership.hpp"
 #include "storage/healing.hpp"
-#include "storage/identity_file.hpp"
 #include "storage/record.hpp"
+#include "storage/text_file.hpp"
 
 namespace raftcs::server {
 namespace {
 
 constexpr char kName[] = "addresses";
 constexpr char kEnd[] = "end";
-constexpr size_t kFileBytesMax = 64 << 10;
 constexpr size_t kLeftAddressesMax = 8;
 
 Place configured_place(const raft::BootImage& image, NodeId self) {
@@ -63,17 +62,13 @@ Habits parse(const std::string& text) {
   return whose == kEnd ? habits : Habits();
 }
 
-// None: this node is new, or has been started by older releases only.
+// None: this node is new, has been started by older releases only, or the file is corrupt.
 Result<Habits> read_habits(sys::FileSystem& fs, const std::string& directory) {
-  std::string path = storage::join_path(directory, kName);
-  RCS_ASSIGN(there, fs.exists(path));
-  if (!there) {  // set aside with damaged data, perhaps
-    path = storage::join_path(storage::join_path(directory, storage::kDamagedName), kName);
-    RCS_ASSIGN(aside, fs.exists(path));
-    if (!aside) return Habits();
-  }
-  RCS_ASSIGN(bytes, storage::read_small_file(fs, path, kFileBytesMax));
-  return parse(bytes.str());
+  RCS_ASSIGN(file, storage::read_text_file(fs, storage::join_path(directory, kName)));
+  if (file.state != storage::TextFile::State::missing) return parse(file.text);
+  const std::string damaged = storage::join_path(directory, storage::kDamagedName);
+  RCS_ASSIGN(aside, storage::read_text_file(fs, storage::join_path(damaged, kName)));
+  return parse(aside.text);
 }
 
 Status write_habits(sys::FileSystem& fs, const std::string& directory, const Habits& habits) {
@@ -81,7 +76,7 @@ Status write_habits(sys::FileSystem& fs, const std::string& directory, const Hab
   append("clients", habits.clients, &text);
   append("peers", habits.peers, &text);
   text += std::string(kEnd) + '\n';
-  RCS_TRY(storage::replace_file(fs, storage::join_path(directory, kName), Bytes::copy(text)));
+  RCS_TRY(storage::write_text_file(fs, storage::join_path(directory, kName), text));
   return fs.sync_directory(directory);
 }
 

@@ -4,25 +4,21 @@
 // rejected. Files that ran before are loaded first, so file names cannot reverse this on restart.
 #include "server/start/plugin_order.hpp"
 
-#include "storage/identity_file.hpp"
 #include "storage/record.hpp"
+#include "storage/text_file.hpp"
 
 namespace raftcs::server {
 namespace {
 
 constexpr char kOrderName[] = "plugins";
-constexpr size_t kOrderBytesMax = 1 << 20;
 
 }  // namespace
 
 std::vector<std::string> read_plugin_order(sys::FileSystem& fs, const std::string& directory) {
   std::vector<std::string> files;
-  const std::string path = storage::join_path(directory, kOrderName);
-  const auto there = fs.exists(path);
-  if (!there || !*there) return files;
-  const auto bytes = storage::read_small_file(fs, path, kOrderBytesMax);
-  if (!bytes) return files;
-  std::string_view text = bytes->view();
+  const auto stored = storage::read_text_file(fs, storage::join_path(directory, kOrderName));
+  if (!stored) return files;
+  std::string_view text = stored->text;
   for (size_t end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
     files.emplace_back(text.substr(0, end));
     text.remove_prefix(end + 1);
@@ -34,7 +30,7 @@ Status write_plugin_order(sys::FileSystem& fs, const std::string& directory,
                           const std::vector<std::string>& files) {
   std::string text;
   for (const std::string& file : files) text += file + "\n";
-  return storage::replace_file(fs, storage::join_path(directory, kOrderName), Bytes::copy(text));
+  return storage::write_text_file(fs, storage::join_path(directory, kOrderName), text);
 }
 
 }  // namespace raftcs::server

@@ -44,6 +44,10 @@ TEST_F(DivergenceRecord, ReadsStoredFiles) {
   EXPECT_EQ(with_file("differs", "1042 1 77\n"), expected);
   expected = {{{{Term(3), Index(1042), 1, 77}, 88, Index(1050)}}, {{Term(2), Index(900), 0, 66}}};
   EXPECT_EQ(with_file("votes", "own 1042 1 77 3 88 1050\nmajority 900 0 66 2\n"), expected);
+  EXPECT_EQ(with_file("differs", "1042 1 77\n crc32c 3075822998\n"), expected);
+  EXPECT_EQ(with_file("votes",
+                      "own 1042 1 77 3 88 1050\nmajority 900 0 66 2\nown 0 0 0 0 0 3429912981\n"),
+            expected);
 }
 
 TEST_F(DivergenceRecord, CountsWhileTheDiskIsFullAndIsWrittenAfterwards) {
@@ -55,9 +59,28 @@ TEST_F(DivergenceRecord, CountsWhileTheDiskIsFullAndIsWrittenAfterwards) {
   EXPECT_EQ(after_a_power_cut().value(), record_);
 }
 
+TEST_F(DivergenceRecord, ACorruptDiffersIsRestoredFromVotes) {
+  note_.write();
+  const auto intact = disk_.contents(where_.path("differs"));
+  ASSERT_TRUE(disk_.flip(where_.path("differs"), 2, 1));
+  EXPECT_EQ(note_.recall().value(), record_);
+  EXPECT_EQ(disk_.contents(where_.path("differs")), intact);
+}
+
+TEST_F(DivergenceRecord, CorruptVotesLoseTheVerdictsAndKeepTheDivergence) {
+  note_.write();
+  ASSERT_TRUE(disk_.flip(where_.path("votes"), 200, 1));
+  wire::ReplyDigest expected = largest_;
+  expected.term = {};
+  const server::AuditRecord rest{{{expected, 0, Index(UINT64_MAX)}}, {}};
+  EXPECT_EQ(note_.recall().value(), rest);
+  EXPECT_EQ(after_a_power_cut().value(), rest);
+}
+
 TEST_F(DivergenceRecord, ADamagedOneIsNotTakenForNone) {
   note_.write();
   ASSERT_TRUE(disk_.cut(where_.path("differs"), 3));
+  ASSERT_TRUE(disk_.cut(where_.path("votes"), 3));
   const Status status = after_a_power_cut().status();
   EXPECT_EQ(status.code(), RAFTCS_ERR_CORRUPT);
   EXPECT_NE(status.text().find("/data/files-2-differs"), std::string::npos) << status.text();

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "server/core/library_record.hpp"
+
 namespace raftcs::test {
 namespace {
 
@@ -30,6 +32,8 @@ void NodeProcess::begin_node(raft::BootImage image, server::NodeEnvironment envi
   environment.random = random.get();
   if (environment.calls == nullptr) environment.calls = watch.get();
   if (dir->healing() != nullptr) environment.healing = *dir->healing();
+  if (auto known = server::read_known_libraries(disk, options.data_dir))
+    options.known_libraries = std::move(*known);
   node =
       std::make_unique<server::Node>(options, dir->identity(), std::move(image), environment, now);
 }

@@ -2,6 +2,7 @@
 #include "server/core/engine_plan.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace raftcs::server {
 namespace {
@@ -29,6 +30,29 @@ const rsm::EngineChange* EnginePlan::in_force() const {
   return found;
 }
 
+EngineTally count_engine_votes(const std::vector<EngineVote>& votes, uint32_t apply_version) {
+  EngineTally tally;
+  std::pair<size_t, size_t> best;
+  for (const EngineVote& candidate : votes) {
+    const std::string engine = library_of(candidate.plugin, apply_version);
+    if (engine.empty()) continue;
+    std::pair<size_t, size_t> score;
+    for (const EngineVote& vote : votes) {
+      const std::string other = library_of(vote.plugin, apply_version);
+      if (other.empty() || plugin::are_unlike(engine, other)) continue;
+      score.first += vote.has_written;
+      ++score.second;
+    }
+    if (score > best)
+      tally = {{candidate.plugin, score.first > 0}, score.second};
+    else if (score == best &&
+             plugin::are_unlike(engine, library_of(tally.winner.plugin, apply_version)))
+      tally.votes = 0;
+    best = std::max(best, score);
+  }
+  return tally;
+}
+
 std::string engine_of(const rsm::EngineChange& change, uint32_t apply_version) {
   return plugin::library_of({change.plugin, UINT32_MAX},
                             std::max(apply_version, change.apply_version));
@@ -54,8 +78,9 @@ EngineVerdict judge_engine(const EnginePlan& plan, uint32_t apply_version,
   // A plugin with two engines switches at a behaviour version, without a change in the log.
   const bool has_switched = change != nullptr && apply_version > change->apply_version &&
                             plugin::are_unlike(engine, library_of(own, change->apply_version));
+  const std::string writers = library_of(plan.writer, apply_version);
   if (const std::string theirs = library_of(leaders, apply_version);
-      (!has_changed || has_switched) && plugin::are_unlike(engine, theirs))
+      (has_changed ? has_switched : writers.empty()) && plugin::are_unlike(engine, theirs))
     return engine_mismatch("the leader runs it with " + theirs);
   if (change != nullptr) {
     const std::string logged = engine_of(*change, apply_version);
@@ -69,6 +94,8 @@ EngineVerdict judge_engine(const EnginePlan& plan, uint32_t apply_version,
   const std::string recorded = record ? library_of(*record, apply_version) : "";
   if (plugin::are_unlike(engine, recorded))
     return engine_mismatch("its state here was made with " + recorded);
+  if (!has_changed && plugin::are_unlike(engine, writers))
+    return engine_mismatch("the other members run it with " + writers);
   return {};
 }
 

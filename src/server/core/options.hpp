@@ -1,6 +1,7 @@
 // options.hpp: what a node is started with.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -9,6 +10,7 @@
 #include "base/uuid.hpp"
 #include "config/moment.hpp"
 #include "isolated/options.hpp"
+#include "plugin/library.hpp"
 #include "server/core/bounds.hpp"
 #include "storage/bounds.hpp"
 
@@ -47,8 +49,9 @@ struct Options {
   // No settings: what earlier starts have left (start/advertised_addresses.hpp).
   Place other_place;                      // perhaps it is reached there; empty: no
   std::vector<std::string> left_clients;  // client addresses that it told before, and no more
-  std::string http_listen;                // HOST:PORT of metrics, probes and a page; empty: none
-  std::string plugins_dir;                // empty: no plugins
+  std::map<ServiceNum, plugin::Edition> known_libraries;  // core/library_record.hpp
+  std::string http_listen;  // HOST:PORT of metrics, probes and a page; empty: none
+  std::string plugins_dir;  // empty: no plugins
   DurationNs query_timeout_ns = 60 * kNsPerSecond;  // of one that runs beside commands
   uint64_t files_memory_bytes = 64 << 20;           // of a service, for changed pages
   isolated::Options isolated;                       // which of them run in processes of their own

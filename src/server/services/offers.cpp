@@ -100,6 +100,8 @@ void Offers::take(const wire::PeerEnvelope& e, wire::PeerOffers&& o) {
     return send(e.from, {true, o.round, {{wire::kReadsOffer, 1, 1, false, {}}}});
   if (node_.identity.witness)  // without an apply lane
     return send(e.from, {true, o.round, {{rsm::kLevelType, 1, rsm::kLevelMax, false, {}}}});
+  if (const auto vote = o.types.size() == 1 && vote_on ? vote_on(o.types[0].type) : std::nullopt)
+    return send(e.from, {true, o.round, {*vote}});
   const bool waits = std::any_of(askers_.begin(), askers_.end(), [&](const auto& a) {
     return a.second.from == e.from && a.second.round == o.round;
   });
@@ -112,8 +114,11 @@ void Offers::take(const wire::PeerEnvelope& e, wire::PeerOffers&& o) {
 
 void Offers::found(OffersFound&& found, Mono now) {
   if (const auto asker = askers_.extract(found.token)) {
-    for (wire::TypeOffer& type : found.types)
-      if (plugin_of) type.plugin = plugin_of(type.type);
+    for (wire::TypeOffer& type : found.types) {
+      const std::optional<std::string> version = plugin_of ? plugin_of(type.type) : std::string();
+      if (!version) return;
+      type.plugin = *version;
+    }
     return send(asker.mapped().from, {true, asker.mapped().round, std::move(found.types)});
   }
   const auto round = rounds_.find(found.token);

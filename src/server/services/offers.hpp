@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,8 +33,10 @@ class Offers {
   Mono next() const;
   void stop(Mono now);  // with what is known
 
-  // TypeOffer::plugin of this node.
-  std::function<std::string(const std::string& type)> plugin_of;
+  // TypeOffer::plugin of this node. With nullopt there is no answer, so the member asks again.
+  std::function<std::optional<std::string>(const std::string& type)> plugin_of;
+  // Answers a question that is not about a type and needs no apply thread; else nullopt.
+  std::function<std::optional<wire::TypeOffer>(const std::string& question)> vote_on;
 
  private:
   struct Answer {

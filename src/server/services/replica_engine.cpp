@@ -10,6 +10,7 @@ EnginePlan ServiceReplica::engine_plan() const {
   EnginePlan plan{engines_, checkpoints_.latest().at, {}};
   for (const rsm::EngineChange& change : engines_)
     if (!plan.barrier && backlog_.last_command_before(change.at)) plan.barrier = change.at;
+  plan.writer = context_.leaders_plugins[writer_key(service_)];
   return plan;
 }
 
@@ -41,6 +42,7 @@ Index ServiceReplica::checkpoint_to_fetch() const {
 // A command that enters the log now would need the old engine, which may be uninstalled.
 bool ServiceReplica::awaits_engine() const {
   if (is_changing_engine()) return true;
+  if (type_ == kSqlType && context_.holds_checkpoints) return true;  // see leaders_plugins.cpp
   if (phase() == ReplicaPhase::running) return false;
   if (const auto found = fault()) return found->code == FaultCode::engine_mismatch;
   return type_ == kSqlType && checkpoints_.latest().at && !executed_to_;  // not checked yet

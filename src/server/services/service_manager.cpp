@@ -21,7 +21,8 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
       leaders_plugins(node, offers, replicas),
       node_(node),
       sessions_(sessions) {
-  offers.plugin_of = [this](const std::string& type) { return replicas.plugin_of(type); };
+  offers.plugin_of = [this](const std::string& type) { return leaders_plugins.plugin_of(type); };
+  offers.vote_on = [this](const std::string& text) { return leaders_plugins.vote_on(text); };
   lists.service_facts = [this] { return facts(node_.now); };
 }
 

@@ -260,7 +260,8 @@ void ServiceReplica::executed(ServiceDone& done) {
 // While a skip is pending, replies may depend on a command that is about to be discarded.
 bool ServiceReplica::may_propose() const {
   return node_.serving() && pending_skips_ == 0 && !condemned_at_ &&
-         replies_.audit.divergence() == nullptr;
+         replies_.audit.divergence() == nullptr &&
+         !(type_ == kSqlType && context_.holds_checkpoints);  // the engine is not confirmed yet
 }
 
 void ServiceReplica::propose_replies() {

@@ -104,6 +104,21 @@ TEST_F(LeadersPlugins, AllAtOnceStandToo) {
   expect_all_the_same();
 }
 
+TEST(EnginePlan, TheEngineThatWroteOutvotesThoseThatAreOnlyInstalled) {
+  const server::EngineVote wrote{{kOld, 6}, true}, has_old{{kOld, 6}, false};
+  const server::EngineVote wrote_new{{kNew, 6}, true}, has_new{{kNew, 6}, false};
+  const auto winner = [](const std::vector<server::EngineVote>& votes) {
+    const server::EngineTally tally = server::count_engine_votes(votes, 6);
+    return tally.votes == 0 ? "none" : tally.winner.plugin.version;
+  };
+  EXPECT_EQ(winner({has_new, has_new, wrote}), kOld);
+  EXPECT_EQ(winner({wrote_new, wrote, wrote}), kOld);
+  EXPECT_EQ(winner({wrote_new, wrote, has_old}), kOld);
+  EXPECT_EQ(winner({has_old, has_new, has_new}), kNew);
+  EXPECT_EQ(winner({wrote_new, wrote, {}}), "none");
+  EXPECT_EQ(winner({{}, {}}), "none");
+}
+
 TEST(EnginePlan, ACommandRunsOnlyUnderTheEngineOfItsIndex) {
   using Kind = server::EngineVerdict::Kind;
   const plugin::Edition before{kOld + " fingerprint 00000001", 6};

@@ -213,10 +213,13 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
   if (verb == std::end(kVerbs))
     return clients_.answer(
         asker, {RAFTCS_ERR_UNSUPPORTED, "this server does not know the verb '" + name + "'"});
+  // Of the verbs that only look, this one can also issue and revoke permits.
+  const bool only_looks =
+      verb->only_looks && (name != "reseed_plan" || Reseeding::only_plans(args));
   const Connection* conn = asker.local ? nullptr : clients_.find(asker.conn);
   const CurveKey key = conn == nullptr ? CurveKey() : conn->key;
   if (!asker.local)
-    if (const Status allowed = node_.access.to_administer(key, name, verb->only_looks);
+    if (const Status allowed = node_.access.to_administer(key, name, only_looks);
         !allowed.is_ok())
       return clients_.answer(asker, allowed);
   if (verb->needs == Needs::leader && !node_.serving())
@@ -227,7 +230,7 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
                                    "member " + to_string(node_.identity.node) +
                                        " is a witness: it votes and has no data. Ask another one"});
   AdminOrigin origin = asker;
-  if (!verb->only_looks && verb->told)
+  if (!only_looks && verb->told)
     origin.audit = clients_.audit.begin(asker.local ? "this process" : node_.access.name_of(key),
                                         name, text_of(args));
   verb->run(*this, origin, args, now);

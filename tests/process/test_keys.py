@@ -14,6 +14,7 @@ import time
 import unittest
 
 import support
+from suite import errors, raftcs
 
 VARIABLES = ('RAFTCS_KEY', 'RAFTCS_SERVER_KEY', 'RAFTCS_STAGE')
 
@@ -109,6 +110,27 @@ class Keys(unittest.TestCase):
         os.chmod(self.path('node.key'), 0o640)
         os.chmod(self.path('allow'), 0o664)
         check('node.key')
+
+    def test_the_role_read_handles_no_reseed_permits(self) -> None:
+        self.make('node', 'bob', 'carol')
+        self.allow(node='peer', bob='read', carol='admin')
+        cluster = support.Cluster(3)
+        for server in cluster.servers.values():
+            self.give(server, 'node')
+
+        def plan(name: str, **arguments: object) -> dict:
+            with raftcs.Client({'client.endpoints': cluster.endpoints,
+                                'security.key': self.path(name + '.key'),
+                                'security.server_keys': self.path('node.pub')}) as client:
+                return client.admin('reseed_plan', {'id': 3, **arguments}, timeout=30)
+        with cluster:
+            self.assertNotIn('permit', plan('bob', dry_run=True))
+            for arguments in ({}, {'dry_run': 1}, {'off': True}, {'off': True, 'dry_run': True}):
+                with self.subTest(arguments), self.assertRaises(errors.PermissionDenied):
+                    plan('bob', **arguments)
+            self.assertTrue(plan('carol', off=True)['off'])
+            support.wait_until(lambda: any("'carol' asked for reseed_plan" in server.text()
+                                           for server in cluster.servers.values()), 'the audit')
 
     def test_roles(self):
         self.make('node', 'alice', 'bob', 'carol', 'stranger')

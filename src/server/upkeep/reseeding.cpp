@@ -43,6 +43,10 @@ std::set<NodeId> Reseeding::permitted() {
   return ids;
 }
 
+bool Reseeding::only_plans(const json& args) {
+  return flag_arg(args, "dry_run") && !flag_arg(args, "off");
+}
+
 void Reseeding::plan(const AdminOrigin& origin, const json& args) {
   const NodeId id(number_arg(args, "id"));
   const std::set<NodeId> others = permitted();

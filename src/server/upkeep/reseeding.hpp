@@ -16,6 +16,8 @@ class Reseeding {
   // Verbs: reseed_plan (requires: serving) and reseed.
   void plan(const AdminOrigin& origin, const nlohmann::json& args);
   void mark(const AdminOrigin& origin, const nlohmann::json& args);
+  // Whether reseed_plan with these arguments changes nothing.
+  static bool only_plans(const nlohmann::json& args);
   void marked(const ReseedMarked& done);
   bool is_marked() const { return marked_; }
 

@@ -25,17 +25,22 @@ Facts Node::Impl::facts(Mono now) {
   f.last = s.last;
   f.durable = s.durable;
   f.snapshot = s.snapshot;
-  for (size_t i = 0; i < kTroubles; ++i) f.troubles[i] = node_.has(static_cast<Trouble>(i));
-  for (size_t i = 0; i < kTroubles; ++i)
-    if (const auto trouble = static_cast<Trouble>(i); f.troubles[i] && trouble != Trouble::service)
-      if (kind_of(trouble).severity == Severity::critical) f.unready = node_.why(trouble).text();
+  for (size_t i = 0; i < kTroubles; ++i) {
+    const auto trouble = static_cast<Trouble>(i);
+    f.troubles[i] = node_.has(trouble);
+    if (!f.troubles[i]) continue;
+    f.health = public_text(node_, trouble);
+    if (trouble != Trouble::service && kind_of(trouble).severity == Severity::critical)
+      f.unready = f.health;
+  }
   f.severity = severity_of(node_);
-  f.health = node_.health.is_ok() ? std::string() : node_.health.text();
   static_cast<MembersFacts&>(f) = members_.facts(now);
   static_cast<SessionFacts&>(f) = sessions_.facts();
   f.connections = clients_.count();
   f.relayed_connections = relays_.carrier.count();
   f.services = services_.facts(now);
+  for (ServiceFacts& service : f.services)
+    if (service.fault) service.fault->status = {service.fault->status.code(), public_text(service)};
   f.log_memory_bytes = node_.raft.log_memory_bytes();
   f.log_file_bytes = log_file_bytes_;
   f.snapshot_bytes = snapshot_bytes_;

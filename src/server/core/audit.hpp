@@ -12,6 +12,10 @@
 
 namespace raftcs::server {
 
+// Escapes line breaks and other control bytes, so that a caller's text cannot forge a log line,
+// whichever logger an embedding program uses.
+std::string single_line(const std::string& text);
+
 class Audit {
  public:
   // `who`: the name of a key; empty where none is asked for. `args` is JSON.

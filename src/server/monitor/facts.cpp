@@ -20,6 +20,24 @@ const TroubleKind& kind_of(Trouble trouble) {
   return kKinds[static_cast<size_t>(trouble)];
 }
 
+std::string public_text(const NodeState& node, Trouble trouble) {
+  constexpr Trouble kWithoutPluginText[] = {
+      Trouble::leaderless,   Trouble::slow_disk, Trouble::other_cluster, Trouble::standing,
+      Trouble::no_newcomers, Trouble::nameless,  Trouble::contradicted,  Trouble::lost_end,
+      Trouble::no_space,     Trouble::diverged};
+  if (std::ranges::count(kWithoutPluginText, trouble) > 0) return node.why(trouble).text();
+  const std::string what = trouble == Trouble::service
+                               ? "a service is unhealthy on this node"
+                               : std::string("this node is unhealthy: ") + kind_of(trouble).name;
+  return what + "; run 'raftcs status' for the cause";
+}
+
+std::string public_text(const ServiceFacts& service) {
+  return "service '" + service.name +
+         "' is unhealthy on this node: " + text_of(service.fault->code) +
+         "; run 'raftcs status' for the cause";
+}
+
 std::map<std::string, FilesFacts> Facts::service_files() const {
   std::map<std::string, FilesFacts> all;
   for (const ServiceFacts& service : services)

@@ -26,6 +26,11 @@ struct TroubleKind {
 const TroubleKind& kind_of(Trouble trouble);
 Severity severity_of(const NodeState& node);  // of the worst there is
 
+// The HTTP port is unauthenticated, and a plugin's error may quote a client's data. So Facts hold
+// these texts, which name only the kind of a condition that a plugin can cause.
+std::string public_text(const NodeState& node, Trouble trouble);
+std::string public_text(const ServiceFacts& service);  // requires: a fault
+
 struct Facts : MembersFacts, SessionFacts {
   Mono at;  // when they were made
   NodeId id;

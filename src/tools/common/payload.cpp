@@ -43,6 +43,12 @@ std::string shown(std::string_view bytes) {
   return "0x" + to_hex(bytes.substr(0, kShownMax));
 }
 
+// Includes line separators, and the marks that reverse the direction of text.
+bool is_control(int32_t code) {
+  return code < 0x20 || (code >= 0x7f && code < 0xa0) || code == 0x200e || code == 0x200f ||
+         code == 0x061c || (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+}
+
 }  // namespace
 
 bool is_utf8(std::string_view bytes) {
@@ -52,14 +58,36 @@ bool is_utf8(std::string_view bytes) {
 }
 
 bool is_harmless(std::string_view bytes) {
-  for (size_t at = 0; at < bytes.size();) {
-    const int32_t code = next_code_point(bytes, &at);
-    const bool control = code < 0x20 || (code >= 0x7f && code < 0xa0);
-    const bool turns = code == 0x200e || code == 0x200f || code == 0x061c ||
-                       (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
-    if (control || turns) return false;
-  }
+  for (size_t at = 0; at < bytes.size();)
+    if (is_control(next_code_point(bytes, &at))) return false;
   return true;
+}
+
+std::string escape_controls(std::string_view text) {
+  std::string out;
+  out.reserve(text.size());
+  for (size_t at = 0; at < text.size();) {
+    const size_t begin = at;
+    const int32_t code = next_code_point(text, &at);
+    if (code < 0) at = begin + 1;
+    const std::string_view bytes = text.substr(begin, at - begin);
+    if (code < 0)
+      out += "\\x" + to_hex(bytes);
+    else if (!is_control(code))
+      out += bytes;
+    else if (code == '\n')
+      out += "\\n";
+    else
+      out += "\\u" + to_hex(std::string{static_cast<char>(code >> 8), static_cast<char>(code)});
+  }
+  return out;
+}
+
+std::string escape_lines(std::string_view text) {
+  std::string out;
+  for (size_t end = 0; (end = text.find('\n')) != text.npos; text.remove_prefix(end + 1))
+    out += escape_controls(text.substr(0, end)) + '\n';
+  return out + escape_controls(text);
 }
 
 std::string payload_text(std::string_view bytes) {

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "common/payload.hpp"
 #include "raftcs-server/log_output.hpp"
 #include "raftcs-server/service_manager.hpp"
 #include "raftcs_plugin.h"
@@ -65,7 +66,9 @@ class Sink final : public spdlog::sinks::base_sink<std::mutex> {
  private:
   void print(const spdlog::details::log_msg& line) {
     spdlog::memory_buf_t text;
-    formatter_->format(line, text);
+    // Messages quote the text of clients and plugins, which must not begin a line of its own.
+    const std::string message = escape_controls({line.payload.data(), line.payload.size()});
+    formatter_->format({line.time, line.source, line.logger_name, line.level, message}, text);
     if (!output_.write({text.data(), text.size()})) ++lost_;
   }
 
@@ -111,7 +114,7 @@ void log_line(int32_t level, const std::string& line) {
 
 void log_failure(const std::string& text) {
   if (is_json || logs_to_journal()) return log_line(RAFTCS_LOG_ERROR, text);
-  std::fprintf(stderr, "raftcs-server: %s\n", text.c_str());
+  std::fprintf(stderr, "raftcs-server: %s\n", escape_lines(text).c_str());
 }
 
 void log_state(const std::string& json) {

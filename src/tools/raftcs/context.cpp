@@ -29,7 +29,8 @@ void write_out(std::string_view bytes, After after) {
 }
 
 void print_json(const Json& document, After after) {
-  write_out(document.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n", after);
+  const std::string text = document.dump(-1, ' ', false, Json::error_handler_t::replace);
+  write_out(escape_controls(text) + "\n", after);
 }
 
 std::string read_in() {
@@ -63,9 +64,9 @@ Json parse_reply(const raftcs::Event& reply, const std::string& what) {
 
 std::string cell_of(const Json& value) {
   if (value.is_null()) return "-";
-  if (value.is_string()) return value.get<std::string>();
+  if (value.is_string()) return escape_controls(value.get_ref<const std::string&>());
   if (value.is_boolean()) return value.get<bool>() ? "yes" : "no";
-  return value.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return escape_controls(value.dump(-1, ' ', false, Json::error_handler_t::replace));
 }
 
 std::string table_of(const Json& list, const std::vector<std::string>& columns, bool only) {

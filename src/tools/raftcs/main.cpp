@@ -7,6 +7,7 @@
 #include <iostream>
 
 #include "common/standard_streams.hpp"
+#include "common/payload.hpp"
 #include "raftcs/context.hpp"
 
 namespace {
@@ -132,10 +133,10 @@ int main(int argc, char** argv) {
   try {
     return parse_and_run(argc, argv);
   } catch (const tools::Failure& failure) {
-    std::fprintf(stderr, "raftcs: %s\n", failure.what());
+    std::fprintf(stderr, "raftcs: %s\n", tools::escape_lines(failure.what()).c_str());
     return failure.exit_code();
   } catch (const std::exception& error) {
-    std::fprintf(stderr, "raftcs: %s\n", error.what());
+    std::fprintf(stderr, "raftcs: %s\n", tools::escape_lines(error.what()).c_str());
     return tools::kFailed;
   }
 }

@@ -20,6 +20,7 @@
 #include <thread>
 #include <utility>
 
+#include "common/payload.hpp"
 #include "common/text.hpp"
 #include "raftcs/backup/backup_fetch.hpp"
 #include "raftcs/process/interrupt.hpp"
@@ -86,7 +87,7 @@ class Follower {
 
   void say(const std::string& text) {  // once, however often it happens
     if (text == said_) return;
-    std::fprintf(stderr, "raftcs: %s\n", text.c_str());
+    std::fprintf(stderr, "raftcs: %s\n", escape_controls(text).c_str());
     said_ = text;
   }
   static void pause(int ms) {

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "common/payload.hpp"
 #include "raftcs/cluster/cluster_view.hpp"
 
 namespace tools {
@@ -233,7 +234,7 @@ std::string Judgement::line() const {
   std::string text = names[static_cast<int>(level)];
   for (const Finding& finding : findings)
     text += (&finding == &findings.front() ? ": " : "; ") + finding.text;
-  return text;
+  return escape_controls(text);
 }
 
 std::vector<CutLink> cut_links(const std::vector<NodeAnswer>& nodes, const Json& leader) {

@@ -12,6 +12,7 @@
 #include <cstdio>
 #include <map>
 
+#include "common/payload.hpp"
 #include "common/text.hpp"
 #include "raftcs/cluster/status_poll.hpp"
 #include "raftcs/cluster/health_check.hpp"
@@ -53,7 +54,8 @@ void print_table(const std::vector<Node>& nodes) {
     const Json& s = node.status;
     if (!node.reachable) {
       table.row({"-", node.endpoint, "no answer"});
-      std::fprintf(stderr, "raftcs: %s: %s\n", node.endpoint.c_str(), node.error.c_str());
+      std::fprintf(stderr, "raftcs: %s: %s\n", node.endpoint.c_str(),
+                   escape_controls(node.error).c_str());
       continue;
     }
     const auto of_data = [&](const std::string& cell) {
@@ -118,7 +120,7 @@ int run_status(const Context& context, bool wait_converged) {
         std::fprintf(stderr, "raftcs: %s\n", endurance.c_str());
     for (const Finding& finding : judge(nodes).findings)
       if (finding.level == Level::critical && reachable(nodes))
-        std::fprintf(stderr, "raftcs: %s\n", finding.text.c_str());
+        std::fprintf(stderr, "raftcs: %s\n", escape_controls(finding.text).c_str());
   }
   if (!reachable(nodes)) {
     throw Failure(kUnavailable, "no server answers at " + join(endpoints, ", ") +
@@ -127,7 +129,7 @@ int run_status(const Context& context, bool wait_converged) {
   if (wait_converged && !converged(nodes)) {
     const std::string why = unlike_service(nodes);
     throw Failure(kFailed, "the members did not reach one state under one leader in time" +
-                               (why.empty() ? "" : "; " + why));
+                               (why.empty() ? "" : "; " + escape_controls(why)));
   }
   return kDone;
 }

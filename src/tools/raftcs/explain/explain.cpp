@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "common/payload.hpp"
 #include "raftcs/cluster/status_poll.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/explain/explanation.hpp"
@@ -111,12 +112,12 @@ int run_explain(const Context& context, const Question& question) {
                 {"command", explanation.command},
                 {"where", explanation.where}});
   } else {
-    std::string text = explanation.answer + "\n";
+    std::string text = escape_controls(explanation.answer) + "\n";
     for (size_t i = 0; i < explanation.facts.size(); ++i)
-      text += "  " + std::to_string(i + 1) + ". " + explanation.facts[i] + "\n";
+      text += "  " + std::to_string(i + 1) + ". " + escape_controls(explanation.facts[i]) + "\n";
     if (!explanation.command.empty())
       text += (explanation.where.empty() ? "run: " : "run on " + explanation.where + ": ") +
-              explanation.command + "\n";
+              escape_controls(explanation.command) + "\n";
     write_out(text);
   }
   return any ? kDone : kUnavailable;

@@ -98,7 +98,8 @@ Json export_checkpoint(const Context& context, const std::string& service, NewFi
       throw;
     } catch (const Failure& failure) {
       if (interrupted() || !file.restart()) throw;
-      std::fprintf(stderr, "raftcs: %s: %s\n", member.label().c_str(), failure.what());
+      std::fprintf(stderr, "raftcs: %s: %s\n", member.label().c_str(),
+                   escape_lines(failure.what()).c_str());
     }
   }
   throw Failure(kFailed, "no reachable member has a readable checkpoint of an SQL service named " +

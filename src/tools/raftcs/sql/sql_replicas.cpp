@@ -1,6 +1,8 @@
 // sql_replicas.cpp: see sql_replicas.hpp.
 #include "raftcs/sql/sql_replicas.hpp"
 
+#include "common/payload.hpp"
+
 namespace tools {
 namespace {
 
@@ -10,7 +12,7 @@ SqlReplica sql_replica_of(const Json& json) {
   return {json.value("engine", ""),
           json.value("phase", ""),
           fault.value("code", ""),
-          fault.value("text", ""),
+          escape_controls(fault.value("text", "")),
           fault.value("entry", uint64_t{0}),
           json.value("checkpoint_index", uint64_t{0}),
           json.value("replay_index", uint64_t{0}),

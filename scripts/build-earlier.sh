@@ -1,42 +1,44 @@
 #!/usr/bin/env bash
-# build-earlier.sh: builds the previous release from git history, for the mixed-release tests.
+# build-earlier.sh: builds the earlier releases from git history, for the mixed-release tests.
 #
 #   RAFTCS_EARLIER_BUILD=$(scripts/build-earlier.sh) tests/process/test_mixed_release.py
 #
-# Prints the directory of the unoptimised, cached build. Exits with 77 if the checkout lacks the
-# commit, as a shallow clone or a source archive does.
+# Prints the directories of the unoptimised, cached builds, separated by colons. Exits with 77 if
+# the checkout lacks a commit, as a shallow clone or a source archive does.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . scripts/common.sh
 
-release=$earlier_release
-out=$earlier_build
-if [ -d "$out" ]; then
-  echo "$out"
-  exit 0
-fi
-if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
-  echo "build-earlier.sh: commit $release is not in this checkout; run git fetch --unshallow" >&2
-  exit 77
-fi
+build_release() (
+  release=$1
+  out=$cache/release-$release
+  [ ! -d "$out" ] || exit 0
+  if ! git cat-file -e "$release^{commit}" 2>/dev/null; then
+    echo "build-earlier.sh: this checkout lacks commit $release; run git fetch --unshallow" >&2
+    exit 77
+  fi
 
-mkdir -p "$cache"
-work=$(mktemp -d "$out.XXXXXX")
-trap 'rm -rf "$work"' EXIT
-git archive --prefix=source/ $release | tar -xmC "$work"
-compiler=$(command -v clang++ || echo "${CXX:-c++}")  # clang is faster without optimisation
-{
-  cmake -S "$work/source" -B "$work/build" -G Ninja --log-level=WARNING -DCCACHE=OFF \
-    -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-DNDEBUG \
-    -DRAFTCS_TESTS=OFF -DRAFTCS_INSTALL=OFF -DCMAKE_UNITY_BUILD_BATCH_SIZE=24 \
-    -DCMAKE_BUILD_RPATH_USE_ORIGIN=ON
-  compile "$work/build" raftcs-server raftcs-plugin-host kv queue sql
-} >&2
+  mkdir -p "$cache"
+  work=$(mktemp -d "$out.XXXXXX")
+  trap 'rm -rf "$work"' EXIT
+  git archive --prefix=source/ "$release" | tar -xmC "$work"
+  compiler=$(command -v clang++ || echo "${CXX:-c++}")  # clang is faster without optimisation
+  {
+    cmake -S "$work/source" -B "$work/build" -G Ninja --log-level=WARNING -DCCACHE=OFF \
+      -DCMAKE_CXX_COMPILER="$compiler" -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-DNDEBUG \
+      -DRAFTCS_TESTS=OFF -DRAFTCS_INSTALL=OFF -DCMAKE_UNITY_BUILD_BATCH_SIZE=24 \
+      -DCMAKE_BUILD_RPATH_USE_ORIGIN=ON
+    compile "$work/build" raftcs-server raftcs-plugin-host kv sql
+  } >&2
 
-mkdir "$work/out"
-cp -a "$work"/build/{bin,plugins-out,libraftcs.so*} "$work/source/bindings/python" "$work/out"
-# A user's plugin, built with the headers of that release.
-"$compiler" -std=c++20 -shared -fPIC -fvisibility=hidden -DSUM_VERSION=1 -I"$work/source/include" \
-  -o "$work/out/sum.so" "$work/source/tests/plugin/sum.cpp"
-mv -T "$work/out" "$out" || [ -d "$out" ]  # a concurrent run may have finished first
-echo "$out"
+  mkdir "$work/out"
+  cp -a "$work"/build/{bin,plugins-out,libraftcs.so*} "$work/source/bindings/python" \
+    "$work/out"
+  # A user's plugin, built with the headers of that release.
+  "$compiler" -std=c++20 -shared -fPIC -fvisibility=hidden -DSUM_VERSION=1 \
+    -I"$work/source/include" -o "$work/out/sum.so" "$work/source/tests/plugin/sum.cpp"
+  mv -T "$work/out" "$out" || [ -d "$out" ]  # a concurrent run may have finished first
+)
+
+for each in "${earlier_releases[@]}"; do build_release "$each"; done
+earlier_builds

@@ -5,8 +5,16 @@
 # Survives a new clone. The files depend on the system's libraries, so each system has a directory.
 cache=${XDG_CACHE_HOME:-~/.cache}/raftcs/$(. /etc/os-release 2>/dev/null || true
   echo "${ID:-linux}-${VERSION_ID:-rolling}-$(uname -m)")
-earlier_release=64bdd57
-earlier_build=$cache/release-$earlier_release
+earlier_releases=(64bdd57 eb4dfb2a)
+
+# earlier_builds: prints those that are built, oldest first, as a list for RAFTCS_EARLIER_BUILD.
+earlier_builds() {
+  local release list=
+  for release in "${earlier_releases[@]}"; do
+    [ ! -d "$cache/release-$release" ] || list+=${list:+:}$cache/release-$release
+  done
+  echo "$list"
+}
 
 # configure PRESET DIRECTORY CMAKE_OPTION...: large unity batches and less garbage collection in g++
 # trade memory for time. Warnings are errors only with the compilers that CI uses.

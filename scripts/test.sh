@@ -121,7 +121,7 @@ run_stage() {
     full-build) build_full ;;
     earlier-build) scripts/build-earlier.sh || [ $? -eq 77 ] ;;  # its tests report the skip
     full-test)
-      [ ! -d "$earlier_build" ] || export RAFTCS_EARLIER_BUILD=${RAFTCS_EARLIER_BUILD:-$earlier_build}
+      export RAFTCS_EARLIER_BUILD=${RAFTCS_EARLIER_BUILD:-$(earlier_builds)}
       needs build && build_ahead && run_tests release -j $((jobs + 1)) -L '^full$' ;;
     asan-build) wait; build_asan ;;
     asan-test)

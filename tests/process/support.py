@@ -23,9 +23,10 @@ BUILD = os.path.abspath(BUILD)
 SERVER = os.path.join(BUILD, 'bin', 'raftcs-server')
 CLI = os.path.join(BUILD, 'bin', 'raftcs')
 PLUGINS = os.path.join(BUILD, 'plugins-out')
-EARLIER_BUILD = os.environ.get('RAFTCS_EARLIER_BUILD', '')
-NO_EARLIER_BUILD = ('needs the previous release in RAFTCS_EARLIER_BUILD; scripts/build-earlier.sh '
-                    'builds it if the checkout has git history')
+EARLIER_BUILDS = os.environ.get('RAFTCS_EARLIER_BUILD', '').split(':')  # oldest first
+EARLIER_BUILD = EARLIER_BUILDS[0]
+NO_EARLIER_BUILD = ('needs earlier releases in RAFTCS_EARLIER_BUILD; scripts/build-earlier.sh '
+                    'builds them if the checkout has git history')
 LAST_LINES = 8
 # A test that is ended by force takes its servers along.
 WITH_US = ['setpriv', '--pdeathsig', 'KILL'] if shutil.which('setpriv') else []

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Upgrades a cluster of the previous release node by node and rolls it back, while clients of both
-releases write to kv, SQL and a user's plugin. Every command must be applied exactly once."""
+"""Upgrades a cluster of each earlier release node by node and rolls it back, while clients of
+both releases write to kv, SQL and a user's plugin. Every command is applied exactly once."""
 import json
 import os
 import pathlib
@@ -14,8 +14,7 @@ import members
 import support
 
 HERE = pathlib.Path(__file__).resolve().parent
-BUILDS = {'earlier': pathlib.Path(support.EARLIER_BUILD), 'current': pathlib.Path(support.BUILD)}
-BINDINGS = {'earlier': BUILDS['earlier'] / 'python', 'current': HERE / '../../bindings/python'}
+HIGHEST_LEVELS = {'0.3': 5, '0.4': 6}  # by release
 ROUNDS_PER_STEP = 5
 # A replica that repairs itself leaves no trace in the final state, only in the server's log.
 DIVERGED = re.compile('diverged|otherwise than')
@@ -33,17 +32,22 @@ assert b.execute('select * from t').fetchall() == sorted(rows), rows
 """
 
 
+def client_environment(build: pathlib.Path) -> dict[str, str]:
+    is_current = build == pathlib.Path(support.BUILD)
+    bindings = HERE / '../../bindings/python' if is_current else build / 'python'
+    return {**os.environ, 'PYTHONPATH': str(bindings),
+            'RAFTCS_LIBRARY': str(build / 'libraftcs.so')}
+
+
 class Load:
     """A mixed_load.py process that uses the client library of one release."""
 
-    def __init__(self, cluster: support.Cluster, release: str) -> None:
+    def __init__(self, cluster: support.Cluster, release: str, build: pathlib.Path) -> None:
         self.output = pathlib.Path(cluster.folder, release + '.counts')
         with self.output.open('w') as output:
             self.process = subprocess.Popen(
                 [*support.WITH_US, sys.executable, HERE / 'mixed_load.py', cluster.endpoints,
-                 release], stdin=subprocess.PIPE, stdout=output,
-                env={**os.environ, 'PYTHONPATH': str(BINDINGS[release]),
-                     'RAFTCS_LIBRARY': str(BUILDS[release] / 'libraftcs.so')})
+                 release], stdin=subprocess.PIPE, stdout=output, env=client_environment(build))
 
     def rounds(self) -> int:
         assert not self.process.poll(), f'the {self.output.stem} client failed; see above'
@@ -59,15 +63,17 @@ class Load:
 
 
 class MixedRelease(unittest.TestCase):
+    builds: dict[str, pathlib.Path]  # see load_tests
+
     def install(self, node: int, release: str) -> None:
         """Replaces a stopped node's programs and built-in plugins. The user's plugin stays."""
         plugins = pathlib.Path(self.cluster.folder, f'plugins-{node}')
         plugins.mkdir(exist_ok=True)
-        shutil.copy(BUILDS['earlier'] / 'sum.so', plugins)
+        shutil.copy(self.builds['earlier'] / 'sum.so', plugins)
         for name in ('kv.so', 'sql.so'):
-            shutil.copy(BUILDS[release] / 'plugins-out' / name, plugins)
+            shutil.copy(self.builds[release] / 'plugins-out' / name, plugins)
         arguments = self.cluster.servers[node].arguments
-        arguments[len(support.WITH_US)] = str(BUILDS[release] / 'bin/raftcs-server')
+        arguments[len(support.WITH_US)] = str(self.builds[release] / 'bin/raftcs-server')
         arguments[arguments.index('--plugins') + 1] = str(plugins)
 
     def make_progress(self) -> None:
@@ -111,10 +117,10 @@ class MixedRelease(unittest.TestCase):
         with cluster:
             support.wait_until(lambda: 'sql' in cluster.cli('service', 'list').stdout, 'services')
             self.loads = {}
-            for release in BUILDS:
+            for release in self.builds:
                 cluster.must('service', 'create', release, 'org.test.sum')
                 cluster.must('sql', f'create table {release}_rows(filler)')
-                self.loads[release] = Load(cluster, release)
+                self.loads[release] = Load(cluster, release, self.builds[release])
                 self.addCleanup(self.loads[release].kill)
             self.make_progress()
             self.roll('current')
@@ -140,22 +146,35 @@ class MixedRelease(unittest.TestCase):
                 cluster.must('sql', 'create table t(id integer primary key autoincrement, v)')
                 subprocess.run(
                     [sys.executable, '-B', '-c', TRANSACTIONS, cluster.endpoints], check=True,
-                    timeout=60, env={**os.environ, 'PYTHONPATH': str(BINDINGS[client]),
-                                     'RAFTCS_LIBRARY': str(BUILDS[client] / 'libraftcs.so')})
+                    timeout=60, env=client_environment(self.builds[client]))
 
     def test_an_earlier_release_cannot_vote_above_its_feature_level(self) -> None:
         with members.Members(2, ['raft.election_timeout_ms=5000']) as cluster:
             cluster.found()
             cluster.must('kv', 'put', 'key', 'value')
             server = cluster.servers[2] = cluster.server(2, '--join', cluster.client[1])
-            server.arguments[len(support.WITH_US)] = str(BUILDS['earlier'] / 'bin/raftcs-server')
+            program = self.builds['earlier'] / 'bin/raftcs-server'
+            server.arguments[len(support.WITH_US)] = str(program)
             server.start()
             cluster.must('member', 'add', 2, cluster.peer[2], cluster.client[2])
-            self.assertIn('feature level 5', cluster.cli('member', 'promote', 2, '--wait').stderr)
-            self.assertEqual(cluster.roles()[2], 'learner')
-            server.stop()
-            cluster.start_joining(2)
+            highest = HIGHEST_LEVELS[cluster.status(2)['version'].rsplit('.', 1)[0]]
+            if cluster.status(1)['level'] > highest:
+                refused = cluster.cli('member', 'promote', 2, '--wait')
+                self.assertIn(f'feature level {highest}', refused.stderr)
+                self.assertEqual(cluster.roles()[2], 'learner')
+                server.stop()
+                cluster.start_joining(2)
             cluster.must('member', 'promote', 2, '--wait')
+
+
+def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
+    """Runs the tests once for each earlier release. Select some with -k, such as -k eb4dfb2a."""
+    suite = unittest.TestSuite()
+    for earlier in map(pathlib.Path, support.EARLIER_BUILDS):
+        builds = {'earlier': earlier, 'current': pathlib.Path(support.BUILD)}
+        case = type(earlier.name, (MixedRelease,), {'builds': builds})
+        suite.addTests(loader.loadTestsFromTestCase(case))
+    return suite
 
 
 if __name__ == '__main__':

@@ -6,7 +6,7 @@ import unittest
 import test_sql_engine as engine
 
 INSERT = "insert into t values (ltrim('.a.', '.'))"  # '.a' with the other engine
-PATIENT = ('--set', 'raft.election_timeout_ms=20000')
+PATIENT = ('--set', 'raft.election_timeout_ms=5000')
 EAGER = ('--set', 'raft.election_timeout_ms=500')
 
 

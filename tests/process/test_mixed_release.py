@@ -20,6 +20,9 @@ ROUNDS_PER_STEP = 5
 DIVERGED = re.compile('diverged|otherwise than')
 SETTINGS = ('snapshot.entries=100', 'snapshot.trailing_entries=0', 'log.segment_bytes=65536',
             'raft.election_timeout_ms=1000')
+DIVERGENCE_FILES = {  # the samples of unit/server/divergence_record_test.cpp
+    'differs': '1042 1 77\n crc32c 3075822998\n',
+    'votes': 'own 1042 1 77 3 88 1050\nmajority 900 0 66 2\nown 0 0 0 0 0 3429912981\n'}
 TRANSACTIONS = """
 import sys
 from raftcs import sql
@@ -147,6 +150,23 @@ class MixedRelease(unittest.TestCase):
                 subprocess.run(
                     [sys.executable, '-B', '-c', TRANSACTIONS, cluster.endpoints], check=True,
                     timeout=60, env=client_environment(self.builds[client]))
+
+    def test_an_earlier_release_reads_files_with_a_checksum(self) -> None:
+        cluster = self.cluster = support.Cluster(1)
+        self.install(1, 'earlier')
+        with cluster:
+            support.wait_until(lambda: cluster.cli('sql', 'select 1').returncode == 0, 'SQL')
+            for release in ('current', 'earlier'):
+                self.assertEqual(cluster.servers[1].stop(), 0)
+                self.install(1, release)
+                for record in pathlib.Path(cluster.folder, 'node-1').glob('files-*-library'):
+                    self.assertIn(' crc32c ', record.read_text())
+                    for name, text in DIVERGENCE_FILES.items():
+                        record.with_name(record.name.replace('library', name)).write_text(text)
+                cluster.servers[1].start()
+                cluster.must('sql', f'create table {release}_rows(a)')
+            self.assertEqual(len(list(pathlib.Path(cluster.folder).glob('*/files-*-votes'))), 1)
+            self.assertEqual(self.status(1)['health'], 'ok')
 
     def test_an_earlier_release_cannot_vote_above_its_feature_level(self) -> None:
         with members.Members(2, ['raft.election_timeout_ms=5000']) as cluster:

@@ -236,8 +236,11 @@ TEST_F(ApplyWatchTest, ACallThatEndsTheProcessCanBeSkipped) {
     EXPECT_EQ(done.output.replies[2].kind, rsm::ReplyKind::applied);
   }
   ASSERT_TRUE(disk_.flip("/data/skips", 0, 0x40));
-  start();
+  lane_.reset();
+  dir_.reset();
   EXPECT_EQ(storage::read_skips(disk_, "/data").status().code(), RAFTCS_ERR_CORRUPT);
+  EXPECT_EQ(storage::DataDir::open(disk_, "/data", {}, nullptr).status().code(),
+            RAFTCS_ERR_CORRUPT);
 }
 
 TEST_F(ApplyWatchTest, ACommandThatFailsCanBeSkipped) {

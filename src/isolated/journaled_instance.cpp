@@ -14,6 +14,8 @@ namespace {
 // A process that crashes twice in one call will do so again. One that is killed may not.
 constexpr int kOwnEndsMax = 2, kForeignEndsMax = 20;
 constexpr int kPauseMaxMs = 5000;
+constexpr uint64_t kJournalsMax = 8;  // the most that is kept, in multiples of the usual weight
+constexpr int kRestPerSnapshot = 10;  // so that a large state is not encoded all the time
 
 constexpr char kNotTheSame[] =
     "the plugin process exited, and its replacement gave different results on replay: the plugin "
@@ -55,6 +57,9 @@ Result<Word> JournaledInstance::load_image(const Image& image) {
 
 Status JournaledInstance::start() {
   trim();
+  if (has_gap_)
+    return {RAFTCS_ERR_PLUGIN_FAILED,
+            "the plugin process cannot be replaced, because its snapshots have kept failing"};
   RCS_TRY(start_at(image_apply_version_));
   if (image_ != nullptr) {
     const Result<Word> restored = load_image(*image_);
@@ -106,9 +111,18 @@ raftcs_status_t JournaledInstance::change(const wire::ProgramMessage& message,
   weight_ += weight_of(call);
   calls_.push_back(std::move(call));
   if (!has_lost_save && (weight_ <= weight_max_ || cut_)) return RAFTCS_OK;
-  weight_max_ = std::max(weight_max_, 2 * weight_);  // in case the snapshot fails
+  const uint64_t usual = std::max(bounds_.kept_bytes, image_ == nullptr ? 0 : image_->bytes);
+  const bool is_full = weight_ > kJournalsMax * usual;
+  if (!has_lost_save && !is_full && sys::mono_now() < rested_at_) return RAFTCS_OK;
+  // In case the snapshot fails.
+  weight_max_ = std::min(std::max(weight_max_, 2 * weight_), kJournalsMax * usual);
   Taken taken;
-  (void)snapshot(&taken);
+  if (snapshot(&taken) == RAFTCS_OK || !is_full) return RAFTCS_OK;
+  // The node's log still has these commands.
+  calls_.clear();
+  cut_.reset();
+  weight_ = 0;
+  has_gap_ = true;
   return RAFTCS_OK;
 }
 
@@ -126,7 +140,9 @@ uint64_t JournaledInstance::weight_of(const Call& call) const {
 
 raftcs_status_t JournaledInstance::snapshot(Taken* out) {
   trim();
+  const Mono begun = sys::mono_now();
   const raftcs_status_t status = Instance::snapshot(out);
+  rested_at_ = begun + (1 + kRestPerSnapshot) * (sys::mono_now() - begun);
   if (status == RAFTCS_OK) cut_ = {*out, calls_.size(), apply_version_};
   trim();
   return status;
@@ -139,6 +155,7 @@ void JournaledInstance::trim() {
   has_lost_save = image == nullptr;
   if (image == nullptr) return;
   image_ = std::move(image);
+  has_gap_ = false;
   image_apply_version_ = cut.apply_version;
   calls_.erase(calls_.begin(), calls_.begin() + static_cast<ptrdiff_t>(cut.calls));
   weight_ = 0;

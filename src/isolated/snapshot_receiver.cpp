@@ -76,6 +76,10 @@ bool Saving::take(const Bytes& frame) {
     const auto* done = message ? std::get_if<wire::ProgramDone>(&*message) : nullptr;
     (void)line_.send(wire::encode_program(wire::ProgramStatus{}));  // it may go
     found_corruption_ = done != nullptr && done->status == RAFTCS_ERR_CORRUPT;
+    if (done != nullptr && !done->reason.empty()) {
+      const std::lock_guard lock(mutex_);
+      reason_ = done->reason;
+    }
     end(done != nullptr && done->status == RAFTCS_OK);
     return false;
   }
@@ -119,7 +123,7 @@ raftcs_status_t Saving::write(const raftcs_writer_t* writer,
       while (!news_.wait_for(lock, std::chrono::milliseconds(100), has_news))
         if (is_cancelled && is_cancelled()) return RAFTCS_ERR_CANCELLED;
       if (over_ && !complete_) {
-        rsm::words_of_failure() = "the plugin process wrote an incomplete snapshot";
+        rsm::words_of_failure() = reason_;
         return RAFTCS_ERR_PLUGIN_FAILED;
       }
       if (at == image_->parts.size()) return RAFTCS_OK;

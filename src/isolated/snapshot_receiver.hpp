@@ -64,6 +64,7 @@ class Saving {
   mutable std::condition_variable news_;
   std::shared_ptr<Image> image_;
   bool over_ = false, complete_ = false;
+  std::string reason_ = "the plugin process wrote an incomplete snapshot";  // unless it is complete
   std::thread thread_;
 };
 

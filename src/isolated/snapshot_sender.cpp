@@ -34,10 +34,11 @@ class Parts {
     }
     return RAFTCS_OK;
   }
-  void end(raftcs_status_t status) {
+  void end(raftcs_status_t status, const std::string& reason) {
     if (status == RAFTCS_OK && !part_.empty() && !send()) return;
     wire::ProgramDone done;
     done.status = status;
+    done.reason = reason;
     (void)line_.send(wire::encode_program(done));
     (void)is_answered();  // the line stays until the node has heard it
   }
@@ -93,7 +94,7 @@ void write_in_thread(const raftcs_sm_type_t& type, void* sm, void* snapshot,
       const raftcs_writer_t writer = writer_to(parts.get());
       return type.snapshot_write(sm, snapshot, &writer);
     });
-    parts->end(status);
+    parts->end(status, what);
     if (copy) return;
     (void)rsm::guarded(&what, [&] {  // which may take long, where there are files to merge
       type.snapshot_end(sm, snapshot);

@@ -126,8 +126,10 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        }},
       {"snapshot", Needs::data, false,
        [](Impl& n, auto& from, auto& with, Mono at) {
-         if (flag_arg(with, "checkpoint"))
-           n.checkpoints_.asked(from, at);
+         // A backup names the argument. It may run unattended, so it accepts nothing.
+         if (!with.contains("checkpoint")) n.code_changes_.accept();
+         if (!with.contains("checkpoint") || flag_arg(with, "checkpoint"))
+           n.checkpoints_.asked(from, with.contains("checkpoint"), at);
          else
            n.upkeep_.snapshots.asked(from, at);
          n.maybe_snapshot(at);

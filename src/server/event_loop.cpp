@@ -19,6 +19,7 @@ void RealServer::start_service_lanes() {
   apply_lane_ = std::make_unique<ApplyLane>(*dir_, *apply_watch_, limits, options_.lane_bounds);
   apply_lane_->set_pace([this] { return end_lanes_ || sys::mono_now() >= tell_at_; },
                         [this] { return end_lanes_.load(); });
+  apply_lane_->set_clock(sys::mono_now);
   snapshot_lane_ = std::make_unique<SnapshotLane>(*dir_, *fs_, options_.data_dir);
   service_threads_ = std::make_unique<ServiceThreads>(ServiceThreads::Environment{
       options_, *fs_, plugins_, outbox_, [this](bool is_busy) { hand_over(is_busy); }, end_lanes_,
@@ -249,6 +250,7 @@ void RealServer::end_core() {
     apply_worker_->stop();
     snapshot_worker_->stop();
     service_threads_->stop();
+    plugins_.record_stop();
   }
   for (AdminCall& call : outbox_.end())
     call.done({{RAFTCS_ERR_CLOSED, "the server is stopped"}, {}});

@@ -116,6 +116,7 @@ void Node::Impl::carry_out(raft::Effects&& e) {
   if (!e.apply.empty()) {
     upkeep_.handed_to_lane(e.apply, node_.now);
     services_.replicas.early().committed(e.apply);
+    code_changes_.committed(e.apply);
     out.apply.push_back(ApplyEntries{std::move(e.apply)});
     if (const Status backlog = upkeep_.check_backlog(); !backlog.is_ok()) fail(backlog);
   }

@@ -27,7 +27,7 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
       sessions_(node_, clients_, members_.transfer, last_entry(image), now),
       upkeep_(node_, clients_, members_, now),
       services_(node_, clients_, sessions_),
-      checkpoints_(node_, clients_, services_.replicas, upkeep_.snapshots),
+      checkpoints_(node_, clients_, sessions_.proposals, services_.replicas, upkeep_.snapshots),
       files_scrubbing_(node_, services_.replicas, upkeep_.scrubbing, now),
       read_indexes_(node_, sessions_.requests, services_.offers),
       gateway_(node_, clients_, sessions_,
@@ -198,7 +198,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
     const Index restored = done.restored ? done.restored->meta.index : Index();
     node_.counters.entries_applied += done.applied - std::max(node_.applied, restored);
     if (done.took_ns > 0) node_.timings.applies.add(done.took_ns);
-    if (!done.restored) node_.count_replay_time(done.took_ns);
+    if (!done.restored) node_.count_replay_time(done.took_ns - done.snapshot_pause_ns);
     const bool was_restoring = node_.is_restoring();
     node_.edit(Owner<Node>()).applied = done.applied;
     node_.raft.applied(node_.applied);
@@ -207,7 +207,8 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
   state_hash_ = done.state_hash;
   services_.replicas.early().drop_sent(&done.output.replies);
   sessions_.applied(done, now);
-  if (const Status backlog = services_.applied(done, now); !backlog.is_ok()) return fail(backlog);
+  services_.applied(done, now);
+  code_changes_.applied(done);
   for (const HashFound& found : done.hashes) upkeep_.comparison.hash_found(found, now);
   if (done.silent_found) sessions_.liveness.found_silent(done.silent, now);
   sessions_.opening.decide(now);
@@ -218,7 +219,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
     snapshot_done(std::move(none), now);
   }
   if (done.snapshot) checkpoints_.snapshot_begun(done.snapshot_bases);
-  upkeep_.snapshots.begun(done);
+  upkeep_.snapshots.begun(done, now);
   if (upkeep_.stalls.progressed(done.halted, now))
     end_what_waits_for_lane(node_.why(Trouble::halted));
   node_.counters.pushes_dropped = done.pushes_dropped;
@@ -264,6 +265,7 @@ void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
     if (!written->storage.is_ok()) return fail(written->storage);
     if (!written->status.is_ok()) return;
     services_.replicas.snapshot_written();
+    code_changes_.snapshot_written();
     if (written->took_ns > 0) node_.timings.snapshots.add(written->took_ns);
     snapshot_bytes_ = written->meta.size;
     upkeep_.scrubbing.snapshot_published(written->meta.index, true, now);

@@ -23,6 +23,7 @@
 #include "server/services/service_manager.hpp"
 #include "server/sessions/sessions.hpp"
 #include "server/upkeep/checkpoints.hpp"
+#include "server/upkeep/code_changes.hpp"
 #include "server/upkeep/files_scrubbing.hpp"
 #include "server/upkeep/upkeep.hpp"
 
@@ -80,6 +81,7 @@ struct Node::Impl {
   Upkeep upkeep_;
   ServiceManager services_;
   Checkpoints checkpoints_;
+  CodeChanges code_changes_{node_};
   FilesScrubbing files_scrubbing_;
   ReadIndexes read_indexes_;
   Gateway gateway_;

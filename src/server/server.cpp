@@ -183,6 +183,9 @@ Status RealServer::watch_calls(NodeEnvironment* environment, raft::BootImage* im
   RCS_TRY(leap(environment->wall_ms(), image));
   apply_watch_->set_clock(sys::mono_now);
   environment->calls = apply_watch_.get();
+  Index log_end = image->snapshot ? image->snapshot->index : Index();
+  if (!image->entries.empty()) log_end = std::max(log_end, image->entries.back().index);
+  environment->changed_code = plugins_.open_code_record(log_end);
   environment->last_skipped = apply_watch_->last_skipped();
   return Status::ok();
 }

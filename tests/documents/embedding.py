@@ -35,7 +35,7 @@ class Embedding(Page):
                  '-o', f'{self.folder}/{name}.so'])
         run([tool('raftcs'), '-e', self.start(f'{self.folder}/plugins'), 'call', 'tickets', 'one'])
         run([tool('raftcs'), '-e', self.cluster.endpoints, 'status', '--converged'])
-        self.cluster.node(1).end()
+        self.cluster.kill(1)
         os.symlink(f'{self.cluster.folder}/node1', f'{self.folder}/node-1')
 
     def test_replay(self) -> None:

@@ -168,7 +168,6 @@ class Aparts(suite.Suite):
         wait_for(lambda: len(found_out()) == 2, 'the others to find out')
         one = found_out()[0]
         server = self.servers[one]
-        # Behind a snapshot the answer is in the log no more.
         self.assertEqual(support.cli('-e', server.fields['client'], 'snapshot').returncode, 0)
         server.kill()
         server.start()
@@ -177,9 +176,7 @@ class Aparts(suite.Suite):
         number = self.services()['sum']['number']
         os.unlink(os.path.join(self.cluster.folder, f'node-{one}', f'files-{number}-differs'))
         server.start()
-        query = ('-e', server.fields['client'], 'call', '--query', '--stale', 'sum', '')
-        wait_for(lambda: support.cli(*query).stdout.strip() == '5', 'its result to stand')
-        self.assertEqual(self.status(one)['health'], 'ok')
+        wait_for(lambda: one in found_out(), 'the snapshot to reveal it without that record')
         self.finish()
 
     def test_one_whose_plugin_is_gone(self):

@@ -144,7 +144,7 @@ class Isolated(unittest.TestCase):
             for process in support.processes_of(cluster.servers[1].process.pid):
                 kill(process)
             self.assertEqual(self.call(cluster, 'tea', 'green'), '5')
-            cluster.servers[1].stop()
+            cluster.servers[1].kill()  # a clean stop leaves nothing to replay
             replayed = support.cli('replay', '--data', os.path.join(cluster.folder, 'node-1'),
                                    '--plugin', path)
             self.assertEqual(replayed.returncode, 0, replayed.stderr)

@@ -101,7 +101,7 @@ class PluginTrouble(unittest.TestCase):
         for command, code in (('5', 0), ('reset', 1), ('5', 0)):
             self.assertEqual(self.call(command)['app_code'], code)
         install(self.cluster.plugins, 'unguarded')
-        self.cluster.servers[1].stop()
+        self.cluster.servers[1].kill()  # a clean stop leaves nothing to replay
         self.cluster.servers[1].start()
         said = ("gives a different result than before this restart, in service 'sum' "
                 '(org.test.sum, sum.so 1.0.0)')

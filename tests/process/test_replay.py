@@ -27,8 +27,6 @@ def check(*arguments):
 class Replay(unittest.TestCase):
     """Over what one real node has stored: a snapshot, and a log behind it."""
     settings = ()
-    # The service's own state is older than the snapshot.
-    drifts_at = r'session \d+  "\\u001b\[2J"  ->  refused with 1'
 
     @classmethod
     def setUpClass(cls):
@@ -47,7 +45,7 @@ class Replay(unittest.TestCase):
         for command in ('reset', '6', 'die', '7', '\x1b[31m'):
             cls.cluster.cli('call', 'sum', command)
         cls.must('kv', 'put', 'a', 'c')
-        assert cls.cluster.servers[1].stop() == 0
+        cls.cluster.servers[1].kill()  # a clean stop leaves nothing to replay
 
     @classmethod
     def must(cls, *arguments):
@@ -101,7 +99,7 @@ class Replay(unittest.TestCase):
                                    r'  command  reset\n  before   refused with 1\n  now      0\n')
             code, said = tool('2_drifts')
             self.assertEqual(code, 1, said)
-            self.assertRegex(said, self.drifts_at
+            self.assertRegex(said, '#1  reset  ->  refused with 1'
                              + r'\nDIFFERENT at entry \d+  sum: a different state, though')
 
     def test_a_backup(self):
@@ -146,7 +144,6 @@ class Replay(unittest.TestCase):
 
 class ReplayInNode(Replay):
     settings = ('plugins.in_node=*',)
-    drifts_at = '#1  reset  ->  refused with 1'
 
 
 class Checks(unittest.TestCase):

@@ -170,7 +170,7 @@ class StateFiles(unittest.TestCase):
         self.assertEqual(self.cluster.cli('snapshot').returncode, 0)  # at the first one
         self.write(3)
         self.has_all(1)
-        self.cluster.servers[1].stop()
+        self.cluster.servers[1].kill()  # a clean stop leaves nothing to replay
         node = os.path.join(self.cluster.folder, 'node-1')
         before = {path: (os.stat(path).st_mtime_ns, os.stat(path).st_size)
                   for path in glob.glob(node + '/*')}

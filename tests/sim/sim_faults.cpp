@@ -12,7 +12,8 @@
 namespace raftcs::sim {
 namespace {
 
-constexpr DurationNs kStopBoundNs = 2 * kNsPerSecond;  // above three election timeouts
+// Above the time for the last checkpoint and three election timeouts.
+constexpr DurationNs kStopBoundNs = 12 * kNsPerSecond;
 constexpr uint64_t kJumpMsMax = 3'600'000;
 
 }  // namespace

@@ -247,7 +247,7 @@ bool NodeHarness::run_aparts(Machine& m) {
     apart.lane->run(&apart.jobs, &done);
     apart.lane->set_pace(nullptr);
     if (has_applied()) apart.retry_at = now_ + m.apart_takes;
-    done.took_ns = m.run_ns;
+    done.took_ns = done.checkpoint ? 0 : m.run_ns;
     m.node->service_done(service, std::move(done), now_);
     return true;  // what it brings about may end lanes
   }

@@ -26,6 +26,13 @@ struct PluginFile {  // for administration
   uint64_t mark = 0;  // rsm::TypeOrigin
 };
 
+// Log entries that an earlier process ran with other code of the same behaviour version.
+struct ChangedCode {
+  std::string type;
+  Index after, through;
+  bool has_crashed = false;  // that process
+};
+
 struct NodeEnvironment {
   sys::RandomSource* random = nullptr;                                   // session ids
   std::function<std::vector<PluginFile>()> list_plugins;                 // may be empty
@@ -40,6 +47,7 @@ struct NodeEnvironment {
   // Wall time minus Mono, for the log's timestamps. May be empty.
   std::function<DurationNs()> wall_offset_ns;
   std::function<sys::ProcessStats()> process_stats;  // may be empty
+  std::vector<ChangedCode> changed_code;
 };
 
 struct NodeEffects {

@@ -232,6 +232,7 @@ struct ApplyDone {
   std::shared_ptr<rsm::Snapshot> snapshot;     // to be written by the snapshot lane ...
   raft::SnapshotMeta snapshot_meta;            // ... under this description
   std::map<ServiceNum, Index> snapshot_bases;  // of the services apart in it
+  DurationNs snapshot_pause_ns = 0;            // the part of took_ns that began it
   Status snapshot_failed;                      // not OK: none could be begun, and why
   Status halted;              // not OK: the lane stands at an entry it cannot apply, and why
   uint64_t result_bytes = 0;  // about what the answers and pushes in here take

@@ -18,6 +18,7 @@
 
 namespace raftcs::server {
 
+class Checkpoints;
 class Comparison;
 class Contacts;
 class LeadershipTransfer;
@@ -109,9 +110,15 @@ struct FieldsOf<Levels> {
 template <>
 struct FieldsOf<ServiceReplica> {
   std::map<ServiceNum, FilesState> state_files;
-  DigestsByService digests;          // the latest, for comparison with other members
-  std::set<ServiceNum> catching_up;  // making progress through an old backlog
-  std::set<ServiceNum> throttled;    // checkpoints lag behind
+  DigestsByService digests;           // the latest, for comparison with other members
+  std::set<ServiceNum> catching_up;   // making progress through an old backlog
+  std::set<ServiceNum> throttled;     // checkpoints lag behind
+  std::set<ServiceNum> backlog_full;  // checkpoints fail, and new commands are refused
+};
+
+template <>
+struct FieldsOf<Checkpoints> {
+  Mono paused_until;  // new commands wait, except those of built-in inline services
 };
 
 template <>
@@ -138,6 +145,7 @@ struct NodeFields : FieldsOf<Node>,
                     FieldsOf<Services>,
                     FieldsOf<Levels>,
                     FieldsOf<ServiceReplica>,
+                    FieldsOf<Checkpoints>,
                     FieldsOf<Snapshots>,
                     FieldsOf<StallDetector>,
                     FieldsOf<Comparison> {};

@@ -34,8 +34,9 @@ enum class Trouble : uint8_t {
   nameless,       // came to a cluster that was founded already, and does not vote yet
   contradicted,   // somebody leads by another history
   lost_end,       // the log had lost its end at the start
+  changed_code,   // has replayed commands after a crash (upkeep/code_changes.hpp)
   service,        // one that runs apart does not get on
-  no_snapshot,    // none can be taken, and the log is much longer than it should be
+  no_snapshot,    // a service refuses it, or none can be taken and the log is very long
   no_space,       // little disk space is left
   damaged,        // the disk is, and what is being done
   quarantined,    // the state of this node is wrong
@@ -44,7 +45,7 @@ enum class Trouble : uint8_t {
   halted,         // the apply lane stands at an entry
   failed,         // final: storage
 };
-constexpr size_t kTroubles = 18;
+constexpr size_t kTroubles = 19;
 
 constexpr uint64_t kRetrySoonMs = 20;  // an election or the first apply is under way
 // What a member says of itself to the leader, as long as it is so; who is silent for longer has
@@ -183,6 +184,8 @@ struct NodeState {
   const DigestsByService& digests = fields_.digests;
   const std::set<ServiceNum>& catching_up = fields_.catching_up;
   const std::set<ServiceNum>& throttled = fields_.throttled;
+  const std::set<ServiceNum>& backlog_full = fields_.backlog_full;
+  const Mono& paused_until = fields_.paused_until;
   const Index& snapshot_index = fields_.snapshot_index;
   const ReplayTime& replay = fields_.replay;
   const Index& restoring_to = fields_.restoring_to;

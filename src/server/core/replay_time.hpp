@@ -12,6 +12,8 @@
 
 namespace raftcs::server {
 
+constexpr int kWorkPerSave = 10;  // so a large state is not saved all the time
+
 class ReplayTime {
  public:
   void add(DurationNs work_ns) { work_ns_ += work_ns; }
@@ -22,8 +24,6 @@ class ReplayTime {
   void saved_in(DurationNs took_ns) { save_ns_ = took_ns; }
 
  private:
-  static constexpr int kWorkPerSave = 10;  // so a large state is not saved all the time
-
   DurationNs work_ns_ = 0;
   DurationNs save_ns_ = 0;  // that the last save took
 };

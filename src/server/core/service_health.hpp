@@ -23,12 +23,13 @@ enum class FaultCode : uint8_t {
   files_corrupt,
   files_in_transfer,
   diverged,
-  engine_mismatch,  // see engine_plan.hpp
+  engine_mismatch,    // see engine_plan.hpp
+  checkpoint_failed,  // repeatedly; the replica still serves
 };
 constexpr const char* kFaultCodeNames[] = {
-    "call_failed",       "process_crashed", "process_killed", "plugin_unavailable",
-    "stalled",           "disk_error",      "files_missing",  "files_corrupt",
-    "files_in_transfer", "diverged",        "engine_mismatch"};
+    "call_failed",       "process_crashed", "process_killed",  "plugin_unavailable",
+    "stalled",           "disk_error",      "files_missing",   "files_corrupt",
+    "files_in_transfer", "diverged",        "engine_mismatch", "checkpoint_failed"};
 
 inline const char* text_of(ReplicaPhase phase) {
   return kReplicaPhaseNames[static_cast<size_t>(phase)];

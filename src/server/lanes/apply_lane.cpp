@@ -123,7 +123,9 @@ Status ApplyLane::run_one(ApplyJob& job, ApplyDone* out) {
   if (auto* entries = std::get_if<ApplyEntries>(&job)) return apply_entries(*entries, out);
   if (auto* restore_job = std::get_if<ApplyRestore>(&job)) return restore(*restore_job, out);
   if (auto* begin = std::get_if<ApplyBeginSnapshot>(&job)) {
+    const Mono begun = clock_ ? clock_() : Mono();
     out->snapshot_failed = begin_snapshot(*begin, out);  // no reason to stop applying
+    if (clock_) out->snapshot_pause_ns = clock_() - begun;
     return Status::ok();
   }
   if (auto* advance = std::get_if<ApplyAdvance>(&job)) {
@@ -199,7 +201,8 @@ void ApplyLane::note_hash() {
   whole_hash_ = machine_.state_hash();
   past_[at.value % past_.size()] = {at, whole_hash_};
   if (at.value % bounds_.mark_every == 0)
-    marks_[at.value / bounds_.mark_every % marks_.size()] = {{at, whole_hash_}, machine_.digest()};
+    marks_[at.value / bounds_.mark_every % marks_.size()] = {{at, whole_hash_},
+                                                             digests_.at_mark(machine_)};
 }
 
 std::optional<wire::ReplicaHash> ApplyLane::hash_at(Index index) const {
@@ -214,6 +217,12 @@ std::optional<wire::ReplicaHash> ApplyLane::hash_at(Index index) const {
     found.digest = mark.digest->value;
     found.digest_kind = mark.digest->kind;
   }
+  // Members may have omitted different marks. Service 0 stands for all inline services.
+  uint64_t at = index.value / bounds_.mark_every * bounds_.mark_every;
+  for (; at > 0 && mark_at(Index(at)).index == Index(at) && found.aparts.size() < kDigestsKept;
+       at -= bounds_.mark_every)
+    if (const auto& digest = mark_at(Index(at)).digest)
+      found.aparts.push_back({ServiceNum(), Index(at), digest->kind, digest->value});
   return found;
 }
 

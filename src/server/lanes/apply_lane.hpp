@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/core/bounds.hpp"
+#include "server/core/digest_schedule.hpp"
 #include "server/core/jobs.hpp"
 #include "server/lanes/apply_watch.hpp"
 
@@ -30,6 +31,8 @@ class ApplyLane {
     enough_ = std::move(enough);
     ended_ = std::move(ended);
   }
+  // Without one, digests and snapshots take no time.
+  void set_clock(const std::function<Mono()>& clock) { digests_.set_clock(clock_ = clock); }
   // Runs jobs from the front until all are done, an entry cannot be applied (then out->halted says
   // why), or the results in *out are many or old. What is unfinished stays in *jobs. One entry is
   // never divided, and one query or list is not.
@@ -86,6 +89,8 @@ class ApplyLane {
   std::vector<Past> past_;   // of the last entries, each at its index modulo the size
   std::vector<Mark> marks_;  // likewise
   uint64_t whole_hash_;      // of the last entry: the machine's own may be of half of the next one
+  DigestSchedule digests_;
+  std::function<Mono()> clock_;
   std::function<bool()> enough_, ended_;
 };
 

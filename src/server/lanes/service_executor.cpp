@@ -185,7 +185,7 @@ Status ServiceExecutor::apply(const raft::Entry& entry, ServiceDone* out) {
   if (entry.index <= machine_.applied()) return Status::ok();
   RCS_TRY(home_.before(entry));
   begun_ = entry.index.value;
-  // All members take a digest at the service's first entry after a multiple of the index or time.
+  // On all members, a mark is the service's first entry after a multiple of the index or time.
   const bool is_mark =
       entry.index.value / bounds_.mark_every != machine_.applied().value / bounds_.mark_every ||
       entry.time.ns / kMarkNs != machine_.time().ns / kMarkNs;
@@ -202,7 +202,7 @@ Status ServiceExecutor::apply(const raft::Entry& entry, ServiceDone* out) {
   }
   output_.clear();
   if (!is_mark || entry.index <= fatal_digest_at_) return Status::ok();
-  if (const auto digest = machine_.digest())
+  if (const auto digest = digests_.at_mark(machine_))
     out->digests.push_back({service_, entry.index, digest->kind, digest->value});
   if (home_.supervision().exit == rsm::ProcessExit::none) return Status::ok();
   fatal_digest_at_ = entry.index;

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "server/core/bounds.hpp"
+#include "server/core/digest_schedule.hpp"
 #include "server/core/service_jobs.hpp"
 #include "server/lanes/files_receiver.hpp"
 #include "server/lanes/service_home.hpp"
@@ -33,6 +34,7 @@ class ServiceExecutor {
 
   // Asked between two entries or queries: should the run end and report its results?
   void set_pace(std::function<bool()> enough) { enough_ = std::move(enough); }
+  void set_clock(std::function<Mono()> clock) { digests_.set_clock(std::move(clock)); }
   // Runs jobs from the front, and leaves the unfinished ones in *jobs.
   void run(std::vector<ServiceJob>* jobs, ServiceDone* out);
   // [any thread] If `job` replaces the instance, kills a plugin process that is in a call.
@@ -79,6 +81,7 @@ class ServiceExecutor {
   rsm::ApplyOutput output_;  // of the entry in progress
   const std::shared_ptr<OpenCheckpoint> checkpoint_;
   std::optional<FilesReceiver> incoming_files_;
+  DigestSchedule digests_;
   Index fatal_digest_at_;  // a digest is optional, so the replay omits those up to here
   std::function<bool()> enough_;
 };

@@ -1,6 +1,8 @@
 // service_threads.cpp: see service_threads.hpp.
 #include "server/lanes/service_threads.hpp"
 
+#include <algorithm>
+
 #include "sys/clock.hpp"
 
 namespace raftcs::server {
@@ -13,6 +15,7 @@ void ServiceThreads::start(ServiceNum service, Threads* threads) {
   threads->executor =
       std::make_unique<ServiceExecutor>(service, env_.plugins.registry().apart(), rsm::Limits{},
                                         options.lane_bounds, env_.fs, options.data_dir, files);
+  threads->executor->set_clock(sys::mono_now);
   // A worker that reports nothing for long counts as stalled.
   threads->executor->set_pace(
       [this, threads] { return env_.ends || sys::mono_now() >= threads->report_at; });
@@ -51,9 +54,11 @@ bool ServiceThreads::post_query(ServiceNum service, QueryItem& item) {
 }
 
 void ServiceThreads::run(ServiceNum service, Threads& threads, std::vector<ServiceJob>* jobs) {
-  for (const ServiceJob& job : *jobs)
-    if (const auto* restore = std::get_if<RestoreInstance>(&job))
-      if (restore->reloads_plugin) env_.plugins.look_again();
+  const bool reloads = std::ranges::any_of(*jobs, [](const ServiceJob& job) {
+    const auto* restore = std::get_if<RestoreInstance>(&job);
+    return restore != nullptr && restore->reloads_plugin;
+  });
+  if (reloads) env_.plugins.look_again();
   while (!jobs->empty() && !env_.ends) {
     ServiceDone done;
     const Mono begun = sys::mono_now();
@@ -67,6 +72,7 @@ void ServiceThreads::run(ServiceNum service, Threads& threads, std::vector<Servi
     env_.hand_over(!jobs->empty() || threads.worker->has_jobs());
   }
   jobs->clear();
+  if (reloads) env_.plugins.record_code();  // the restore may have loaded another file
 }
 
 void ServiceThreads::write(std::vector<WriteCheckpoint>* jobs) {

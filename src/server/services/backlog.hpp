@@ -62,6 +62,7 @@ class Backlog {
   const Item* next() const { return lag() == 0 ? nullptr : &items_[applied_items_]; }
   size_t lag() const { return items_.size() - applied_items_; }
   uint64_t bytes() const { return bytes_; }
+  uint64_t memory_bytes() const { return bytes_ + kItemBytes * items_.size(); }
   Index applied() const { return applied_; }
   Index last() const { return last_; }
   Index last_command() const { return last_command_; }  // not session events or timers
@@ -81,6 +82,8 @@ class Backlog {
   }
 
  private:
+  static constexpr uint64_t kItemBytes = 256;  // about what the node keeps with each entry
+
   std::deque<Item> items_;
   size_t applied_items_ = 0;
   uint64_t bytes_ = 0;

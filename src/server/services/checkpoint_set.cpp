@@ -15,8 +15,10 @@ constexpr DurationNs kIdleServiceNs = 10 * kNsPerSecond;
 constexpr DurationNs kIdleTimesCheckpoint = 100;  // bounds the share of time spent on it
 constexpr uint64_t kIdleWorthBytes = 64 << 10;
 constexpr uint64_t kShrunkBytesMin = 16 << 20, kShrunkShare = 16;
-constexpr size_t kLayersPerSnapshot = 64;  // each holds a descriptor
-constexpr DurationNs kCheckpointRetryNs = kNsPerSecond;
+constexpr size_t kLayersPerSnapshot = 64;                // each holds a descriptor
+constexpr DurationNs kCheckpointRetryNs = kNsPerSecond;  // doubles with each failure
+constexpr uint32_t kRetryDoublingsMax = 4;
+constexpr uint32_t kCheckpointKillsMax = 20;  // then the checkpoint may be the cause, by its memory
 
 // A checkpoint costs as much as its size, so it waits for up to four times as much backlog. The
 // backlog is in memory, so it exceeds the checkpoint by at most 48 MiB.
@@ -73,16 +75,22 @@ void CheckpointSet::add_entry(uint64_t bytes) {
 
 Mono CheckpointSet::due_at(const Backlog& backlog, bool is_space_short) const {
   if (pending_) return Mono::never();
+  if (failures_ == 1) return failed_at_;
+  if (failures_ > 1) {
+    const uint32_t doublings = is_requested_ ? 0 : std::min(failures_ - 2, kRetryDoublingsMax);
+    return std::max(rested_at_, failed_at_ + (kCheckpointRetryNs << doublings));
+  }
   if (entry_bytes_ > std::max<uint64_t>(options_->bounds.apart_work_bytes,
                                         backlog_worth(latest_.base.size())) ||
       files_.changed_bytes > options_->bounds.changed_bytes ||
-      entries_ >= options_->snapshot_entries || replay_.is_above(options_->snapshot_work_ns) ||
       (is_requested_ && backlog.applied() > latest_.at))
-    return not_before_;
+    return {};
   const Index limit = merge_limit();
-  if (is_space_short && has_files() && limit > merged_) return not_before_;
-  if (shrunk_at_ > merged_ && limit >= shrunk_at_) return not_before_;
-  if (has_shrunk()) return std::max(not_before_, begun_at_ + kIdleServiceNs);
+  if (is_space_short && has_files() && limit > merged_) return {};
+  if (shrunk_at_ > merged_ && limit >= shrunk_at_) return {};
+  if (entries_ >= options_->snapshot_entries || replay_.is_above(options_->snapshot_work_ns))
+    return rested_at_;
+  if (has_shrunk()) return begun_at_ + kIdleServiceNs;
   const bool may_shrink = entries_ > 0 && backlog.last_command() > latest_.at &&
                           backlog.bytes() + latest_.base.size() > kIdleWorthBytes;
   if (!may_shrink && layer_bytes_through(limit) <= kIdleWorthBytes) return Mono::never();
@@ -97,10 +105,17 @@ TakeCheckpoint CheckpointSet::begin(Mono now) {
   return {pending_->merge_limit};
 }
 
+void CheckpointSet::captured(DurationNs pause_ns, Mono now) {
+  pause_ns_ = pause_ns;
+  rested_at_ = now + kWorkPerSave * pause_ns;
+}
+
 void CheckpointSet::written(Checkpoint checkpoint, DurationNs took_ns) {
   RCS_CHECK(checkpoint.at >= latest_.at);
   pending_.value().written = std::move(checkpoint);
-  replay_.saved_in(took_ns_ = took_ns);
+  replay_.saved_in(took_ns_ = pause_ns_ + took_ns);
+  failures_ = kills_ = 0;
+  failure_ = Status::ok();
 }
 
 const Checkpoint* CheckpointSet::uncommitted() const {
@@ -125,11 +140,18 @@ DurationNs CheckpointSet::commit() {
   return done.replay_ns;
 }
 
-void CheckpointSet::failed(Mono now) {
+// One failure may be chance.
+void CheckpointSet::failed(const Status& why, Mono now) {
   abandon();
-  entries_ = entry_bytes_ = 0;
   is_requested_ = false;
-  not_before_ = now + kCheckpointRetryNs;
+  failed_at_ = now;
+  if (++failures_ > 1) failure_ = why;
+}
+
+void CheckpointSet::process_killed() {
+  if (failures_ == 0 || ++kills_ >= kCheckpointKillsMax) return;
+  failures_ = 0;
+  failure_ = Status::ok();
 }
 
 void CheckpointSet::adopt(Checkpoint checkpoint, bool has_arrived) {

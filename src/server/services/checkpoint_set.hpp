@@ -46,12 +46,17 @@ class CheckpointSet {
   bool has_files() const { return files_.bytes > 0; }
   Mono due_at(const Backlog& backlog, bool is_space_short) const;
 
-  // One at a time: begin(), written(), commit(); or abandon() at any point.
+  // One at a time: begin(), captured(), written(), commit(); or abandon() at any point.
   TakeCheckpoint begin(Mono now);
+  void captured(DurationNs pause_ns, Mono now);  // commands waited this long for it
   void written(Checkpoint checkpoint, DurationNs took_ns);
   DurationNs commit();  // returns the replay time that it saves
   void abandon() { pending_.reset(); }
-  void failed(Mono now);  // abandons it, and waits for as much work again
+  void failed(const Status& why, Mono now);  // abandons it, and schedules a retry
+  void process_killed();                     // from outside, which explains a few failures
+  // Not OK: the last two attempts have failed.
+  const Status& failure() const { return failure_; }
+  bool has_failed_since(Mono at) const { return !failure_.is_ok() && failed_at_ >= at; }
   bool is_in_progress() const { return pending_.has_value(); }
   const Checkpoint* uncommitted() const;
 
@@ -81,15 +86,17 @@ class CheckpointSet {
   std::optional<Pending> pending_;
   std::deque<Layer> layers_;  // written by this process and not merged
   Index merged_;
-  uint64_t entries_ = 0, entry_bytes_ = 0;  // since the last attempt ended
+  uint64_t entries_ = 0, entry_bytes_ = 0;  // since the last checkpoint
   files::Sizes files_;
   // Truncation, as by VACUUM, frees disk space only after a checkpoint, a snapshot and a merge.
   uint64_t peak_bytes_ = 0;  // of the files, since `shrunk_at_`
   Index shrunk_at_;          // the last checkpoint with much smaller files
   ReplayTime replay_;
   bool is_requested_ = false;
-  Mono begun_at_, not_before_;
-  DurationNs took_ns_ = 0;
+  Mono begun_at_, rested_at_, failed_at_;
+  DurationNs pause_ns_ = 0, took_ns_ = 0;
+  uint32_t failures_ = 0, kills_ = 0;  // in a row
+  Status failure_;
 };
 
 }  // namespace raftcs::server

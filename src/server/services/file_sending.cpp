@@ -123,6 +123,7 @@ void FileTransfers::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono
     f.data = hold.base.slice(f.offset, std::min<uint64_t>(bytes_max, hold.base.size() - f.offset));
     return send(e.from, f);
   }
+  if (offered && !must_exist) return send(e.from, f);  // no state files, so no list of them
   if (askers_.size() >= kFilesAskersMax) return;
   FilesRead job;
   job.token = ++count_;

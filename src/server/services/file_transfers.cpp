@@ -96,14 +96,30 @@ void FileTransfers::worked(ServiceNum service, const ServiceDone& done, Mono now
 
 void FileTransfers::took(ServiceNum service, Wanted&& wanted) {
   if (!wanted.is_exact) {
-    corrupt_.erase(service);
+    if (wanted.least)
+      node_.log_line(RAFTCS_LOG_WARNING,
+                     "the backlog of service " + to_string(service) +
+                         " was too large: continuing from the checkpoint of node " +
+                         to_string(wanted.from) + " at entry " + to_string(wanted.at));
+    // A copy that was meant to shorten the backlog has not verified the local pages.
+    if (!wanted.least) corrupt_.erase(service);
     return replicas_.took_files(service, wanted.at, Bytes::adopt(std::move(wanted.rest)));
   }
   if (install_ && --install_->lacking == 0) write_chunk(SnapshotWriteChunk(install_->last).write);
 }
 
-// Only where the lane has begun to take pages: until then the service may go on with its own.
 void FileTransfers::work_came(Mono now) {
+  std::erase_if(wanted_, [&](const auto& each) {  // the replica has recovered by itself
+    return each.second.least && !node_.service_faults.contains(each.first);
+  });
+  for (const ServiceNum service : replicas_.overflowing()) {
+    if (wanted_.contains(service) || install_ || node_.is_restoring() || node_.is_alone()) continue;
+    const ServiceReplica& replica = *replicas_.find(service);
+    Wanted& wanted = wanted_[service];
+    wanted.least = std::max(replica.replies().answered(), replicas_.begins_at(service).next());
+    begin(service, wanted, now);
+  }
+  // Only where the lane has begun to take pages: until then the service may go on with its own.
   for (auto& [service, wanted] : wanted_) {
     const bool is_under_way = !wanted.is_exact && wanted.bytes_all > 0;
     if (!is_under_way || wanted.later != nullptr || !replicas_.has_much_waiting(service)) continue;
@@ -123,7 +139,7 @@ void FileTransfers::begin(ServiceNum service, Wanted& wanted, Mono now) {
   wanted.from = next_member(wanted.from);
   wanted.at = replicas_.begins_at(service) + (wanted.is_later ? 1 : 0);
   if (const ServiceReplica* replica = replicas_.find(service))
-    wanted.at = std::max(wanted.at, replica->checkpoint_to_fetch());
+    wanted.at = std::max({wanted.at, wanted.least, replica->checkpoint_to_fetch()});
   wanted.rest.clear();
   wanted.list = {};
   ask(service, wanted, wire::FilesPart::begin, {}, now);
@@ -184,6 +200,8 @@ void FileTransfers::answered(ServiceNum service, Wanted& wanted, wire::PeerFiles
 void FileTransfers::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   if (wanted.rest.size() < wanted.rest_bytes)
     return ask(service, wanted, wire::FilesPart::rest, {}, now);
+  if (wanted.list.empty() && !wanted.is_exact && !wanted.is_later)  // it has no state files
+    return took(service, std::move(wanted_.extract(service).mapped()));
   const bool repairs = wanted.doubts && !wanted.is_exact;
   wanted.own = repairs ? offer(service, {}) : std::nullopt;
   const bool is_further_round = !wanted.is_exact && !wanted.own && wanted.bytes_all > 0;

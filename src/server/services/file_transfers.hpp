@@ -11,6 +11,10 @@
 // Commands that arrive meanwhile queue in memory. If there are many, the node requests a later
 // checkpoint and discards the commands before it. Another round fetches the pages changed since.
 //
+// A faulty replica takes no checkpoints, so its backlog grows while the others continue. When it
+// overflows, the replica takes over another member's checkpoint in the same way, with or without
+// state files.
+//
 // A snapshot from the leader references checkpoints, and replaces the local state only once their
 // files have arrived too. Otherwise only the leader would have the service's full state, and this
 // node would hold less than it had acknowledged.
@@ -71,6 +75,7 @@ class FileTransfers {
     Mono asked_at;
     DurationNs timeout_ns = kAnswerNs;  // then another member is asked
     std::optional<Checkpoint> own;      // that is being repaired
+    Index least;                        // not 0: the backlog up to here has overflowed
     Index at;
     Bytes list;
     std::vector<uint8_t> rest;  // what the state machine has beside the files

@@ -2,14 +2,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/core/digest_schedule.hpp"
 #include "server/services/service_replica.hpp"
 
 namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kNoSignNs = 10 * kNsPerSecond;  // without progress, a replica is stalled
-constexpr size_t kDigestsKept = 2;  // members that are one mark apart still have one in common
-static_assert(kDigestsKept * rsm::kServicesMax <= wire::kServiceDigestsMax);
 
 std::string list_entries(const ReplyAudit::Mismatch& report) {
   std::string text;
@@ -141,6 +140,9 @@ ServiceFault ServiceReplica::divergence() const {
 
 std::string ServiceReplica::advice(const ServiceFault& found) const {
   if (found.code == FaultCode::files_in_transfer || found.code == FaultCode::disk_error) return {};
+  if (found.code == FaultCode::checkpoint_failed)
+    return ". Its backlog grows until commands are refused. Remove the cause, or install a "
+           "corrected plugin file and restart this member";
   if (found.code == FaultCode::files_missing && instance_.barrier && node_.is_alone())
     return ". Run the previous plugin file until the service halts, and then this one again";
   if (found.needs_files())
@@ -174,6 +176,9 @@ std::string ServiceReplica::advice(const ServiceFault& found) const {
 void ServiceReplica::publish_health() {
   std::optional<ServiceFault> found = fault();
   if (!found && !corruption_.is_ok()) found = {FaultCode::files_corrupt, corruption_};
+  if (!found && !checkpoints_.failure().is_ok())
+    found = {FaultCode::checkpoint_failed,
+             checkpoints_.failure().with_context("its checkpoints keep failing")};
   if (found)
     found->status = {found->status.code(), label() + " is unhealthy on this node: " +
                                                found->status.text() + advice(*found)};

@@ -6,11 +6,6 @@
 #include <set>
 
 namespace raftcs::server {
-namespace {
-
-constexpr uint64_t kBacklogs = 4;  // a faulty replica may hold this multiple of the usual backlog
-
-}  // namespace
 
 const ServiceReplica* Replicas::find(ServiceNum service) const {
   const auto found = replicas_.find(service);
@@ -174,21 +169,6 @@ Wishes Replicas::with(Wishes others) const {
   return others;
 }
 
-Status Replicas::check_backlog() const {
-  const uint64_t least = node_.options.bounds.backlog_bytes_min;
-  for (const auto& [service, fault] : node_.service_faults) {
-    // A restart brings all of the log at once, before any other member has been asked.
-    const uint64_t usual =
-        std::max(least, fault.needs_files() ? node_.options.snapshot_log_bytes : 0);
-    const uint64_t bytes = find(service)->checkpoints().entry_bytes();
-    if (bytes > kBacklogs * usual)
-      return {RAFTCS_ERR_RESOURCE_LIMIT,
-              std::to_string(bytes >> 20) + " MiB of backlog for service '" +
-                  context_.info(service).name + "'; " + fault.status.text()};
-  }
-  return Status::ok();
-}
-
 // --- node snapshots and other pins --------------------------------------------------------------
 
 void Replicas::pin(Pin holder, std::map<ServiceNum, Index> oldest) {
@@ -250,16 +230,22 @@ std::string Replicas::plugin_of(const std::string& type) const {
   return plugin::names_library(version) ? version : std::string();
 }
 
-bool Replicas::has_library(const ServiceReplica& replica) const {
-  return plugin::names_library(context_.plugin_file(replica.type()).version);
+// --- checkpoints on request ---------------------------------------------------------------------
+
+// The SQL service has no timers or session hooks.
+Index Replicas::last_change(const ServiceReplica& replica, Cover cover) {
+  const bool has_hooks = cover == Cover::all_entries && replica.type() != kSqlType;
+  return has_hooks ? replica.backlog().last() : replica.backlog().last_command();
 }
 
-bool Replicas::checkpoint(Index index) {
+bool Replicas::checkpoint(Index index, Cover cover, Mono begun) {
   bool is_pending = false;
   for (const auto& [service, replica] : replicas_) {
-    const Index needed = std::min(index, replica.backlog().last_command());
+    const Index needed = std::min(index, last_change(replica, cover));
     const Index executed_to = replica.backlog().applied();
-    if (begins_at(service) >= needed || replica.fault() || !has_library(replica)) continue;
+    if (begins_at(service) >= needed || replica.fault() ||
+        replica.checkpoints().has_failed_since(begun))
+      continue;
     // Only a leader can commit the replies, or confirm the library.
     if (!node_.view.leader &&
         (context_.holds_checkpoints || !replica.replies().is_settled(executed_to)))
@@ -270,28 +256,24 @@ bool Replicas::checkpoint(Index index) {
   return is_pending;
 }
 
-bool Replicas::needs_replay(const std::map<ServiceNum, Index>& checkpoints) const {
-  return std::any_of(checkpoints.begin(), checkpoints.end(), [this](const auto& each) {
-    const ServiceReplica* replica = find(each.first);
-    return replica && replica->backlog().last_command() > each.second && has_library(*replica);
-  });
+std::vector<std::string> Replicas::need_replay(
+    const std::map<ServiceNum, Index>& checkpoints) const {
+  std::vector<std::string> names;
+  for (const auto& [service, at] : checkpoints)
+    if (const ServiceReplica* replica = find(service))
+      if (replica->backlog().last_command() > at) names.push_back(context_.info(service).name);
+  return names;
 }
 
-bool Replicas::may_need_replay() const {
+bool Replicas::may_shorten_replay() const {
   const bool has_unapplied = node_.applied < node_.raft.last_index();
   for (const auto& [service, replica] : replicas_) {
-    const Index last = std::max(replica.backlog().last_command(), begins_at(service));
-    if (last && (last > replica.checkpoints().in_snapshot() || has_unapplied) &&
-        has_library(replica))
-      return true;
+    const Index in_snapshot = replica.checkpoints().in_snapshot();
+    if (begins_at(service) > in_snapshot) return true;
+    const Index last = std::max(last_change(replica, Cover::all_entries), begins_at(service));
+    if (last && (last > in_snapshot || has_unapplied) && !replica.fault()) return true;
   }
   return false;
-}
-
-void Replicas::pause_until(Mono until) {
-  for (auto& [service, replica] : replicas_)
-    if (has_library(replica)) replica.pause_until(until);
-  tick();
 }
 
 // --- state files --------------------------------------------------------------------------------
@@ -357,6 +339,13 @@ void Replicas::took_files(ServiceNum service, Index at, Bytes base) {
     r.adopt({at, std::move(base)}, true);
     r.end_fetch();
   });
+}
+
+std::vector<ServiceNum> Replicas::overflowing() const {
+  std::vector<ServiceNum> services;
+  for (const auto& [service, unhealthy] : node_.service_faults)
+    if (find(service)->overflows()) services.push_back(service);
+  return services;
 }
 
 bool Replicas::has_much_waiting(ServiceNum service) const {

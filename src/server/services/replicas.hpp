@@ -32,7 +32,6 @@ class Replicas {
   void tick();
   Mono next() const;
   Wishes with(Wishes others) const;
-  Status check_backlog() const;  // not OK: a faulty replica holds too much memory
 
   // Node snapshots reference one checkpoint of each service.
   void snapshot_begins(const std::map<ServiceNum, Index>& checkpoints);
@@ -61,16 +60,18 @@ class Replicas {
   void files_come(ServiceNum service);
   void files_are_over(ServiceNum service);  // they are here, or will not come
   void took_files(ServiceNum service, Index at, Bytes base);
+  std::vector<ServiceNum> overflowing() const;
   bool has_much_waiting(ServiceNum service) const;
   void begin_later(ServiceNum service, const Checkpoint& checkpoint);  // drops the backlog before
 
-  // For upkeep/checkpoints.hpp. These concern only services whose plugin names a library.
-  // Requests checkpoints of all commands up to `index`. Returns whether any is still to come.
-  bool checkpoint(Index index);
-  bool needs_replay(const std::map<ServiceNum, Index>& checkpoints) const;
-  bool may_need_replay() const;  // after the last snapshot
-  void pause_until(Mono until);  // delays new commands
-  uint64_t failed_saves() const { return context_.failed_checkpoints; }
+  // For upkeep/checkpoints.hpp.
+  enum class Cover : uint8_t { commands, all_entries };  // timers and session hooks too
+  // Requests checkpoints up to `index`, except of replicas that are faulty or have given up on one
+  // since `begun`. Returns whether any is still to come.
+  bool checkpoint(Index index, Cover cover, Mono begun);
+  // The names of the services that have commands after these checkpoints.
+  std::vector<std::string> need_replay(const std::map<ServiceNum, Index>& checkpoints) const;
+  bool may_shorten_replay() const;  // with checkpoints and a new snapshot
 
   // For skips.hpp.
   Status check_skip(ServiceNum service, Index entry) const;
@@ -92,7 +93,7 @@ class Replicas {
   void drop(ServiceNum service);
   void ask(std::vector<QueryItem> items);
   void retry_or_refuse(ServiceNum service, ServiceDone& done);
-  bool has_library(const ServiceReplica& replica) const;
+  static Index last_change(const ServiceReplica& replica, Cover cover);
 
   NodeState& node_;
   ReplicaContext context_;

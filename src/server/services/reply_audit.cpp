@@ -28,7 +28,7 @@ void ReplyAudit::recall(const AuditRecord& stored, Index checkpoint) {
     noted.reset();
 }
 
-// Snapshots have the backlog but not its replies, so a replay is checked against the record.
+// Older snapshots have the backlog but not its replies, so a replay is checked against the record.
 void ReplyAudit::executed(const rsm::Answers& own) {
   const auto check = [&](const wire::ReplyDigest& expected, uint64_t first_digest) {
     if (position_of(expected) != position_of(own)) return;

@@ -6,8 +6,6 @@
 namespace raftcs::server {
 namespace {
 
-constexpr size_t kLoggedDigestsMax = 100'000;
-
 template <class Replies>
 std::pair<Index, uint32_t> place_of(const Replies& replies) {
   return {replies.entry, replies.part};
@@ -35,7 +33,6 @@ void ReplyLedger::logged(const rsm::AnswersTaken& taken) {
   if (taken.last) answered_ = taken.entry;
   if (taken.refused) return;
   logged_.push_back(taken);
-  if (logged_.size() > kLoggedDigestsMax) logged_.pop_front();
   for (; !unlogged_.empty() && place_of(unlogged_.front()) <= place_of(taken);
        unlogged_.pop_front())
     if (place_of(unlogged_.front()) == place_of(taken)) compare(unlogged_.front(), taken);

@@ -14,8 +14,10 @@ namespace raftcs::server {
 class ReplyLedger {
  public:
   // An earlier process may have executed the entries up to `log_at_start`.
-  ReplyLedger(Index answered, Index log_at_start)
-      : answered_(answered), log_at_start_(log_at_start) {}
+  ReplyLedger(const rsm::Beginning& from, Index log_at_start)
+      : answered_(from.answered),
+        log_at_start_(log_at_start),
+        logged_(from.logged.begin(), from.logged.end()) {}
 
   ReplyAudit audit;
 

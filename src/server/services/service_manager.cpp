@@ -32,7 +32,7 @@ void ServiceManager::restored(const Restored& state) {
   catalog.restored(state.sessions);
 }
 
-Status ServiceManager::applied(ApplyDone& done, Mono now) {
+void ServiceManager::applied(ApplyDone& done, Mono now) {
   const rsm::ApplyOutput& output = done.output;
   for (const auto& created : output.services_created) {
     changes.created(created);
@@ -59,7 +59,6 @@ Status ServiceManager::applied(ApplyDone& done, Mono now) {
   for (const auto& listed : done.listed) lists.listed(listed);
   for (ServicesTried& tried : done.services_tried) catalog.tried(std::move(tried));
   for (OffersFound& found : done.offers_found) offers.found(std::move(found), now);
-  return replicas.check_backlog();
 }
 
 void ServiceManager::executed(ServiceNum service, ServiceDone&& done, Mono now) {

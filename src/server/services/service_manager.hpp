@@ -23,7 +23,7 @@ class ServiceManager {
   ServiceManager(NodeState& node, Clients& clients, Sessions& sessions);
 
   void restored(const Restored& state);
-  Status applied(ApplyDone& done, Mono now);  // not OK: the node must stop taking part
+  void applied(ApplyDone& done, Mono now);
   void executed(ServiceNum service, ServiceDone&& done, Mono now);
   void want_timers(Mono now) { sessions_.timers.want(replicas.with(inline_wishes_), now); }
   void began_serving();

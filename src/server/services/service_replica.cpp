@@ -28,6 +28,10 @@ constexpr DurationNs kHaltTimesAttempt = 4;
 // log refuses commands: the oldest one may have waited for another leader before.
 constexpr DurationNs kBehindNs = 3 * kNsPerSecond;
 
+// In multiples of Bounds::backlog_bytes_min: when a replica that takes no checkpoints fetches one
+// from another member, and when the leader refuses commands instead.
+constexpr uint64_t kOverflowBacklogs = 2, kFullBacklogs = 4;
+
 void set_in(std::set<ServiceNum>* services, ServiceNum service, bool is_in) {
   if (is_in)
     services->insert(service);
@@ -61,7 +65,7 @@ ServiceReplica::ServiceReplica(ReplicaContext& context, const rsm::Beginning& fr
       type_(context.info(from.service).type),
       phase_(Restoring{}),
       checkpoints_(node_.options, {}),
-      replies_({}, {}),
+      replies_(from, {}),
       throttle_(node_.options.bounds.changed_bytes),
       follower_throttle_(throttle_) {
   reset(from);
@@ -70,7 +74,7 @@ ServiceReplica::ServiceReplica(ReplicaContext& context, const rsm::Beginning& fr
 void ServiceReplica::reset(const rsm::Beginning& from) {
   const bool has_fault = fault().has_value();
   checkpoints_ = CheckpointSet(node_.options, {from.at, from.base});
-  replies_ = ReplyLedger(from.answered, context_.log_at_start);
+  replies_ = ReplyLedger(from, context_.log_at_start);
   engines_ = from.engines;
   backlog_ = {};
   backlog_.drop_through(from.at);
@@ -143,6 +147,7 @@ void ServiceReplica::restart() {
 void ServiceReplica::failed(ServiceFault failure) {
   RCS_CHECK(has_instance());
   if (checkpoints_.is_in_progress()) checkpoint_failed(failure.status);
+  if (failure.code == FaultCode::process_killed) checkpoints_.process_killed();
   if (auto* diverged = std::get_if<Diverged>(&phase_)) {
     diverged->has_instance = false;
     return;
@@ -253,6 +258,8 @@ void ServiceReplica::executed(ServiceDone& done) {
   FilesState& files = node_.edit(Owner<ServiceReplica>()).state_files[service_];
   done.files.pause_ns = done.checkpoint ? done.took_ns : files.pause_ns;
   files = done.files;
+  if (done.checkpoint || !done.checkpoint_failed.is_ok())
+    checkpoints_.captured(done.took_ns, node_.now);
   if (done.checkpoint) node_.out.checkpoints.push_back(std::move(*done.checkpoint));
   if (!done.checkpoint_failed.is_ok()) checkpoint_failed(done.checkpoint_failed);
 }
@@ -349,11 +356,16 @@ void ServiceReplica::checkpoint_written(CheckpointWritten&& written) {
 }
 
 void ServiceReplica::checkpoint_failed(const Status& why) {
-  node_.log_line(RAFTCS_LOG_WARNING,
-                 "the checkpoint of " + label() + " failed and will be retried: " + why.text());
-  ++context_.failed_checkpoints;
-  checkpoints_.failed(node_.now);
+  if (checkpoints_.failure().is_ok())  // otherwise health reports it
+    node_.log_line(RAFTCS_LOG_WARNING,
+                   "the checkpoint of " + label() + " failed and will be retried: " + why.text());
+  checkpoints_.failed(why, node_.now);
   throttle_.saved();
+}
+
+bool ServiceReplica::overflows() const {
+  return backlog_.memory_bytes() > kOverflowBacklogs * node_.options.bounds.backlog_bytes_min &&
+         (!checkpoints_.failure().is_ok() || fault());
 }
 
 // The backlog, if it is large and waits for a checkpoint of state files.
@@ -370,11 +382,13 @@ Mono ServiceReplica::publish_backpressure() {
   const Mono behind_at = oldest != nullptr ? oldest->since + kBehindNs : Mono::never();
   const Mono throttled_until = std::max(throttle_.until(), follower_throttle_.until());
   auto& published = node_.edit(Owner<ServiceReplica>());
-  set_in(&published.catching_up, service_,
-         now >= behind_at || now < paused_until_ || awaits_engine());
+  set_in(&published.catching_up, service_, now >= behind_at || awaits_engine());
+  set_in(&published.backlog_full, service_,
+         !checkpoints_.failure().is_ok() &&
+             backlog_.memory_bytes() > kFullBacklogs * node_.options.bounds.backlog_bytes_min);
   set_in(&published.throttled, service_, now < throttled_until && is_healthy);
   Mono change_at = context_.lags.tell(service_, lag_bytes(), now);
-  for (const Mono at : {behind_at, throttled_until, paused_until_})
+  for (const Mono at : {behind_at, throttled_until})
     if (at > now) change_at = std::min(change_at, at);
   return change_at;
 }
@@ -385,6 +399,7 @@ void ServiceReplica::unpublish(NodeState& node, ServiceNum service) {
   published.digests.erase(service);
   published.catching_up.erase(service);
   published.throttled.erase(service);
+  published.backlog_full.erase(service);
   node.set_service_fault(Owner<ServiceReplica>(), service, std::nullopt);
 }
 

@@ -31,7 +31,6 @@ struct ReplicaContext {  // shared by all replicas of the node
   const Index log_at_start = node.raft.last_index();
   std::map<std::string, plugin::Edition> leaders_plugins{};  // by type
   bool holds_checkpoints = false;  // until the leader's libraries are known
-  uint64_t failed_checkpoints = 0;
   uint64_t epoch = 0;
 
   const rsm::ServiceInfo& info(ServiceNum service) const;
@@ -64,7 +63,6 @@ class ServiceReplica {
   void set_condemned(Index at) { condemned_at_ = at; }
 
   void began_serving();
-  void pause_until(Mono until) { paused_until_ = until; }  // delays new commands
   void followers_caught_up() { follower_throttle_.saved(); }
   Status check_skip(Index entry) const;
   void propose_skip(Index entry);
@@ -85,6 +83,8 @@ class ServiceReplica {
   const ReplyLedger& replies() const { return replies_; }
   const CheckpointSet& checkpoints() const { return checkpoints_; }
   CheckpointSet& checkpoints() { return checkpoints_; }
+  // The backlog is large, and no checkpoint of this replica will shorten it.
+  bool overflows() const;
   Wishes wishes() const;
   DurationNs busy_ns() const { return busy_ns_; }
 
@@ -161,7 +161,7 @@ class ServiceReplica {
   Index executed_to_;  // by any instance
   uint64_t pending_skips_ = 0;
   Throttle throttle_, follower_throttle_;
-  Mono paused_until_, dissent_at_, next_;
+  Mono dissent_at_, next_;
   DurationNs busy_ns_ = 0;
 
   uint64_t epoch_ = 0;

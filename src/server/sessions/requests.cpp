@@ -7,6 +7,8 @@
 
 #include <algorithm>
 
+#include "plugin/builtin_types.hpp"
+#include "server/sessions/pending_bootstrap.hpp"
 #include "wire/command_name.hpp"
 
 namespace raftcs::server {
@@ -20,6 +22,10 @@ constexpr DurationNs kSeldomNs = kNsPerSecond;
 constexpr const char* kNoSpaceText =
     "the disks of the cluster are nearly full: commands are refused until there is space, queries "
     "are answered. Free some where 'health' of 'raftcs status' says so";
+
+constexpr const char* kBacklogFullText =
+    "the command is not applied: the service's checkpoints keep failing and its backlog is full. "
+    "Run 'raftcs status' for the cause";
 
 constexpr const char* kInDoubtText =
     "the service is halted or stalled: the command may still be applied";
@@ -102,6 +108,11 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   const bool is_new = m.id > s.highest_request;  // else it is let through: its answer is there
   // The log may come to take such a service for one that stands, and refuse the command for good.
   if (is_new && node_.catching_up.contains(num)) return not_now({Verdict::accepted, kRetrySoonMs});
+  if (is_new && now < node_.paused_until && num &&
+      (service->second.apart || !plugin::is_builtin_type(service->second.type)))
+    return not_now({Verdict::accepted, kRetrySoonMs});
+  if (is_new && node_.backlog_full.contains(num))
+    return refuse(RAFTCS_ERR_PLUGIN_FAILED, 0, kBacklogFullText);
   if (is_new && node_.throttled.contains(num) && now - s.last_command < kSeldomNs)
     return not_now({Verdict::accepted, kRetrySoonMs});
   if (is_new && !node_.majority_has_space(now)) {
@@ -193,6 +204,9 @@ std::string Requests::too_large(size_t bytes) const {
 
 // Names are mistyped: what was asked for and what there is stand side by side.
 std::string Requests::no_service(const std::string& name) const {
+  if (sessions_.find_id(PendingBootstrap::session_id()) != nullptr)
+    return "there is no such service yet: a new cluster creates its decoupled services when all "
+           "its initial members have started; see: raftcs status, raftcs service list";
   if (node_.services.empty()) return "there is no service yet; see: raftcs service create --help";
   const bool printable =
       !name.empty() && name.size() <= 64 &&

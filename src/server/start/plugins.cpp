@@ -21,7 +21,10 @@ Status Plugins::load(const std::vector<plugin::EmbeddedType>& types) {
   registry_.inspect_first();
   registry_.keep_in_node(
       [this](const std::string& file) { return names(options_.isolated.in_node, file); });
-  for (const plugin::EmbeddedType& type : types) RCS_TRY(registry_.register_type(type));
+  for (const plugin::EmbeddedType& type : types) {
+    RCS_TRY(registry_.register_type(type));
+    embedded_files_[type.type->id] = plugin::code_file_of(type).path;
+  }
   if (!options_.plugins_dir.empty()) {
     registry_.load_first(read_plugin_order(fs_, options_.data_dir));
     RCS_TRY(registry_.set_directory(options_.plugins_dir));
@@ -35,9 +38,39 @@ void Plugins::refresh() {
   for (const plugin::PluginInfo& info : registry_.list())
     files.push_back({info.file, info.name, info.version, info.types, info.error, info.state,
                      info.isolated, info.mark});
+  record_code();
   const std::lock_guard lock(mutex_);
   list_ = std::move(files);
   if (keeps_order_) write_order();
+}
+
+std::vector<TypeCode> Plugins::user_code() {
+  std::vector<TypeCode> all;
+  for (const plugin::PluginInfo& info : registry_.list())
+    for (const std::string& type : info.types) {
+      if (plugin::is_builtin_type(type)) continue;
+      const auto embedded = embedded_files_.find(type);
+      all.push_back({type,
+                     embedded != embedded_files_.end() ? embedded->second
+                                                       : options_.plugins_dir + "/" + info.file,
+                     registry_.origin(type), registry_.offer(type).max});
+    }
+  return all;
+}
+
+std::vector<ChangedCode> Plugins::open_code_record(Index log_end) {
+  code_record_.emplace(fs_, options_.data_dir, log_end,
+                       [this](const std::string& line) { log_(RAFTCS_LOG_WARNING, line); });
+  record_code();
+  return code_record_->changes();
+}
+
+void Plugins::record_code() {
+  if (code_record_) code_record_->runs(user_code());
+}
+
+void Plugins::record_stop() {
+  if (code_record_) code_record_->stopped();
 }
 
 void Plugins::keep_order() {

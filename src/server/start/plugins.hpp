@@ -5,7 +5,9 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,6 +15,7 @@
 #include "plugin/registry.hpp"
 #include "server/core/effects.hpp"
 #include "server/core/options.hpp"
+#include "server/start/code_record.hpp"
 #include "sys/file_system.hpp"
 
 namespace raftcs::server {
@@ -36,6 +39,10 @@ class Plugins {
   // The next start loads them in the order in which they ran here. Requires: the data directory is
   // open.
   void keep_order();
+  // See code_record.hpp. Requires: the data directory is open, and no worker runs yet.
+  std::vector<ChangedCode> open_code_record(Index log_end);
+  void record_code();  // a file may have been loaded; not on the core
+  void record_stop();
   // Perhaps a file has been dropped in. Not on the core: dlopen takes its time. True: it has.
   bool find_new();
   void look_again();  // likewise, for a service that stands
@@ -45,12 +52,15 @@ class Plugins {
  private:
   void refresh();
   void write_order();
+  std::vector<TypeCode> user_code();
 
   const Options& options_;
   sys::FileSystem& fs_;
   const Log log_;
   isolated::Loader isolated_;
   plugin::Registry registry_;
+  std::map<std::string, std::string> embedded_files_;  // by type
+  std::optional<CodeRecord> code_record_;
   std::string rescan_failed_;  // said once
   mutable std::mutex mutex_;   // of what follows
   std::vector<PluginFile> list_;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "plugin/builtin_types.hpp"
 #include "server/core/admin_json.hpp"
 
 namespace raftcs::server {
@@ -10,48 +11,79 @@ namespace {
 
 constexpr size_t kCheckpointCallsMax = 256;
 constexpr DurationNs kBackupCheckpointNs = 60 * kNsPerSecond;
+constexpr DurationNs kSnapshotCheckpointNs = 8 * kNsPerSecond;  // within the caller's timeout
 constexpr DurationNs kStopCheckpointNs = 10 * kNsPerSecond;
 constexpr DurationNs kCommandPauseMaxNs = 3 * kNsPerSecond;
 constexpr DurationNs kCommandPauseLeaseNs = kNsPerSecond;  // the follower may crash
+constexpr DurationNs kLastCommitNs = kNsPerSecond;         // the leader may have lost its quorum
 constexpr DurationNs kCheckpointPollNs = 100 * kNsPerMs;
 // Sent as ContactReason::save_lags. Earlier releases ignore these texts.
 constexpr char kPauseCommands[] = "pause", kResumeCommands[] = "resume";
 
 }  // namespace
 
-Checkpoints::Checkpoints(NodeState& node, Clients& clients, Replicas& replicas,
-                         Snapshots& snapshots)
+Checkpoints::Checkpoints(NodeState& node, Clients& clients, const Proposals& proposals,
+                         Replicas& replicas, Snapshots& snapshots)
     : node_(node),
+      proposals_(proposals),
       replicas_(replicas),
       snapshots_(snapshots),
       calls_(clients, AnsweredBy::apply_lane, kCheckpointCallsMax,
              "too many snapshot requests are in progress") {}
 
-bool Checkpoints::is_needed() const {
-  return node_.can_take_part() && node_.standstill().is_ok() && replicas_.may_need_replay();
+// The built-in types keep their behaviour, so their replay is harmless.
+bool Checkpoints::may_replay_inline() const {
+  return (node_.snapshot_index < node_.raft.last_index() || !proposals_.empty()) &&
+         std::ranges::any_of(node_.services, [](const auto& each) {
+           return !each.second.apart && !plugin::is_builtin_type(each.second.type);
+         });
 }
 
-void Checkpoints::asked(const AdminOrigin& origin, Mono now) {
-  if (!is_needed()) return snapshots_.asked(origin, now);
-  if (calls_.add(origin) != 0 && phase_ == Phase::idle) begin(now + kBackupCheckpointNs);
+void Checkpoints::asked(const AdminOrigin& origin, bool is_backup, Mono now) {
+  const bool is_healthy = node_.service_faults.empty() && !node_.has(Trouble::changed_code);
+  if (!is_possible() || (is_healthy && !replicas_.may_shorten_replay()))
+    return snapshots_.asked(origin, now);
+  if (calls_.add(origin) != 0 && phase_ == Phase::idle)
+    begin(now, is_backup ? kBackupCheckpointNs : kSnapshotCheckpointNs);
 }
 
 void Checkpoints::begin_stop(bool is_last, Mono now) {
   if (std::exchange(stops_, true)) return;
   is_last_ = is_last;
-  if (is_needed() || phase_ != Phase::idle) begin(now + kStopCheckpointNs);
+  // After a replay under changed code, the previous code can restore the state only from the log.
+  const bool is_useful =
+      !node_.has(Trouble::changed_code) && (replicas_.may_shorten_replay() || may_replay_inline());
+  if ((is_possible() && is_useful) || phase_ != Phase::idle) return begin(now, kStopCheckpointNs);
+  replayed_ = replicas_.need_replay(replicas_.staying());
+  warn_of_replay();
+  if (!node_.standstill().is_ok())
+    node_.log_line(RAFTCS_LOG_WARNING,
+                   "stopping without a snapshot, because an inline service is halted or stalled. "
+                   "The next start replays the log, so a corrected plugin must keep the effects "
+                   "of earlier commands");
 }
 
-void Checkpoints::begin(Mono deadline) {
+void Checkpoints::begin(Mono now, DurationNs timeout_ns) {
   phase_ = Phase::first;
-  deadline_ = deadline;
+  begun_at_ = now;
+  deadline_ = now + timeout_ns;
   target_ = node_.raft.last_index();
-  failed_saves_ = replicas_.failed_saves();
+  replayed_.clear();
 }
 
-bool Checkpoints::waits_for(Index index, Mono now) {
-  if (now >= deadline_ || replicas_.failed_saves() != failed_saves_) return false;
-  return node_.applied < std::min(index, node_.raft.commit_index()) || replicas_.checkpoint(index);
+bool Checkpoints::waits_for(Index index, Replicas::Cover cover, Mono now) {
+  if (now >= deadline_) return false;
+  return node_.applied < std::min(index, node_.raft.commit_index()) ||
+         replicas_.checkpoint(index, cover, begun_at_);
+}
+
+// The snapshot will include the entries that are being applied, and they may be commands. The last
+// member also acknowledges the commands that it has accepted.
+bool Checkpoints::has_commands_in_flight(Mono now) const {
+  if (!is_last_)
+    return node_.applied < node_.raft.commit_index() && now - busy_at_ < kCheckpointPollNs;
+  return (node_.applied < node_.raft.last_index() || !proposals_.empty()) &&
+         now - busy_at_ < kLastCommitNs;
 }
 
 void Checkpoints::turn(Mono now) {
@@ -63,7 +95,7 @@ void Checkpoints::turn(Mono now) {
     return finish({RAFTCS_ERR_TIMED_OUT, "the checkpoint did not finish in time"}, {}, now);
   if (is_last_) pause(now);
   if (phase_ == Phase::first) {
-    if (waits_for(target_, now) || snapshots_.is_running()) return;
+    if (waits_for(target_, Replicas::Cover::all_entries, now) || snapshots_.is_running()) return;
     phase_ = Phase::second;
     busy_at_ = now;
     if (!stops_) deadline_ = std::min(deadline_, now + kCommandPauseMaxNs);
@@ -71,13 +103,11 @@ void Checkpoints::turn(Mono now) {
   if (phase_ != Phase::second) return;
   // A member that stops does not hold up the others: it has to catch up with them anyway.
   if (!stops_ || is_last_) {
-    if (waits_for(node_.applied, now)) {
+    if (waits_for(node_.applied, Replicas::Cover::commands, now)) {
       busy_at_ = now;
       return pause(now);
     }
-    // The snapshot will include the entries that are being applied, and they may be commands.
-    if (node_.applied < node_.raft.commit_index() && now - busy_at_ < kCheckpointPollNs)
-      return pause(now);
+    if (has_commands_in_flight(now)) return pause(now);
   }
   if (!snapshots_.take_now(now)) return;
   phase_ = Phase::snapshot;
@@ -85,7 +115,7 @@ void Checkpoints::turn(Mono now) {
 
 void Checkpoints::snapshot_begun(const std::map<ServiceNum, Index>& checkpoints) {
   if (phase_ != Phase::snapshot) return;
-  needs_replay_ = replicas_.needs_replay(checkpoints);
+  replayed_ = replicas_.need_replay(checkpoints);
   resume(node_.now);
 }
 
@@ -98,12 +128,24 @@ void Checkpoints::finish(const Status& status, const raft::SnapshotMeta& snapsho
   resume(now);
   if (stops_ && !status.is_ok())
     node_.log_line(RAFTCS_LOG_WARNING,
-                   "stopping without a checkpoint, so the next start replays SQL commands and "
-                   "needs the same SQLite version: " +
+                   "stopping without a checkpoint, so the next start replays commands and needs "
+                   "plugins with the same behaviour and the same SQLite version: " +
                        status.text());
+  // Under load, a member that leaves a running cluster always has commands to catch up with.
+  if (!stops_ || is_last_ || !node_.service_faults.empty()) warn_of_replay();
   calls_.answer_all(status, text_of(nlohmann::json{{"index", snapshot.index.value},
                                                    {"size", snapshot.size},
-                                                   {"needs_replay", needs_replay_}}));
+                                                   {"needs_replay", !replayed_.empty()},
+                                                   {"replayed", replayed_},
+                                                   {"unhealthy", node_.service_faults.size()}}));
+}
+
+void Checkpoints::warn_of_replay() const {
+  for (const std::string& name : replayed_)
+    node_.log_line(RAFTCS_LOG_WARNING,
+                   "service '" + name +
+                       "' keeps commands that are in no checkpoint. The next start replays them, "
+                       "so its plugin must keep their effects and replies");
 }
 
 void Checkpoints::pause(Mono now) {
@@ -130,7 +172,7 @@ void Checkpoints::tell_leader(const char* text, Mono now) {
 bool Checkpoints::take(const wire::PeerContact& contact, Mono now) {
   const bool pauses = contact.text == kPauseCommands;
   if (!pauses && contact.text != kResumeCommands) return false;
-  replicas_.pause_until(pauses ? now + kCommandPauseLeaseNs : now);
+  node_.edit(Owner<Checkpoints>()).paused_until = pauses ? now + kCommandPauseLeaseNs : now;
   return true;
 }
 

@@ -1,9 +1,10 @@
-// checkpoints.hpp: snapshots that leave no SQL commands to replay, for backups and shutdowns.
+// checkpoints.hpp: snapshots that leave no commands to replay, for operators, backups and
+// shutdowns.
 //
-// A snapshot holds each decoupled service's last checkpoint and the commands after it, and another
-// SQLite version must not replay these. So the services that use SQLite take a checkpoint first.
-// If more commands have arrived meanwhile, the leader delays new ones for a second, small
-// checkpoint. Every wait is bounded: the recorded version protects the commands that remain.
+// A snapshot holds each decoupled service's last checkpoint and the commands after it. Changed code
+// or another SQLite version would replay these with other results, so the services take a
+// checkpoint first. If more commands have arrived meanwhile, the leader delays new ones for a
+// second checkpoint. Every wait is bounded, and commands that remain are reported.
 #pragma once
 
 #include "server/services/replicas.hpp"
@@ -13,9 +14,10 @@ namespace raftcs::server {
 
 class Checkpoints {
  public:
-  Checkpoints(NodeState& node, Clients& clients, Replicas& replicas, Snapshots& snapshots);
+  Checkpoints(NodeState& node, Clients& clients, const Proposals& proposals, Replicas& replicas,
+              Snapshots& snapshots);
 
-  void asked(const AdminOrigin& origin, Mono now);
+  void asked(const AdminOrigin& origin, bool is_backup, Mono now);  // a backup waits longer
   // `is_last`: no other member can take over, so new commands are delayed until the node exits.
   void begin_stop(bool is_last, Mono now);
   bool may_stop() const { return stops_ && phase_ == Phase::idle; }
@@ -30,24 +32,28 @@ class Checkpoints {
  private:
   enum class Phase : uint8_t { idle, first, second, snapshot };
 
-  bool is_needed() const;
-  void begin(Mono deadline);
-  bool waits_for(Index index, Mono now);
+  bool is_possible() const { return node_.can_take_part() && node_.standstill().is_ok(); }
+  bool may_replay_inline() const;
+  void begin(Mono now, DurationNs timeout_ns);
+  bool waits_for(Index index, Replicas::Cover cover, Mono now);
+  bool has_commands_in_flight(Mono now) const;
+  void warn_of_replay() const;
   void pause(Mono now);
   void resume(Mono now);
   void tell_leader(const char* text, Mono now);
   void finish(const Status& status, const raft::SnapshotMeta& snapshot, Mono now);
 
   NodeState& node_;
+  const Proposals& proposals_;
   Replicas& replicas_;
   Snapshots& snapshots_;
   WaitingCalls<> calls_;
   Phase phase_ = Phase::idle;
-  Index target_;               // the first checkpoint covers the commands up to here
-  uint64_t failed_saves_ = 0;  // before this attempt
-  Mono deadline_, next_, busy_at_;
+  Index target_;                       // the first checkpoint covers the commands up to here
+  std::vector<std::string> replayed_;  // the services that have commands left in the snapshot
+  Mono begun_at_, deadline_, next_, busy_at_;
   std::optional<Mono> paused_at_;  // when the leader was last asked
-  bool stops_ = false, is_last_ = false, needs_replay_ = false;
+  bool stops_ = false, is_last_ = false;
 };
 
 }  // namespace raftcs::server

@@ -120,8 +120,12 @@ void Comparison::hash_found(const HashFound& found, Mono now) {
   wire::PeerCheck answer;
   answer.kind = wire::CheckKind::answer;
   answer.replica = found.replica;
-  for (const auto& [service, digests] : node_.digests)
-    answer.replica.aparts.insert(answer.replica.aparts.end(), digests.begin(), digests.end());
+  std::vector<wire::ServiceDigest>& offered = answer.replica.aparts;
+  const size_t room = wire::kServiceDigestsMax - offered.size();
+  for (const auto& [service, digests] : node_.digests) {
+    const size_t count = std::min(digests.size(), room / node_.digests.size());
+    offered.insert(offered.end(), digests.end() - static_cast<ptrdiff_t>(count), digests.end());
+  }
   if (found.asker == node_.identity.node) return answered(found.asker, answer.replica, now);
   send(found.asker, answer);
 }

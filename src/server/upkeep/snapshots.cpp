@@ -42,10 +42,11 @@ void Snapshots::take_if_due(bool mends, Mono now) {
   if (node_.applied > node_.raft.commit_index())
     return;  // restored from one we have yet to hear of
   if (now < not_before_) return;
-  const bool due = node_.applied - node_.snapshot_index >= node_.options.snapshot_entries ||
-                   log_bytes_since() >= node_.options.snapshot_log_bytes || !asked_.empty() ||
-                   mends;
-  if (!due) return;
+  if (!mends && !is_refused_ && asked_.empty() &&
+      log_bytes_since() < node_.options.snapshot_log_bytes) {
+    if (node_.applied - node_.snapshot_index < node_.options.snapshot_entries) return;
+    if (now < rested_at_) return void(again_at_ = rested_at_);
+  }
   running_ = true;
   node_.edit(Owner<Snapshots>()).replay.take();
   node_.out.apply.push_back(
@@ -59,9 +60,11 @@ bool Snapshots::take_now(Mono now) {
   return running_;
 }
 
-void Snapshots::begun(ApplyDone& done) {
-  if (done.snapshot)
-    node_.out.snapshot.push_back(SnapshotWrite{std::move(done.snapshot), done.snapshot_meta});
+void Snapshots::begun(ApplyDone& done, Mono now) {
+  if (!done.snapshot) return;
+  pause_ns_ = done.snapshot_pause_ns;
+  rested_at_ = now + kWorkPerSave * pause_ns_;
+  node_.out.snapshot.push_back(SnapshotWrite{std::move(done.snapshot), done.snapshot_meta});
 }
 
 void Snapshots::written(const SnapshotWritten& done, Mono now) {
@@ -75,7 +78,7 @@ void Snapshots::written(const SnapshotWritten& done, Mono now) {
   again_at_ = taken || overtaken ? Mono::never() : not_before_;
   if (taken) {
     node_.edit(Owner<Snapshots>()).snapshot_index = std::max(node_.snapshot_index, done.meta.index);
-    node_.edit(Owner<Snapshots>()).replay.saved_in(done.took_ns);
+    node_.edit(Owner<Snapshots>()).replay.saved_in(pause_ns_ + done.took_ns);
     node_.raft.snapshot_taken(done.meta, now);
     log_bytes_before_ = node_.raft.log_bytes();
   } else if (!overtaken) {
@@ -83,12 +86,14 @@ void Snapshots::written(const SnapshotWritten& done, Mono now) {
   }
   const std::string json = "{\"index\":" + to_string(done.meta.index) +
                            ",\"size\":" + std::to_string(done.meta.size) + "}";
+  const bool is_insistent = is_refused_ || !asked_.empty();  // a retry, or an operator's request
   asked_.answer_all(done.status, json);
   if (!done.storage.is_ok()) return;
   const bool long_log = node_.applied - node_.snapshot_index > 2 * node_.options.snapshot_entries ||
                         log_bytes_since() > 2 * node_.options.snapshot_log_bytes;
+  is_refused_ = !overtaken && done.status.code() == RAFTCS_ERR_PLUGIN_FAILED;
   node_.set(Trouble::no_snapshot,
-            taken || overtaken || !long_log
+            taken || overtaken || !(long_log || (is_refused_ && is_insistent))
                 ? Status::ok()
                 : done.status.with_context("no snapshot can be taken, so the log grows"));
   node_.update_health();
@@ -101,6 +106,7 @@ void Snapshots::restored(Index index) {
 void Snapshots::received(Index index) {
   node_.edit(Owner<Snapshots>()).replay.take();
   node_.edit(Owner<Snapshots>()).snapshot_index = std::max(node_.snapshot_index, index);
+  is_refused_ = false;
   node_.set(Trouble::no_snapshot);
   node_.update_health();
 }

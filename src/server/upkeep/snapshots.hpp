@@ -18,7 +18,7 @@ class Snapshots {
   void take_if_due(bool mends, Mono now);
   bool take_now(Mono now);  // returns whether a new snapshot has begun
   bool is_running() const { return running_; }
-  void begun(ApplyDone& done);  // by the apply lane
+  void begun(ApplyDone& done, Mono now);  // by the apply lane
   // A snapshot was written, or was not. The status says whether storage has stopped for good.
   void written(const SnapshotWritten& done, Mono now);
   // One came from the leader: it cuts the log.
@@ -39,7 +39,10 @@ class Snapshots {
   raft::Membership membership_;  // in force at the last entry handed to the apply lane
   bool running_ = false;
   Mono not_before_;
-  Mono again_at_ = Mono::never();  // one failed
+  Mono again_at_ = Mono::never();  // one failed, or was postponed
+  DurationNs pause_ns_ = 0;        // that the last one held up the apply thread
+  Mono rested_at_;                 // until then, the entry count does not start another one
+  bool is_refused_ = false;        // by a service, so it is retried until it succeeds
   uint64_t log_bytes_before_ = 0;  // when the last one was taken
   WaitingCalls<> asked_;
 };

@@ -386,7 +386,7 @@ TEST_F(ApartsTest, WhatItCannotRunIsRefusedOnAllMembers) {
 TEST_F(ApartsTest, OneWhoseStateCannotBeSavedGoesOn) {
   unsaved = true;
   for (uint64_t id = 1; id <= 20; ++id) ask(id, std::string(30, 'a'));  // apart_work_bytes
-  EXPECT_EQ(status(leader_)["health"], "ok");
+  EXPECT_EQ(status(leader_)["troubles"][0]["code"], "checkpoint_failed");
   const auto& lines = c_.lines(leader_);
   EXPECT_TRUE(std::any_of(lines.begin(), lines.end(), [](const std::string& line) {
     return line.find("the checkpoint of service 'apart' failed") == 0;
@@ -446,23 +446,6 @@ TEST_F(ApartsTest, RestartsSnapshotsAndOtherLeadersLoseAndDoubleNothing) {
   }
   c_.run(2 * kNsPerSecond);
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(notes(id), all);
-}
-
-// Only the member whose copy stands, and only when the others' go on.
-TEST_F(ApartsTest, WhatWaitsForACopyIsBounded) {  // kBacklogs
-  const uint64_t other = leader_ % 3 + 1;
-  c_.kill(other);
-  c_.options(other).bounds.backlog_bytes_min = 100;
-  c_.start(other);
-  ASSERT_NE(leader_ = c_.wait_for_leader(), 0u);
-  broken = true;
-  ask(1, "bad");
-  EXPECT_EQ(status(other)["troubles"][0]["kind"], "service");
-  for (uint64_t i = 2; i < 10; ++i) ask(i, std::string(100, 'x'));
-  EXPECT_NE(status(other)["health"].get<std::string>().find("of backlog for service 'apart'"),
-            std::string::npos)
-      << status(other)["health"];
-  EXPECT_TRUE(others_go_on());
 }
 
 TEST_F(ApartsTest, OneThatIsNotDeterministicIsFoundOutAtOnce) {

@@ -84,7 +84,7 @@ class Differing : public testing::Test {
     return told(client);
   }
   void restart_behind_a_snapshot() {
-    ASSERT_TRUE(c_.admin(one_, "snapshot").status.is_ok());
+    ASSERT_TRUE(c_.admin(one_, "snapshot", R"({"checkpoint":false})").status.is_ok());
     c_.kill(one_);
     c_.start(one_);
     c_.run(kNsPerSecond);

@@ -291,7 +291,6 @@ TEST_F(StandstillTest, SnapshotsThatFailShowInHealth) {
   commands(client, 1, 25);
   c_.run(kNsPerSecond);
   EXPECT_EQ(health(one), "ok") << "one that fails is no trouble yet";
-  commands(client, 26, 30);
   c_.run(15 * kNsPerSecond);
   EXPECT_NE(health(one).find("no snapshot can be taken"), std::string::npos) << health(one);
   c_.faults(one).begins = 0;

@@ -194,6 +194,8 @@ TEST(Leadership, AStoppingLeaderHandsOverFirstAndSaysToWhom) {
   TestClient client(cluster, leader);
   ASSERT_TRUE(client.create(1, 1));
   client.command(1, 1);
+  cluster.run(100 * kMs);
+  ASSERT_TRUE(cluster.admin(leader, "snapshot").status.is_ok());  // or the stop begins with one
   cluster.node(leader).begin_stop(cluster.now());
   client.command(1, 2);
   TestClient late(cluster, leader);

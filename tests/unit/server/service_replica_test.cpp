@@ -20,7 +20,8 @@ class Replica : public FaultyCluster {
   };
   json service(uint64_t node) { return status(node)["services"][0]; }
   uint64_t snapshot_bytes() {
-    return json::parse(c().admin(first_, "snapshot").json)["size"].get<uint64_t>();
+    const auto taken = c().admin(first_, "snapshot", R"({"checkpoint":false})");
+    return json::parse(taken.json)["size"].get<uint64_t>();
   }
 };
 

@@ -93,7 +93,7 @@ class StateFilesTest : public MembershipTest {
   }
   void snapshots() {
     for (uint64_t id = 1; id <= c().size(); ++id)
-      if (c().up(id)) c().admin(id, "snapshot");
+      if (c().up(id)) c().admin(id, "snapshot", R"({"checkpoint":false})");
   }
   void expect_all_the_same() {
     for (uint64_t id = 1; id <= c().size(); ++id) {

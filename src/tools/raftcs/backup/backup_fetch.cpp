@@ -40,17 +40,26 @@ Json ask_patiently(const Context& context, const std::string& member, const std:
   }
 }
 
+// The member has an unhealthy replica, so another one may have a better state.
+struct UnhealthySource : Failure {
+  explicit UnhealthySource(const std::string& source)
+      : Failure(kUnavailable, source + " has an unhealthy service") {}
+};
+
 // Has the member write a snapshot that holds all up to `least`.
-void take_snapshot(const Context& context, const std::string& source, uint64_t least) {
+void take_snapshot(const Context& context, const std::string& source, uint64_t least,
+                   bool must_be_healthy) {
   for (int asked = 0; asked < kAskedMax; ++asked, usleep(kPauseMs * 1'000)) {
     if (status_of(context, source).value("applied", uint64_t{0}) < least) continue;
     const Json taken = ask_patiently(context, source, "snapshot", R"({"checkpoint":true})");
     if (taken.value("index", uint64_t{0}) < least) continue;  // one was under way already
+    if (must_be_healthy && taken.value("unhealthy", 0) > 0) throw UnhealthySource(source);
     if (taken.value("needs_replay", false))
       std::fprintf(stderr,
-                   "raftcs: warning: %s could not checkpoint all SQL commands. The backup is "
-                   "complete, but restores only with the same SQLite version\n",
-                   source.c_str());
+                   "raftcs: warning: %s could not checkpoint all commands (services: %s). The "
+                   "backup is complete, but restores only with the same SQLite version and plugins "
+                   "of the same behaviour\n",
+                   source.c_str(), taken.value("replayed", Json::array({"sql"})).dump().c_str());
     return;
   }
   throw Failure(kUnavailable, source + " is behind the leader");
@@ -119,9 +128,7 @@ void read_parts(const Context& context, const std::string& source, const std::st
   }
 }
 
-Json fetch(const Context& context, const std::string& source, uint64_t least,
-           BackupTarget& target) {
-  take_snapshot(context, source, least);
+Json fetch(const Context& context, const std::string& source, BackupTarget& target) {
   const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
   const int64_t now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(since_1970).count();
   SourceHold hold(context, source);
@@ -228,16 +235,36 @@ Json leader_status(const Context& context) {
 
 namespace {
 
-using FetchFrom = std::function<Json(const std::string& source, uint64_t least)>;
+using FetchFrom =
+    std::function<Json(const std::string& source, uint64_t least, bool must_be_healthy)>;
+
+// The replies of an inline service are not in the log, so a follower learns only later that its
+// state is not the one that clients saw. Only decoupled services report their size.
+bool has_inline_plugin(const Json& leader) {
+  const Json services = leader.value("services", Json::array());
+  return std::any_of(services.begin(), services.end(), [](const Json& service) {
+    return !service.contains("size_bytes") &&
+           !service.value("type", "org.raftcs.").starts_with("org.raftcs.");
+  });
+}
 
 // From the first member that can give all up to `least`, which is what the leader had committed.
-Json fetch_from_any(const Context& context, BackupTarget& target, const FetchFrom& fetch_from) {
+// Followers with an unhealthy service come after the leader.
+Json fetch_from_any(const Context& context, BackupTarget& target, bool has_inline_state,
+                    const FetchFrom& fetch_from) {
   const Json leader = leader_status(context);
   const uint64_t least = leader.value("commit", uint64_t{0});
-  const std::vector<std::string> sources = sources_of(leader);
+  std::vector<std::string> sources = sources_of(leader);
+  const std::string leader_address = sources.back();
+  const size_t members = sources.size();
+  if (has_inline_state && has_inline_plugin(leader))
+    std::rotate(sources.begin(), sources.end() - 1, sources.end());
   for (size_t i = 0;; ++i) {
+    const std::string source = sources[i];
     try {
-      return fetch_from(sources[i], least);
+      return fetch_from(source, least, i < members && source != leader_address);
+    } catch (const UnhealthySource&) {
+      sources.push_back(source);
     } catch (const LocalFailure&) {
       throw;
     } catch (const Failure& failure) {
@@ -253,14 +280,16 @@ Json fetch_from_any(const Context& context, BackupTarget& target, const FetchFro
 }  // namespace
 
 Json fetch_backup(const Context& context, BackupTarget& target) {
-  return fetch_from_any(context, target, [&](const std::string& source, uint64_t least) {
-    return fetch(context, source, least, target);
-  });
+  const auto fetch_from = [&](const std::string& source, uint64_t least, bool must_be_healthy) {
+    take_snapshot(context, source, least, must_be_healthy);
+    return fetch(context, source, target);
+  };
+  return fetch_from_any(context, target, true, fetch_from);
 }
 
 Json fetch_state_file(const Context& context, const std::string& service, const std::string& name,
                       BackupTarget& target) {
-  return fetch_from_any(context, target, [&](const std::string& source, uint64_t least) {
+  return fetch_from_any(context, target, false, [&](const auto& source, uint64_t least, bool) {
     SourceHold hold(context, source);
     const Json state = state_of(context, source, service, least, hold);
     return read_state_file(context, source, service, state, name, hold, target);

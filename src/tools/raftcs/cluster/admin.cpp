@@ -155,6 +155,11 @@ void add_admin_commands(CLI::App& app, Context& context) {
   snapshot->callback([&context] {
     context.action = [&context] {
       Json answer = ask(context, context.endpoint_list().front(), "snapshot");
+      if (answer.value("needs_replay", false))
+        std::fprintf(stderr,
+                     "raftcs: warning: the snapshot keeps commands to replay (services: %s), so "
+                     "a restart needs plugins with the same behaviour. See 'raftcs status'\n",
+                     answer["replayed"].dump().c_str());
       return print_answer(context, answer, "snapshot: " + answer.dump());
     };
   });

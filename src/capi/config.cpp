@@ -49,6 +49,8 @@ void read_limits(const config::Config& v, server::Options* o) {
   o->reseed = v.boolean("storage.reseed");
   o->snapshot_entries = u64(v, "snapshot.entries");
   o->snapshot_log_bytes = u64(v, "snapshot.log_bytes");
+  o->snapshot_entries_grow = !v.is_set("snapshot.entries");
+  o->snapshot_log_bytes_grow = !v.is_set("snapshot.log_bytes");
   o->snapshot_work_ns = ms(v, "snapshot.work_ms");
   o->trailing_entries = u64(v, "snapshot.trailing_entries");
   o->payload_bytes_max = u64(v, "limits.payload_bytes");

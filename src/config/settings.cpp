@@ -198,9 +198,13 @@ constexpr Setting kSettings[] = {
     {"storage.scrub_period_ms", Type::duration_ms, "3600000", "10..2592000000", "ms",
      "Interval between verifications of all files, subject to storage.scrub_mib_per_s.", nullptr},
     {"snapshot.entries", Type::integer, "100000", "1..1000000000000", "",
-     "Take a snapshot after this many log entries.", nullptr},
+     "Take a snapshot after this many log entries. Unless it is set, it grows in proportion to the "
+     "last snapshot once that exceeds 64 MiB.",
+     nullptr},
     {"snapshot.log_bytes", Type::bytes, "268435456", "65536..1099511627776", "bytes",
-     "Take a snapshot after this many log bytes.", nullptr},
+     "Take a snapshot after this many log bytes. Unless it is set, it is at least four times the "
+     "size of the last snapshot.",
+     nullptr},
     {"snapshot.work_ms", Type::duration_ms, "5000", "1..86400000", "ms",
      "Take a snapshot when commands have run this long, and ten times as long as the last snapshot "
      "took. Limits the replay time of a restart.",

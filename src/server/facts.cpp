@@ -43,7 +43,7 @@ Facts Node::Impl::facts(Mono now) {
     if (service.fault) service.fault->status = {service.fault->status.code(), public_text(service)};
   f.log_memory_bytes = node_.raft.log_memory_bytes();
   f.log_file_bytes = log_file_bytes_;
-  f.snapshot_bytes = snapshot_bytes_;
+  f.snapshot_bytes = upkeep_.snapshots.bytes();
   f.counters = node_.counters;
   f.permission_refused = node_.access.refused();
   f.names = node_.names;

@@ -39,7 +39,7 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
       checks_failed_(check_failures()) {
   if (image.snapshot && !identity.witness) {
     restore(*image.snapshot);
-    snapshot_bytes_ = image.snapshot->size;
+    upkeep_.snapshots.found_at_start(*image.snapshot);
   }
   upkeep_.comparison.condemn_service = [this](ServiceNum service, Index at) {
     services_.replicas.condemn(service, at);
@@ -267,7 +267,6 @@ void Node::Impl::snapshot_done(SnapshotDone&& done, Mono now) {
     services_.replicas.snapshot_written();
     code_changes_.snapshot_written();
     if (written->took_ns > 0) node_.timings.snapshots.add(written->took_ns);
-    snapshot_bytes_ = written->meta.size;
     upkeep_.scrubbing.snapshot_published(written->meta.index, true, now);
     maybe_snapshot(now);  // it may have taken long, and nothing more come to be applied
   } else if (auto* slice = std::get_if<Scrubbed>(&done)) {
@@ -303,10 +302,7 @@ void Node::Impl::chunk_written(const SnapshotChunkWritten& done, Mono now) {
     return services_.transfers.install(SnapshotWriteChunk(*done.later), done.lacks, now);
   const bool complete = done.written.complete;
   services_.transfers.installed(done.meta, complete && done.meta.index > node_.raft.commit_index());
-  if (complete) {
-    upkeep_.snapshots.received(done.meta.index);
-    snapshot_bytes_ = done.meta.size;
-  }
+  if (complete) upkeep_.snapshots.received(done.meta);
   node_.raft.snapshot_chunk_written(done.from, done.meta, done.written.next_offset, complete, now);
   if (complete && upkeep_.scrubbing.snapshot_published(done.meta.index, false, now))
     maybe_snapshot(now);

@@ -92,7 +92,6 @@ struct Node::Impl {
   uint64_t read_token_ = 0;
   uint64_t state_hash_ = 0;
   uint64_t log_file_bytes_ = 0;
-  uint64_t snapshot_bytes_ = 0;  // of the newest one
   bool caught_up_ = false;       // has once applied all that it knew to be committed
   Repeats refused_keys_;
   Mono idle_sweep_at_;

@@ -20,6 +20,7 @@ struct Bounds {
   uint64_t held_bytes = 512 << 20;         // of log, for a member that gets a snapshot
   uint64_t log_memory_bytes = 1 << 20;     // of applied entries; older ones are on the disk only
   uint64_t snapshot_chunk_bytes = 256 << 10;
+  uint64_t usual_snapshot_bytes = 64 << 20;  // beyond it, default snapshot intervals grow
   // While so many of our entries are not committed, further commands gather in the batch (unless it
   // is full): under load entries grow instead of multiplying.
   size_t pipelined_batches = 2;

@@ -81,6 +81,7 @@ struct Options {
   bool reseed = false;  // as if the data were damaged: for a node whose state is wrong
   uint64_t snapshot_entries = 100'000;             // snapshot after this many entries ...
   uint64_t snapshot_log_bytes = 256 << 20;         // ... or this much log
+  bool snapshot_entries_grow = false, snapshot_log_bytes_grow = false;  // with the snapshot's size
   DurationNs snapshot_work_ns = 5 * kNsPerSecond;  // ... or this much work (replay_time.hpp)
   uint64_t trailing_entries = 1'024;
   uint64_t payload_bytes_max = 1 << 20;

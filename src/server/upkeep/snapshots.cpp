@@ -13,6 +13,13 @@ namespace {
 constexpr DurationNs kRetryNs = 10 * kNsPerSecond;
 constexpr size_t kSnapshotsWaitingMax = 256;
 
+// The interval grows in proportion to the snapshot, so the cost of each write stays the same.
+uint64_t grown(uint64_t interval, uint64_t snapshot_bytes, const Bounds& bounds) {
+  const double factor =
+      static_cast<double>(snapshot_bytes) / static_cast<double>(bounds.usual_snapshot_bytes);
+  return factor <= 1 ? interval : static_cast<uint64_t>(static_cast<double>(interval) * factor);
+}
+
 }  // namespace
 
 Snapshots::Snapshots(NodeState& node, Clients& clients, Mono now)
@@ -25,6 +32,16 @@ Snapshots::Snapshots(NodeState& node, Clients& clients, Mono now)
 uint64_t Snapshots::log_bytes_since() const {
   const uint64_t bytes = node_.raft.log_bytes();
   return bytes - std::min(bytes, log_bytes_before_);
+}
+
+uint64_t Snapshots::entries_due() const {
+  const Options& o = node_.options;
+  return grown(o.snapshot_entries, o.snapshot_entries_grow ? bytes_ : 0, o.bounds);
+}
+
+uint64_t Snapshots::log_bytes_due() const {
+  const Options& o = node_.options;
+  return grown(o.snapshot_log_bytes, o.snapshot_log_bytes_grow ? bytes_ : 0, o.bounds);
 }
 
 void Snapshots::handed_to_lane(const std::vector<raft::Entry>& entries) {
@@ -43,8 +60,8 @@ void Snapshots::take_if_due(bool mends, Mono now) {
     return;  // restored from one we have yet to hear of
   if (now < not_before_) return;
   if (!mends && !is_refused_ && asked_.empty() &&
-      log_bytes_since() < node_.options.snapshot_log_bytes) {
-    if (node_.applied - node_.snapshot_index < node_.options.snapshot_entries) return;
+      log_bytes_since() < log_bytes_due()) {
+    if (node_.applied - node_.snapshot_index < entries_due()) return;
     if (now < rested_at_) return void(again_at_ = rested_at_);
   }
   running_ = true;
@@ -81,6 +98,7 @@ void Snapshots::written(const SnapshotWritten& done, Mono now) {
     node_.edit(Owner<Snapshots>()).replay.saved_in(pause_ns_ + done.took_ns);
     node_.raft.snapshot_taken(done.meta, now);
     log_bytes_before_ = node_.raft.log_bytes();
+    bytes_ = done.meta.size;
   } else if (!overtaken) {
     node_.log_line(RAFTCS_LOG_WARNING, "no snapshot was taken: " + done.status.text());
   }
@@ -89,8 +107,8 @@ void Snapshots::written(const SnapshotWritten& done, Mono now) {
   const bool is_insistent = is_refused_ || !asked_.empty();  // a retry, or an operator's request
   asked_.answer_all(done.status, json);
   if (!done.storage.is_ok()) return;
-  const bool long_log = node_.applied - node_.snapshot_index > 2 * node_.options.snapshot_entries ||
-                        log_bytes_since() > 2 * node_.options.snapshot_log_bytes;
+  const bool long_log = node_.applied - node_.snapshot_index > 2 * entries_due() ||
+                        log_bytes_since() > 2 * log_bytes_due();
   is_refused_ = !overtaken && done.status.code() == RAFTCS_ERR_PLUGIN_FAILED;
   node_.set(Trouble::no_snapshot,
             taken || overtaken || !(long_log || (is_refused_ && is_insistent))
@@ -103,9 +121,10 @@ void Snapshots::restored(Index index) {
   node_.edit(Owner<Snapshots>()).snapshot_index = std::max(node_.snapshot_index, index);
 }
 
-void Snapshots::received(Index index) {
+void Snapshots::received(const raft::SnapshotMeta& snapshot) {
+  bytes_ = snapshot.size;
   node_.edit(Owner<Snapshots>()).replay.take();
-  node_.edit(Owner<Snapshots>()).snapshot_index = std::max(node_.snapshot_index, index);
+  node_.edit(Owner<Snapshots>()).snapshot_index = std::max(node_.snapshot_index, snapshot.index);
   is_refused_ = false;
   node_.set(Trouble::no_snapshot);
   node_.update_health();

@@ -97,6 +97,26 @@ TEST(SnapshotLane, AnOvertakenSnapshotDelaysNoOther) {
   EXPECT_GE(cluster.node(1).raft_status().snapshot, before + 20);
 }
 
+TEST(SnapshotLane, OnlyADefaultIntervalGrowsWithTheSnapshot) {
+  for (const bool is_default : {true, false}) {
+    NodeHarness cluster(1, [is_default](server::Options& o) {
+      o.snapshot_entries = 20;
+      o.snapshot_entries_grow = is_default;
+      o.bounds.usual_snapshot_bytes = 10;
+    });
+    ASSERT_EQ(cluster.wait_for_leader(), 1u);
+    TestClient client(cluster, 1);
+    ASSERT_TRUE(client.create(1, 7));
+    ASSERT_TRUE(cluster.admin(1, "snapshot").status.is_ok());
+    const Index before = cluster.node(1).raft_status().snapshot;
+    for (uint64_t id = 1; id <= 60; ++id) {
+      client.command(1, id);
+      cluster.run(10 * kMs);
+    }
+    EXPECT_EQ(cluster.node(1).raft_status().snapshot == before, is_default);
+  }
+}
+
 // One that the apply lane cannot begin is told, and tried again after a while: not at once, for
 // each attempt may hold up the commands behind it.
 TEST(SnapshotLane, OneThatCannotBeBegunIsToldAndNotTriedAgainAtOnce) {

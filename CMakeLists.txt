@@ -4,7 +4,7 @@
 # (docs/internals/architecture.md); tests/tidy checks the same rule on the sources. libraftcs.so is
 # made of src/capi and what it needs, and exports exactly the names of src/capi/raftcs.map.
 cmake_minimum_required(VERSION 3.22)
-project(raftcs VERSION 0.4.0 LANGUAGES C CXX)
+project(raftcs VERSION 0.5.0 LANGUAGES C CXX)
 
 # In another project it is only the library, and built as far as that project links it.
 option(RAFTCS_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
@@ -56,14 +56,16 @@ include(cmake/RaftcsDependencies.cmake)
 
 rcs_folder(base)
 rcs_folder(raft DEPS base)
-rcs_folder(rsm DEPS base raft)
+rcs_folder(sys DEPS base)
+rcs_folder(store DEPS base sys)
+rcs_folder(rsm DEPS base raft store)
 rcs_folder(wire DEPS base raft)
 
-rcs_folder(sys DEPS base)
+rcs_folder(tables DEPS base sys store rsm wire)
 rcs_folder(storage DEPS base sys raft)
 rcs_folder(files DEPS base sys)
 rcs_folder(config DEPS base LINK PkgConfig::TOML)
-rcs_folder(plugin DEPS base sys rsm files LINK ${CMAKE_DL_LIBS})
+rcs_folder(plugin DEPS base sys rsm files tables LINK ${CMAKE_DL_LIBS})
 rcs_folder(net DEPS base sys wire LINK PkgConfig::ZMQ)
 rcs_folder(http DEPS base sys)
 rcs_folder(isolated DEPS base rsm wire sys files plugin net LINK ${CMAKE_DL_LIBS})
@@ -71,7 +73,7 @@ if(RAFTCS_SANITIZE STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   target_compile_options(rcs_http PRIVATE -Wno-tsan)  # Boost.Asio has fences, which it does not know
 endif()
 rcs_folder(client DEPS base sys wire net config LINK Threads::Threads)
-rcs_folder(server DEPS base raft rsm wire sys storage files net plugin isolated config http LINK Threads::Threads)
+rcs_folder(server DEPS base raft rsm wire sys storage files net plugin isolated tables config http LINK Threads::Threads)
 rcs_folder(kv DEPS base wire)
 rcs_folder(sql DEPS base wire)
 rcs_folder(replay DEPS base raft rsm sys storage files plugin isolated)

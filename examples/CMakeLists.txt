@@ -24,6 +24,7 @@ add_executable(embedded_server embedded_server.c tickets.c)
 target_link_libraries(embedded_server PRIVATE raftcs::raftcs)
 
 raftcs_add_plugin(tickets tickets.c)
+raftcs_add_plugin(tally tally.c)
 
 raftcs_add_plugin(word_count word_count.cpp)
 target_compile_features(word_count PRIVATE cxx_std_20)

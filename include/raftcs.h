@@ -51,7 +51,7 @@ extern "C" {
 #endif
 
 #define RAFTCS_VERSION_MAJOR 0
-#define RAFTCS_VERSION_MINOR 4
+#define RAFTCS_VERSION_MINOR 5
 #define RAFTCS_VERSION_PATCH 0
 
 typedef struct raftcs_config raftcs_config_t;
@@ -567,6 +567,12 @@ RAFTCS_API void raftcs_plugin_close(raftcs_plugin_t *plugin);
  * raftcs-plugin-host does; comes back only when it fails. */
 RAFTCS_API raftcs_status_t raftcs_plugin_serve(const char *path, const char *known_as,
                                                const char *address, raftcs_error_t **out_error);
+/* For a NAME.run program with table services (raftcs_tables.h); `address` is its first argument.
+ * If the node has started it as a worker, runs their methods on this thread until the node stops.
+ * Otherwise gives UNSUPPORTED at once: then offer the types with raftcs_channel_connect. */
+RAFTCS_API raftcs_status_t raftcs_tables_serve(const char *address,
+                                               const struct raftcs_sm_type *const *types, size_t count,
+                                               const char *version, raftcs_error_t **out_error);
 
 /* ---- keys ------------------------------------------------------------------------------- */
 

@@ -47,7 +47,7 @@ extern "C" {
 
 enum raftcs_plugin_constants {
   RAFTCS_PLUGIN_MAGIC = 0x50534352, /* "RCSP" */
-  RAFTCS_PLUGIN_ABI_MINOR = 3,      /* minor of this header */
+  RAFTCS_PLUGIN_ABI_MINOR = 4,      /* minor of this header */
   /* raftcs_plugin_entry_t.target: bytes per pointer, plus 256 on a big-endian machine */
   RAFTCS_PLUGIN_TARGET_64LE = 8
 };
@@ -63,8 +63,9 @@ enum raftcs_sm_flags {
     RAFTCS_SM_HAS_DIGEST = 8,          /* digest is set */
     RAFTCS_SM_BEGIN_HIGHEST = 16,      /* a new service begins with the highest behaviour that all
                                           members have; else with apply_version_min */
-    RAFTCS_SM_EARLY_REPLIES = 32       /* a new decoupled service replies before its replies are in
+    RAFTCS_SM_EARLY_REPLIES = 32,      /* a new decoupled service replies before its replies are in
                                           the log. Only for types known to be deterministic */
+    RAFTCS_SM_TABLES = 64              /* minor 4. A table service: see raftcs_tables.h */
 };
 
 /* Optional, an extension of a type (raftcs_sm_type_t.extension) by this name: a pointer to a

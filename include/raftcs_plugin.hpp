@@ -555,9 +555,23 @@ __attribute__((visibility("hidden"))) const raftcs_sm_type_t* type_of() {
   return &type;
 }
 
+namespace detail {
+
+// A table service (raftcs_tables.hpp) makes its own descriptor.
+template <class T>
+auto descriptor_of(int) -> decltype(T::table_type()) {
+  return T::table_type();
+}
+template <class T>
+const raftcs_sm_type_t* descriptor_of(long) {
+  return type_of<T>();
+}
+
+}  // namespace detail
+
 template <class... Ts>
 const raftcs_sm_type_t* type_at(uint32_t i) {
-  const raftcs_sm_type_t* types[] = {type_of<Ts>()...};
+  const raftcs_sm_type_t* types[] = {detail::descriptor_of<Ts>(0)...};
   return i < sizeof...(Ts) ? types[i] : nullptr;
 }
 template <class... Ts>

@@ -1,6 +1,6 @@
 // raftcs_service.hpp: a class with typed methods as a replicated service.
 //
-// Header only, C++20; needs msgpack-cxx and no library. See docs/extend/typed-services.md.
+// Header only, C++20; needs msgpack-cxx and no library. See docs/extend/deterministic-services.md.
 //
 //   struct Sum {
 //     static constexpr raftcs::ServiceInfo kService{.id = "org.example.sum"};
@@ -17,6 +17,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <exception>
 #include <map>
@@ -31,6 +32,7 @@
 #include <utility>
 
 #include "raftcs_plugin.hpp"
+#include "raftcs_tables.h"
 #include "raftcs_values.hpp"
 
 namespace raftcs {
@@ -41,6 +43,7 @@ struct ServiceInfo {
   uint32_t snapshot_version = 1;  // the format that write_snapshot writes
   bool compare = true;            // replicas compare a hash of the whole state
   bool early_replies = false;     // RAFTCS_SM_EARLY_REPLIES
+  uint32_t timeout_ms = 0;        // of each call of a table service; 0: 2000
 };
 
 // A method throws it to refuse a call, before it changes anything. The typed client rethrows it.
@@ -60,11 +63,20 @@ class Refused : public std::runtime_error {
 
 template <class T>
 class Service;
+template <class T>
+class TableService;  // raftcs_tables.hpp
 
 namespace detail::typed {
 
 inline constexpr int64_t kNsPerMs = 1'000'000;
 inline constexpr int64_t kDeadlineMaxMs = 9'000'000'000'000;
+
+// False for a missing row or a full push window. After any other status the call has failed.
+inline bool check_txn(raftcs_status_t status) {
+  if (status == RAFTCS_OK || status == RAFTCS_ERR_NOT_FOUND || status == RAFTCS_ERR_BUSY)
+    return status == RAFTCS_OK;
+  throw raftcs_sm::Error(status, "the call has failed");
+}
 
 class Timers {
  public:
@@ -103,34 +115,60 @@ class Context {
 
   // Sets or replaces a timer: on_timer(context, name) runs after the delay.
   void after(int64_t delay_ms, const std::string& name) {
+    if (txn_ != nullptr) return set_timer(name, RAFTCS_TIMER_AFTER, delay_ms);
     if (!has_on_timer_) throw std::logic_error("after() needs a method on_timer(context, name)");
     constexpr int64_t kMax = detail::typed::kDeadlineMaxMs;
-    timers_.set(name, std::min(now_ms + std::clamp<int64_t>(delay_ms, 1, kMax), kMax));
+    timers_->set(name, std::min(now_ms + std::clamp<int64_t>(delay_ms, 1, kMax), kMax));
   }
-  void cancel(const std::string& name) { timers_.cancel(name); }
+  // As after(), for a time of day. Table services only.
+  void at(std::chrono::system_clock::time_point when, const std::string& name) {
+    if (txn_ == nullptr) throw std::logic_error("only a table service has at(); use after()");
+    const auto unix_time = std::chrono::ceil<std::chrono::milliseconds>(when.time_since_epoch());
+    set_timer(name, RAFTCS_TIMER_AT, unix_time.count());
+  }
+  void cancel(const std::string& name) {
+    if (txn_ == nullptr) return timers_->cancel(name);
+    detail::typed::check_txn(txn_->cancel_timer(txn_, name.data(), name.size()));
+  }
+  // The name of the caller's key; empty without keys. Table services only.
+  std::string_view caller() const {
+    if (txn_ == nullptr) throw std::logic_error("only a table service learns its caller's key");
+    return txn_->caller;
+  }
   // False: the session's window is full, or the push is too large.
   template <class... Values>
   bool push(uint64_t to_session, std::string_view name, const Values&... values) {
     detail::typed::Encoder<detail::typed::Use::call> out;
-    return answer_.push(to_session, out.put(std::tie(name, values...)).bytes);
+    const std::string& bytes = out.put(std::tie(name, values...)).bytes;
+    if (txn_ == nullptr) return answer_->push(to_session, bytes);
+    return detail::typed::check_txn(txn_->push(txn_, to_session, bytes.data(), bytes.size()));
   }
 
  private:
   template <class>
   friend class Service;
+  template <class>
+  friend class TableService;
+  explicit Context(raftcs_txn_t* txn)
+      : index(txn->index), session(txn->session), now_ms(txn->now_ms), version(1), txn_(txn) {}
   Context(const raftcs_sm::Command& call, raftcs_sm::Answer& answer, detail::typed::Timers& timers,
           bool has_on_timer)
       : index(call.index),
         session(call.session),
         now_ms(call.time_ns / detail::typed::kNsPerMs),
         version(call.apply_version),
-        answer_(answer),
-        timers_(timers),
+        answer_(&answer),
+        timers_(&timers),
         has_on_timer_(has_on_timer) {}
 
-  raftcs_sm::Answer& answer_;
-  detail::typed::Timers& timers_;
-  const bool has_on_timer_;
+  void set_timer(const std::string& name, int32_t clock, int64_t ms) {
+    detail::typed::check_txn(txn_->set_timer(txn_, name.data(), name.size(), clock, ms));
+  }
+
+  raftcs_txn_t* const txn_ = nullptr;  // of a table service, which has none of the rest
+  raftcs_sm::Answer* const answer_ = nullptr;
+  detail::typed::Timers* const timers_ = nullptr;
+  const bool has_on_timer_ = false;
 };
 
 namespace detail::typed {
@@ -146,6 +184,8 @@ template <class T, class R, class... As>
 Shape<false, R, As...> command_or_query(R (T::*)(Context&, As...));
 template <class T, class R, class... As>
 Shape<true, R, As...> command_or_query(R (T::*)(As...) const);
+template <class T, class R, class... As>  // in a table service, it may
+Shape<true, R, As...> command_or_query(R (T::*)(const Context&, As...) const);
 template <auto kFunction>
 using ShapeOf = decltype(command_or_query(kFunction));
 
@@ -189,6 +229,8 @@ class Method {
  private:
   template <class>
   friend class Service;
+  template <class>
+  friend class TableService;
   std::string_view name_;
   std::array<std::string_view, kCount> arguments_;
   uint32_t since_ = 1;
@@ -224,6 +266,7 @@ class Service final : public raftcs_sm::StateMachine {
     return detail::typed::are_valid_names(std::array{std::get<Methods>(all).name_...}) &&
            (detail::typed::are_valid_names(std::get<Methods>(all).arguments_) && ...);
   }
+  static_assert(T::kService.timeout_ms == 0, "only a table service has timeout_ms");
   static_assert(has_valid_names(T::kMethods), "names in kMethods must be distinct identifiers");
 
  public:
@@ -452,7 +495,10 @@ class Service final : public raftcs_sm::StateMachine {
 // The descriptor of the class T, for Server::register_sm.
 template <class T>
 __attribute__((visibility("hidden"))) const raftcs_sm_type_t& service_type() {
-  return *raftcs_sm::type_of<Service<T>>();
+  if constexpr (requires { T::raftcs_table_names(); })
+    return *TableService<T>::table_type();
+  else
+    return *raftcs_sm::type_of<Service<T>>();
 }
 
 }  // namespace raftcs

@@ -392,6 +392,7 @@ template <Use kUse>
 class Decoder {
  public:
   std::string unknown_field;  // the reason for a failure, if it was this
+  bool skips_unknown_fields = false;
 
   bool get(const msgpack::object& from, bool& to) {
     return from.type == msgpack::type::BOOLEAN && (to = from.via.boolean, true);
@@ -537,7 +538,8 @@ class Decoder {
       ok = ok && (field ? this->get(*field.mapped(), member) : this->get_omitted(member));
     });
     // A later build may have added fields to a stored default.
-    if (given.empty() || (kUse == Use::state && given.contains(kRecordMark))) return ok;
+    if (given.empty() || skips_unknown_fields || (kUse == Use::state && given.contains(kRecordMark)))
+      return ok;
     unknown_field = given.begin()->first;
     return false;
   }

@@ -56,9 +56,10 @@ function(rcs_gtest name)
     PROPERTIES TIMEOUT 300 LABELS ${name} ENVIRONMENT RC_PARAMS=seed=1)
 endfunction()
 
-foreach(folder base raft rsm wire sys storage files net plugin isolated config http client kv sql server replay)
+foreach(folder base raft rsm wire sys store tables storage files net plugin isolated config http client kv sql server replay)
   rcs_gtest(unit_${folder} DIR unit/${folder} DEPS ${folder})
 endforeach()
+rcs_gtest(unit_table_simulation DIR unit/table_simulation DEPS server)
 # A program of its own for its operator new, which a sanitizer has too.
 if(NOT RAFTCS_SANITIZE)
   rcs_gtest(unit_client_shortage DIR unit/client_shortage DEPS client)
@@ -128,6 +129,6 @@ rcs_default_tier(
     process_membership process_plugins process_queue process_reads process_released process_rolling
     process_sql_command process_state_files process_upgrade process_witness
     bindings.python.cluster bindings.python.sql documents_readme documents_plugin_guide tidy_text
-    typed_cluster_cpp
+    typed_cluster_cpp tables_methods
   TARGETS typed_driver typed_probe typed_seats typed_checked
   EXCEPT sim_seeds sim_regress sim_replicas raftcs-bench)

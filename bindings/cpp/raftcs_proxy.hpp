@@ -89,8 +89,9 @@ class Proxy {
       msgpack::zone zone;
       const auto value = detail::typed::parse(reply.data(), zone);
       typename Shape<kFunction>::Result result{};
-      if (!value || !detail::typed::Decoder<detail::typed::Use::call>().get(*value, result))
-        throw bad_result();
+      detail::typed::Decoder<detail::typed::Use::call> decoder;
+      decoder.skips_unknown_fields = true;  // the service may be newer than this client
+      if (!value || !decoder.get(*value, result)) throw bad_result();
       return result;
     }
   }
@@ -107,8 +108,9 @@ std::optional<std::tuple<Values...>> decode_push(const Event& event, std::string
   msgpack::zone zone;
   auto push = detail::typed::parse(event.data(), zone);
   std::tuple<Values...> values{};
-  if (!push || detail::typed::take_name(*push) != name ||
-      !detail::typed::Decoder<detail::typed::Use::call>().get(*push, values))
+  detail::typed::Decoder<detail::typed::Use::call> decoder;
+  decoder.skips_unknown_fields = true;
+  if (!push || detail::typed::take_name(*push) != name || !decoder.get(*push, values))
     return std::nullopt;
   return values;
 }

@@ -8,6 +8,7 @@
 #include "isolated/serve.hpp"
 #include "plugin/registry.hpp"
 #include "raftcs.h"
+#include "tables/serve.hpp"
 
 struct raftcs_plugin : raftcs::capi::Handle<0x6e67756c70736372> {  // "rcsplugn"
   const raftcs::plugin::LoadedPlugin* loaded = nullptr;
@@ -70,5 +71,16 @@ raftcs_status_t raftcs_plugin_serve(const char* path, const char* known_as, cons
   return guard([&]() -> raftcs_status_t {
     if (!path || !address) return RAFTCS_ERR_INVALID_ARGUMENT;
     return fail(raftcs::isolated::serve(path, known_as ? known_as : path, address), out_error);
+  });
+}
+
+raftcs_status_t raftcs_tables_serve(const char* address, const raftcs_sm_type_t* const* types,
+                                    size_t count, const char* version, raftcs_error_t** out_error) {
+  return guard([&]() -> raftcs_status_t {
+    if (!address || !types) return RAFTCS_ERR_INVALID_ARGUMENT;
+    if (address != raftcs::tables::kWorkerAddress) return RAFTCS_ERR_UNSUPPORTED;
+    raftcs::tables::Link link(raftcs::tables::kWorkerDescriptor);
+    const raftcs::Status ended = raftcs::tables::serve(link, {types, count}, version ? version : "");
+    return ended.code() == RAFTCS_ERR_CLOSED ? RAFTCS_OK : fail(ended, out_error);
   });
 }

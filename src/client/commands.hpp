@@ -89,6 +89,7 @@ class Commands {
   // It was refused for good; gives its outcome. `is_gone`: it was applied long ago, and the reply
   // is not kept any more.
   int32_t refused(uint64_t id, bool is_gone, Mono now);
+  void settle(uint64_t id) { pending_.find(id)->unsettled = 0; }  // no attempt can be applied
   void narrow() { window_.narrow(inflight_); }
   // The servers have no room for further replies: those that only somebody who resumes would ask
   // for are given up, after a moment.

@@ -159,6 +159,9 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
       fail_command(s, c->op_id, c->tag, kNone, id, is_unaware ? RAFTCS_ERR_UNSUPPORTED : m.status,
                    is_unaware ? kNoNamesText : m.text);
   const bool is_gone = m.status == RAFTCS_ERR_EVICTED;  // the reply to it (CMD-10)
+  // The log has recorded this failure under the request id, so no earlier attempt can be applied.
+  if (m.status == RAFTCS_ERR_PLUGIN_FAILED && m.retry_after_ms == wire::kNeverAgain)
+    s.commands.settle(id);
   e.outcome = s.commands.refused(id, is_gone, now);
   if (e.outcome == kNotApplied) e.life = 0, e.request = 0;
   s.link->answered();

@@ -20,6 +20,7 @@
 #include "plugin/loader.hpp"
 #include "rsm/services.hpp"
 #include "sys/clock.hpp"
+#include "tables/serve.hpp"
 #include "wire/program_messages.hpp"
 
 namespace raftcs::isolated {
@@ -564,6 +565,10 @@ Status serve(const std::string& path, const std::string& known_as, const std::st
   const raftcs_host_t quiet = quiet_host();
   const auto accept = [](const std::string&) { return Status::ok(); };
   RCS_ASSIGN(plugin, plugin::load_plugin(path, &quiet, accept, known_as));
+  if (address == tables::kWorkerAddress) {
+    tables::Link link(tables::kWorkerDescriptor);
+    return tables::serve(link, plugin.types, plugin.version);
+  }
   RCS_ASSIGN(line, net::IpcChannel::connect(address));
   return Serving(plugin, std::move(line), SharedActivity::find(address)).run();
 }

@@ -125,6 +125,14 @@ Types::~Types() {
 Result<const raftcs_sm_type_t*> Types::add(const Launch& launch, const Bounds& bounds,
                                            const wire::ProgramType& told) {
   auto made = std::make_unique<Type>();
+  if ((told.flags & RAFTCS_SM_TABLES) != 0) {  // only a stand-in: workers load the file themselves
+    made->about.type = told.id;
+    made->type.struct_size = sizeof made->type;
+    made->type.flags = RAFTCS_SM_TABLES;
+    made->type.id = made->about.type.c_str();
+    made->type.apply_version_min = made->type.apply_version_max = 1;
+    return &all_.emplace_back(std::move(made))->type;
+  }
   made->launch = launch;
   if (told.call_timeout_ms != 0)
     made->launch.call_timeout_ns =

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "rsm/services.hpp"
+#include "tables/definition.hpp"
 
 namespace raftcs::plugin {
 namespace {
@@ -77,6 +78,11 @@ Status check_type(const raftcs_sm_type_t* type) {
   if (type->id == nullptr ||
       !rsm::is_type_id(std::string(type->id, strnlen(type->id, rsm::kNameBytesMax + 1))))
     return unfit("the id of a type is not 1 to 128 of a-z 0-9 . - _");
+  if ((type->flags & RAFTCS_SM_TABLES) != 0) {
+    const raftcs_table_service_t* service = tables::service_of(*type);
+    return service == nullptr ? Status::ok()
+                              : tables::check_service(*service).with_context(quoted(type->id));
+  }
   if (const char* name = missing_function(*type); name != nullptr)
     return unfit(quoted(type->id) + " has no function " + name);
   if ((rsm::function_of(*type, &raftcs_sm_type_t::next_timer_ns) == nullptr) !=

@@ -92,6 +92,9 @@ Status Registry::register_type(const EmbeddedType& embedded) {
   const std::lock_guard<std::mutex> lock(mutex_);
   RCS_TRY(check_type(type).with_context("an in-process state machine was refused"));
   RCS_TRY(accept(type->id));
+  if ((type->flags & RAFTCS_SM_TABLES) != 0 && (embedded.context || !type->extension))
+    return Status(RAFTCS_ERR_INVALID_ARGUMENT,
+                  "a table service needs its extension, and takes its context from there");
   RCS_ASSIGN(offered, with_files(type));
   own_types_.push_back(offered);
   own_origins_[type->id] = origin_of(embedded);
@@ -184,11 +187,24 @@ Result<LoadedPlugin> Registry::load_in_process(const LoadedPlugin& inspected,
   return plugin;
 }
 
+// Table services run whatever their file holds now, so a replaced or removed file is forgotten.
+void Registry::forget_table_plugins() {
+  for (const auto& plugin : plugins_) {
+    const bool is_tables = std::all_of(plugin->types.begin(), plugin->types.end(), [](auto* type) {
+      return (type->flags & RAFTCS_SM_TABLES) != 0 && type->extension == nullptr;
+    });
+    if (plugin->outdated || !is_tables || state_of(*plugin) == "loaded") continue;
+    plugin->outdated = true;
+    plugin->opened.reset();
+  }
+}
+
 Result<size_t> Registry::rescan() {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (directory_.empty()) return size_t{0};
   RCS_ASSIGN(names, plugin_files());
   const size_t before = plugins_.size();
+  forget_table_plugins();
   std::map<std::string, std::string> refused;
   for (const std::string& name : names) {
     std::error_code ec;

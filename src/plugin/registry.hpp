@@ -122,6 +122,7 @@ class Registry : public rsm::TypeSource {
   const raftcs_sm_type_t* find_locked(const std::string& type_id) const;
   Held* holder_of(const std::string& type_id, const raftcs_sm_type_t** type) const;
   void load_newer(Held* held);
+  void forget_table_plugins();
   const raftcs_sm_type_t* find_apart(const std::string& type_id);
   Status accept(const std::string& id, const Held* except = nullptr) const;
   void log(int level, std::string_view text) const;

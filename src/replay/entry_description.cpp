@@ -31,6 +31,8 @@ const char* outcome_text(rsm::ReplyKind kind) {
       return "not run: its idempotency key was used for another command";
     case rsm::ReplyKind::too_many_names:
       return "not run: the limit of idempotency keys was reached";
+    case rsm::ReplyKind::failed:
+      return "not applied: the method failed";
     case rsm::ReplyKind::too_many_replies:
       return "not run: the session must collect replies first";
   }
@@ -53,6 +55,10 @@ void for_each_command(const Told& told, F&& each) {
   for (rsm::Op op; ops.next(&op);) {
     const auto* command = std::get_if<rsm::Command>(&op);
     if (command == nullptr) continue;
+    // Transactions of table services have replies too.
+    while (place < told.out.replies.size() && (told.out.replies[place].session != command->session ||
+                                               told.out.replies[place].id != command->id))
+      ++place;
     if (place == told.out.replies.size()) return;  // the plugin failed here
     each(*command, service_of(told.side, command->service), place++);
   }

@@ -107,7 +107,8 @@ class Run {
     for (const rsm::ServiceInfo& s : side.services()) {
       const bool wanted = options_.service.empty() || s.name == options_.service;
       if (wanted && side.hosted(s.name) != nullptr) return Status::ok();
-      there += (there.empty() ? "" : ", ") + s.name + " of type " + s.type;
+      there += (there.empty() ? "" : ", ") + s.name + " of type " + s.type +
+               (s.tables ? " (a table service, whose code is never replayed)" : "");
     }
     return {RAFTCS_ERR_NOT_FOUND,
             options_.plugin + " runs none of the services" +

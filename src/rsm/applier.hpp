@@ -36,6 +36,7 @@ class Applier {
   // Not OK: failed(), or BAD_STATE within an entry.
   Status between_entries() const;
   void reset();  // after restore
+  bool knows_key(const Command& op) const;  // its idempotency key is in use
 
   // Pushes that the call of this sink can still make to any sessions without a refusal. None for
   // other sinks, or if finding out would mean looking at more than `sessions_max` sessions.
@@ -132,6 +133,14 @@ class Applier {
   Status on(const SetReplyMode& op, uint64_t* outcome);
   Service* named(const std::string& name) const;
   void replace(std::shared_ptr<Service> service);
+
+  // table_ops.cpp
+  Status on(const Transaction& op, uint64_t* outcome);
+  std::vector<SessionNum> full_sessions(const Service& service, const Transaction& op) const;
+  [[gnu::noinline]] Status commit(const CommandView& op, Session* session, Service& service,
+                                  uint64_t name);
+  Status write_tables(Service& service, const Transaction& op);
+  Status record_hook(Service& service, const Session& session, bool has_ended);
 
   // decoupled_ops.cpp
   void begin_apart(Service& service);

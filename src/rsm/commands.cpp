@@ -99,6 +99,7 @@ Status Applier::command(const CommandView& op, Session* session) {
     RCS_ASSIGN(is_known, knows(op, session, &name));
     if (is_known) return Status::ok();
   }
+  if (service->has_tables) return commit(op, session, *service, name);
   if (service->apart == nullptr) return enqueue(op, session, service, name);
   give_command(op, session, *service, name);
   return Status::ok();
@@ -118,6 +119,8 @@ void Applier::answer_again(const CachedReply& cached, const CommandView& op) {
     const Service* asked = s_.service(op.service);  // else its answer comes
     if (s_.replays || (asked != nullptr && asked->apart != nullptr && asked->apart->stands))
       add_reply(op, ReplyKind::in_doubt, 0, {}, cached.index);
+  } else if (cached.state == CachedReply::State::failed) {
+    add_reply(op, ReplyKind::failed, 0, cached.data, cached.index);
   } else if (const auto refusal = refusal_in(cached.state)) {
     add_reply(op, *refusal, 0, {}, cached.index);
     if (s_.service(op.service) != nullptr) out_->replies.back().cause = RefusalCause::forgotten;

@@ -25,6 +25,10 @@ LogTime later(LogTime now, uint64_t ms) {
 
 }  // namespace
 
+bool Applier::knows_key(const Command& op) const {
+  return op.name != nullptr && s_.names.find(key_of({{}, {}, {}, op.service, {}, op.name.get()}));
+}
+
 // True: it is answered, or will be with the one that has the name. Else it runs, as number *name.
 Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* name) {
   std::string key = key_of(op);

@@ -6,6 +6,7 @@
 
 #include "rsm/applier.hpp"
 #include "rsm/snapshot.hpp"
+#include "rsm/table_state.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -94,6 +95,7 @@ void ApplyOutput::clear() {
   work.clear();
   answers_taken.clear();
   refusals_in_vain.clear();
+  transactions.clear();
 }
 
 Machine::Machine(TypeSource& types, const Limits& limits, bool alone)
@@ -216,6 +218,10 @@ Status Machine::try_service(CreateService* op, bool makes_apart) const {
   if (type == nullptr)
     return {RAFTCS_ERR_NOT_FOUND,
             "no plugin of the leader offers the type '" + op->type + "'; see: raftcs plugin list"};
+  if ((type->flags & RAFTCS_SM_TABLES) != 0) {
+    *op = {op->name, op->type, 1, false, false, true};
+    return Status::ok();
+  }
   // Programs may rely on what a plugin does without the flag: it always began so.
   if (op->apply_version == 0 || (type->flags & RAFTCS_SM_BEGIN_HIGHEST) == 0)
     op->apply_version = type->apply_version_min;
@@ -300,7 +306,8 @@ std::vector<ServiceInfo> Machine::services() const {
     all.push_back({s->num, s->name, s->type_id, s->apply_version, s->apart != nullptr,
                    s->apart != nullptr && s->apart->stands,
                    s->apart != nullptr && level() >= kLevelEarly &&
-                       s->early_until() == kAlwaysEarly});
+                       s->early_until() == kAlwaysEarly,
+                   s->has_tables});
   return all;
 }
 
@@ -325,6 +332,25 @@ void Machine::replay() { impl_->state.replays = true; }
 bool Machine::is_apart(ServiceNum num) const {
   const Service* service = impl_->state.service(num);
   return service != nullptr && service->apart != nullptr;
+}
+
+bool Machine::has_tables(ServiceNum num) const {
+  const Service* service = impl_->state.service(num);
+  return service != nullptr && service->has_tables;
+}
+
+TableVersions Machine::pin_tables() {
+  TableVersions all;
+  for (const auto& s : impl_->state.services)
+    if (s->has_tables && impl_->applier.failed().is_ok())
+      all.emplace_back(s->num, store_of(*s).pin());
+  return all;
+}
+
+bool Machine::knows(const Command& command) const {
+  Session* session = impl_->state.sessions.find(command.session);
+  return session == nullptr || command.id < session->replies.floor() ||
+         session->replies.find(command.id) != nullptr || impl_->applier.knows_key(command);
 }
 
 void Machine::clear() {

@@ -30,6 +30,10 @@
 #include "rsm/call_record.hpp"
 #include "rsm/ops.hpp"
 
+namespace raftcs::store {
+struct Version;
+}  // namespace raftcs::store
+
 namespace raftcs::rsm {
 
 // The behaviour versions that this node has of a type.
@@ -116,6 +120,7 @@ enum class ReplyKind : uint8_t {
   // Not applied, and remembered: ...
   name_misuse = 10,     // ... another command had the name
   too_many_names = 11,  // ... no further name can be known at the moment
+  failed = 12,          // ... the method of a table service failed; `data` is the reason
 };
 
 // Why a reply is `unknown_service`. Only for the client's message: it is neither hashed nor stored.
@@ -171,6 +176,7 @@ struct ServiceCreated {
   std::string refused;
   bool existed = false;        // of this name and type, since an earlier operation
   uint32_t apply_version = 1;  // in force
+  bool tables = false;
 };
 struct VersionRaised {  // answers each RaiseVersion of a service that is there
   ServiceNum service;
@@ -219,6 +225,18 @@ struct AnswersTaken {
   Term term{};
 };
 
+enum class TransactionFate : uint8_t {
+  accepted,  // or answered otherwise, and without writes that a later one may have read
+  rejected,  // its command was answered otherwise, and its writes were discarded
+  ignored    // its command has no answer
+};
+struct TransactionEnded {
+  ServiceNum service;
+  uint64_t number = 0;
+  TransactionFate fate = TransactionFate::accepted;
+  std::vector<SessionNum> full_sessions{};  // ignored, because these cannot take its pushes
+};
+
 // What one or more entries brought about, in order within each list.
 struct ApplyOutput {
   std::vector<Reply> replies;
@@ -237,6 +255,7 @@ struct ApplyOutput {
   std::vector<Work> work;
   std::vector<AnswersTaken> answers_taken;
   std::vector<ServiceNum> refusals_in_vain;  // their entry was not the next to be answered
+  std::vector<TransactionEnded> transactions;
   void clear();
 };
 
@@ -277,7 +296,9 @@ struct ServiceInfo {
   bool apart = false;
   bool stands = false;  // apart, and does not answer
   bool early_replies = false;
+  bool tables = false;
 };
+using TableVersions = std::vector<std::pair<ServiceNum, std::shared_ptr<const store::Version>>>;
 
 // From where a copy of a service apart begins.
 struct Beginning {
@@ -411,6 +432,10 @@ class Machine {
   // `in_doubt` at its place, and what the log says of them is passed over.
   void replay();
   bool is_apart(ServiceNum service) const;
+  bool has_tables(ServiceNum service) const;
+  TableVersions pin_tables();  // of all table services; none while failed
+  // Would the command be answered without running, if it were applied now?
+  bool knows(const Command& command) const;
   // Back to how it was made.
   void clear();
   // Of the services apart: all, or one.

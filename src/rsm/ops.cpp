@@ -24,6 +24,10 @@
 //  18 CreateService   as 15, with early replies
 //  19 SetReplyMode    service early_replies(u8)
 //  20 ChangeEngine    service apply_version plugin
+//  24 CreateService   as 7, of a table service
+//  25 Transaction     service number writes count (session payload)* session, and unless that is 0:
+//                     id lowest_pending digest[8] result(u8) app_code reply, then, if it has an
+//                     idempotency key: keep_ms same[8] owner name
 //
 //  In the work of a service apart only:
 // 200 MeetSessions    are_all(u8) count (session connected(u8) pushes count (name value)*)*
@@ -36,6 +40,9 @@
 #include "rsm/ops.hpp"
 
 #include <algorithm>
+
+#include "rsm/hash.hpp"
+#include "store/layout.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -61,6 +68,8 @@ enum class Kind : uint8_t {  // stored: do not renumber
   create_early = 18,
   set_reply_mode = 19,
   change_engine = 20,
+  create_tables = 24,
+  transaction = 25,
   meet_sessions = 200,
   part_session = 201,
   take_pushes = 202,
@@ -146,6 +155,7 @@ Kind body_of(const CreateService& op, ByteWriter* out) {
   out->text(op.name);
   out->text(op.type);
   out->varint(op.apply_version);
+  if (op.tables) return Kind::create_tables;
   if (!op.apart) return Kind::create_service;
   return op.early_replies ? Kind::create_early : Kind::create_apart;
 }
@@ -199,6 +209,32 @@ Kind body_of(const Answers& op, ByteWriter* out) {
     out->blob(push.payload.data(), push.payload.size());
   }
   return Kind::answers;
+}
+void put_name(const CommandName& name, ByteWriter* out) {
+  out->varint(name.keep_ms);
+  out->u64(name.same);
+  out->blob(name.owner);
+  out->blob(name.name);
+}
+Kind body_of(const Transaction& op, ByteWriter* out) {
+  out->varint(op.service.value);
+  out->varint(op.number);
+  out->blob(op.writes);
+  out->varint(op.pushes.size());
+  for (const Answers::Push& push : op.pushes) {
+    out->varint(push.session.value);
+    out->blob(push.payload);
+  }
+  out->varint(op.command.session.value);
+  if (!op.command.session) return Kind::transaction;
+  out->varint(op.command.id.value);
+  out->varint(op.command.lowest_pending.value);
+  out->u64(op.digest);
+  out->u8(static_cast<uint8_t>(op.result));
+  out->varint(static_cast<uint32_t>(op.app_code));
+  out->blob(op.reply);
+  if (op.command.name != nullptr) put_name(*op.command.name, out);
+  return Kind::transaction;
 }
 Kind body_of(const MeetSessions& op, ByteWriter* out) {
   out->u8(op.are_all ? 1 : 0);
@@ -291,6 +327,26 @@ std::shared_ptr<const CommandName> get_name(ByteReader* in) {
   return name;
 }
 
+Transaction get_transaction(ByteReader* in, bool* ok) {
+  Transaction op{ServiceNum(in->varint()), in->varint()};
+  op.writes = in->blob();
+  for (uint64_t n = in->varint(); n > 0 && !in->failed(); --n)
+    op.pushes.push_back({SessionNum(in->varint()), in->blob()});
+  op.command.session = SessionNum(in->varint());
+  if (op.command.session) {
+    op.command.id = RequestId(in->varint());
+    op.command.lowest_pending = RequestId(in->varint());
+    op.digest = in->u64();
+    op.result = static_cast<Transaction::Result>(in->u8());
+    op.app_code = static_cast<int32_t>(get_u32(in, ok));
+    op.reply = in->blob();
+    if (in->remaining() != 0) op.command.name = get_name(in);
+  }
+  *ok = *ok && op.result <= Transaction::Result::not_run && op.app_code >= 0 &&
+        store::are_valid_writes(op.writes);
+  return op;
+}
+
 bool decode(Kind kind, Bytes body, Op* op) {
   ByteReader in(std::move(body));
   bool ok = true;
@@ -331,11 +387,16 @@ bool decode(Kind kind, Bytes body, Op* op) {
       *op = SetReplyMode{service, mode == 1};
       break;
     }
+    case Kind::transaction:
+      *op = get_transaction(&in, &ok);
+      break;
+    case Kind::create_tables:
     case Kind::create_early:
     case Kind::create_apart:
     case Kind::create_service: {
       CreateService c;
-      c.apart = kind != Kind::create_service;
+      c.tables = kind == Kind::create_tables;
+      c.apart = kind != Kind::create_service && !c.tables;
       c.early_replies = kind == Kind::create_early;
       c.name = in.text();
       c.type = in.text();
@@ -413,6 +474,17 @@ std::optional<EngineChange> engine_change_of(Index at, const Bytes& work) {
   return EngineChange{at, change.apply_version, change.plugin};
 }
 
+// The hashes stand for the payload, as in commands.cpp and idempotent_commands.cpp.
+void Transaction::set_command(const Command& whole) {
+  const Bytes& payload = whole.payload;
+  command = {whole.session, whole.id, whole.lowest_pending, whole.service, {}, whole.name};
+  digest = hash64(whole.service.value, payload.data(), payload.size());
+  if (whole.name == nullptr || whole.name->same != 0) return;
+  const auto name = std::make_shared<CommandName>(*whole.name);
+  name->same = hash64(0, payload.data(), payload.size());
+  command.name = name;
+}
+
 void OpsWriter::add(const Op& op) {
   if (const auto* c = std::get_if<Command>(&op)) {
     if (c->name != nullptr) return add_named(*c);
@@ -420,7 +492,7 @@ void OpsWriter::add(const Op& op) {
                 c->payload.size());
     return;
   }
-  ByteWriter body;
+  ByteWriter body(std::holds_alternative<Transaction>(op) ? 256 : 0);
   Kind kind = Kind::command;
   std::visit(
       [&](const auto& o) {
@@ -448,10 +520,7 @@ void OpsWriter::add_command(SessionNum session, RequestId id, RequestId lowest_p
 
 void OpsWriter::add_named(const Command& op) {
   ByteWriter body(op.payload.size() + op.name->name.size() + 64);
-  body.varint(op.name->keep_ms);
-  body.u64(op.name->same);
-  body.blob(op.name->owner);
-  body.blob(op.name->name);
+  put_name(*op.name, &body);
   body.varint(op.session.value);
   body.varint(op.id.value);
   body.varint(op.lowest_pending.value);

@@ -26,6 +26,9 @@ namespace raftcs::rsm {
 
 using Capabilities = std::vector<std::pair<std::string, std::string>>;  // sorted by name, unique
 
+// The capability that names the key that opened a session. Servers add it, so it is in the log.
+constexpr const char* kKeyCapability = "raftcs.key";
+
 // Answered by SessionStarted. The same proof again gives the same session (idempotent
 // create, SE-08); the leader chose the id.
 struct CreateSession {
@@ -52,6 +55,7 @@ struct Command {
   Bytes payload;
   std::shared_ptr<const CommandName> name{};  // null: it has none
 };
+struct Transaction;
 // A command while it is applied. It owns nothing.
 struct CommandView {
   SessionNum session;
@@ -61,6 +65,7 @@ struct CommandView {
   std::span<const uint8_t> payload;
   const CommandName* name = nullptr;
   uint64_t digest = 0;  // of service and payload (SE-12)
+  const Transaction* transaction = nullptr;  // its result, if it has run on the leader
 };
 struct Acknowledge {  // cumulative: server-started requests up to here are done
   SessionNum session;
@@ -82,6 +87,7 @@ struct CreateService {
   uint32_t apply_version = 1;  // the behaviour it begins with (plugin ABI: apply_version)
   bool apart = false;          // on a lane of its own (decoupled_state.hpp)
   bool early_replies = false;  // requires `apart` and kLevelReplyModes
+  bool tables = false;         // a table service; requires kLevelTables, and excludes `apart`
 };
 // Raises the behaviour version of a service on every replica at the same entry. A replica whose
 // plugin does not cover it stops there and says so (D10). Never lowers.
@@ -119,6 +125,7 @@ constexpr uint32_t kLevelWriters = 6;   // Apart::writers; snapshots have format
 constexpr uint32_t kLevelReplyModes = 6;  // Apart::early_until
 constexpr uint32_t kLevelDigests = 7;     // snapshots have format 7, with Apart::logged
 constexpr uint32_t kLevelSkips = 7;       // a skip keeps the pushes of timers and session hooks
+constexpr uint32_t kLevelTables = 7;      // table services
 constexpr uint32_t kLevelMax = 7;
 // Members tell the levels that they know as the versions of this type.
 constexpr const char* kLevelType = "raftcs.level";
@@ -173,6 +180,26 @@ struct Answers {
   std::vector<Push> pushes;
 };
 
+// What one call of a table service has done when it ran on the leader (table_ops.cpp).
+struct Transaction {
+  enum class Result : uint8_t {  // stored: do not renumber
+    replied = 0,
+    failed = 1,  // `reply` is the reason, and the idempotency key stays unused
+    not_run = 2  // the leader took the command for a duplicate
+  };
+  ServiceNum service;
+  uint64_t number = 0;  // one more than that of the transaction whose state it has read
+  Command command{};    // without its payload; no session: a timer, a hook or a new schema
+  uint64_t digest = 0;  // of the command
+  Result result = Result::replied;
+  int32_t app_code = 0;
+  Bytes reply{};
+  Bytes writes{};  // store/layout.hpp
+  std::vector<Answers::Push> pushes{};
+
+  void set_command(const Command& whole);
+};
+
 // Only in the work of a service apart, never in the log.
 struct MeetSessions {
   struct Met {
@@ -199,7 +226,7 @@ struct LeapNumbers {  // those that it gives go on there (Machine::leap)
 using Op = std::variant<CreateSession, CloseSession, Command, Acknowledge, Touch, Expire,
                         CreateService, RaiseVersion, Tick, Presence, TakeOver, RaiseLevel,
                         DropService, RenameService, Answers, MeetSessions, PartSession, TakePushes,
-                        LeapNumbers, SetReplyMode, ChangeEngine>;
+                        LeapNumbers, SetReplyMode, ChangeEngine, Transaction>;
 
 // Appends operations to one payload. `command` takes the payload as a slice: this is the
 // one copy a command's bytes make on a leader.

@@ -33,6 +33,7 @@ struct CachedReply {
     waiting = 4,          // for a service apart
     name_misuse = 5,      // refused for ever, like 2: the name stood for another command ...
     too_many_names = 6,   // ... or there was no room for it
+    failed = 7,           // not applied, likewise; `data` is the reason
   };
   State state = State::empty;
   int32_t app_code = 0;
@@ -119,7 +120,7 @@ inline uint64_t ReplyCache::raise_floor(RequestId lowest) {
   for (uint64_t n = std::min<uint64_t>(lowest - floor_, ring_.size()); n > 0; --n) {
     const CachedReply& gone = ring_.front();
     if (gone.state != CachedReply::State::empty) --count_;
-    if (gone.state == CachedReply::State::applied) {
+    if (!gone.data.empty()) {
       freed += gone.data.size();
       if (gone.index < entry_) old_bytes_ -= gone.data.size();
     }

@@ -2,6 +2,7 @@
 //
 // Each operation replies even if it changes nothing, because a caller may be waiting.
 #include "rsm/applier.hpp"
+#include "rsm/table_state.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -29,6 +30,7 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
   if (taken != nullptr && taken->type_id == op.type) {  // asked again
     created.num = taken->num;
     created.apply_version = taken->apply_version;
+    created.tables = taken->has_tables;
     created.existed = true;
   } else if (taken != nullptr) {
     created.refused = "service '" + op.name + "' exists and is of type '" + taken->type_id + "'";
@@ -38,6 +40,8 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     created.refused = "a type's id is 1 to 128 of a-z 0-9 . - _";
   } else if (s_.services.size() >= kServicesMax) {
     created.refused = "the cluster has as many services as it allows";
+  } else if (op.tables && s_.level < kLevelTables) {
+    created.refused = "table services need feature level 7";
   }
   if (created.refused.empty() && !created.existed && op.apart) {
     auto service = std::make_shared<Service>();
@@ -50,7 +54,10 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
       service->apart->early_until = op.early_replies ? kAlwaysEarly : Index();
     s_.services.push_back(std::move(service));
   } else if (created.refused.empty() && !created.existed) {
-    RCS_ASSIGN(service, open_service(types_, op.name, op.type, op.apply_version, index_));
+    RCS_ASSIGN(service, op.tables
+                            ? open_table_service(op.name, op.type)
+                            : open_service(types_, op.name, op.type, op.apply_version, index_));
+    created.tables = op.tables;
     service->num = ServiceNum(++s_.services_made);
     created.num = service->num;
     created.apply_version = op.apply_version;
@@ -68,7 +75,7 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
 Status Applier::on(const RaiseVersion& op, uint64_t* outcome) {
   Service* service = s_.service(op.service);
   if (service == nullptr) return Status::ok();
-  if (op.apply_version > service->apply_version) {
+  if (op.apply_version > service->apply_version && !service->has_tables) {
     if (service->apart != nullptr) {
       give(*service, RaiseVersion{ServiceNum(1), op.apply_version});
     } else if (!TypeNeeds{op.apply_version}.are_met_by(*service->type)) {
@@ -119,8 +126,8 @@ Status Applier::on(const RenameService& op, uint64_t* outcome) {
     renamed.refused = "there is a service '" + op.name + "' already";
   else if (!is_service_name(op.name))
     renamed.refused = kNameRule;
-  if (renamed.refused.empty() && service->apart != nullptr) {
-    give(*service, RenameService{ServiceNum(1), op.name});
+  if (renamed.refused.empty() && (service->apart != nullptr || service->has_tables)) {
+    if (!service->has_tables) give(*service, RenameService{ServiceNum(1), op.name});
     service->name = renamed.name = op.name;
     ++s_.service_changes;
     *outcome = op.service.value;

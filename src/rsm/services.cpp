@@ -132,6 +132,11 @@ Result<std::shared_ptr<Service>> open_service(TypeSource& types, const std::stri
                       (why.empty() ? "no plugin in this node's plugins directory offers"
                                    : "cannot run here: " + why));
   }
+  if ((type->flags & RAFTCS_SM_TABLES) != 0)
+    return Status(RAFTCS_ERR_PLUGIN_LOAD,
+                  "service '" + name + "' is deterministic, but this node's code for '" + type_id +
+                      "' declares tables. A service keeps its kind: restore the old code, and give "
+                      "the new code another type id");
   if (!TypeNeeds{apply_version}.are_met_by(*type)) return lacks_version(*type, name, apply_version);
   auto service = std::make_shared<Service>();
   service->name = name;

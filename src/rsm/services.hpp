@@ -68,6 +68,7 @@ struct Service {
   const raftcs_sm_type_t* type = nullptr;
   void* sm = nullptr;
   CallRecord* calls = nullptr;   // used on the apply lane only, so while it is there
+  bool has_tables = false;       // type and sm are those of table_state.hpp
   std::unique_ptr<Apart> apart;  // it runs elsewhere: type and sm are null here
 
   // Requires: apart. Before reply modes, exactly the built-in types replied early.

@@ -46,7 +46,9 @@ Status Applier::on(const CreateSession& op, uint64_t* outcome) {
   started.capabilities = op.capabilities;
   *outcome = session->num.value;
   for (const auto& service : s_.services) {
-    if (service->apart == nullptr)
+    if (service->has_tables)
+      RCS_TRY(record_hook(*service, *session, false));
+    else if (service->apart == nullptr)
       RCS_TRY(session_hook(service.get(), "session_started", service->type->session_started,
                            *session, 0));
     else if (!service->apart->writers)
@@ -61,7 +63,9 @@ Status Applier::end_session(SessionNum num, int32_t reason) {
   s_.reply_bytes -= session->replies.bytes();
   forget_pushes(*session, session->last_push());
   for (const auto& service : s_.services) {
-    if (service->apart == nullptr)
+    if (service->has_tables)
+      RCS_TRY(record_hook(*service, *session, true));
+    else if (service->apart == nullptr)
       RCS_TRY(session_hook(service.get(), "session_ended", service->type->session_ended, *session,
                            reason));
     else if (!service->apart->writers || service->apart->writers->sessions.erase(num) != 0)

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "rsm/snapshot_format.hpp"
+#include "rsm/table_state.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -128,6 +129,7 @@ class StateSnapshot final : public Snapshot {
     about.type = p.service->type_id;
     about.apply_version = p.apply_version;
     about.apart = p.apart.has_value();
+    about.tables = p.service->has_tables;
     if (!about.apart) about.snapshot_version = p.service->type->snapshot_version_write;
     ByteWriter piece;
     encode(about, head_.version(), &piece);
@@ -189,9 +191,11 @@ Status restore_service(TypeSource& types, ChunkReader* in, const SnapshotHead& h
     state->services.push_back(std::move(apart));
     return in->status();
   }
-  (void)types.find_for(about.type, {about.apply_version, about.snapshot_version});
-  RCS_ASSIGN(service,
-             open_service(types, about.name, about.type, about.apply_version, state->applied));
+  if (!about.tables)
+    (void)types.find_for(about.type, {about.apply_version, about.snapshot_version});
+  RCS_ASSIGN(service, about.tables ? open_table_service(about.name, about.type)
+                                   : open_service(types, about.name, about.type,
+                                                  about.apply_version, state->applied));
   service->num = ServiceNum(about.num);
   const raftcs_sm_type_t& type = *service->type;
   RCS_TRY(check_format(type, about.name, about.snapshot_version));

@@ -19,6 +19,7 @@ uint32_t get_u32(ChunkReader* in) {
 
 bool is_refusal(CachedReply::State state, uint32_t version) {
   if (state == CachedReply::State::unknown_service) return true;
+  if (state == CachedReply::State::failed) return version >= 7;
   return version >= 4 && (state == CachedReply::State::name_misuse ||
                           state == CachedReply::State::too_many_names);
 }
@@ -292,7 +293,7 @@ void encode(const SnapshotService& service, uint32_t version, ByteWriter* out) {
   out->text(service.type);
   out->varint(service.apply_version);
   out->varint(service.snapshot_version);
-  if (version >= 3) out->u8(service.apart ? 1 : 0);
+  if (version >= 3) out->u8(service.apart ? 1 : service.tables ? 2 : 0);
 }
 
 // The first number, how many, and each; then who else waits for a service apart.
@@ -365,7 +366,9 @@ SnapshotService decode_service(ChunkReader* in) {
   s.type = in->blob().str();
   s.apply_version = get_u32(in);
   s.snapshot_version = get_u32(in);
-  if (in->version() >= 3) s.apart = in->u8() != 0;
+  const uint8_t kind = in->version() >= 3 ? in->u8() : 0;
+  s.tables = kind == 2 && in->version() >= 7;
+  s.apart = kind != 0 && !s.tables;
   if (in->ok() && (!is_service_name(s.name) || !is_type_id(s.type)))
     in->fail("a service's name or type is invalid");
   return s;

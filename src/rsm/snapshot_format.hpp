@@ -120,6 +120,7 @@ struct SnapshotService {
   uint32_t apply_version = 0;
   uint32_t snapshot_version = 0;
   bool apart = false;  // from format 3 on
+  bool tables = false;  // from format 7 on
 };
 
 void encode(const SnapshotHead& head, ByteWriter* out);

@@ -50,15 +50,15 @@ json troubles_json(const NodeState& node) {
     const json one{{"kind", kind.name},
                    {"level", static_cast<int>(kind.severity)},
                    {"text", node.why(trouble).text()}};
-    if (trouble != Trouble::service) {
+    if (trouble != Trouble::service && trouble != Trouble::table_service) {
       list.push_back(one);
       continue;
     }
     for (const auto& [name, service] : node.services)
-      if (const auto at = node.service_faults.find(service.num); at != node.service_faults.end())
-        list.emplace_back(one).update({{"service", name},
-                                       {"code", text_of(at->second.code)},
-                                       {"text", at->second.status.text()}});
+      if (const ServiceFault* fault = node.fault_or_warning(service.num);
+          fault != nullptr && fault->is_warning() == (trouble == Trouble::table_service))
+        list.emplace_back(one).update(
+            {{"service", name}, {"code", text_of(fault->code)}, {"text", fault->status.text()}});
   }
   return list;
 }

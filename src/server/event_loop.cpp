@@ -24,6 +24,12 @@ void RealServer::start_service_lanes() {
   service_threads_ = std::make_unique<ServiceThreads>(ServiceThreads::Environment{
       options_, *fs_, plugins_, outbox_, [this](bool is_busy) { hand_over(is_busy); }, end_lanes_,
       kTellNs});
+  table_threads_ = std::make_unique<TableThreads>(TableThreads::Environment{
+      options_, *fs_, plugins_, [this](int level, const std::string& line) { log(level, line); },
+      [this](TableDone&& done) {
+        outbox_.leave([&](Handed& o) { o.tables.push_back(std::move(done)); });
+        hand_over(false);
+      }});
   apply_worker_ = std::make_unique<Worker<ApplyJob>>(
       "rcs-apply", kWorkerRetryMs, false, [this](std::vector<ApplyJob>* jobs) { run_apply(jobs); },
       [this] {
@@ -124,6 +130,7 @@ void RealServer::run_core() {
     sockets_->poll(next_deadline(), &inputs, &lock);
     if (!finished_) turn(&inputs);
     if (service_threads_) service_threads_->sweep();  // it waits for threads, so no lane does it
+    if (table_threads_) table_threads_->sweep();
   }
   end_core();
 }
@@ -189,6 +196,7 @@ void RealServer::take_outbox(Mono now) {
     node_->service_done(service, std::move(done), now);
   }
   for (CheckpointWritten& done : box.checkpoints) node_->checkpoint_done(std::move(done), now);
+  for (TableDone& done : box.tables) node_->table_done(std::move(done), now);
   read_again(std::move(box.read_again), now);
   if (!box.read_beside.empty()) node_->read_beside(std::move(box.read_beside), now);
   for (SnapshotDone& done : box.snapshot) node_->snapshot_done(std::move(done), now);
@@ -214,6 +222,7 @@ void RealServer::carry_out(NodeEffects&& e) {
   if (runs_services_) {
     post_apply(std::move(e.apply), e.awaits_applied);
     snapshot_worker_->post(std::move(e.snapshot));
+    for (TableJob& job : e.tables) table_threads_->post(std::move(job));
     for (auto& [service, job] : e.apart) service_threads_->post(service, std::move(job));
     for (WriteCheckpoint& job : e.checkpoints) service_threads_->post(std::move(job));
   }
@@ -250,6 +259,7 @@ void RealServer::end_core() {
     apply_worker_->stop();
     snapshot_worker_->stop();
     service_threads_->stop();
+    table_threads_->stop();
     plugins_.record_stop();
   }
   for (AdminCall& call : outbox_.end())

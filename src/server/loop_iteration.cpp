@@ -30,6 +30,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     roles_changed(now);  // before batches are proposed in a role that has ended
     sessions_.requests.tell_doubts();
     services_.replicas.turn();
+    services_.table_services.step_commands();
     sessions_.propose(now);
     begin_read_round(now);
     run_raft(now);
@@ -44,6 +45,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     read_indexes_.turn(now);
     if (operations_deadline(now) != Mono::never()) roles_changed(now);
     services_.replicas.ask_at_once();
+    services_.table_services.step_queries();
   }
   operations_at_ = node_.can_take_part() ? operations_deadline(now) : Mono::never();
   if (node_.stopping && !node_.finished && members_.transfer.may_stop(now)) {
@@ -204,6 +206,7 @@ void Node::Impl::lost_leadership() {
   clients_.end_calls(AnsweredBy::leader,
                      {RAFTCS_ERR_NOT_LEADER, "this node is no longer the leader"});
   services_.levels.lost();
+  services_.table_services.lost_leadership();
   upkeep_.lost_leadership();
 }
 

@@ -412,6 +412,12 @@ void Node::checkpoint_done(CheckpointWritten&& done, Mono now) {
   impl_->node_.set_now(Owner<Node>(), now);
   impl_->services_.replicas.checkpoint_written(std::move(done));
 }
+void Node::table_done(TableDone&& done, Mono now) {
+  if (impl_->node_.finished) return;
+  impl_->node_.set_now(Owner<Node>(), now);
+  impl_->services_.table_services.done(std::move(done));
+  impl_->members_.second_choice.look(now);
+}
 void Node::snapshot_done(SnapshotDone&& done, Mono now) {
   impl_->snapshot_done(std::move(done), now);
 }

@@ -48,6 +48,7 @@ class Node {
   void read_beside(std::vector<QueryDone>&& done, Mono now);  // queries of services apart
   void service_done(ServiceNum service, ServiceDone&& done, Mono now);
   void checkpoint_done(CheckpointWritten&& done, Mono now);
+  void table_done(TableDone&& done, Mono now);
   void snapshot_done(SnapshotDone&& done, Mono now);
   void admin(uint64_t token, const std::string& verb, const std::string& args_json, Mono now);
   // Before the inputs of a turn: of a clock that goes on while the machine sleeps. Else `now` does.

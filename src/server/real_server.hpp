@@ -30,6 +30,7 @@
 #include "server/start/advertised_addresses.hpp"
 #include "server/start/plugins.hpp"
 #include "server/start/security.hpp"
+#include "server/table_workers/table_threads.hpp"
 
 namespace raftcs::server {
 
@@ -127,6 +128,7 @@ class RealServer final : public Server {
                    if (sockets_) sockets_->wake();
                  }};
   std::unique_ptr<ServiceThreads> service_threads_;
+  std::unique_ptr<TableThreads> table_threads_;
   // Of the node, the sockets and what follows. The core holds it, except while it sleeps.
   std::mutex turn_mutex_;
   std::map<uint64_t, std::function<void(AdminResult)>> admin_calls_;

@@ -34,12 +34,14 @@ Status failed(const std::string& what, int error) {
 // Descriptors and signals of a child.
 class Setup {
  public:
-  Setup(int output, int file) {
+  Setup(int output, int file, int socket) {
     posix_spawn_file_actions_init(&actions_);
     posix_spawn_file_actions_addopen(&actions_, 0, "/dev/null", O_RDONLY, 0);
     posix_spawn_file_actions_adddup2(&actions_, output, 1);
     posix_spawn_file_actions_adddup2(&actions_, output, 2);
     posix_spawn_file_actions_adddup2(&actions_, file, ChildProcess::kFileDescriptor);
+    if (socket >= 0)
+      posix_spawn_file_actions_adddup2(&actions_, socket, ChildProcess::kFileDescriptor + 1);
     posix_spawnattr_init(&attributes_);
     sigset_t set;
     sigemptyset(&set);
@@ -67,15 +69,16 @@ class Setup {
 }  // namespace
 
 Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std::string>& arguments,
-                                                          int file) {
+                                                          int file, int socket) {
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) return failed("cannot create a pipe", errno);
   const Descriptor low_in(ends[0]), low_out(ends[1]);
   const int in = ::fcntl(low_in.get(), F_DUPFD_CLOEXEC, kLowestOwn);
   const Descriptor out(::fcntl(low_out.get(), F_DUPFD_CLOEXEC, kLowestOwn));
   const Descriptor given(::fcntl(file, F_DUPFD_CLOEXEC, kLowestOwn));
+  const Descriptor link(socket < 0 ? -1 : ::fcntl(socket, F_DUPFD_CLOEXEC, kLowestOwn));
   std::unique_ptr<ChildProcess> child(new ChildProcess(in));
-  if (in < 0 || out.get() < 0 || given.get() < 0)
+  if (in < 0 || out.get() < 0 || given.get() < 0 || (socket >= 0 && link.get() < 0))
     return failed("cannot pass a descriptor on", errno);
   ::fcntl(in, F_SETFL, O_NONBLOCK);
 
@@ -83,7 +86,7 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std:
   words.reserve(arguments.size() + 1);
   for (const std::string& word : arguments) words.push_back(const_cast<char*>(word.c_str()));
   words.push_back(nullptr);
-  const Setup setup(out.get(), given.get());
+  const Setup setup(out.get(), given.get(), link.get());
   const int error = ::posix_spawn(&child->pid_, words[0], setup.actions(), setup.attributes(),
                                   words.data(), environ);
   if (error != 0) return failed("cannot start " + arguments[0], error);

@@ -24,9 +24,9 @@ class ChildProcess {
   static constexpr int kFileDescriptor = 3;
 
   // `arguments` begin with the program's path; `file` is open there too. What it writes to stdout
-  // and stderr comes from output_fd().
+  // and stderr comes from output_fd(). It has `socket`, if any, as the descriptor after `file`.
   static Result<std::unique_ptr<ChildProcess>> start(const std::vector<std::string>& arguments,
-                                                     int file);
+                                                     int file, int socket = -1);
   ~ChildProcess();  // ends it
 
   int output_fd() const { return output_.get(); }  // does not block

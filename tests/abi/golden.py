@@ -11,7 +11,8 @@ import subprocess
 import sys
 import tempfile
 
-HEADERS = ("raftcs_status.h", "raftcs.h", "raftcs_sql.h", "raftcs_plugin.h", "raftcs_kv_recipes.h")
+HEADERS = ("raftcs_status.h", "raftcs.h", "raftcs_sql.h", "raftcs_plugin.h", "raftcs_kv_recipes.h",
+           "raftcs_tables.h")
 
 
 def declarations(include):

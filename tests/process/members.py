@@ -52,14 +52,16 @@ class Members:
         return support.Server(os.path.join(self.folder, f'node-{node}.log'),
                               arguments + list(more))
 
-    def found(self, nodes=(1,), witness=0):
-        """Starts the first members."""
+    def found(self, nodes=(1,), witness=0, late=0):
+        """Starts the first members, except the late one."""
         more = []
         if len(nodes) > 1:
             more = ['--cluster', ','.join(f'{n}=tcp://{self.peer[n]}/tcp://{self.client[n]}' +
                                           ('/witness' if n == witness else '') for n in nodes)]
         for n in nodes:
-            self.servers[n] = self.server(n, *more).start()
+            self.servers[n] = self.server(n, *more)
+            if n != late:
+                self.servers[n].start()
             self.in_cluster.add(n)
 
     def start_joining(self, node, *more):

@@ -33,6 +33,14 @@ b.commit()
 a.commit()
 assert b.execute('select * from t').fetchall() == sorted(rows), rows
 """
+TABLE_CALL = """
+import sys, raftcs
+from raftcs.msgpack import pack, unpack
+with raftcs.Client(sys.argv[1]) as client:
+    assert unpack(client.submit('tally', pack(['add', 'a', 2])).data) == 2
+    if sys.argv[2] != '0.3':  # which has no typed client
+        assert client.service('tally').add('a') == 3
+"""
 
 
 def client_environment(build: pathlib.Path) -> dict[str, str]:
@@ -150,6 +158,24 @@ class MixedRelease(unittest.TestCase):
                 subprocess.run(
                     [sys.executable, '-B', '-c', TRANSACTIONS, cluster.endpoints], check=True,
                     timeout=60, env=client_environment(self.builds[client]))
+
+    def test_a_table_service_needs_its_level_and_serves_earlier_clients(self) -> None:
+        cluster = self.cluster = support.Cluster(1)
+        self.install(1, 'earlier')
+        with cluster:
+            cluster.must('kv', 'put', 'key', 'value')
+            release = self.status(1)['version'].rsplit('.', 1)[0]
+            self.assertEqual(cluster.servers[1].stop(), 0)
+            self.install(1, 'current')
+            shutil.copy(pathlib.Path(support.BUILD, 'tests/tables/tables_tally.so'),
+                        pathlib.Path(cluster.folder, 'plugins-1'))
+            cluster.servers[1].start()
+            create = ('service', 'create', 'tally', 'org.example.tally')
+            self.assertIn('needs level 7', cluster.cli(*create).stderr)
+            cluster.must('level', 'raise')
+            cluster.must(*create)
+            subprocess.run([sys.executable, '-B', '-c', TABLE_CALL, cluster.endpoints, release],
+                           check=True, timeout=60, env=client_environment(self.builds['earlier']))
 
     def test_an_earlier_release_reads_files_with_a_checksum(self) -> None:
         cluster = self.cluster = support.Cluster(1)

@@ -98,6 +98,7 @@ class SessionModel {
   void on(const rsm::RenameService& op);
   void on(const rsm::SetReplyMode& op);
   void on(const rsm::Answers& op);
+  void on(const rsm::Transaction&) { broken_ = "the log has a table service"; }
   void on(const rsm::MeetSessions&) { broken_ = "the log has work of a service apart"; }
   void on(const rsm::PartSession&) { broken_ = "the log has work of a service apart"; }
   void on(const rsm::TakePushes&) { broken_ = "the log has work of a service apart"; }

@@ -79,6 +79,10 @@ class NodeHarness {
     at(id).run_ns = run_ns;
     at(id).save_ns = save_ns;
   }
+  // The test runs these itself, and reports to Node::table_done().
+  std::vector<server::TableJob> take_table_jobs(uint64_t id) {
+    return std::exchange(at(id).table_jobs, {});
+  }
   bool awaits_applied(uint64_t id) { return at(id).awaits_applied; }  // as it said last
   size_t held_apply_jobs(uint64_t id) { return at(id).apply_jobs.size(); }
   uint64_t peer_frames(uint64_t id) { return at(id).peer_frames; }  // that it has sent, to anybody

@@ -42,6 +42,7 @@ void NodeProcess::take_jobs(server::NodeEffects* effects) {
   move_to(&log_jobs, effects->log);
   move_to(&apply_jobs, effects->apply);
   move_to(&snapshot_jobs, effects->snapshot);
+  move_to(&table_jobs, effects->tables);
   for (auto& [service, job] : effects->apart) {
     Apart& apart = aparts[service];
     if (!apart.lane)
@@ -66,6 +67,7 @@ void NodeProcess::end() {
   log_jobs.clear();
   apply_jobs.clear();
   snapshot_jobs.clear();
+  table_jobs.clear();
 }
 
 }  // namespace raftcs::test

@@ -60,6 +60,7 @@ struct NodeProcess {
   std::vector<server::LogJob> log_jobs;
   std::vector<server::ApplyJob> apply_jobs;
   std::deque<server::SnapshotJob> snapshot_jobs;
+  std::vector<server::TableJob> table_jobs;
 
  private:
   rsm::Limits limits_;

@@ -18,6 +18,7 @@ from ._events import Event, Reply, ServerRequest, StateEvent
 from ._library import api as _api
 from ._library import c_text as _c_text
 from ._library import text as _text
+from ._table import Table, renamed
 from ._test_cluster import TestCluster
 from ._typed_definition import Refused, command, query, service
 from ._typed_program import serve
@@ -44,6 +45,7 @@ __all__ = [
     "OutcomeUnknown", "Pending", "RaftcsError", "Reply", "Server", "ServerInfo", "ServerRequest",
     "Setting", "StateEvent", "UNKNOWN", "errors", "has", "library_version", "settings",
     "Context", "Refused", "TestCluster", "command", "query", "serve", "service",
+    "Table", "renamed",
 ]
 
 

@@ -10,7 +10,7 @@ from ctypes import (CDLL, CFUNCTYPE, POINTER, Structure, c_char_p, c_int, c_int3
 from typing import Any, Callable, Dict, Optional, Tuple
 
 HEADER_VERSION_MAJOR = 0
-HEADER_VERSION_MINOR = 4
+HEADER_VERSION_MINOR = 5
 HEADER_VERSION_PATCH = 0
 
 # enum raftcs_status_code
@@ -460,6 +460,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (None, (c_void_p,)),
     "raftcs_plugin_serve":
         (c_int32, (c_char_p, c_char_p, c_char_p, POINTER(c_void_p),)),
+    "raftcs_tables_serve":
+        (c_int32, (c_char_p, POINTER(c_void_p), c_size_t, c_char_p, POINTER(c_void_p),)),
     "raftcs_make_keys":
         (c_int32, (c_char_p, POINTER(c_void_p),)),
     "raftcs_server_check":
@@ -584,6 +586,7 @@ class Api:
     raftcs_plugin_type: Callable[..., Optional[int]]
     raftcs_plugin_close: Callable[..., None]
     raftcs_plugin_serve: Callable[..., int]
+    raftcs_tables_serve: Callable[..., int]
     raftcs_make_keys: Callable[..., int]
     raftcs_server_check: Callable[..., int]
     raftcs_log_dump: Callable[..., int]

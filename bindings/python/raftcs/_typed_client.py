@@ -7,7 +7,7 @@ from typing import Any, Callable, Dict, Mapping, NamedTuple, Optional, Sequence,
 from . import _ffi, errors
 from ._events import Reply
 from ._typed_definition import METHODS_MARKER, Method, Refused, definition_of
-from ._typed_values import parse, plain
+from ._typed_values import pairs, parse, plain
 from .msgpack import pack, unpack
 
 DESCRIBE = pack(["$methods"])
@@ -36,6 +36,24 @@ class Stub(NamedTuple):
             _ffi.OUTCOME_NONE if self.is_query else _ffi.OUTCOME_APPLIED, app_code=reply.app_code)
 
 
+def _known_fields(kind: Any, value: Any) -> Any:
+    """A parsed result without the fields that a newer service has added. `kind` is described."""
+    if isinstance(kind, str):
+        return value
+    if kind[0] == "optional":
+        return _known_fields(kind[1], value)
+    if kind[0] == "list" and isinstance(value, list):
+        return [_known_fields(kind[1], item) for item in value]
+    if kind[0] == "map" and isinstance(value, tuple):
+        return tuple(part for key, item in pairs(value)
+                     for part in (key, _known_fields(kind[2], item)))
+    if kind[0] == "record" and isinstance(value, tuple):
+        kinds = {each["name"].encode(): each["type"] for each in kind[1]}
+        return tuple(part for key, item in pairs(value) if isinstance(key, bytes) and key in kinds
+                     for part in (key, _known_fields(kinds[key], item)))
+    return value
+
+
 def _declared(name: str, method: Method) -> Stub:
     def encode(values: Sequence[Any], named: Mapping[str, Any]) -> bytes:
         try:
@@ -48,7 +66,14 @@ def _declared(name: str, method: Method) -> Stub:
         except (TypeError, ValueError) as error:
             raise Refused(Refused.WRONG_ARGUMENTS, method.wrong_arguments) from error
 
-    return Stub(method.is_query, encode, lambda raw: method.result.read(parse(raw)))
+    def decode(raw: bytes) -> Any:
+        value = parse(raw)
+        try:
+            return method.result.read(value)
+        except ValueError:
+            return method.result.read(_known_fields(method.result.description, value))
+
+    return Stub(method.is_query, encode, decode)
 
 
 def _with_defaults(kind: Any, value: Any) -> Any:
@@ -79,8 +104,12 @@ def _described(method: Dict[str, Any]) -> Stub:
             raise Refused(Refused.WRONG_ARGUMENTS,
                           f"wrong arguments: '{name}' is unknown, or given twice")
         given = plain([*values, *{**rest, **named}.values()])
-        for i, each in enumerate(arguments):
-            given[i] = _with_defaults(each["type"], given[i])
+        if method.get("applies_defaults"):  # so a call stays the same when an argument is added
+            while len(given) > len(values) and arguments[len(given) - 1]["name"] not in named:
+                given.pop()
+        else:
+            for i, each in enumerate(arguments):
+                given[i] = _with_defaults(each["type"], given[i])
         return pack([method["name"], *given])
 
     return Stub(method["kind"] == "query", encode, unpack)

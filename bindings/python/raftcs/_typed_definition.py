@@ -2,11 +2,13 @@
 from __future__ import annotations
 
 import inspect
+import re
 import typing
 from collections import deque
 from typing import Any, Callable, Dict, NamedTuple, TypeVar, overload
 
 from . import errors
+from ._table import Table
 from ._typed_values import NIL, checked_name, describe_fields, type_of
 
 METHODS_MARKER = "raftcs.methods/1"
@@ -43,10 +45,12 @@ class Method:
         if not self.is_query and (len(parameters) < 2 or getattr(
                 hints.get(parameters[1].name), "__name__", "Context") != "Context"):
             raise TypeError("a command takes a raftcs.Context after self")
+        self.has_context = not self.is_query or (len(parameters) > 1 and getattr(
+            hints.get(parameters[1].name), "__module__", "") == "raftcs._typed_replica")
         if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function) or any(
                 each.kind is not each.POSITIONAL_OR_KEYWORD for each in parameters):
             raise TypeError("a method must be a plain function: no async, yield, * or /")
-        self.parameters = inspect.Signature(parameters[1 if self.is_query else 2:])
+        self.parameters = inspect.Signature(parameters[2 if self.has_context else 1:])
         if not {"return", *self.parameters.parameters} <= hints.keys():
             raise TypeError("annotate every argument and the result; write -> None for no result")
         self.arguments = {each: type_of(hints[each]) for each in self.parameters.parameters}
@@ -67,6 +71,8 @@ class Definition(NamedTuple):
     compare: bool
     early_replies: bool
     methods: Dict[bytes, Method]  # sorted
+    tables: Dict[str, Table[Any, Any]]  # empty for a deterministic service
+    timeout_ms: int
 
     def describe(self, version: int) -> Any:
         methods = [each.description for each in self.methods.values() if each.since <= version]
@@ -126,10 +132,41 @@ def _methods_of(cls: type) -> Dict[bytes, Method]:
     return methods
 
 
-def service(type_id: str, *, version: int = 1, snapshot_version: int = 1,
-            compare: bool = True, early_replies: bool = False) -> Callable[[Class], Class]:
-    """Makes a class a replicated service whose state is its attributes.
+def _check_kind(definition: Definition) -> None:
+    """Refuses what only the other kind of service has."""
+    cls, methods = definition.cls, definition.methods.values()
+    for name, annotation in vars(cls).get("__annotations__", {}).items():
+        if re.match(r"(raftcs\.)?(_table\.)?Table\b", str(annotation)) and not hasattr(cls, name):
+            raise TypeError(f"{cls.__name__}.{name} is only annotated; declare a table as "
+                            f"{name} = raftcs.Table(KEY, ROW)")
+    if not definition.tables:
+        if definition.timeout_ms or any(each.is_query and each.has_context for each in methods):
+            raise TypeError(f"{cls.__name__} declares no raftcs.Table, so it can have neither "
+                            "timeout_ms nor a query with a context")
+        return
+    if not 0 <= definition.timeout_ms < 1 << 32:
+        raise TypeError("timeout_ms must be a positive number of milliseconds")
+    used = {"version or since": definition.version != 1, "compare": not definition.compare,
+            "snapshot_version": definition.snapshot_version != 1,
+            "early_replies": definition.early_replies,
+            **{name: hasattr(cls, name) for name in ("write_snapshot", "on_index_jump")}}
+    for name in filter(used.get, used):
+        raise TypeError(f"{cls.__name__} is a table service, which has no use for {name}")
+    for name in ("on_timer", "on_session_start", "on_session_end"):
+        hook = getattr(cls, name, None)
+        if inspect.iscoroutinefunction(hook) or inspect.isgeneratorfunction(hook):
+            raise TypeError(f"{cls.__name__}.{name} must be a plain function: no async or yield")
 
+
+def service(type_id: str, *, version: int = 1, snapshot_version: int = 1,
+            compare: bool = True, early_replies: bool = False,
+            timeout_ms: int = 0) -> Callable[[Class], Class]:
+    """Makes a class a replicated service.
+
+    A class that declares a raftcs.Table is a table service. `timeout_ms` is the deadline of each of
+    its calls, 2000 by default.
+
+    Any other class is a deterministic service, whose state is its attributes.
     `version` is its highest behaviour version; `since` raises it too. `snapshot_version` is the
     format that its write_snapshot writes. With `compare`, replicas compare a hash of the state.
     `early_replies` replies after one commit instead of two; see execution-modes.md."""
@@ -141,9 +178,11 @@ def service(type_id: str, *, version: int = 1, snapshot_version: int = 1,
             raise TypeError(f"{cls.__name__} needs both write_snapshot and read_snapshot, or none")
         methods = _methods_of(cls)
         highest = max([version, *(each.since for each in methods.values())])
-        setattr(cls, "__raftcs_service__",
-                Definition(cls, type_id, highest, snapshot_version, compare, early_replies,
-                           methods))
+        tables = dict(inspect.getmembers(cls, lambda member: isinstance(member, Table)))
+        definition = Definition(cls, type_id, highest, snapshot_version, compare, early_replies,
+                                methods, tables, timeout_ms)
+        _check_kind(definition)
+        setattr(cls, "__raftcs_service__", definition)
         return cls
 
     return decorate

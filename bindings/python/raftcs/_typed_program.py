@@ -14,6 +14,8 @@ from typing import Any, Callable, Dict, Iterable, List, Optional, Tuple
 
 from . import _ffi, errors
 from ._library import api
+from ._table_ffi import SM_TABLES
+from ._table_service import TableType
 from ._typed_definition import Definition, definition_of
 from ._typed_replica import PART_BYTES, RESULT_BYTES_MAX, Context, Replica
 from ._typed_values import parse
@@ -187,20 +189,38 @@ class Program:
         definitions = [definition_of(cls) for cls in classes]
         if not definitions:
             raise TypeError("name at least one service class")
-        self._definitions = {each.id.encode(): each for each in definitions}
-        self._hello = pack(["hello", 1, definitions[0].id.rpartition(".")[2],
-                            version or _source_hash(definitions), list(map(_offer, definitions))])
+        self._name = definitions[0].id.rpartition(".")[2]
+        self._offers = {each.id: _offer(each) for each in definitions}
+        self._definitions = {each.id.encode(): each for each in definitions if not each.tables}
+        self.table_types = [TableType.of(each).address for each in definitions if each.tables]
+        self._version = version or _source_hash(definitions)
+
+    def _hello(self, ids: Iterable[str]) -> bytes:
+        return pack(["hello", 1, self._name, self._version, [self._offers[each] for each in ids]])
 
     def connect(self, address: str) -> None:
         handle, error = c_void_p(), c_void_p()
-        raise_error(api.raftcs_channel_connect(address.encode(), self._hello, len(self._hello),
+        types = (c_void_p * len(self.table_types))(*self.table_types)
+        status = api.raftcs_tables_serve(address.encode(), types, len(types),
+                                         self._version.encode(), byref(error))
+        if status != _ffi.ERR_UNSUPPORTED:
+            return raise_error(status, error)
+        hello = self._hello(self._offers)
+        raise_error(api.raftcs_channel_connect(address.encode(), hello, len(hello),
                                                byref(handle), byref(error)), error)
         self._run(handle)
 
     def register(self, server: c_void_p) -> None:
         """Its threads end when the server stops."""
         handle, error = c_void_p(), c_void_p()
-        raise_error(api.raftcs_server_register_program(server, self._hello, len(self._hello),
+        for each in self.table_types:
+            raise_error(api.raftcs_server_register_sm_with(server, each, None,
+                                                           self._version.encode(), byref(error)),
+                        error)
+        if not self._definitions:
+            return
+        hello = self._hello(each.id for each in self._definitions.values())
+        raise_error(api.raftcs_server_register_program(server, hello, len(hello),
                                                        byref(handle), byref(error)), error)
         threading.Thread(target=self._accept, args=(handle,), name="raftcs-accept",
                          daemon=True).start()
@@ -227,6 +247,8 @@ class Program:
 
 
 def _offer(service: Definition) -> List[Any]:
+    if service.tables:
+        return [service.id, 0, SM_TABLES, 1, 1, 1, 1, 0]
     # A state that cannot be snapshotted is an error now, not later.
     codec = Replica(service, lambda _session, _payload: False).codec
     layout = (codec.layout_hash() & LAYOUT_MASK | 1) << LAYOUT_SHIFT if codec else 0

@@ -1,11 +1,12 @@
 """One instance of a typed service: dispatch, timers and snapshots, without I/O."""
 from __future__ import annotations
 
+import datetime
 import heapq
 import inspect
 import sys
 from collections import ChainMap
-from typing import Any, BinaryIO, Callable, Dict, List, Optional, Tuple
+from typing import Any, BinaryIO, Callable, Dict, List, Optional, Tuple, Union
 
 from ._typed_definition import Definition, Refused
 from ._typed_state import PARSE_DEPTH_MAX, StateCodec, decode_state
@@ -63,6 +64,15 @@ class Context:
         if type(name) is not str or not hasattr(self._replica.state, "on_timer"):
             raise TypeError("after() needs a string as the name, and a method on_timer(ctx, name)")
         self._replica.timers.set(name, int(min(self.now_ms + max(delay_ms, 1), DEADLINE_MAX_MS)))
+
+    def at(self, when: Union[datetime.datetime, float], name: str) -> None:
+        """As after(), for a datetime with a time zone, or a Unix time. Table services only."""
+        raise TypeError("only a table service can set a timer for a time of day; use after()")
+
+    @property
+    def caller(self) -> str:
+        """The name of the caller's key; empty without keys. Table services only."""
+        raise TypeError("only a table service learns the name of its caller's key")
 
     def cancel(self, name: str) -> None:
         """Removes a timer, if it exists."""

@@ -102,7 +102,8 @@ def _integer(value: Any) -> int:
         return value
     if type(value) is float and value.is_integer() and abs(value) <= 1 << 53:
         return int(value)
-    raise ValueError("expected an integer of 64 bits")
+    raise ValueError(f"expected an integer of 64 bits, not {type(value).__name__}"
+                     if type(value) is not int else "expected an integer of 64 bits")
 
 
 def _float(value: Any) -> float:
@@ -196,12 +197,13 @@ def checked_name(name: str) -> str:
     return name
 
 
-def _record(cls: Any, outer: Tuple[type, ...]) -> ValueType:
+def _record(cls: Any, outer: Tuple[type, ...], is_row: bool) -> ValueType:
     if cls in outer or not all(field.init for field in dataclasses.fields(cls)):
         raise TypeError(f"{cls.__name__} must not be recursive or have fields with init=False")
     hints = typing.get_type_hints(cls)
-    fields = {field.name: type_of(hints[field.name], (*outer, cls))
+    fields = {field.name: type_of(hints[field.name], (*outer, cls), is_row)
               for field in dataclasses.fields(cls)}
+    checks_names = is_row and not hasattr(cls, "__post_init__")  # which may derive attributes
 
     def read(value: Any) -> Any:
         given = {_read_string(name): item for name, item in pairs(value)}
@@ -211,26 +213,36 @@ def _record(cls: Any, outer: Tuple[type, ...]) -> ValueType:
 
     def write(value: Any) -> Any:
         _expect(value, cls)
-        return {name: kind.write(getattr(value, name)) for name, kind in fields.items()}
+        if checks_names and len(getattr(value, "__dict__", ())) > len(fields):
+            for name in vars(value).keys() - fields.keys():
+                if not name.startswith("_") and not hasattr(cls, name):
+                    raise ValueError(f"{cls.__name__} has no field '{name}', so it would be lost")
+        written = {}
+        for name, kind in fields.items():
+            try:
+                written[name] = kind.write(getattr(value, name))
+            except ValueError as error:
+                raise ValueError(f"{cls.__name__}.{name}: {error}") from None
+        return written
 
     description, text = describe_fields(
         fields, {field.name: _default_of(field) for field in dataclasses.fields(cls)})
     return ValueType(["record", description], "{" + text + "}", read, write)
 
 
-def type_of(annotation: Any, outer: Tuple[type, ...] = ()) -> ValueType:
+def type_of(annotation: Any, outer: Tuple[type, ...] = (), is_row: bool = False) -> ValueType:
     origin, parts = typing.get_origin(annotation), typing.get_args(annotation)
     if annotation in _SCALARS:
         return _SCALARS[annotation]
     if origin is list and len(parts) == 1:
-        return _list(type_of(parts[0], outer))
+        return _list(type_of(parts[0], outer, is_row))
     if origin is dict and len(parts) == 2 and parts[0] in (str, int):
-        return _map(type_of(parts[0]), type_of(parts[1], outer))
+        return _map(type_of(parts[0]), type_of(parts[1], outer, is_row))
     is_union = origin in (typing.Union, getattr(types, "UnionType", typing.Union))
     if is_union and len(parts) == 2 and type(None) in parts:
-        return _optional(type_of(parts[1 - parts.index(type(None))], outer))
+        return _optional(type_of(parts[1 - parts.index(type(None))], outer, is_row))
     if dataclasses.is_dataclass(annotation):
-        return _record(annotation, outer)
+        return _record(annotation, outer, is_row)
     raise TypeError(f"{annotation!r} is not supported: use bool, int, float, str, bytes, list[T], "
                     "dict[str, T], dict[int, T], T | None or a dataclass")
 

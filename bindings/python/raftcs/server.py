@@ -29,6 +29,14 @@ from .config import Config, Settings, raise_error
 from .config import settings as all_settings
 
 EVENTS_KEPT = 1024
+_with_tables: "weakref.WeakSet[Server]" = weakref.WeakSet()
+
+
+@atexit.register
+def _stop_table_servers() -> None:
+    """The library's threads must not call a method while the interpreter shuts down."""
+    for server in list(_with_tables):
+        server.stop()
 
 
 class ServerInfo(NamedTuple):
@@ -79,6 +87,8 @@ class Server:
         self._watcher: Optional[threading.Thread] = None
         if program is not None:
             program.register(handle)
+            if program.table_types:
+                _with_tables.add(self)
 
     def start(self) -> "Server":
         """Opens the data directory, loads plugins, binds, starts. May be tried again."""

@@ -3,7 +3,7 @@
 use std::os::raw::{c_char, c_int, c_void};
 
 pub const VERSION_MAJOR: u32 = 0;
-pub const VERSION_MINOR: u32 = 4;
+pub const VERSION_MINOR: u32 = 5;
 pub const OK: i32 = 0;
 pub const ERR_INVALID_ARGUMENT: i32 = -1;
 pub const ERR_BAD_HANDLE: i32 = -2;
@@ -452,6 +452,13 @@ extern "C" {
     pub fn raftcs_plugin_serve(
         _: *const c_char,
         _: *const c_char,
+        _: *const c_char,
+        _: *mut *mut c_void,
+    ) -> i32;
+    pub fn raftcs_tables_serve(
+        _: *const c_char,
+        _: *const *const c_void,
+        _: usize,
         _: *const c_char,
         _: *mut *mut c_void,
     ) -> i32;

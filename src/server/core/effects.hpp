@@ -9,6 +9,7 @@
 #include "server/core/call_watch.hpp"
 #include "server/core/info.hpp"
 #include "server/core/service_jobs.hpp"
+#include "server/core/table_jobs.hpp"
 #include "storage/healing.hpp"
 #include "sys/process_stats.hpp"
 #include "sys/random.hpp"
@@ -39,7 +40,7 @@ struct NodeEnvironment {
   std::function<std::vector<net::UnconnectedPeer>()> unconnected_peers;  // likewise
   // Do new services of a state machine type run apart? May be empty.
   std::function<bool(const std::string& type)> runs_apart;
-  std::function<int64_t()> wall_ms;         // the time of day, for people only; may be empty
+  std::function<int64_t()> wall_ms;         // the time of day; may be empty
   CallWatch* calls = nullptr;               // may be null
   Index last_skipped;                       // the last entry that has a call that is not made
   std::optional<storage::Healing> healing;  // DataDir::healing()
@@ -84,6 +85,7 @@ struct NodeEffects {
   };
   std::vector<ApartJob> apart;  // the first one for a service makes its lane
   std::vector<WriteCheckpoint> checkpoints;
+  std::vector<TableJob> tables;
   std::vector<SnapshotJob> snapshot;
   std::vector<LogLine> lines;
   std::vector<std::string> states;  // JSON, for the observer

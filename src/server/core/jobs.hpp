@@ -135,10 +135,21 @@ struct ApplyFindOffers {  // of plugins: which versions are here? Likewise
   uint64_t token = 0;
   std::vector<std::string> types;
 };
+struct ApplyLookup {  // which of these commands to a table service are duplicates?
+  ServiceNum service;
+  uint64_t epoch = 0;
+  std::vector<rsm::Command> commands;
+};
 using ApplyJob = std::variant<ApplyEntries, ApplyRestore, ApplyQueries, ApplyFetchPushes,
                               ApplyBeginSnapshot, ApplyFindSilent, ApplyList, ApplyHash,
-                              ApplyTryServices, ApplyMeasure, ApplyFindOffers, ApplyAdvance>;
+                              ApplyTryServices, ApplyMeasure, ApplyFindOffers, ApplyAdvance,
+                              ApplyLookup>;
 
+struct LookedUp {
+  ServiceNum service;
+  uint64_t epoch = 0;
+  std::vector<bool> is_known;
+};
 struct HashFound {
   NodeId asker;
   wire::ReplicaHash replica;
@@ -228,6 +239,9 @@ struct ApplyDone {
   std::vector<Measured> measured;
   std::vector<OffersFound> offers_found;
   std::vector<QueryItem> apart_queries;  // of decoupled services
+  std::vector<QueryItem> table_queries;
+  std::vector<LookedUp> looked_up;
+  rsm::TableVersions tables;  // at `applied`
   std::vector<HashFound> hashes;               // none for an index that is too long ago
   std::shared_ptr<rsm::Snapshot> snapshot;     // to be written by the snapshot lane ...
   raft::SnapshotMeta snapshot_meta;            // ... under this description

@@ -30,6 +30,7 @@ class ServiceReplica;
 class Services;
 class Snapshots;
 class StallDetector;
+class TableService;
 
 template <class Class>
 class Owner {

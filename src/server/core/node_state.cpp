@@ -98,19 +98,28 @@ const raft::Member* NodeState::self() const {
 
 // --- what it tells ------------------------------------------------------------------------------
 
-bool NodeState::set_service_fault(Owner<ServiceReplica>, ServiceNum service,
-                                  const std::optional<ServiceFault>& fault) {
-  if (fault) {
-    const ServiceFault before = std::exchange(service_faults_[service], *fault);
-    if (before.status.text() == fault->status.text()) return false;
-  } else if (service_faults_.erase(service) == 0) {
-    return false;
-  }
-  Status first = service_faults.empty() ? Status::ok() : service_faults.begin()->second.status;
-  if (service_faults.size() > 1)
-    first = first.with_context(std::to_string(service_faults.size()) +
-                               " services are unhealthy, see 'raftcs explain'");
-  set(Trouble::service, first);
+const ServiceFault* NodeState::fault_or_warning(ServiceNum service) const {
+  for (const auto* all : {&service_faults_, &service_warnings_})
+    if (const auto found = all->find(service); found != all->end()) return &found->second;
+  return nullptr;
+}
+
+bool NodeState::change_service_fault(ServiceNum service, const std::optional<ServiceFault>& fault) {
+  const ServiceFault* before = fault_or_warning(service);
+  const bool is_same =
+      before != nullptr ? fault && before->status.text() == fault->status.text() : !fault;
+  service_faults_.erase(service);
+  service_warnings_.erase(service);
+  if (fault) (fault->is_warning() ? service_warnings_ : service_faults_)[service] = *fault;
+  if (is_same) return false;
+  const auto summary = [](const std::map<ServiceNum, ServiceFault>& all) {
+    const Status first = all.empty() ? Status::ok() : all.begin()->second.status;
+    if (all.size() <= 1) return first;
+    return first.with_context(std::to_string(all.size()) +
+                              " services are unhealthy, see 'raftcs explain'");
+  };
+  set(Trouble::service, summary(service_faults_));
+  set(Trouble::table_service, summary(service_warnings_));
   update_health();
   return true;
 }

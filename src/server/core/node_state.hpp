@@ -34,6 +34,7 @@ enum class Trouble : uint8_t {
   nameless,       // came to a cluster that was founded already, and does not vote yet
   contradicted,   // somebody leads by another history
   lost_end,       // the log had lost its end at the start
+  table_service,  // it serves, but has a fault that is a warning
   changed_code,   // has replayed commands after a crash (upkeep/code_changes.hpp)
   service,        // one that runs apart does not get on
   no_snapshot,    // a service refuses it, or none can be taken and the log is very long
@@ -45,7 +46,7 @@ enum class Trouble : uint8_t {
   halted,         // the apply lane stands at an entry
   failed,         // final: storage
 };
-constexpr size_t kTroubles = 19;
+constexpr size_t kTroubles = 20;
 
 constexpr uint64_t kRetrySoonMs = 20;  // an election or the first apply is under way
 // What a member says of itself to the leader, as long as it is so; who is silent for longer has
@@ -93,7 +94,13 @@ struct NodeState {
   }
   // Returns whether that is a change.
   bool set_service_fault(Owner<ServiceReplica>, ServiceNum service,
-                         const std::optional<ServiceFault>& fault);
+                         const std::optional<ServiceFault>& fault) {
+    return change_service_fault(service, fault);
+  }
+  bool set_service_fault(Owner<TableService>, ServiceNum service,
+                         const std::optional<ServiceFault>& fault) {
+    return change_service_fault(service, fault);
+  }
   void update_health();
   void publish_state();
   void log_line(int level, std::string text);
@@ -150,16 +157,19 @@ struct NodeState {
   Access access;
 
  private:
+  bool change_service_fault(ServiceNum service, const std::optional<ServiceFault>& fault);
+
   NodeFields fields_;
   Mono now_;
   std::array<Status, kTroubles> troubles_;
   Status health_;
-  std::map<ServiceNum, ServiceFault> service_faults_;
+  std::map<ServiceNum, ServiceFault> service_faults_, service_warnings_;
 
  public:
   const Mono& now = now_;          // of the last input
   const Status& health = health_;  // the worst condition, as last published
   const std::map<ServiceNum, ServiceFault>& service_faults = service_faults_;
+  const ServiceFault* fault_or_warning(ServiceNum service) const;
 
   // node_fields.hpp describes these and names their owners.
   const View& view = fields_.view;

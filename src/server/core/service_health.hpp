@@ -23,13 +23,16 @@ enum class FaultCode : uint8_t {
   files_corrupt,
   files_in_transfer,
   diverged,
-  engine_mismatch,    // see engine_plan.hpp
-  checkpoint_failed,  // repeatedly; the replica still serves
+  engine_mismatch,     // see engine_plan.hpp
+  checkpoint_failed,   // repeatedly; the replica still serves
+  deployment_refused,  // the previous code of a table service still runs
+  timer_failing,       // or a session hook; it is retried
 };
 constexpr const char* kFaultCodeNames[] = {
-    "call_failed",       "process_crashed", "process_killed",  "plugin_unavailable",
-    "stalled",           "disk_error",      "files_missing",   "files_corrupt",
-    "files_in_transfer", "diverged",        "engine_mismatch", "checkpoint_failed"};
+    "call_failed",        "process_crashed", "process_killed",  "plugin_unavailable",
+    "stalled",            "disk_error",      "files_missing",   "files_corrupt",
+    "files_in_transfer",  "diverged",        "engine_mismatch", "checkpoint_failed",
+    "deployment_refused", "timer_failing"};
 
 inline const char* text_of(ReplicaPhase phase) {
   return kReplicaPhaseNames[static_cast<size_t>(phase)];
@@ -41,6 +44,10 @@ struct ServiceFault {
   Status status;
   Index entry{};  // 0: it is not about a log entry
 
+  // Another member would do no better, so this is no reason to give up leadership.
+  bool is_warning() const {
+    return code == FaultCode::deployment_refused || code == FaultCode::timer_failing;
+  }
   bool needs_files() const {
     return code == FaultCode::files_missing || code == FaultCode::files_corrupt ||
            code == FaultCode::files_in_transfer;

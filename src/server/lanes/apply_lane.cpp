@@ -117,6 +117,7 @@ void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   out->wants_presence = machine_.wants_presence();
   out->pushes_dropped = machine_.pushes_dropped();
   out->names = machine_.names();
+  out->tables = machine_.pin_tables();
 }
 
 Status ApplyLane::run_one(ApplyJob& job, ApplyDone* out) {
@@ -141,6 +142,9 @@ Status ApplyLane::run_one(ApplyJob& job, ApplyDone* out) {
     list(*asked, out);
   } else if (auto* measured = std::get_if<ApplyMeasure>(&job)) {
     measure(*measured, out);
+  } else if (auto* lookup = std::get_if<ApplyLookup>(&job)) {
+    LookedUp& found = out->looked_up.emplace_back(LookedUp{lookup->service, lookup->epoch, {}});
+    for (const rsm::Command& each : lookup->commands) found.is_known.push_back(machine_.knows(each));
   } else if (auto* hash = std::get_if<ApplyHash>(&job)) {
     if (auto found = hash_at(hash->index)) out->hashes.push_back({hash->asker, *found});
   }
@@ -153,6 +157,10 @@ void ApplyLane::run_queries(ApplyQueries& job, ApplyDone* out) {
     QueryItem& item = job.items[n];
     if (machine_.is_apart(item.service)) {
       out->apart_queries.push_back(std::move(item));
+      continue;
+    }
+    if (machine_.has_tables(item.service) && other_past_.is_ok()) {
+      out->table_queries.push_back(std::move(item));
       continue;
     }
     rsm::QueryResult result;

@@ -15,6 +15,7 @@
 
 #include "server/core/info.hpp"
 #include "server/core/service_jobs.hpp"
+#include "server/core/table_jobs.hpp"
 #include "server/start/security.hpp"
 
 namespace raftcs::server {
@@ -32,6 +33,7 @@ struct Handed {
   std::vector<CheckpointWritten> checkpoints;
   std::vector<QueryDone> read_beside;
   std::vector<std::pair<ServiceNum, QueryItem>> read_again;  // as calls
+  std::vector<TableDone> tables;
   std::vector<SnapshotDone> snapshot;
   std::vector<AdminCall> admin;
   std::optional<Security> security;  // read again

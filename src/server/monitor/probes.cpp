@@ -38,7 +38,8 @@ Probe is_service_ready(Phase phase, const Facts& f, std::string_view name, Mono 
   if (Probe node = is_ready(phase, f, now); !node.good) return node;
   for (const ServiceFacts& service : f.services) {
     if (service.name != name) continue;
-    if (service.fault && service.fault->code != FaultCode::checkpoint_failed)
+    if (service.fault && !service.fault->is_warning() &&
+        service.fault->code != FaultCode::checkpoint_failed)
       return {false, service.fault->status.text()};
     return {service.phase == ReplicaPhase::running, text_of(service.phase)};
   }

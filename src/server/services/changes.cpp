@@ -95,7 +95,8 @@ void ServiceChanges::reply_mode_set(const rsm::ReplyModeSet& set) {
       return clients_.answer(
           origin, {RAFTCS_ERR_BAD_STATE,
                    "service '" + service.name +
-                       "' has no reply mode: it is inline, and always replies after one commit"});
+                       "' has no reply mode: it is " + (service.tables ? "a table service" : "inline") +
+                       ", and always replies after one commit"});
     json reply = about(service);
     reply["replies"] = service.early_replies ? "early" : "logged";
     reply["index"] = set.index.value;
@@ -124,6 +125,7 @@ void ServiceChanges::created(const rsm::ServiceCreated& created) {
   if (!created.num) return;
   auto& table = node_.edit(Owner<ServiceChanges>());
   table.services[created.name] = {created.num, created.name, created.type, created.apply_version};
+  table.services[created.name].tables = created.tables;
   table.services_made = std::max(table.services_made, created.num.value);
 }
 

@@ -70,7 +70,8 @@ void Lists::services_listed(uint64_t token, const std::vector<rsm::ServiceInfo>&
         {"number", s.num.value}, {"name", s.name}, {"type", s.type}, {"version", s.apply_version}};
     if (here.contains(s.name)) one.update(here[s.name]);
     if (s.apart) one["apart"] = true;
-    one["replies"] = !s.apart ? "inline" : s.early_replies ? "early" : "logged";
+    if (s.tables) one["tables"] = true;
+    one["replies"] = !s.apart && !s.tables ? "inline" : s.early_replies ? "early" : "logged";
     if (s.stands) one["stands"] = true;
     if (const auto files = node_.state_files.find(s.num);
         files != node_.state_files.end() && files->second.bytes > 0)

@@ -344,7 +344,7 @@ void Replicas::took_files(ServiceNum service, Index at, Bytes base) {
 std::vector<ServiceNum> Replicas::overflowing() const {
   std::vector<ServiceNum> services;
   for (const auto& [service, unhealthy] : node_.service_faults)
-    if (find(service)->overflows()) services.push_back(service);
+    if (find(service) != nullptr && find(service)->overflows()) services.push_back(service);
   return services;
 }
 

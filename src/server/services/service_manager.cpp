@@ -19,6 +19,7 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
       transfers(node, replicas),
       lists(node, clients, sessions.table, offers),
       leaders_plugins(node, offers, replicas),
+      table_services(node, clients, sessions),
       node_(node),
       sessions_(sessions) {
   offers.plugin_of = [this](const std::string& type) { return leaders_plugins.plugin_of(type); };
@@ -51,6 +52,7 @@ void ServiceManager::applied(ApplyDone& done, Mono now) {
   for (const auto& dropped : output.services_dropped) changes.dropped(dropped);
   for (const auto& measured : done.measured) changes.measured(measured);
   replicas.applied(done);
+  table_services.applied(done);
   transfers.work_came(now);
   if (done.snapshot) replicas.snapshot_begins(done.snapshot_bases);
   if (output.ticks > 0) sessions_.timers.ticked();
@@ -69,6 +71,13 @@ void ServiceManager::executed(ServiceNum service, ServiceDone&& done, Mono now) 
   want_timers(now);
 }
 
+// The timers of table services need no Tick, only the logging of time that a pending timer causes.
+void ServiceManager::want_timers(Mono now) {
+  Wishes all = replicas.with(inline_wishes_);
+  if (table_services.have_timers()) all.next_timer = std::min(all.next_timer, LogTime::never() + -1);
+  sessions_.timers.want(all, now);
+}
+
 void ServiceManager::reply(std::vector<QueryDone>& queries) {
   std::vector<rsm::Reply> replies = replicas.early().take_replies();
   sessions_.requests.answer_replies(replies);
@@ -78,6 +87,7 @@ void ServiceManager::reply(std::vector<QueryDone>& queries) {
 void ServiceManager::began_serving() {
   levels.began_serving();
   replicas.began_serving();
+  table_services.began_serving();
   catalog.try_first();
 }
 
@@ -93,7 +103,7 @@ void ServiceManager::tick(Mono now) {
 
 Mono ServiceManager::next() const {
   return earliest(offers.next(), levels.next(), catalog.next(), replicas.next(), skips.next(),
-                  leaders_plugins.next(), transfers.next());
+                  leaders_plugins.next(), transfers.next(), table_services.next());
 }
 
 std::vector<ServiceFacts> ServiceManager::facts(Mono now) const {
@@ -113,6 +123,12 @@ std::vector<ServiceFacts> ServiceManager::facts(Mono now) const {
       one.busy_ns += replica->busy_ns();
       if (node_.service_faults.contains(info.num)) one.fault = node_.service_faults.at(info.num);
       continue;
+    }
+    if (const TableService* tables = table_services.find(info.num)) {
+      one.size_bytes = tables->bytes();
+      if (!tables->has_code())
+        one.phase = tables->is_loading() ? ReplicaPhase::restoring : ReplicaPhase::halted;
+      if (const ServiceFault* fault = node_.fault_or_warning(info.num)) one.fault = *fault;
     }
     one.lag_entries = std::max(node_.raft.commit_index(), node_.applied) - node_.applied;
     if (node_.is_restoring()) one.phase = ReplicaPhase::restoring;

@@ -15,6 +15,7 @@
 #include "server/services/skips.hpp"
 #include "server/services/upgrades.hpp"
 #include "server/sessions/sessions.hpp"
+#include "server/tables/table_services.hpp"
 
 namespace raftcs::server {
 
@@ -25,7 +26,7 @@ class ServiceManager {
   void restored(const Restored& state);
   void applied(ApplyDone& done, Mono now);
   void executed(ServiceNum service, ServiceDone&& done, Mono now);
-  void want_timers(Mono now) { sessions_.timers.want(replicas.with(inline_wishes_), now); }
+  void want_timers(Mono now);
   void began_serving();
   void tick(Mono now);
   Mono next() const;
@@ -42,6 +43,7 @@ class ServiceManager {
   FileTransfers transfers;
   Lists lists;
   LeadersPlugins leaders_plugins;
+  TableServices table_services;
 
  private:
   void reply(std::vector<QueryDone>& queries);

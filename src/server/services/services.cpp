@@ -38,6 +38,11 @@ constexpr uint64_t kDescriptorsForClients = 128;  // also for peers, the log and
 // The name of the service that a new cluster creates for a type.
 std::string name_for(const std::string& type) { return type.substr(type.rfind('.') + 1); }
 
+// Members of an older release would halt at the operation.
+uint32_t level_needed(const rsm::CreateService& op) {
+  return op.tables ? rsm::kLevelTables : op.apart ? rsm::kLevelServices : 0;
+}
+
 bool has_silent(const MemberOffers& members) {
   return std::ranges::any_of(members, [](const MemberOffer& m) { return !m.told; });
 }
@@ -146,7 +151,7 @@ Status Services::check_descriptors(const rsm::CreateService& op) const {
   const sys::ProcessStats process = node_.environment.process_stats();
   uint64_t services = 1;
   for (const auto& [name, service] : node_.services)
-    if (service.type == op.type || service.type == kSqlType ||
+    if (service.type == op.type || service.type == kSqlType || service.tables ||
         runs_apart(service.type, node_.cluster_level))
       ++services;
   (void)creations_.has([&services](const Creation& c) {
@@ -264,8 +269,8 @@ void Services::tried_first(ServicesTried& done) {
   ApplyTryServices apart{kAutoServices, {}, true};
   for (auto& [op, status] : done.tried) {
     if (done.in_own_process && !node_.first_apart.contains(op.name)) continue;  // of another term
-    if (status.is_ok() && op.apart && first_level_ < rsm::kLevelServices) {
-      status = check_level(node_, rsm::kLevelServices);
+    if (status.is_ok() && first_level_ < level_needed(op)) {
+      status = check_level(node_, level_needed(op));
       if (unfinished_) {
         unfinished_->insert(op.type);
         initial().first_services.erase(op.name);
@@ -380,8 +385,8 @@ void Services::tried_late(const ServicesTried& done) {
         proposals_.add_alone(rsm::RaiseVersion{service.num, op.apply_version});
     } else if (!status.is_ok()) {
       not_made(op.name, status);
-    } else if (op.apart && first_level_ < rsm::kLevelServices) {
-      not_made(op.name, check_level(node_, rsm::kLevelServices));
+    } else if (first_level_ < level_needed(op)) {
+      not_made(op.name, check_level(node_, level_needed(op)));
     } else if (op.apart && !done.in_own_process) {
       node_.out.apart.push_back({ServiceNum(), ApplyTryServices{kLateServices, {op}, true}});
       continue;
@@ -404,9 +409,9 @@ void Services::tried(ServicesTried&& done) {
   Creation* creation = creations_.find(done.token);
   if (creation == nullptr || done.tried.empty()) return;
   auto& [op, status] = done.tried.front();
-  if (status.is_ok() && op.apart && creation->level < rsm::kLevelServices)
-    status = check_level(node_, rsm::kLevelServices);
-  if (status.is_ok() && op.apart) status = check_descriptors(op);
+  if (status.is_ok() && creation->level < level_needed(op))
+    status = check_level(node_, level_needed(op));
+  if (status.is_ok() && (op.apart || op.tables)) status = check_descriptors(op);
   if (status.is_ok() && op.apart && !done.in_own_process)
     return node_.out.apart.push_back({ServiceNum(), ApplyTryServices{done.token, {op}, true}});
   const auto is_proposed = [&name = op.name](const Creation& c) {

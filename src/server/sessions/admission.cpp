@@ -208,6 +208,16 @@ void Admission::applied(const Bill& bill, Mono now) {
   }
 }
 
+void Admission::defer(uint64_t bytes) {
+  --bill_.commands;
+  if ((bill_.items.back().second -= bytes + kCostPerOperation) == 0) bill_.items.pop_back();
+}
+
+void Admission::settle(Asker who, uint64_t bytes, Mono since, Mono now) {
+  commands_.done(bytes + kCostPerOperation, since, now);
+  release(who, &Load::commands, commands_active_, bytes + kCostPerOperation, now);
+}
+
 void Admission::lost() {
   bill_ = {};
   commands_.clear();

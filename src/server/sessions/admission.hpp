@@ -116,6 +116,9 @@ class Admission {
   Decision behind(Verdict verdict, uint64_t bytes, Mono now);
   Bill take_bill();  // of the commands since the last one
   void applied(const Bill& bill, Mono now);
+  // The command that was accepted last does not join the next entry. settle() accounts for it.
+  void defer(uint64_t bytes);
+  void settle(Asker who, uint64_t bytes, Mono since, Mono now);
   void lost();  // leadership: no accepted command will end here
 
   Decision query(Asker who, uint64_t bytes, Mono now);

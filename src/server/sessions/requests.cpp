@@ -108,7 +108,7 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   const bool is_new = m.id > s.highest_request;  // else it is let through: its answer is there
   // The log may come to take such a service for one that stands, and refuse the command for good.
   if (is_new && node_.catching_up.contains(num)) return not_now({Verdict::accepted, kRetrySoonMs});
-  if (is_new && now < node_.paused_until && num &&
+  if (is_new && now < node_.paused_until && num && !service->second.tables &&
       (service->second.apart || !plugin::is_builtin_type(service->second.type)))
     return not_now({Verdict::accepted, kRetrySoonMs});
   if (is_new && node_.backlog_full.contains(num))
@@ -125,6 +125,10 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   s.order.accepted(m.id);
   ++s.inflight;
   s.last_logged = s.last_command = now;
+  if (s.has_table_commands || (num && service->second.tables)) {
+    admission_.defer(m.payload.size());
+    return to_tables(s, {s.num, m.id, m.lowest_pending, num, m.payload, name}, !is_new);
+  }
   if (name == nullptr)
     proposals_.add_command(s.num, m, num);
   else
@@ -326,7 +330,8 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
     Session* found = sessions_.find(r.session);
     if (found == nullptr) continue;
     Session& s = *found;
-    if (r.kind == rsm::ReplyKind::applied || r.kind == rsm::ReplyKind::duplicate)
+    if (r.kind == rsm::ReplyKind::applied || r.kind == rsm::ReplyKind::duplicate ||
+        r.kind == rsm::ReplyKind::failed)
       s.highest_request = std::max(s.highest_request, r.id);
     if (r.kind == rsm::ReplyKind::in_doubt && node_.leads())
       doubts_.emplace(r.session, r.id);
@@ -366,6 +371,11 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
       case rsm::ReplyKind::service_stands:
         error.status = RAFTCS_ERR_PLUGIN_FAILED;
         error.text = "the service is halted or stalled: the command is not applied";
+        break;
+      case rsm::ReplyKind::failed:
+        error.status = RAFTCS_ERR_PLUGIN_FAILED;
+        error.retry_after_ms = wire::kNeverAgain;
+        error.text = r.data.str();
         break;
       case rsm::ReplyKind::in_doubt:
         continue;  // see tell_doubts

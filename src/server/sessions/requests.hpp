@@ -1,6 +1,7 @@
 // requests.hpp: admission of commands and queries, and routing of their replies (requests.cpp).
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <utility>
@@ -32,6 +33,8 @@ class Requests {
   void command(Connection& c, Session& s, const wire::Request& m,
                const std::shared_ptr<const rsm::CommandName>& name, Mono now);
   void query(Connection& c, const wire::Query& m, Mono now);
+  // Takes the commands to table services, and those that must wait for such commands.
+  std::function<void(Session&, rsm::Command&&, bool may_be_known)> to_tables;
   void answer_replies(std::vector<rsm::Reply>& replies);
   void answer_queries(std::vector<QueryDone>& queries);
 

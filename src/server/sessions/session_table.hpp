@@ -13,9 +13,7 @@
 
 namespace raftcs::server {
 
-// The capability that says by which key a session was opened: servers add it, so it is in the log,
-// and state machines see it.
-constexpr const char* kKeyCapability = "raftcs.key";
+using rsm::kKeyCapability;
 std::string key_name_in(const rsm::Capabilities& capabilities);
 
 struct Session {
@@ -35,6 +33,7 @@ struct Session {
   uint32_t inflight = 0;  // requests accepted and not answered on this binding
   RequestOrder order;     // likewise
   Verdict refused_for = Verdict::accepted;  // the last one; accepted: its service is being made
+  bool has_table_commands = false;          // without an answer; its later commands wait for them
   bool closing = false;                     // its end was proposed on this binding
 
   struct Delivery {

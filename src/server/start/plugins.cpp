@@ -48,7 +48,9 @@ std::vector<TypeCode> Plugins::user_code() {
   std::vector<TypeCode> all;
   for (const plugin::PluginInfo& info : registry_.list())
     for (const std::string& type : info.types) {
-      if (plugin::is_builtin_type(type)) continue;
+      const raftcs_sm_type_t* offered = registry_.find(type);
+      if (plugin::is_builtin_type(type) || (offered && (offered->flags & RAFTCS_SM_TABLES) != 0))
+        continue;
       const auto embedded = embedded_files_.find(type);
       all.push_back({type,
                      embedded != embedded_files_.end() ? embedded->second

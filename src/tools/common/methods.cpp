@@ -140,6 +140,29 @@ std::optional<Json> scalar_of(const ValueType& type, const Json& value) {
   return fits ? std::make_optional(value) : std::nullopt;
 }
 
+// A call then stays the same when a deployment adds an argument or a field, as its idempotency key
+// requires.
+void leave_defaults_to_service(std::vector<ValueType>& types) {
+  for (ValueType& type : types) {
+    type.may_be_left_out = type.encoded_default || type.kind == ValueKind::optional;
+    leave_defaults_to_service(type.parts);
+  }
+}
+
+bool is_given(const std::vector<ValueType>& fields, size_t i, const Json& values) {
+  return values.is_array() ? i < values.size() : values.contains(fields[i].name);
+}
+
+// The indexes of the fields to write. Arguments have no names, so only the last can be left out.
+std::vector<size_t> fields_to_send(const std::vector<ValueType>& fields, const Json& values,
+                                   bool have_names) {
+  std::vector<size_t> sent;
+  for (size_t i = fields.size(); i-- > 0;)
+    if (!fields[i].may_be_left_out || is_given(fields, i, values) || (!have_names && !sent.empty()))
+      sent.push_back(i);
+  return {sent.rbegin(), sent.rend()};
+}
+
 // `prefix` is empty for arguments, which are written without their names.
 void append_fields(std::string& out, const std::vector<ValueType>& fields, const Json& values,
                    const std::string& prefix) {
@@ -152,10 +175,10 @@ void append_fields(std::string& out, const std::vector<ValueType>& fields, const
   // Each "{}" in a list expands to all fields of its record.
   constexpr size_t kCallBytesMax = 64 << 20;  // the highest limits.payload_bytes
   if (out.size() > kCallBytesMax) throw WrongArguments("they take more than 64 MiB");
-  for (size_t i = 0; i < fields.size(); ++i) {
+  for (const size_t i : fields_to_send(fields, values, !prefix.empty())) {
     const ValueType& field = fields[i];
     if (!prefix.empty()) append_scalar(out, field.name);
-    if (values.is_array() ? i < values.size() : values.contains(field.name))
+    if (is_given(fields, i, values))
       append_typed(out, field, values.is_array() ? values[i] : values[field.name],
                    prefix + field.name);
     else if (field.encoded_default)
@@ -181,7 +204,7 @@ void append_typed(std::string& out, const ValueType& type, const Json& value,
       append_typed(out, type.parts[1], entry.value(), path + "[]");
     }
   } else if (type.kind == ValueKind::record && value.is_object()) {
-    append_count(out, true, type.parts.size());
+    append_count(out, true, fields_to_send(type.parts, value, true).size());
     append_fields(out, type.parts, value, path + ".");
   } else if (const auto scalar = scalar_of(type, value)) {
     append_scalar(out, *scalar);
@@ -209,10 +232,13 @@ std::optional<ServiceDescription> description_of(const std::optional<Json>& mark
   try {
     if (!marked || marked->at(0) != "raftcs.methods/1") return std::nullopt;
     ServiceDescription description{marked->at(1), {}};
-    for (const Json& method : description.document.at("methods"))
+    for (const Json& method : description.document.at("methods")) {
       description.methods.push_back(
           {method.at("name").get<std::string>(), method.at("kind").get<std::string>() == "query",
            parse_fields(method.at("arguments")), parse_type(method.at("result"))});
+      if (method.contains("applies_defaults"))
+        leave_defaults_to_service(description.methods.back().arguments);
+    }
     return description;
   } catch (const Json::exception&) {
     return std::nullopt;
@@ -247,7 +273,7 @@ std::optional<ServiceDescription> parse_description(int32_t app_code, std::strin
 
 std::string encode_call(const ServiceMethod& method, const Json& arguments) {
   std::string out;
-  append_count(out, false, 1 + method.arguments.size());
+  append_count(out, false, 1 + fields_to_send(method.arguments, arguments, false).size());
   append_scalar(out, method.name);
   try {
     if (!arguments.is_structured()) throw WrongArguments("they are not an object or an array");

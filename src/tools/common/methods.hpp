@@ -33,6 +33,7 @@ struct ValueType {
   int64_t min = 0;                 // of an integer
   uint64_t max = 0;
   std::optional<std::string> encoded_default{};  // of the argument or field
+  bool may_be_left_out = false;                  // because the service applies that default
 };
 
 struct ServiceMethod {

@@ -212,6 +212,10 @@ int check(const Arguments& arguments) {
     raftcs_sm_type_t type{};
     items[2 * i + 3].copy(reinterpret_cast<char*>(&type), sizeof type);
     type.id = items[2 * i + 2].c_str();
+    if ((type.flags & RAFTCS_SM_TABLES) != 0) {
+      std::printf("ok   kind: %s is a table service, which need not be deterministic\n", type.id);
+      continue;
+    }
     plugin_check::check_type(
         &type, options_for_type(arguments, i),
         [&](const plugin_check::Check& one) {

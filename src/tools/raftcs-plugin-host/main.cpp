@@ -76,6 +76,14 @@ const char* name_of_file(const char* path) {
   return is_same ? path : kFile;
 }
 
+// Python looks for modules beside a script, which it cannot do if that runs from a descriptor.
+void find_modules_beside(const std::string& path) {
+  const char* others = std::getenv("PYTHONPATH");
+  std::string all = path.substr(0, path.rfind('/'));
+  if (others != nullptr && *others != '\0') all.append(":").append(others);
+  setenv("PYTHONPATH", all.c_str(), 1);
+}
+
 // The node ends it when it has no more use for it, also when all are asked to stop at once.
 void leave_stopping_to_the_node() {
   for (const int each : {SIGTERM, SIGINT, SIGHUP}) signal(each, SIG_IGN);
@@ -115,7 +123,8 @@ int main(int argc, char** argv) {
   const char* path = argv[2];
   const auto node = static_cast<pid_t>(std::strtol(argv[3], nullptr, 10));
   if (!end_with(node)) return kFailed;
-  tools::close_descriptors_from(kFirstUnwanted);
+  const bool has_socket = std::strcmp(address, "tables:4") == 0;  // a table service's worker
+  tools::close_descriptors_from(kFirstUnwanted + (has_socket ? 1 : 0));
   leave_stopping_to_the_node();
   bound_memory(std::strtoull(argv[4], nullptr, 10));
   if (std::strcmp(address, "--probe") == 0) probe(path);
@@ -127,6 +136,7 @@ int main(int argc, char** argv) {
     end_group_with(node);
     prctl(PR_SET_THP_DISABLE, 0, 0, 0, 0);  // it would keep what daemon/huge_pages.cpp has set
     setenv("PYTHONUNBUFFERED", "1", 0);
+    if (name_of_file(path) != path) find_modules_beside(path);
     execl(name_of_file(path), path, address, static_cast<char*>(nullptr));
     std::fprintf(stderr, "it cannot be run: %s\n", std::strerror(errno));
     return kFailed;

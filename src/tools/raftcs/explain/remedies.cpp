@@ -36,6 +36,8 @@ constexpr Remedy kRemedies[] = {
     {"call_failed", kReplacePlugin, nullptr},
     {"process_crashed", kReplacePlugin, nullptr},
     {"plugin_unavailable", kReplacePlugin, nullptr},
+    {"deployment_refused", kReplacePlugin, nullptr},
+    {"timer_failing", kReplacePlugin, nullptr},
     {"engine_mismatch", kReplacePlugin, nullptr},
     {"service", kReplacePlugin, nullptr, "Rename a file of its plugin"},
     {"no_newcomers", "systemctl edit raftcs-server  # [Service] LimitNOFILE=65536", nullptr},

@@ -1,0 +1,261 @@
+"""raftcs.Table: an ordered mapping whose rows the library keeps. This file only converts values."""
+from __future__ import annotations
+
+import dataclasses
+import typing
+from ctypes import c_uint64, sizeof, string_at
+from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Optional, Tuple, Type,
+                    TypeVar, ValuesView)
+
+from . import _ffi
+from ._table_ffi import Packed, Range, Txn
+from ._typed_values import ValueType, checked_name, parse, type_of
+from .msgpack import pack
+
+K = TypeVar("K")
+V = TypeVar("V")
+FORMER_NAMES = "raftcs.renamed_from"
+
+
+class CallFailed(Exception):
+    """The library has failed the call, and knows the reason. Catching this does not undo that."""
+
+
+def check(status: int) -> bool:
+    """False for a missing row or a full push window."""
+    if status not in (_ffi.OK, _ffi.ERR_NOT_FOUND, _ffi.ERR_BUSY):
+        raise CallFailed(status)
+    return status == _ffi.OK
+
+
+def renamed(*former_names: str, **options: Any) -> Any:
+    """A dataclasses.field() with these options, which rows may have stored under another name."""
+    return dataclasses.field(metadata={FORMER_NAMES: former_names}, **options)
+
+
+def declare_field(name: str, annotation: Any, default: Any, is_stored: bool) -> str:
+    text = f"{name}: {declare_type(annotation, is_stored)}"
+    if default is dataclasses.MISSING:
+        return text
+    try:
+        return f"{text} = #{pack(type_of(annotation).write(default)).hex()}"
+    except ValueError as error:
+        raise TypeError(f"the default of '{name}' is not of its type: {error}") from None
+
+
+def declare_type(annotation: Any, is_stored: bool) -> str:
+    """A type as the library reads it: with the defaults and former names of fields."""
+    kind = type_of(annotation)
+    if isinstance(kind.description, str):
+        return kind.text
+    if not dataclasses.is_dataclass(annotation):
+        parts = [each for each in typing.get_args(annotation) if each is not type(None)]
+        return f"{kind.description[0]}[{', '.join(declare_type(p, is_stored) for p in parts)}]"
+    hints, fields = typing.get_type_hints(annotation), []
+    for field, described in zip(dataclasses.fields(annotation), kind.description[1]):
+        name = " was ".join(map(checked_name, [field.name, *field.metadata.get(FORMER_NAMES, ())]))
+        # Existing rows can share one value of any factory. Callers can only share a constant.
+        default = field.default
+        if field.default_factory is not dataclasses.MISSING and (
+                is_stored or "default" in described):
+            default = field.default_factory()
+        fields.append(declare_field(name, hints[field.name], default, is_stored))
+    return "{" + ", ".join(fields) + "}"
+
+
+def _key_type(annotation: Any) -> ValueType:
+    is_tuple = typing.get_origin(annotation) is tuple
+    elements = typing.get_args(annotation) if is_tuple else (annotation,)
+    if not elements or not all(each in (str, bytes, int) for each in elements):
+        raise TypeError(f"{annotation!r} cannot be a table's key: use str, bytes, int or a tuple "
+                        "of those, such as tuple[str, int]")
+    parts = [type_of(each) for each in elements]
+    if not is_tuple:
+        return parts[0]
+
+    def write(value: Any) -> Any:
+        values = value if isinstance(value, tuple) else (value,)
+        if len(values) > len(parts):
+            raise ValueError("too many elements")
+        return [part.write(each) for part, each in zip(parts, values)]
+
+    return ValueType(None, "(" + ", ".join(part.text for part in parts) + ")",
+                     lambda value: tuple(part.read(each) for part, each in zip(parts, value)), write)
+
+
+class Call:
+    """The call that one instance of a service is running."""
+
+    def __init__(self) -> None:
+        self.address: Optional[int] = None  # of its raftcs_txn_t
+        # Rows that the method may have changed in place: each object, and its stored encoding.
+        self.tracked: Optional[Dict[Tuple[int, bytes], Tuple[Table[Any, Any], Any, bytes]]] = None
+        self.key, self.row = Packed(), Packed()
+        self.functions: Any = None
+
+    def begin(self, txn: Txn, address: int, is_query: bool) -> None:
+        if self.functions is None:  # they are the same in every call
+            copy = Txn.from_buffer_copy(txn)
+            self.functions = type("Functions", (), {
+                name: staticmethod(getattr(copy, name)) for name, *_ in Txn._fields_[12:]})
+        self.address = address
+        self.tracked = None if is_query else {}
+
+    def txn(self) -> int:
+        if self.address is None:
+            raise RuntimeError("tables and the context work only inside a method of their service")
+        return self.address
+
+    def write_back(self) -> None:
+        for (_, key), (table, row, stored) in (self.tracked or {}).items():
+            encoded = table._encode_row(row)
+            if encoded != stored:
+                table._put(key, encoded)
+
+
+class Table(MutableMapping[K, V]):
+    """A table of a service, ordered by key. Declare it as a class attribute:
+
+        accounts = raftcs.Table(str, Account)
+
+    In a command, changing a row that was read changes the table, as with a dict."""
+
+    def __init__(self, key: Type[K], row: Type[V]) -> None:
+        self._key = _key_type(key)
+        self._row = type_of(row, is_row=True)
+        self._row_annotation = row
+        self._is_mutable = not isinstance(self._row.description, str)
+        self._name, self._number, self._call = "", 0, Call()
+
+    def _bound(self, name: str, number: int, call: Call) -> Table[K, V]:
+        table: Table[K, V] = object.__new__(type(self))
+        table.__dict__.update(self.__dict__, _name=name, _number=number, _call=call)
+        return table
+
+    def _declaration(self, name: str) -> str:
+        return f"{checked_name(name)}: {self._key.text} -> " + declare_type(
+            self._row_annotation, is_stored=True)
+
+    def _encode_key(self, key: Any) -> bytes:
+        try:
+            return pack(self._key.write(key))
+        except ValueError:
+            raise TypeError(f"a key of table '{self._name}' must be of type {self._key.text}, "
+                            f"not {key!r}") from None
+
+    def _encode_row(self, row: Any) -> bytes:
+        try:
+            return pack(self._row.write(row))
+        except ValueError as error:
+            raise TypeError(f"a row of table '{self._name}': {error}") from None
+
+    def _put(self, key: bytes, row: bytes) -> None:
+        txn = self._call.txn()
+        check(self._call.functions.put(txn, self._number, key, len(key), row, len(row)))
+
+    def _read(self, key: bytes) -> Any:
+        """The row that the library has just given out, or the object that stands for it."""
+        tracked = self._call.tracked if self._is_mutable else None
+        if tracked is not None and (self._number, key) in tracked:
+            return tracked[self._number, key][1]
+        stored = string_at(self._call.row.data, self._call.row.len)
+        row = self._row.read(parse(stored))
+        if tracked is not None:
+            tracked[self._number, key] = (self, row, stored)
+        return row
+
+    def __getitem__(self, key: K) -> V:
+        call, raw = self._call, self._encode_key(key)
+        txn = call.txn()
+        if not check(call.functions.get(txn, self._number, raw, len(raw), call.row)):
+            raise KeyError(key)
+        return typing.cast(V, self._read(raw))
+
+    def __contains__(self, key: object) -> bool:
+        txn, raw = self._call.txn(), self._encode_key(key)
+        return check(self._call.functions.get(txn, self._number, raw, len(raw), None))
+
+    def __setitem__(self, key: K, row: V) -> None:
+        raw, encoded = self._encode_key(key), self._encode_row(row)
+        self._put(raw, encoded)
+        if self._is_mutable and self._call.tracked is not None:
+            self._call.tracked[self._number, raw] = (self, row, encoded)
+
+    def __delitem__(self, key: K) -> None:
+        txn, raw = self._call.txn(), self._encode_key(key)
+        if not check(self._call.functions.erase(txn, self._number, raw, len(raw))):
+            raise KeyError(key)
+        (self._call.tracked or {}).pop((self._number, raw), None)
+
+    def __len__(self) -> int:
+        txn, count = self._call.txn(), c_uint64()
+        check(self._call.functions.count(txn, self._number, count))
+        return count.value
+
+    def _walk(self, wanted: Range, with_rows: bool) -> Iterator[Tuple[K, Any]]:
+        call, key = self._call, b""
+        wanted.struct_size = sizeof(wanted)
+        while True:
+            txn = call.txn()
+            if not check(call.functions.scan(txn, self._number, wanted, key or None, len(key),
+                                             call.key, call.row if with_rows else None)):
+                return
+            key = string_at(call.key.data, call.key.len)
+            yield self._key.read(parse(key)), self._read(key) if with_rows else None
+
+    def scan(self, start: Any = None, stop: Any = None, *, prefix: Any = None,
+             reverse: bool = False) -> Iterator[Tuple[K, V]]:
+        """The keys and rows from `start` up to but not including `stop`, or down from there.
+
+        `prefix` is the beginning of a string key, or the leading elements of a tuple key. The
+        bounds of a tuple key may be shorter tuples. The table may change during the scan."""
+        wanted = Range(reverse=reverse)
+        for name, value in (("start", start), ("stop", stop), ("prefix", prefix)):
+            if value is not None:
+                raw = self._encode_key(value)
+                setattr(wanted, name, raw)
+                setattr(wanted, name + "_len", len(raw))
+        return self._walk(wanted, with_rows=True)
+
+    def __iter__(self) -> Iterator[K]:
+        return (key for key, _ in self._walk(Range(), with_rows=False))
+
+    def __reversed__(self) -> Iterator[K]:
+        return (key for key, _ in self._walk(Range(reverse=True), with_rows=False))
+
+    def items(self) -> ItemsView[K, V]:
+        return typing.cast(ItemsView[K, V], _Items(self))
+
+    def values(self) -> ValuesView[V]:
+        return typing.cast(ValuesView[V], _Values(self))
+
+    def clear(self) -> None:
+        for key in self:
+            del self[key]
+
+    def __repr__(self) -> str:
+        return f"<raftcs.Table {self._name}: {self._key.text} -> {self._row.text}>"
+
+
+class _Items(ItemsView[Any, Any]):
+    def __init__(self, table: Table[Any, Any]) -> None:
+        super().__init__(table)
+        self._scan: Callable[..., Iterator[Tuple[Any, Any]]] = table.scan
+
+    def __iter__(self) -> Iterator[Tuple[Any, Any]]:
+        return self._scan()
+
+    def __reversed__(self) -> Iterator[Tuple[Any, Any]]:
+        return self._scan(reverse=True)
+
+
+class _Values(ValuesView[Any]):
+    def __init__(self, table: Table[Any, Any]) -> None:
+        super().__init__(table)
+        self._scan: Callable[..., Iterator[Tuple[Any, Any]]] = table.scan
+
+    def __iter__(self) -> Iterator[Any]:
+        return (row for _, row in self._scan())
+
+    def __reversed__(self) -> Iterator[Any]:
+        return (row for _, row in self._scan(reverse=True))

@@ -1,0 +1,64 @@
+"""The structs of raftcs_tables.h, and the one of raftcs_plugin.h that offers a table service."""
+from __future__ import annotations
+
+from ctypes import (CFUNCTYPE, POINTER, PYFUNCTYPE, Structure, c_char_p, c_int32, c_int64, c_size_t,
+                    c_uint32, c_uint64, c_void_p)
+
+SM_TABLES = 64
+EXTENSION = b"raftcs.tables/1"
+TIMER_AFTER, TIMER_AT = 0, 1
+
+
+class Packed(Structure):
+    _fields_ = [("data", c_void_p), ("len", c_size_t)]
+
+
+class Range(Structure):
+    _fields_ = [("struct_size", c_uint32), ("reverse", c_uint32),
+                ("start", c_char_p), ("start_len", c_size_t),
+                ("stop", c_char_p), ("stop_len", c_size_t),
+                ("prefix", c_char_p), ("prefix_len", c_size_t)]
+
+
+_KEY = (c_int32, c_void_p, c_uint32, c_char_p, c_size_t)
+
+
+# The functions never block, so they keep the interpreter's lock.
+class Txn(Structure):
+    _fields_ = [
+        ("struct_size", c_uint32), ("method", c_uint32), ("host", c_void_p), ("context", c_void_p),
+        ("index", c_uint64), ("session", c_uint64), ("now_ms", c_int64), ("caller", c_char_p),
+        ("argument_count", c_size_t), ("arguments", c_void_p),
+        ("argument_array", c_void_p), ("argument_array_len", c_size_t),
+        ("get", PYFUNCTYPE(*_KEY, POINTER(Packed))),
+        ("put", PYFUNCTYPE(*_KEY, c_char_p, c_size_t)),
+        ("erase", PYFUNCTYPE(*_KEY)),
+        ("count", PYFUNCTYPE(c_int32, c_void_p, c_uint32, POINTER(c_uint64))),
+        ("scan", PYFUNCTYPE(c_int32, c_void_p, c_uint32, POINTER(Range), c_char_p, c_size_t,
+                            POINTER(Packed), POINTER(Packed))),
+        ("set_timer", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t, c_int32, c_int64)),
+        ("cancel_timer", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
+        ("push", PYFUNCTYPE(c_int32, c_void_p, c_uint64, c_char_p, c_size_t)),
+        ("reply", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
+        ("refuse", PYFUNCTYPE(c_int32, c_void_p, c_int32, c_char_p, c_size_t)),
+        ("fail", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
+    ]
+
+
+Run = CFUNCTYPE(c_int32, c_void_p)
+Extension = CFUNCTYPE(c_void_p, c_void_p, c_char_p)
+
+
+class TableMethod(Structure):
+    _fields_ = [("declaration", c_char_p), ("run", Run)]
+
+
+class TableService(Structure):
+    _fields_ = [("struct_size", c_uint32), ("timeout_ms", c_uint32), ("tables", POINTER(c_char_p)),
+                ("methods", POINTER(TableMethod)), ("context", c_void_p)]
+
+
+class SmType(Structure):
+    _fields_ = [("struct_size", c_uint32), ("flags", c_uint32), ("id", c_char_p),
+                ("snapshot_versions", c_uint32 * 2), ("apply_versions", c_uint32 * 2),
+                ("functions", c_void_p * 11), ("extension", Extension)]

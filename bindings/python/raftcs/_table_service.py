@@ -1,0 +1,186 @@
+"""Offers a class with tables to the library, whose workers call its methods."""
+from __future__ import annotations
+
+import dataclasses
+import datetime
+import inspect
+import traceback
+import typing
+from ctypes import addressof, c_char_p, sizeof, string_at
+from pathlib import Path
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple, Union
+
+from . import _ffi, _table_ffi
+from ._table import Call, CallFailed, check, declare_field, declare_type
+from ._table_ffi import SmType, TableMethod, TableService, Txn
+from ._typed_definition import Definition, Method, Refused
+from ._typed_replica import DEADLINE_MAX_MS, Context
+from ._typed_values import NIL, ValueType, parse, plain, type_of
+from .msgpack import pack
+
+HOOKS = {"on_timer": "timer", "on_session_start": "session_start", "on_session_end": "session_end"}
+_PACKAGE = Path(__file__).parent
+
+
+def _timer_name(name: Any) -> bytes:
+    if not isinstance(name, str):
+        raise TypeError(f"the name of a timer must be a str, not {type(name).__name__}")
+    return name.encode()
+
+
+class TableContext(Context):
+    __slots__ = ("_call", "_caller")
+
+    def __init__(self, call: Call, txn: Txn) -> None:
+        self._call, self._caller = call, txn.caller
+        self.index, self.session, self.now_ms, self.version = txn.index, txn.session, txn.now_ms, 1
+
+    @property
+    def caller(self) -> str:
+        return str(self._caller.decode(errors="replace"))
+
+    def _set_timer(self, name: str, clock: int, ms: float) -> None:
+        txn, raw = self._call.txn(), _timer_name(name)
+        check(self._call.functions.set_timer(txn, raw, len(raw), clock,
+                                             int(max(0, min(ms, DEADLINE_MAX_MS)))))
+
+    def after(self, delay_ms: int, name: str) -> None:
+        self._set_timer(name, _table_ffi.TIMER_AFTER, delay_ms)
+
+    def at(self, when: Union[datetime.datetime, float], name: str) -> None:
+        if isinstance(when, datetime.datetime):
+            if when.tzinfo is None:
+                raise ValueError("at() needs a time zone, because the members' own may differ")
+            when = when.timestamp()
+        self._set_timer(name, _table_ffi.TIMER_AT, when * 1000 + 0.999)
+
+    def cancel(self, name: str) -> None:
+        txn, raw = self._call.txn(), _timer_name(name)
+        check(self._call.functions.cancel_timer(txn, raw, len(raw)))
+
+    def push(self, session: int, name: str, *values: Any) -> bool:
+        txn, raw = self._call.txn(), pack([name, *plain(values)])
+        return check(self._call.functions.push(txn, session % (1 << 64), raw, len(raw)))
+
+
+class _Entry(NamedTuple):
+    function: Callable[..., Any]
+    is_query: bool
+    has_context: bool
+    readers: List[Callable[[Any], Any]]
+    result: Optional[ValueType]  # None for a hook
+
+
+def _declaration(name: str, method: Method) -> str:
+    hints = typing.get_type_hints(method.function)
+    arguments = [
+        declare_field(each.name, hints[each.name],
+                      dataclasses.MISSING if each.default is inspect.Parameter.empty
+                      else each.default, is_stored=False)
+        for each in method.parameters.parameters.values()]
+    result = "nil" if method.result is NIL else declare_type(hints["return"], is_stored=False)
+    return f"{'query' if method.is_query else 'command'} {name}({', '.join(arguments)}) -> {result}"
+
+
+def _reason(error: BaseException) -> str:
+    frames = [each for each in traceback.extract_tb(error.__traceback__)
+              if Path(each.filename).parent != _PACKAGE and not each.filename.startswith("<")
+              and not each.filename.endswith("_collections_abc.py")]
+    place = f" ({Path(frames[-1].filename).name}:{frames[-1].lineno})" if frames else ""
+    return "".join(traceback.format_exception_only(type(error), error)).strip() + place
+
+
+def _refuse_assignment(self: Any, name: str, *_: Any) -> None:
+    raise AttributeError(f"cannot assign to '{name}': a table service keeps its state in its "
+                         "tables. Anything else would be lost at the next deployment or failover")
+
+
+class TableType:
+    """The raftcs_sm_type_t of a class. It is never freed, because a worker may outlive a server."""
+
+    _made: Dict[type, TableType] = {}
+
+    @classmethod
+    def of(cls, definition: Definition) -> TableType:
+        if definition.cls not in cls._made:
+            cls._made[definition.cls] = cls(definition)
+        return cls._made[definition.cls]
+
+    def __init__(self, definition: Definition) -> None:
+        self._definition = definition
+        self._idle = [self._new_instance()]  # a failing __init__ is an error now, not later
+        self._entries: List[_Entry] = []
+        declarations = []
+        for name, method in definition.methods.items():
+            declarations.append(_declaration(name.decode(), method))
+            self._entries.append(_Entry(method.function, method.is_query, method.has_context,
+                                        method.readers, method.result))
+        for hook, declaration in HOOKS.items():
+            if hasattr(definition.cls, hook):
+                declarations.append(declaration)
+                self._entries.append(_Entry(getattr(definition.cls, hook), False, True,
+                                            [type_of(str).read], None))
+        run = _table_ffi.Run(self._run)
+        methods = [TableMethod(each.encode(), run) for each in declarations]
+        tables = [table._declaration(name).encode() for name, table in definition.tables.items()]
+        self._service = TableService(
+            sizeof(TableService), definition.timeout_ms, (c_char_p * (len(tables) + 1))(*tables),
+            (TableMethod * (len(methods) + 1))(*methods))
+        self._type = SmType(
+            sizeof(SmType), _table_ffi.SM_TABLES, definition.id.encode(), (1, 1), (1, 1),
+            extension=_table_ffi.Extension(
+                lambda _, name: addressof(self._service) if name == _table_ffi.EXTENSION else None))
+        self.address = addressof(self._type)
+
+    def _new_instance(self) -> Tuple[Any, Call]:
+        """Each thread that runs a method has its own."""
+        cls: Any = self._definition.cls
+        instance, call = cls.__new__(cls), Call()
+        for number, (name, table) in enumerate(self._definition.tables.items()):
+            setattr(instance, name, table._bound(name, number, call))
+        instance.__init__()
+        instance.__class__ = type(cls.__name__, (cls,), {
+            "__slots__": (), "__setattr__": _refuse_assignment, "__delattr__": _refuse_assignment})
+        return instance, call
+
+    def _run(self, address: int) -> int:
+        txn = Txn.from_address(address)
+        try:
+            try:
+                instance, call = self._idle.pop()
+            except IndexError:
+                instance, call = self._new_instance()
+            try:
+                self._invoke(instance, call, txn, address)
+            finally:
+                call.address = call.tracked = None
+                self._idle.append((instance, call))
+        except Refused as refusal:
+            text = refusal.text.encode(errors="replace")
+            is_valid = isinstance(refusal.code, int) and 1 <= refusal.code <= Refused.CODE_MAX
+            txn.refuse(address, refusal.code if is_valid else 0, text, len(text))
+        except CallFailed:
+            return _ffi.ERR_PLUGIN_FAILED
+        except BaseException as error:  # sys.exit() in a method is a failure like any other
+            text = _reason(error).encode(errors="replace")
+            txn.fail(address, text, len(text))
+        return _ffi.OK
+
+    def _invoke(self, instance: Any, call: Call, txn: Txn, address: int) -> None:
+        entry = self._entries[txn.method]
+        call.begin(txn, address, entry.is_query)
+        values = parse(string_at(txn.argument_array, txn.argument_array_len))
+        arguments = [read(value) for read, value in zip(entry.readers, values)]
+        if entry.has_context:
+            result = entry.function(instance, TableContext(call, txn), *arguments)
+        else:
+            result = entry.function(instance, *arguments)
+        if call.tracked:
+            call.write_back()
+        if entry.result is None or (result is None and entry.result is NIL):
+            return
+        try:
+            reply = pack(entry.result.write(result))
+        except ValueError as error:
+            raise TypeError(f"its result must be of type {entry.result.text}: {error}") from None
+        call.functions.reply(address, reply, len(reply))

@@ -1,0 +1,135 @@
+// table_ops.cpp: applies the transactions of table services (docs/internals/table-services.md).
+//
+// A transaction has read the state that its predecessor left. So it is ignored unless its number
+// follows the store's head. Otherwise the checks of commands.cpp decide, as for any command.
+#include <map>
+
+#include "rsm/applier.hpp"
+#include "rsm/table_state.hpp"
+#include "store/layout.hpp"
+
+namespace raftcs::rsm {
+namespace {
+
+bool wants_hooks(const Service& service) {
+  return store_of(service).tree().get(store::kHooksKey).has_value();
+}
+
+}  // namespace
+
+Status Applier::on(const Transaction& op, uint64_t* outcome) {
+  Service* service = s_.service(op.service);
+  if (service == nullptr || !service->has_tables) return Status::ok();
+  store::Store& tables = store_of(*service);
+  TransactionEnded ended{op.service, op.number};
+  if (op.number == tables.head() + 1) ended.full_sessions = full_sessions(*service, op);
+  if (op.number != tables.head() + 1 || !ended.full_sessions.empty()) {
+    ended.fate = TransactionFate::ignored;
+  } else if (!op.command.session) {
+    RCS_TRY(write_tables(*service, op));
+  } else {
+    const size_t replies = out_->replies.size();
+    const Command& call = op.command;
+    RCS_TRY(command({call.session, call.id, call.lowest_pending, op.service, {}, call.name.get(),
+                     op.digest, &op},
+                    heard_from(call.session)));
+    hash_replies();
+    // Later transactions depend only on its writes, so without any they stay valid.
+    if (tables.head() == op.number)
+      ended.fate = TransactionFate::accepted;
+    else if (out_->replies.size() == replies)
+      ended.fate = TransactionFate::ignored;
+    else if (op.writes.empty())
+      tables.set_head(op.number);
+    else
+      ended.fate = TransactionFate::rejected;
+  }
+  *outcome = tables.head();
+  out_->transactions.push_back(std::move(ended));
+  return Status::ok();
+}
+
+// The sessions whose windows cannot take the transaction's pushes.
+std::vector<SessionNum> Applier::full_sessions(const Service& service,
+                                               const Transaction& op) const {
+  std::map<SessionNum, PushRoom> wanted;
+  uint64_t bytes = 0;
+  for (const Answers::Push& each : op.pushes) {
+    ++wanted[each.session].pushes;
+    wanted[each.session].bytes += each.payload.size();
+    bytes += each.payload.size();
+  }
+  const Limits& limits = s_.limits;
+  std::vector<SessionNum> full;
+  for (const auto& [num, room] : wanted) {
+    const Session* session = s_.sessions.find(num);
+    if (session != nullptr && (session->pushes.size() + room.pushes > limits.pushes_max ||
+                               session->push_bytes + room.bytes > limits.push_bytes_max ||
+                               service.push_bytes + bytes > limits.service_push_bytes_max))
+      full.push_back(num);
+  }
+  return full;
+}
+
+// The command has passed every check. `name` is the number of its idempotency key, or 0.
+Status Applier::commit(const CommandView& op, Session* session, Service& service, uint64_t name) {
+  const Transaction* done = op.transaction;
+  if (name != 0 && (done == nullptr || done->result != Transaction::Result::replied))
+    s_.names.forget(name);
+  if (done == nullptr) {  // no leader proposes this
+    RCS_TRY(flush());
+    add_reply(op, ReplyKind::unknown_service, 0, {}, index_);
+    return Status::ok();
+  }
+  if (done->result == Transaction::Result::not_run) return Status::ok();
+  RCS_TRY(write_tables(service, *done));
+  const bool has_failed = done->result == Transaction::Result::failed;
+  // A copy, or the cache would keep the whole log entry.
+  const Bytes reply = reply_copies_.copy(done->reply.data(), done->reply.size());
+  session->highest_request = std::max(session->highest_request, op.id);
+  session->replies.begin(op.id);
+  s_.reply_bytes += session->replies.end(
+      op.id, {has_failed ? CachedReply::State::failed : CachedReply::State::applied, done->app_code,
+              op.digest, index_, reply});
+  if (name != 0 && !has_failed) s_.names.answer(name, done->app_code, index_, reply);
+  add_reply(op, has_failed ? ReplyKind::failed : ReplyKind::applied, done->app_code, reply, index_);
+  return Status::ok();
+}
+
+// Only a lack of memory fails. The transaction is then applied in part, so the halt is final.
+Status Applier::write_tables(Service& service, const Transaction& op) {
+  store::Store& tables = store_of(service);
+  bool enables_hooks = false;
+  store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
+    enables_hooks = enables_hooks || (key == store::kHooksKey && !wants_hooks(service));
+    failed_ = row ? tables.put(key, *row) : tables.erase(key);
+    return failed_.is_ok();
+  });
+  RCS_TRY(failed_);
+  tables.set_head(op.number);
+  const size_t first_push = out_->pushes.size();
+  for (const Answers::Push& each : op.pushes) {
+    if (Session* session = s_.sessions.find(each.session))
+      store_push(service, *session, Bytes::copy(each.payload.data(), each.payload.size()));
+    else
+      ++s_.pushes_dropped;
+  }
+  hash_pushes_from(first_push);
+  if (enables_hooks)  // starts and ends come in pairs
+    for (const Session* session : s_.sessions.sorted())
+      RCS_TRY(record_hook(service, *session, false));
+  return Status::ok();
+}
+
+// The leader runs the hook later, in a transaction that deletes this row.
+Status Applier::record_hook(Service& service, const Session& session, bool has_ended) {
+  if (!wants_hooks(service)) return Status::ok();
+  std::string_view key_name;
+  for (const auto& [name, value] : session.capabilities)
+    if (name == kKeyCapability) key_name = value;
+  const auto kind = has_ended ? store::TaskKind::session_end : store::TaskKind::session_start;
+  return failed_ =
+             store_of(service).put(store::hook_key(index_.value, session.num.value, kind), key_name);
+}
+
+}  // namespace raftcs::rsm

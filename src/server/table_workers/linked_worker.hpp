@@ -1,0 +1,64 @@
+// linked_worker.hpp: the node's end of a worker (tables/serve.hpp): a process or a thread.
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "sys/child_process.hpp"
+#include "tables/link.hpp"
+#include "tables/worker.hpp"
+
+namespace raftcs::server {
+
+struct WorkerSetup {  // shared by all workers of a service
+  std::string type;
+  DurationNs start_timeout_ns = 0;
+  std::shared_ptr<const std::atomic<bool>> is_cancelled;  // the service or the server stops
+  std::function<void(const std::string& line)> log_output;
+};
+
+class LinkedWorker final : public tables::Worker {
+ public:
+  // `arguments` and `file` are those of sys::ChildProcess.
+  static Result<std::unique_ptr<LinkedWorker>> start_process(
+      const WorkerSetup& setup, const std::vector<std::string>& arguments, int file);
+  // The file `note` holds the progress, so that it outlasts a crash of this process.
+  static Result<std::unique_ptr<LinkedWorker>> start_thread(const WorkerSetup& setup,
+                                                            const raftcs_sm_type_t& type,
+                                                            const std::string& version,
+                                                            const std::string& note);
+  ~LinkedWorker() override;
+
+  // Once, before the first batch. It gives up early if `is_wanted` returns false.
+  Result<tables::Hello> await_hello(const std::function<bool()>& is_wanted);
+  tables::BatchResult run(const tables::Batch& batch, const tables::Pinned& applied) override;
+
+ private:
+  struct Thread;
+
+  LinkedWorker(const WorkerSetup& setup, int socket) : setup_(setup), link_(socket) {}
+  static Result<std::unique_ptr<LinkedWorker>> connect(const WorkerSetup& setup, int page,
+                                                       sys::Descriptor* other_end);
+  bool wait(short events, Mono until);
+  void read_output();
+  void end_line();
+  std::string how_it_ended();
+
+  const WorkerSetup setup_;
+  tables::Link link_;
+  std::shared_ptr<tables::Progress> progress_;
+  DurationNs timeout_ns_ = 0;
+  std::weak_ptr<const store::Memory> memory_;  // that it has mapped
+
+  std::unique_ptr<sys::ChildProcess> process_;
+  bool has_output_ = true;
+  std::string line_;  // of its output
+  std::deque<std::string> last_lines_;
+  std::unique_ptr<Thread> thread_;
+};
+
+}  // namespace raftcs::server

@@ -1,0 +1,80 @@
+// table_service.hpp: one table service on this member: its code, its queries and its health, and on
+// the leader its evaluator.
+//
+// Threads: none. Jobs for the workers are effects of the node.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/core/node_state.hpp"
+#include "server/core/repeated_logs.hpp"
+#include "server/sessions/sessions.hpp"
+#include "tables/evaluator.hpp"
+#include "tables/query_queue.hpp"
+
+namespace raftcs::server {
+
+class TableService {
+ public:
+  TableService(NodeState& node, Sessions& sessions, const rsm::ServiceInfo& info,
+               tables::Pinned applied);
+  std::vector<tables::Request> close();  // returns the commands without an answer
+
+  void set_tables(tables::Pinned applied);
+  void code_loaded(CodeLoaded&& loaded);
+  void ran(TablesRan&& done);
+  void add_query(QueryItem&& item, Bytes caller);
+
+  void begin_leading();
+  void stop_leading() { evaluator_.reset(); }
+  tables::Evaluator* evaluator() { return evaluator_ ? &*evaluator_ : nullptr; }
+  void looked_up(const LookedUp& done);
+
+  void step_commands();
+  void step_queries();
+  Mono next() const;
+
+  bool has_timers() const { return has_timers_; }
+  uint64_t bytes() const { return tables_->bytes; }
+  bool has_code() const { return code_ != nullptr; }
+  bool is_loading() const { return newest_ == nullptr && load_status_.is_ok(); }
+
+ private:
+  Status check_schema(const tables::Code& code) const;
+  void choose_code();
+  std::string why_no_code() const;
+  Mono fails_calls_at() const;
+  void publish_health();
+  void log_failure(const std::string& reason);
+  void refuse_queries(const Status& why);
+  void post(uint64_t epoch, tables::BatchJob&& job);
+  tables::Clocks clocks() const;
+  std::string label() const;
+
+  NodeState& node_;
+  Sessions& sessions_;
+  const ServiceNum service_;
+  const tables::Limits limits_;
+
+  tables::Pinned tables_;
+  std::string schema_, task_failure_;  // as in `tables_`
+  bool has_timers_ = false;
+
+  std::shared_ptr<tables::Code> code_;    // that runs; null: none fits
+  std::shared_ptr<tables::Code> newest_;  // that has loaded; it may not fit the schema
+  Status load_status_;                    // of the latest attempt
+  Status schema_status_;                  // of `newest_`
+  std::string start_failure_;             // of the latest worker
+  Mono without_code_since_;
+
+  std::optional<tables::Evaluator> evaluator_;
+  uint64_t epoch_ = 0;  // of the evaluator
+  Mono next_ = Mono::never();
+  tables::QueryQueue<QueryItem> queries_;
+  Index queries_at_;  // the applied index that the running queries see
+  Repeats failures_;
+};
+
+}  // namespace raftcs::server

@@ -1,0 +1,58 @@
+// table_services.hpp: this member's table services. Routes the node's events to them, and keeps the
+// commands of a session in order across services.
+//
+// A command to a table service reaches the log only after it has run, and may have to run again.
+// So the session's commands to other services wait here until it is answered.
+//
+// Threads: none.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <unordered_map>
+
+#include "server/tables/table_service.hpp"
+
+namespace raftcs::server {
+
+class TableServices {
+ public:
+  TableServices(NodeState& node, Clients& clients, Sessions& sessions);
+
+  const TableService* find(ServiceNum service) const;
+  bool have_timers() const;
+
+  void applied(ApplyDone& done);  // after NodeState::services is up to date
+  void done(TableDone&& done);
+  void began_serving();
+  void lost_leadership();
+  void step_commands();  // before the iteration's proposals leave
+  void step_queries();   // after its read rounds have ended
+  Mono next() const;
+
+ private:
+  struct Held {
+    tables::Request request;
+    bool may_be_known = false;
+  };
+  struct SessionOrder {
+    ServiceNum service;  // that is evaluating its commands
+    size_t evaluating = 0;
+    std::deque<Held> held;
+  };
+
+  void command(Session& session, rsm::Command&& command, bool may_be_known);
+  void release(SessionNum session);
+  void settle(const tables::Request& request);
+  void answered(const tables::Request& request);
+  void ask(QueryItem&& item);
+
+  NodeState& node_;
+  Clients& clients_;
+  Sessions& sessions_;
+  std::map<ServiceNum, TableService> services_;
+  bool is_leading_ = false;
+  std::unordered_map<SessionNum, SessionOrder> orders_;  // of those with a command here
+};
+
+}  // namespace raftcs::server

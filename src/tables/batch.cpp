@@ -1,0 +1,99 @@
+// batch.cpp: see batch.hpp.
+#include "tables/batch.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+template <class Read>
+void read_each(ByteReader& in, const Read& read) {
+  for (uint64_t n = in.varint(); n > 0 && !in.failed(); --n) read();
+}
+
+}  // namespace
+
+uint64_t CallResult::bytes() const {
+  uint64_t sum = reply.size() + writes.size();
+  for (const rsm::Answers::Push& push : pushes) sum += kPushHeadBytes + push.payload.size();
+  return sum;
+}
+
+Bytes encode(const Batch& batch) {
+  ByteWriter out(256);
+  for (const uint64_t number :
+       {batch.root, batch.segments, batch.head, batch.first_number,
+        static_cast<uint64_t>(batch.now.cluster_ms), static_cast<uint64_t>(batch.now.wall_ms),
+        batch.limits.transaction_bytes, batch.limits.row_bytes, batch.limits.timers})
+    out.varint(number);
+  out.varint(batch.full_sessions.size());
+  for (const SessionNum session : batch.full_sessions) out.varint(session.value);
+  out.varint(batch.calls.size());
+  for (const Call& call : batch.calls) {
+    out.u8(static_cast<uint8_t>(call.kind));
+    out.varint(call.session.value);
+    for (const Bytes* each : {&call.caller, &call.payload, &call.failure}) out.blob(*each);
+    out.u64(call.fingerprint);
+  }
+  return out.take_bytes();
+}
+
+bool decode(const Bytes& message, Batch* batch) {
+  ByteReader in(message);
+  *batch = {in.varint(),
+            in.varint(),
+            in.varint(),
+            in.varint(),
+            {static_cast<int64_t>(in.varint()), static_cast<int64_t>(in.varint())},
+            {in.varint(), in.varint(), in.varint()}};
+  read_each(in, [&] { batch->full_sessions.emplace_back(in.varint()); });
+  read_each(in, [&] {
+    batch->calls.push_back({static_cast<Call::Kind>(in.u8()), SessionNum(in.varint()), in.blob(),
+                            in.blob(), in.blob(), in.u64()});
+  });
+  return in.at_end();
+}
+
+Bytes encode(const std::vector<CallResult>& results) {
+  ByteWriter out(256);
+  out.varint(results.size());
+  for (const CallResult& result : results) {
+    out.u8(result.has_failed ? 1 : 0);
+    out.varint(static_cast<uint32_t>(result.app_code));
+    out.blob(result.reply);
+    out.blob(result.writes);
+    out.varint(result.pushes.size());
+    for (const rsm::Answers::Push& push : result.pushes) {
+      out.varint(push.session.value);
+      out.blob(push.payload);
+    }
+  }
+  return out.take_bytes();
+}
+
+// The user's code may have overwritten the worker's memory, so nothing unchecked reaches the log.
+bool decode(const Bytes& message, std::vector<CallResult>* results) {
+  ByteReader in(message);
+  bool is_valid = true;
+  read_each(in, [&] {
+    CallResult result{in.u8() != 0, static_cast<int32_t>(in.varint()), in.blob(), in.blob()};
+    read_each(in, [&] { result.pushes.push_back({SessionNum(in.varint()), in.blob()}); });
+    is_valid = is_valid && result.app_code >= 0 && store::are_valid_writes(result.writes);
+    results->push_back(std::move(result));
+  });
+  return is_valid && in.at_end();
+}
+
+Bytes encode(const Hello& hello) {
+  ByteWriter out;
+  out.u32(hello.protocol);
+  for (const std::string* each : {&hello.error, &hello.version, &hello.definition}) out.text(*each);
+  out.u32(hello.timeout_ms);
+  return out.take_bytes();
+}
+
+bool decode(const Bytes& message, Hello* hello) {
+  ByteReader in(message);
+  *hello = {in.u32(), in.text(), in.text(), in.text(), in.u32()};
+  return hello->protocol != kWorkerProtocol || in.at_end();
+}
+
+}  // namespace raftcs::tables

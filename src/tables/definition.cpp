@@ -1,0 +1,314 @@
+// definition.cpp: see definition.hpp.
+#include "tables/definition.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <set>
+
+namespace raftcs::tables {
+namespace {
+
+constexpr int kTypeDepthMax = 12;  // below the nesting that the MessagePack reader skips
+constexpr size_t kTablesMax = 1000;
+
+struct Scalar {
+  std::string_view name;
+  Type::Kind kind;
+  int64_t min = 0;
+  uint64_t max = 0;
+};
+constexpr Scalar kScalars[] = {
+    {"nil", Type::Kind::nil},
+    {"bool", Type::Kind::boolean},
+    {"float", Type::Kind::real},
+    {"str", Type::Kind::text},
+    {"bytes", Type::Kind::bytes},
+    {"int", Type::Kind::integer, INT64_MIN, INT64_MAX},
+    {"int8", Type::Kind::integer, INT8_MIN, INT8_MAX},
+    {"int16", Type::Kind::integer, INT16_MIN, INT16_MAX},
+    {"int32", Type::Kind::integer, INT32_MIN, INT32_MAX},
+    {"uint8", Type::Kind::integer, 0, UINT8_MAX},
+    {"uint16", Type::Kind::integer, 0, UINT16_MAX},
+    {"uint32", Type::Kind::integer, 0, UINT32_MAX},
+    {"uint64", Type::Kind::integer, 0, UINT64_MAX},
+    {"list", Type::Kind::list},
+    {"map", Type::Kind::map},
+    {"optional", Type::Kind::optional},
+};
+
+bool is_ordered(const Type& type) {
+  return type.kind == Type::Kind::text || type.kind == Type::Kind::bytes ||
+         type.kind == Type::Kind::integer;
+}
+
+// Parses one line. The first error is kept, and ends the input.
+class LineParser {
+ public:
+  LineParser(std::string_view line, Detail detail) : rest_(line), detail_(detail) {}
+
+  Status parse(Definition* into) {
+    const std::string_view line = rest_;
+    const std::string kind = word();
+    if (kind == "table")
+      into->tables.push_back(table());
+    else
+      into->methods.push_back(method(kind));
+    if (!skip_spaces().empty()) fail("expected the end");
+    if (error_.empty()) return Status::ok();
+    return {RAFTCS_ERR_PLUGIN_ABI,
+            "the declaration '" + std::string(line.substr(0, 200)) + "' is invalid: " + error_};
+  }
+
+ private:
+  void fail(const std::string& why) {
+    if (error_.empty())
+      error_ = why + (rest_.empty() ? "" : ", before '" + std::string(rest_.substr(0, 20)) + "'");
+    rest_ = {};
+  }
+  std::string_view skip_spaces() {
+    rest_.remove_prefix(std::min(rest_.find_first_not_of(' '), rest_.size()));
+    return rest_;
+  }
+  bool take(std::string_view token) {
+    if (!skip_spaces().starts_with(token)) return false;
+    rest_.remove_prefix(token.size());
+    return true;
+  }
+  void expect(std::string_view token) {
+    if (!take(token)) fail("expected '" + std::string(token) + "'");
+  }
+  std::string_view take_span(std::string_view characters) {
+    const std::string_view span = rest_.substr(0, rest_.find_first_not_of(characters));
+    rest_.remove_prefix(span.size());
+    return span;
+  }
+  std::string word() {
+    skip_spaces();
+    const std::string_view found =
+        take_span("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789");
+    if (found.empty() || found[0] <= '9') fail("expected a name");
+    return std::string(found);
+  }
+
+  Table table() {
+    Table made{word()};
+    expect(":");
+    if (take("(")) {
+      made.key.kind = Type::Kind::tuple;
+      do made.key.parts.push_back(type(1));
+      while (take(","));
+      expect(")");
+    } else {
+      made.key = type(1);
+    }
+    const std::vector<Type>& parts = made.key.parts;
+    if (made.key.kind == Type::Kind::tuple ? !std::all_of(parts.begin(), parts.end(), is_ordered)
+                                           : !is_ordered(made.key))
+      fail("a key is a string, bytes, an integer or a tuple of those");
+    expect("->");
+    made.row = type(1);
+    return made;
+  }
+
+  Method method(const std::string& kind) {
+    if (kind == "timer") return {Method::Kind::timer};
+    if (kind == "session_start") return {Method::Kind::session_start};
+    if (kind == "session_end") return {Method::Kind::session_end};
+    if (kind != "command" && kind != "query")
+      fail("a method is a command, query, timer, session_start or session_end");
+    Method made{kind == "query" ? Method::Kind::query : Method::Kind::command, word()};
+    expect("(");
+    made.arguments = fields(")", 1);
+    if (take("->")) made.result = type(1);
+    return made;
+  }
+
+  Type type(int depth) {
+    if (depth > kTypeDepthMax) return fail("types are nested more than 12 deep"), Type();
+    if (take("{")) {
+      Type record(Type::Kind::record, "record");
+      record.fields = fields("}", depth + 1);
+      return record;
+    }
+    const std::string name = word();
+    const auto* known = std::find_if(std::begin(kScalars), std::end(kScalars),
+                                     [&](const Scalar& each) { return each.name == name; });
+    if (known == std::end(kScalars)) return fail("there is no type '" + name + "'"), Type();
+    Type made{known->kind, known->name, known->min, known->max};
+    if (made.kind < Type::Kind::list) return made;
+    expect("[");
+    made.parts.push_back(type(depth + 1));
+    const Type::Kind first = made.parts[0].kind;
+    if (made.kind == Type::Kind::optional && first == Type::Kind::optional)
+      fail("an optional type cannot hold another one");
+    if (made.kind == Type::Kind::map) {
+      if (first != Type::Kind::text && first != Type::Kind::integer)
+        fail("the keys of a map are strings or integers");
+      expect(",");
+      made.parts.push_back(type(depth + 1));
+    }
+    expect("]");
+    return made;
+  }
+
+  std::vector<Field> fields(std::string_view end, int depth) {
+    std::vector<Field> all;
+    if (take(end)) return all;
+    std::set<std::string> names;
+    const auto new_name = [&] {
+      std::string name = word();
+      if (!names.insert(name).second) fail("the name '" + name + "' occurs twice");
+      return name;
+    };
+    do {
+      Field field{new_name()};
+      while (take("was ")) field.other_names.push_back(new_name());
+      expect(":");
+      field.type = type(depth);
+      if (take("="))
+        field.fallback = fallback(field.type);
+      else if (field.type.kind == Type::Kind::optional)
+        field.fallback = kNil;
+      all.push_back(std::move(field));
+    } while (take(","));
+    expect(end);
+    return all;
+  }
+
+  std::string fallback(const Type& of) {
+    std::string given = literal(), canonical;
+    if (detail_ == Detail::stored || !error_.empty()) return given;
+    if (const Status status = canonicalize(of, given, &canonical); !status.is_ok())
+      fail("the default is wrong: " + status.text());
+    return canonical;
+  }
+
+  std::string literal() {
+    std::string value;
+    Out out(&value);
+    if (take("#")) {
+      const std::string_view hex = take_span("0123456789abcdef");
+      for (size_t at = 0; at + 1 < hex.size(); at += 2) {
+        uint8_t byte = 0;
+        std::from_chars(&hex[at], &hex[at] + 2, byte, 16);
+        value += static_cast<char>(byte);
+      }
+      if (hex.empty() || hex.size() % 2 != 0) fail("expected pairs of hexadecimal digits");
+    } else if (take("\"")) {
+      const std::string_view text = rest_.substr(0, rest_.find('"'));
+      out.text(text);
+      rest_.remove_prefix(text.size());
+      expect("\"");
+    } else if (take("true")) {
+      out.boolean(true);
+    } else if (take("false")) {
+      out.boolean(false);
+    } else if (take("nil")) {
+      out.raw(kNil);
+    } else if (take("[]")) {
+      out.array(0);
+    } else if (take("{}")) {
+      out.map(0);
+    } else {
+      int64_t number = 0;
+      const auto [end, error] = std::from_chars(rest_.data(), rest_.data() + rest_.size(), number);
+      rest_.remove_prefix(static_cast<size_t>(end - rest_.data()));
+      if (error != std::errc()) fail("expected a default value");
+      out.integer(number);
+    }
+    return value;
+  }
+
+  std::string_view rest_;
+  const Detail detail_;
+  std::string error_;
+};
+
+Result<Definition> parse_lines(std::string_view text, Detail detail) {
+  Definition all;
+  while (!text.empty()) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    RCS_TRY(LineParser(line, detail).parse(&all));
+    text.remove_prefix(std::min(text.size(), line.size() + 1));
+  }
+  std::set<std::string> names;
+  for (const Table& table : all.tables)
+    if (!names.insert("table " + table.name).second)
+      return {RAFTCS_ERR_PLUGIN_ABI, "the table '" + table.name + "' is declared twice"};
+  for (const Method& method : all.methods)
+    if (method.name.empty() ? all.find(method.kind) != &method : !names.insert(method.name).second)
+      return {RAFTCS_ERR_PLUGIN_ABI, "the method or hook '" + method.name + "' is declared twice"};
+  if (all.tables.size() > kTablesMax)
+    return {RAFTCS_ERR_PLUGIN_ABI, "a service has at most 1,000 tables"};
+  return all;
+}
+
+}  // namespace
+
+const Method* Definition::find(Method::Kind kind, std::string_view name) const {
+  for (const Method& method : methods)
+    if (method.kind == kind && method.name == name) return &method;
+  return nullptr;
+}
+
+Result<Definition> parse_definition(std::string_view text) {
+  return parse_lines(text, Detail::signature);
+}
+
+Result<std::vector<Table>> parse_schema(std::string_view text) {
+  RCS_ASSIGN(stored, parse_lines(text, Detail::stored));
+  return std::move(stored.tables);
+}
+
+const raftcs_table_service_t* service_of(const raftcs_sm_type_t& type) {
+  if ((type.flags & RAFTCS_SM_TABLES) == 0 || type.extension == nullptr) return nullptr;
+  return static_cast<const raftcs_table_service_t*>(
+      type.extension(nullptr, RAFTCS_TABLES_EXTENSION));
+}
+
+std::string definition_text(const raftcs_table_service_t& service) {
+  std::string text;
+  const auto add_line = [&text](std::string line) {
+    std::replace(line.begin(), line.end(), '\n', ' ');
+    text += line + '\n';
+  };
+  for (const char* const* table = service.tables; *table != nullptr; ++table)
+    add_line(std::string("table ") + *table);
+  for (const auto* method = service.methods; method->declaration != nullptr; ++method)
+    add_line(method->declaration);
+  return text;
+}
+
+Status check_service(const raftcs_table_service_t& service) {
+  constexpr size_t kFirstSize = offsetof(raftcs_table_service_t, context) + sizeof(void*);
+  if (service.struct_size < kFirstSize || service.tables == nullptr || service.methods == nullptr)
+    return {RAFTCS_ERR_PLUGIN_ABI, "its table service needs struct_size, tables and methods"};
+  RCS_ASSIGN(definition, parse_definition(definition_text(service)));
+  size_t count = 0;
+  for (; service.methods[count].declaration != nullptr; ++count)
+    if (service.methods[count].run == nullptr)
+      return {RAFTCS_ERR_PLUGIN_ABI,
+              "the method '" + std::string(service.methods[count].declaration) + "' has no code"};
+  if (count == definition.methods.size()) return Status::ok();
+  return {RAFTCS_ERR_PLUGIN_ABI, "a table is declared among the methods; list it in `tables`"};
+}
+
+std::string describe(const Definition& definition, std::string_view type_id) {
+  std::vector<const Method*> methods;
+  for (const Method& method : definition.methods)
+    if (!method.name.empty()) methods.push_back(&method);
+  std::sort(methods.begin(), methods.end(), [](auto* a, auto* b) { return a->name < b->name; });
+  std::string reply;
+  Out out(&reply);
+  out.array(2).text("raftcs.methods/1").map(3).text("type").text(type_id);
+  out.text("version").natural(1).text("methods").array(methods.size());
+  for (const Method* method : methods) {
+    out.map(5).text("name").text(method->name).text("applies_defaults").boolean(true);
+    out.text("kind").text(method->kind == Method::Kind::query ? "query" : "command");
+    describe(method->arguments, &out.text("arguments"));
+    describe(method->result, &out.text("result"));
+  }
+  return reply;
+}
+
+}  // namespace raftcs::tables

@@ -1,0 +1,54 @@
+// definition.hpp: what the code of a table service declares: its tables and methods.
+//
+// The text has one declaration on each line (docs/extend/table-interface.md). The stored schema is
+// the same text, with tables only.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "raftcs_tables.h"
+#include "store/layout.hpp"
+#include "tables/type.hpp"
+
+namespace raftcs::tables {
+
+struct Table {
+  std::string name;
+  Type key{}, row{};
+  store::Space space{};  // set by bind()
+};
+
+struct Method {
+  enum class Kind : uint8_t { command, query, timer, session_start, session_end };
+  Kind kind = Kind::command;
+  std::string name{};
+  std::vector<Field> arguments{};
+  Type result{};
+};
+
+struct Definition {
+  std::vector<Table> tables;
+  std::vector<Method> methods;
+
+  const Method* find(Method::Kind kind, std::string_view name = {}) const;
+  bool has_hooks() const {
+    return find(Method::Kind::session_start) != nullptr ||
+           find(Method::Kind::session_end) != nullptr;
+  }
+};
+
+Result<Definition> parse_definition(std::string_view text);
+// The defaults of a stored schema are in their stored form, so they are not checked.
+Result<std::vector<Table>> parse_schema(std::string_view text);
+
+// The service of a type with RAFTCS_SM_TABLES. Null for any other type, and for the stand-in of a
+// type that another process has loaded.
+const raftcs_table_service_t* service_of(const raftcs_sm_type_t& type);
+std::string definition_text(const raftcs_table_service_t& service);
+Status check_service(const raftcs_table_service_t& service);
+
+// The reply to `$methods`.
+std::string describe(const Definition& definition, std::string_view type_id);
+
+}  // namespace raftcs::tables

@@ -1,0 +1,55 @@
+// overlay.hpp: what a worker reads: the applied tables, under the writes that are not applied yet.
+//
+// Those are the writes of the transactions that this worker has produced, and of the running one.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/bytes.hpp"
+#include "store/tree.hpp"
+
+namespace raftcs::tables {
+
+class Overlay {
+ public:
+  using Value = std::optional<std::string_view>;  // valid until the next change
+
+  // `applied` has all transactions up to `head`. It must stay pinned until the next call.
+  void rebase(const store::Tree& applied, uint64_t head);
+  void clear() { changes_.clear(); }
+
+  Value get(std::string_view key) const;
+  // The lowest, or the highest, row from `low` up to but not including `high`.
+  std::optional<store::Row> first(std::string_view low, std::string_view high) const;
+  std::optional<store::Row> last(std::string_view low, std::string_view high) const;
+
+  void begin(uint64_t number) { number_ = number; }
+  void set(std::string_view key, Value value);
+  uint64_t written_bytes() const { return written_bytes_; }
+  Bytes commit();  // returns the writes (store/layout.hpp)
+  void roll_back();
+
+ private:
+  struct Change {
+    std::optional<std::string> value;  // none: deleted
+    uint64_t number = 0;               // of the transaction that made it
+  };
+  using Changes = std::map<std::string, Change, std::less<>>;
+  struct Undo {
+    Changes::iterator at;
+    std::optional<Change> before;
+  };
+
+  std::optional<store::Tree> applied_;
+  Changes changes_;
+  uint64_t number_ = 0;
+  std::vector<Undo> undo_;  // one for each key that the running transaction has written
+  uint64_t written_bytes_ = 0;
+  // A range without rows, so that taking rows off one end does not pass the same deletions again.
+  mutable std::string gap_low_, gap_high_;
+};
+
+}  // namespace raftcs::tables

@@ -1,0 +1,80 @@
+// packing.hpp: MessagePack values as strings, on the codec of src/wire.
+#pragma once
+
+#include <bit>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "wire/msgpack_in.hpp"
+#include "wire/msgpack_out.hpp"
+
+namespace raftcs::tables {
+
+constexpr std::string_view kNil = "\xc0";
+
+// Appends values in their shortest form.
+class Out {
+ public:
+  explicit Out(std::string* to) : to_(*to) {}
+  void write(const char* data, size_t size) { to_.append(data, size); }
+
+  Out& raw(std::string_view value) { return to_.append(value), *this; }
+  Out& boolean(bool value) { return raw(value ? "\xc3" : "\xc2"); }
+  Out& integer(int64_t value) { return packer().pack_int64(value), *this; }
+  Out& natural(uint64_t value) { return packer().pack_uint64(value), *this; }
+  Out& array(size_t size) { return packer().pack_array(static_cast<uint32_t>(size)), *this; }
+  Out& map(size_t size) { return packer().pack_map(static_cast<uint32_t>(size)), *this; }
+  Out& text(std::string_view value) {
+    return packer().pack_str(static_cast<uint32_t>(value.size())), raw(value);
+  }
+  Out& bytes(std::string_view value) {
+    return packer().pack_bin(static_cast<uint32_t>(value.size())), raw(value);
+  }
+  // The packer would write a whole number as an integer.
+  Out& real(double value) {
+    to_ += '\xcb';
+    for (int shift = 56; shift >= 0; shift -= 8)
+      to_ += static_cast<char>(std::bit_cast<uint64_t>(value) >> shift);
+    return *this;
+  }
+
+ private:
+  msgpack::packer<Out> packer() { return msgpack::packer<Out>(*this); }
+  std::string& to_;
+};
+
+// Reads values. After the first error, failed() is true and all reads give zero.
+class In {
+ public:
+  explicit In(std::string_view from) : bytes_(Bytes::borrow(from.data(), from.size())) {}
+  In(const In&) = delete;
+
+  wire::MsgpackIn* operator->() { return &in_; }
+  bool failed() const { return in_.failed(); }
+  bool next_is_array() const { return (next() & 0xf0) == 0x90 || next() == 0xdc || next() == 0xdd; }
+  uint32_t array() { return in_.read_array(""); }
+  uint32_t map() { return in_.read_map(""); }
+  // A string or a byte string.
+  std::string_view text() {
+    return in_.next_is_str() ? in_.read_str("", UINT32_MAX) : in_.read_bin_view("", UINT32_MAX);
+  }
+  // The next value, still encoded.
+  std::string_view value() {
+    const size_t begin = in_.position();
+    in_.skip("");
+    return bytes_.view().substr(begin, in_.position() - begin);
+  }
+  std::vector<std::string_view> values(size_t count) {
+    std::vector<std::string_view> all(count);
+    for (std::string_view& each : all) each = value();
+    return all;
+  }
+
+ private:
+  uint8_t next() const { return in_.remaining() == 0 ? 0 : bytes_[in_.position()]; }
+  const Bytes bytes_;
+  wire::MsgpackIn in_{bytes_};
+};
+
+}  // namespace raftcs::tables

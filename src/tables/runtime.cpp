@@ -1,0 +1,143 @@
+// runtime.cpp: see runtime.hpp.
+#include "tables/runtime.hpp"
+
+#include "tables/schema.hpp"
+#include "tables/transaction.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;
+constexpr uint64_t kResultBytesMax = 4 << 20;  // a batch ends early beyond this
+
+Method::Kind method_for(store::TaskKind kind) {
+  if (kind == store::TaskKind::timer) return Method::Kind::timer;
+  return kind == store::TaskKind::session_start ? Method::Kind::session_start
+                                                : Method::Kind::session_end;
+}
+
+}  // namespace
+
+Runtime::Runtime(std::string type_id, const raftcs_table_service_t& service)
+    : type_id_(std::move(type_id)),
+      service_(service),
+      definition_(parse_definition(definition_text(service)).value()) {}
+
+// Tables and fields that are not registered yet read as empty and as their defaults.
+void Runtime::bind_schema() {
+  const std::string_view schema = tables_.get(store::kSchemaKey).value_or("");
+  if (schema_ == schema) return;
+  schema_ = schema;
+  binding_ = bind(schema, &definition_).status();
+}
+
+std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& applied,
+                                     const std::function<bool(size_t)>& may_start) {
+  if (batch.first_number <= batch.head + 1) tables_.clear();
+  tables_.rebase(applied, batch.head);
+  bind_schema();
+  std::vector<CallResult> results;
+  results.reserve(batch.calls.size());
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < batch.calls.size() && bytes < kResultBytesMax && may_start(i); ++i) {
+    const Call& call = batch.calls[i];
+    const uint64_t number = call.kind == Call::Kind::query ? 0 : batch.first_number + i;
+    tables_.begin(number);
+    CallResult result = call.kind == Call::Kind::task ? run_task(batch, call, number)
+                                                      : run_call(batch, call, number);
+    result.writes = tables_.commit();
+    bytes += result.bytes();
+    results.push_back(std::move(result));
+  }
+  return results;
+}
+
+CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t number) {
+  if (call.kind == Call::Kind::duplicate) return {};
+  const bool is_query = call.kind == Call::Kind::query;
+  In in(call.payload.view());
+  const size_t count = in.array();
+  const std::string_view name = in.text();
+  const auto failed = [&name](const Bytes& reason) {
+    return failed_call("method '" + std::string(name) + "' failed: " + reason.str());
+  };
+  if (!call.failure.empty()) return failed(call.failure);
+  if (is_query && name == "$methods" && count == 1 && in->at_end())
+    return {false, 0, Bytes::adopt(describe(definition_, type_id_))};
+  const Method* method =
+      definition_.find(is_query ? Method::Kind::query : Method::Kind::command, name);
+  if (method == nullptr || count == 0) return {false, kNoSuchMethod, Bytes::copy("no such method")};
+  if (!read_arguments(*method, &in, count - 1))
+    return {false, kWrongArguments,
+            Bytes::adopt("wrong arguments: expected " + method->name + "(" +
+                         text_of(method->arguments) + ")")};
+  CallResult result = invoke(batch, *method, number, call.session.value, call.caller.str());
+  return result.has_failed ? failed(result.reply) : std::move(result);
+}
+
+// A client may predate an argument and omit it, or know no defaults and send nil. It may also send
+// nil for an argument of code that has been rolled back.
+bool Runtime::read_arguments(const Method& method, In* in, size_t count) {
+  argument_array_.clear();
+  Out out(&argument_array_);
+  out.array(method.arguments.size());
+  for (size_t i = 0; i < method.arguments.size(); ++i) {
+    const Field& argument = method.arguments[i];
+    const bool is_given =
+        i < count && (argument.type.kind == Type::Kind::optional || !(*in)->take_nil());
+    if (is_given ? !canonicalize(argument.type, in, &out).is_ok() : !argument.fallback) return false;
+    if (!is_given) out.raw(*argument.fallback);
+  }
+  for (size_t i = method.arguments.size(); i < count; ++i)
+    if (!(*in)->take_nil()) return false;
+  return (*in)->at_end();
+}
+
+CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t number) {
+  const std::optional<Task> task = take_task(&tables_, call.payload.view());
+  if (!task) return {};
+  const bool is_timer = task->kind == store::TaskKind::timer;
+  const Method* method = definition_.find(method_for(task->kind));
+  if (method == nullptr && !is_timer) return {};
+  argument_array_.clear();
+  Out out(&argument_array_);
+  is_timer ? out.array(1).text(task->name) : out.array(0);
+  CallResult result = !call.failure.empty() ? failed_call(call.failure.view())
+                      : method == nullptr
+                          ? failed_call("the deployed code has no method for timers")
+                          : invoke(batch, *method, number, task->session, is_timer ? "" : task->name);
+  if (!result.has_failed && result.app_code == 0) return result;
+  tables_.roll_back();
+  take_task(&tables_, call.payload.view());
+  if (!result.has_failed) return {};  // a refusal is final
+  schedule_retry(&tables_, *task, result.reply.str(), batch.now.cluster_ms);
+  return failed_call(task->label() + " failed: " + result.reply.str());
+}
+
+CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t number,
+                           uint64_t session, const std::string& caller) {
+  if (!binding_.is_ok()) return failed_call(binding_.text());
+  In in(argument_array_);
+  arguments_.resize(in.array());
+  for (raftcs_packed_t& argument : arguments_) {
+    const std::string_view value = in.value();
+    argument = {value.data(), value.size()};
+  }
+  raftcs_txn_t txn{};
+  txn.struct_size = sizeof txn;
+  txn.method = static_cast<uint32_t>(&method - definition_.methods.data());
+  txn.context = service_.context;
+  txn.index = number;
+  txn.session = session;
+  txn.now_ms = batch.now.cluster_ms;
+  txn.caller = caller.c_str();
+  txn.argument_count = arguments_.size();
+  txn.arguments = arguments_.data();
+  txn.argument_array = {argument_array_.data(), argument_array_.size()};
+  CallResult result =
+      Transaction(definition_, method, batch, tables_).run(txn, service_.methods[txn.method].run);
+  if (result.has_failed || result.app_code != 0) tables_.roll_back();
+  return result;
+}
+
+}  // namespace raftcs::tables

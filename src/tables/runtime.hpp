@@ -1,0 +1,43 @@
+// runtime.hpp: the logic of a worker: dispatches the calls of a batch to the user's methods.
+//
+// Its only state is the overlay of the transactions that it has produced. No I/O, clock or thread.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "tables/batch.hpp"
+#include "tables/definition.hpp"
+#include "tables/overlay.hpp"
+
+namespace raftcs::tables {
+
+class Runtime {
+ public:
+  // Requires: check_service() has passed.
+  Runtime(std::string type_id, const raftcs_table_service_t& service);
+
+  // Asks `may_start` before each call, and returns the results of those that ran.
+  std::vector<CallResult> run(const Batch& batch, const store::Tree& applied,
+                              const std::function<bool(size_t call)>& may_start);
+
+ private:
+  void bind_schema();
+  CallResult run_call(const Batch& batch, const Call& call, uint64_t number);
+  CallResult run_task(const Batch& batch, const Call& call, uint64_t number);
+  CallResult invoke(const Batch& batch, const Method& method, uint64_t number, uint64_t session,
+                    const std::string& caller);
+  bool read_arguments(const Method& method, In* in, size_t count);
+
+  const std::string type_id_;
+  const raftcs_table_service_t& service_;
+  Definition definition_;
+  std::optional<std::string> schema_;  // that `definition_` is bound to
+  Status binding_;
+  Overlay tables_;
+  std::string argument_array_;
+  std::vector<raftcs_packed_t> arguments_;
+};
+
+}  // namespace raftcs::tables

@@ -1,0 +1,221 @@
+// schema.cpp: see schema.hpp.
+#include "tables/schema.hpp"
+
+#include <algorithm>
+#include <map>
+
+namespace raftcs::tables {
+namespace {
+
+Status incompatible(const std::string& table, const std::string& path, const std::string& why) {
+  return {RAFTCS_ERR_VERSION_MISMATCH,
+          "table '" + table + "'" + (path.empty() ? "" : ", field '" + path + "'") + ": " + why};
+}
+
+// The same type without the fields of its records, which bind_type() then adds.
+Type outline_of(const Type& type) {
+  Type outline{type.kind, type.name, type.min, type.max};
+  for (const Type& part : type.parts) outline.parts.push_back(outline_of(part));
+  return outline;
+}
+
+class TableBinder {
+ public:
+  explicit TableBinder(const std::string& table) : table_(table) {}
+
+  // `is_new`: no row can hold a value of this type yet, so its fields need no defaults.
+  Status bind_type(Type* stored, Type* code, const std::string& path, bool is_new) {
+    if (text_of(outline_of(*stored)) != text_of(outline_of(*code)))
+      return incompatible(table_, path,
+                          "its type is " + text_of(*stored) + ", and cannot become " +
+                              text_of(*code) + ". Add a " + (path.empty() ? "table" : "field") +
+                              " of another name instead");
+    if (code->kind == Type::Kind::record) return bind_record(stored, code, path, is_new);
+    for (size_t i = 0; i < code->parts.size(); ++i) {
+      RCS_TRY(bind_type(&stored->parts[i], &code->parts[i], path, is_new));
+      code->has_records = code->parts[i].has_records;
+      code->has_unknown = code->parts[i].has_unknown;
+    }
+    return Status::ok();
+  }
+
+ private:
+  Status bind_record(Type* stored, Type* code, const std::string& path, bool is_new) {
+    const std::string prefix = path.empty() ? path : path + ".";
+    std::vector<bool> is_bound(stored->fields.size() + code->fields.size());
+    code->has_records = true;
+    code->has_unknown = false;
+    const size_t stored_before = stored->fields.size();
+    for (Field& field : code->fields) {
+      RCS_TRY(bind_field(&stored->fields, &field, prefix + field.name, is_new));
+      if (is_bound[field.slot])
+        return incompatible(table_, prefix + field.name,
+                            "it is another name of a field that the code also declares");
+      is_bound[field.slot] = true;
+      code->has_unknown = code->has_unknown || field.type.has_unknown;
+    }
+    code->slot_defaults.clear();
+    for (size_t slot = 0; slot < stored->fields.size(); ++slot) {
+      const Field& field = stored->fields[slot];
+      code->slot_defaults.push_back(field.fallback.value_or(std::string(kNil)));
+      if (is_bound[slot]) continue;
+      code->has_unknown = true;
+      for (const Field& added : code->fields)
+        if (added.slot >= stored_before && !added.other_names.empty())
+          return incompatible(table_, prefix + added.name,
+                              "its old name '" + added.other_names[0] + "' is not stored, and '" +
+                                  field.name + "' is missing from the code. Correct the old " +
+                                  "name, or omit it if the field is new");
+      if (!field.fallback)
+        return incompatible(table_, prefix + field.name,
+                            "it is missing from the code, and has no default. Declare its new name "
+                            "as a rename, or deploy it with a default before you remove it");
+    }
+    return Status::ok();
+  }
+
+  Status bind_field(std::vector<Field>* stored, Field* field, const std::string& path,
+                    bool is_new) {
+    std::vector<std::string> names = field->other_names;
+    names.insert(names.begin(), field->name);
+    const auto matches = [&names](const Field& each) {
+      return std::any_of(names.begin(), names.end(),
+                         [&](const std::string& name) { return each.is_named(name); });
+    };
+    if (std::count_if(stored->begin(), stored->end(), matches) > 1)
+      return incompatible(table_, path,
+                          "its old and its new name are two stored fields, because it was once "
+                          "deployed without the rename. Rename the old field to a third name");
+    field->slot = static_cast<size_t>(std::find_if(stored->begin(), stored->end(), matches) -
+                                      stored->begin());
+    const bool is_added = field->slot == stored->size();
+    if (is_added && !is_new && !field->fallback)
+      return incompatible(table_, path,
+                          "it is new, so existing rows need a default for it. Give it one, or "
+                          "declare its old name if it was renamed");
+    if (is_added) stored->push_back({field->name, {}, outline_of(field->type)});
+    Field& known = (*stored)[field->slot];
+    for (const std::string& name : names)
+      if (!known.is_named(name)) known.other_names.push_back(name);
+    RCS_TRY(bind_type(&known.type, &field->type, path, is_added));
+    if (!known.fallback && field->fallback) {
+      Out out(&known.fallback.emplace());
+      to_stored(field->type, *field->fallback, {}, &out);
+    }
+    return Status::ok();
+  }
+
+  const std::string& table_;
+};
+
+// List items have no identity. A new item continues an old one that looks the same to this code,
+// or else the one at its place if the length is unchanged.
+std::vector<std::string_view> match_items(const Type& item,
+                                          const std::vector<std::string_view>& values,
+                                          std::vector<std::string_view> old) {
+  std::multimap<std::string, size_t, std::less<>> by_value;
+  for (size_t i = 0; i < old.size(); ++i) {
+    std::string seen;
+    Out out(&seen);
+    from_stored(item, old[i], &out);
+    by_value.emplace(std::move(seen), i);
+  }
+  std::vector<std::string_view> matched(values.size());
+  for (size_t i = 0; i < values.size(); ++i) {
+    const auto same = by_value.lower_bound(values[i]);
+    if (same == by_value.end() || same->first != values[i]) continue;
+    matched[i] = std::exchange(old[same->second], {});
+    by_value.erase(same);
+  }
+  for (size_t i = 0; i < values.size() && values.size() == old.size(); ++i)
+    if (matched[i].empty()) matched[i] = old[i];
+  return matched;
+}
+
+}  // namespace
+
+Result<std::string> bind(std::string_view schema, Definition* code) {
+  RCS_ASSIGN(stored, parse_schema(schema));
+  for (Table& table : code->tables) {
+    auto known = std::find_if(stored.begin(), stored.end(),
+                              [&](const Table& each) { return each.name == table.name; });
+    const bool is_new = known == stored.end();
+    if (is_new) known = stored.insert(known, {table.name, table.key, outline_of(table.row)});
+    if (text_of(known->key) != text_of(table.key))
+      return incompatible(table.name, {},
+                          "its key is " + text_of(known->key) + ", and cannot become " +
+                              text_of(table.key) + ". Add a table of another name instead");
+    RCS_TRY(TableBinder(table.name).bind_type(&known->row, &table.row, {}, is_new));
+    table.space = static_cast<store::Space>(static_cast<uint16_t>(store::Space::first_table) +
+                                            (known - stored.begin()));
+  }
+  std::string text;
+  for (const Table& table : stored)
+    text += "table " + table.name + ": " + text_of(table.key) + " -> " +
+            text_of(table.row, Detail::stored) + "\n";
+  RCS_TRY(parse_schema(text).status());  // the number of tables is limited
+  return text;
+}
+
+void from_stored(const Type& type, std::string_view stored, Out* out) {
+  if (!type.has_records || stored == kNil) return void(out->raw(stored));
+  if (type.kind == Type::Kind::optional) return from_stored(type.parts[0], stored, out);
+  In in(stored);
+  if (type.kind == Type::Kind::record) {
+    const std::vector<std::string_view> slots = in.values(in.array());
+    out->map(type.fields.size());
+    for (const Field& field : type.fields)
+      from_stored(field.type,
+                  field.slot < slots.size() ? slots[field.slot] : type.slot_defaults[field.slot],
+                  &out->text(field.name));
+    return;
+  }
+  const bool is_list = type.kind == Type::Kind::list;
+  const uint32_t count = is_list ? in.array() : in.map();
+  is_list ? out->array(count) : out->map(count);
+  for (uint32_t i = 0; i < count; ++i)
+    for (const Type& part : type.parts) from_stored(part, in.value(), out);
+}
+
+void to_stored(const Type& type, std::string_view value, std::string_view replaced, Out* out) {
+  if (!type.has_records || value == kNil) return void(out->raw(value));
+  if (!type.has_unknown || replaced == kNil) replaced = {};
+  if (type.kind == Type::Kind::optional) return to_stored(type.parts[0], value, replaced, out);
+  In in(value), before(replaced);  // an empty `before` reads as zero items
+  if (type.kind == Type::Kind::record) {
+    std::vector<std::string_view> slots = before.values(before.array());
+    for (size_t slot = slots.size(); slot < type.slot_defaults.size(); ++slot)
+      slots.emplace_back(type.slot_defaults[slot]);
+    const std::vector<std::string_view> pairs = in.values(size_t{2} * in.map());
+    std::vector<const Field*> fields(slots.size());
+    for (const Field& field : type.fields) fields[field.slot] = &field;
+    out->array(slots.size());
+    for (size_t slot = 0; slot < slots.size(); ++slot) {
+      const Field* field = fields[slot];
+      if (field == nullptr)
+        out->raw(slots[slot]);
+      else
+        to_stored(field->type, pairs[2 * static_cast<size_t>(field - type.fields.data()) + 1],
+                  slots[slot], out);
+    }
+  } else if (type.kind == Type::Kind::list) {
+    const std::vector<std::string_view> items = in.values(in.array());
+    const auto old = match_items(type.parts[0], items, before.values(before.array()));
+    out->array(items.size());
+    for (size_t i = 0; i < items.size(); ++i) to_stored(type.parts[0], items[i], old[i], out);
+  } else {
+    std::map<std::string_view, std::string_view> old;
+    for (uint32_t n = before.map(); n > 0; --n) {
+      const std::string_view key = before.value();
+      old[key] = before.value();
+    }
+    const uint32_t count = in.map();
+    out->map(count);
+    for (uint32_t i = 0; i < count; ++i) {
+      const std::string_view key = in.value();
+      to_stored(type.parts[1], in.value(), old[key], &out->raw(key));
+    }
+  }
+}
+
+}  // namespace raftcs::tables

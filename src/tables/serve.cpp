@@ -1,0 +1,64 @@
+// serve.cpp: see serve.hpp.
+#include "tables/serve.hpp"
+
+#include <fcntl.h>
+
+#include "sys/clock.hpp"
+#include "tables/runtime.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+constexpr uint32_t kDefaultTimeoutMs = 2000;
+
+Status link_closed() { return {RAFTCS_ERR_CLOSED, "the node has closed the worker's connection"}; }
+
+Status serve_batches(Link& link, Runtime& runtime, Progress& progress) {
+  std::shared_ptr<store::Memory> memory;
+  for (Bytes message; link.receive(&message);) {
+    if (const int fd = link.take_descriptor(); fd >= 0) memory = store::Memory::open_read_only(fd);
+    Batch batch;
+    if (!decode(message, &batch) || memory == nullptr)
+      return {RAFTCS_ERR_MALFORMED, "the worker has received a malformed batch"};
+    RCS_TRY(memory->map_segments(batch.segments));
+    const Mono until = sys::mono_now() + kBatchSliceNs;
+    const auto may_start = [&](size_t i) {
+      if (i > 0 && sys::mono_now() >= until) return false;
+      progress.fingerprint.store(batch.calls[i].fingerprint, std::memory_order_relaxed);
+      progress.checksum.store(~batch.calls[i].fingerprint, std::memory_order_relaxed);
+      progress.call.store(i + 1, std::memory_order_relaxed);
+      return true;
+    };
+    const Bytes results = encode(runtime.run(batch, {*memory, batch.root}, may_start));
+    progress.call = 0;
+    if (!link.send(results)) break;
+  }
+  return link_closed();
+}
+
+}  // namespace
+
+Status serve(Link& link, std::span<const raftcs_sm_type_t* const> types,
+             const std::string& version) {
+  ::fcntl(link.fd(), F_SETFD, FD_CLOEXEC);  // a method may start other programs
+  Bytes type_id;
+  if (!link.receive(&type_id)) return link_closed();
+  const sys::Descriptor page(link.take_descriptor());
+  RCS_ASSIGN(progress, map_progress(page.get()));
+  const raftcs_table_service_t* service = nullptr;
+  for (const raftcs_sm_type_t* type : types)
+    if (type_id.view() == type->id) service = service_of(*type);
+  Hello hello{kWorkerProtocol, {}, version};
+  hello.error = service != nullptr ? check_service(*service).text()
+                                   : "it has no table service of type '" + type_id.str() + "'";
+  if (service == nullptr || !hello.error.empty()) {
+    link.send(encode(hello));
+    return {RAFTCS_ERR_PLUGIN_ABI, hello.error};
+  }
+  hello.definition = definition_text(*service);
+  hello.timeout_ms = service->timeout_ms != 0 ? service->timeout_ms : kDefaultTimeoutMs;
+  Runtime runtime(type_id.str(), *service);
+  return link.send(encode(hello)) ? serve_batches(link, runtime, *progress) : link_closed();
+}
+
+}  // namespace raftcs::tables

@@ -1,0 +1,23 @@
+// serve.hpp: the main loop of a worker, in its own process or on a thread of the node.
+//
+// The node sends the type id with the progress page, and the worker replies with a Hello. Then the
+// node sends batches, each with the tables' memory if that is new, and the worker sends results.
+#pragma once
+
+#include <span>
+#include <string>
+
+#include "raftcs_plugin.h"
+#include "tables/link.hpp"
+
+namespace raftcs::tables {
+
+// The address that tells a plugin's process to be a worker, and the descriptor that it then has.
+constexpr std::string_view kWorkerAddress = "tables:4";
+constexpr int kWorkerDescriptor = 4;
+
+// Returns when the node closes the link, or on an error.
+Status serve(Link& link, std::span<const raftcs_sm_type_t* const> types,
+             const std::string& version);
+
+}  // namespace raftcs::tables

@@ -1,0 +1,154 @@
+// tasks.cpp: see tasks.hpp.
+#include "tables/tasks.hpp"
+
+#include <algorithm>
+
+#include "raftcs_tables.h"
+
+namespace raftcs::tables {
+namespace {
+
+using store::Space;
+
+constexpr size_t kPlaceBytes = 9;  // a clock and a deadline
+constexpr int64_t kRetryFirstMs = 1000, kRetryMaxMs = 60'000;
+
+std::string count_key(Space space) { return store::key_in(Space::counts, store::key_in(space)); }
+
+std::string due_prefix(int32_t clock) {
+  return store::key_in(Space::due) + static_cast<char>(clock);
+}
+
+int64_t deadline_in(std::string_view due_key) {
+  return static_cast<int64_t>(store::number_in(due_key.substr(store::kSpaceBytes + 1, 8)));
+}
+
+Task task_of(std::string_view id) {
+  Task task{static_cast<store::TaskKind>(id[0])};
+  const size_t session_bytes = task.kind == store::TaskKind::timer ? 0 : 8;
+  task.session = store::number_in(id.substr(1, session_bytes));
+  task.name = id.substr(1 + session_bytes);
+  return task;
+}
+
+template <class Wanted>
+void collect_keys(const store::Tree& tables, std::string from, size_t count_max,
+                  const Wanted& is_wanted, std::vector<std::string>* keys) {
+  for (size_t n = 0; n < count_max; ++n) {
+    const std::optional<store::Row> row = tables.first_from(from);
+    if (!row || !is_wanted(row->key)) return;
+    from = keys->emplace_back(row->key) + '\0';
+  }
+}
+
+}  // namespace
+
+std::string Task::id() const {
+  std::string bytes(1, static_cast<char>(kind));
+  if (kind != store::TaskKind::timer) store::append_number(&bytes, session);
+  return bytes + name;
+}
+
+std::string Task::label() const {
+  if (kind == store::TaskKind::timer) return "timer '" + name + "'";
+  return std::string(kind == store::TaskKind::session_start ? "the start" : "the end") +
+         " hook of session " + std::to_string(session);
+}
+
+uint64_t count_rows(const Overlay& tables, Space space) {
+  return store::number_in(tables.get(count_key(space)).value_or(""));
+}
+
+void add_to_count(Overlay* tables, Space space, int change) {
+  std::string count;
+  store::append_number(&count, count_rows(*tables, space) + static_cast<uint64_t>(change));
+  count.erase(0, count.find_first_not_of('\0'));
+  tables->set(count_key(space), count);
+}
+
+void schedule(Overlay* tables, const Task& task, int32_t clock, int64_t deadline_ms) {
+  unschedule(tables, task);
+  std::string place(1, static_cast<char>(clock));
+  store::append_number(&place, static_cast<uint64_t>(std::max<int64_t>(deadline_ms, 0)));
+  tables->set(store::key_in(Space::due, place + task.id()), "");
+  if (task.attempts != 0) store::append_number(&place, task.attempts);
+  tables->set(store::key_in(Space::tasks, task.id()), place);
+  add_to_count(tables, Space::tasks, 1);
+}
+
+bool unschedule(Overlay* tables, const Task& task) {
+  const std::string key = store::key_in(Space::tasks, task.id());
+  const std::string place(tables->get(key).value_or(""));
+  if (place.empty()) return false;
+  tables->set(store::key_in(Space::due, place.substr(0, kPlaceBytes) + task.id()), std::nullopt);
+  tables->set(key, std::nullopt);
+  if (place.size() > kPlaceBytes)
+    tables->set(store::key_in(Space::failures, task.id()), std::nullopt);
+  add_to_count(tables, Space::tasks, -1);
+  return true;
+}
+
+std::optional<Task> take_task(Overlay* tables, std::string_view key) {
+  const Overlay::Value value = tables->get(key);
+  if (!value) return std::nullopt;
+  if (key.starts_with(store::key_in(Space::hooks))) {
+    Task task{static_cast<store::TaskKind>(key.back()), std::string(*value),
+              store::number_in(key.substr(store::kSpaceBytes + 8, 8))};
+    tables->set(key, std::nullopt);
+    // A session whose start hook never succeeded gets no end hook.
+    const Task start{store::TaskKind::session_start, task.name, task.session};
+    if (task.kind == store::TaskKind::session_end && unschedule(tables, start)) return std::nullopt;
+    return task;
+  }
+  Task task = task_of(key.substr(store::kSpaceBytes + kPlaceBytes));
+  const Overlay::Value place = tables->get(store::key_in(Space::tasks, task.id()));
+  if (place) task.attempts = store::number_in(place->substr(kPlaceBytes));
+  unschedule(tables, task);
+  return task;
+}
+
+void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64_t cluster_ms) {
+  const int64_t wait_ms = kRetryFirstMs << std::min<uint64_t>(task.attempts++, 10);
+  schedule(tables, task, RAFTCS_TIMER_AFTER, cluster_ms + std::min(wait_ms, kRetryMaxMs));
+  tables->set(store::key_in(Space::failures, task.id()), reason);
+}
+
+std::vector<std::string> hooks_after(const store::Tree& tables, const std::string& key,
+                                     size_t count_max) {
+  const std::string space = store::key_in(Space::hooks);
+  std::vector<std::string> keys;
+  collect_keys(
+      tables, key.empty() ? space : key + '\0', count_max,
+      [&](std::string_view each) { return each.starts_with(space); }, &keys);
+  return keys;
+}
+
+std::vector<std::string> due_tasks(const store::Tree& tables, Clocks now, size_t count_max) {
+  std::vector<std::string> keys;
+  for (const int32_t clock : {RAFTCS_TIMER_AFTER, RAFTCS_TIMER_AT}) {
+    const std::string prefix = due_prefix(clock);
+    const int64_t now_ms = clock == RAFTCS_TIMER_AT ? now.wall_ms : now.cluster_ms;
+    const auto is_due = [&](std::string_view key) {
+      return key.starts_with(prefix) && deadline_in(key) <= now_ms;
+    };
+    collect_keys(tables, prefix, count_max, is_due, &keys);
+  }
+  return keys;
+}
+
+std::optional<int64_t> next_deadline_ms(const store::Tree& tables, int32_t clock) {
+  const std::string prefix = due_prefix(clock);
+  const std::optional<store::Row> row = tables.first_from(prefix);
+  if (!row || !row->key.starts_with(prefix)) return std::nullopt;
+  return deadline_in(row->key);
+}
+
+std::string first_failure(const store::Tree& tables) {
+  const std::string space = store::key_in(Space::failures);
+  const std::optional<store::Row> row = tables.first_from(space);
+  if (!row || !row->key.starts_with(space)) return {};
+  return task_of(row->key.substr(space.size())).label() +
+         " has failed and will be retried: " + std::string(row->value);
+}
+
+}  // namespace raftcs::tables

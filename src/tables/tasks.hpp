@@ -1,0 +1,48 @@
+// tasks.hpp: timers and session hooks, which are rows of a service's store (store/layout.hpp).
+//
+// The transaction that runs a task deletes its rows. If it fails, it makes the task due again
+// later instead.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "store/layout.hpp"
+#include "tables/overlay.hpp"
+
+namespace raftcs::tables {
+
+struct Clocks {
+  int64_t cluster_ms = 0, wall_ms = 0;
+};
+
+struct Task {
+  store::TaskKind kind = store::TaskKind::timer;
+  std::string name{};    // of a timer, or of the key that opened the session
+  uint64_t session = 0;  // of a hook
+  uint64_t attempts = 0;
+
+  std::string id() const;
+  std::string label() const;  // for messages
+};
+
+// The rows of a space. Its count is a row too.
+uint64_t count_rows(const Overlay& tables, store::Space space);
+void add_to_count(Overlay* tables, store::Space space, int change);
+
+// For the worker.
+void schedule(Overlay* tables, const Task& task, int32_t clock, int64_t deadline_ms);
+bool unschedule(Overlay* tables, const Task& task);  // false: it was not scheduled
+// Deletes the task with this key in `hooks` or `due`. Nothing: an earlier transaction did.
+std::optional<Task> take_task(Overlay* tables, std::string_view key);
+void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64_t cluster_ms);
+
+// For the node.
+std::vector<std::string> hooks_after(const store::Tree& tables, const std::string& key,
+                                     size_t count_max);
+std::vector<std::string> due_tasks(const store::Tree& tables, Clocks now, size_t count_max);
+std::optional<int64_t> next_deadline_ms(const store::Tree& tables, int32_t clock);
+std::string first_failure(const store::Tree& tables);  // empty: no task is failing
+
+}  // namespace raftcs::tables

@@ -1,0 +1,67 @@
+// transaction.hpp: one run of a method, and the functions of raftcs_txn_t that it calls.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tables/batch.hpp"
+#include "tables/definition.hpp"
+#include "tables/overlay.hpp"
+
+namespace raftcs::tables {
+
+class Transaction {
+ public:
+  // Requires: `definition` is bound.
+  Transaction(const Definition& definition, const Method& method, const Batch& batch,
+              Overlay& tables)
+      : definition_(definition), method_(method), batch_(batch), tables_(tables) {}
+
+  // `txn` has the arguments and the context. Unless the result is a plain reply, the caller must
+  // roll the overlay back.
+  CallResult run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs_txn_t*));
+
+ private:
+  template <auto kFunction, class... Arguments>
+  static raftcs_status_t forward(raftcs_txn_t* txn, Arguments... arguments) noexcept;
+
+  Status get(uint32_t table, const void* key, size_t key_len, raftcs_packed_t* out_row);
+  Status put(uint32_t table, const void* key, size_t key_len, const void* row, size_t row_len);
+  Status erase(uint32_t table, const void* key, size_t key_len);
+  Status count(uint32_t table, uint64_t* out_count);
+  Status scan(uint32_t table, const raftcs_range_t* range, const void* after, size_t after_len,
+              raftcs_packed_t* out_key, raftcs_packed_t* out_row);
+  Status set_timer(const char* name, size_t name_len, int32_t clock, int64_t ms);
+  Status cancel_timer(const char* name, size_t name_len);
+  Status push(uint64_t session, const void* data, size_t len);
+  Status reply(const void* value, size_t len);
+  Status refuse(int32_t code, const char* text, size_t text_len);
+  Status fail(const char* reason, size_t reason_len);
+
+  Result<const Table*> table_at(uint32_t index) const;
+  Status check_writable() const;
+  Status check_size() const;
+  void give_row(const Table& table, std::string_view stored, raftcs_packed_t* out_row);
+
+  const Definition& definition_;
+  const Method& method_;
+  const Batch& batch_;
+  Overlay& tables_;
+
+  std::string key_, row_;  // lent to the method
+  // Deleted rows that may have fields which this code does not know, for a put of the same key.
+  std::map<std::string, std::string> erased_;
+  std::string reply_{kNil};
+  bool has_replied_ = false;
+  int32_t app_code_ = 0;
+  std::vector<rsm::Answers::Push> pushes_;
+  uint64_t push_bytes_ = 0;
+  std::string failure_;  // the first one
+};
+
+// Valid UTF-8 of bounded size.
+std::string message_of(std::string_view text, size_t bytes_max);
+CallResult failed_call(std::string_view reason);
+
+}  // namespace raftcs::tables

@@ -1,0 +1,185 @@
+// type.cpp: see type.hpp. The rules are those of docs/extend/calling-convention.md.
+#include "tables/type.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+namespace raftcs::tables {
+namespace {
+
+Status mismatch(const Type& type) {
+  return {RAFTCS_ERR_INVALID_ARGUMENT,
+          std::string("expected ") + (type.kind == Type::Kind::real   ? "a finite "
+                                      : type.kind == Type::Kind::text ? "a UTF-8 "
+                                                                      : "") +
+              text_of(type)};
+}
+
+bool canonical_integer(const Type& type, In& in, Out* out) {
+  if (!in->next_is_signed() && !in->next_is_float()) {
+    const uint64_t number = in->read_uint("", type.max);
+    return out->natural(number), !in.failed();
+  }
+  int64_t number = 0;
+  if (in->next_is_float()) {
+    const double real = in->read_float("");
+    if (!(std::fabs(real) <= 0x1p53) || real != std::trunc(real)) return false;
+    number = static_cast<int64_t>(real);
+  } else {
+    number = in->read_int("", INT64_MIN, INT64_MAX);
+  }
+  out->integer(number);
+  return number >= type.min && (number < 0 || static_cast<uint64_t>(number) <= type.max);
+}
+
+bool canonical_real(In& in, Out* out) {
+  const double real = in->next_is_float() ? in->read_float("")
+                      : in->next_is_signed()
+                          ? static_cast<double>(in->read_int("", INT64_MIN, INT64_MAX))
+                          : static_cast<double>(in->read_uint("", UINT64_MAX));
+  return out->real(real), std::isfinite(real);
+}
+
+Status canonical_record(const Type& type, In& in, Out* out) {
+  std::vector<std::string_view> given(type.fields.size());
+  for (uint32_t n = in.map(); n > 0 && !in.failed(); --n) {
+    const std::string_view name = in.text();
+    const auto field = std::find_if(type.fields.begin(), type.fields.end(),
+                                    [&](const Field& each) { return each.is_named(name); });
+    if (field == type.fields.end()) return mismatch(type);
+    given[static_cast<size_t>(field - type.fields.begin())] = in.value();
+  }
+  if (in.failed()) return mismatch(type);
+  out->map(given.size());
+  for (size_t i = 0; i < given.size(); ++i) {
+    const Field& field = type.fields[i];
+    In value(!given[i].empty() ? given[i] : field.fallback ? *field.fallback : kNil);
+    const Status status = canonicalize(field.type, &value, &out->text(field.name));
+    if (!status.is_ok()) return status.with_context("field '" + field.name + "'");
+  }
+  return Status::ok();
+}
+
+}  // namespace
+
+Type::Type() : Type(Kind::nil, "nil") {}
+Type::Type(Kind its_kind, std::string_view its_name, int64_t lowest, uint64_t highest)
+    : kind(its_kind), name(its_name), min(lowest), max(highest) {}
+
+bool Field::is_named(std::string_view wanted) const {
+  return name == wanted ||
+         std::find(other_names.begin(), other_names.end(), wanted) != other_names.end();
+}
+
+std::string text_of(const std::vector<Field>& fields, Detail detail) {
+  std::string text;
+  for (const Field& field : fields) {
+    text += (text.empty() ? "" : ", ") + field.name;
+    if (detail == Detail::stored)
+      for (const std::string& other : field.other_names) text += " was " + other;
+    text += ": " + text_of(field.type, detail);
+    if (detail != Detail::stored || !field.fallback) continue;
+    text += " = #";
+    for (const char byte : *field.fallback)
+      for (const int shift : {4, 0}) text += "0123456789abcdef"[byte >> shift & 15];
+  }
+  return text;
+}
+
+std::string text_of(const Type& type, Detail detail) {
+  if (type.kind == Type::Kind::record) return "{" + text_of(type.fields, detail) + "}";
+  std::string parts;
+  for (const Type& part : type.parts) parts += (parts.empty() ? "" : ", ") + text_of(part, detail);
+  if (type.kind == Type::Kind::tuple) return "(" + parts + ")";
+  return std::string(type.name) + (parts.empty() ? "" : "[" + parts + "]");
+}
+
+void describe(const std::vector<Field>& fields, Out* out) {
+  out->array(fields.size());
+  for (const Field& field : fields) {
+    const bool has_default = field.fallback && *field.fallback != kNil;
+    describe(field.type, &out->map(has_default ? 3 : 2).text("name").text(field.name).text("type"));
+    if (has_default) out->text("default").raw(*field.fallback);
+  }
+}
+
+void describe(const Type& type, Out* out) {
+  if (type.kind == Type::Kind::record) return describe(type.fields, &out->array(2).text("record"));
+  if (!type.parts.empty()) out->array(1 + type.parts.size());
+  out->text(type.name);
+  for (const Type& part : type.parts) describe(part, out);
+}
+
+Status canonicalize(const Type& type, In* from, Out* out) {
+  In& in = *from;
+  bool is_valid = true;
+  switch (type.kind) {
+    case Type::Kind::nil:
+      is_valid = in->take_nil();
+      out->raw(kNil);
+      break;
+    case Type::Kind::boolean:
+      out->boolean(in->read_bool(""));
+      break;
+    case Type::Kind::integer:
+      is_valid = canonical_integer(type, in, out);
+      break;
+    case Type::Kind::real:
+      is_valid = canonical_real(in, out);
+      break;
+    case Type::Kind::text: {
+      const std::string_view text = in.text();
+      is_valid = is_utf8(text);
+      out->text(text);
+      break;
+    }
+    case Type::Kind::bytes:
+      out->bytes(in.text());
+      break;
+    case Type::Kind::optional:
+      if (!in->take_nil()) return canonicalize(type.parts[0], from, out);
+      out->raw(kNil);
+      break;
+    case Type::Kind::list:
+    case Type::Kind::map: {
+      const bool is_list = type.kind == Type::Kind::list;
+      const uint32_t count = is_list ? in.array() : in.map();
+      is_list ? out->array(count) : out->map(count);
+      for (uint32_t i = 0; i < count; ++i)
+        for (const Type& part : type.parts) RCS_TRY(canonicalize(part, from, out));
+      break;
+    }
+    case Type::Kind::record:
+      return canonical_record(type, in, out);
+    case Type::Kind::tuple:
+      is_valid = false;  // keys.cpp takes tuples apart
+      break;
+  }
+  return is_valid && !in.failed() ? Status::ok() : mismatch(type);
+}
+
+Status canonicalize(const Type& type, std::string_view value, std::string* to) {
+  In in(value);
+  Out out(to);
+  RCS_TRY(canonicalize(type, &in, &out));
+  return in->at_end() ? Status::ok() : mismatch(type);
+}
+
+bool is_utf8(std::string_view text) {
+  for (size_t at = 0; at < text.size();) {
+    const auto first = static_cast<uint8_t>(text[at++]);
+    if (first < 0x80) continue;
+    const size_t more = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1;
+    if (first < 0xc2 || first > 0xf4 || more > text.size() - at) return false;
+    uint32_t code = first & (0x3fu >> more);
+    for (const size_t end = at + more; at < end; ++at) {
+      if ((text[at] & 0xc0) != 0x80) return false;
+      code = code << 6 | (text[at] & 0x3f);
+    }
+    constexpr uint32_t kLowest[] = {0, 0x80, 0x800, 0x10000};
+    if (code < kLowest[more] || code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) return false;
+  }
+  return true;
+}
+
+}  // namespace raftcs::tables

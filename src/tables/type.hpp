@@ -1,0 +1,72 @@
+// type.hpp: the types of keys, rows, arguments and results, and the check of a value against one.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.hpp"
+#include "tables/packing.hpp"
+
+namespace raftcs::tables {
+
+struct Field;
+
+struct Type {
+  enum class Kind : uint8_t {
+    nil,
+    boolean,
+    integer,
+    real,
+    text,
+    bytes,
+    list,
+    map,
+    optional,
+    record,
+    tuple  // of a key only
+  };
+  Type();
+  Type(Kind its_kind, std::string_view its_name, int64_t lowest = 0, uint64_t highest = 0);
+
+  Kind kind;
+  std::string_view name;  // as it is declared, without its parts
+  int64_t min;            // of an integer
+  uint64_t max;
+  std::vector<Type> parts;    // a list's item; a map's key and value; a tuple's elements
+  std::vector<Field> fields;  // of a record
+
+  // Set by bind() in schema.hpp.
+  std::vector<std::string> slot_defaults;  // of a record: one for each stored field
+  bool has_records = false;                  // here or below: the stored form differs
+  bool has_unknown = false;                  // here or below: stored fields that the code lacks
+};
+
+struct Field {  // also an argument
+  std::string name;
+  std::vector<std::string> other_names{};
+  Type type{};
+  std::optional<std::string> fallback{};  // its default value
+  size_t slot = 0;                        // its place in the stored record; set by bind()
+
+  bool is_named(std::string_view wanted) const;
+};
+
+// As in a signature. A stored schema also has the other names and the defaults.
+enum class Detail : uint8_t { signature, stored };
+std::string text_of(const Type& type, Detail detail = Detail::signature);
+std::string text_of(const std::vector<Field>& fields, Detail detail = Detail::signature);
+// As in the reply to `$methods`.
+void describe(const Type& type, Out* out);
+void describe(const std::vector<Field>& fields, Out* out);
+
+// Reads one value, and writes it in its canonical form: shortest, and with every field of a record
+// in declared order. An error names the field at fault.
+Status canonicalize(const Type& type, In* in, Out* out);
+Status canonicalize(const Type& type, std::string_view value, std::string* out);
+
+bool is_utf8(std::string_view text);
+
+}  // namespace raftcs::tables

@@ -1,0 +1,29 @@
+// worker.cpp: see worker.hpp.
+#include "tables/worker.hpp"
+
+namespace raftcs::tables {
+
+std::optional<BatchResult> WorkerSlot::run(const BatchJob& job) {
+  if (job.code != code_) worker_.reset();
+  code_ = job.code;
+  if (code_ == nullptr) return std::nullopt;
+  BatchResult result;
+  if (worker_ == nullptr) {
+    Result<std::unique_ptr<Worker>> started = code_->start_worker();
+    if (started)
+      worker_ = std::move(*started);
+    else
+      result = {{}, BatchResult::Loss::no_start, started.status().text()};
+  }
+  if (job.batch.calls.empty()) return std::nullopt;
+  if (worker_ != nullptr) result = worker_->run(job.batch, job.tables);
+  if (result.loss != BatchResult::Loss::none) worker_.reset();
+  return result;
+}
+
+Bytes failure_after(const BatchResult& lost, uint8_t* crashes) {
+  if (lost.loss == BatchResult::Loss::crash && ++*crashes < 2) return {};
+  return Bytes::copy(lost.reason);
+}
+
+}  // namespace raftcs::tables

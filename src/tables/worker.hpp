@@ -1,0 +1,65 @@
+// worker.hpp: loaded code and its workers, as the node sees them.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "store/store.hpp"
+#include "tables/batch.hpp"
+#include "tables/definition.hpp"
+
+namespace raftcs::tables {
+
+using Pinned = std::shared_ptr<const store::Version>;
+
+// The results of the first calls of a batch, or why the worker was lost with all of them.
+struct BatchResult {
+  enum class Loss : uint8_t { none, crash, timeout, no_start };
+  std::vector<CallResult> results{};
+  Loss loss = Loss::none;
+  std::string reason{};
+  std::optional<size_t> culprit{};  // the call that was running
+};
+
+class Worker {
+ public:
+  virtual ~Worker() = default;  // kills a process; abandons a thread
+  // Returns within the deadline of one call. After a loss the worker is of no further use.
+  virtual BatchResult run(const Batch& batch, const Pinned& tables) = 0;
+};
+
+// One version of a service's code.
+class Code {
+ public:
+  virtual ~Code() = default;
+  virtual Result<std::unique_ptr<Worker>> start_worker() = 0;  // [any thread]
+
+  Definition definition;  // not bound
+  std::string label;      // its file and version, for messages
+};
+
+struct BatchJob {
+  enum class Role : uint8_t { commands, queries };
+  Role role = Role::commands;
+  std::shared_ptr<Code> code;
+  Pinned tables{};
+  Batch batch{};  // without calls, it only replaces the worker, and has no result
+};
+
+// Keeps one worker of the latest code, for one role.
+class WorkerSlot {
+ public:
+  std::optional<BatchResult> run(const BatchJob& job);
+
+ private:
+  std::shared_ptr<Code> code_;
+  std::unique_ptr<Worker> worker_;
+};
+
+// What a worker's loss means for the call that was running: nothing, or why the call fails. A crash
+// may be the fault of an earlier call, so the call gets a second try in a batch of its own.
+Bytes failure_after(const BatchResult& lost, uint8_t* crashes);
+
+}  // namespace raftcs::tables

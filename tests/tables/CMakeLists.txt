@@ -1,0 +1,26 @@
+# Table services on real nodes: the same bank in C++ and Python, and a plugin in plain C.
+if(NOT TARGET raftcs-server OR NOT TARGET kv OR RAFTCS_SANITIZE)  # Python loads the library
+  return()
+endif()
+find_package(Python3 COMPONENTS Interpreter REQUIRED)
+link_libraries(rcs_flags)
+foreach(version 1 2)
+  raftcs_add_plugin(tables_bank_${version} bank.cpp)
+  target_compile_definitions(tables_bank_${version} PRIVATE BANK_VERSION=${version})
+  rcs_compile_quickly(tables_bank_${version})
+endforeach()
+raftcs_add_plugin(tables_tally ${PROJECT_SOURCE_DIR}/examples/tally.c)
+add_executable(tables_node node.c)
+target_link_libraries(tables_node PRIVATE raftcs ${CMAKE_DL_LIBS})
+
+function(rcs_tables_test name)  # [ARGUMENT]
+  string(JOIN _ test tables ${name} ${ARGN})
+  add_test(NAME ${test} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${ARGN})
+  set_tests_properties(${test} PROPERTIES TIMEOUT 300 COST 100 LABELS process ENVIRONMENT
+    "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};PYTHONDONTWRITEBYTECODE=;PYTHONPYCACHEPREFIX=${CMAKE_CURRENT_BINARY_DIR}/pycache")
+endfunction()
+rcs_tables_test(bank cpp)
+rcs_tables_test(bank python)
+rcs_tables_test(methods)
+rcs_tables_test(operation)
+rcs_tables_test(released)

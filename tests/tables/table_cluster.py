@@ -1,0 +1,76 @@
+"""Clusters for the tests of table services. Import this before raftcs: it selects the library."""
+import os
+import sys
+import textwrap
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+sys.path[1:1] = [str(ROOT / 'bindings/python'), str(ROOT / 'tests/process')]
+import support  # noqa: E402  (needs the path above)
+from members import Members  # noqa: E402
+
+BUILD = Path(support.BUILD)
+BUILT = BUILD / 'tests/tables'
+os.environ.update(PYTHONPATH=str(ROOT / 'bindings/python'),
+                  RAFTCS_LIBRARY=str(BUILD / 'libraftcs.so'),
+                  PATH=f'{BUILD}/bin:{Path(sys.executable).parent}:{os.environ["PATH"]}')
+os.environ.pop('RAFTCS_ENDPOINTS', None)
+import raftcs  # noqa: E402
+
+
+def program(source):
+    """A plugin from the source of a class named Service."""
+    return ('#!/usr/bin/env python3\nimport os, time\nfrom dataclasses import dataclass\n'
+            f'import raftcs\n{textwrap.dedent(source)}\nraftcs.serve(Service)\n').encode()
+
+
+class TableCluster(Members):
+    """Default settings, and a plugins directory for each node."""
+
+    def __init__(self, count, settings=()):
+        super().__init__(count)
+        self.settings = list(settings)
+        self.embedded = {}  # node: the command line of a program that is that node
+        self.clients = []
+
+    def __exit__(self, failure=None, *_):
+        for client in self.clients:
+            client.close(keep_session=True)
+        for node, server in self.servers.items() if failure else ():
+            print(f'--- node {node}', *server.text().splitlines()[-15:], sep='\n', file=sys.stderr)
+        super().__exit__()
+
+    def folder_of(self, node):
+        folder = Path(self.folder, f'plugins-{node}')
+        if not folder.exists():
+            support.plugins_only(folder)
+        return folder
+
+    def install(self, node, name, content, in_place=False):
+        path = self.folder_of(node) / (name if in_place else 'incoming')
+        path.write_bytes(content)
+        path.chmod(0o755)
+        path.rename(path.with_name(name))
+
+    def server(self, node, *more):
+        self.plugins = self.folder_of(node)
+        server = super().server(node, *more)
+        if node in self.embedded:
+            own = {'id': node, 'data': self.data(node), 'client_listen': self.client[node],
+                   'peer_listen': self.peer[node], 'plugins': self.plugins,
+                   **dict(zip(more[::2], more[1::2]))}
+            server.arguments = [*support.WITH_US, *map(str, self.embedded[node]), *self.settings,
+                                *(f'server.{key.lstrip("-")}={text}' for key, text in own.items())]
+        return server
+
+    def connect(self, node=None, **settings):
+        """With `node`, its queries stay there."""
+        settings = {'client.endpoints': self.endpoints(), 'client.request.timeout_ms': 90_000,
+                    **({'client.reads_from': self.client[node]} if node else {}), **settings}
+        self.clients.append(raftcs.Client(settings))
+        return self.clients[-1]
+
+    def fault(self, node, service):
+        services = self.status(node).get('services', [])
+        return next((each.get('fault') for each in services if each['name'] == service), None)

@@ -1,0 +1,172 @@
+"""test_bank.py LANGUAGE: a bank under load through faults, deployments, a new member and a restore.
+
+Money is conserved, and every acknowledged transfer is there once, with the id that its caller got.
+"""
+import random
+import sys
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from table_cluster import BUILT, HERE, TableCluster, raftcs, support
+
+from raftcs.msgpack import pack, unpack
+
+LANGUAGE = sys.argv.pop(1)
+ACCOUNTS = 'abcde'
+TOTAL = 1000 * len(ACCOUNTS)
+SUFFIX = '.so' if LANGUAGE == 'cpp' else '.run'
+
+
+def code(version):
+    if LANGUAGE == 'cpp':
+        return (BUILT / f'tables_bank_{version}.so').read_bytes()
+    lines = (HERE / 'bank.py').read_text().splitlines(keepends=True)
+    return ''.join(each for each in lines if f'# version {3 - version}' not in each).encode()
+
+
+def call(client, method, *arguments, **options):
+    """Without the description, which changes with the deployments."""
+    send = client.submit if method in ('open', 'transfer', 'misbehave', 'remind') else client.query
+    reply = send('bank', pack([method, *arguments]), **options)
+    if reply.app_code != 0:
+        raise raftcs.Refused(reply.app_code, reply.data.decode())
+    return unpack(reply.data)
+
+
+class Bank(unittest.TestCase):
+    def test_plugin(self):
+        self.run_bank(is_embedded=False)
+
+    def test_embedded(self):
+        self.run_bank(is_embedded=True)
+
+    def run_bank(self, is_embedded):
+        self.is_embedded = is_embedded
+        self.acknowledged = {}
+        self.stop = threading.Event()
+        with TableCluster(5) as self.cluster, ThreadPoolExecutor() as pool:
+            for node in range(1, 6):
+                self.install(node, 1)
+            self.cluster.found((1, 2, 3))
+            self.client = self.cluster.connect()
+            for name in ACCOUNTS:
+                call(self.client, 'open', name, 1000)
+            self.loads = [pool.submit(self.load, self.cluster.connect(), seed) for seed in range(3)]
+            try:
+                self.misbehave()
+                self.kill_the_leader()
+                self.deploy(2)
+                self.assertEqual(call(self.client, 'account', 'a')['holder'], 'owner of a')
+                credits = self.credits()
+                self.kill_the_leader()
+                self.deploy(1)
+                self.add_a_member()
+                self.deploy(2, in_place=True)
+            finally:
+                self.stop.set()
+            for load in self.loads:
+                load.result()
+            self.assertGreater(self.credits(), credits)
+            self.check_books(self.client)
+            self.cluster.must('status', '--converged', timeout_ms=60_000)
+            self.cluster.must('status', '--check')
+            self.restore()
+
+    def load(self, client, seed):
+        """Any error but the expected ones ends the test."""
+        choose = random.Random(seed)
+        for n in range(sys.maxsize):
+            if self.stop.wait(0.005):
+                return
+            tag, (source, target) = f'{seed}-{n}', choose.sample(ACCOUNTS, 2)
+            try:
+                self.acknowledged[tag] = call(client, 'transfer', source, target,
+                                              choose.randrange(600), tag)
+            except raftcs.Refused as refusal:
+                self.assertEqual(refusal.code, 1)
+            except raftcs.errors.PluginFailed as failure:  # it was resent to the killed node
+                self.assertTrue(self.is_embedded and 'process ended' in str(failure), failure)
+            if n % 10 == 0:
+                self.assertEqual(call(client, 'total', stale=n % 20 == 0), TOTAL)
+
+    def progress(self):
+        goal = len(self.acknowledged) + 30
+        support.wait_until(lambda: len(self.acknowledged) >= goal or
+                           any(each.done() and each.result() for each in self.loads), 'transfers')
+
+    def credits(self):
+        return sum(call(self.client, 'account', name)['credits'] for name in ACCOUNTS)
+
+    def install(self, node, version, in_place=False):
+        if not self.is_embedded:
+            return self.cluster.install(node, 'bank' + SUFFIX, code(version), in_place)
+        path = Path(self.cluster.folder, f'bank-{node}-{version}{SUFFIX}')
+        if not path.exists():
+            path.write_bytes(code(version))
+        self.cluster.embedded[node] = [BUILT / 'tables_node' if LANGUAGE == 'cpp'
+                                       else sys.executable, path]
+
+    def misbehave(self):
+        reasons = {'an exception': 'an exception'}
+        if not self.is_embedded:
+            reasons.update(segfault='signal 11', loop='deadline of 2000 ms')
+        for how, reason in reasons.items():
+            with self.assertRaisesRegex(raftcs.errors.PluginFailed, reason) as caught:
+                call(self.client, 'misbehave', how, name='one key for all')
+            self.assertEqual(caught.exception.outcome, raftcs.NOT_APPLIED)
+            self.progress()
+        with self.assertRaises(raftcs.errors.PluginFailed):
+            call(self.client, 'transfer', 'a', 'nobody', 1, 'lost', name='one key for all')
+        for _ in range(2):
+            made = call(self.client, 'transfer', 'a', 'a', 0, 'keyed', name='one key for all')
+            self.assertEqual(self.acknowledged.setdefault('keyed', made), made)
+
+    def kill_the_leader(self):
+        """A timer that was set before fires under the next leader."""
+        call(self.client, 'remind', 300)
+        leader = self.cluster.servers[self.cluster.leader()]
+        leader.kill()
+        self.assertEqual(unpack(next(self.client.server_requests(60)).data), ['total', TOTAL])
+        self.progress()
+        leader.start()
+
+    def deploy(self, version, in_place=False):
+        cluster = self.cluster
+        for node in random.Random(version).sample(sorted(cluster.in_cluster),
+                                                  len(cluster.in_cluster)):
+            self.install(node, version, in_place)
+            if self.is_embedded:
+                cluster.servers[node].stop()
+                cluster.servers[node] = cluster.server(node).start()
+            local = cluster.connect(node)
+            support.wait_until(lambda: call(local, 'version') == version, f'code on node {node}')
+            self.progress()
+
+    def add_a_member(self):
+        cluster = self.cluster
+        cluster.add_voter(4)
+        cluster.wait('node 4 to lead', lambda: cluster.cli('leader', 'transfer', 4).returncode == 0)
+        self.progress()
+
+    def check_books(self, client):
+        self.assertEqual(call(client, 'total'), TOTAL)
+        found = [(each['tag'], each['id'])
+                 for source in ACCOUNTS for each in call(client, 'transfers', source)]
+        self.assertEqual(sorted(found), sorted(self.acknowledged.items()))
+
+    def restore(self):
+        cluster = self.cluster
+        backup = Path(cluster.folder, 'backup')
+        cluster.must('backup', backup)
+        cluster.servers[5] = cluster.server(5, '--restore', backup).start()
+        cluster.in_cluster = {5}
+        client = cluster.connect()
+        self.acknowledged['restored'] = call(client, 'transfer', 'a', 'a', 0, 'restored')
+        self.assertEqual(call(client, 'transfers', 'a')[0]['tag'], 'restored')
+        self.check_books(client)
+
+
+if __name__ == '__main__':
+    unittest.main()

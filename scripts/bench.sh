@@ -3,6 +3,7 @@
 #
 #   scripts/bench.sh DIR [--rounds N] [--seconds S] [--plots FOLDER] [--without etcd,zookeeper]
 #   scripts/bench.sh sql DIR [--rounds N] [--seconds S]     SQL, beside PostgreSQL and dqlite
+#   scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N]    table services, beside kv
 #
 # DIR must be on a real disk. Takes some 20 minutes, or 15 for SQL; installs what it needs from
 # Debian's packages.
@@ -18,10 +19,14 @@ if [ "${1-}" = sql ]; then
   program=sql.py
   packages=(postgresql postgresql-contrib golang-go golang-github-canonical-go-dqlite-dev
             libdqlite-dev)
+elif [ "${1-}" = tables ]; then
+  shift
+  program=tables.py
+  packages=(python3)
 fi
 dpkg -s "${packages[@]}" >/dev/null 2>&1 ||
   DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "${packages[@]}"
 cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
 cmake --build --preset release --target raftcs raftcs-server raftcs-plugin-host raftcs-bench kv sql \
-  bench_embedded
+  raftcs-cli bench_embedded bench_tables
 exec /usr/bin/python3 "tests/bench/$program" "$@"

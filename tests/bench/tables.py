@@ -1,0 +1,124 @@
+#!/usr/bin/env python3
+"""Table services beside the built-in kv and a deterministic service, and at two sizes.
+
+    scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N]
+
+Three durable nodes with default settings, and one client connection. A row has a key and a value of
+100 bytes. DIR is on a real disk. Ten million rows need 20 GiB of it, and 12 GiB of memory.
+"""
+import argparse
+import json
+import os
+import re
+import shutil
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+os.environ.setdefault('RAFTCS_BUILD_DIR', str(ROOT / 'build/release'))
+sys.path.insert(0, str(ROOT / 'tests/tables'))
+from table_cluster import BUILD, TableCluster, program, support  # noqa: E402
+
+SMALL_ROWS, KEY_BYTES, VALUE_BYTES = 10_000, 12, 100
+WINDOWS = (1, 64, 1024)
+PYTHON = '''
+    @raftcs.service('org.bench.kv')
+    class Service:
+        %s
+
+        @raftcs.command
+        def put(self, ctx: raftcs.Context, key: str, value: str) -> None:
+            self.rows[key] = value
+
+        @raftcs.query
+        def get(self, key: str) -> str:
+            return self.rows[key]
+'''
+SYSTEMS = {
+    'built-in kv': ('kv.so', (BUILD / 'plugins-out/kv.so').read_bytes()),
+    'C++ tables': ('kv.so', (BUILD / 'tests/bench/bench_tables.so').read_bytes()),
+    'Python, deterministic': ('kv.run', program(PYTHON % 'def __init__(self): self.rows = {}')),
+    'Python tables': ('kv.run', program(PYTHON % 'rows = raftcs.Table(str, str)'))}
+BASELINES = {'C++ tables': 'built-in kv', 'Python tables': 'Python, deterministic'}
+
+
+def start(cluster, system):
+    for node in (1, 2, 3):
+        shutil.rmtree(cluster.folder_of(node))
+        Path(cluster.folder, f'plugins-{node}').mkdir()
+        cluster.install(node, *SYSTEMS[system])
+    cluster.found((1, 2, 3))
+
+
+def puts(cluster, rows, seconds, windows):
+    return json.loads(subprocess.check_output([
+        BUILD / 'bin/raftcs-bench', '-e', cluster.endpoints(), '--keys', str(rows),
+        '--value-bytes', str(VALUE_BYTES), '--seconds', str(seconds), '--repeat', '1', '-o', 'json',
+        *(f'put:1:{window}' for window in windows)]))['results']
+
+
+def compare_systems(options):
+    rates = {system: [] for system in SYSTEMS}
+    for _ in range(options.rounds):
+        for system, runs in rates.items():
+            with TableCluster(3) as cluster:
+                start(cluster, system)
+                runs.append([each['per_second']
+                             for each in puts(cluster, SMALL_ROWS, options.seconds, WINDOWS)])
+    medians = {system: list(map(statistics.median, zip(*runs))) for system, runs in rates.items()}
+    print('| service | 1 in flight | 64 | 1,024 |\n|---|---|---|---|')
+    for system, row in medians.items():
+        ratios = ([f' ({rate / base:.2f})' for rate, base in zip(row, medians[BASELINES[system]])]
+                  if system in BASELINES else [''] * len(row))
+        print(f'| {system} |', *(f'{rate:,.0f}{ratio} |' for rate, ratio in zip(row, ratios)))
+
+
+def proportional_bytes(pid):
+    texts = [Path(f'/proc/{each}/smaps_rollup').read_text()
+             for each in (pid, *support.processes_of(pid))]
+    return sum(int(re.search(r'^Pss:\s*(\d+)', text, re.M)[1]) << 10 for text in texts)
+
+
+def measure_size(rows, seconds):
+    with TableCluster(3) as cluster:
+        start(cluster, 'C++ tables')
+        result, = puts(cluster, rows, seconds, [1024])
+        leader = cluster.leader()
+        cluster.must('-e', cluster.client[leader], 'snapshot', timeout_ms=300_000)
+        memory = proportional_bytes(cluster.servers[leader].process.pid)
+        follower = leader % 3 + 1
+        cluster.servers[follower].stop(300)
+        begun = time.monotonic()
+        cluster.servers[follower].start()
+        cluster.connect(follower).service('kv').get('')
+        restart_s = time.monotonic() - begun
+    print(f'| {rows:,} | {result["per_second"]:,.0f} | {result["max_ms"]:.0f} ms | '
+          f'{memory >> 20:,} MiB ({memory / rows / (KEY_BYTES + VALUE_BYTES):.1f}) | '
+          f'{restart_s:.1f} s |', flush=True)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument('folder', metavar='DIR')
+    parser.add_argument('--rounds', type=int, default=3)
+    parser.add_argument('--seconds', type=float, default=3)
+    parser.add_argument('--rows', type=int, default=10_000_000, help='of the large table; 0: none')
+    parser.add_argument('--size-seconds', type=float, default=60)
+    options = parser.parse_args()
+    os.makedirs(options.folder, exist_ok=True)
+    tempfile.tempdir = os.path.abspath(options.folder)
+    if options.rounds:
+        compare_systems(options)
+    if options.rows:
+        print('\n| rows | puts a second | longest call | memory (of the rows\' bytes) | restart |')
+        print('|---|---|---|---|---|')
+        for rows in (SMALL_ROWS, options.rows):
+            measure_size(rows, options.size_seconds)
+
+
+if __name__ == '__main__':
+    main()

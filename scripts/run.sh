@@ -7,11 +7,11 @@
 # processes that takes at least 20,000 keys (names, versions and identifiers found on this
 # machine) through one client session while its leader is killed with SIGKILL; every value
 # read back through another node; a watch that goes on across the change of leader; and the killed
-# node, restarted, in the same state as the others. Finally it compiles examples/word_count.cpp,
-# adds that plugin to the running cluster, counts the words of the documentation and headers through
-# another leader kill, and compares the result with that of standard tools. Touches only its own
-# processes and its own temporary directory. RAFTCS_BUILD names another build directory (default
-# build/release).
+# node, restarted, in the same state as the others. Finally it compiles the table service
+# examples/word_count.cpp, adds it to the running cluster, counts the words of the documentation and
+# headers through another leader kill and a deployment of changed code, and compares the result with
+# that of standard tools. Touches only its own processes and its own temporary directory.
+# RAFTCS_BUILD names another build directory (default build/release).
 set -uo pipefail
 cd "$(dirname "$0")/.."
 . scripts/common.sh
@@ -225,26 +225,42 @@ start_node "$leader"
 raftcs status --converged || fail "the nodes did not reach one state"
 say "equal state hash at equal index on all three"
 
-step "building a plugin, examples/word_count.cpp, and adding it to the running cluster"
-c++ -std=c++20 -O2 -Iinclude -shared -fPIC -fvisibility=hidden -Wl,-z,defs \
-  -o "$work/word_count.so" examples/word_count.cpp || fail "compiling the plugin"
-chmod 755 "$work/word_count.so"  # servers refuse a world-writable plugin
-mv "$work/word_count.so" "$plugins/" || fail "installing the plugin"
+step "building a table service, examples/word_count.cpp, and adding it to the running cluster"
+build_plugin() {
+  c++ -std=c++20 -O1 -Iinclude -shared -fPIC -fvisibility=hidden -Wl,-z,defs -DFOLDS_CASE="$2" \
+    -o "$work/$1" examples/word_count.cpp && chmod 755 "$work/$1"  # never world-writable
+}
+build_plugin second.so true &
+compiler=$!
+build_plugin first.so false && wait $compiler || fail "compiling the plugin"
+mv "$work/first.so" "$plugins/word_count.so" || fail "installing the plugin"
 raftcs service create words org.example.wordcount || fail "service create"
 raftcs service list || fail "service list"
 
-step "counting the words of the documentation and headers; the leader is killed half-way"
+step "counting the words of the documentation and headers, through a leader kill and a deployment"
 cat README.md docs/*/*.md include/*.h* >"$work/text" || fail "reading the input"
 lines=$(wc -l <"$work/text")
+# The second version counts in lower case. The same lines give the same totals under both.
+deploy() {
+  mv "$work/second.so" "$plugins/word_count.so" || return
+  for ((i = 0; i < 300; i++)); do
+    [ "$(raftcs invoke words folds_case)" = true ] && return
+    sleep 0.1
+  done
+  return 1
+}
 leader=$(raftcs leader show | cut -f1)
 case "$leader" in 1|2|3) ;; *) fail "no leader (\"$leader\")" ;; esac
 disown "${pid_of[node-$leader]}"
-# The pipe holds far less than half of the text, so the client is busy when the leader dies.
+# The pipe holds far less than a third of the text, so the client is busy when the leader dies.
+third=$((lines / 3))
 {
-  head -n $((lines / 2)) "$work/text" &&
+  head -n $third "$work/text" &&
     kill -KILL "${pid_of[node-$leader]}" &&
     wc -l <"$work/replies" >"$work/replies_at_kill" &&
-    tail -n +$((lines / 2 + 1)) "$work/text"
+    sed -n "$((third + 1)),$((2 * third))p" "$work/text" &&
+    deploy &&
+    tail -n +$((2 * third + 1)) "$work/text"
 } | RAFTCS_ENDPOINTS=$all RAFTCS_LIBRARY=$build/libraftcs.so PYTHONPATH=bindings/python \
   python3 -B examples/python/submit_lines.py words >"$work/replies" || fail "submitting the lines"
 unset "pid_of[node-$leader]"
@@ -253,25 +269,32 @@ say "$lines lines, one command each; node $leader was killed after $(<"$work/rep
 step "comparing the plugin's results with awk, sort and uniq"
 awk '{ total += gsub(/[A-Za-z]+/, ""); print total }' "$work/text" | cmp - "$work/replies" ||
   fail "a running total is wrong: a command was lost, repeated or reordered"
-grep -aoE '[A-Za-z]+' "$work/text" | sort | uniq -c | awk '{ print $2, $1 }' >"$work/counts"
+words_of() { grep -aoE '[A-Za-z]+'; }
+words_of <"$work/text" | tr A-Z a-z | sort | uniq -c | awk '{ print $2, $1 }' >"$work/counts"
 start_node "$leader"
 raftcs status --converged >"$work/status.log" || fail "the nodes did not reach one state"
-counts=$(raftcs call words '' --query) || fail "querying the word counts"
+raftcs invoke words counts | tr -d '{}" ' | tr ',:' '\n ' >"$work/rows" || fail "querying the counts"
+counts=$(awk '{ n[tolower($1)] += $2 } END { for (word in n) print word, n[word] }' "$work/rows" | sort)
 [ "$counts" = "$(<"$work/counts")" ] || fail "the word counts are wrong"
+capitalised=$(awk '/[A-Z]/ { n += $2 } END { print n + 0 }' "$work/rows")
+[ "$capitalised" -ge "$(head -n $third "$work/text" | words_of | grep -c '[A-Z]')" ] ||
+  fail "the deployment has changed rows that were committed before it"
+[ "$capitalised" -le "$(head -n $((2 * third)) "$work/text" | words_of | grep -c '[A-Z]')" ] ||
+  fail "the old code ran after the deployment"
 words=$(tail -n 1 "$work/replies")
 say "all $lines replies are exact, and so are the counts of $(wc -l <"$work/counts") distinct words"
 say "most frequent: $(sort -k2,2nr <<<"$counts" | awk 'NR <= 5 { printf "%s%s", sep, $0; sep = ", " }')"
 
 say ""
 say "All steps passed: $keys keys through one session, unavailable for $stall ms at most."
-say "The example plugin counted $words words exactly once through a leader kill."
+say "The table service counted $words words exactly once, through a leader kill and a deployment."
 say ""
 if [ $keep -eq 1 ]; then
   say "The cluster keeps running. Its data and logs are in $work; to use it:"
   say "  export RAFTCS_ENDPOINTS=$all"
   say "  $bin/raftcs status"
   say "  $bin/raftcs kv get started"
-  say "  $bin/raftcs call words leader --query"
+  say "  $bin/raftcs invoke words counts leader"
   say "To stop it: kill ${pid_of[node-1]} ${pid_of[node-2]} ${pid_of[node-3]}; then remove $work"
 else
   say "To keep the cluster running, use scripts/run.sh --keep. To start a single node:"

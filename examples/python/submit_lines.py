@@ -1,4 +1,4 @@
-"""submit_lines.py: submits each line of stdin as a command, and prints the replies in order.
+"""submit_lines.py: calls the command add(line) for each line of stdin, and prints the results.
 
     RAFTCS_ENDPOINTS=127.0.0.1:7001 python3 submit_lines.py SERVICE < FILE
 
@@ -9,6 +9,7 @@ import collections
 import sys
 
 import raftcs
+from raftcs.msgpack import pack, unpack
 
 IN_FLIGHT_MAX = 64
 
@@ -17,14 +18,15 @@ def print_reply(pending: raftcs.Pending) -> None:
     reply = pending.result()
     if reply.app_code != 0:
         sys.exit(f"the service refused a line with code {reply.app_code}")
-    print(reply.data.decode(), flush=True)
+    print(unpack(reply.data), flush=True)
 
 
 def main(service: str) -> None:
     in_flight: collections.deque[raftcs.Pending] = collections.deque()
     with raftcs.Client() as client:
         for line in sys.stdin.buffer:
-            in_flight.append(client.start_submit(service, line, timeout=60))
+            call = pack(["add", line.decode(errors="replace")])
+            in_flight.append(client.start_submit(service, call, timeout=60))
             if len(in_flight) == IN_FLIGHT_MAX:
                 print_reply(in_flight.popleft())
         for pending in in_flight:

@@ -1,4 +1,4 @@
-"""Runs docs/extend/typed-services.md and the projects of `raftcs new`, with installed headers."""
+"""Runs the pages on writing services and the projects of `raftcs new`, with installed headers."""
 import os
 import re
 import signal
@@ -9,16 +9,19 @@ from pathlib import Path
 
 from languages import BUILD, ROOT, support
 
-PAGE = (ROOT / 'docs/extend/typed-services.md').read_text()
+
+def blocks(page: str, language: str) -> list[str]:
+    text = (ROOT / f'docs/extend/{page}.md').read_text()
+    return re.findall(f'^```{language}\n(.*?)^```', text, re.S | re.M)
 
 
-def blocks(language: str) -> list[str]:
-    return re.findall(f'^```{language}\n(.*?)^```', PAGE, re.S | re.M)
-
-
-NEW, DEV, INVOKE = blocks('sh')
-SERVICE_PY, CLIENT_PY, EMBEDDED_PY = blocks('python')
-SERVICE_HPP, PLUGIN_CPP, EMBEDDED_CPP = blocks('cpp')
+NEW, DEV, INVOKE, CHANGE = blocks('table-services', 'sh')
+BANK_PY, CLIENT_PY, EMBEDDED_PY = blocks('table-services', 'python')
+BANK_HPP, BANK_CPP, EMBEDDED_CPP = blocks('table-services', 'cpp')
+TALLY, = blocks('table-interface', 'sh')
+SEATS_DEV, = blocks('deterministic-services', 'sh')
+SEATS_PY, SEATS_CLIENT_PY = blocks('deterministic-services', 'python')
+SEATS_HPP, SEATS_CPP = blocks('deterministic-services', 'cpp')
 
 
 class Tutorial(unittest.TestCase):
@@ -34,8 +37,8 @@ class Tutorial(unittest.TestCase):
 
     def setUp(self) -> None:
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (self.folder / 'seats.py').write_text(SERVICE_PY)
-        (self.folder / 'seats.hpp').write_text(SERVICE_HPP)
+        for name, text in (('seats.py', SEATS_PY), ('bank.py', BANK_PY), ('bank.hpp', BANK_HPP)):
+            (self.folder / name).write_text(text)
 
     def shell(self, script: str, stdin: str = '', code: int = 0) -> str:
         done = subprocess.run(['bash', '-ec', script], cwd=self.folder, input=stdin, text=True,
@@ -56,21 +59,40 @@ class Tutorial(unittest.TestCase):
         return f'export {endpoints} GATEWAY={gateway}\n'
 
     def test_the_page_shows_the_examples(self) -> None:
-        for suffix, text in (('py', SERVICE_PY), ('hpp', SERVICE_HPP), ('cpp', PLUGIN_CPP)):
+        for suffix, text in (('py', SEATS_PY), ('hpp', SEATS_HPP), ('cpp', SEATS_CPP)):
             self.assertEqual((ROOT / f'examples/seats/seats.{suffix}').read_text(), text)
 
     def test_plugin(self) -> None:
         cluster = self.start_dev(DEV)
-        self.assertRegex(self.shell(cluster + INVOKE), r'\n\d+\n"ann"\n{"result":"ann"}\n$')
-        self.assertEqual(self.shell(cluster + 'python3', CLIENT_PY), "1 taken\n['expired', 'A2']\n")
+        self.assertRegex(self.shell(cluster + INVOKE), r'\n"[-0-9a-f]{36}"\n{"result":200}\n$')
+        failure = re.escape(re.search(r"KeyError: .*", CLIENT_PY)[0])
+        self.assertRegex(self.shell(cluster + 'python3', CLIENT_PY),
+                         rf'^1 no funds\n.*{failure}.*\n\[-50, -200\]\n$')
+        self.shell(CHANGE)
+        overdraw = cluster + 'raftcs invoke bank transfer ann bob 9000 >&2; echo $?'
+        support.wait_until(lambda: self.shell('set +e; ' + overdraw) == '0\n', 'the new code')
+        self.assertEqual(self.shell(cluster + 'raftcs invoke bank balance ann'), '-8750\n')
+        self.assertIn('table service', self.shell('raftcs-plugin-check plugins/bank.run'))
         self.assertIn('failed to start', self.shell('raftcs dev --set no.such=1', code=1))
 
+    def test_plugins_in_c_and_cpp(self) -> None:
+        build, add = TALLY.replace('examples/', f'{ROOT}/examples/').splitlines()
+        self.shell(f'mkdir plugins; {build}')
+        self.shell('c++ -std=c++20 -shared -fPIC -o plugins/bank.so -x c++ -', BANK_CPP)
+        cluster = self.start_dev('raftcs dev --plugins plugins --nodes 1')
+        self.assertEqual(self.shell(cluster + add), '3\n')
+        self.assertRegex(self.shell(cluster + INVOKE), r'\n"\d+"\n{"result":200}\n$')
+
+    def test_deterministic_plugin(self) -> None:
+        cluster = self.start_dev(SEATS_DEV)
+        self.assertEqual(self.shell(cluster + 'python3', SEATS_CLIENT_PY), "['expired', 'A2']\n")
+
     def test_embedded_python(self) -> None:
-        self.assertEqual(self.shell('python3', EMBEDDED_PY), 'ann\n')
+        self.assertEqual(self.shell('python3', EMBEDDED_PY), '500\n')
 
     def test_embedded_cpp(self) -> None:
         self.assertEqual(self.shell('c++ -std=c++20 -x c++ - -lraftcs && ./a.out', EMBEDDED_CPP),
-                         'ann\n')
+                         '500\n')
 
     def test_new_projects(self) -> None:
         self.shell(NEW)
@@ -79,8 +101,7 @@ class Tutorial(unittest.TestCase):
         for name in ('tickets', 'orders'):
             readme = (self.folder / name / 'README.md').read_text()
             test, dev, invoke = re.findall('^    (.*)', readme, re.M)
-            # Checking a program starts hundreds of processes; test_tools.py has a short case.
-            self.shell(f'cd {name}; ' + test.removesuffix(' && raftcs-plugin-check ./tickets.run'))
+            self.shell(f'cd {name}; {test}')
             self.shell(self.start_dev(f'cd {name}; {dev} --nodes 1') + invoke)
 
     def test_counter_needs_only_installed_headers(self) -> None:

@@ -1,4 +1,4 @@
-// new.cpp: `raftcs new`: a project with a typed service and its test.
+// new.cpp: `raftcs new`: a project with a table service and its test.
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -42,27 +42,22 @@ enable_testing()
 add_executable(test_service test_service.cpp)
 target_link_libraries(test_service PRIVATE raftcs::raftcs)
 add_test(NAME service COMMAND test_service)
-find_program(RAFTCS_PLUGIN_CHECK raftcs-plugin-check REQUIRED)
-add_test(NAME determinism COMMAND ${RAFTCS_PLUGIN_CHECK} $<TARGET_FILE:plugin>)
 )"},
-    {"cpp", "service.hpp", R"(// Runs on every replica: use no clock, random numbers or I/O.
+    {"cpp", "service.hpp", R"(// Each command is a transaction. Keep all state in tables.
 #pragma once
 
-#include <raftcs_service.hpp>
+#include <raftcs_tables.hpp>
 
 struct %Class% {
   static constexpr raftcs::ServiceInfo kService{.id = "org.example.%name%"};
-  std::map<std::string, std::string> owners;
-  RAFTCS_FIELDS(owners)
+  raftcs::Table<std::string, std::string> owners;
+  RAFTCS_TABLES(owners)
 
   void claim(raftcs::Context&, std::string item, std::string who) {
     if (owners.contains(item)) throw raftcs::Refused(1, "taken");
     owners[item] = who;
   }
-  std::optional<std::string> owner(std::string item) const {
-    if (!owners.contains(item)) return std::nullopt;
-    return owners.at(item);
-  }
+  std::optional<std::string> owner(std::string item) const { return owners.get(item); }
 
   static constexpr std::tuple kMethods{
       raftcs::Method<&%Class%::claim>("claim", "item", "who"),
@@ -71,7 +66,7 @@ struct %Class% {
 )"},
     {"cpp", "plugin.cpp", R"(#include "service.hpp"
 
-RAFTCS_PLUGIN("%name%", "0.1.0", "example.org", "unspecified", raftcs::Service<%Class%>)
+RAFTCS_PLUGIN("%name%", "0.1.0", "example.org", "unspecified", raftcs::TableService<%Class%>)
 )"},
     {"cpp", "test_service.cpp", R"(#include "service.hpp"
 
@@ -91,7 +86,7 @@ int main() {
     {"python", "README.md", R"(Edit `%name%.run`; `service.py` is a link for importing it.
 To test and run it:
 
-    python3 -m unittest && raftcs-plugin-check ./%name%.run
+    python3 -m unittest
     raftcs dev --plugins .
 
 Then, in another terminal with the `RAFTCS_ENDPOINTS` that it prints:
@@ -99,7 +94,7 @@ Then, in another terminal with the `RAFTCS_ENDPOINTS` that it prints:
     raftcs invoke %name% claim A1 ann
 )"},
     {"python", "%name%.run", R"(#!/usr/bin/env python3
-"""Runs on every replica: use no clock, random numbers or I/O."""
+"""Each command is a transaction. Keep all state in tables."""
 from typing import Optional
 
 import raftcs
@@ -107,8 +102,7 @@ import raftcs
 
 @raftcs.service("org.example.%name%")
 class %Class%:
-    def __init__(self) -> None:
-        self.owners: dict[str, str] = {}
+    owners = raftcs.Table(str, str)
 
     @raftcs.command
     def claim(self, ctx: raftcs.Context, item: str, who: str) -> None:
@@ -194,7 +188,7 @@ int create_project(const Context& context, const std::filesystem::path& director
 }  // namespace
 
 void add_new_command(CLI::App& app, Context& context) {
-  CLI::App* command = app.add_subcommand("new", "create a project with a typed service and a test");
+  CLI::App* command = app.add_subcommand("new", "create a project with a table service and a test");
   auto directory = std::make_shared<std::string>(), language = std::make_shared<std::string>();
   command->add_option("NAME", *directory, "a new directory; its last part names the service")
       ->required();

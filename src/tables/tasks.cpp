@@ -95,9 +95,9 @@ std::optional<Task> take_task(Overlay* tables, std::string_view key) {
     Task task{static_cast<store::TaskKind>(key.back()), std::string(*value),
               store::number_in(key.substr(store::kSpaceBytes + 8, 8))};
     tables->set(key, std::nullopt);
-    // A session whose start hook never succeeded gets no end hook.
-    const Task start{store::TaskKind::session_start, task.name, task.session};
-    if (task.kind == store::TaskKind::session_end && unschedule(tables, start)) return std::nullopt;
+    // A start hook that is still failing must not run after the end hook has cleaned up.
+    if (task.kind == store::TaskKind::session_end)
+      unschedule(tables, {store::TaskKind::session_start, task.name, task.session});
     return task;
   }
   Task task = task_of(key.substr(store::kSpaceBytes + kPlaceBytes));

@@ -3,6 +3,7 @@ import datetime
 import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor  # noqa: F401  (for Shop.run)
 from dataclasses import dataclass, field
 from typing import Optional
 
@@ -65,6 +66,8 @@ class Shop:
 
     def on_session_start(self, ctx):
         self.note(f'start {ctx.session}')
+        if 'closed' in self.words:
+            raise LookupError('closed')
 
     def on_session_end(self, ctx):
         self.note(f'end {ctx.session}')
@@ -126,6 +129,8 @@ class Methods(unittest.TestCase):
                 'self.pairs[b"short"] = []': r'must be of type \(bytes, int\)',
                 'self.orders[1].note = "n" * (9 << 20)': 'the limit is 8388608',
                 'try: self.words["k" * 2000] = 1\nexcept Exception: pass': 'the limit is 1024',
+                'ThreadPoolExecutor().submit(self.words.clear).result()': 'on the thread that runs',
+                'import json; json.loads("x")': r'JSONDecodeError: .* \(test_methods.py:\d+\)',
                 'self.cache = self.greeting': "cannot assign to 'cache'",
                 'ctx.at(datetime.datetime.now(), "t")': 'needs a time zone',
                 'raise raftcs.Refused(0)': 'from 1 to 999999',
@@ -190,6 +195,14 @@ class Methods(unittest.TestCase):
         self.assertEqual([each for each in self.events() if each.endswith(f' {session}')],
                          [f'{what} {session}' for what in ('start', 'call', 'end')])
 
+    def test_the_end_hook_runs_although_the_start_hook_has_failed(self):
+        self.shop.run('self.words["closed"] = 1')
+        with self.cluster.client() as other:
+            session = other.service(Shop).run('result = ctx.session')
+        support.wait_until(lambda: f'end {session}' in self.events(), 'the end hook')
+        self.assertNotIn(f'start {session}', self.events())
+        self.assertEqual(self.cluster[0].admin('status')['health'], 'ok')
+
     def test_a_push_to_a_full_window_is_reported_and_never_dropped(self):
         with self.cluster.client() as deaf:
             session = deaf.service(Shop).run('result = ctx.session')
@@ -205,6 +218,11 @@ class Methods(unittest.TestCase):
             raftcs.service('org.test.a', version=2)(type('A', (), {'t': raftcs.Table(int, int)}))
         with self.assertRaisesRegex(TypeError, 'declares no raftcs.Table'):
             raftcs.service('org.test.b', timeout_ms=5)(type('B', (), {}))
+        table = raftcs.Table(int, int)
+        with self.assertRaisesRegex(TypeError, 'two names'):
+            raftcs.service('org.test.d')(type('D', (), {'t': table, 'u': table}))
+        with self.assertRaisesRegex(TypeError, r'must take \(self, ctx, name\)'):
+            raftcs.service('org.test.e')(type('E', (), {'t': table, 'on_timer': lambda _, n: 0}))
         annotated = type('C', (), {'__annotations__': {'t': raftcs.Table[int, int]}})
         with self.assertRaisesRegex(TypeError, 'is only annotated'):
             raftcs.service('org.test.c')(annotated)

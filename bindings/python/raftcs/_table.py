@@ -4,6 +4,7 @@ from __future__ import annotations
 import dataclasses
 import typing
 from ctypes import c_uint64, sizeof, string_at
+from threading import get_ident
 from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Optional, Tuple, Type,
                     TypeVar, ValuesView)
 
@@ -90,6 +91,7 @@ class Call:
         self.address: Optional[int] = None  # of its raftcs_txn_t
         # Rows that the method may have changed in place: each object, and its stored encoding.
         self.tracked: Optional[Dict[Tuple[int, bytes], Tuple[Table[Any, Any], Any, bytes]]] = None
+        self.thread = 0  # another one could outlive the call, and write into the next
         self.key, self.row = Packed(), Packed()
         self.functions: Any = None
 
@@ -98,12 +100,13 @@ class Call:
             copy = Txn.from_buffer_copy(txn)
             self.functions = type("Functions", (), {
                 name: staticmethod(getattr(copy, name)) for name, *_ in Txn._fields_[12:]})
-        self.address = address
+        self.address, self.thread = address, get_ident()
         self.tracked = None if is_query else {}
 
     def txn(self) -> int:
-        if self.address is None:
-            raise RuntimeError("tables and the context work only inside a method of their service")
+        if self.address is None or self.thread != get_ident():
+            raise RuntimeError("tables and the context work only inside a method of their service, "
+                               "on the thread that runs it")
         return self.address
 
     def write_back(self) -> None:

@@ -20,6 +20,7 @@ from .msgpack import pack
 
 HOOKS = {"on_timer": "timer", "on_session_start": "session_start", "on_session_end": "session_end"}
 _PACKAGE = Path(__file__).parent
+_STANDARD_LIBRARY = str(Path(traceback.__file__).parent) + "/"
 
 
 def _timer_name(name: Any) -> bytes:
@@ -83,9 +84,11 @@ def _declaration(name: str, method: Method) -> str:
 
 
 def _reason(error: BaseException) -> str:
-    frames = [each for each in traceback.extract_tb(error.__traceback__)
-              if Path(each.filename).parent != _PACKAGE and not each.filename.startswith("<")
-              and not each.filename.endswith("_collections_abc.py")]
+    """Names the innermost line of the user's own code, not one of a library that it called."""
+    outside = [each for each in traceback.extract_tb(error.__traceback__)
+               if Path(each.filename).parent != _PACKAGE and not each.filename.startswith("<")]
+    frames = [each for each in outside if each.filename == outside[0].filename or not (
+        each.filename.startswith(_STANDARD_LIBRARY) or "-packages/" in each.filename)]
     place = f" ({Path(frames[-1].filename).name}:{frames[-1].lineno})" if frames else ""
     return "".join(traceback.format_exception_only(type(error), error)).strip() + place
 

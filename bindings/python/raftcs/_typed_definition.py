@@ -156,6 +156,14 @@ def _check_kind(definition: Definition) -> None:
         hook = getattr(cls, name, None)
         if inspect.iscoroutinefunction(hook) or inspect.isgeneratorfunction(hook):
             raise TypeError(f"{cls.__name__}.{name} must be a plain function: no async or yield")
+        wanted = ["self", "ctx", "name"] if name == "on_timer" else ["self", "ctx"]
+        try:
+            if hook is not None:
+                inspect.signature(hook).bind(*wanted)
+        except TypeError:
+            raise TypeError(f"{cls.__name__}.{name} must take ({', '.join(wanted)})") from None
+    if len(set(map(id, definition.tables.values()))) < len(definition.tables):
+        raise TypeError(f"{cls.__name__} has two names for one raftcs.Table; a name is a table")
 
 
 def service(type_id: str, *, version: int = 1, snapshot_version: int = 1,

@@ -18,6 +18,8 @@ constexpr DurationNs kReloadFirstNs = 2 * kNsPerSecond, kReloadMaxNs = 60 * kNsP
 // After this time no client is still resending a call from before the restart.
 constexpr DurationNs kCrashNoteNs = 600 * kNsPerSecond, kQueryCrashNoteNs = 30 * kNsPerSecond;
 
+}  // namespace
+
 // Finds the code of a type, and loads it again whenever its file changes.
 class CodeWatcher {
  public:
@@ -120,8 +122,6 @@ class CrashNotes {
   std::mutex mutex_;
   std::set<uint64_t> fingerprints_;
 };
-
-}  // namespace
 
 class TableThreads::Service {
  public:

@@ -23,17 +23,25 @@ tables::Limits table_limits(const Options& o) {
   return limits;
 }
 
+// In place, because g++ 12 warns wrongly about moving the variant.
+template <class What>
+void add_job(NodeState& node, ServiceNum service, What what) {
+  TableJob& job = node.out.tables.emplace_back();
+  job.service = service;
+  job.what.emplace<What>(std::move(what));
+}
+
 }  // namespace
 
 TableService::TableService(NodeState& node, Sessions& sessions, const rsm::ServiceInfo& info,
                            tables::Pinned applied)
     : node_(node), sessions_(sessions), service_(info.num), limits_(table_limits(node.options)) {
   set_tables(std::move(applied));
-  node_.out.tables.push_back({service_, OpenTables{info.type}});
+  add_job(node_, service_, OpenTables{info.type});
 }
 
 std::vector<tables::Request> TableService::close() {
-  node_.out.tables.push_back({service_, CloseTables{}});
+  add_job(node_, service_, CloseTables{});
   node_.set_service_fault(Owner<TableService>(), service_, std::nullopt);
   refuse_queries({RAFTCS_ERR_NOT_FOUND, "the service was dropped"});
   return evaluator_ ? evaluator_->take_unanswered() : std::vector<tables::Request>();
@@ -51,7 +59,7 @@ tables::Clocks TableService::clocks() const {
 }
 
 void TableService::post(uint64_t epoch, tables::BatchJob&& job) {
-  node_.out.tables.push_back({service_, RunTables{epoch, std::move(job)}});
+  add_job(node_, service_, RunTables{epoch, std::move(job)});
 }
 
 // --- tables and code ----------------------------------------------------------------------------

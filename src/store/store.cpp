@@ -27,11 +27,9 @@ std::string_view bytes_of(const T& value) {
   return {reinterpret_cast<const char*>(&value), sizeof value};
 }
 
-// Requires: the gap between the slots and the cells has room.
-void place_cell(Page& page, size_t i, const Cell& cell) {
-  RCS_CHECK(i <= page.count && kSlotBytes * (page.count + 1) + cell.bytes() <= page.cells_at);
-  page.cells_at = static_cast<uint16_t>(page.cells_at - cell.bytes());
-  char* at = page.room + page.cells_at;
+// `place`: where the page has room for the cell.
+void write_cell(Page& page, size_t i, size_t place, const Cell& cell) {
+  char* at = page.room + place;
   const uint16_t sizes[] = {
       static_cast<uint16_t>(cell.key.size()),
       cell.is_spilled ? Cell::kSpilled : static_cast<uint16_t>(cell.value.size())};
@@ -40,9 +38,17 @@ void place_cell(Page& page, size_t i, const Cell& cell) {
             std::copy(cell.key.begin(), cell.key.end(), at + sizeof sizes));
   char* slot = page.room + kSlotBytes * i;
   std::memmove(slot + kSlotBytes, slot, kSlotBytes * (page.count - i));
-  std::memcpy(slot, &page.cells_at, kSlotBytes);
+  const auto offset = static_cast<uint16_t>(place);
+  std::memcpy(slot, &offset, kSlotBytes);
   ++page.count;
   page.used = static_cast<uint16_t>(page.used + kSlotBytes + cell.bytes());
+}
+
+// Requires: the gap between the slots and the cells has room.
+void place_cell(Page& page, size_t i, const Cell& cell) {
+  RCS_CHECK(i <= page.count && kSlotBytes * (page.count + 1) + cell.bytes() <= page.cells_at);
+  page.cells_at = static_cast<uint16_t>(page.cells_at - cell.bytes());
+  write_cell(page, i, page.cells_at, cell);
 }
 
 void drop_cell(Page& page, size_t i) {
@@ -113,7 +119,7 @@ Offset Store::new_page(uint16_t height, std::span<const Cell> cells) {
 Offset Store::writable(Offset offset) {
   if (pins_.empty() || page(offset).version > pins_.back().version) return offset;
   const Offset copy = allocator_.allocate(kPageBytes);
-  page(copy) = page(offset);
+  std::memmove(&page(copy), &page(offset), kPageBytes);  // faster than the inlined assignment
   page(copy).version = version_;
   retire({offset, kPageBytes}, pins_.size());
   return copy;
@@ -166,8 +172,12 @@ Status Store::put(std::string_view key, std::string_view value) {
 std::optional<Store::Split> Store::insert(Page& into, const Cell& cell) {
   if (into.height == 0) {
     const size_t i = into.lower_bound(cell.key);
-    if (into.has_at(i, cell.key)) remove_row(into, i);
-    return add_cell(into, i, cell);
+    if (!into.has_at(i, cell.key)) return add_cell(into, i, cell);
+    const size_t place = into.place(i), room = into.cell(i).bytes();
+    remove_row(into, i);
+    if (cell.bytes() > room) return add_cell(into, i, cell);
+    write_cell(into, i, place, cell);  // otherwise each update would compact a full leaf
+    return std::nullopt;
   }
   const size_t i = into.route(cell.key);
   const std::optional<Split> split = insert(page(writable_child(into, i)), cell);

@@ -4,6 +4,8 @@
 namespace raftcs::tables {
 namespace {
 
+constexpr size_t kItemHeadBytes = 32;  // usually enough; only for reserving
+
 template <class Read>
 void read_each(ByteReader& in, const Read& read) {
   for (uint64_t n = in.varint(); n > 0 && !in.failed(); --n) read();
@@ -18,7 +20,9 @@ uint64_t CallResult::bytes() const {
 }
 
 Bytes encode(const Batch& batch) {
-  ByteWriter out(256);
+  size_t bytes = 4 * kItemHeadBytes;
+  for (const Call& call : batch.calls) bytes += kItemHeadBytes + call.payload.size();
+  ByteWriter out(bytes);
   for (const uint64_t number :
        {batch.root, batch.segments, batch.head, batch.first_number,
         static_cast<uint64_t>(batch.now.cluster_ms), static_cast<uint64_t>(batch.now.wall_ms),
@@ -53,7 +57,9 @@ bool decode(const Bytes& message, Batch* batch) {
 }
 
 Bytes encode(const std::vector<CallResult>& results) {
-  ByteWriter out(256);
+  size_t bytes = kItemHeadBytes;
+  for (const CallResult& result : results) bytes += kItemHeadBytes + result.bytes();
+  ByteWriter out(bytes);
   out.varint(results.size());
   for (const CallResult& result : results) {
     out.u8(result.has_failed ? 1 : 0);

@@ -17,7 +17,8 @@ namespace raftcs::tables {
 constexpr uint32_t kWorkerProtocol = 1;
 // A worker starts no further call of a batch after this time.
 constexpr DurationNs kBatchSliceNs = 20 * kNsPerMs;
-constexpr size_t kBatchCallsMax = 1024, kBatchBytesMax = 1 << 20;
+// Small batches let the log work on one while the worker runs the next.
+constexpr size_t kBatchCallsMax = 256, kBatchBytesMax = 1 << 20;
 constexpr uint64_t kPushHeadBytes = 16;  // what a push counts for, besides its payload
 
 struct Call {

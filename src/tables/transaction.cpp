@@ -129,13 +129,16 @@ Status Transaction::put(uint32_t index, const void* key, size_t key_len, const v
   if (const size_t bytes = stored_key.size() - store::kSpaceBytes; bytes > kKeyBytesMax)
     return too_large("a key of table '" + table->name + "' has", bytes, kKeyBytesMax);
   std::string canonical, stored;
+  canonical.reserve(std::min<size_t>(row_len, batch_.limits.row_bytes));
   if (const Status valid = canonicalize(table->row, view_of(row, row_len), &canonical); !valid)
     return valid.with_context("a row of table '" + table->name + "'");
   const Overlay::Value replaced = tables_.get(stored_key);
   const auto erased = erased_.extract(stored_key);
   Out out(&stored);
-  to_stored(table->row, canonical,
-            replaced.value_or(erased ? std::string_view(erased.mapped()) : std::string_view()), &out);
+  if (table->row.has_records)
+    to_stored(table->row, canonical, erased ? std::string_view(erased.mapped()) : replaced.value_or(""), &out);
+  else
+    stored = std::move(canonical);
   if (stored.size() > batch_.limits.row_bytes)
     return too_large("a row of table '" + table->name + "' has", stored.size(),
                      batch_.limits.row_bytes);

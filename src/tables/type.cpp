@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstring>
 
 namespace raftcs::tables {
 namespace {
@@ -166,7 +167,12 @@ Status canonicalize(const Type& type, std::string_view value, std::string* to) {
 }
 
 bool is_utf8(std::string_view text) {
-  for (size_t at = 0; at < text.size();) {
+  size_t at = 0;
+  for (uint64_t word = 0; at + sizeof word <= text.size(); at += sizeof word) {  // skips ASCII
+    std::memcpy(&word, &text[at], sizeof word);
+    if ((word & 0x8080808080808080) != 0) break;
+  }
+  while (at < text.size()) {
     const auto first = static_cast<uint8_t>(text[at++]);
     if (first < 0x80) continue;
     const size_t more = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1;

@@ -54,11 +54,17 @@ def start(cluster, system):
     cluster.found((1, 2, 3))
 
 
-def puts(cluster, rows, seconds, windows):
-    return json.loads(subprocess.check_output([
-        BUILD / 'bin/raftcs-bench', '-e', cluster.endpoints(), '--keys', str(rows),
-        '--value-bytes', str(VALUE_BYTES), '--seconds', str(seconds), '--repeat', '1', '-o', 'json',
-        *(f'put:1:{window}' for window in windows)]))['results']
+def puts(cluster, rows, seconds, windows, meanwhile=lambda: None):
+    command = [BUILD / 'bin/raftcs-bench', '-e', cluster.endpoints(), '--keys', str(rows),
+               '--value-bytes', str(VALUE_BYTES), '--seconds', str(seconds), '--repeat', '1',
+               '-o', 'json', *(f'put:1:{window}' for window in windows)]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as bench:
+        first_line = bench.stderr.readline()  # comes when the rows are loaded
+        meanwhile()
+        output, errors = bench.communicate()
+    if bench.returncode != 0:
+        sys.exit((first_line + errors).decode())
+    return json.loads(output)['results']
 
 
 def compare_systems(options):
@@ -86,9 +92,15 @@ def proportional_bytes(pid):
 def measure_size(rows, seconds):
     with TableCluster(3) as cluster:
         start(cluster, 'C++ tables')
-        result, = puts(cluster, rows, seconds, [1024])
         leader = cluster.leader()
-        cluster.must('-e', cluster.client[leader], 'snapshot', timeout_ms=300_000)
+
+        def snapshot(delay_s=0):
+            time.sleep(delay_s)
+            cluster.must('-e', cluster.client[leader], 'snapshot', timeout_ms=300_000)
+
+        # A large table takes snapshots so rarely that a run would miss the pause of one.
+        result, = puts(cluster, rows, seconds, [1024], lambda: snapshot(seconds / 2))
+        snapshot()
         memory = proportional_bytes(cluster.servers[leader].process.pid)
         follower = leader % 3 + 1
         cluster.servers[follower].stop(300)
@@ -107,7 +119,7 @@ def main():
     parser.add_argument('--rounds', type=int, default=3)
     parser.add_argument('--seconds', type=float, default=3)
     parser.add_argument('--rows', type=int, default=10_000_000, help='of the large table; 0: none')
-    parser.add_argument('--size-seconds', type=float, default=60)
+    parser.add_argument('--size-seconds', type=float, default=30)
     options = parser.parse_args()
     os.makedirs(options.folder, exist_ok=True)
     tempfile.tempdir = os.path.abspath(options.folder)

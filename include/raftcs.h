@@ -571,8 +571,9 @@ RAFTCS_API raftcs_status_t raftcs_plugin_serve(const char *path, const char *kno
  * If the node has started it as a worker, runs their methods on this thread until the node stops.
  * Otherwise gives UNSUPPORTED at once: then offer the types with raftcs_channel_connect. */
 RAFTCS_API raftcs_status_t raftcs_tables_serve(const char *address,
-                                               const struct raftcs_sm_type *const *types, size_t count,
-                                               const char *version, raftcs_error_t **out_error);
+                                               const struct raftcs_sm_type *const *types,
+                                               size_t count, const char *version,
+                                               raftcs_error_t **out_error);
 
 /* ---- keys ------------------------------------------------------------------------------- */
 

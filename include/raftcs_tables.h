@@ -31,7 +31,7 @@ extern "C" {
 
 /* One MessagePack value. `data` is NULL where a value is optional and absent. */
 typedef struct raftcs_packed {
-  const void *data;
+  const void* data;
   size_t len;
 } raftcs_packed_t;
 
@@ -59,68 +59,68 @@ typedef struct raftcs_txn raftcs_txn_t;
 struct raftcs_txn {
   uint32_t struct_size;
   uint32_t method; /* an index into raftcs_table_service_t.methods */
-  void *host;
-  void *context;      /* raftcs_table_service_t.context */
+  void* host;
+  void* context;      /* raftcs_table_service_t.context */
   uint64_t index;     /* rises with each transaction, also across restores; 0 in a query */
   uint64_t session;   /* of the caller, or the one that starts or ends; otherwise 0 */
   int64_t now_ms;     /* cluster time, not the time of day */
-  const char *caller; /* the name of the caller's key; empty without keys, and in a timer */
+  const char* caller; /* the name of the caller's key; empty without keys, and in a timer */
   size_t argument_count;
-  const raftcs_packed_t *arguments;
+  const raftcs_packed_t* arguments;
   raftcs_packed_t argument_array; /* the same, as one array */
 
   /* NOT_FOUND: there is no such row. `out_row` may be NULL. */
-  raftcs_status_t (*get)(raftcs_txn_t *txn, uint32_t table, const void *key, size_t key_len,
-                         raftcs_packed_t *out_row);
-  raftcs_status_t (*put)(raftcs_txn_t *txn, uint32_t table, const void *key, size_t key_len,
-                         const void *row, size_t row_len);
+  raftcs_status_t (*get)(raftcs_txn_t* txn, uint32_t table, const void* key, size_t key_len,
+                         raftcs_packed_t* out_row);
+  raftcs_status_t (*put)(raftcs_txn_t* txn, uint32_t table, const void* key, size_t key_len,
+                         const void* row, size_t row_len);
   /* NOT_FOUND: there was no such row. */
-  raftcs_status_t (*erase)(raftcs_txn_t *txn, uint32_t table, const void *key, size_t key_len);
-  raftcs_status_t (*count)(raftcs_txn_t *txn, uint32_t table, uint64_t *out_count);
+  raftcs_status_t (*erase)(raftcs_txn_t* txn, uint32_t table, const void* key, size_t key_len);
+  raftcs_status_t (*count)(raftcs_txn_t* txn, uint32_t table, uint64_t* out_count);
   /* Gives the first row of the range after the key `after` (NULL: the first of all), so a method
    * may write between two steps. NOT_FOUND: there is no further row. `out_row` may be NULL. */
-  raftcs_status_t (*scan)(raftcs_txn_t *txn, uint32_t table, const raftcs_range_t *range,
-                          const void *after, size_t after_len, raftcs_packed_t *out_key,
-                          raftcs_packed_t *out_row);
+  raftcs_status_t (*scan)(raftcs_txn_t* txn, uint32_t table, const raftcs_range_t* range,
+                          const void* after, size_t after_len, raftcs_packed_t* out_key,
+                          raftcs_packed_t* out_row);
 
   /* Sets or replaces the timer of this UTF-8 name. Needs the method "timer". */
-  raftcs_status_t (*set_timer)(raftcs_txn_t *txn, const char *name, size_t name_len,
+  raftcs_status_t (*set_timer)(raftcs_txn_t* txn, const char* name, size_t name_len,
                                int32_t clock /* raftcs_timer_clock_t */, int64_t ms);
-  raftcs_status_t (*cancel_timer)(raftcs_txn_t *txn, const char *name, size_t name_len);
+  raftcs_status_t (*cancel_timer)(raftcs_txn_t* txn, const char* name, size_t name_len);
   /* BUSY: the session has too many unacknowledged pushes; nothing is sent, and the call goes on. */
-  raftcs_status_t (*push)(raftcs_txn_t *txn, uint64_t session, const void *data, size_t len);
+  raftcs_status_t (*push)(raftcs_txn_t* txn, uint64_t session, const void* data, size_t len);
 
   /* The result; nil if this is not called. */
-  raftcs_status_t (*reply)(raftcs_txn_t *txn, const void *value, size_t len);
+  raftcs_status_t (*reply)(raftcs_txn_t* txn, const void* value, size_t len);
   /* Discards the call's effects, and replies with a code from 1 to 999999 and a UTF-8 message. */
-  raftcs_status_t (*refuse)(raftcs_txn_t *txn, int32_t code, const char *text, size_t text_len);
+  raftcs_status_t (*refuse)(raftcs_txn_t* txn, int32_t code, const char* text, size_t text_len);
   /* Discards the call's effects. The caller gets PLUGIN_FAILED, "not applied" and this reason. */
-  raftcs_status_t (*fail)(raftcs_txn_t *txn, const char *reason, size_t reason_len);
+  raftcs_status_t (*fail)(raftcs_txn_t* txn, const char* reason, size_t reason_len);
 };
 
 typedef struct raftcs_table_method {
   /* "command NAME(ARGUMENTS) -> TYPE", "query NAME(ARGUMENTS) -> TYPE", "session_start",
    * "session_end", or "timer", whose one argument is the timer's name. */
-  const char *declaration;
+  const char* declaration;
   /* A status other than OK fails the call. In an embedded service, a command and a query can run
    * at the same time, on two threads. */
-  raftcs_status_t (*run)(raftcs_txn_t *txn);
+  raftcs_status_t (*run)(raftcs_txn_t* txn);
 } raftcs_table_method_t;
 
 /* It and all that it points to must stay valid as long as the process runs. */
 typedef struct raftcs_table_service {
   uint32_t struct_size;
   uint32_t timeout_ms;                  /* the deadline of each call; 0: 2000 */
-  const char *const *tables;            /* "NAME: KEY -> ROW"; ends with NULL */
-  const raftcs_table_method_t *methods; /* ends with a NULL declaration */
-  void *context;
+  const char* const* tables;            /* "NAME: KEY -> ROW"; ends with NULL */
+  const raftcs_table_method_t* methods; /* ends with a NULL declaration */
+  void* context;
 } raftcs_table_service_t;
 
 /* Scalars for methods that have no MessagePack library. ---------------------------------------- */
 
 /* Requires: an integer that the library gave out. */
 static inline int64_t raftcs_unpack_int(raftcs_packed_t value) {
-  const uint8_t *bytes = (const uint8_t *)value.data;
+  const uint8_t* bytes = (const uint8_t*)value.data;
   uint64_t number = bytes[0] >= 0xd0 && bytes[value.len > 1] >= 0x80 ? UINT64_MAX : 0;
   size_t i;
   for (i = value.len > 1; i < value.len; ++i) number = number << 8 | bytes[i];
@@ -128,15 +128,15 @@ static inline int64_t raftcs_unpack_int(raftcs_packed_t value) {
 }
 
 /* The characters of a string, or the bytes of a byte string, that the library gave out. */
-static inline const char *raftcs_unpack_text(raftcs_packed_t value, size_t *out_len) {
-  const uint8_t tag = *(const uint8_t *)value.data;
+static inline const char* raftcs_unpack_text(raftcs_packed_t value, size_t* out_len) {
+  const uint8_t tag = *(const uint8_t*)value.data;
   const size_t head = tag < 0xc0 ? 1 : 1 + ((size_t)1 << (tag - (tag < 0xd9 ? 0xc4 : 0xd9)));
   *out_len = value.len - head;
-  return (const char *)value.data + head;
+  return (const char*)value.data + head;
 }
 
 /* `room` must have 9 bytes. */
-static inline raftcs_packed_t raftcs_pack_int(int64_t number, uint8_t *room) {
+static inline raftcs_packed_t raftcs_pack_int(int64_t number, uint8_t* room) {
   raftcs_packed_t value = {room, 9};
   int i;
   room[0] = 0xd3;
@@ -145,7 +145,7 @@ static inline raftcs_packed_t raftcs_pack_int(int64_t number, uint8_t *room) {
 }
 
 /* `room` must have len + 5 bytes. */
-static inline raftcs_packed_t raftcs_pack_text(const char *text, uint32_t len, uint8_t *room) {
+static inline raftcs_packed_t raftcs_pack_text(const char* text, uint32_t len, uint8_t* room) {
   raftcs_packed_t value = {room, (size_t)len + 5};
   int i;
   room[0] = 0xdb;
@@ -160,27 +160,27 @@ static inline raftcs_packed_t raftcs_pack_text(const char *text, uint32_t len, u
 
 /* In C: defines `name`, a raftcs_sm_type_t for raftcs_server_register_sm, from a type id and
  * designated initializers of raftcs_table_service_t. */
-#define RAFTCS_TABLE_TYPE(name, id_, ...)                                           \
-  static const void *name##_extension(void *sm, const char *wanted) {               \
-    static const raftcs_table_service_t service = {                                 \
-        .struct_size = sizeof(raftcs_table_service_t), __VA_ARGS__};                \
-    (void)sm;                                                                       \
-    return strcmp(wanted, RAFTCS_TABLES_EXTENSION) == 0 ? &service : NULL;          \
-  }                                                                                 \
-  static const raftcs_sm_type_t name = {.struct_size = sizeof(raftcs_sm_type_t),    \
-                                        .flags = RAFTCS_SM_TABLES,                  \
-                                        .id = (id_),                                \
-                                        .apply_version_min = 1,                     \
-                                        .apply_version_max = 1,                     \
+#define RAFTCS_TABLE_TYPE(name, id_, ...)                                                         \
+  static const void* name##_extension(void* sm, const char* wanted) {                             \
+    static const raftcs_table_service_t service = {.struct_size = sizeof(raftcs_table_service_t), \
+                                                   __VA_ARGS__};                                  \
+    (void)sm;                                                                                     \
+    return strcmp(wanted, RAFTCS_TABLES_EXTENSION) == 0 ? &service : NULL;                        \
+  }                                                                                               \
+  static const raftcs_sm_type_t name = {.struct_size = sizeof(raftcs_sm_type_t),                  \
+                                        .flags = RAFTCS_SM_TABLES,                                \
+                                        .id = (id_),                                              \
+                                        .apply_version_min = 1,                                   \
+                                        .apply_version_max = 1,                                   \
                                         .extension = name##_extension}
 
 /* In C: makes this file a plugin that offers one table service. */
 #define RAFTCS_TABLE_PLUGIN(name_, version_, id_, ...)                                        \
   RAFTCS_TABLE_TYPE(raftcs_plugin_table_type, id_, __VA_ARGS__);                              \
-  static const raftcs_sm_type_t *raftcs_plugin_type_at(uint32_t i) {                          \
+  static const raftcs_sm_type_t* raftcs_plugin_type_at(uint32_t i) {                          \
     return i == 0 ? &raftcs_plugin_table_type : NULL;                                         \
   }                                                                                           \
-  RAFTCS_PLUGIN_EXPORT const raftcs_plugin_entry_t *raftcs_plugin_entry_v1(void) {            \
+  RAFTCS_PLUGIN_EXPORT const raftcs_plugin_entry_t* raftcs_plugin_entry_v1(void) {            \
     static const raftcs_plugin_entry_t entry = {.struct_size = sizeof(raftcs_plugin_entry_t), \
                                                 .magic = RAFTCS_PLUGIN_MAGIC,                 \
                                                 .abi_minor_built = RAFTCS_PLUGIN_ABI_MINOR,   \

@@ -58,8 +58,8 @@ std::string declared() {
   if constexpr (kIs<T, std::vector> || kIs<T, std::optional>) {
     text = (kIs<T, std::vector> ? "list[" : "optional[") + declared<typename T::value_type>() + "]";
   } else if constexpr (kIs<T, std::map>) {
-    text = "map[" + declared<typename T::key_type>() + ", " +
-           declared<typename T::mapped_type>() + "]";
+    text = "map[" + declared<typename T::key_type>() + ", " + declared<typename T::mapped_type>() +
+           "]";
   } else if constexpr (Tuple<T>) {
     std::apply([&]<class... Ts>(const Ts&...) { ((text += ", " + declared<Ts>()), ...); }, T{});
     text = "(" + text.substr(2) + ")";
@@ -275,7 +275,8 @@ template <class T>
 class __attribute__((visibility("hidden"))) TableService {
   static_assert(T::kService.version == 1 && T::kService.snapshot_version == 1 &&
                     T::kService.compare && !T::kService.early_replies &&
-                    std::apply([](auto... each) { return ((each.since_ == 1) && ...); }, T::kMethods),
+                    std::apply([](auto... each) { return ((each.since_ == 1) && ...); },
+                               T::kMethods),
                 "a table service has no versions, snapshots or reply modes of its own");
 
  public:
@@ -338,17 +339,15 @@ class __attribute__((visibility("hidden"))) TableService {
       using Shape = detail::typed::ShapeOf<kFunction>;
       std::string& text = texts.emplace_back(Shape::kIsQuery ? "query " : "command ");
       text.append(method.name_) += '(';
-      [[maybe_unused]] const auto argument = [&, next = method.arguments_.begin()](
-                                                 const std::string& type) mutable {
-        const std::string_view name = next->substr(0, next->find('='));
-        text.append(text.back() == '(' ? "" : ", ").append(name).append(": " + type);
-        text += (next++)->substr(name.size());
-      };
-      std::apply(
-          [each = argument]<class... As>(const As&...) mutable {
-            (each(detail::typed::declared<As>()), ...);
-          },
-          typename Shape::Arguments{});
+      [[maybe_unused]] const auto argument =
+          [&, next = method.arguments_.begin()](const std::string& type) mutable {
+            const std::string_view name = next->substr(0, next->find('='));
+            text.append(text.back() == '(' ? "" : ", ").append(name).append(": " + type);
+            text += (next++)->substr(name.size());
+          };
+      std::apply([each = argument]<class... As>(
+                     const As&...) mutable { (each(detail::typed::declared<As>()), ...); },
+                 typename Shape::Arguments{});
       text += ") -> " + detail::typed::declared<typename Shape::Result>();
       methods.push_back({text.c_str(), &run<kFunction>});
     }

@@ -538,7 +538,8 @@ class Decoder {
       ok = ok && (field ? this->get(*field.mapped(), member) : this->get_omitted(member));
     });
     // A later build may have added fields to a stored default.
-    if (given.empty() || skips_unknown_fields || (kUse == Use::state && given.contains(kRecordMark)))
+    if (given.empty() || skips_unknown_fields ||
+        (kUse == Use::state && given.contains(kRecordMark)))
       return ok;
     unknown_field = given.begin()->first;
     return false;

@@ -56,8 +56,9 @@ void for_each_command(const Told& told, F&& each) {
     const auto* command = std::get_if<rsm::Command>(&op);
     if (command == nullptr) continue;
     // Transactions of table services have replies too.
-    while (place < told.out.replies.size() && (told.out.replies[place].session != command->session ||
-                                               told.out.replies[place].id != command->id))
+    while (place < told.out.replies.size() &&
+           (told.out.replies[place].session != command->session ||
+            told.out.replies[place].id != command->id))
       ++place;
     if (place == told.out.replies.size()) return;  // the plugin failed here
     each(*command, service_of(told.side, command->service), place++);

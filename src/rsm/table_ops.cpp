@@ -30,8 +30,14 @@ Status Applier::on(const Transaction& op, uint64_t* outcome) {
   } else {
     const size_t replies = out_->replies.size();
     const Command& call = op.command;
-    RCS_TRY(command({call.session, call.id, call.lowest_pending, op.service, {}, call.name.get(),
-                     op.digest, &op},
+    RCS_TRY(command({call.session,
+                     call.id,
+                     call.lowest_pending,
+                     op.service,
+                     {},
+                     call.name.get(),
+                     op.digest,
+                     &op},
                     heard_from(call.session)));
     hash_replies();
     // Later transactions depend only on its writes, so without any they stay valid.
@@ -128,8 +134,8 @@ Status Applier::record_hook(Service& service, const Session& session, bool has_e
   for (const auto& [name, value] : session.capabilities)
     if (name == kKeyCapability) key_name = value;
   const auto kind = has_ended ? store::TaskKind::session_end : store::TaskKind::session_start;
-  return failed_ =
-             store_of(service).put(store::hook_key(index_.value, session.num.value, kind), key_name);
+  return failed_ = store_of(service).put(store::hook_key(index_.value, session.num.value, kind),
+                                         key_name);
 }
 
 }  // namespace raftcs::rsm

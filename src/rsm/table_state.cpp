@@ -42,7 +42,8 @@ raftcs_status_t write_tables(void*, void* snapshot, const raftcs_writer_t* write
 
 raftcs_status_t read_exactly(const raftcs_reader_t* reader, void* out, size_t size) {
   for (size_t done = 0, n = 0; done < size; done += n) {
-    if (auto bad = reader->read(reader, static_cast<char*>(out) + done, size - done, &n)) return bad;
+    if (auto bad = reader->read(reader, static_cast<char*>(out) + done, size - done, &n))
+      return bad;
     if (n == 0) return RAFTCS_ERR_CORRUPT;
   }
   return RAFTCS_OK;

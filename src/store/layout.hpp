@@ -14,12 +14,12 @@
 namespace raftcs::store {
 
 enum class Space : uint16_t {
-  meta = 0,       // kSchemaKey and kHooksKey
-  counts = 1,     // a space -> the number of its rows
-  hooks = 2,      // log index, session, TaskKind -> the name of the session's key
-  tasks = 3,      // a task -> its place in `due`, and the number of failed attempts
-  due = 4,        // clock, deadline in ms, a task -> nothing
-  failures = 5,   // a task -> why its last attempt failed
+  meta = 0,      // kSchemaKey and kHooksKey
+  counts = 1,    // a space -> the number of its rows
+  hooks = 2,     // log index, session, TaskKind -> the name of the session's key
+  tasks = 3,     // a task -> its place in `due`, and the number of failed attempts
+  due = 4,       // clock, deadline in ms, a task -> nothing
+  failures = 5,  // a task -> why its last attempt failed
   first_table = 16
 };
 // A task is a timer or a session hook that waits for another attempt. It begins with its kind.

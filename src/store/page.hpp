@@ -8,6 +8,7 @@
 // Any change here needs a new tables::kWorkerProtocol. The layout is never stored on disk.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <string_view>
@@ -26,6 +27,19 @@ T load(const void* from) {
   std::memcpy(&value, from, sizeof value);
   return value;
 }
+
+// As a < b. Most keys are so short that a call of memcmp would cost more than comparing them.
+inline bool is_before(std::string_view a, std::string_view b) {
+  const size_t common = a.size() < b.size() ? a.size() : b.size();
+  size_t at = 0;
+  for (; at + 8 <= common; at += 8)
+    if (const auto x = load<uint64_t>(&a[at]), y = load<uint64_t>(&b[at]); x != y)
+      return __builtin_bswap64(x) < __builtin_bswap64(y);
+  for (; at < common; ++at)
+    if (a[at] != b[at]) return static_cast<uint8_t>(a[at]) < static_cast<uint8_t>(b[at]);
+  return a.size() < b.size();
+}
+static_assert(std::endian::native == std::endian::little);
 
 struct Spill {  // its block begins with the version that wrote it, as a page does
   Offset offset;
@@ -67,7 +81,9 @@ struct Page {
   size_t lower_bound(std::string_view sought, size_t low = 0) const {
     for (size_t high = count; low < high;) {
       const size_t middle = (low + high) / 2;
-      if (key(middle) < sought)
+      __builtin_prefetch(room + place((low + middle) / 2));
+      __builtin_prefetch(room + place((middle + high) / 2));
+      if (is_before(key(middle), sought))
         low = middle + 1;
       else
         high = middle;

@@ -218,7 +218,8 @@ void Evaluator::queue_tasks(Mono now, Clocks clocks) {
   for (const int32_t clock : {RAFTCS_TIMER_AFTER, RAFTCS_TIMER_AT}) {
     const std::optional<int64_t> at_ms = next_deadline_ms(applied, clock);
     if (!at_ms) continue;
-    const int64_t wait_ms = *at_ms - (clock == RAFTCS_TIMER_AT ? clocks.wall_ms : clocks.cluster_ms);
+    const int64_t wait_ms =
+        *at_ms - (clock == RAFTCS_TIMER_AT ? clocks.wall_ms : clocks.cluster_ms);
     next_ = std::min(next_, now + std::clamp<int64_t>(wait_ms, 1, kTimerWaitMaxMs) * kNsPerMs);
   }
 }

@@ -1,4 +1,5 @@
-// query_queue.hpp: the queries of one table service on this member, which wait for its query worker.
+// query_queue.hpp: the queries of one table service on this member, which wait for its query
+// worker.
 //
 // One batch runs at a time, on the latest applied tables. No I/O, clock or thread.
 #pragma once
@@ -21,8 +22,8 @@ class QueryQueue {
 
   void add(Token token, SessionNum session, Bytes caller, const Bytes& payload) {
     const uint64_t fingerprint = rsm::hash64(0, payload.data(), payload.size());
-    items_.push_back(
-        {std::move(token), {Call::Kind::query, session, std::move(caller), payload, {}, fingerprint}});
+    items_.push_back({std::move(token),
+                      {Call::Kind::query, session, std::move(caller), payload, {}, fingerprint}});
   }
   bool can_start() const { return running_ == 0 && !items_.empty(); }
 

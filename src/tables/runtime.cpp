@@ -85,7 +85,8 @@ bool Runtime::read_arguments(const Method& method, In* in, size_t count) {
     const Field& argument = method.arguments[i];
     const bool is_given =
         i < count && (argument.type.kind == Type::Kind::optional || !(*in)->take_nil());
-    if (is_given ? !canonicalize(argument.type, in, &out).is_ok() : !argument.fallback) return false;
+    if (is_given ? !canonicalize(argument.type, in, &out).is_ok() : !argument.fallback)
+      return false;
     if (!is_given) out.raw(*argument.fallback);
   }
   for (size_t i = method.arguments.size(); i < count; ++i)
@@ -102,10 +103,11 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
   argument_array_.clear();
   Out out(&argument_array_);
   is_timer ? out.array(1).text(task->name) : out.array(0);
-  CallResult result = !call.failure.empty() ? failed_call(call.failure.view())
-                      : method == nullptr
-                          ? failed_call("the deployed code has no method for timers")
-                          : invoke(batch, *method, number, task->session, is_timer ? "" : task->name);
+  CallResult result =
+      !call.failure.empty() ? failed_call(call.failure.view())
+      : method == nullptr
+          ? failed_call("the deployed code has no method for timers")
+          : invoke(batch, *method, number, task->session, is_timer ? "" : task->name);
   if (!result.has_failed && result.app_code == 0) return result;
   tables_.roll_back();
   take_task(&tables_, call.payload.view());

@@ -136,7 +136,8 @@ Status Transaction::put(uint32_t index, const void* key, size_t key_len, const v
   const auto erased = erased_.extract(stored_key);
   Out out(&stored);
   if (table->row.has_records)
-    to_stored(table->row, canonical, erased ? std::string_view(erased.mapped()) : replaced.value_or(""), &out);
+    to_stored(table->row, canonical,
+              erased ? std::string_view(erased.mapped()) : replaced.value_or(""), &out);
   else
     stored = std::move(canonical);
   if (stored.size() > batch_.limits.row_bytes)

@@ -9,11 +9,11 @@ namespace raftcs::tables {
 namespace {
 
 Status mismatch(const Type& type) {
-  return {RAFTCS_ERR_INVALID_ARGUMENT,
-          std::string("expected ") + (type.kind == Type::Kind::real   ? "a finite "
-                                      : type.kind == Type::Kind::text ? "a UTF-8 "
-                                                                      : "") +
-              text_of(type)};
+  return {RAFTCS_ERR_INVALID_ARGUMENT, std::string("expected ") +
+                                           (type.kind == Type::Kind::real   ? "a finite "
+                                            : type.kind == Type::Kind::text ? "a UTF-8 "
+                                                                            : "") +
+                                           text_of(type)};
 }
 
 bool canonical_integer(const Type& type, In& in, Out* out) {

@@ -40,8 +40,8 @@ struct Type {
 
   // Set by bind() in schema.hpp.
   std::vector<std::string> slot_defaults;  // of a record: one for each stored field
-  bool has_records = false;                  // here or below: the stored form differs
-  bool has_unknown = false;                  // here or below: stored fields that the code lacks
+  bool has_records = false;                // here or below: the stored form differs
+  bool has_unknown = false;                // here or below: stored fields that the code lacks
 };
 
 struct Field {  // also an argument

@@ -226,8 +226,9 @@ class Operation(unittest.TestCase):
             keys = Path(cluster.folder)
             for name in ('node', 'ann'):
                 support.cli('keygen', keys / name)
-            (keys / 'allow').write_text(f'{(keys / "node.pub").read_text().strip()} node peer\n'
-                                        f'{(keys / "ann.pub").read_text().strip()} ann read,write\n')
+            (keys / 'allow').write_text(
+                f'{(keys / "node.pub").read_text().strip()} node peer\n'
+                f'{(keys / "ann.pub").read_text().strip()} ann read,write\n')
             cluster.settings = [f'security.key={keys}/node.key', f'security.allow={keys}/allow']
             cluster.found()
             notes = cluster.connect(**{'security.key': f'{keys}/ann.key',

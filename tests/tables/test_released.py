@@ -1,6 +1,6 @@
 """Stored table services: this build serves the rows, schema, timers and keys of every sample.
 
-With --make FILE it writes a sample, which has half of its history in a snapshot and half in the log.
+With --make FILE it writes a sample, with half of its history in a snapshot and half in the log.
 """
 import sys
 import tarfile
@@ -34,7 +34,8 @@ FIRST = '''
         def on_timer(self, ctx, name):
             raise NotImplementedError
 '''
-SECOND = FIRST.replace('owner: str\n', 'holder: str = raftcs.renamed("owner")\n        n: int = 7\n')
+SECOND = FIRST.replace('owner: str\n',
+                       'holder: str = raftcs.renamed("owner")\n        n: int = 7\n')
 LAST = SECOND.replace('= 7', '= 8').replace('raise NotImplementedError',
                                             'self.events[name.encode()] = 2')
 EXPECTED = ("[[(('a', -300), Item(holder='ann', n=7)), (('a\\x00', 1099511627776), "

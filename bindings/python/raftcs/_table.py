@@ -50,7 +50,7 @@ def declare_type(annotation: Any, is_stored: bool) -> str:
     if isinstance(kind.description, str):
         return kind.text
     if not dataclasses.is_dataclass(annotation):
-        parts = [each for each in typing.get_args(annotation) if each is not type(None)]
+        parts = [each for each in typing.get_args(annotation) if each not in (type(None),)]
         return f"{kind.description[0]}[{', '.join(declare_type(p, is_stored) for p in parts)}]"
     hints, fields = typing.get_type_hints(annotation), []
     for field, described in zip(dataclasses.fields(annotation), kind.description[1]):
@@ -81,7 +81,8 @@ def _key_type(annotation: Any) -> ValueType:
         return [part.write(each) for part, each in zip(parts, values)]
 
     return ValueType(None, "(" + ", ".join(part.text for part in parts) + ")",
-                     lambda value: tuple(part.read(each) for part, each in zip(parts, value)), write)
+                     lambda value: tuple(part.read(each) for part, each in zip(parts, value)),
+                     write)
 
 
 class Call:

@@ -113,7 +113,7 @@ bool NodeState::change_service_fault(ServiceNum service, const std::optional<Ser
   if (fault) (fault->is_warning() ? service_warnings_ : service_faults_)[service] = *fault;
   if (is_same) return false;
   const auto summary = [](const std::map<ServiceNum, ServiceFault>& all) {
-    const Status first = all.empty() ? Status::ok() : all.begin()->second.status;
+    Status first = all.empty() ? Status::ok() : all.begin()->second.status;
     if (all.size() <= 1) return first;
     return first.with_context(std::to_string(all.size()) +
                               " services are unhealthy, see 'raftcs explain'");

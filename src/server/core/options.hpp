@@ -79,8 +79,8 @@ struct Options {
   uint64_t scrub_bytes_per_second = 1 << 20;         // files are read again so fast; 0: never
   DurationNs scrub_period_ns = 3600 * kNsPerSecond;  // from pass to pass
   bool reseed = false;  // as if the data were damaged: for a node whose state is wrong
-  uint64_t snapshot_entries = 100'000;             // snapshot after this many entries ...
-  uint64_t snapshot_log_bytes = 256 << 20;         // ... or this much log
+  uint64_t snapshot_entries = 100'000;      // snapshot after this many entries ...
+  uint64_t snapshot_log_bytes = 256 << 20;  // ... or this much log
   bool snapshot_entries_grow = false, snapshot_log_bytes_grow = false;  // with the snapshot's size
   DurationNs snapshot_work_ns = 5 * kNsPerSecond;  // ... or this much work (replay_time.hpp)
   uint64_t trailing_entries = 1'024;

@@ -29,10 +29,9 @@ enum class FaultCode : uint8_t {
   timer_failing,       // or a session hook; it is retried
 };
 constexpr const char* kFaultCodeNames[] = {
-    "call_failed",        "process_crashed", "process_killed",  "plugin_unavailable",
-    "stalled",            "disk_error",      "files_missing",   "files_corrupt",
-    "files_in_transfer",  "diverged",        "engine_mismatch", "checkpoint_failed",
-    "deployment_refused", "timer_failing"};
+    "call_failed",     "process_crashed",   "process_killed",     "plugin_unavailable", "stalled",
+    "disk_error",      "files_missing",     "files_corrupt",      "files_in_transfer",  "diverged",
+    "engine_mismatch", "checkpoint_failed", "deployment_refused", "timer_failing"};
 
 inline const char* text_of(ReplicaPhase phase) {
   return kReplicaPhaseNames[static_cast<size_t>(phase)];

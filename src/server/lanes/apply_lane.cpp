@@ -144,7 +144,8 @@ Status ApplyLane::run_one(ApplyJob& job, ApplyDone* out) {
     measure(*measured, out);
   } else if (auto* lookup = std::get_if<ApplyLookup>(&job)) {
     LookedUp& found = out->looked_up.emplace_back(LookedUp{lookup->service, lookup->epoch, {}});
-    for (const rsm::Command& each : lookup->commands) found.is_known.push_back(machine_.knows(each));
+    for (const rsm::Command& each : lookup->commands)
+      found.is_known.push_back(machine_.knows(each));
   } else if (auto* hash = std::get_if<ApplyHash>(&job)) {
     if (auto found = hash_at(hash->index)) out->hashes.push_back({hash->asker, *found});
   }

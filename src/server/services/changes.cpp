@@ -92,11 +92,10 @@ void ServiceChanges::reply_mode_set(const rsm::ReplyModeSet& set) {
          return each.num == set.num && std::exchange(is_first, false);
        })) {
     if (!set.is_decoupled)
-      return clients_.answer(
-          origin, {RAFTCS_ERR_BAD_STATE,
-                   "service '" + service.name +
-                       "' has no reply mode: it is " + (service.tables ? "a table service" : "inline") +
-                       ", and always replies after one commit"});
+      return clients_.answer(origin, {RAFTCS_ERR_BAD_STATE,
+                                      "service '" + service.name + "' has no reply mode: it is " +
+                                          (service.tables ? "a table service" : "inline") +
+                                          ", and always replies after one commit"});
     json reply = about(service);
     reply["replies"] = service.early_replies ? "early" : "logged";
     reply["index"] = set.index.value;

@@ -74,7 +74,8 @@ void ServiceManager::executed(ServiceNum service, ServiceDone&& done, Mono now) 
 // The timers of table services need no Tick, only the logging of time that a pending timer causes.
 void ServiceManager::want_timers(Mono now) {
   Wishes all = replicas.with(inline_wishes_);
-  if (table_services.have_timers()) all.next_timer = std::min(all.next_timer, LogTime::never() + -1);
+  if (table_services.have_timers())
+    all.next_timer = std::min(all.next_timer, LogTime::never() + -1);
   sessions_.timers.want(all, now);
 }
 

@@ -169,12 +169,12 @@ Result<tables::Hello> LinkedWorker::await_hello(const std::function<bool()>& is_
     return false;
   };
   if (!link_.receive(&message, in_time) || !tables::decode(message, &hello))
-    return {RAFTCS_ERR_PLUGIN_LOAD,
-            !is_wanted() ? "its file was replaced while it started"
-            : sys::mono_now() < until
-                ? "before it served any table service, " + how_it_ended()
-                : "it did not start within " + std::to_string(setup_.start_timeout_ns / kNsPerMs) +
-                      " ms (plugins.timeout_ms)"};
+    return {RAFTCS_ERR_PLUGIN_LOAD, !is_wanted() ? "its file was replaced while it started"
+                                    : sys::mono_now() < until
+                                        ? "before it served any table service, " + how_it_ended()
+                                        : "it did not start within " +
+                                              std::to_string(setup_.start_timeout_ns / kNsPerMs) +
+                                              " ms (plugins.timeout_ms)"};
   if (hello.protocol != tables::kWorkerProtocol)
     return {RAFTCS_ERR_PLUGIN_ABI,
             "it has loaded a libraftcs of another release; it needs the library of this node"};

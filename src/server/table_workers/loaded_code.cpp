@@ -41,7 +41,8 @@ class FileCode final : public LoadedCode {
     ssize_t n = 0;
     while ((n = ::sendfile(copy_.get(), file_.get(), nullptr, 1 << 30)) > 0) continue;
     if (n < 0 || ::fchmod(copy_.get(), S_IRWXU) != 0)
-      return {RAFTCS_ERR_PLUGIN_LOAD, "it cannot be read: " + std::generic_category().message(errno)};
+      return {RAFTCS_ERR_PLUGIN_LOAD,
+              "it cannot be read: " + std::generic_category().message(errno)};
     RCS_ASSIGN(host, isolated::find_host());
     host_ = std::move(host);
     return Status::ok();

@@ -97,7 +97,7 @@ class CrashNotes {
     const std::lock_guard lock(mutex_);
     for (const std::string& name : names ? *names : std::vector<std::string>()) {
       if (!name.starts_with(prefix)) continue;
-      const std::string path = directory + "/" + name;
+      const std::string path = std::string(directory).append("/").append(name);
       const sys::Descriptor file(sys::open_retry(path, O_RDONLY));
       uint64_t note[3] = {};  // tables::Progress
       if (::read(file.get(), note, sizeof note) == sizeof note && note[0] != 0 &&

@@ -129,9 +129,9 @@ void TableService::publish_health() {
   else if (!start_failure_.empty())
     report(FaultCode::plugin_unavailable, label() + ": " + start_failure_);
   else if (!refusal.is_ok())
-    report(FaultCode::deployment_refused, label() + " keeps running " + code_->label +
-                                              ", because the new code was refused: " +
-                                              refusal.text() + ". Deploy corrected code");
+    report(FaultCode::deployment_refused,
+           label() + " keeps running " + code_->label +
+               ", because the new code was refused: " + refusal.text() + ". Deploy corrected code");
   else if (!task_failure_.empty())
     report(FaultCode::timer_failing, label() + ": " + task_failure_ + ". Deploy corrected code");
   if (node_.set_service_fault(Owner<TableService>(), service_, fault) && fault &&
@@ -151,7 +151,8 @@ void TableService::ran(TablesRan&& done) {
     publish_health();
   }
   if (done.role == TableRole::commands) {
-    if (evaluator_ && done.epoch == epoch_) evaluator_->batch_done(std::move(done.result), node_.now);
+    if (evaluator_ && done.epoch == epoch_)
+      evaluator_->batch_done(std::move(done.result), node_.now);
     return;
   }
   std::vector<QueryDone> answers;
@@ -210,7 +211,8 @@ void TableService::step_queries() {
   if (!queries_.can_start() || is_loading()) return;
   if (code_ == nullptr)
     return refuse_queries(
-        {node_.now >= fails_calls_at() ? RAFTCS_ERR_PLUGIN_FAILED : RAFTCS_ERR_BUSY, why_no_code()});
+        {node_.now >= fails_calls_at() ? RAFTCS_ERR_PLUGIN_FAILED : RAFTCS_ERR_BUSY,
+         why_no_code()});
   queries_at_ = node_.applied;
   post(0, {TableRole::queries, code_, tables_, queries_.start(*tables_, clocks(), limits_)});
 }

@@ -59,8 +59,7 @@ void Snapshots::take_if_due(bool mends, Mono now) {
   if (node_.applied > node_.raft.commit_index())
     return;  // restored from one we have yet to hear of
   if (now < not_before_) return;
-  if (!mends && !is_refused_ && asked_.empty() &&
-      log_bytes_since() < log_bytes_due()) {
+  if (!mends && !is_refused_ && asked_.empty() && log_bytes_since() < log_bytes_due()) {
     if (node_.applied - node_.snapshot_index < entries_due()) return;
     if (now < rested_at_) return void(again_at_ = rested_at_);
   }

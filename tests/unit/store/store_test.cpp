@@ -35,8 +35,8 @@ void expect_same_neighbours(const Tree& tree, const Model& model, const std::str
   };
   ASSERT_EQ(key_of(tree.first_from(key)), from == model.end() ? "none" : from->first);
   ASSERT_EQ(key_of(tree.last_before(key)), from == model.begin() ? "none" : std::prev(from)->first);
-  ASSERT_EQ(tree.get(key), model.contains(key) ? std::optional<std::string_view>(model.at(key))
-                                               : std::nullopt);
+  ASSERT_EQ(tree.get(key),
+            model.contains(key) ? std::optional<std::string_view>(model.at(key)) : std::nullopt);
 }
 
 TEST(Store, MatchesAMapAndKeepsEveryPinnedVersion) {

@@ -277,7 +277,9 @@ class Simulation {
     }
   }
 
-  static int64_t number_in(const Bytes& value) { return In(value.view())->read_int("", 0, INT64_MAX); }
+  static int64_t number_in(const Bytes& value) {
+    return In(value.view())->read_int("", 0, INT64_MAX);
+  }
 
   void answered(User& user, const wire::Response& response) {
     const auto sent = user.pending.extract(response.id.value);
@@ -313,16 +315,16 @@ class Simulation {
       user.link.emplace(cluster_, leader);
       user.resend_at = cluster_.now() + 300 * kMs;
       if (user.session.is_zero()) return user.link->ask_create(1, user.secret, 60'000);
-      user.link->send(wire::ContinueSession{1, cluster_.next_nonce(), user.session,
-                                            TestClient::proof_of(user.secret), {}, {}});
+      user.link->send(wire::ContinueSession{
+          1, cluster_.next_nonce(), user.session, TestClient::proof_of(user.secret), {}, {}});
       for (const auto& [id, sent] : user.pending) send(user, id);
     }
     if (!is_active || user.session.is_zero()) return;
     if (user.pending.size() < 12 && random_.chance(0.15))
       for (uint64_t n = random_.between(1, 3); n > 0; --n) submit(user);
     if (random_.chance(0.05))
-      user.link->send(wire::Query{0, 1, "chain", Bytes::copy("\x91\xa4peek"),
-                                  wire::Consistency::stale});
+      user.link->send(
+          wire::Query{0, 1, "chain", Bytes::copy("\x91\xa4peek"), wire::Consistency::stale});
     if (random_.chance(0.004)) {  // with commands in flight
       user.link->send(wire::CloseSession{1});
       retire(user);
@@ -349,7 +351,9 @@ class Simulation {
     std::optional<wire::QueryResponse> reply;
     for (int attempt = 0; attempt < 50 && (!reply || reply->status != RAFTCS_OK); ++attempt) {
       TestClient reader(cluster_, random_.between(1, 3));
-      reader.send(wire::Query{0, 1, "chain", Bytes::copy("\x91\xa4" "dump")});
+      reader.send(wire::Query{0, 1, "chain",
+                              Bytes::copy("\x91\xa4"
+                                          "dump")});
       for (int n = 0; n < 200 && !(reply = reader.last<wire::QueryResponse>()); ++n) advance(false);
     }
     In in(reply.value().result.view());

@@ -40,9 +40,8 @@ class Rig {
   using Body = std::function<void(raftcs_txn_t*)>;
 
   // Every method runs the body that is given to call().
-  Status deploy(std::vector<const char*> tables,
-                const std::vector<const char*>& methods = {"command run()", "query look()",
-                                                           "timer"}) {
+  Status deploy(std::vector<const char*> tables, const std::vector<const char*>& methods = {
+                                                     "command run()", "query look()", "timer"}) {
     tables.push_back(nullptr);
     std::vector<raftcs_table_method_t> all;
     all.reserve(methods.size() + 1);

@@ -2,8 +2,8 @@
 #include <set>
 
 #include "base/prng.hpp"
-#include "tables/keys.hpp"
 #include "rig.hpp"
+#include "tables/keys.hpp"
 
 namespace raftcs::tables::test::TEST_FILE {
 namespace {

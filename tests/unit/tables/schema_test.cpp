@@ -16,10 +16,12 @@ TEST(Schema, OldRowsKeepTheDefaultThatAFieldHadWhenItWasAdded) {
 }
 
 TEST(Schema, OlderCodePreservesFieldsThatItDoesNotKnowAtAnyDepth) {
-  const char* older = "t: int -> {n: int, one: optional[{a: int}], all: list[{a: int}], "
-                      "by: map[str, {a: int}]}";
-  const char* newer = "t: int -> {n: int, m: int = 0, one: optional[{a: int, b: int = 0}], "
-                      "all: list[{a: int, b: int = 0}], by: map[str, {a: int, b: int = 0}]}";
+  const char* older =
+      "t: int -> {n: int, one: optional[{a: int}], all: list[{a: int}], "
+      "by: map[str, {a: int}]}";
+  const char* newer =
+      "t: int -> {n: int, m: int = 0, one: optional[{a: int, b: int = 0}], "
+      "all: list[{a: int, b: int = 0}], by: map[str, {a: int, b: int = 0}]}";
   Rig rig;
   ASSERT_TRUE(rig.deploy({older}));
   ASSERT_TRUE(rig.deploy({newer}));
@@ -29,8 +31,7 @@ TEST(Schema, OlderCodePreservesFieldsThatItDoesNotKnowAtAnyDepth) {
   ASSERT_TRUE(rig.deploy({older}));
   EXPECT_EQ(rig.get("1"), V("{n:1,one:{a:3},all:[{a:5},{a:7}],by:{x:{a:9}}}"));
   ASSERT_EQ(rig.failure_of_put("1", "{n:0,one:{a:0},all:[{a:0},{a:7}],by:{y:{a:1},x:{a:0}}}"), "");
-  ASSERT_EQ(rig.failure_of_put(
-                "1", "{n:0,one:{a:0},all:[{a:7},{a:1},{a:0}],by:{y:{a:1},x:{a:0}}}"),
+  ASSERT_EQ(rig.failure_of_put("1", "{n:0,one:{a:0},all:[{a:7},{a:1},{a:0}],by:{y:{a:1},x:{a:0}}}"),
             "");
   ASSERT_TRUE(rig.deploy({newer}));
   EXPECT_EQ(rig.get("1"), V("{n:0,m:2,one:{a:0,b:4},all:[{a:7,b:8},{a:1,b:0},{a:0,b:6}],"
@@ -91,7 +92,8 @@ TEST(Definition, AMistakeIsQuotedAndExplained) {
       {"command f()\nquery f()", "'f' is declared twice"}};
   for (const auto& [text, message] : mistakes)
     EXPECT_PRED2(has, parse_definition(text).status().text(), message);
-  const std::string whole = R"(command f(a was b: list[{c: map[str, int] = {}}] = #90, d: str = "x"))";
+  const std::string whole =
+      R"(command f(a was b: list[{c: map[str, int] = {}}] = #90, d: str = "x"))";
   ASSERT_TRUE(parse_definition(whole));
   for (size_t size = 1; size < whole.size(); ++size)
     EXPECT_FALSE(parse_definition(whole.substr(0, size))) << size;

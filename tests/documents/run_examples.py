@@ -12,6 +12,7 @@ belongs to a machine: the ports (a free one for 7001) and the build folder's pla
 import importlib.util
 import os
 import select
+import signal
 import sqlite3
 import subprocess
 import sys
@@ -322,7 +323,7 @@ class PluginGuide(Page):
         self.assertIn('ok   version 1, upgrade to the next version', self.check(newer))
         for name in ('.2', '.3'):
             run(['cp', newer, newer + name])
-        self.cluster.node(1).end()
+        self.cluster.node(1).end(signal.SIGKILL)
         self.rehearse(newer + '.1')
         self.cluster.start(1)
         restart_with(newer)

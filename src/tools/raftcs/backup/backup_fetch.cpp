@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <random>
 
+#include "common/payload.hpp"
 #include "common/text.hpp"
 #include "raftcs/process/interrupt.hpp"
 
@@ -272,7 +273,8 @@ Json fetch_from_any(const Context& context, BackupTarget& target, bool has_inlin
         throw Failure(failure.exit_code(),
                       failure.what() + std::string("; what was written is not a backup"));
       if (i + 1 == sources.size() || interrupted()) throw;
-      std::fprintf(stderr, "raftcs: %s; trying the next member\n", failure.what());
+      std::fprintf(stderr, "raftcs: %s; trying the next member\n",
+                   escape_controls(failure.what()).c_str());
     }
   }
 }

@@ -13,6 +13,7 @@
 #include <set>
 #include <sstream>
 
+#include "common/payload.hpp"
 #include "raftcs/backup/backup_fetch.hpp"
 #include "raftcs/sql/sql_replicas.hpp"
 #include "raftcs/sql/sql_service.hpp"
@@ -292,7 +293,7 @@ void rebuild_math_indexes(const Context& context, const Json& upgrade) {
     std::fprintf(stderr,
                  "raftcs: warning: cannot rebuild the indexes on math functions: %s. Run REINDEX "
                  "for each index that PRAGMA integrity_check reports\n",
-                 failure.what());
+                 escape_controls(failure.what()).c_str());
   }
 }
 

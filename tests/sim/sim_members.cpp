@@ -163,7 +163,10 @@ void Cluster::check_operations() {
     if (n.frozen != Frozen::no) continue;
     // A majority has to be awake, too.
     const Mono since = std::max({asked.at, heal_at_, awake_at_, n.paused_until, n.stalled_until});
-    if (!n.up || n.life != asked.life || now_ <= since + kOperationBoundNs) continue;
+    // A snapshot first waits for the checkpoints of slow services: 8 s, or 10 s during a stop.
+    const DurationNs bound_ns =
+        kOperationBoundNs + (asked.verb == "snapshot" ? 10 * kNsPerSecond : 0);
+    if (!n.up || n.life != asked.life || now_ <= since + bound_ns) continue;
     if (files_wait_for_a_slow_call())
       awake_at_ = now_;
     else

@@ -65,6 +65,9 @@ class Checksums(unittest.TestCase):
         for node in (2, 3, 1):
             cluster.servers[node].start()
         self.assertEqual(cluster.must('call', 'sum', '').stdout.strip(), '2')
+        # Node 1 has crashed and replays with the corrected plugin. A snapshot accepts that.
+        cluster.wait_for_health(1, 'with changed code')
+        cluster.must('-e', cluster.client[1], 'snapshot')
         converged = cluster.must('-o', 'json', 'status', '--converged')
         self.assertEqual([node['health'] for node in json.loads(converged.stdout)['nodes']],
                          ['ok'] * 3)

@@ -60,7 +60,7 @@ class Runner(unittest.TestCase):
 
     def test_tiers_and_single_stages(self) -> None:
         self.check('scripts/test.sh', 2)
-        self.assertIn('is not in this checkout', self.check('scripts/test.sh --quick', 3))
+        self.assertIn('this checkout lacks commit', self.check('scripts/test.sh --quick', 3))
         self.check('scripts/test.sh --stage test -- -R smoke', 1)
         self.check('scripts/test.sh --stage test -- -R misspelled', 0, 1)
 

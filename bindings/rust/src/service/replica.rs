@@ -2,9 +2,9 @@
 
 use super::channel::{Channel, PART_BYTES};
 use super::context::{Context, PAYLOAD_BYTES_MAX};
-use super::data::state::{self, Form};
+use super::data::state;
 use super::timers::Timers;
-use super::wire::{split_call, STATE_DEPTH_MAX};
+use super::wire::{split_call, Form, STATE_DEPTH_MAX};
 use super::{Bytes, Data, Kind, Method, Purpose, Refused, Service, Value, Writer};
 use super::{BAD_RESULT, NO_SUCH_METHOD, WRONG_ARGUMENTS};
 use std::io::{self, BufWriter, Read, Write};

@@ -1,6 +1,6 @@
 //! All of MessagePack, in the shortest forms, as typed services require it.
 
-use super::data::state::Writing;
+use std::collections::BTreeMap;
 
 const CALL_DEPTH_MAX: usize = 32;
 pub(crate) const STATE_DEPTH_MAX: usize = 200;
@@ -10,6 +10,29 @@ pub(crate) const STATE_DEPTH_MAX: usize = 200;
 pub enum Purpose {
     Call,
     State,
+}
+
+/// The names of the fields of each record type in a state.
+pub(crate) type Layout = BTreeMap<&'static str, Vec<&'static str>>;
+
+#[derive(Default)]
+pub(crate) enum Form {
+    /// Records omit the fields that have their default.
+    #[default]
+    Snapshot,
+    /// A stored default: records have a mark and all their fields.
+    Whole,
+    /// The records of the layout have all their fields, so that their defaults do not matter.
+    Digest(Layout),
+}
+
+/// What a [`Writer`] tracks while it writes state. A path lists the fields that lead to a value.
+#[derive(Default)]
+pub(crate) struct Writing {
+    pub(crate) form: Form,
+    pub(crate) path: String,
+    /// By path: an omitted value, and its whole form.
+    pub(crate) omitted: BTreeMap<String, (Vec<u8>, Vec<u8>)>,
 }
 
 /// A parsed value.

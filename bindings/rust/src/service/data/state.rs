@@ -1,6 +1,7 @@
 //! The fields of an automatic snapshot, and the defaults that are stored with them.
 
-use super::super::wire::STATE_DEPTH_MAX;
+pub(crate) use super::super::wire::Layout;
+use super::super::wire::{Form, Writing, STATE_DEPTH_MAX};
 use super::{Bytes, Data, Fields, Purpose, Value, Writer};
 use std::any::type_name;
 use std::cell::RefCell;
@@ -10,29 +11,6 @@ use std::mem::take;
 /// The first key of a record in a stored default.
 const RECORD_MARK: &str = "$record";
 pub(crate) const KEY_STEP: &str = "$key";
-
-/// The names of the fields of each record type in a state.
-pub(crate) type Layout = BTreeMap<&'static str, Vec<&'static str>>;
-
-#[derive(Default)]
-pub(crate) enum Form {
-    /// Records omit the fields that have their default.
-    #[default]
-    Snapshot,
-    /// A stored default: records have a mark and all their fields.
-    Whole,
-    /// The records of the layout have all their fields, so that their defaults do not matter.
-    Digest(Layout),
-}
-
-/// What a [`Writer`] tracks while it writes state. A path lists the fields that lead to a value.
-#[derive(Default)]
-pub(crate) struct Writing {
-    form: Form,
-    path: String,
-    /// By path: an omitted value, and its whole form.
-    omitted: BTreeMap<String, (Vec<u8>, Bytes)>,
-}
 
 #[derive(Default)]
 struct Reading {
@@ -82,7 +60,7 @@ impl Writing {
     /// False if the path has another default: a custom `Data` may put several record types there.
     fn omit(&mut self, value: &dyn Data, bytes: &[u8]) -> bool {
         if !self.omitted.contains_key(&self.path) {
-            self.omitted.insert(self.path.clone(), (bytes.to_vec(), Bytes(whole(value))));
+            self.omitted.insert(self.path.clone(), (bytes.to_vec(), whole(value)));
         }
         self.omitted[&self.path].0 == bytes
     }
@@ -143,7 +121,8 @@ pub(crate) fn write_state<S: Fields>(state: &S, form: Form, out: &mut Writer) {
             fields.push((first_declared, omitted[first_declared].0.clone()));
         }
         // The defaults go under a repeated key, the only place that release 0.4 skips.
-        let defaults: BTreeMap<_, _> = omitted.into_iter().map(|(at, (_, v))| (at, v)).collect();
+        let defaults: BTreeMap<_, _> =
+            omitted.into_iter().map(|(at, (_, whole))| (at, Bytes(whole))).collect();
         let table = Bytes(Writer::of(&defaults, Purpose::Call).bytes);
         fields.insert(0, (fields[0].0, Writer::of(&table, Purpose::Call).bytes));
     }

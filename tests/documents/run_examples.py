@@ -304,10 +304,10 @@ class PluginGuide(Page):
         def call(command):
             return run(raftcs + ['call', 'sum', command]).strip()
 
-        def restart_with(built):
+        def restart_with(built, stop=signal.SIGTERM):
             self.install(built)
             self.assertIn('replaced', run(raftcs + ['plugin', 'list']))
-            self.cluster.node(1).end()
+            self.cluster.node(1).end(stop)
             self.cluster.start(1)
 
         def refused(command):
@@ -330,7 +330,7 @@ class PluginGuide(Page):
         self.assertEqual(call('0'), '10')
         refused('reset')
         run(['cp', newer + '.1', newer])
-        restart_with(newer)  # the way back is open
+        restart_with(newer, signal.SIGKILL)  # a clean stop would write the new format
         self.assertEqual(call('0'), '10')
         restart_with(newer + '.2')
         script = blocks(self.page, 'Rolling upgrade', 'sh')[0]

@@ -87,7 +87,7 @@ struct raftcs_txn {
   raftcs_status_t (*set_timer)(raftcs_txn_t* txn, const char* name, size_t name_len,
                                int32_t clock /* raftcs_timer_clock_t */, int64_t ms);
   raftcs_status_t (*cancel_timer)(raftcs_txn_t* txn, const char* name, size_t name_len);
-  /* BUSY: the session has too many unacknowledged pushes; nothing is sent, and the call goes on. */
+  /* BUSY: the session has too many unacknowledged pushes; nothing is sent; the call continues. */
   raftcs_status_t (*push)(raftcs_txn_t* txn, uint64_t session, const void* data, size_t len);
 
   /* The result; nil if this is not called. */

@@ -166,4 +166,4 @@ class Blocks(OneServer, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -114,6 +114,7 @@ typedef struct raftcs_table_service {
   const char* const* tables;            /* "NAME: KEY -> ROW"; ends with NULL */
   const raftcs_table_method_t* methods; /* ends with a NULL declaration */
   void* context;
+  const char* doc; /* optional: a description for the service's users, in UTF-8 */
 } raftcs_table_service_t;
 
 /* Scalars for methods that have no MessagePack library. ---------------------------------------- */

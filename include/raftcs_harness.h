@@ -1,0 +1,63 @@
+/* raftcs_harness.h: runs a table service in a unit test (docs/extend/testing-services.md).
+ *
+ * A harness has no cluster, files or threads. It runs each method on the caller's thread, with the
+ * checks, transactions and limits of a node, but without a deadline. Its clock moves only when the
+ * test advances it. One thread at a time may use a harness, and its own methods must not.
+ */
+#ifndef RAFTCS_HARNESS_H
+#define RAFTCS_HARNESS_H
+
+#include "raftcs.h"
+#include "raftcs_tables.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+typedef struct raftcs_harness raftcs_harness_t;
+
+/* Starts with empty tables, a cluster time of 0 and the current time of day. `type` must stay valid
+ * until the harness is closed or has deployed another one. */
+RAFTCS_API raftcs_status_t raftcs_harness_open(const raftcs_sm_type_t* type,
+                                               raftcs_harness_t** out_harness,
+                                               raftcs_error_t** out_error);
+RAFTCS_API void raftcs_harness_close(raftcs_harness_t* harness);
+
+/* Replaces the code and keeps the tables and timers. VERSION_MISMATCH: the new code does not fit
+ * the tables, and the old code stays. */
+RAFTCS_API raftcs_status_t raftcs_harness_deploy(raftcs_harness_t* harness,
+                                                 const raftcs_sm_type_t* type,
+                                                 raftcs_error_t** out_error);
+
+/* Makes `session`, any number above 0, and `caller` those of the calls that follow. At first they
+ * are 1 and "". A session starts, and runs its hook, before its first command. */
+RAFTCS_API raftcs_status_t raftcs_harness_use_session(raftcs_harness_t* harness, uint64_t session,
+                                                      const char* caller,
+                                                      raftcs_error_t** out_error);
+/* Runs the hook of a session that has started. PLUGIN_FAILED: the hook failed. */
+RAFTCS_API raftcs_status_t raftcs_harness_end_session(raftcs_harness_t* harness, uint64_t session,
+                                                      raftcs_error_t** out_error);
+
+/* Runs a command or a query: `call` is the array [method, argument...] of the calling convention.
+ * A refusal is OK with a code above 0. PLUGIN_FAILED: the method failed, and nothing has changed.
+ * The reply is valid until the next function of this harness is called. */
+RAFTCS_API raftcs_status_t raftcs_harness_call(raftcs_harness_t* harness, uint32_t is_query,
+                                               const void* call, size_t call_len,
+                                               int32_t* out_app_code, const void** out_reply,
+                                               size_t* out_reply_len, raftcs_error_t** out_error);
+
+/* Advances cluster time and the time of day, and runs the timers that become due, each at its own
+ * time. PLUGIN_FAILED: a timer failed; the clock stays at that time, and the timer is retried. */
+RAFTCS_API raftcs_status_t raftcs_harness_advance(raftcs_harness_t* harness, int64_t ms,
+                                                  raftcs_error_t** out_error);
+
+/* Takes the oldest committed push. NOT_FOUND: there is none. The data is valid like a reply. */
+RAFTCS_API raftcs_status_t raftcs_harness_next_push(raftcs_harness_t* harness,
+                                                    uint64_t* out_session, const void** out_data,
+                                                    size_t* out_len);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

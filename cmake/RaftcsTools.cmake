@@ -54,6 +54,19 @@ rcs_tool(raftcs tools raftcs-cli)
 if(NOT CMAKE_BUILD_TYPE STREQUAL Debug)
   target_compile_options(raftcs-cli PRIVATE -O1)
 endif()
+# The projects of `raftcs new`, as initializers of its ProjectFile.
+set(projects ${PROJECT_SOURCE_DIR}/src/tools/raftcs/develop/projects)
+file(GLOB_RECURSE project_files RELATIVE ${projects} CONFIGURE_DEPENDS ${projects}/*.in)
+set(project_texts "")
+foreach(path ${project_files})
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${projects}/${path})
+  file(READ ${projects}/${path} text)
+  string(REGEX REPLACE "^([^/]+)/(.+)[.]in$" "\"\\1\", \"\\2\"" names ${path})
+  string(APPEND project_texts "{${names}, R\"project(${text})project\"},\n")
+endforeach()
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/raftcs-new/projects.inc
+  CONTENT "@project_texts@" @ONLY)
+target_include_directories(raftcs-cli PRIVATE ${PROJECT_BINARY_DIR}/generated)
 rcs_precompile(raftcs-cli <CLI/CLI.hpp> <nlohmann/json.hpp>)
 # It reads SQLite files where SQLite can be linked, as the plugin "sql" finds it. Elsewhere it says
 # that it cannot.

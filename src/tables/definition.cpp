@@ -16,6 +16,7 @@ struct Scalar {
   Type::Kind kind;
   int64_t min = 0;
   uint64_t max = 0;
+  Type::Format format = Type::Format::none;
 };
 constexpr Scalar kScalars[] = {
     {"nil", Type::Kind::nil},
@@ -31,14 +32,33 @@ constexpr Scalar kScalars[] = {
     {"uint16", Type::Kind::integer, 0, UINT16_MAX},
     {"uint32", Type::Kind::integer, 0, UINT32_MAX},
     {"uint64", Type::Kind::integer, 0, UINT64_MAX},
+    {"timestamp", Type::Kind::text, 0, 0, Type::Format::timestamp},
+    {"date", Type::Kind::text, 0, 0, Type::Format::date},
+    {"duration", Type::Kind::integer, INT64_MIN, INT64_MAX, Type::Format::duration},
+    {"uuid", Type::Kind::text, 0, 0, Type::Format::uuid},
+    {"decimal", Type::Kind::text, 0, 0, Type::Format::decimal},
+    {"json", Type::Kind::text, 0, 0, Type::Format::json},
+    {"float32", Type::Kind::real, 0, 0, Type::Format::float32},
+    {"enum", Type::Kind::integer, INT64_MIN, INT64_MAX, Type::Format::enumeration},
+    {"set", Type::Kind::list, 0, 0, Type::Format::set},
     {"list", Type::Kind::list},
     {"map", Type::Kind::map},
     {"optional", Type::Kind::optional},
 };
 
+constexpr std::string_view kKeyTypes =
+    "a string, bytes, an integer, a time, a UUID, a decimal, an enumeration or a tuple of those";
+
 bool is_ordered(const Type& type) {
-  return type.kind == Type::Kind::text || type.kind == Type::Kind::bytes ||
-         type.kind == Type::Kind::integer;
+  return type.format != Type::Format::json &&
+         (type.kind == Type::Kind::text || type.kind == Type::Kind::bytes ||
+          type.kind == Type::Kind::integer);
+}
+
+bool is_key(const Type& type) {
+  return type.kind == Type::Kind::tuple
+             ? std::all_of(type.parts.begin(), type.parts.end(), is_ordered)
+             : is_ordered(type);
 }
 
 // Parses one line. The first error is kept, and ends the input.
@@ -51,6 +71,8 @@ class LineParser {
     const std::string kind = word();
     if (kind == "table")
       into->tables.push_back(table());
+    else if (kind == "service")
+      into->doc = doc();
     else
       into->methods.push_back(method(kind));
     if (!skip_spaces().empty()) fail("expected the end");
@@ -90,21 +112,35 @@ class LineParser {
     return std::string(found);
   }
 
+  // Requires: the opening quote is taken.
+  std::string string() {
+    std::string text;
+    while (!rest_.empty() && rest_[0] != '"') {
+      const bool is_escape = rest_[0] == '\\';
+      if (is_escape && rest_.find_first_of("\"\\n", 1) != 1) fail("this escape is unknown");
+      if (rest_.empty()) break;
+      text += !is_escape ? rest_[0] : rest_[1] == 'n' ? '\n' : rest_[1];
+      rest_.remove_prefix(is_escape ? 2 : 1);
+    }
+    expect("\"");
+    if (!is_utf8(text)) fail("a string is not UTF-8");
+    return text;
+  }
+  std::string doc() { return take("@\"") ? string() : std::string(); }
+  int64_t integer(const char* wanted) {
+    skip_spaces();
+    int64_t number = 0;
+    const auto [end, error] = std::from_chars(rest_.data(), rest_.data() + rest_.size(), number);
+    rest_.remove_prefix(static_cast<size_t>(end - rest_.data()));
+    if (error != std::errc()) fail(std::string("expected ") + wanted);
+    return number;
+  }
+
   Table table() {
     Table made{word()};
     expect(":");
-    if (take("(")) {
-      made.key.kind = Type::Kind::tuple;
-      do made.key.parts.push_back(type(1));
-      while (take(","));
-      expect(")");
-    } else {
-      made.key = type(1);
-    }
-    const std::vector<Type>& parts = made.key.parts;
-    if (made.key.kind == Type::Kind::tuple ? !std::all_of(parts.begin(), parts.end(), is_ordered)
-                                           : !is_ordered(made.key))
-      fail("a key is a string, bytes, an integer or a tuple of those");
+    made.key = type(1);
+    if (!is_key(made.key)) fail("a key is " + std::string(kKeyTypes));
     expect("->");
     made.row = type(1);
     return made;
@@ -120,6 +156,7 @@ class LineParser {
     expect("(");
     made.arguments = fields(")", 1);
     if (take("->")) made.result = type(1);
+    made.doc = doc();
     return made;
   }
 
@@ -130,25 +167,56 @@ class LineParser {
       record.fields = fields("}", depth + 1);
       return record;
     }
+    if (take("(")) {
+      Type tuple(Type::Kind::tuple, "tuple");
+      do tuple.parts.push_back(type(depth + 1));
+      while (take(","));
+      expect(")");
+      return tuple;
+    }
     const std::string name = word();
     const auto* known = std::find_if(std::begin(kScalars), std::end(kScalars),
                                      [&](const Scalar& each) { return each.name == name; });
     if (known == std::end(kScalars)) return fail("there is no type '" + name + "'"), Type();
     Type made{known->kind, known->name, known->min, known->max};
+    made.format = known->format;
+    if (made.format == Type::Format::enumeration) choices(&made);
+    if (made.kind == Type::Kind::bytes && take("[")) {
+      const int64_t size = integer("the number of bytes");
+      if (size < 0) fail("the number of bytes is negative");
+      made.format = Type::Format::fixed_size;
+      made.max = static_cast<uint64_t>(size);
+      expect("]");
+    }
     if (made.kind < Type::Kind::list) return made;
     expect("[");
     made.parts.push_back(type(depth + 1));
     const Type::Kind first = made.parts[0].kind;
     if (made.kind == Type::Kind::optional && first == Type::Kind::optional)
       fail("an optional type cannot hold another one");
+    if (made.format == Type::Format::set && !is_key(made.parts[0]))
+      fail("an item of a set is " + std::string(kKeyTypes));
     if (made.kind == Type::Kind::map) {
-      if (first != Type::Kind::text && first != Type::Kind::integer)
+      if (!is_ordered(made.parts[0]) || first == Type::Kind::bytes)
         fail("the keys of a map are strings or integers");
       expect(",");
       made.parts.push_back(type(depth + 1));
     }
     expect("]");
     return made;
+  }
+
+  void choices(Type* of) {
+    expect("[");
+    if (skip_spaces().starts_with('"')) of->kind = Type::Kind::text;
+    std::set<std::string> seen;
+    do {
+      Out out(&of->choices.emplace_back());
+      if (of->kind == Type::Kind::text) expect("\"");
+      of->kind == Type::Kind::text ? out.text(string()) : out.integer(integer("an enum value"));
+      if (!seen.insert(of->choices.back()).second) fail("an enum value occurs twice");
+    } while (take(","));
+    expect("]");
   }
 
   std::vector<Field> fields(std::string_view end, int depth) {
@@ -169,6 +237,7 @@ class LineParser {
         field.fallback = fallback(field.type);
       else if (field.type.kind == Type::Kind::optional)
         field.fallback = kNil;
+      field.doc = doc();
       all.push_back(std::move(field));
     } while (take(","));
     expect(end);
@@ -195,10 +264,7 @@ class LineParser {
       }
       if (hex.empty() || hex.size() % 2 != 0) fail("expected pairs of hexadecimal digits");
     } else if (take("\"")) {
-      const std::string_view text = rest_.substr(0, rest_.find('"'));
-      out.text(text);
-      rest_.remove_prefix(text.size());
-      expect("\"");
+      out.text(string());
     } else if (take("true")) {
       out.boolean(true);
     } else if (take("false")) {
@@ -210,11 +276,7 @@ class LineParser {
     } else if (take("{}")) {
       out.map(0);
     } else {
-      int64_t number = 0;
-      const auto [end, error] = std::from_chars(rest_.data(), rest_.data() + rest_.size(), number);
-      rest_.remove_prefix(static_cast<size_t>(end - rest_.data()));
-      if (error != std::errc()) fail("expected a default value");
-      out.integer(number);
+      out.integer(integer("a default value"));
     }
     return value;
   }
@@ -276,6 +338,9 @@ std::string definition_text(const raftcs_table_service_t& service) {
     add_line(std::string("table ") + *table);
   for (const auto* method = service.methods; method->declaration != nullptr; ++method)
     add_line(method->declaration);
+  if (service.struct_size >= offsetof(raftcs_table_service_t, doc) + sizeof service.doc &&
+      service.doc != nullptr)
+    add_line("service @" + string_literal(service.doc));
   return text;
 }
 
@@ -291,24 +356,6 @@ Status check_service(const raftcs_table_service_t& service) {
               "the method '" + std::string(service.methods[count].declaration) + "' has no code"};
   if (count == definition.methods.size()) return Status::ok();
   return {RAFTCS_ERR_PLUGIN_ABI, "a table is declared among the methods; list it in `tables`"};
-}
-
-std::string describe(const Definition& definition, std::string_view type_id) {
-  std::vector<const Method*> methods;
-  for (const Method& method : definition.methods)
-    if (!method.name.empty()) methods.push_back(&method);
-  std::sort(methods.begin(), methods.end(), [](auto* a, auto* b) { return a->name < b->name; });
-  std::string reply;
-  Out out(&reply);
-  out.array(2).text("raftcs.methods/1").map(3).text("type").text(type_id);
-  out.text("version").natural(1).text("methods").array(methods.size());
-  for (const Method* method : methods) {
-    out.map(5).text("name").text(method->name).text("applies_defaults").boolean(true);
-    out.text("kind").text(method->kind == Method::Kind::query ? "query" : "command");
-    describe(method->arguments, &out.text("arguments"));
-    describe(method->result, &out.text("result"));
-  }
-  return reply;
 }
 
 }  // namespace raftcs::tables

@@ -17,6 +17,7 @@ struct Table {
   std::string name;
   Type key{}, row{};
   store::Space space{};  // set by bind()
+  bool has_unknown_choices = false;  // set by bind(): the code lacks a stored enum value
 };
 
 struct Method {
@@ -25,11 +26,13 @@ struct Method {
   std::string name{};
   std::vector<Field> arguments{};
   Type result{};
+  std::string doc{};
 };
 
 struct Definition {
   std::vector<Table> tables;
   std::vector<Method> methods;
+  std::string doc{};
 
   const Method* find(Method::Kind kind, std::string_view name = {}) const;
   bool has_hooks() const {
@@ -47,8 +50,5 @@ Result<std::vector<Table>> parse_schema(std::string_view text);
 const raftcs_table_service_t* service_of(const raftcs_sm_type_t& type);
 std::string definition_text(const raftcs_table_service_t& service);
 Status check_service(const raftcs_table_service_t& service);
-
-// The reply to `$methods`.
-std::string describe(const Definition& definition, std::string_view type_id);
 
 }  // namespace raftcs::tables

@@ -3,6 +3,8 @@
 
 #include <bit>
 
+#include "tables/formats.hpp"
+
 namespace raftcs::tables {
 namespace {
 
@@ -17,18 +19,26 @@ void append_integer(In& in, std::string* key) {
   store::append_number(key, bits, static_cast<size_t>(bytes));
 }
 
-Status append_element(const Type& type, In* from, bool is_terminated, std::string* key) {
-  std::string canonical;
-  Out out(&canonical);
-  RCS_TRY(canonicalize(type, from, &out));
-  In in(canonical);
-  if (type.kind == Type::Kind::integer) return append_integer(in, key), Status::ok();
-  for (const char byte : in.text()) {
-    *key += byte;
-    if (byte == '\0') *key += '\xff';
+void append_escaped(std::string_view text, std::string* key) {
+  for (size_t zero = 0; (zero = text.find('\0')) != std::string_view::npos;) {
+    key->append(text.substr(0, zero + 1)) += '\xff';
+    text.remove_prefix(zero + 1);
   }
+  key->append(text);
+}
+
+bool append_element(const Type& type, std::string_view value, bool is_terminated,
+                    std::string* key) {
+  std::string canonical;
+  if (!canonicalize(type, value, &canonical).is_ok()) return false;
+  In in(canonical);
+  if (type.kind == Type::Kind::integer) return append_integer(in, key), true;
+  if (type.format == Type::Format::decimal)
+    *key += ordered_decimal(in.text());
+  else
+    append_escaped(in.text(), key);
   if (is_terminated) key->append(2, '\0');
-  return Status::ok();
+  return true;
 }
 
 void take_element(const Type& type, std::string_view* key, Out* out) {
@@ -44,26 +54,31 @@ void take_element(const Type& type, std::string_view* key, Out* out) {
   size_t at = 0;
   for (; (*key)[at] != '\0' || (*key)[at + 1] != '\0'; at += (*key)[at] == '\0' ? 2 : 1)
     text += (*key)[at];
+  if (type.format == Type::Format::decimal) text = decimal_from_ordered(text);
   type.kind == Type::Kind::text ? out->text(text) : out->bytes(text);
   key->remove_prefix(at + 2);
 }
 
 }  // namespace
 
+bool append_key(const Type& type, std::string_view value, KeyUse use, std::string* key) {
+  if (type.kind != Type::Kind::tuple)
+    return append_element(type, value, use != KeyUse::prefix || type.format != Type::Format::none,
+                          key);
+  In in(value);
+  if (!in.next_is_array() && !in.next_is_map())
+    return use != KeyUse::whole && append_element(type.parts[0], value, true, key);
+  const auto elements = take_tuple(type, &in);
+  if (!elements || !in->at_end() || (use == KeyUse::whole && elements->size() != type.parts.size()))
+    return false;
+  for (size_t i = 0; i < elements->size(); ++i)
+    if (!append_element(type.parts[i], (*elements)[i], true, key)) return false;
+  return true;
+}
+
 Result<std::string> encode_key(const Table& table, std::string_view value, KeyUse use) {
   std::string key = store::key_in(table.space);
-  In in(value);
-  bool is_valid = true;
-  if (table.key.kind != Type::Kind::tuple) {
-    is_valid = append_element(table.key, &in, use != KeyUse::prefix, &key).is_ok();
-  } else {
-    const std::vector<Type>& parts = table.key.parts;
-    const size_t count = in.next_is_array() || use == KeyUse::whole ? in.array() : 1;
-    is_valid = use == KeyUse::whole ? count == parts.size() : count <= parts.size();
-    for (size_t i = 0; is_valid && i < count; ++i)
-      is_valid = append_element(parts[i], &in, true, &key).is_ok();
-  }
-  if (is_valid && in->at_end()) return key;
+  if (append_key(table.key, value, use, &key)) return key;
   return {RAFTCS_ERR_INVALID_ARGUMENT,
           "a key of table '" + table.name + "' must be of type " + text_of(table.key)};
 }

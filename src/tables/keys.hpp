@@ -2,6 +2,7 @@
 //
 // A tuple is its elements in order. An integer is a byte that tells its sign and length, and then
 // its big-endian bytes. A string ends with 00 00, and a zero inside it is written 00 ff.
+// A decimal is the string that ordered_decimal() gives, and other formats are their basic types.
 #pragma once
 
 #include <string>
@@ -19,6 +20,8 @@ enum class KeyUse : uint8_t {
   prefix  // likewise, and a string key is a prefix of longer ones
 };
 
+// False: `value` is not of the type.
+bool append_key(const Type& type, std::string_view value, KeyUse use, std::string* key);
 // With the table's key space.
 Result<std::string> encode_key(const Table& table, std::string_view value, KeyUse use);
 void decode_key(const Table& table, std::string_view key, Out* out);

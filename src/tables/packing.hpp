@@ -53,6 +53,10 @@ class In {
   wire::MsgpackIn* operator->() { return &in_; }
   bool failed() const { return in_.failed(); }
   bool next_is_array() const { return (next() & 0xf0) == 0x90 || next() == 0xdc || next() == 0xdd; }
+  bool next_is_map() const { return (next() & 0xf0) == 0x80 || next() == 0xde || next() == 0xdf; }
+  bool next_is_integer() const {
+    return next() < 0x80 || next() >= 0xe0 || (next() >= 0xcc && next() <= 0xd3);
+  }
   uint32_t array() { return in_.read_array(""); }
   uint32_t map() { return in_.read_map(""); }
   // A string or a byte string.

@@ -1,6 +1,7 @@
 // runtime.cpp: see runtime.hpp.
 #include "tables/runtime.hpp"
 
+#include "tables/description.hpp"
 #include "tables/schema.hpp"
 #include "tables/transaction.hpp"
 

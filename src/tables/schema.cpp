@@ -15,26 +15,41 @@ Status incompatible(const std::string& table, const std::string& path, const std
 // The same type without the fields of its records, which bind_type() then adds.
 Type outline_of(const Type& type) {
   Type outline{type.kind, type.name, type.min, type.max};
+  outline.format = type.format;
+  outline.choices = type.choices;
   for (const Type& part : type.parts) outline.parts.push_back(outline_of(part));
   return outline;
+}
+
+bool has_same_outline(const Type& a, const Type& b) {
+  return a.kind == b.kind && a.name == b.name && a.format == b.format &&
+         (a.format != Type::Format::fixed_size || a.max == b.max) &&
+         std::equal(a.parts.begin(), a.parts.end(), b.parts.begin(), b.parts.end(),
+                    has_same_outline);
 }
 
 class TableBinder {
  public:
   explicit TableBinder(const std::string& table) : table_(table) {}
+  bool has_unknown_choices() const { return has_unknown_choices_; }
 
   // `is_new`: no row can hold a value of this type yet, so its fields need no defaults.
   Status bind_type(Type* stored, Type* code, const std::string& path, bool is_new) {
-    if (text_of(outline_of(*stored)) != text_of(outline_of(*code)))
+    if (!has_same_outline(*stored, *code))
       return incompatible(table_, path,
                           "its type is " + text_of(*stored) + ", and cannot become " +
                               text_of(*code) + ". Add a " + (path.empty() ? "table" : "field") +
                               " of another name instead");
     if (code->kind == Type::Kind::record) return bind_record(stored, code, path, is_new);
+    for (const std::string& choice : code->choices)
+      if (std::count(stored->choices.begin(), stored->choices.end(), choice) == 0)
+        stored->choices.push_back(choice);
+    has_unknown_choices_ = has_unknown_choices_ || stored->choices.size() > code->choices.size();
+    code->has_records = code->has_unknown = false;
     for (size_t i = 0; i < code->parts.size(); ++i) {
       RCS_TRY(bind_type(&stored->parts[i], &code->parts[i], path, is_new));
-      code->has_records = code->parts[i].has_records;
-      code->has_unknown = code->parts[i].has_unknown;
+      code->has_records = code->has_records || code->parts[i].has_records;
+      code->has_unknown = code->has_unknown || code->parts[i].has_unknown;
     }
     return Status::ok();
   }
@@ -106,6 +121,7 @@ class TableBinder {
   }
 
   const std::string& table_;
+  bool has_unknown_choices_ = false;
 };
 
 // List items have no identity. A new item continues an old one that looks the same to this code,
@@ -141,11 +157,14 @@ Result<std::string> bind(std::string_view schema, Definition* code) {
                               [&](const Table& each) { return each.name == table.name; });
     const bool is_new = known == stored.end();
     if (is_new) known = stored.insert(known, {table.name, table.key, outline_of(table.row)});
-    if (text_of(known->key) != text_of(table.key))
+    if (!has_same_outline(known->key, table.key))
       return incompatible(table.name, {},
                           "its key is " + text_of(known->key) + ", and cannot become " +
                               text_of(table.key) + ". Add a table of another name instead");
-    RCS_TRY(TableBinder(table.name).bind_type(&known->row, &table.row, {}, is_new));
+    TableBinder binder(table.name);
+    RCS_TRY(binder.bind_type(&known->key, &table.key, {}, is_new));
+    RCS_TRY(binder.bind_type(&known->row, &table.row, {}, is_new));
+    table.has_unknown_choices = binder.has_unknown_choices();
     table.space = static_cast<store::Space>(static_cast<uint16_t>(store::Space::first_table) +
                                             (known - stored.begin()));
   }
@@ -168,6 +187,14 @@ void from_stored(const Type& type, std::string_view stored, Out* out) {
       from_stored(field.type,
                   field.slot < slots.size() ? slots[field.slot] : type.slot_defaults[field.slot],
                   &out->text(field.name));
+    return;
+  }
+  if (type.kind == Type::Kind::tuple) {
+    out->map(in.map());
+    for (const Type& part : type.parts) {
+      out->raw(in.value());
+      from_stored(part, in.value(), out);
+    }
     return;
   }
   const bool is_list = type.kind == Type::Kind::list;
@@ -213,7 +240,8 @@ void to_stored(const Type& type, std::string_view value, std::string_view replac
     out->map(count);
     for (uint32_t i = 0; i < count; ++i) {
       const std::string_view key = in.value();
-      to_stored(type.parts[1], in.value(), old[key], &out->raw(key));
+      const Type& part = type.parts[type.kind == Type::Kind::tuple ? i : 1];
+      to_stored(part, in.value(), old[key], &out->raw(key));
     }
   }
 }

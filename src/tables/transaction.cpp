@@ -24,6 +24,16 @@ Status too_large(const std::string& what, uint64_t bytes, uint64_t bytes_max) {
                                     std::to_string(bytes_max)};
 }
 
+// Other code may have stored a value of an enumeration that this code lacks.
+Status check_choices(const Table& table, const Type& type, std::string_view value) {
+  if (!table.has_unknown_choices) return Status::ok();
+  std::string canonical;
+  const Status status = canonicalize(type, value, &canonical);
+  return status.is_ok() ? status
+                        : status.with_context("table '" + table.name +
+                                              "' has an enum value that this code lacks");
+}
+
 Status no_row() { return {RAFTCS_ERR_NOT_FOUND, {}}; }
 
 }  // namespace
@@ -104,12 +114,13 @@ Status Transaction::check_size() const {
 
 // --- tables -------------------------------------------------------------------------------------
 
-void Transaction::give_row(const Table& table, std::string_view stored, raftcs_packed_t* out_row) {
-  if (out_row == nullptr) return;
+Status Transaction::give_row(const Table& table, std::string_view stored, raftcs_packed_t* out_row) {
+  if (out_row == nullptr) return Status::ok();
   row_.clear();
   Out out(&row_);
   from_stored(table.row, stored, &out);
   *out_row = {row_.data(), row_.size()};
+  return check_choices(table, table.row, row_);
 }
 
 Status Transaction::get(uint32_t index, const void* key, size_t key_len, raftcs_packed_t* out_row) {
@@ -117,8 +128,7 @@ Status Transaction::get(uint32_t index, const void* key, size_t key_len, raftcs_
   RCS_ASSIGN(stored_key, encode_key(*table, view_of(key, key_len), KeyUse::whole));
   const Overlay::Value stored = tables_.get(stored_key);
   if (!stored) return no_row();
-  give_row(*table, *stored, out_row);
-  return Status::ok();
+  return give_row(*table, *stored, out_row);
 }
 
 Status Transaction::put(uint32_t index, const void* key, size_t key_len, const void* row,
@@ -202,8 +212,8 @@ Status Transaction::scan(uint32_t index, const raftcs_range_t* range, const void
   Out out(&key_);
   decode_key(*table, row->key, &out);
   if (out_key != nullptr) *out_key = {key_.data(), key_.size()};
-  give_row(*table, row->value, out_row);
-  return Status::ok();
+  RCS_TRY(check_choices(*table, table->key, key_));
+  return give_row(*table, row->value, out_row);
 }
 
 // --- timers and pushes --------------------------------------------------------------------------

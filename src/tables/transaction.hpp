@@ -42,7 +42,7 @@ class Transaction {
   Result<const Table*> table_at(uint32_t index) const;
   Status check_writable() const;
   Status check_size() const;
-  void give_row(const Table& table, std::string_view stored, raftcs_packed_t* out_row);
+  Status give_row(const Table& table, std::string_view stored, raftcs_packed_t* out_row);
 
   const Definition& definition_;
   const Method& method_;

@@ -4,11 +4,17 @@
 #include <algorithm>
 #include <cmath>
 #include <cstring>
+#include <map>
+
+#include "tables/formats.hpp"
+#include "tables/keys.hpp"
 
 namespace raftcs::tables {
 namespace {
 
 Status mismatch(const Type& type) {
+  if (type.format != Type::Format::none)
+    return {RAFTCS_ERR_INVALID_ARGUMENT, "expected " + text_of(type)};
   return {RAFTCS_ERR_INVALID_ARGUMENT, std::string("expected ") +
                                            (type.kind == Type::Kind::real   ? "a finite "
                                             : type.kind == Type::Kind::text ? "a UTF-8 "
@@ -33,12 +39,85 @@ bool canonical_integer(const Type& type, In& in, Out* out) {
   return number >= type.min && (number < 0 || static_cast<uint64_t>(number) <= type.max);
 }
 
-bool canonical_real(In& in, Out* out) {
-  const double real = in->next_is_float() ? in->read_float("")
-                      : in->next_is_signed()
-                          ? static_cast<double>(in->read_int("", INT64_MIN, INT64_MAX))
-                          : static_cast<double>(in->read_uint("", UINT64_MAX));
-  return out->real(real), std::isfinite(real);
+double take_real(In& in) {
+  return in->next_is_float()    ? in->read_float("")
+         : in->next_is_signed() ? static_cast<double>(in->read_int("", INT64_MIN, INT64_MAX))
+                                : static_cast<double>(in->read_uint("", UINT64_MAX));
+}
+
+std::string integer_text(In& in) {
+  return in->next_is_signed() ? std::to_string(in->read_int("", INT64_MIN, INT64_MAX))
+                              : std::to_string(in->read_uint("", UINT64_MAX));
+}
+
+bool write_text(const std::optional<std::string>& text, Out* out) {
+  if (text) out->text(*text);
+  return text.has_value();
+}
+
+bool canonical_choice(const Type& type, In& in, Out* out) {
+  std::string value;
+  Out encoded(&value);
+  if (type.kind == Type::Kind::text)
+    encoded.text(in.text());
+  else if (!canonical_integer(type, in, &encoded))
+    return false;
+  out->raw(value);
+  return std::find(type.choices.begin(), type.choices.end(), value) != type.choices.end();
+}
+
+bool canonical_formatted(const Type& type, In& in, Out* out) {
+  switch (type.format) {
+    case Type::Format::timestamp:
+      return write_text(canonical_timestamp(in.text()), out);
+    case Type::Format::date:
+      return write_text(canonical_date(in.text()), out);
+    case Type::Format::uuid:
+      return write_text(canonical_uuid(in.text()), out);
+    case Type::Format::decimal:
+      return write_text(in.next_is_integer() ? integer_text(in) : canonical_decimal(in.text()), out);
+    case Type::Format::json: {
+      const std::string_view text = in.text();
+      return is_utf8(text) && write_text(canonical_json(text), out);
+    }
+    case Type::Format::float32: {
+      const std::optional<double> real = canonical_float32(take_real(in));
+      return out->real(real.value_or(0)), real.has_value();
+    }
+    case Type::Format::fixed_size: {
+      const std::string_view bytes = in.text();
+      return out->bytes(bytes), bytes.size() == type.max;
+    }
+    case Type::Format::enumeration:
+      return canonical_choice(type, in, out);
+    default:
+      return canonical_integer(type, in, out);  // a duration
+  }
+}
+
+Status canonical_set(const Type& type, In& in, Out* out) {
+  std::map<std::string, std::string> items;  // by their keys
+  for (uint32_t n = in.array(); n > 0; --n) {
+    std::string item, key;
+    Out encoded(&item);
+    RCS_TRY(canonicalize(type.parts[0], &in, &encoded));
+    append_key(type.parts[0], item, KeyUse::whole, &key);
+    items.emplace(std::move(key), std::move(item));
+  }
+  out->array(items.size());
+  for (const auto& [key, item] : items) out->raw(item);
+  return in.failed() ? mismatch(type) : Status::ok();
+}
+
+Status canonical_tuple(const Type& type, In& in, Out* out) {
+  const auto elements = take_tuple(type, &in);
+  if (!elements || elements->size() != type.parts.size()) return mismatch(type);
+  out->map(elements->size());
+  for (size_t i = 0; i < elements->size(); ++i) {
+    In element((*elements)[i]);
+    RCS_TRY(canonicalize(type.parts[i], &element, &out->text(tuple_field(i))));
+  }
+  return Status::ok();
 }
 
 Status canonical_record(const Type& type, In& in, Out* out) {
@@ -91,28 +170,47 @@ std::string text_of(const Type& type, Detail detail) {
   if (type.kind == Type::Kind::record) return "{" + text_of(type.fields, detail) + "}";
   std::string parts;
   for (const Type& part : type.parts) parts += (parts.empty() ? "" : ", ") + text_of(part, detail);
+  for (const std::string& choice : type.choices) {
+    In in(choice);
+    parts += parts.empty() ? "" : ", ";
+    parts += type.kind == Type::Kind::text ? string_literal(in.text()) : integer_text(in);
+  }
+  if (type.format == Type::Format::fixed_size) parts = std::to_string(type.max);
   if (type.kind == Type::Kind::tuple) return "(" + parts + ")";
   return std::string(type.name) + (parts.empty() ? "" : "[" + parts + "]");
 }
 
-void describe(const std::vector<Field>& fields, Out* out) {
-  out->array(fields.size());
-  for (const Field& field : fields) {
-    const bool has_default = field.fallback && *field.fallback != kNil;
-    describe(field.type, &out->map(has_default ? 3 : 2).text("name").text(field.name).text("type"));
-    if (has_default) out->text("default").raw(*field.fallback);
+std::string string_literal(std::string_view text) {
+  std::string literal = "\"";
+  for (const char each : text) {
+    if (each == '"' || each == '\\' || each == '\n') literal += '\\';
+    literal += each == '\n' ? 'n' : each;
   }
+  return literal + '"';
 }
 
-void describe(const Type& type, Out* out) {
-  if (type.kind == Type::Kind::record) return describe(type.fields, &out->array(2).text("record"));
-  if (!type.parts.empty()) out->array(1 + type.parts.size());
-  out->text(type.name);
-  for (const Type& part : type.parts) describe(part, out);
+std::string tuple_field(size_t element) { return "_" + std::to_string(element); }
+
+std::optional<std::vector<std::string_view>> take_tuple(const Type& type, In* in) {
+  const bool is_array = in->next_is_array();
+  const size_t count = is_array ? in->array() : in->map();
+  if (is_array ? count > type.parts.size() : count != type.parts.size()) return std::nullopt;
+  std::vector<std::string_view> elements(count);
+  for (size_t n = 0; n < count; ++n) {
+    size_t i = is_array ? n : 0;
+    const std::string_view name = is_array ? "" : in->text();
+    while (!is_array && i < count && name != tuple_field(i)) ++i;
+    if (i == count || !elements[i].empty()) return std::nullopt;
+    elements[i] = in->value();
+  }
+  return in->failed() ? std::nullopt : std::optional(std::move(elements));
 }
 
 Status canonicalize(const Type& type, In* from, Out* out) {
   In& in = *from;
+  if (type.format == Type::Format::set) return canonical_set(type, in, out);
+  if (type.format != Type::Format::none)
+    return canonical_formatted(type, in, out) && !in.failed() ? Status::ok() : mismatch(type);
   bool is_valid = true;
   switch (type.kind) {
     case Type::Kind::nil:
@@ -125,9 +223,12 @@ Status canonicalize(const Type& type, In* from, Out* out) {
     case Type::Kind::integer:
       is_valid = canonical_integer(type, in, out);
       break;
-    case Type::Kind::real:
-      is_valid = canonical_real(in, out);
+    case Type::Kind::real: {
+      const double real = take_real(in);
+      is_valid = std::isfinite(real);
+      out->real(real);
       break;
+    }
     case Type::Kind::text: {
       const std::string_view text = in.text();
       is_valid = is_utf8(text);
@@ -153,8 +254,7 @@ Status canonicalize(const Type& type, In* from, Out* out) {
     case Type::Kind::record:
       return canonical_record(type, in, out);
     case Type::Kind::tuple:
-      is_valid = false;  // keys.cpp takes tuples apart
-      break;
+      return canonical_tuple(type, in, out);
   }
   return is_valid && !in.failed() ? Status::ok() : mismatch(type);
 }

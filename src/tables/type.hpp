@@ -26,7 +26,21 @@ struct Type {
     map,
     optional,
     record,
-    tuple  // of a key only
+    tuple
+  };
+  // Narrows the values of a kind (docs/extend/value-types.md).
+  enum class Format : uint8_t {
+    none,
+    timestamp,
+    date,
+    duration,
+    uuid,
+    decimal,
+    json,
+    float32,
+    enumeration,
+    fixed_size,  // of `max` bytes
+    set
   };
   Type();
   Type(Kind its_kind, std::string_view its_name, int64_t lowest = 0, uint64_t highest = 0);
@@ -35,6 +49,8 @@ struct Type {
   std::string_view name;  // as it is declared, without its parts
   int64_t min;            // of an integer
   uint64_t max;
+  Format format = Format::none;
+  std::vector<std::string> choices;  // the values of an enumeration, encoded
   std::vector<Type> parts;    // a list's item; a map's key and value; a tuple's elements
   std::vector<Field> fields;  // of a record
 
@@ -50,6 +66,7 @@ struct Field {  // also an argument
   Type type{};
   std::optional<std::string> fallback{};  // its default value
   size_t slot = 0;                        // its place in the stored record; set by bind()
+  std::string doc{};
 
   bool is_named(std::string_view wanted) const;
 };
@@ -58,14 +75,17 @@ struct Field {  // also an argument
 enum class Detail : uint8_t { signature, stored };
 std::string text_of(const Type& type, Detail detail = Detail::signature);
 std::string text_of(const std::vector<Field>& fields, Detail detail = Detail::signature);
-// As in the reply to `$methods`.
-void describe(const Type& type, Out* out);
-void describe(const std::vector<Field>& fields, Out* out);
+std::string string_literal(std::string_view text);  // as a string in a declaration
 
 // Reads one value, and writes it in its canonical form: shortest, and with every field of a record
 // in declared order. An error names the field at fault.
 Status canonicalize(const Type& type, In* in, Out* out);
 Status canonicalize(const Type& type, std::string_view value, std::string* out);
+
+// The elements of a tuple, still encoded, from an array or from its canonical record. Nothing: the
+// value is neither. An array may lack trailing elements.
+std::optional<std::vector<std::string_view>> take_tuple(const Type& type, In* in);
+std::string tuple_field(size_t element);
 
 bool is_utf8(std::string_view text);
 

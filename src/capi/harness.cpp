@@ -1,0 +1,114 @@
+// harness.cpp: the functions of raftcs_harness.h.
+#include "tables/harness.hpp"
+
+#include <atomic>
+
+#include "capi/error.hpp"
+#include "capi/guard.hpp"
+#include "raftcs_harness.h"
+#include "sys/clock.hpp"
+
+struct raftcs_harness : raftcs::capi::Handle<0x736e726168736372> {  // "rcsharns"
+  explicit raftcs_harness(std::unique_ptr<raftcs::store::Store> tables)
+      : service(std::move(tables), raftcs::sys::wall_now_ns() / raftcs::kNsPerMs) {}
+
+  raftcs::tables::Harness service;
+  raftcs::Bytes lent;  // the latest reply or push
+  std::atomic<bool> is_in_use{false};
+};
+
+namespace {
+
+template <class Body>
+raftcs_status_t with_harness(raftcs_harness_t* harness, raftcs_error_t** out_error,
+                             const Body& body) {
+  using raftcs::capi::fail;
+  using raftcs::capi::guard;
+  if (const raftcs_status_t bad = raftcs::capi::check_handle(harness)) return bad;
+  if (harness->is_in_use.exchange(true))
+    return guard([&] {
+      return fail({RAFTCS_ERR_BAD_STATE,
+                   "the harness is running a method; use it from one thread, outside methods"},
+                  out_error);
+    });
+  const raftcs_status_t status = guard([&] { return fail(body(harness->service), out_error); });
+  harness->is_in_use = false;
+  return status;
+}
+
+}  // namespace
+
+raftcs_status_t raftcs_harness_open(const raftcs_sm_type_t* type, raftcs_harness_t** out_harness,
+                                    raftcs_error_t** out_error) {
+  return raftcs::capi::guard([&]() -> raftcs_status_t {
+    if (out_harness == nullptr) return RAFTCS_ERR_INVALID_ARGUMENT;
+    *out_harness = nullptr;
+    auto tables = raftcs::store::Store::create();
+    if (!tables) return raftcs::capi::fail(tables.status(), out_error);
+    auto harness = std::make_unique<raftcs_harness>(std::move(*tables));
+    const raftcs_status_t status = raftcs_harness_deploy(harness.get(), type, out_error);
+    if (status == RAFTCS_OK) *out_harness = harness.release();
+    return status;
+  });
+}
+
+void raftcs_harness_close(raftcs_harness_t* harness) {
+  if (raftcs::capi::is_handle(harness)) delete harness;
+}
+
+raftcs_status_t raftcs_harness_deploy(raftcs_harness_t* harness, const raftcs_sm_type_t* type,
+                                      raftcs_error_t** out_error) {
+  if (type == nullptr) return RAFTCS_ERR_INVALID_ARGUMENT;
+  return with_harness(harness, out_error, [&](auto& service) { return service.deploy(*type); });
+}
+
+raftcs_status_t raftcs_harness_use_session(raftcs_harness_t* harness, uint64_t session,
+                                           const char* caller, raftcs_error_t** out_error) {
+  return with_harness(harness, out_error, [&](auto& service) -> raftcs::Status {
+    if (session == 0) return {RAFTCS_ERR_INVALID_ARGUMENT, "a session is a number above 0"};
+    service.use_session(raftcs::SessionNum(session), caller != nullptr ? caller : "");
+    return raftcs::Status::ok();
+  });
+}
+
+raftcs_status_t raftcs_harness_end_session(raftcs_harness_t* harness, uint64_t session,
+                                           raftcs_error_t** out_error) {
+  return with_harness(harness, out_error, [&](auto& service) {
+    return service.end_session(raftcs::SessionNum(session));
+  });
+}
+
+raftcs_status_t raftcs_harness_call(raftcs_harness_t* harness, uint32_t is_query, const void* call,
+                                    size_t call_len, int32_t* out_app_code, const void** out_reply,
+                                    size_t* out_reply_len, raftcs_error_t** out_error) {
+  if (!call || !out_app_code || !out_reply || !out_reply_len) return RAFTCS_ERR_INVALID_ARGUMENT;
+  return with_harness(harness, out_error, [&](raftcs::tables::Harness& service) -> raftcs::Status {
+    using Kind = raftcs::tables::Call::Kind;
+    RCS_ASSIGN(result, service.call(is_query != 0 ? Kind::query : Kind::command,
+                                    raftcs::Bytes::copy(call, call_len)));
+    harness->lent = std::move(result.reply);
+    *out_app_code = result.app_code;
+    *out_reply = harness->lent.data();
+    *out_reply_len = harness->lent.size();
+    return raftcs::Status::ok();
+  });
+}
+
+raftcs_status_t raftcs_harness_advance(raftcs_harness_t* harness, int64_t ms,
+                                       raftcs_error_t** out_error) {
+  return with_harness(harness, out_error, [&](auto& service) { return service.advance(ms); });
+}
+
+raftcs_status_t raftcs_harness_next_push(raftcs_harness_t* harness, uint64_t* out_session,
+                                         const void** out_data, size_t* out_len) {
+  if (!out_session || !out_data || !out_len) return RAFTCS_ERR_INVALID_ARGUMENT;
+  return with_harness(harness, nullptr, [&](auto& service) -> raftcs::Status {
+    auto push = service.next_push();
+    if (!push) return {RAFTCS_ERR_NOT_FOUND, {}};
+    harness->lent = std::move(push->payload);
+    *out_session = push->session.value;
+    *out_data = harness->lent.data();
+    *out_len = harness->lent.size();
+    return raftcs::Status::ok();
+  });
+}

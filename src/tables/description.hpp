@@ -1,0 +1,15 @@
+// description.hpp: the reply to `$methods` (docs/extend/calling-convention.md).
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "tables/definition.hpp"
+
+namespace raftcs::tables {
+
+std::string describe(const Definition& definition, std::string_view type_id);
+// With its formats, as under the key `format` (docs/extend/value-types.md).
+void describe_with_formats(const Type& type, Out* out);
+
+}  // namespace raftcs::tables

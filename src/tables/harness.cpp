@@ -1,0 +1,94 @@
+// harness.cpp: see harness.hpp.
+#include "tables/harness.hpp"
+
+#include <algorithm>
+
+#include "tables/schema.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+constexpr int64_t kHarnessTimeMaxMs = 4'000'000'000'000;  // below the latest deadline of a timer
+
+}  // namespace
+
+Status Harness::deploy(const raftcs_sm_type_t& type) {
+  const raftcs_table_service_t* service = service_of(type);
+  if (service == nullptr || type.id == nullptr)
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            "a harness runs only table services; test other services in a test cluster"};
+  RCS_TRY(check_service(*service));
+  RCS_ASSIGN(definition, parse_definition(definition_text(*service)));
+  RCS_ASSIGN(schema, bind(tables_->tree().get(store::kSchemaKey).value_or(""), &definition));
+  RCS_TRY(tables_->put(store::kSchemaKey, schema));
+  runtime_.emplace(type.id, *service);
+  return Status::ok();
+}
+
+void Harness::use_session(SessionNum session, std::string caller) {
+  session_ = session;
+  caller_ = std::move(caller);
+}
+
+Status Harness::end_session(SessionNum session) {
+  const auto ended = started_.extract(session);
+  return ended ? run_hook(session, ended.mapped(), store::TaskKind::session_end) : Status::ok();
+}
+
+Result<CallResult> Harness::call(Call::Kind kind, Bytes payload) {
+  if (kind == Call::Kind::command && started_.emplace(session_, caller_).second)
+    RCS_TRY(run_hook(session_, caller_, store::TaskKind::session_start));
+  return run({kind, session_, Bytes::copy(caller_), std::move(payload)});
+}
+
+Status Harness::advance(int64_t ms) {
+  if (ms < 0 || ms > kHarnessTimeMaxMs - now_.cluster_ms)
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            "the clock of a harness only moves forward, by up to 126 years in all"};
+  for (const int64_t until_ms = now_.cluster_ms + ms;;) {
+    const std::vector<std::string> due = due_tasks(tables_->tree(), now_, 1);
+    if (!due.empty()) {
+      RCS_TRY(run({Call::Kind::task, {}, {}, Bytes::copy(due[0])}).status());
+      continue;
+    }
+    int64_t step_ms = until_ms - now_.cluster_ms;
+    if (step_ms == 0) return Status::ok();
+    if (const auto at_ms = next_deadline_ms(tables_->tree(), RAFTCS_TIMER_AFTER))
+      step_ms = std::min(step_ms, *at_ms - now_.cluster_ms);
+    if (const auto at_ms = next_deadline_ms(tables_->tree(), RAFTCS_TIMER_AT))
+      step_ms = std::min(step_ms, *at_ms - now_.wall_ms);
+    now_ = {now_.cluster_ms + step_ms, now_.wall_ms + step_ms};
+  }
+}
+
+std::optional<rsm::Answers::Push> Harness::next_push() {
+  if (pushes_.empty()) return std::nullopt;
+  rsm::Answers::Push oldest = std::move(pushes_.front());
+  pushes_.pop_front();
+  return oldest;
+}
+
+Status Harness::run_hook(SessionNum session, const std::string& caller, store::TaskKind kind) {
+  const std::string key = store::hook_key(tables_->head(), session.value, kind);
+  RCS_TRY(tables_->put(key, caller));
+  return run({Call::Kind::task, {}, {}, Bytes::copy(key)}).status();
+}
+
+// A failed task has writes too: they schedule its next attempt.
+Result<CallResult> Harness::run(Call call) {
+  Batch batch{0, 0, tables_->head(), tables_->head() + 1, now_};
+  const bool is_query = call.kind == Call::Kind::query;
+  batch.calls.push_back(std::move(call));
+  CallResult result = runtime_->run(batch, tables_->tree(), [](size_t) { return true; }).at(0);
+  Status stored;
+  store::for_each_write(result.writes, [&](std::string_view key, Overlay::Value row) {
+    return (stored = row ? tables_->put(key, *row) : tables_->erase(key)).is_ok();
+  });
+  RCS_TRY(stored);
+  if (!is_query) tables_->set_head(batch.first_number);
+  if (result.has_failed) return {RAFTCS_ERR_PLUGIN_FAILED, result.reply.str()};
+  pushes_.insert(pushes_.end(), result.pushes.begin(), result.pushes.end());
+  return result;
+}
+
+}  // namespace raftcs::tables

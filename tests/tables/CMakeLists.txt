@@ -24,3 +24,22 @@ rcs_tables_test(bank python)
 rcs_tables_test(methods)
 rcs_tables_test(operation)
 rcs_tables_test(released)
+
+# Each other language has a folder, and needs the tools that tests/bindings has found. Its programs
+# are plugins, and embedded nodes if their arguments are settings.
+function(rcs_tables_program name command)
+  file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/${name} CONTENT "#!/bin/sh
+export LD_LIBRARY_PATH='$<TARGET_FILE_DIR:raftcs>' RAFTCS_LIBRARY='$<TARGET_FILE:raftcs>'
+exec ${command} \"$@\"
+" FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
+endfunction()
+function(rcs_tables_language language)
+  foreach(test bank values project)
+    rcs_tables_test(${test} ${language})
+    set_property(TEST tables_${test}_${language} APPEND PROPERTY LABELS full)
+  endforeach()
+endfunction()
+file(GLOB languages CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/language.cmake)
+foreach(language ${languages})
+  include(${language})
+endforeach()

@@ -16,12 +16,16 @@ from raftcs.msgpack import pack, unpack
 LANGUAGE = sys.argv.pop(1)
 ACCOUNTS = 'abcde'
 TOTAL = 1000 * len(ACCOUNTS)
+# The runtimes of Go and Java handle a segmentation fault, and end the process in their own way.
+CRASH = 'the call crashed' if LANGUAGE in ('go', 'java') else 'signal 11'
 SUFFIX = '.so' if LANGUAGE == 'cpp' else '.run'
 
 
 def code(version):
     if LANGUAGE == 'cpp':
         return (BUILT / f'tables_bank_{version}.so').read_bytes()
+    if LANGUAGE != 'python':
+        return (BUILT / f'{LANGUAGE}_bank_{version}').read_bytes()
     lines = (HERE / 'bank.py').read_text().splitlines(keepends=True)
     return ''.join(each for each in lines if f'# version {3 - version}' not in each).encode()
 
@@ -105,13 +109,13 @@ class Bank(unittest.TestCase):
         path = Path(self.cluster.folder, f'bank-{node}-{version}{SUFFIX}')
         if not path.exists():
             path.write_bytes(code(version))
-        self.cluster.embedded[node] = [BUILT / 'tables_node' if LANGUAGE == 'cpp'
-                                       else sys.executable, path]
+            path.chmod(0o755)
+        self.cluster.embedded[node] = [BUILT / 'tables_node', path] if LANGUAGE == 'cpp' else [path]
 
     def misbehave(self):
         reasons = {'an exception': 'an exception'}
         if not self.is_embedded:
-            reasons.update(segfault='signal 11', loop='deadline of 2000 ms')
+            reasons.update(segfault=CRASH, loop='deadline of 2000 ms')
         for how, reason in reasons.items():
             with self.assertRaisesRegex(raftcs.errors.PluginFailed, reason) as caught:
                 call(self.client, 'misbehave', how, name='one key for all')

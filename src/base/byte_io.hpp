@@ -24,14 +24,8 @@ class ByteWriter {
   void u32(uint32_t v) { raw(&v, sizeof v); }
   void u64(uint64_t v) { raw(&v, sizeof v); }
   void varint(uint64_t v) {
-    uint8_t tmp[10];
-    size_t n = 0;
-    while (v >= 0x80) {
-      tmp[n++] = static_cast<uint8_t>(v) | 0x80;
-      v >>= 7;
-    }
-    tmp[n++] = static_cast<uint8_t>(v);
-    raw(tmp, n);
+    for (; v >= 0x80; v >>= 7) u8(static_cast<uint8_t>(v) | 0x80);
+    u8(static_cast<uint8_t>(v));
   }
   void raw(const void* p, size_t n) {
     if (n == 0) return;
@@ -87,6 +81,7 @@ class ByteReader {
   uint64_t u64() { return fixed<uint64_t>(); }
   uint64_t varint() {
     if (failed_) return 0;
+    if (at_ < bytes_.size() && bytes_[at_] < 0x80) return bytes_[at_++];
     uint64_t v = 0;
     for (size_t at = at_, shift = 0; at < bytes_.size() && shift < 64; shift += 7) {
       const uint64_t b = bytes_[at++];

@@ -53,13 +53,19 @@ Status Applier::apply(const raft::Entry& entry, ApplyOutput* out) {
 Status Applier::apply_ops(const raft::Entry& entry) {
   replies_hashed_ = out_->replies.size();
   OpsReader reader(entry.payload, resume_at_);
-  Op op;
+  Op op, transaction{std::in_place_type<Transaction>};
   for (;;) {
     if (const std::span<CommandView> plain = reader.next_plain(read_ahead_); !plain.empty()) {
       RCS_TRY(commands(plain));
       continue;
     }
     const size_t at = reader.position();
+    if (reader.next_transaction(&std::get<Transaction>(transaction))) {
+      if (Status status = apply_op(transaction, entry.payload.data() + at, reader.position() - at);
+          !status.is_ok())
+        return stop_at(at, std::move(status));
+      continue;
+    }
     if (!reader.next(&op)) break;
     if (const auto* c = std::get_if<Command>(&op)) {
       CommandView one{c->session,

@@ -347,6 +347,13 @@ TableVersions Machine::pin_tables() {
   return all;
 }
 
+bool Machine::trim_tables() {
+  bool has_more = false;
+  for (const auto& s : impl_->state.services)
+    if (s->has_tables && store_of(*s).trim()) has_more = true;
+  return has_more;
+}
+
 bool Machine::knows(const Command& command) const {
   Session* session = impl_->state.sessions.find(command.session);
   return session == nullptr || command.id < session->replies.floor() ||

@@ -434,6 +434,7 @@ class Machine {
   bool is_apart(ServiceNum service) const;
   bool has_tables(ServiceNum service) const;
   TableVersions pin_tables();  // of all table services; none while failed
+  bool trim_tables();          // as Store::trim(), for all of them
   // Would the command be answered without running, if it were applied now?
   bool knows(const Command& command) const;
   // Back to how it was made.

@@ -492,7 +492,7 @@ void OpsWriter::add(const Op& op) {
                 c->payload.size());
     return;
   }
-  ByteWriter body(std::holds_alternative<Transaction>(op) ? 256 : 0);
+  ByteWriter body;
   Kind kind = Kind::command;
   std::visit(
       [&](const auto& o) {
@@ -501,6 +501,14 @@ void OpsWriter::add(const Op& op) {
       op);
   out_.u8(static_cast<uint8_t>(kind));
   out_.blob(body.data(), body.size());
+}
+
+void OpsWriter::add(const Transaction& op) {
+  constexpr size_t kBodyBytesKept = 64 << 10;
+  body_.clear();
+  out_.u8(static_cast<uint8_t>(body_of(op, &body_)));
+  out_.blob(body_.data(), body_.size());
+  if (body_.size() > kBodyBytesKept) body_ = ByteWriter();
 }
 
 void OpsWriter::add_command(SessionNum session, RequestId id, RequestId lowest_pending,
@@ -558,6 +566,18 @@ std::span<CommandView> OpsReader::next_plain(std::span<CommandView> room) {
   }
   in_.skip(static_cast<size_t>(begin - first));
   return {room.begin(), next};
+}
+
+bool OpsReader::next_transaction(Transaction* op) {
+  if (failed_ || in_.remaining() == 0 || static_cast<Kind>(*in_.peek()) != Kind::transaction)
+    return false;
+  ByteReader rest(Bytes::borrow(in_.peek() + 1, in_.remaining() - 1));
+  ByteReader body(rest.blob());
+  bool ok = true;
+  *op = get_transaction(&body, &ok);
+  if (!ok || rest.failed() || !body.at_end()) return false;
+  in_.skip(1 + rest.position());
+  return true;
 }
 
 bool OpsReader::next(Op* op) {

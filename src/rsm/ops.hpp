@@ -234,6 +234,7 @@ class OpsWriter {
  public:
   explicit OpsWriter(size_t reserve = 0) : out_(reserve) {}
   void add(const Op& op);
+  void add(const Transaction& op);
   void add_command(SessionNum session, RequestId id, RequestId lowest_pending, ServiceNum service,
                    const void* payload, size_t size);
   size_t size() const { return out_.size(); }
@@ -250,6 +251,7 @@ class OpsWriter {
   void add_named(const Command& op);
 
   ByteWriter out_;
+  ByteWriter body_;  // of the latest transaction
 };
 
 // Walks a payload; slices share its owner. next() is false at the end or when the bytes are
@@ -262,6 +264,9 @@ class OpsReader {
   // that it has put into `room`, where it leaves names and digests alone. None: next() must be
   // asked.
   std::span<CommandView> next_plain(std::span<CommandView> room);
+  // Likewise for a transaction, whose bytes then only borrow from the payload. False: next() must
+  // be asked.
+  bool next_transaction(Transaction* op);
   bool failed() const { return failed_; }
   // Offset of the next operation; after a failure, of the one that failed.
   size_t position() const { return base_ + (failed_ ? failed_at_ : in_.position()); }

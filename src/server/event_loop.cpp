@@ -34,7 +34,7 @@ void RealServer::start_service_lanes() {
       "rcs-apply", kWorkerRetryMs, false, [this](std::vector<ApplyJob>* jobs) { run_apply(jobs); },
       [this] {
         outbox_.tell_applied();
-        return false;
+        return apply_lane_->trim_tables();
       },
       kApplyEveryMs);
   snapshot_worker_ = std::make_unique<Worker<SnapshotJob>>(
@@ -99,6 +99,7 @@ void RealServer::run_apply(std::vector<ApplyJob>* jobs) {
     if (awaits_applied_ || !only_entries || halted)
       hand_over(!jobs->empty() || apply_worker_->has_jobs());
   }
+  apply_lane_->trim_tables();  // a busy node has no quiet moment for it
 }
 
 // Mostly nobody waits for what a follower applies: to wake the lane or the core for it costs as

@@ -18,6 +18,13 @@ namespace {
 constexpr uint64_t kBlockBytesMin = 256, kSystemPageBytes = 4096;
 // Free blocks beyond this, and beyond a quarter of the used ones, go back to the system.
 constexpr uint64_t kFreeBytesKept = 16 << 20;
+constexpr uint64_t kTrimBytes = 1 << 20;  // about a millisecond of work
+
+Offset take_last(std::vector<Offset>* offsets) {
+  const Offset offset = offsets->back();
+  offsets->pop_back();
+  return offset;
+}
 
 Status memory_error(const char* what) {
   const int error = errno;
@@ -86,11 +93,10 @@ Status Allocator::reserve() { return memory_.map_segments((end_ >> Memory::kSegm
 Offset Allocator::allocate(uint64_t bytes) {
   const SizeClass size = class_of(bytes);
   used_bytes_ += size.bytes;
-  if (size.index < free_.size() && !free_[size.index].empty()) {
-    const Offset offset = free_[size.index].back();
-    free_[size.index].pop_back();
-    free_bytes_ -= size.bytes;
-    return offset;
+  if (size.index < free_.size()) {
+    FreeBlocks& blocks = free_[size.index];
+    if (!blocks.resident.empty()) return free_bytes_ -= size.bytes, take_last(&blocks.resident);
+    if (!blocks.discarded.empty()) return take_last(&blocks.discarded);
   }
   const auto align = [this](uint64_t to) { end_ = (end_ + to - 1) / to * to; };
   if (size.bytes % kSystemPageBytes == 0) align(kSystemPageBytes);
@@ -105,11 +111,24 @@ void Allocator::release(Offset offset, uint64_t bytes) {
   const SizeClass size = class_of(bytes);
   RCS_CHECK(offset != 0 && offset + size.bytes <= end_ && size.bytes <= used_bytes_);
   if (size.index >= free_.size()) free_.resize(size.index + 1);
-  free_[size.index].push_back(offset);
+  free_[size.index].bytes = size.bytes;
+  free_[size.index].resident.push_back(offset);
   used_bytes_ -= size.bytes;
   free_bytes_ += size.bytes;
-  if (size.bytes >= kSystemPageBytes && free_bytes_ > std::max(kFreeBytesKept, used_bytes_ / 4))
-    memory_.discard(offset, size.bytes);
+}
+
+bool Allocator::trim() {
+  uint64_t bytes = 0;
+  for (FreeBlocks& blocks : free_) {
+    while (blocks.bytes >= kSystemPageBytes && !blocks.resident.empty() &&
+           free_bytes_ > std::max(kFreeBytesKept, used_bytes_ / 4)) {
+      if (bytes >= kTrimBytes) return true;
+      memory_.discard(blocks.discarded.emplace_back(take_last(&blocks.resident)), blocks.bytes);
+      free_bytes_ -= blocks.bytes;
+      bytes += blocks.bytes;
+    }
+  }
+  return false;
 }
 
 }  // namespace raftcs::store

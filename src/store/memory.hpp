@@ -58,13 +58,22 @@ class Allocator {
   Status reserve();
   Offset allocate(uint64_t bytes);
   void release(Offset offset, uint64_t bytes);
+  // Returns a few free blocks to the system if there are too many. True: there still are. Each
+  // takes a system call, so a large release must not do all of them at once.
+  bool trim();
   uint64_t used_bytes() const { return used_bytes_; }
 
  private:
+  struct FreeBlocks {
+    uint64_t bytes = 0;  // of each
+    std::vector<Offset> resident, discarded;
+  };
+
   Memory& memory_;
-  std::vector<std::vector<Offset>> free_;  // by size class
+  std::vector<FreeBlocks> free_;  // by size class
   Offset end_ = 4096;
-  uint64_t used_bytes_ = 0, free_bytes_ = 0;
+  uint64_t used_bytes_ = 0;
+  uint64_t free_bytes_ = 0;  // of resident blocks
 };
 
 }  // namespace raftcs::store

@@ -93,6 +93,11 @@ std::shared_ptr<const Version> Store::pin() {
   return version;
 }
 
+bool Store::trim() {
+  release_pins();
+  return allocator_.trim();
+}
+
 void Store::release_pins() {
   for (size_t i = pins_.size(); i-- > 0;) {
     if (!pins_[i].is_released->load(std::memory_order_acquire)) continue;

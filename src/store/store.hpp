@@ -64,6 +64,8 @@ class Store {
 
   Tree tree() const { return {*memory_, root_}; }  // valid until the next change
   std::shared_ptr<const Version> pin();
+  // One short step of returning unused memory to the system. True: there is more.
+  bool trim();
   uint64_t digest() const;  // of the rows and the head, in constant time
   uint64_t memory_bytes() const { return allocator_.used_bytes(); }
   uint64_t space_bytes(Space space) const { return spaces_.of(space); }

@@ -1,14 +1,24 @@
 // batch.cpp: see batch.hpp.
 #include "tables/batch.hpp"
 
+#include <algorithm>
+
 namespace raftcs::tables {
 namespace {
 
 constexpr size_t kItemHeadBytes = 32;  // usually enough; only for reserving
 
-template <class Read>
-void read_each(ByteReader& in, const Read& read) {
-  for (uint64_t n = in.varint(); n > 0 && !in.failed(); --n) read();
+template <class Item, class Read>
+void read_each(ByteReader& in, std::vector<Item>* items, const Read& read) {
+  const uint64_t count = in.varint();
+  items->reserve(std::min<uint64_t>(count, kBatchCallsMax));
+  for (uint64_t n = 0; n < count && !in.failed(); ++n) items->push_back(read());
+}
+
+// An empty value needs no share in the message, whose count is atomic.
+Bytes read_blob(ByteReader& in) {
+  const uint64_t size = in.varint();
+  return size == 0 ? Bytes() : in.raw(size);
 }
 
 }  // namespace
@@ -48,10 +58,10 @@ bool decode(const Bytes& message, Batch* batch) {
             in.varint(),
             {static_cast<int64_t>(in.varint()), static_cast<int64_t>(in.varint())},
             {in.varint(), in.varint(), in.varint()}};
-  read_each(in, [&] { batch->full_sessions.emplace_back(in.varint()); });
-  read_each(in, [&] {
-    batch->calls.push_back({static_cast<Call::Kind>(in.u8()), SessionNum(in.varint()), in.blob(),
-                            in.blob(), in.blob(), in.u64()});
+  read_each(in, &batch->full_sessions, [&] { return SessionNum(in.varint()); });
+  read_each(in, &batch->calls, [&] {
+    return Call{static_cast<Call::Kind>(in.u8()), SessionNum(in.varint()), read_blob(in),
+                read_blob(in), read_blob(in), in.u64()};
   });
   return in.at_end();
 }
@@ -79,11 +89,12 @@ Bytes encode(const std::vector<CallResult>& results) {
 bool decode(const Bytes& message, std::vector<CallResult>* results) {
   ByteReader in(message);
   bool is_valid = true;
-  read_each(in, [&] {
-    CallResult result{in.u8() != 0, static_cast<int32_t>(in.varint()), in.blob(), in.blob()};
-    read_each(in, [&] { result.pushes.push_back({SessionNum(in.varint()), in.blob()}); });
+  read_each(in, results, [&] {
+    CallResult result{in.u8() != 0, static_cast<int32_t>(in.varint()), read_blob(in), read_blob(in)};
+    read_each(in, &result.pushes,
+              [&] { return rsm::Answers::Push{SessionNum(in.varint()), in.blob()}; });
     is_valid = is_valid && result.app_code >= 0 && store::are_valid_writes(result.writes);
-    results->push_back(std::move(result));
+    return result;
   });
   return is_valid && in.at_end();
 }

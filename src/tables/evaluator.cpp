@@ -61,6 +61,7 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
   RCS_CHECK(count > 0 && done.results.size() <= count && done.culprit.value_or(0) < count);
   if (done.loss != BatchResult::Loss::none) return worker_lost(done, now);
   if (phase_ == Phase::broken) return;
+  effects_.proposals.reserve(effects_.proposals.size() + done.results.size());
   for (CallResult& result : done.results) propose(std::move(result));
 }
 

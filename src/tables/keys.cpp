@@ -29,14 +29,18 @@ void append_escaped(std::string_view text, std::string* key) {
 
 bool append_element(const Type& type, std::string_view value, bool is_terminated,
                     std::string* key) {
+  // Most keys are plain strings, which need only a check.
+  const bool is_plain = type.kind == Type::Kind::text && type.format == Type::Format::none;
   std::string canonical;
-  if (!canonicalize(type, value, &canonical).is_ok()) return false;
-  In in(canonical);
+  if (!is_plain && !canonicalize(type, value, &canonical).is_ok()) return false;
+  In in(is_plain ? value : canonical);
   if (type.kind == Type::Kind::integer) return append_integer(in, key), true;
+  const std::string_view text = in.text();
+  if (is_plain && (!in->at_end() || !is_utf8(text))) return false;
   if (type.format == Type::Format::decimal)
-    *key += ordered_decimal(in.text());
+    *key += ordered_decimal(text);
   else
-    append_escaped(in.text(), key);
+    append_escaped(text, key);
   if (is_terminated) key->append(2, '\0');
   return true;
 }
@@ -77,8 +81,15 @@ bool append_key(const Type& type, std::string_view value, KeyUse use, std::strin
 }
 
 Result<std::string> encode_key(const Table& table, std::string_view value, KeyUse use) {
-  std::string key = store::key_in(table.space);
-  if (append_key(table.key, value, use, &key)) return key;
+  std::string key;
+  RCS_TRY(encode_key(table, value, use, &key));
+  return key;
+}
+
+Status encode_key(const Table& table, std::string_view value, KeyUse use, std::string* key) {
+  key->clear();
+  store::append_number(key, static_cast<uint16_t>(table.space), store::kSpaceBytes);
+  if (append_key(table.key, value, use, key)) return Status::ok();
   return {RAFTCS_ERR_INVALID_ARGUMENT,
           "a key of table '" + table.name + "' must be of type " + text_of(table.key)};
 }

@@ -24,6 +24,7 @@ enum class KeyUse : uint8_t {
 bool append_key(const Type& type, std::string_view value, KeyUse use, std::string* key);
 // With the table's key space.
 Result<std::string> encode_key(const Table& table, std::string_view value, KeyUse use);
+Status encode_key(const Table& table, std::string_view value, KeyUse use, std::string* key);
 void decode_key(const Table& table, std::string_view key, Out* out);
 // The lowest key above all that begin with `prefix`.
 std::string after_prefix(std::string prefix);

@@ -12,16 +12,21 @@ constexpr size_t kWriteHeadBytes = 6;  // at most, for the two sizes
 }  // namespace
 
 void Overlay::rebase(const store::Tree& applied, uint64_t head) {
-  RCS_CHECK(undo_.empty());
+  RCS_CHECK(running_ == changes_.end());
   applied_ = applied;
   gap_high_.clear();
-  std::erase_if(changes_, [head](const auto& each) { return each.second.number <= head; });
+  while (changes_.begin() < changes_.end() && changes_.at(changes_.begin()).number <= head)
+    changes_.pop_front();
+}
+
+Overlay::Value Overlay::value_at(Changes::Position position) const {
+  const Changes::Change& change = changes_.at(position);
+  return change.is_deletion ? std::nullopt : Value(change.value);
 }
 
 Overlay::Value Overlay::get(std::string_view key) const {
-  const auto change = changes_.find(key);
-  if (change == changes_.end()) return applied_->get(key);
-  return change->second.value ? Value(*change->second.value) : std::nullopt;
+  const Changes::Position change = changes_.newest(key);
+  return change == 0 ? applied_->get(key) : value_at(change);
 }
 
 std::optional<store::Row> Overlay::first(std::string_view low, std::string_view high) const {
@@ -29,11 +34,12 @@ std::optional<store::Row> Overlay::first(std::string_view low, std::string_view 
   const std::string_view from = is_in_gap ? gap_high_ : low;
   std::optional<store::Row> row = applied_->first_from(from);
   const std::string* deleted = nullptr;
-  for (auto change = changes_.lower_bound(from);
-       change != changes_.end() && change->first < high && (!row || change->first <= row->key);
+  const Changes::ByKey& changes = changes_.by_key();
+  for (auto change = changes.lower_bound(from);
+       change != changes.end() && change->first < high && (!row || change->first <= row->key);
        ++change) {
-    if (change->second.value) {
-      row = {change->first, *change->second.value};
+    if (const Value value = value_at(change->second)) {
+      row = {change->first, *value};
       break;
     }
     deleted = &change->first;
@@ -51,11 +57,12 @@ std::optional<store::Row> Overlay::last(std::string_view low, std::string_view h
   const std::string_view before = is_in_gap ? gap_low_ : high;
   std::optional<store::Row> row = applied_->last_before(before);
   const std::string* deleted = nullptr;
-  for (auto change = std::make_reverse_iterator(changes_.lower_bound(before));
-       change != changes_.rend() && change->first >= low && (!row || change->first >= row->key);
+  const Changes::ByKey& changes = changes_.by_key();
+  for (auto change = std::make_reverse_iterator(changes.lower_bound(before));
+       change != changes.rend() && change->first >= low && (!row || change->first >= row->key);
        ++change) {
-    if (change->second.value) {
-      row = {change->first, *change->second.value};
+    if (const Value value = value_at(change->second)) {
+      row = {change->first, *value};
       break;
     }
     deleted = &change->first;
@@ -70,42 +77,28 @@ std::optional<store::Row> Overlay::last(std::string_view low, std::string_view h
 
 void Overlay::set(std::string_view key, Value value) {
   if (value && key >= gap_low_ && key < gap_high_) gap_high_ = key;
-  Change change{value ? std::optional<std::string>(*value) : std::nullopt, number_};
-  auto at = changes_.lower_bound(key);
-  if (at == changes_.end() || at->first != key) {
-    at = changes_.emplace_hint(at, key, Change());
-    undo_.push_back({at, std::nullopt});
+  if (const Changes::Position own = running_ == changes_.end() ? 0 : changes_.newest(key);
+      own >= running_) {
+    Changes::Change& change = changes_.at(own);
+    written_bytes_ -= change.value.size();
+    change.value = value.value_or("");
+    change.is_deletion = !value;
+  } else {
+    changes_.push_back(key, value.value_or(""), !value, number_);
     written_bytes_ += kWriteHeadBytes + key.size();
-  } else if (at->second.number != number_) {
-    undo_.push_back({at, std::move(at->second)});
-    written_bytes_ += kWriteHeadBytes + key.size();
-  } else if (at->second.value) {
-    written_bytes_ -= at->second.value->size();
   }
   if (value) written_bytes_ += value->size();
-  at->second = std::move(change);
 }
 
-Bytes Overlay::commit() {
-  ByteWriter writes(written_bytes_);
-  for (const Undo& each : undo_) {
-    const std::optional<std::string>& value = each.at->second.value;
-    store::append_write(&writes, each.at->first, value ? Value(*value) : std::nullopt);
-  }
-  undo_.clear();
+void Overlay::commit(ByteWriter* writes) {
+  for (; running_ < changes_.end(); ++running_)
+    store::append_write(writes, changes_.at(running_).key, value_at(running_));
   written_bytes_ = 0;
-  return writes.take_bytes();
 }
 
 void Overlay::roll_back() {
   gap_high_.clear();
-  for (Undo& each : undo_) {
-    if (each.before)
-      each.at->second = std::move(*each.before);
-    else
-      changes_.erase(each.at);
-  }
-  undo_.clear();
+  while (changes_.end() > running_) changes_.pop_back();
   written_bytes_ = 0;
 }
 

@@ -3,13 +3,12 @@
 // Those are the writes of the transactions that this worker has produced, and of the running one.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
-#include "base/bytes.hpp"
+#include "base/byte_io.hpp"
 #include "store/tree.hpp"
+#include "tables/changes.hpp"
 
 namespace raftcs::tables {
 
@@ -29,24 +28,17 @@ class Overlay {
   void begin(uint64_t number) { number_ = number; }
   void set(std::string_view key, Value value);
   uint64_t written_bytes() const { return written_bytes_; }
-  Bytes commit();  // returns the writes (store/layout.hpp)
+  void commit(ByteWriter* writes);  // appends them as in store/layout.hpp
   void roll_back();
 
  private:
-  struct Change {
-    std::optional<std::string> value;  // none: deleted
-    uint64_t number = 0;               // of the transaction that made it
-  };
-  using Changes = std::map<std::string, Change, std::less<>>;
-  struct Undo {
-    Changes::iterator at;
-    std::optional<Change> before;
-  };
+  Value value_at(Changes::Position position) const;
 
   std::optional<store::Tree> applied_;
   Changes changes_;
   uint64_t number_ = 0;
-  std::vector<Undo> undo_;  // one for each key that the running transaction has written
+  // From here on, `changes_` has one change for each key that the running transaction has written.
+  Changes::Position running_ = changes_.end();
   uint64_t written_bytes_ = 0;
   // A range without rows, so that taking rows off one end does not pass the same deletions again.
   mutable std::string gap_low_, gap_high_;

@@ -3,13 +3,13 @@
 
 #include "tables/description.hpp"
 #include "tables/schema.hpp"
-#include "tables/transaction.hpp"
 
 namespace raftcs::tables {
 namespace {
 
 constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;
 constexpr uint64_t kResultBytesMax = 4 << 20;  // a batch ends early beyond this
+constexpr size_t kWritesBytesExpected = 160;    // of a call; only for reserving
 
 Method::Kind method_for(store::TaskKind kind) {
   if (kind == store::TaskKind::timer) return Method::Kind::timer;
@@ -40,16 +40,23 @@ std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& appl
   std::vector<CallResult> results;
   results.reserve(batch.calls.size());
   uint64_t bytes = 0;
-  for (size_t i = 0; i < batch.calls.size() && bytes < kResultBytesMax && may_start(i); ++i) {
+  ByteWriter writes(kWritesBytesExpected * batch.calls.size());  // one block for all calls
+  std::vector<size_t> ends;
+  ends.reserve(batch.calls.size());
+  for (size_t i = 0; i < batch.calls.size() && bytes + writes.size() < kResultBytesMax && may_start(i); ++i) {
     const Call& call = batch.calls[i];
     const uint64_t number = call.kind == Call::Kind::query ? 0 : batch.first_number + i;
     tables_.begin(number);
     CallResult result = call.kind == Call::Kind::task ? run_task(batch, call, number)
                                                       : run_call(batch, call, number);
-    result.writes = tables_.commit();
+    tables_.commit(&writes);
+    ends.push_back(writes.size());
     bytes += result.bytes();
     results.push_back(std::move(result));
   }
+  const Bytes block = writes.take_bytes();
+  for (size_t i = 0, begin = 0; i < results.size(); begin = ends[i++])
+    if (ends[i] != begin) results[i].writes = block.slice(begin, ends[i] - begin);
   return results;
 }
 
@@ -138,7 +145,7 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.arguments = arguments_.data();
   txn.argument_array = {argument_array_.data(), argument_array_.size()};
   CallResult result =
-      Transaction(definition_, method, batch, tables_).run(txn, service_.methods[txn.method].run);
+      Transaction(definition_, method, batch, tables_, buffers_).run(txn, service_.methods[txn.method].run);
   if (result.has_failed || result.app_code != 0) tables_.roll_back();
   return result;
 }

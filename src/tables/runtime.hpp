@@ -10,6 +10,7 @@
 #include "tables/batch.hpp"
 #include "tables/definition.hpp"
 #include "tables/overlay.hpp"
+#include "tables/transaction.hpp"
 
 namespace raftcs::tables {
 
@@ -36,6 +37,7 @@ class Runtime {
   std::optional<std::string> schema_;  // that `definition_` is bound to
   Status binding_;
   Overlay tables_;
+  Transaction::Buffers buffers_;
   std::string argument_array_;
   std::vector<raftcs_packed_t> arguments_;
 };

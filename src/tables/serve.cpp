@@ -18,7 +18,7 @@ Status serve_batches(Link& link, Runtime& runtime, Progress& progress) {
   for (Bytes message; link.receive(&message);) {
     if (const int fd = link.take_descriptor(); fd >= 0) memory = store::Memory::open_read_only(fd);
     Batch batch;
-    if (!decode(message, &batch) || memory == nullptr)
+    if (!decode(Bytes::borrow(message.data(), message.size()), &batch) || memory == nullptr)
       return {RAFTCS_ERR_MALFORMED, "the worker has received a malformed batch"};
     RCS_TRY(memory->map_segments(batch.segments));
     const Mono until = sys::mono_now() + kBatchSliceNs;

@@ -89,15 +89,23 @@ CallResult Transaction::run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs
   if (!failure_.empty()) return failed_call(failure_);
   if (app_code_ != 0) return {false, app_code_, Bytes::adopt(std::move(reply_))};
   if (status != RAFTCS_OK) return failed_call("it returned status " + std::to_string(status));
-  if (!has_replied_)
+  if (!has_replied_ && method_.result.kind != Type::Kind::nil)
     if (const Status nil = reply(kNil.data(), kNil.size()); !nil.is_ok())
       return failed_call(nil.text());
-  return {false, 0, Bytes::adopt(std::move(reply_)), {}, std::move(pushes_)};
+  Bytes result =
+      reply_ == kNil ? Bytes::borrow(kNil.data(), kNil.size()) : Bytes::adopt(std::move(reply_));
+  return {false, 0, std::move(result), {}, std::move(pushes_)};
 }
 
 Result<const Table*> Transaction::table_at(uint32_t index) const {
   if (index < definition_.tables.size()) return &definition_.tables[index];
   return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no table number " + std::to_string(index)};
+}
+
+Result<std::string_view> Transaction::stored_key_of(const Table& table, const void* key,
+                                                    size_t key_len) {
+  RCS_TRY(encode_key(table, view_of(key, key_len), KeyUse::whole, &buffers_.stored_key));
+  return std::string_view(buffers_.stored_key);
 }
 
 Status Transaction::check_writable() const {
@@ -116,16 +124,16 @@ Status Transaction::check_size() const {
 
 Status Transaction::give_row(const Table& table, std::string_view stored, raftcs_packed_t* out_row) {
   if (out_row == nullptr) return Status::ok();
-  row_.clear();
-  Out out(&row_);
+  buffers_.row.clear();
+  Out out(&buffers_.row);
   from_stored(table.row, stored, &out);
-  *out_row = {row_.data(), row_.size()};
-  return check_choices(table, table.row, row_);
+  *out_row = {buffers_.row.data(), buffers_.row.size()};
+  return check_choices(table, table.row, buffers_.row);
 }
 
 Status Transaction::get(uint32_t index, const void* key, size_t key_len, raftcs_packed_t* out_row) {
   RCS_ASSIGN(table, table_at(index));
-  RCS_ASSIGN(stored_key, encode_key(*table, view_of(key, key_len), KeyUse::whole));
+  RCS_ASSIGN(stored_key, stored_key_of(*table, key, key_len));
   const Overlay::Value stored = tables_.get(stored_key);
   if (!stored) return no_row();
   return give_row(*table, *stored, out_row);
@@ -135,21 +143,23 @@ Status Transaction::put(uint32_t index, const void* key, size_t key_len, const v
                         size_t row_len) {
   RCS_TRY(check_writable());
   RCS_ASSIGN(table, table_at(index));
-  RCS_ASSIGN(stored_key, encode_key(*table, view_of(key, key_len), KeyUse::whole));
+  RCS_ASSIGN(stored_key, stored_key_of(*table, key, key_len));
   if (const size_t bytes = stored_key.size() - store::kSpaceBytes; bytes > kKeyBytesMax)
     return too_large("a key of table '" + table->name + "' has", bytes, kKeyBytesMax);
-  std::string canonical, stored;
-  canonical.reserve(std::min<size_t>(row_len, batch_.limits.row_bytes));
+  std::string &canonical = buffers_.canonical_row, &stored = buffers_.stored_row;
+  canonical.clear();
+  stored.clear();
   if (const Status valid = canonicalize(table->row, view_of(row, row_len), &canonical); !valid)
     return valid.with_context("a row of table '" + table->name + "'");
   const Overlay::Value replaced = tables_.get(stored_key);
-  const auto erased = erased_.extract(stored_key);
+  const auto erased = erased_.find(stored_key);
   Out out(&stored);
   if (table->row.has_records)
     to_stored(table->row, canonical,
-              erased ? std::string_view(erased.mapped()) : replaced.value_or(""), &out);
+              erased != erased_.end() ? std::string_view(erased->second) : replaced.value_or(""), &out);
   else
-    stored = std::move(canonical);
+    stored.swap(canonical);
+  if (erased != erased_.end()) erased_.erase(erased);
   if (stored.size() > batch_.limits.row_bytes)
     return too_large("a row of table '" + table->name + "' has", stored.size(),
                      batch_.limits.row_bytes);
@@ -161,7 +171,7 @@ Status Transaction::put(uint32_t index, const void* key, size_t key_len, const v
 Status Transaction::erase(uint32_t index, const void* key, size_t key_len) {
   RCS_TRY(check_writable());
   RCS_ASSIGN(table, table_at(index));
-  RCS_ASSIGN(stored_key, encode_key(*table, view_of(key, key_len), KeyUse::whole));
+  RCS_ASSIGN(stored_key, stored_key_of(*table, key, key_len));
   const Overlay::Value row = tables_.get(stored_key);
   if (!row) return no_row();
   if (table->row.has_unknown) erased_.emplace(stored_key, *row);
@@ -208,11 +218,11 @@ Status Transaction::scan(uint32_t index, const raftcs_range_t* range, const void
   }
   const auto row = wanted.reverse != 0 ? tables_.last(low, high) : tables_.first(low, high);
   if (!row) return no_row();
-  key_.clear();
-  Out out(&key_);
+  buffers_.key.clear();
+  Out out(&buffers_.key);
   decode_key(*table, row->key, &out);
-  if (out_key != nullptr) *out_key = {key_.data(), key_.size()};
-  RCS_TRY(check_choices(*table, table->key, key_));
+  if (out_key != nullptr) *out_key = {buffers_.key.data(), buffers_.key.size()};
+  RCS_TRY(check_choices(*table, table->key, buffers_.key));
   return give_row(*table, row->value, out_row);
 }
 

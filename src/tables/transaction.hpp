@@ -13,10 +13,16 @@ namespace raftcs::tables {
 
 class Transaction {
  public:
+  // They outlive a transaction only so that the next one need not allocate them.
+  struct Buffers {
+    std::string key, row;  // lent to the method
+    std::string stored_key, canonical_row, stored_row;
+  };
+
   // Requires: `definition` is bound.
   Transaction(const Definition& definition, const Method& method, const Batch& batch,
-              Overlay& tables)
-      : definition_(definition), method_(method), batch_(batch), tables_(tables) {}
+              Overlay& tables, Buffers& buffers)
+      : definition_(definition), method_(method), batch_(batch), tables_(tables), buffers_(buffers) {}
 
   // `txn` has the arguments and the context. Unless the result is a plain reply, the caller must
   // roll the overlay back.
@@ -40,6 +46,7 @@ class Transaction {
   Status fail(const char* reason, size_t reason_len);
 
   Result<const Table*> table_at(uint32_t index) const;
+  Result<std::string_view> stored_key_of(const Table& table, const void* key, size_t key_len);
   Status check_writable() const;
   Status check_size() const;
   Status give_row(const Table& table, std::string_view stored, raftcs_packed_t* out_row);
@@ -48,10 +55,10 @@ class Transaction {
   const Method& method_;
   const Batch& batch_;
   Overlay& tables_;
+  Buffers& buffers_;
 
-  std::string key_, row_;  // lent to the method
   // Deleted rows that may have fields which this code does not know, for a put of the same key.
-  std::map<std::string, std::string> erased_;
+  std::map<std::string, std::string, std::less<>> erased_;
   std::string reply_{kNil};
   bool has_replied_ = false;
   int32_t app_code_ = 0;

@@ -11,6 +11,12 @@ void Proposals::add(const rsm::Op& operation) {
   count();
 }
 
+void Proposals::add(const rsm::Transaction& transaction) {
+  batch_.add(transaction);
+  ++waiting_.clients;
+  count();
+}
+
 void Proposals::add(const rsm::Answers& answers) {
   batch_.add(answers);
   waiting_.has_answers = true;

@@ -20,6 +20,7 @@ class Proposals {
       : node_(node), admission_(admission), gathering_(node.options.bounds) {}
 
   void add(const rsm::Op& operation);
+  void add(const rsm::Transaction& transaction);
   void add(const rsm::Answers& answers);          // of a service that runs apart
   void add_replied(const rsm::Answers& answers);  // likewise, and nobody waits for them
   void add_alone(const rsm::Op& operation);       // in an entry of its own

@@ -187,8 +187,8 @@ void TableService::step_commands() {
   evaluator_->set_code(code_, node_.now >= fails_at ? why_no_code() : "");
   tables::Evaluator::Effects effects = evaluator_->step(node_.now, clocks());
   next_ = std::min(evaluator_->next(), fails_at > node_.now ? fails_at : Mono::never());
-  for (rsm::Transaction& transaction : effects.proposals)
-    sessions_.proposals.add(rsm::Op(std::move(transaction)));
+  for (const rsm::Transaction& transaction : effects.proposals)
+    sessions_.proposals.add(transaction);
   if (effects.batch) post(epoch_, std::move(*effects.batch));
   if (!effects.lookup.empty())
     node_.out.apply.push_back(ApplyLookup{service_, epoch_, std::move(effects.lookup)});

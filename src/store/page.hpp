@@ -1,6 +1,9 @@
 // page.hpp: a page of the B+tree, as the node and its workers both read it.
 //
-// A header and the sorted offsets of the cells are at the front, and the cells grow from the end.
+// A header and the sorted slots are at the front, and the cells grow from the end. A slot is a
+// cell's place and its key's head: the four bytes after the prefix that all keys of the page share.
+// So a search usually reads the slots and only one cell.
+//
 // A cell is its two sizes, a key and a value. In an inner page the value is a child's offset, and
 // the key is at most every key below that child; the first cell's key is ignored. A large value is
 // in a block of its own, and its cell holds a Spill.
@@ -57,16 +60,17 @@ struct Cell {
 };
 
 struct Page {
-  static constexpr size_t kRoom = kPageBytes - 16;
+  static constexpr size_t kRoom = kPageBytes - 16, kSlotBytes = 6;
 
   uint64_t version;   // that wrote it
   uint16_t count;     // of cells
   uint16_t cells_at;  // the lowest cell's place in `room`
   uint16_t used;      // bytes of the live cells and their slots
-  uint16_t height;    // 0: a leaf
+  uint8_t height;     // 0: a leaf
+  uint8_t prefix_bytes;  // all keys that count agree in at least so many
   char room[kRoom];
 
-  size_t place(size_t i) const { return load<uint16_t>(room + 2 * i); }
+  size_t place(size_t i) const { return load<uint16_t>(room + kSlotBytes * i); }
   std::string_view key(size_t i) const {
     const char* at = room + place(i);
     return {at + 4, load<uint16_t>(at)};
@@ -77,23 +81,37 @@ struct Page {
     const bool is_spilled = size == Cell::kSpilled;
     return {own, {own.data() + own.size(), is_spilled ? sizeof(Spill) : size}, is_spilled};
   }
-  // The first cell from `low` on whose key is not less than `sought`.
-  size_t lower_bound(std::string_view sought, size_t low = 0) const {
-    for (size_t high = count; low < high;) {
+  size_t first() const { return height == 0 ? 0 : 1; }  // the first cell whose key counts
+  uint32_t head(size_t i) const { return load<uint32_t>(room + kSlotBytes * i + 2); }
+  uint32_t head_of(std::string_view of) const {
+    if (of.size() >= prefix_bytes + sizeof(uint32_t))
+      return __builtin_bswap32(load<uint32_t>(&of[prefix_bytes]));
+    uint32_t bytes = 0;
+    for (size_t at = prefix_bytes, shift = 24; at < of.size(); ++at, shift -= 8)
+      bytes |= uint32_t{static_cast<uint8_t>(of[at])} << shift;
+    return bytes;
+  }
+  // The first cell whose key counts and is not less than `sought`. The heads decide as if `sought`
+  // had the page's prefix, and the cell that they lead to shows whether it has.
+  size_t lower_bound(std::string_view sought) const {
+    size_t low = first();
+    if (low >= count) return low;
+    const uint32_t wanted = head_of(sought);
+    for (size_t n = count - low; n > 1; n -= n / 2) low += head(low + n / 2) < wanted ? n / 2 : 0;
+    low += head(low) < wanted ? 1 : 0;
+    const std::string_view prefix = key(low < count ? low : low - 1).substr(0, prefix_bytes);
+    if (!sought.starts_with(prefix)) return is_before(sought, prefix) ? first() : count;
+    if (low == count || head(low) != wanted || !is_before(key(low), sought)) return low;
+    for (size_t high = count; low + 1 < high;) {  // several keys have this head
       const size_t middle = (low + high) / 2;
-      __builtin_prefetch(room + place((low + middle) / 2));
-      __builtin_prefetch(room + place((middle + high) / 2));
-      if (is_before(key(middle), sought))
-        low = middle + 1;
-      else
-        high = middle;
+      (head(middle) == wanted && is_before(key(middle), sought) ? low : high) = middle;
     }
-    return low;
+    return low + 1;
   }
   bool has_at(size_t i, std::string_view sought) const { return i < count && key(i) == sought; }
   // Of an inner page: the cell whose child would hold the key.
   size_t route(std::string_view sought) const {
-    const size_t i = lower_bound(sought, 1);
+    const size_t i = lower_bound(sought);
     return has_at(i, sought) ? i : i - 1;
   }
 };

@@ -10,7 +10,7 @@ namespace raftcs::store {
 namespace {
 
 constexpr size_t kInlineBytesMax = 1024;  // of a key and its value
-constexpr size_t kSlotBytes = 2;
+constexpr size_t kSlotBytes = Page::kSlotBytes;
 
 uint64_t scramble(uint64_t number) {
   number = (number ^ number >> 31) * 0x9E3779B97F4A7C15ull;
@@ -28,7 +28,7 @@ std::string_view bytes_of(const T& value) {
 }
 
 // `place`: where the page has room for the cell.
-void write_cell(Page& page, size_t i, size_t place, const Cell& cell) {
+void write_cell(Page& page, size_t place, const Cell& cell) {
   char* at = page.room + place;
   const uint16_t sizes[] = {
       static_cast<uint16_t>(cell.key.size()),
@@ -36,19 +36,39 @@ void write_cell(Page& page, size_t i, size_t place, const Cell& cell) {
   std::memcpy(at, sizes, sizeof sizes);
   std::copy(cell.value.begin(), cell.value.end(),
             std::copy(cell.key.begin(), cell.key.end(), at + sizeof sizes));
+}
+
+uint8_t shared_bytes(std::string_view a, std::string_view b) {
+  a = a.substr(0, UINT8_MAX);
+  return static_cast<uint8_t>(std::mismatch(a.begin(), a.end(), b.begin(), b.end()).first -
+                              a.begin());
+}
+
+void write_head(Page& page, size_t i) {
+  const uint32_t head = page.head_of(page.key(i));
+  std::memcpy(page.room + kSlotBytes * i + sizeof(uint16_t), &head, sizeof head);
+}
+
+// Requires: the gap between the slots and the cells has room, and the key has the page's prefix.
+void place_cell(Page& page, size_t i, const Cell& cell) {
+  RCS_CHECK(i <= page.count && kSlotBytes * (page.count + 1) + cell.bytes() <= page.cells_at);
+  page.cells_at = static_cast<uint16_t>(page.cells_at - cell.bytes());
+  write_cell(page, page.cells_at, cell);
   char* slot = page.room + kSlotBytes * i;
   std::memmove(slot + kSlotBytes, slot, kSlotBytes * (page.count - i));
-  const auto offset = static_cast<uint16_t>(place);
-  std::memcpy(slot, &offset, kSlotBytes);
+  std::memcpy(slot, &page.cells_at, sizeof page.cells_at);
+  write_head(page, i);
   ++page.count;
   page.used = static_cast<uint16_t>(page.used + kSlotBytes + cell.bytes());
 }
 
-// Requires: the gap between the slots and the cells has room.
-void place_cell(Page& page, size_t i, const Cell& cell) {
-  RCS_CHECK(i <= page.count && kSlotBytes * (page.count + 1) + cell.bytes() <= page.cells_at);
-  page.cells_at = static_cast<uint16_t>(page.cells_at - cell.bytes());
-  write_cell(page, i, page.cells_at, cell);
+// Shortens the page's prefix until the key has it.
+void share_prefix(Page& page, std::string_view key) {
+  const bool is_first = page.count <= page.first();
+  const uint8_t shared = shared_bytes(key, is_first ? key : page.key(page.count - 1));
+  if (!is_first && shared >= page.prefix_bytes) return;
+  page.prefix_bytes = shared;
+  for (size_t i = page.first(); i < page.count; ++i) write_head(page, i);
 }
 
 void drop_cell(Page& page, size_t i) {
@@ -61,6 +81,8 @@ void drop_cell(Page& page, size_t i) {
 void fill_page(Page& page, std::span<const Cell> cells) {
   page.count = page.used = 0;
   page.cells_at = Page::kRoom;
+  page.prefix_bytes =
+      cells.size() > page.first() ? shared_bytes(cells[page.first()].key, cells.back().key) : 0;
   for (const Cell& cell : cells) place_cell(page, page.count, cell);
 }
 
@@ -114,7 +136,7 @@ void Store::retire(Block block, size_t pins) {
     allocator_.release(block.offset, block.bytes);
 }
 
-Offset Store::new_page(uint16_t height, std::span<const Cell> cells) {
+Offset Store::new_page(uint8_t height, std::span<const Cell> cells) {
   const Offset offset = allocator_.allocate(kPageBytes);
   page(offset).version = version_;
   page(offset).height = height;
@@ -171,7 +193,7 @@ Status Store::put(std::string_view key, std::string_view value) {
   if (const std::optional<Split> split = insert(page(root_), cell)) {
     const Offset left = root_;
     const Cell children[] = {{{}, bytes_of(left)}, {split->separator, bytes_of(split->right)}};
-    root_ = new_page(static_cast<uint16_t>(page(left).height + 1), children);
+    root_ = new_page(static_cast<uint8_t>(page(left).height + 1), children);
   }
   return Status::ok();
 }
@@ -180,10 +202,11 @@ std::optional<Store::Split> Store::insert(Page& into, const Cell& cell) {
   if (into.height == 0) {
     const size_t i = into.lower_bound(cell.key);
     if (!into.has_at(i, cell.key)) return add_cell(into, i, cell);
-    const size_t place = into.place(i), room = into.cell(i).bytes();
-    remove_row(into, i);
-    if (cell.bytes() > room) return add_cell(into, i, cell);
-    write_cell(into, i, place, cell);  // otherwise each update would compact a full leaf
+    const size_t room = into.cell(i).bytes();
+    forget_row(into.cell(i));
+    if (cell.bytes() > room) return drop_cell(into, i), add_cell(into, i, cell);
+    write_cell(into, into.place(i), cell);  // otherwise each update would compact a full leaf
+    into.used = static_cast<uint16_t>(into.used - room + cell.bytes());
     return std::nullopt;
   }
   const size_t i = into.route(cell.key);
@@ -194,6 +217,7 @@ std::optional<Store::Split> Store::insert(Page& into, const Cell& cell) {
 
 std::optional<Store::Split> Store::add_cell(Page& to, size_t i, const Cell& cell) {
   if (kSlotBytes * (to.count + 1) + cell.bytes() <= to.cells_at) {
+    share_prefix(to, cell.key);
     place_cell(to, i, cell);
     return std::nullopt;
   }
@@ -230,18 +254,20 @@ Status Store::erase(std::string_view key) {
   return Status::ok();
 }
 
-void Store::remove_row(Page& leaf, size_t i) {
-  const Cell cell = leaf.cell(i);
+void Store::forget_row(const Cell& cell) {
   const std::string_view value = value_of(*memory_, cell);
   row_hashes_ -= row_hash(cell.key, value);
   row_bytes_ -= cell.key.size() + value.size();
   spaces_.of_key(cell.key) -= cell.key.size() + value.size();
   if (cell.is_spilled) retire({cell.spill().offset, sizeof version_ + value.size()}, pins_.size());
-  drop_cell(leaf, i);
 }
 
 void Store::remove(Page& from, std::string_view key) {
-  if (from.height == 0) return remove_row(from, from.lower_bound(key));
+  if (from.height == 0) {
+    const size_t row = from.lower_bound(key);
+    forget_row(from.cell(row));
+    return drop_cell(from, row);
+  }
   const size_t i = from.route(key);
   const Offset child = writable_child(from, i);
   remove(page(child), key);

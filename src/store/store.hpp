@@ -91,10 +91,10 @@ class Store {
   Status begin_change();
   void release_pins();
   void retire(Block block, size_t pins);
-  Offset new_page(uint16_t height, std::span<const Cell> cells);
+  Offset new_page(uint8_t height, std::span<const Cell> cells);
   Offset writable(Offset offset);
   Offset writable_child(Page& parent, size_t i);
-  void remove_row(Page& leaf, size_t i);
+  void forget_row(const Cell& cell);
   std::optional<Split> add_cell(Page& to, size_t i, const Cell& cell);
   std::optional<Split> insert(Page& into, const Cell& cell);
   void remove(Page& from, std::string_view key);

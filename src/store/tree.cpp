@@ -47,7 +47,7 @@ std::optional<Row> Tree::last_before(const Page& from, std::string_view key) con
     const size_t i = from.lower_bound(key);
     return i > 0 ? std::optional(row(from, i - 1)) : std::nullopt;
   }
-  for (size_t i = from.lower_bound(key, 1); i > 0; --i)
+  for (size_t i = from.lower_bound(key); i > 0; --i)
     if (const auto found = last_before(page(from.cell(i - 1).child()), key)) return found;
   return std::nullopt;
 }

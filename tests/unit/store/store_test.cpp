@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 
 #include <map>
 
@@ -40,13 +41,18 @@ void expect_same_neighbours(const Tree& tree, const Model& model, const std::str
 }
 
 TEST(Store, MatchesAMapAndKeepsEveryPinnedVersion) {
-  for (uint64_t seed = 1; seed <= 6; ++seed) {
+  for (uint64_t seed = 1; seed <= 8; ++seed) {
     Prng random(seed);
     const auto store = Store::create().value();
     Model model;
     std::vector<std::pair<std::shared_ptr<const Version>, Model>> pins;
     // Long keys make the tree deep.
     const auto some_key = [&] {
+      if (seed > 6) {  // keys that are prefixes of each other, or share long ones
+        std::string key(random.below(3) * 130, 'p');
+        for (uint64_t n = random.below(8); n > 0; --n) key += "\0a\xff"[random.below(3)];
+        return key;
+      }
       const uint64_t n = random.below(1500);
       return key_number(n) + std::string(seed % 2 == 0 ? n * 7 % (kKeyBytesMax - 7) : 0, '\0');
     };
@@ -93,6 +99,41 @@ TEST(Store, ALongLivedPinCostsAtMostOneCopy) {
     latest = store->pin();
   }
   EXPECT_LE(store->memory_bytes(), 2 * before + 8 * kPageBytes);
+}
+
+TEST(Store, ReturnsTheMemoryOfALargePinInShortSteps) {
+  const auto store = Store::create().value();
+  const auto fill = [&](char byte) {
+    for (uint64_t n = 0; n < 400; ++n)
+      ASSERT_TRUE(store->put(key_number(n), std::string(100'000, byte)).is_ok());
+  };
+  fill('a');
+  auto snapshot = store->pin();
+  const auto resident_bytes = [memory = snapshot->memory] {
+    struct stat file {};
+    return ::fstat(memory->fd(), &file) == 0 ? file.st_blocks * 512 : 0;
+  };
+  fill('b');
+  const int64_t before = resident_bytes();
+  snapshot.reset();
+  EXPECT_TRUE(store->trim());
+  EXPECT_GT(resident_bytes(), before - (2 << 20));
+  while (store->trim()) continue;
+  EXPECT_LT(resident_bytes(), before - (20 << 20));
+  fill('c');
+  EXPECT_TRUE(store->tree().get(key_number(7)) == std::string(100'000, 'c'));
+}
+
+TEST(Store, CountsTheBytesOfEachSpace) {
+  const auto store = Store::create().value();
+  ASSERT_TRUE(store->put(key_in(Space::first_table, "a"), "long value").is_ok());
+  ASSERT_TRUE(store->put(key_in(Space::first_table, "a"), "short").is_ok());
+  ASSERT_TRUE(store->put(key_in(Space::tasks, "b"), "").is_ok());
+  const auto version = store->pin();
+  ASSERT_TRUE(store->erase(key_in(Space::tasks, "b")).is_ok());
+  EXPECT_EQ(store->space_bytes(Space::first_table), 8u);
+  EXPECT_EQ(store->space_bytes(Space::tasks), 0u);
+  EXPECT_EQ(version->space_bytes(Space::tasks), 3u);
 }
 
 TEST(Store, PagesStayWellFilledInAnyOrderOfInsertion) {

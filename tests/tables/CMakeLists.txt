@@ -24,6 +24,7 @@ rcs_tables_test(bank python)
 rcs_tables_test(methods)
 rcs_tables_test(operation)
 rcs_tables_test(released)
+rcs_tables_test(restore)
 
 # Each other language has a folder, and needs the tools that tests/bindings has found. Its programs
 # are plugins, and embedded nodes if their arguments are settings.

@@ -31,6 +31,7 @@ pub mod sql;
 #[allow(dead_code)]
 #[rustfmt::skip]
 mod sys;
+pub mod tables;
 mod watcher;
 
 pub use call::{block_on, Call};

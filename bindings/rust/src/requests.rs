@@ -17,6 +17,13 @@ pub struct Request {
     session: u64,
 }
 
+impl Request {
+    /// A push that no session has delivered, and that needs no acknowledgement.
+    pub(crate) fn local(data: Vec<u8>) -> Request {
+        Request { id: 0, data, session: u64::MAX }
+    }
+}
+
 #[derive(Default)]
 struct Content {
     items: VecDeque<Result<Request>>,

@@ -94,7 +94,9 @@ def rust(source, url, app):
     wanted = f'git = "{url}"'
     if source:
         package = os.path.join(source, "bindings/rust")
-        run("cargo", "package", "--offline", "--no-verify", folder=package)
+        # Packaging looks up the optional dependency; the build below must not.
+        crates = os.path.join(ROOT, "tests/tables/rust/debian-crates.toml")
+        run("cargo", "package", "--offline", "--no-verify", "--config", crates, folder=package)
         made = glob.glob(os.path.join(package, "target/package/*.crate"))[0]
         run("tar", "-xf", made, folder=app)
         wanted = f'path = "{os.path.basename(made)[:-len(".crate")]}"'

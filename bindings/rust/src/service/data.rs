@@ -3,6 +3,7 @@
 pub(crate) mod state;
 
 use super::{Purpose, Value, Writer};
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A type of the calling convention.
@@ -50,8 +51,9 @@ impl Kind {
     }
 }
 
-/// A type that calls and snapshots can hold. `HashMap` is not one, because its order differs
-/// between replicas. For an enum or a newtype, delegate to an existing implementation.
+/// A type that calls, snapshots and tables can hold. A deterministic service refuses the types that
+/// [`tables`](crate::tables) adds, such as `HashMap`. For its enums and newtypes, delegate to an
+/// existing implementation.
 pub trait Data {
     fn kind() -> Kind
     where
@@ -61,6 +63,14 @@ pub trait Data {
     fn read(value: &Value, purpose: Purpose) -> Option<Self>
     where
         Self: Sized;
+    /// The type in the declarations of a table service, inside `depth` records.
+    #[doc(hidden)]
+    fn declare(_depth: usize) -> String
+    where
+        Self: Sized,
+    {
+        Self::kind().signature()
+    }
     /// Adds the field names of each record type in this type.
     #[doc(hidden)]
     fn add_layout(_layout: &mut state::Layout)
@@ -68,6 +78,33 @@ pub trait Data {
         Self: Sized,
     {
     }
+}
+
+pub(crate) const TYPE_DEPTH_MAX: usize = 12;
+
+/// `fields` declares the fields of `T` at the depth that it is given.
+pub fn declare_record<T>(depth: usize, fields: fn(usize) -> Vec<String>) -> String {
+    let name = std::any::type_name::<T>();
+    assert!(depth < TYPE_DEPTH_MAX, "{name} contains itself or is nested too deep; use a table");
+    format!("{{{}}}", fields(depth + 1).join(", "))
+}
+
+thread_local! {
+    /// `Data::read`, which services implement, has no parameter that could carry this.
+    static IGNORES_UNKNOWN_FIELDS: Cell<bool> = Cell::new(false);
+}
+
+/// Reads a result or a push, to whose records a newer service may have added fields.
+pub(crate) fn read_received<T: Data>(value: &Value) -> Option<T> {
+    struct Reset;
+    impl Drop for Reset {
+        fn drop(&mut self) {
+            IGNORES_UNKNOWN_FIELDS.with(|flag| flag.set(false));
+        }
+    }
+    let _reset = Reset;
+    IGNORES_UNKNOWN_FIELDS.with(|flag| flag.set(true));
+    T::read(value, Purpose::Call)
 }
 
 impl Writer {
@@ -161,6 +198,9 @@ impl<T: Data> Data for Option<T> {
         assert!(!matches!(inner, Kind::Generic("optional", _)), "a method cannot nest Options");
         Kind::Generic("optional", vec![inner])
     }
+    fn declare(depth: usize) -> String {
+        format!("optional[{}]", T::declare(depth))
+    }
     fn write(&self, out: &mut Writer) {
         let start = out.bytes.len();
         match self {
@@ -181,10 +221,13 @@ impl<T: Data> Data for Option<T> {
 }
 
 macro_rules! list {
-    ($type:ident $(, $bound:ident)?) => {
+    ($type:ident, $name:literal $(, $bound:ident)?) => {
         impl<T: Data $(+ $bound)?> Data for $type<T> {
             fn kind() -> Kind {
                 Kind::Generic("list", vec![T::kind()])
+            }
+            fn declare(depth: usize) -> String {
+                format!("{}[{}]", $name, T::declare(depth))
             }
             fn write(&self, out: &mut Writer) {
                 out.array(self.len());
@@ -199,9 +242,9 @@ macro_rules! list {
         }
     };
 }
-list!(Vec);
-list!(VecDeque);
-list!(BTreeSet, Ord);
+list!(Vec, "list");
+list!(VecDeque, "list");
+list!(BTreeSet, "set", Ord);
 
 impl<K: Data + Ord, V: Data> Data for BTreeMap<K, V> {
     fn kind() -> Kind {
@@ -209,6 +252,9 @@ impl<K: Data + Ord, V: Data> Data for BTreeMap<K, V> {
             matches!(K::kind(), Kind::Scalar(name) if name == "str" || name.contains("int"));
         assert!(is_key, "the keys of a map in a method must be strings or integers");
         Kind::Generic("map", vec![K::kind(), V::kind()])
+    }
+    fn declare(depth: usize) -> String {
+        format!("map[{}, {}]", K::declare(depth), V::declare(depth))
     }
     fn write(&self, out: &mut Writer) {
         out.map(self.len());
@@ -266,7 +312,11 @@ pub trait Fields: Default {
             return state::read_record(given);
         }
         let mut record = Self::default();
-        for (name, _) in record.fields() {
+        let names: Vec<_> = record.fields().into_iter().map(|(name, _)| name).collect();
+        if IGNORES_UNKNOWN_FIELDS.with(Cell::get) {
+            given.retain(|name, _| names.contains(name));
+        }
+        for name in names {
             given.entry(name).or_insert(&Value::Nil);
         }
         for (name, item) in given {

@@ -1,6 +1,7 @@
 //! The traits and types that declare a service.
 
 use super::{Context, Fields, Kind, Value, Writer};
+use std::fmt;
 use std::io::{self, Read, Write};
 
 /// [`app_code`](crate::Error::app_code) of a call to a method that does not exist.
@@ -11,10 +12,18 @@ pub const WRONG_ARGUMENTS: i32 = 1_000_002;
 /// This is not a refusal: the status is `ERR_MALFORMED`, and a command was applied.
 pub const BAD_RESULT: i32 = 1_000_003;
 
-/// Refuses a call with a code from 1 to 999,999 and a sentence. Nothing is rolled back. The caller
-/// gets an [`Error`](crate::Error) with this `app_code` and `text`.
+/// Refuses a call with a code from 1 to 999,999 and a sentence. The caller gets an
+/// [`Error`](crate::Error) with this `app_code` and `text`. Only a table service rolls back.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refused(pub i32, pub String);
+
+impl fmt::Display for Refused {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.1)
+    }
+}
+
+impl std::error::Error for Refused {}
 
 /// What a method returns.
 pub type Answer<T = ()> = Result<T, Refused>;

@@ -34,6 +34,13 @@ macro_rules! record {
             fn kind() -> $crate::service::Kind {
                 $crate::service::Kind::Record($crate::methods!(@members $($field: $type),*))
             }
+            fn declare(depth: usize) -> String {
+                $crate::service::declare_record::<Self>(depth, |_depth| vec![$(format!(
+                    "{}: {}",
+                    $crate::methods!(@name $field),
+                    <$type as $crate::service::Data>::declare(_depth)
+                )),*])
+            }
             fn write(&self, out: &mut $crate::service::Writer) {
                 $crate::service::Fields::write_fields(self, out)
             }

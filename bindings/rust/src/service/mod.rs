@@ -3,25 +3,28 @@
 //!
 //! Declare the state with [`record!`](crate::record), the methods with
 //! [`methods!`](crate::methods), and implement [`Service`]. Commands and hooks must be
-//! deterministic. A panic in one of them halts the service.
+//! deterministic. A panic in one of them halts the service. [Table services](crate::tables) have
+//! neither restriction.
 
-mod channel;
+pub(crate) mod channel;
 mod context;
-mod data;
+pub(crate) mod data;
 mod definition;
 mod macros;
-mod program;
+pub(crate) mod program;
 mod replica;
 mod server;
 mod timers;
-mod wire;
+pub(crate) mod wire;
 
 pub use context::Context;
+#[doc(hidden)]
+pub use data::declare_record;
 pub use data::{Bytes, Data, Fields, Kind};
 pub use definition::{default_service, Answer, Method, Methods, Refused, Service};
 pub use definition::{SessionHook, SnapshotHooks, TimerHook};
 pub use definition::{BAD_RESULT, NO_SUCH_METHOD, WRONG_ARGUMENTS};
-pub use program::{serve, ServiceType};
+pub use program::{serve, Servable, ServiceType};
 pub use server::{Leadership, Server, ServerOptions, TestCluster};
 pub use wire::{Purpose, Value, Writer};
 
@@ -41,7 +44,7 @@ pub fn call<R: Data>(
     client.start(is_query, service, &data::message(name, arguments).bytes, read)
 }
 
-fn read_reply<R: Data, const IS_QUERY: bool>(reply: Reply) -> crate::Result<R> {
+pub(crate) fn read_reply<R: Data, const IS_QUERY: bool>(reply: Reply) -> crate::Result<R> {
     let app_code = reply.app_code;
     let error =
         |status, outcome, text: &str| Error { outcome, app_code, ..Error::refusal(status, text) };
@@ -55,7 +58,7 @@ fn read_reply<R: Data, const IS_QUERY: bool>(reply: Reply) -> crate::Result<R> {
     };
     match app_code {
         0 => Value::parse(&reply.data, wire::STATE_DEPTH_MAX)
-            .and_then(|value| R::read(&value, Purpose::Call))
+            .and_then(|value| data::read_received(&value))
             .ok_or_else(bad_result),
         BAD_RESULT => Err(bad_result()),
         _ => {
@@ -68,5 +71,5 @@ fn read_reply<R: Data, const IS_QUERY: bool>(reply: Reply) -> crate::Result<R> {
 /// The value at `position`, from 0, of a push with this name. None for any other request.
 pub fn read_push<T: Data>(request: &Request, name: &str, position: usize) -> Option<T> {
     let (_, values) = wire::split_call(&request.data).filter(|(found, _)| *found == name)?;
-    T::read(values.get(position)?, Purpose::Call)
+    data::read_received(values.get(position)?)
 }

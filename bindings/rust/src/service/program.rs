@@ -1,6 +1,6 @@
 //! Offers service types to a node and serves their instances, in a plugin or an embedded node.
 
-use super::channel::{Channel, Handle};
+use super::channel::{explain, Channel, Handle};
 use super::data::message;
 use super::replica::{layout_hash, Fallible, Handler, Replica};
 use super::wire::split_call;
@@ -8,26 +8,72 @@ use super::{default_service, Purpose, Service, Writer};
 use crate::client::c_text;
 use crate::{sys, Result};
 use std::any::Any;
+use std::os::raw::c_void;
 use std::panic::{catch_unwind, AssertUnwindSafe};
 
 const HAS_DIGEST: u32 = 8;
 const BEGINS_HIGHEST: u32 = 16;
 const EARLY_REPLIES: u32 = 32;
+pub(crate) const TABLES: u32 = 64;
+const VERSION: &str = concat!("rust-", env!("CARGO_PKG_VERSION"));
 const DIGEST_KIND: u64 = 6 << 32;
 const LAYOUT_MASK: u64 = 0x7f_ffff;
 const LAYOUT_SHIFT: u32 = 40;
 
-/// A [`Service`], for [`serve`].
+/// A [`Service`] or a [`TableService`](crate::tables::TableService).
+pub trait Servable {
+    #[doc(hidden)]
+    fn service_type() -> ServiceType;
+}
+
+impl<S: Service> Servable for S {
+    fn service_type() -> ServiceType {
+        ServiceType::deterministic::<S>()
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Code {
+    Deterministic(fn() -> Box<dyn Handler>),
+    /// The address of a `raftcs_sm_type_t` that is never freed.
+    Tables(usize),
+}
+
+/// A service, for [`serve`].
 #[derive(Clone)]
 pub struct ServiceType {
     id: &'static str,
     offer: Vec<u8>,
-    create: fn() -> Box<dyn Handler>,
+    code: Code,
 }
 
 impl ServiceType {
     /// Panics if the declaration is not supported.
-    pub fn of<S: Service>() -> ServiceType {
+    pub fn of<S: Servable>() -> ServiceType {
+        S::service_type()
+    }
+
+    pub(crate) fn with_tables(id: &'static str, sm_type: *const c_void) -> ServiceType {
+        let offer = message(id, &[&0, &TABLES, &1, &1, &1, &1, &0]).bytes;
+        ServiceType { id, offer, code: Code::Tables(sm_type as usize) }
+    }
+
+    /// The `raftcs_sm_type_t` of a table service.
+    pub(crate) fn sm_type(&self) -> Option<*const c_void> {
+        match self.code {
+            Code::Tables(address) => Some(address as *const c_void),
+            Code::Deterministic(_) => None,
+        }
+    }
+
+    fn create(&self) -> Option<Box<dyn Handler>> {
+        match self.code {
+            Code::Deterministic(create) => Some(create()),
+            Code::Tables(_) => None,
+        }
+    }
+
+    fn deterministic<S: Service>() -> ServiceType {
         assert!(S::IS_RECORD || S::SNAPSHOT.is_some(), "{} needs record! or SNAPSHOT", S::ID);
         let calls = S::ON_SESSION_START.map_or(0, |_| 1)
             | S::ON_SESSION_END.map_or(0, |_| 2)
@@ -40,7 +86,11 @@ impl ServiceType {
         let layout = S::SNAPSHOT.map_or(layout_hash::<S>() & LAYOUT_MASK | 1, |_| 0);
         let digest_kind = (layout << LAYOUT_SHIFT) + DIGEST_KIND + format;
         let offer = message(S::ID, &[&calls, &flags, &1, &version, &1, &format, &digest_kind]);
-        ServiceType { id: S::ID, offer: offer.bytes, create: Replica::<S>::create }
+        ServiceType {
+            id: S::ID,
+            offer: offer.bytes,
+            code: Code::Deterministic(Replica::<S>::create),
+        }
     }
 }
 
@@ -48,15 +98,24 @@ impl ServiceType {
 pub(crate) fn hello(types: &[ServiceType]) -> Vec<u8> {
     let mut out = Writer::new(Purpose::Call);
     let name = types.first().map_or("", |first| default_service(first.id));
-    out.array(5).text("hello").put(&1).text(name).text(concat!("rust-", env!("CARGO_PKG_VERSION")));
+    out.array(5).text("hello").put(&1).text(name).text(VERSION);
     out.array(types.len()).bytes.extend(types.iter().flat_map(|each| &each.offer));
     out.bytes
 }
 
 /// Runs this program as a plugin: install it as NAME.run in the plugins directory of each node.
-/// The node ends the process, so this returns only on failure.
+/// Returns on failure, or when the node no longer needs the process.
 pub fn serve(types: &[ServiceType]) -> Result<()> {
     let address = c_text(&std::env::args().nth(1).unwrap_or_default())?;
+    let tables: Vec<_> = types.iter().filter_map(ServiceType::sm_type).collect();
+    let version = c_text(VERSION)?;
+    match explain(|failure| unsafe {
+        let (address, version) = (address.as_ptr(), version.as_ptr());
+        sys::raftcs_tables_serve(address, tables.as_ptr(), tables.len(), version, failure)
+    }) {
+        Err(error) if error.status == sys::ERR_UNSUPPORTED => {} // not started as a table worker
+        ended => return ended,
+    }
     let hello = hello(types);
     let handle = Handle::new(sys::raftcs_channel_destroy, |out, failure| unsafe {
         sys::raftcs_channel_connect(
@@ -70,7 +129,7 @@ pub fn serve(types: &[ServiceType]) -> Result<()> {
     serve_instance(Channel(handle), types)
 }
 
-fn panic_text(cause: Box<dyn Any + Send>) -> String {
+pub(crate) fn panic_text(cause: Box<dyn Any + Send>) -> String {
     let owned = cause.downcast_ref::<String>().map(String::as_str);
     format!("panic: {}", owned.or_else(|| cause.downcast_ref().copied()).unwrap_or("unknown"))
 }
@@ -84,7 +143,7 @@ pub(crate) fn serve_instance(mut channel: Channel, types: &[ServiceType]) -> Res
             let (name, fields) = split_call(&call).ok_or("the node sent a malformed call")?;
             if name == "create" {
                 let found = types.iter().find(|each| fields[0].text() == Some(each.id));
-                replica = found.map(|each| (each.create)());
+                replica = found.and_then(ServiceType::create);
             }
             replica.as_mut().ok_or("no such type")?.handle(&mut channel, name, &fields)
         }));

@@ -2,7 +2,7 @@
 
 use super::channel::{copy, explain, Channel, Handle, LOG_WARNING};
 use super::program::{hello, serve_instance};
-use super::{Service, ServiceType};
+use super::{Servable, ServiceType};
 use crate::client::{c_text, set};
 use crate::error::{check, text_of};
 use crate::{sys, Client, Error, Options, Outcome, Result};
@@ -47,7 +47,8 @@ impl ServerOptions {
         self
     }
 
-    pub fn with<S: Service>(mut self) -> Self {
+    /// Adds a deterministic service or a table service.
+    pub fn with<S: Servable>(mut self) -> Self {
         self.types.push(ServiceType::of::<S>());
         self
     }
@@ -83,8 +84,17 @@ impl ServerOptions {
         let handle = Handle::new(sys::raftcs_server_destroy, |out, failure| unsafe {
             sys::raftcs_server_create(config.0, queue.0, 0, out, failure)
         })?;
-        if !self.types.is_empty() {
-            let (hello, types) = (hello(&self.types), self.types.clone());
+        let mut types = Vec::new();
+        for each in &self.types {
+            match each.sm_type() {
+                Some(tables) => explain(|failure| unsafe {
+                    sys::raftcs_server_register_sm(handle.0, tables, failure)
+                })?,
+                None => types.push(each.clone()),
+            }
+        }
+        if !types.is_empty() {
+            let hello = hello(&types);
             let program = Handle::new(sys::raftcs_program_destroy, |out, failure| unsafe {
                 sys::raftcs_server_register_program(
                     handle.0,
@@ -209,6 +219,12 @@ impl Server {
     fn join_with(&self, flags: u32, timeout: Duration) -> Result<()> {
         let ms = timeout.as_millis().min(1 << 40) as i64;
         explain(|failure| unsafe { sys::raftcs_server_join(self.handle.0, flags, ms, failure) })
+    }
+
+    /// Rereads the key and role files that the settings security.* name. After a failure the
+    /// previous keys stay in force.
+    pub fn reload(&self) -> Result<()> {
+        explain(|failure| unsafe { sys::raftcs_server_reload(self.handle.0, failure) })
     }
 
     /// Runs a verb of docs/extend/administration.md, or "metrics", and returns its JSON.

@@ -13,7 +13,7 @@ pub enum Purpose {
 }
 
 /// The names of the fields of each record type in a state.
-pub(crate) type Layout = BTreeMap<&'static str, Vec<&'static str>>;
+pub type Layout = BTreeMap<&'static str, Vec<&'static str>>;
 
 #[derive(Default)]
 pub(crate) enum Form {
@@ -198,6 +198,12 @@ impl Writer {
         }
         self.bytes.extend_from_slice(text.as_bytes());
         self
+    }
+
+    /// Stands for a value that has no encoding. No type accepts this extension value.
+    pub(crate) fn invalid(&mut self) {
+        self.is_valid = false;
+        self.bytes.extend([0xd4, 0, 0]);
     }
 
     pub(crate) fn binary(&mut self, data: &[u8]) {

@@ -1,0 +1,249 @@
+//! The declarations of table services and of their types.
+
+/// Declares structs, newtypes and enums for the tables and methods of table services.
+///
+/// ```text
+/// raftcs::data! {
+///     struct Account { holder was owner: String, credits: i64 = 0 }   // a former name; a default
+///     struct AccountId(u64);                                          // stored as its u64
+///     enum State { Open, Sold as "sold" }                             // stored as strings
+///     enum Level { Low = 1, High = 2 }                                // stored as integers
+/// }
+/// ```
+#[macro_export]
+macro_rules! data {
+    (@line doc = $line:expr) => { Some($line) };
+    (@line $($other:tt)*) => { None };
+    (@doc $([$($attribute:tt)*])*) => {
+        $crate::tables::internal::doc_text(&[$($crate::data!(@line $($attribute)*)),*])
+    };
+    (@default) => { None };
+    (@default $value:expr) => { Some($value) };
+    (@choice $variant:ident) => { $crate::methods!(@name $variant) };
+    (@choice $variant:ident $text:literal) => { $text };
+    (@impl [$($generic:tt)*] $type:ty, |$depth:pat_param| $declare:expr,
+        |$this:pat_param, $out:ident| $write:expr, |$value:ident| $read:expr) => {
+        impl<$($generic)*> $crate::service::Data for $type {
+            fn kind() -> $crate::service::Kind {
+                $crate::tables::internal::needs_tables::<Self>()
+            }
+            fn add_layout(_: &mut $crate::tables::internal::Layout) {
+                $crate::tables::internal::needs_tables::<Self>()
+            }
+            fn declare($depth: usize) -> String {
+                $declare
+            }
+            fn write(&self, $out: &mut $crate::service::Writer) {
+                let $this = self;
+                $write
+            }
+            fn read($value: &$crate::service::Value, _: $crate::service::Purpose) -> Option<Self> {
+                $read
+            }
+        }
+    };
+    (@read $type:ty, $value:ident) => {
+        <$type as $crate::service::Data>::read($value, $crate::service::Purpose::Call)
+    };
+    () => {};
+    ($(#[$meta:meta])* $vis:vis struct $name:ident {
+        $($(#[$($attribute:tt)*])* $field_vis:vis $field:ident $(was $former:ident)*: $type:ty
+            $(= $default:expr)?),+ $(,)?
+    } $($rest:tt)*) => {
+        $(#[$meta])* $vis struct $name { $($(#[$($attribute)*])* $field_vis $field: $type),+ }
+
+        $crate::data! { @impl [] $name,
+            |depth| $crate::service::declare_record::<Self>(depth, |depth| vec![$(
+                $crate::tables::internal::field::<$type>(
+                    &[$crate::methods!(@name $field) $(, $crate::methods!(@name $former))*],
+                    $crate::data!(@default $($default)?),
+                    &$crate::data!(@doc $([$($attribute)*])*),
+                    depth,
+                )
+            ),+]),
+            |this, out| $crate::tables::internal::write_record(
+                &[$(($crate::methods!(@name $field), &this.$field)),+], out),
+            |value| Some($name {$(
+                $field: $crate::tables::internal::read_field::<$type>(
+                    value,
+                    &[$crate::methods!(@name $field) $(, $crate::methods!(@name $former))*],
+                    || $crate::data!(@default $($default)?),
+                )?
+            ),+})
+        }
+        $crate::data! { $($rest)* }
+    };
+    ($(#[$meta:meta])* $vis:vis struct $name:ident($inner_vis:vis $type:ty); $($rest:tt)*) => {
+        $(#[$meta])* $vis struct $name($inner_vis $type);
+
+        $crate::data! { @impl [] $name,
+            |depth| <$type as $crate::service::Data>::declare(depth),
+            |this, out| $crate::service::Data::write(&this.0, out),
+            |value| $crate::data!(@read $type, value).map($name)
+        }
+        $crate::data! { $($rest)* }
+    };
+    ($(#[$meta:meta])* $vis:vis enum $name:ident {
+        $($(#[$variant_meta:meta])* $variant:ident $(as $text:literal)?),+ $(,)?
+    } $($rest:tt)*) => {
+        $(#[$meta])* $vis enum $name { $($(#[$variant_meta])* $variant),+ }
+
+        $crate::data! { @impl [] $name,
+            |_| format!("enum[{}]", [$(
+                $crate::tables::internal::quoted($crate::data!(@choice $variant $($text)?))
+            ),+].join(", ")),
+            |this, out| $crate::service::Data::write(&String::from(match this {
+                $($name::$variant => $crate::data!(@choice $variant $($text)?)),+
+            }), out),
+            |value| match $crate::data!(@read String, value)? {
+                $(text if text == $crate::data!(@choice $variant $($text)?) => {
+                    Some($name::$variant)
+                })+
+                _ => None,
+            }
+        }
+        $crate::data! { $($rest)* }
+    };
+    ($(#[$meta:meta])* $vis:vis enum $name:ident {
+        $($(#[$variant_meta:meta])* $variant:ident = $number:expr),+ $(,)?
+    } $($rest:tt)*) => {
+        $(#[$meta])* $vis enum $name { $($(#[$variant_meta])* $variant = $number),+ }
+
+        $crate::data! { @impl [] $name,
+            |_| format!("enum{:?}", [$($name::$variant as i64),+]),
+            |this, out| $crate::service::Data::write(&match this {
+                $($name::$variant => $name::$variant as i64),+
+            }, out),
+            |value| match $crate::data!(@read i64, value)? {
+                $(number if number == $name::$variant as i64 => Some($name::$variant),)+
+                _ => None,
+            }
+        }
+        $crate::data! { $($rest)* }
+    };
+}
+
+/// Lets table services use types that implement `Serialize` and `Deserialize`. The types of their
+/// fields need not be listed. Former names of fields, at any depth, follow a type in braces.
+///
+/// ```text
+/// raftcs::serde_data!(Transfer, Account { Account::holder was owner });
+/// ```
+#[cfg(feature = "serde")]
+#[macro_export]
+macro_rules! serde_data {
+    ($(
+        $type:ty $({ $($record:ident::$field:ident $(was $former:ident)+),* $(,)? })?
+    ),+ $(,)?) => {$(
+        $crate::data! { @impl [] $type,
+            |_| $crate::tables::internal::trace::<Self>(&[$($($((
+                stringify!($record), $crate::methods!(@name $field), $crate::methods!(@name $former)
+            ),)+)*)?]),
+            |this, out| $crate::tables::internal::to_writer(this, out),
+            |value| $crate::tables::internal::from_value(value)
+        }
+    )+};
+}
+
+/// Declares the tables and methods of a service, and a client for it.
+///
+/// ```text
+/// raftcs::table_service! {
+///     pub struct Bank { accounts: Table<String, Account> }
+///     pub client BankClient;
+///     command open(name: String, cents: i64 = 0) -> ();  // fn open(&mut self, &mut Context, ...)
+///     query total() -> i64;                              // fn total(&self, &Context)
+/// }
+/// ```
+///
+/// Each method returns an [`Answer`](crate::tables::Answer), or any `Result` whose error converts
+/// to `Box<dyn Error>`. Doc comments become part of the service's description.
+#[macro_export]
+macro_rules! table_service {
+    (@borrow command $value:ident) => { $value };
+    (@borrow query $value:ident) => { &*$value };
+    (
+        $(#[$($attribute:tt)*])* $vis:vis struct $service:ident {
+            $($(#[$table_meta:meta])* $table_vis:vis $table:ident: $table_type:ty),+ $(,)?
+        }
+        $client_vis:vis client $client:ident;
+        $($(#[doc = $doc:expr])* $kind:ident $name:ident($(
+            $(#[doc = $argument_doc:expr])* $argument:ident: $type:ty $(= $default:expr)?
+        ),* $(,)?) -> $result:ty;)*
+    ) => {
+        $(#[$($attribute)*])*
+        $vis struct $service { $($(#[$table_meta])* $table_vis $table: $table_type),+ }
+
+        impl $crate::service::Servable for $service {
+            fn service_type() -> $crate::service::ServiceType {
+                $crate::tables::internal::service_type::<Self>()
+            }
+        }
+
+        impl $crate::tables::internal::Declared for $service {
+            fn doc() -> String {
+                $crate::data!(@doc $([$($attribute)*])*)
+            }
+            fn tables() -> Vec<String> {
+                vec![$(<$table_type as $crate::tables::internal::AnyTable>::declare(
+                    $crate::methods!(@name $table))),+]
+            }
+            fn bind(transaction: &$crate::tables::internal::Transaction) -> Self {
+                let mut count = 0;
+                $service {$($table: $crate::tables::internal::AnyTable::bind(
+                    transaction, $crate::methods!(@name $table), { count += 1; count - 1 })),+}
+            }
+            fn methods() -> Vec<$crate::tables::internal::Method<Self>> {
+                vec![$((
+                    $crate::tables::internal::method::<$result>(
+                        stringify!($kind),
+                        $crate::methods!(@name $name),
+                        &[$($crate::tables::internal::field::<$type>(
+                            &[$crate::methods!(@name $argument)],
+                            $crate::data!(@default $($default)?),
+                            &$crate::tables::internal::doc_text(&[$(Some($argument_doc)),*]),
+                            0,
+                        )),*],
+                        &$crate::tables::internal::doc_text(&[$(Some($doc)),*]),
+                    ),
+                    |service, context, given| {
+                        let mut _given = given.iter();
+                        let answer: ::std::result::Result<$result, _> = $service::$name(
+                            $crate::table_service!(@borrow $kind service),
+                            $crate::table_service!(@borrow $kind context),
+                            $($crate::tables::internal::argument::<$type>(
+                                $crate::methods!(@name $argument), _given.next())?),*
+                        );
+                        Ok($crate::service::Writer::of(&answer?, $crate::service::Purpose::Call))
+                    },
+                )),*]
+            }
+        }
+
+        /// Calls the service through a `Client`, with that client's options, or in a `Harness`.
+        #[derive(Clone)]
+        $client_vis struct $client<AnyEndpoint = $crate::Client>(AnyEndpoint, String);
+
+        #[allow(dead_code)]
+        impl<AnyEndpoint: Clone> $client<AnyEndpoint> {
+            /// A client of the default service.
+            pub fn new(endpoint: &AnyEndpoint) -> Self {
+                let id = <$service as $crate::tables::TableService>::ID;
+                Self::on(endpoint, $crate::service::default_service(id))
+            }
+            /// A client of the named service.
+            pub fn on(endpoint: &AnyEndpoint, service: &str) -> Self {
+                Self(endpoint.clone(), service.to_owned())
+            }
+            $($(#[doc = $doc])*
+            $client_vis fn $name(&self, $($argument: $type),*)
+                -> <AnyEndpoint as $crate::tables::Endpoint<$result>>::Output
+            where
+                AnyEndpoint: $crate::tables::Endpoint<$result>,
+            {
+                let name = $crate::methods!(@name $name);
+                self.0.call(&self.1, stringify!($kind), name, &[$(&$argument),*])
+            })*
+        }
+    };
+}

@@ -1,0 +1,40 @@
+//! Table services: raftcs keeps the state, and each command is a transaction on the leader.
+//!
+//! Declare rows with [`data!`](crate::data), the service with
+//! [`table_service!`](crate::table_service), and implement [`TableService`]. Test it with a
+//! [`Harness`], and run it with [`serve`] or in a [`Server`](crate::service::Server). An `Err` or a
+//! panic fails one call and discards its writes. See docs/extend/tables-rust.md.
+
+mod call;
+mod declare;
+mod definition;
+mod formats;
+mod harness;
+mod macros;
+#[cfg(feature = "serde")]
+mod serde_read;
+#[cfg(feature = "serde")]
+mod serde_trace;
+#[cfg(feature = "serde")]
+mod serde_write;
+mod sys;
+mod table;
+mod values;
+
+pub use crate::service::{read_push, serve, Bytes, Refused, ServiceType};
+pub use call::{Answer, Context};
+pub use definition::{SessionHook, TableService, TimerHook};
+pub use formats::{Date, Decimal, Json, Nanoseconds, ParseError, Uuid};
+pub use harness::{Endpoint, Harness};
+pub use table::{Bound, Key, Row, RowMut, Scan, Table};
+
+/// What the macros expand to.
+#[doc(hidden)]
+pub mod internal {
+    pub use super::call::{argument, Transaction};
+    pub use super::declare::*;
+    pub use super::definition::{service_type, Declared, Method};
+    pub use super::table::AnyTable;
+    #[cfg(feature = "serde")]
+    pub use super::{serde_read::from_value, serde_trace::trace, serde_write::to_writer};
+}

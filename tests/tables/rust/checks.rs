@@ -106,7 +106,8 @@ impl Words {
             "bad row" => *self.spans.get_or_insert(&1, Duration::ZERO) = Duration::MAX,
             "bad push" => drop(ctx.push(1, "real", &[&f64::NAN])),
             "kept" => {
-                drop(KEPT.with(|kept| kept.replace(Some(self.counts.scan()))).map(Scan::count))
+                let earlier = KEPT.with(|kept| kept.replace(Some(self.counts.scan())));
+                earlier.into_iter().flatten().for_each(drop)
             }
             "slow" => {
                 crate::embedded::wait_for_release();
@@ -272,11 +273,16 @@ fn unsupported_types_are_refused_at_the_start() -> Result<()> {
     raftcs::data! { struct Tree { children: Vec<Tree> } }
     assert_panics(|| <Tree as raftcs::service::Data>::declare(0), "Tree contains itself");
 
-    raftcs::record! { #[derive(Default)] struct Unordered { all: HashMap<u8, u8> } }
-    raftcs::methods! { UnorderedClient for Unordered; }
-    impl Service for Unordered {
-        const ID: &'static str = "org.test.unordered";
-    }
-    assert_panics(ServiceType::of::<Unordered>, "only a table service can use the type");
+    let mut plugin = std::process::Command::new(std::env::current_exe().unwrap());
+    let output = plugin.arg("address").env("PROGRAM", "unordered").output().unwrap();
+    let text = String::from_utf8_lossy(&output.stderr);
+    assert!(text.lines().last().unwrap().contains("only a table service can use"), "{text}");
     Ok(())
+}
+
+raftcs::record! { #[derive(Default)] pub struct Unordered { all: HashMap<u8, u8> } }
+raftcs::methods! { UnorderedClient for Unordered; }
+
+impl Service for Unordered {
+    const ID: &'static str = "org.test.unordered";
 }

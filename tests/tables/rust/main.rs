@@ -44,6 +44,7 @@ fn main() -> raftcs::Result<()> {
         "bank_1" => run::<bank::first::Bank>(),
         "bank_2" => run::<bank::second::Bank>(),
         "values" => run::<values::Values>(),
+        "unordered" => run::<checks::Unordered>(),
         _ => runner::run(&[checks::TESTS, manual::TESTS, embedded::TESTS].concat()),
     }
 }

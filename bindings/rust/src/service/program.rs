@@ -9,7 +9,7 @@ use crate::client::c_text;
 use crate::{sys, Result};
 use std::any::Any;
 use std::os::raw::c_void;
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{catch_unwind, resume_unwind, AssertUnwindSafe};
 
 const HAS_DIGEST: u32 = 8;
 const BEGINS_HIGHEST: u32 = 16;
@@ -50,7 +50,11 @@ pub struct ServiceType {
 impl ServiceType {
     /// Panics if the declaration is not supported.
     pub fn of<S: Servable>() -> ServiceType {
-        S::service_type()
+        catch_unwind(S::service_type).unwrap_or_else(|cause| {
+            // A node reports a plugin's last output, which would be the hint about backtraces.
+            eprintln!("{}", panic_text(&*cause));
+            resume_unwind(cause)
+        })
     }
 
     pub(crate) fn with_tables(id: &'static str, sm_type: *const c_void) -> ServiceType {
@@ -129,7 +133,7 @@ pub fn serve(types: &[ServiceType]) -> Result<()> {
     serve_instance(Channel(handle), types)
 }
 
-pub(crate) fn panic_text(cause: Box<dyn Any + Send>) -> String {
+pub(crate) fn panic_text(cause: &(dyn Any + Send)) -> String {
     let owned = cause.downcast_ref::<String>().map(String::as_str);
     format!("panic: {}", owned.or_else(|| cause.downcast_ref().copied()).unwrap_or("unknown"))
 }
@@ -150,7 +154,7 @@ pub(crate) fn serve_instance(mut channel: Channel, types: &[ServiceType]) -> Res
         match done {
             Ok(Ok(done)) => channel.send(done)?,
             Ok(Err(error)) => channel.fail(error.to_string())?,
-            Err(cause) => channel.fail(panic_text(cause))?,
+            Err(cause) => channel.fail(panic_text(&*cause))?,
         }
     }
 }

@@ -140,6 +140,6 @@ pub(super) unsafe fn run(
     }));
     transaction.0.set(null_mut());
     ended
-        .unwrap_or_else(|cause| Err(panic_text(cause)))
+        .unwrap_or_else(|cause| Err(panic_text(&*cause)))
         .unwrap_or_else(|text| ((*txn).fail)(txn, text.as_ptr(), text.len()))
 }

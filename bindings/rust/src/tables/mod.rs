@@ -10,6 +10,8 @@ mod declare;
 mod definition;
 mod formats;
 mod harness;
+#[doc(hidden)]
+pub mod internal;
 mod macros;
 #[cfg(feature = "serde")]
 mod serde_read;
@@ -27,14 +29,3 @@ pub use definition::{SessionHook, TableService, TimerHook};
 pub use formats::{Date, Decimal, Json, Nanoseconds, ParseError, Uuid};
 pub use harness::{Endpoint, Harness};
 pub use table::{Bound, Key, Row, RowMut, Scan, Table};
-
-/// What the macros expand to.
-#[doc(hidden)]
-pub mod internal {
-    pub use super::call::{argument, Transaction};
-    pub use super::declare::*;
-    pub use super::definition::{service_type, Declared, Method};
-    pub use super::table::AnyTable;
-    #[cfg(feature = "serde")]
-    pub use super::{serde_read::from_value, serde_trace::trace, serde_write::to_writer};
-}

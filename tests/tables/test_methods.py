@@ -1,5 +1,4 @@
 """What the methods of a table service can do in Python, on one embedded node."""
-import datetime
 import threading
 import time
 import unittest
@@ -227,7 +226,7 @@ class Methods(unittest.TestCase):
         with self.assertRaisesRegex(TypeError, 'is only annotated'):
             raftcs.service('org.test.c')(annotated)
         with self.assertRaisesRegex(TypeError, "cannot be a table's key"):
-            raftcs.Table(datetime.date, int)
+            raftcs.Table(float, int)
 
 
 if __name__ == '__main__':

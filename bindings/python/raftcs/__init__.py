@@ -15,10 +15,12 @@ from __future__ import annotations
 from . import _ffi, errors
 from ._base import ClientInfo
 from ._events import Event, Reply, ServerRequest, StateEvent
+from ._harness import Harness, Push
 from ._library import api as _api
 from ._library import c_text as _c_text
 from ._library import text as _text
 from ._table import Table, renamed
+from ._table_values import Float32, Format
 from ._test_cluster import TestCluster
 from ._typed_definition import Refused, command, query, service
 from ._typed_program import serve
@@ -45,7 +47,7 @@ __all__ = [
     "OutcomeUnknown", "Pending", "RaftcsError", "Reply", "Server", "ServerInfo", "ServerRequest",
     "Setting", "StateEvent", "UNKNOWN", "errors", "has", "library_version", "settings",
     "Context", "Refused", "TestCluster", "command", "query", "serve", "service",
-    "Table", "renamed",
+    "Table", "renamed", "Float32", "Format", "Harness", "Push",
 ]
 
 

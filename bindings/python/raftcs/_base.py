@@ -23,7 +23,6 @@ from typing import (Any, Callable, Dict, Mapping, NamedTuple, NoReturn, Optional
 from . import _ffi, errors
 from ._events import Event, Life, Queue, Reply, ServerRequest, milliseconds, sweep
 from ._library import api, c_text
-from ._typed_client import Proxy, Target
 from .config import Config, Settings, raise_error
 
 # Settings, or only the addresses of servers; None: those of the variable RAFTCS_ENDPOINTS.
@@ -240,13 +239,6 @@ class BaseClient:
     def _cancel(self, op_id: int) -> None:
         if self._life.handle:
             api.raftcs_client_cancel(self._life.handle, op_id)
-
-    def service(self, service: Union[type, str], name: Optional[str] = None, /) -> Proxy:
-        """The methods of a typed service: client.service(Seats).hold("A1", "ann", 5000).
-
-        Give its class, and its name unless that is the last part of the type id. Or give only its
-        name, and the service describes itself. Calls raise raftcs.Refused for a refusal."""
-        return Proxy(Target(self, service, name))
 
     def ack(self, request_id: int) -> None:
         """Acknowledges server requests up to this id; for client.push.ack = manual."""

@@ -6,16 +6,16 @@ import typing
 from ctypes import c_uint64, sizeof, string_at
 from threading import get_ident
 from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Optional, Tuple, Type,
-                    TypeVar, ValuesView)
+                    TypeVar, ValuesView, overload)
 
 from . import _ffi
 from ._table_ffi import Packed, Range, Txn
-from ._typed_values import ValueType, checked_name, parse, type_of
+from ._table_values import FORMER_NAMES, table_key, table_value
+from ._typed_values import checked_name, parse
 from .msgpack import pack
 
 K = TypeVar("K")
 V = TypeVar("V")
-FORMER_NAMES = "raftcs.renamed_from"
 
 
 class CallFailed(Exception):
@@ -32,57 +32,6 @@ def check(status: int) -> bool:
 def renamed(*former_names: str, **options: Any) -> Any:
     """A dataclasses.field() with these options, which rows may have stored under another name."""
     return dataclasses.field(metadata={FORMER_NAMES: former_names}, **options)
-
-
-def declare_field(name: str, annotation: Any, default: Any, is_stored: bool) -> str:
-    text = f"{name}: {declare_type(annotation, is_stored)}"
-    if default is dataclasses.MISSING:
-        return text
-    try:
-        return f"{text} = #{pack(type_of(annotation).write(default)).hex()}"
-    except ValueError as error:
-        raise TypeError(f"the default of '{name}' is not of its type: {error}") from None
-
-
-def declare_type(annotation: Any, is_stored: bool) -> str:
-    """A type as the library reads it: with the defaults and former names of fields."""
-    kind = type_of(annotation)
-    if isinstance(kind.description, str):
-        return kind.text
-    if not dataclasses.is_dataclass(annotation):
-        parts = [each for each in typing.get_args(annotation) if each not in (type(None),)]
-        return f"{kind.description[0]}[{', '.join(declare_type(p, is_stored) for p in parts)}]"
-    hints, fields = typing.get_type_hints(annotation), []
-    for field, described in zip(dataclasses.fields(annotation), kind.description[1]):
-        name = " was ".join(map(checked_name, [field.name, *field.metadata.get(FORMER_NAMES, ())]))
-        # Existing rows can share one value of any factory. Callers can only share a constant.
-        default = field.default
-        if field.default_factory is not dataclasses.MISSING and (
-                is_stored or "default" in described):
-            default = field.default_factory()
-        fields.append(declare_field(name, hints[field.name], default, is_stored))
-    return "{" + ", ".join(fields) + "}"
-
-
-def _key_type(annotation: Any) -> ValueType:
-    is_tuple = typing.get_origin(annotation) is tuple
-    elements = typing.get_args(annotation) if is_tuple else (annotation,)
-    if not elements or not all(each in (str, bytes, int) for each in elements):
-        raise TypeError(f"{annotation!r} cannot be a table's key: use str, bytes, int or a tuple "
-                        "of those, such as tuple[str, int]")
-    parts = [type_of(each) for each in elements]
-    if not is_tuple:
-        return parts[0]
-
-    def write(value: Any) -> Any:
-        values = value if isinstance(value, tuple) else (value,)
-        if len(values) > len(parts):
-            raise ValueError("too many elements")
-        return [part.write(each) for part, each in zip(parts, values)]
-
-    return ValueType(None, "(" + ", ".join(part.text for part in parts) + ")",
-                     lambda value: tuple(part.read(each) for part, each in zip(parts, value)),
-                     write)
 
 
 class Call:
@@ -124,11 +73,17 @@ class Table(MutableMapping[K, V]):
 
     In a command, changing a row that was read changes the table, as with a dict."""
 
-    def __init__(self, key: Type[K], row: Type[V]) -> None:
-        self._key = _key_type(key)
-        self._row = type_of(row, is_row=True)
-        self._row_annotation = row
-        self._is_mutable = not isinstance(self._row.description, str)
+    # mypy cannot infer K from the expression tuple[str, int], nor anything from Optional[int].
+    @overload
+    def __init__(self: Table[Any, V], key: Type[Tuple[Any, ...]], row: Type[V]) -> None: ...
+    @overload
+    def __init__(self, key: Type[K], row: Type[V]) -> None: ...
+    @overload
+    def __init__(self: Table[Any, Any], key: object, row: object) -> None: ...
+
+    def __init__(self, key: Any, row: Any) -> None:
+        self._key = table_key(key)
+        self._row = table_value(row, is_stored=True)
         self._name, self._number, self._call = "", 0, Call()
 
     def _bound(self, name: str, number: int, call: Call) -> Table[K, V]:
@@ -137,15 +92,14 @@ class Table(MutableMapping[K, V]):
         return table
 
     def _declaration(self, name: str) -> str:
-        return f"{checked_name(name)}: {self._key.text} -> " + declare_type(
-            self._row_annotation, is_stored=True)
+        return f"{checked_name(name)}: {self._key.declaration} -> {self._row.declaration}"
 
     def _encode_key(self, key: Any) -> bytes:
         try:
             return pack(self._key.write(key))
-        except ValueError:
+        except ValueError as error:
             raise TypeError(f"a key of table '{self._name}' must be of type {self._key.text}, "
-                            f"not {key!r}") from None
+                            f"not {key!r}: {error}") from None
 
     def _encode_row(self, row: Any) -> bytes:
         try:
@@ -159,7 +113,7 @@ class Table(MutableMapping[K, V]):
 
     def _read(self, key: bytes) -> Any:
         """The row that the library has just given out, or the object that stands for it."""
-        tracked = self._call.tracked if self._is_mutable else None
+        tracked = self._call.tracked if self._row.is_mutable else None
         if tracked is not None and (self._number, key) in tracked:
             return tracked[self._number, key][1]
         stored = string_at(self._call.row.data, self._call.row.len)
@@ -182,7 +136,7 @@ class Table(MutableMapping[K, V]):
     def __setitem__(self, key: K, row: V) -> None:
         raw, encoded = self._encode_key(key), self._encode_row(row)
         self._put(raw, encoded)
-        if self._is_mutable and self._call.tracked is not None:
+        if self._row.is_mutable and self._call.tracked is not None:
             self._call.tracked[self._number, raw] = (self, row, encoded)
 
     def __delitem__(self, key: K) -> None:

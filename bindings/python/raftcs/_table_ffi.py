@@ -55,7 +55,7 @@ class TableMethod(Structure):
 
 class TableService(Structure):
     _fields_ = [("struct_size", c_uint32), ("timeout_ms", c_uint32), ("tables", POINTER(c_char_p)),
-                ("methods", POINTER(TableMethod)), ("context", c_void_p)]
+                ("methods", POINTER(TableMethod)), ("context", c_void_p), ("doc", c_char_p)]
 
 
 class SmType(Structure):

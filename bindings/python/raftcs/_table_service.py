@@ -1,21 +1,21 @@
 """Offers a class with tables to the library, whose workers call its methods."""
 from __future__ import annotations
 
-import dataclasses
 import datetime
 import inspect
 import traceback
-import typing
 from ctypes import addressof, c_char_p, sizeof, string_at
 from pathlib import Path
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple, Union
+from typing import Any, Callable, Dict, List, NamedTuple, Tuple, Union
 
 from . import _ffi, _table_ffi
-from ._table import Call, CallFailed, check, declare_field, declare_type
+from ._table import Call, CallFailed, check
+from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
-from ._typed_definition import Definition, Method, Refused
+from ._table_values import TableValue, doc_bytes
+from ._typed_definition import Definition, Refused
 from ._typed_replica import DEADLINE_MAX_MS, Context
-from ._typed_values import NIL, ValueType, parse, plain, type_of
+from ._typed_values import NIL, ValueType, parse, type_of
 from .msgpack import pack
 
 HOOKS = {"on_timer": "timer", "on_session_start": "session_start", "on_session_end": "session_end"}
@@ -60,7 +60,7 @@ class TableContext(Context):
         check(self._call.functions.cancel_timer(txn, raw, len(raw)))
 
     def push(self, session: int, name: str, *values: Any) -> bool:
-        txn, raw = self._call.txn(), pack([name, *plain(values)])
+        txn, raw = self._call.txn(), pack([name, *map(write_untyped, values)])
         return check(self._call.functions.push(txn, session % (1 << 64), raw, len(raw)))
 
 
@@ -69,18 +69,7 @@ class _Entry(NamedTuple):
     is_query: bool
     has_context: bool
     readers: List[Callable[[Any], Any]]
-    result: Optional[ValueType]  # None for a hook
-
-
-def _declaration(name: str, method: Method) -> str:
-    hints = typing.get_type_hints(method.function)
-    arguments = [
-        declare_field(each.name, hints[each.name],
-                      dataclasses.MISSING if each.default is inspect.Parameter.empty
-                      else each.default, is_stored=False)
-        for each in method.parameters.parameters.values()]
-    result = "nil" if method.result is NIL else declare_type(hints["return"], is_stored=False)
-    return f"{'query' if method.is_query else 'command'} {name}({', '.join(arguments)}) -> {result}"
+    result: Union[ValueType, TableValue, None]  # None for a hook
 
 
 def _reason(error: BaseException) -> str:
@@ -114,8 +103,8 @@ class TableType:
         self._idle = [self._new_instance()]  # a failing __init__ is an error now, not later
         self._entries: List[_Entry] = []
         declarations = []
-        for name, method in definition.methods.items():
-            declarations.append(_declaration(name.decode(), method))
+        for method in definition.methods.values():
+            declarations.append(method.declaration)
             self._entries.append(_Entry(method.function, method.is_query, method.has_context,
                                         method.readers, method.result))
         for hook, declaration in HOOKS.items():
@@ -128,7 +117,8 @@ class TableType:
         tables = [table._declaration(name).encode() for name, table in definition.tables.items()]
         self._service = TableService(
             sizeof(TableService), definition.timeout_ms, (c_char_p * (len(tables) + 1))(*tables),
-            (TableMethod * (len(methods) + 1))(*methods))
+            (TableMethod * (len(methods) + 1))(*methods), None,
+            doc_bytes(inspect.cleandoc(definition.cls.__doc__ or "")) or None)
         self._type = SmType(
             sizeof(SmType), _table_ffi.SM_TABLES, definition.id.encode(), (1, 1), (1, 1),
             extension=_table_ffi.Extension(

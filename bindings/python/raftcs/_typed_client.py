@@ -2,14 +2,18 @@
 from __future__ import annotations
 
 import inspect
-from typing import Any, Callable, Dict, Mapping, NamedTuple, Optional, Sequence, Union
+from itertools import chain, repeat
+from typing import (Any, Callable, Dict, Mapping, NamedTuple, Optional, Sequence, Type, TypeVar,
+                    Union, overload)
 
 from . import _ffi, errors
 from ._events import Reply
+from ._table_described import read_described, write_described
 from ._typed_definition import METHODS_MARKER, Method, Refused, definition_of
-from ._typed_values import pairs, parse, plain
+from ._typed_values import ValueType, pairs, parse, plain
 from .msgpack import pack, unpack
 
+Service = TypeVar("Service")
 DESCRIBE = pack(["$methods"])
 READ_OPTIONS = ("timeout", "stale", "max_age", "min_index")
 
@@ -57,12 +61,11 @@ def _known_fields(kind: Any, value: Any) -> Any:
 def _declared(name: str, method: Method) -> Stub:
     def encode(values: Sequence[Any], named: Mapping[str, Any]) -> bytes:
         try:
-            if named or len(values) != len(method.arguments):
+            if named or len(values) != len(method.writers):
                 bound = method.parameters.bind(*values, **named)
                 bound.apply_defaults()
                 values = bound.args
-            return pack([name, *(kind.write(value)
-                                 for kind, value in zip(method.arguments.values(), values))])
+            return pack([name, *(write(value) for write, value in zip(method.writers, values))])
         except (TypeError, ValueError) as error:
             raise Refused(Refused.WRONG_ARGUMENTS, method.wrong_arguments) from error
 
@@ -71,6 +74,8 @@ def _declared(name: str, method: Method) -> Stub:
         try:
             return method.result.read(value)
         except ValueError:
+            if not isinstance(method.result, ValueType):
+                raise
             return method.result.read(_known_fields(method.result.description, value))
 
     return Stub(method.is_query, encode, decode)
@@ -103,16 +108,27 @@ def _described(method: Dict[str, Any]) -> Stub:
         for name in named.keys() - rest.keys():
             raise Refused(Refused.WRONG_ARGUMENTS,
                           f"wrong arguments: '{name}' is unknown, or given twice")
-        given = plain([*values, *{**rest, **named}.values()])
-        if method.get("applies_defaults"):  # so a call stays the same when an argument is added
-            while len(given) > len(values) and arguments[len(given) - 1]["name"] not in named:
-                given.pop()
-        else:
+        if not method.get("applies_defaults"):
+            given = plain([*values, *{**rest, **named}.values()])
             for i, each in enumerate(arguments):
                 given[i] = _with_defaults(each["type"], given[i])
-        return pack([method["name"], *given])
+            return pack([method["name"], *given])
+        # The service applies the last defaults, so a call stays the same when an argument is added.
+        while rest and next(reversed(rest)) not in named:
+            rest.popitem()
+        kinds = {each["name"]: each.get("format", each["type"]) for each in arguments}
+        try:
+            given = list(map(write_described, chain(kinds.values(), repeat("unknown")), values))
+            given += [write_described(kinds[name], named[name]) if name in named else default
+                      for name, default in rest.items()]
+            return pack([method["name"], *given])
+        except (TypeError, ValueError) as error:
+            raise Refused(Refused.WRONG_ARGUMENTS, f"wrong arguments: {error}") from error
 
-    return Stub(method["kind"] == "query", encode, unpack)
+    def decode(raw: bytes) -> Any:
+        return read_described(method["result_format"], unpack(raw))
+
+    return Stub(method["kind"] == "query", encode, decode if "result_format" in method else unpack)
 
 
 class Target:
@@ -189,3 +205,32 @@ class Proxy:
                 self.__target.is_declared and name not in self.__target.stubs):
             raise AttributeError(f"the service has no command or query '{name}'")
         return RemoteMethod(self.__target, name, {})
+
+
+class BlockingServices:
+    """The method service() of a client whose calls return their result."""
+
+    @overload
+    def service(self, service: Type[Service], name: Optional[str] = None, /) -> Service: ...
+    @overload
+    def service(self, service: str, name: Optional[str] = None, /) -> Proxy: ...
+
+    def service(self, service: Union[type, str], name: Optional[str] = None, /) -> Any:
+        """The methods of a typed service: client.service(Seats).hold("A1", "ann", 5000).
+
+        Give its class, and its name unless that is the last part of the type id. Or give only its
+        name, and the service describes itself. Calls raise raftcs.Refused for a refusal."""
+        return Proxy(Target(self, service, name))
+
+
+class AsyncServices:
+    """The method service() of a client whose calls are awaited."""
+
+    @overload
+    def service(self, service: Type[Service], name: Optional[str] = None, /) -> Type[Service]: ...
+    @overload
+    def service(self, service: str, name: Optional[str] = None, /) -> Proxy: ...
+
+    def service(self, service: Union[type, str], name: Optional[str] = None, /) -> Any:
+        """As Client.service, but await each call. To a type checker the result is `type[Seats]`."""
+        return Proxy(Target(self, service, name))

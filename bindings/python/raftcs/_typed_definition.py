@@ -3,16 +3,19 @@ from __future__ import annotations
 
 import inspect
 import re
-import typing
 from collections import deque
-from typing import Any, Callable, Dict, NamedTuple, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Callable, Dict, Mapping, NamedTuple, TypeVar, Union
 
 from . import errors
 from ._table import Table
-from ._typed_values import NIL, checked_name, describe_fields, type_of
+from ._table_values import MISSING, TableValue, declare_doc, declare_field, table_value
+from ._typed_hints import hints_of, own_annotations
+from ._typed_values import NIL, ValueType, checked_name, describe_fields, type_of
+
+if TYPE_CHECKING:
+    from ._typed_signatures import Command, Query
 
 METHODS_MARKER = "raftcs.methods/1"
-Function = TypeVar("Function", bound=Callable[..., Any])
 Class = TypeVar("Class", bound=type)
 
 
@@ -37,11 +40,15 @@ class Refused(errors.ApplyRejected):
 class Method:
     """A command or query with its types."""
 
-    def __init__(self, name: str, function: Any) -> None:
+    result: Union[ValueType, TableValue]
+    description: Dict[str, Any]  # in a deterministic service
+    declaration: str  # in a table service, which the library describes
+
+    def __init__(self, name: str, function: Any, has_tables: bool) -> None:
         self.function = function
         self.is_query, self.since = function.__raftcs_method__
         parameters = list(inspect.signature(function).parameters.values())
-        hints = typing.get_type_hints(function)
+        hints = hints_of(function)
         if not self.is_query and (len(parameters) < 2 or getattr(
                 hints.get(parameters[1].name), "__name__", "Context") != "Context"):
             raise TypeError("a command takes a raftcs.Context after self")
@@ -53,14 +60,39 @@ class Method:
         self.parameters = inspect.Signature(parameters[2 if self.has_context else 1:])
         if not {"return", *self.parameters.parameters} <= hints.keys():
             raise TypeError("annotate every argument and the result; write -> None for no result")
-        self.arguments = {each: type_of(hints[each]) for each in self.parameters.parameters}
-        self.readers = [kind.read for kind in self.arguments.values()]
-        self.result = NIL if hints["return"] in (None, type(None)) else type_of(hints["return"])
-        arguments, text = describe_fields(self.arguments, {
+        has_result = hints["return"] not in (None, type(None))
+        if has_tables:
+            self._declare(checked_name(name), hints_of(function, extras=True), has_result)
+        else:
+            self._describe(checked_name(name), hints, has_result)
+
+    def _take_arguments(self, name: str, kinds: Mapping[str, Union[ValueType, TableValue]]) -> None:
+        self.readers = [kind.read for kind in kinds.values()]
+        self.writers = [kind.write for kind in kinds.values()]
+        text = ", ".join(f"{each}: {kind.text}" for each, kind in kinds.items())
+        self.wrong_arguments = f"wrong arguments: expected {name}({text})"
+
+    def _describe(self, name: str, hints: Dict[str, Any], has_result: bool) -> None:
+        kinds = {each: type_of(hints[each]) for each in self.parameters.parameters}
+        self._take_arguments(name, kinds)
+        self.result = result = type_of(hints["return"]) if has_result else NIL
+        arguments, _ = describe_fields(kinds, {
             each.name: each.default for each in self.parameters.parameters.values()})
-        self.wrong_arguments = f"wrong arguments: expected {checked_name(name)}({text})"
         self.description = {"name": name, "kind": "query" if self.is_query else "command",
-                            "arguments": arguments, "result": self.result.description}
+                            "arguments": arguments, "result": result.description}
+
+    def _declare(self, name: str, hints: Dict[str, Any], has_result: bool) -> None:
+        kinds = {each: table_value(hints[each]) for each in self.parameters.parameters}
+        self._take_arguments(name, kinds)
+        result = table_value(hints["return"]) if has_result else None
+        self.result = result or NIL
+        arguments = ", ".join(
+            declare_field(checked_name(each.name), hints[each.name], kinds[each.name],
+                          MISSING if each.default is each.empty else each.default)
+            for each in self.parameters.parameters.values())
+        self.declaration = (f"{'query' if self.is_query else 'command'} {name}({arguments}) -> "
+                            + (result.declaration if result else "nil")
+                            + declare_doc(inspect.getdoc(self.function)))
 
 
 class Definition(NamedTuple):
@@ -93,36 +125,28 @@ def _mark(function: Any, is_query: bool, since: int) -> Any:
     return function
 
 
-@overload
-def command(function: Function, /) -> Function: ...
-@overload
-def command(*, since: int = 1) -> Callable[[Function], Function]: ...
-
-
-def command(function: Any = None, /, *, since: int = 1) -> Any:
+def _command(function: Any = None, /, *, since: int = 1) -> Any:
     """Marks a method that may change the state: (self, ctx, arguments...). It exists from the
     behaviour version `since` on."""
     return _mark(function, False, since)
 
 
-@overload
-def query(function: Function, /) -> Function: ...
-@overload
-def query(*, since: int = 1) -> Callable[[Function], Function]: ...
-
-
-def query(function: Any = None, /, *, since: int = 1) -> Any:
+def _query(function: Any = None, /, *, since: int = 1) -> Any:
     """Marks a method that only reads: (self, arguments...). It exists from the behaviour version
     `since` on."""
     return _mark(function, True, since)
 
 
-def _methods_of(cls: type) -> Dict[bytes, Method]:
+command: Command = _command
+query: Query = _query
+
+
+def _methods_of(cls: type, has_tables: bool) -> Dict[bytes, Method]:
     methods = {}
     for name, member in inspect.getmembers(cls):
         try:
             if hasattr(member, "__raftcs_method__"):
-                methods[name.encode()] = Method(name, member)
+                methods[name.encode()] = Method(name, member, has_tables)
             elif isinstance(member, (dict, list, set, deque)) and not (
                     name.isupper() or name.startswith("__")):
                 raise TypeError("a class attribute is not replicated. Set it in __init__, or write "
@@ -135,7 +159,7 @@ def _methods_of(cls: type) -> Dict[bytes, Method]:
 def _check_kind(definition: Definition) -> None:
     """Refuses what only the other kind of service has."""
     cls, methods = definition.cls, definition.methods.values()
-    for name, annotation in vars(cls).get("__annotations__", {}).items():
+    for name, annotation in own_annotations(cls).items():
         if re.match(r"(raftcs\.)?(_table\.)?Table\b", str(annotation)) and not hasattr(cls, name):
             raise TypeError(f"{cls.__name__}.{name} is only annotated; declare a table as "
                             f"{name} = raftcs.Table(KEY, ROW)")
@@ -184,9 +208,9 @@ def service(type_id: str, *, version: int = 1, snapshot_version: int = 1,
     def decorate(cls: Class) -> Class:
         if hasattr(cls, "write_snapshot") != hasattr(cls, "read_snapshot"):
             raise TypeError(f"{cls.__name__} needs both write_snapshot and read_snapshot, or none")
-        methods = _methods_of(cls)
-        highest = max([version, *(each.since for each in methods.values())])
         tables = dict(inspect.getmembers(cls, lambda member: isinstance(member, Table)))
+        methods = _methods_of(cls, bool(tables))
+        highest = max([version, *(each.since for each in methods.values())])
         definition = Definition(cls, type_id, highest, snapshot_version, compare, early_replies,
                                 methods, tables, timeout_ms)
         _check_kind(definition)

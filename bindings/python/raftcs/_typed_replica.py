@@ -6,8 +6,10 @@ import heapq
 import inspect
 import sys
 from collections import ChainMap
+from itertools import islice
 from typing import Any, BinaryIO, Callable, Dict, List, Optional, Tuple, Union
 
+from ._typed_call import name_of_call, parse_call
 from ._typed_definition import Definition, Refused
 from ._typed_state import PARSE_DEPTH_MAX, StateCodec, decode_state
 from ._typed_values import pairs, parse, plain
@@ -99,21 +101,24 @@ class Replica:
 
     def call(self, payload: bytes, version: int, context: Optional[Context]) -> Tuple[int, bytes]:
         """The app_code and the reply. Without a context, the call is a query."""
+        name = name_of_call(payload)
+        method = self._definition.methods.get(name or b"")
+        if method is not None and (method.since > version or method.is_query != (context is None)):
+            method = None
+        if method is None and (name != b"$methods" or context is not None):
+            return NO_SUCH_METHOD
         try:
-            call = parse(payload)
+            call = parse_call(payload)
         except ValueError:
             return NO_SUCH_METHOD
-        if type(call) is not list or not call or type(call[0]) is not bytes:
-            return NO_SUCH_METHOD
-        if context is None and call == [b"$methods"]:
+        if method is None:
+            if len(call) > 1:
+                return NO_SUCH_METHOD
             return 0, pack(self._definition.describe(version))
-        method = self._definition.methods.get(call.pop(0))
-        if method is None or method.since > version or method.is_query != (context is None):
-            return NO_SUCH_METHOD
         try:
-            if len(call) != len(method.readers):
+            if len(call) != 1 + len(method.readers):
                 raise ValueError("wrong number of arguments")
-            arguments = [read(value) for read, value in zip(method.readers, call)]
+            arguments = [read(value) for read, value in zip(method.readers, islice(call, 1, None))]
         except (ValueError, Refused):  # also from a dataclass that validates itself
             return Refused.WRONG_ARGUMENTS, method.wrong_arguments.encode()
         try:

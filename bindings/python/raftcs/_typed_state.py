@@ -418,7 +418,7 @@ class StateCodec:
 
 
 def decode_state(parsed: Any, fresh: Any, classes: Classes) -> None:
-    entries, stored = pairs(parsed), {}
+    entries, stored = list(pairs(parsed)), {}
     if len(entries) > 1 and entries[0][0] == entries[1][0]:
         stored = dict(pairs(_parse(entries[0][1])))
     given = {name: item for name, item in entries if name not in stored}

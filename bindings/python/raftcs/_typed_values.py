@@ -7,8 +7,9 @@ import re
 import struct
 import types
 import typing
-from typing import Any, Callable, Dict, List, NamedTuple, Tuple
+from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Tuple
 
+from ._typed_hints import hints_of
 from .msgpack import pack
 
 DEPTH_MAX = 32
@@ -33,7 +34,7 @@ def parse(raw: bytes, depth_max: int = DEPTH_MAX, decode: bool = False) -> Any:
     Unlike msgpack.unpack it accepts all well-formed input, and leaves the rest to the types: a map
     is a flat tuple of keys and values, and a string stays bytes unless `decode` is set."""
     try:
-        items, end = _parse(raw, 0, 1, depth_max, decode)
+        items, end = parse_items(raw, 0, 1, depth_max, decode)
     except (LookupError, struct.error):
         end = -1
     if end != len(raw):
@@ -41,7 +42,8 @@ def parse(raw: bytes, depth_max: int = DEPTH_MAX, decode: bool = False) -> Any:
     return items[0]
 
 
-def _parse(raw: bytes, at: int, count: int, depth: int, decode: bool) -> Tuple[List[Any], int]:
+def parse_items(raw: bytes, at: int, count: int, depth: int,
+                decode: bool) -> Tuple[List[Any], int]:
     if depth < 0:
         raise ValueError("nested too deeply")
     items: List[Any] = []
@@ -71,10 +73,10 @@ def _parse(raw: bytes, at: int, count: int, depth: int, decode: bool) -> Tuple[L
             is_text = decode and not 0xC4 <= code <= 0xC6
             items.append(data.decode("utf-8", "surrogatepass") if is_text else data)
         elif code < 0x90 or code >= 0xDE:
-            inner, at = _parse(raw, at, 2 * size, depth - 1, decode)
+            inner, at = parse_items(raw, at, 2 * size, depth - 1, decode)
             items.append(tuple(inner))
         elif code < 0xA0 or code >= 0xDC:
-            inner, at = _parse(raw, at, size, depth - 1, decode)
+            inner, at = parse_items(raw, at, size, depth - 1, decode)
             items.append(inner)
         else:
             items.append(Extension(raw[at:at + size + 1]))
@@ -91,7 +93,7 @@ class ValueType(NamedTuple):
     write: Callable[[Any], Any]  # to the argument of msgpack.pack()
 
 
-def _expect(value: Any, *kinds: type) -> Any:
+def expect(value: Any, *kinds: type) -> Any:
     if not isinstance(value, kinds):
         raise ValueError(f"expected {kinds[0].__name__}, not {type(value).__name__}")
     return value
@@ -108,7 +110,7 @@ def _integer(value: Any) -> int:
 
 def _float(value: Any) -> float:
     try:
-        if type(value) is not bool and math.isfinite(_expect(value, float, int)):
+        if type(value) is not bool and math.isfinite(expect(value, float, int)):
             return float(value)
     except OverflowError:
         pass
@@ -125,32 +127,33 @@ def _scalar(name: str, convert: Callable[[Any], Any]) -> ValueType:
     return ValueType(name, name, convert, convert)
 
 
-NIL = _scalar("nil", lambda value: _expect(value, type(None)))
-_SCALARS = {
-    bool: _scalar("bool", lambda value: _expect(value, bool)),
+NIL = _scalar("nil", lambda value: expect(value, type(None)))
+SCALARS: Dict[type, ValueType] = {
+    bool: _scalar("bool", lambda value: expect(value, bool)),
     int: _scalar("int", _integer),
     float: _scalar("float", _float),
-    str: ValueType("str", "str", _read_string, lambda value: _expect(value, str)),
-    bytes: _scalar("bytes", lambda value: _expect(value, bytes, bytearray)),
+    str: ValueType("str", "str", _read_string, lambda value: expect(value, str)),
+    bytes: _scalar("bytes", lambda value: expect(value, bytes, bytearray)),
 }
 
 
 def _list(item: ValueType) -> ValueType:
     return ValueType(["list", item.description], f"list[{item.text}]",
-                     lambda value: [item.read(each) for each in _expect(value, list)],
-                     lambda value: [item.write(each) for each in _expect(value, list, tuple)])
+                     lambda value: [item.read(each) for each in expect(value, list)],
+                     lambda value: [item.write(each) for each in expect(value, list, tuple)])
 
 
-def pairs(value: Any) -> List[Tuple[Any, Any]]:
+def pairs(value: Any) -> Iterator[Tuple[Any, Any]]:
     """The keys and values of a parsed map."""
-    return list(zip(_expect(value, tuple)[::2], value[1::2]))
+    items = iter(expect(value, tuple))
+    return zip(items, items)
 
 
 def _map(key: ValueType, item: ValueType) -> ValueType:
     return ValueType(
         ["map", key.description, item.description], f"map[{key.text}, {item.text}]",
         lambda value: {key.read(k): item.read(v) for k, v in pairs(value)},
-        lambda value: {key.write(k): item.write(v) for k, v in _expect(value, dict).items()})
+        lambda value: {key.write(k): item.write(v) for k, v in expect(value, dict).items()})
 
 
 def _optional(item: ValueType) -> ValueType:
@@ -178,7 +181,7 @@ def describe_fields(fields: Dict[str, ValueType],
             ", ".join(f"{name}: {kind.text}" for name, kind in fields.items()))
 
 
-def _default_of(field: dataclasses.Field[Any]) -> Any:
+def default_of(field: dataclasses.Field[Any]) -> Any:
     """Calls a factory only if it must always return the same: list, dict, or a function that uses
     no names, such as `lambda: [1]`. Clients would reuse one result of uuid4() or time()."""
     factory: Any = field.default_factory
@@ -187,7 +190,8 @@ def _default_of(field: dataclasses.Field[Any]) -> Any:
         is_constant = not (code.co_names or code.co_freevars or code.co_argcount
                            or any(isinstance(each, types.CodeType) for each in code.co_consts))
     else:
-        is_constant = factory in (list, dict, str, bytes, int, float, bool)
+        is_constant = factory in (list, dict, set, frozenset, tuple, str, bytes, bytearray, int,
+                                  float, bool)
     return factory() if is_constant else field.default
 
 
@@ -197,26 +201,23 @@ def checked_name(name: str) -> str:
     return name
 
 
-def _record(cls: Any, outer: Tuple[type, ...], is_row: bool) -> ValueType:
+def _record(cls: Any, outer: Tuple[type, ...]) -> ValueType:
     if cls in outer or not all(field.init for field in dataclasses.fields(cls)):
         raise TypeError(f"{cls.__name__} must not be recursive or have fields with init=False")
-    hints = typing.get_type_hints(cls)
-    fields = {field.name: type_of(hints[field.name], (*outer, cls), is_row)
+    hints = hints_of(cls)
+    fields = {field.name: type_of(hints[field.name], (*outer, cls))
               for field in dataclasses.fields(cls)}
-    checks_names = is_row and not hasattr(cls, "__post_init__")  # which may derive attributes
 
     def read(value: Any) -> Any:
-        given = {_read_string(name): item for name, item in pairs(value)}
-        if not given.keys() <= fields.keys():
-            raise ValueError(f"unknown field of {cls.__name__}")
+        given = {}
+        for key, item in pairs(value):
+            if (name := _read_string(key)) not in fields:
+                raise ValueError(f"unknown field of {cls.__name__}")
+            given[name] = item
         return cls(**{name: kind.read(given.get(name)) for name, kind in fields.items()})
 
     def write(value: Any) -> Any:
-        _expect(value, cls)
-        if checks_names and len(getattr(value, "__dict__", ())) > len(fields):
-            for name in vars(value).keys() - fields.keys():
-                if not name.startswith("_") and not hasattr(cls, name):
-                    raise ValueError(f"{cls.__name__} has no field '{name}', so it would be lost")
+        expect(value, cls)
         written = {}
         for name, kind in fields.items():
             try:
@@ -226,25 +227,26 @@ def _record(cls: Any, outer: Tuple[type, ...], is_row: bool) -> ValueType:
         return written
 
     description, text = describe_fields(
-        fields, {field.name: _default_of(field) for field in dataclasses.fields(cls)})
+        fields, {field.name: default_of(field) for field in dataclasses.fields(cls)})
     return ValueType(["record", description], "{" + text + "}", read, write)
 
 
-def type_of(annotation: Any, outer: Tuple[type, ...] = (), is_row: bool = False) -> ValueType:
+def type_of(annotation: Any, outer: Tuple[type, ...] = ()) -> ValueType:
     origin, parts = typing.get_origin(annotation), typing.get_args(annotation)
-    if annotation in _SCALARS:
-        return _SCALARS[annotation]
+    if annotation in SCALARS:
+        return SCALARS[annotation]
     if origin is list and len(parts) == 1:
-        return _list(type_of(parts[0], outer, is_row))
+        return _list(type_of(parts[0], outer))
     if origin is dict and len(parts) == 2 and parts[0] in (str, int):
-        return _map(type_of(parts[0]), type_of(parts[1], outer, is_row))
+        return _map(type_of(parts[0]), type_of(parts[1], outer))
     is_union = origin in (typing.Union, getattr(types, "UnionType", typing.Union))
     if is_union and len(parts) == 2 and type(None) in parts:
-        return _optional(type_of(parts[1 - parts.index(type(None))], outer, is_row))
+        return _optional(type_of(parts[1 - parts.index(type(None))], outer))
     if dataclasses.is_dataclass(annotation):
-        return _record(annotation, outer, is_row)
+        return _record(annotation, outer)
     raise TypeError(f"{annotation!r} is not supported: use bool, int, float, str, bytes, list[T], "
-                    "dict[str, T], dict[int, T], T | None or a dataclass")
+                    "dict[str, T], dict[int, T], T | None or a dataclass. A class that declares a "
+                    "raftcs.Table can use more types")
 
 
 def plain(value: Any) -> Any:

@@ -29,6 +29,7 @@ from ._base import (OPERATION_KINDS, STATE_KINDS, BaseClient, Bytes, Source, cal
                     document_of, name_of, payload_of, reply_of)
 from ._events import BATCH, Event, Queue, Reply, ServerRequest, StateEvent
 from ._library import api
+from ._typed_client import AsyncServices
 
 
 TOGETHER_FROM = 64  # operations under way
@@ -114,7 +115,7 @@ class _Stream:
         return self.items.popleft()
 
 
-class AsyncClient(BaseClient):
+class AsyncClient(BaseClient, AsyncServices):
     """A durable session with a cluster, for asyncio. Make it while the loop runs. The arguments are
     those of Client."""
 

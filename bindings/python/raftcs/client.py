@@ -22,6 +22,7 @@ from ._base import (OPERATION_KINDS, STATE_KINDS, BaseClient, Bytes, Source, cal
 from ._events import (Event, Mailbox, Reply, ServerRequest, StateEvent, copy_event, deadline,
                       slice_ms)
 from ._library import api
+from ._typed_client import BlockingServices
 
 STATES_KEPT = 256
 Found = TypeVar("Found")
@@ -78,7 +79,7 @@ class Pending:
         return reply_of(self.wait())
 
 
-class Client(BaseClient):
+class Client(BaseClient, BlockingServices):
     """A durable session with a cluster, for threads.
 
     `config` has settings, or only the addresses of servers: "host:7001,host2:7001". Without it they

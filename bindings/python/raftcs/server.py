@@ -125,6 +125,12 @@ class Server:
         raise_error(api.raftcs_server_join(self._handle(), _ffi.JOIN_LEARNER if learner else 0,
                                            milliseconds(timeout), byref(error)), error)
 
+    def reload(self) -> None:
+        """Reads the files of the settings security.* again, after a change of keys or roles.
+        If that fails, it raises, and the previous keys stay in force."""
+        error = c_void_p()
+        raise_error(api.raftcs_server_reload(self._handle(), byref(error)), error)
+
     def metrics(self) -> str:
         """This node's metrics in the Prometheus text format."""
         return str(self.admin("metrics")["text"])

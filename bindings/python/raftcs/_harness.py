@@ -1,0 +1,139 @@
+"""raftcs.Harness: runs a table service in a unit test (docs/extend/testing-services.md)."""
+from __future__ import annotations
+
+import datetime
+import operator
+import weakref
+from ctypes import (CFUNCTYPE, byref, c_char_p, c_int32, c_int64, c_size_t, c_uint32, c_uint64,
+                    c_void_p, string_at)
+from typing import Any, List, NamedTuple, Optional, Union
+
+from . import _ffi, errors
+from ._events import Reply
+from ._library import api, c_text
+from ._table_service import TableType
+from ._typed_client import BlockingServices
+from ._typed_definition import definition_of
+from .config import raise_error
+from .msgpack import unpack
+
+# The functions of raftcs_harness.h: the result, then the arguments.
+_PROTOTYPES = {
+    "open": CFUNCTYPE(c_int32, c_void_p, c_void_p, c_void_p),
+    "close": CFUNCTYPE(None, c_void_p),
+    "deploy": CFUNCTYPE(c_int32, c_void_p, c_void_p, c_void_p),
+    "use_session": CFUNCTYPE(c_int32, c_void_p, c_uint64, c_char_p, c_void_p),
+    "end_session": CFUNCTYPE(c_int32, c_void_p, c_uint64, c_void_p),
+    "call": CFUNCTYPE(c_int32, c_void_p, c_uint32, c_char_p, c_size_t, *[c_void_p] * 4),
+    "advance": CFUNCTYPE(c_int32, c_void_p, c_int64, c_void_p),
+    "next_push": CFUNCTYPE(c_int32, *[c_void_p] * 4),
+}
+
+
+def _function(name: str) -> Any:
+    return _PROTOTYPES[name](("raftcs_harness_" + name, api.library))
+
+
+def _address_of(service: type) -> int:
+    definition = definition_of(service)
+    if not definition.tables:
+        raise TypeError(f"{service.__name__} declares no raftcs.Table; test it in a TestCluster")
+    return TableType.of(definition).address
+
+
+def _in_range(name: str, number: int, end: int) -> int:
+    if not 0 <= operator.index(number) < end:  # ctypes would cut it silently
+        raise ValueError(f"{name} is negative or too large")
+    return number
+
+
+class Push(NamedTuple):
+    """What ctx.push() has sent. The values have basic types, as a client receives them."""
+
+    session: int
+    name: str
+    values: List[Any]
+
+
+class Harness(BlockingServices):
+    """Runs a table service on the calling thread, without a cluster, files or deadlines.
+
+        harness = raftcs.Harness(Bank)
+        harness.service(Bank).open("ann", 500)
+
+    Its clock moves only in advance(). A method or a hook that fails raises errors.PluginFailed."""
+
+    def __init__(self, service: type) -> None:
+        self._handle, error = c_void_p(), c_void_p()
+        address = _address_of(service)
+        raise_error(_function("open")(address, byref(self._handle), byref(error)), error)
+        self._finalizer = weakref.finalize(self, _function("close"), self._handle)
+        self._finalizer.atexit = False
+
+    def deploy(self, service: type) -> None:
+        """Replaces the code, and keeps the tables and timers. If it does not fit them, this raises
+        errors.VersionMismatch, and the old code stays."""
+        self._run("deploy", _address_of(service))
+
+    def use_session(self, session: int, caller: str = "") -> None:
+        """Sets ctx.session and ctx.caller of the calls that follow. At first they are 1 and ""."""
+        self._run("use_session", _in_range("session", session, 1 << 64),
+                  c_text("caller", caller.encode()))
+
+    def end_session(self, session: int) -> None:
+        """Runs on_session_end, if that session has sent a command."""
+        self._run("end_session", _in_range("session", session, 1 << 64))
+
+    def advance(self, delay: Union[int, datetime.timedelta]) -> None:
+        """Moves the clock by milliseconds or a timedelta, and runs the timers that become due.
+        What a method reads from time.time() or datetime.now() does not advance."""
+        if isinstance(delay, datetime.timedelta):
+            delay = -(-delay // datetime.timedelta(milliseconds=1))
+        self._run("advance", _in_range("the delay", delay, 1 << 63))
+
+    def pushes(self) -> List[Push]:
+        """Takes the pushes that have been committed since the last call, oldest first."""
+        found, session, data, size = [], c_uint64(), c_void_p(), c_size_t()
+        while (status := _function("next_push")(
+                self._open_handle(), byref(session), byref(data), byref(size))) == _ffi.OK:
+            name, *values = unpack(string_at(data, size.value))
+            found.append(Push(session.value, name, values))
+        if status != _ffi.ERR_NOT_FOUND:
+            errors.check(status)
+        return found
+
+    def submit(self, _service: Optional[str], call: bytes, /) -> Reply:
+        """As Client.submit, without options. There is one service, so its name is ignored."""
+        return self._call(False, call)
+
+    def query(self, _service: Optional[str], call: bytes, /) -> Reply:
+        """As Client.query, without options."""
+        return self._call(True, call)
+
+    def close(self) -> None:
+        """Frees the tables now, and not when the harness is garbage collected."""
+        self._finalizer()
+
+    def _open_handle(self) -> c_void_p:
+        if not self._finalizer.alive:
+            raise errors.make(_ffi.ERR_CLOSED, "the harness is closed", _ffi.OUTCOME_NOT_APPLIED)
+        return self._handle
+
+    def _run(self, name: str, *arguments: Any) -> None:
+        error = c_void_p()
+        try:
+            raise_error(_function(name)(self._open_handle(), *arguments, byref(error)), error)
+        except errors.PluginFailed as failure:
+            failure.outcome = _ffi.OUTCOME_NOT_APPLIED  # as a node reports it
+            raise
+
+    def _call(self, is_query: bool, call: bytes) -> Reply:
+        code, data, size = c_int32(), c_void_p(), c_size_t()
+        self._run("call", is_query, call, len(call), byref(code), byref(data), byref(size))
+        return Reply(string_at(data, size.value), code.value, 0, 0)
+
+    def __enter__(self) -> Harness:
+        return self
+
+    def __exit__(self, *_: Any) -> None:
+        self.close()

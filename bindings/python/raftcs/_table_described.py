@@ -1,0 +1,82 @@
+"""Converts values that have no annotation: those of a call by name, and those of a push."""
+from __future__ import annotations
+
+import dataclasses
+import enum
+from collections import abc
+from typing import Any
+
+from ._table_formats import FORMATS, choice_of
+
+
+def _fields(value: Any) -> Any:
+    """A record of any kind as a dict."""
+    if dataclasses.is_dataclass(value):
+        return {each.name: getattr(value, each.name) for each in dataclasses.fields(value)}
+    return value._asdict() if hasattr(value, "_asdict") else value
+
+
+def _is_collection(value: Any) -> bool:
+    return isinstance(value, abc.Collection) and not isinstance(
+        value, (str, bytes, bytearray, memoryview, abc.Mapping))
+
+
+def write_described(kind: Any, value: Any) -> Any:
+    """`kind` is a type with formats from a description. A value that is not of the format's own
+    class is sent as it is, and the service checks it."""
+    name, *parts = [kind] if isinstance(kind, str) else kind
+    if name in FORMATS:
+        return FORMATS[name].write(value) if isinstance(value, FORMATS[name].cls) else value
+    if name == "optional" and value is not None:
+        return write_described(parts[0], value)
+    if name in ("list", "set") and _is_collection(value):
+        items = [write_described(parts[0], each) for each in value]
+        # A retry from another process must be the same call, whatever its hash seed.
+        return sorted(items, key=repr) if isinstance(value, abc.Set) else items
+    if name == "tuple" and isinstance(value, (list, tuple)) and len(value) == len(parts):
+        return list(map(write_described, parts, value))
+    if name in ("map", "record") and isinstance(value := _fields(value), abc.Mapping):
+        if name == "map":
+            return {write_described(parts[0], key): write_described(parts[1], item)
+                    for key, item in value.items()}
+        kinds = {each["name"]: each["type"] for each in parts[0]}
+        return {key: write_described(kinds.get(key, "unknown"), item)
+                for key, item in value.items()}
+    if isinstance(value, enum.Enum):
+        return value.value if name == "enum" and value.value in parts[0] else choice_of(value)
+    return value
+
+
+def read_described(kind: Any, value: Any) -> Any:
+    """`value` is unpacked. It may come from newer code than the description, which has `kind`."""
+    name, *parts = [kind] if isinstance(kind, str) else kind
+    if name in FORMATS and type(value) is FORMATS[name].basic:
+        return FORMATS[name].read(value)
+    if name == "optional":
+        return read_described(parts[0], value)
+    if name in ("list", "set") and isinstance(value, list):
+        items = [read_described(parts[0], each) for each in value]
+        return set(items) if name == "set" else items
+    if not isinstance(value, dict):
+        return value
+    if name == "tuple" and len(value) == len(parts):
+        return tuple(map(read_described, parts, value.values()))
+    if name == "map":
+        return {read_described(parts[0], key): read_described(parts[1], item)
+                for key, item in value.items()}
+    kinds = {each["name"]: each["type"] for each in parts[0]} if name == "record" else {}
+    return {key: read_described(kinds.get(key, "unknown"), item) for key, item in value.items()}
+
+
+def write_untyped(value: Any) -> Any:
+    """The basic form of a value, by its class."""
+    if isinstance(value, enum.Enum):
+        return choice_of(value)
+    if value is None or isinstance(value, (str, bytes, int, float)):
+        return value
+    for name, conversion in FORMATS.items():
+        if name != "json" and isinstance(value, conversion.cls):
+            return conversion.write(value)
+    if isinstance(value := _fields(value), abc.Mapping):
+        return {write_untyped(key): write_untyped(item) for key, item in value.items()}
+    return [write_untyped(each) for each in value] if _is_collection(value) else value

@@ -1,0 +1,69 @@
+"""What a type checker sees of a command or a query. Nothing imports this at run time.
+
+On an instance, a method is that of a blocking client, or that of the service itself if it is given
+the context. On the class, it is that of an AsyncClient, which therefore poses as the class."""
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Callable, Coroutine, Protocol, TypeVar, overload
+
+if TYPE_CHECKING:
+    from typing_extensions import Concatenate, ParamSpec
+
+    from ._typed_replica import Context
+
+    P = ParamSpec("P")
+    Q = ParamSpec("Q")
+    R = TypeVar("R", covariant=True)
+    S = TypeVar("S")
+    T = TypeVar("T")
+
+    class BlockingMethod(Protocol[P, R]):
+        @overload
+        def __call__(self, *values: P.args, **named: P.kwargs) -> R: ...
+
+        @overload
+        def __call__(self, ctx: Context, /, *values: P.args, **named: P.kwargs) -> R: ...
+
+        def options(self, **options: Any) -> BlockingMethod[P, R]: ...
+
+    class AsyncMethod(Protocol[P, R]):
+        @overload
+        def __call__(self, *values: P.args, **named: P.kwargs) -> Coroutine[Any, Any, R]: ...
+
+        @overload
+        def __call__(self, base: Any, ctx: Context, /, *values: P.args, **named: P.kwargs) -> R: ...
+
+        def options(self, **options: Any) -> AsyncMethod[P, R]: ...
+
+    class ServiceMethod(Protocol[P, R]):
+        @overload
+        def __get__(self, instance: None, owner: Any) -> AsyncMethod[P, R]: ...
+
+        @overload
+        def __get__(self, instance: object, owner: Any) -> BlockingMethod[P, R]: ...
+
+    class _Unrelated:
+        """Only a parameter of type Any or object accepts it. Such a one is not the context."""
+
+    class Command(Protocol):
+        @overload
+        def __call__(self, function: Callable[Concatenate[S, Context, Q], T],
+                     /) -> ServiceMethod[Q, T]: ...
+
+        @overload
+        def __call__(self, *, since: int = 1) -> Command: ...
+
+    class Query(Protocol):
+        @overload
+        def __call__(self, function: Callable[Concatenate[S, _Unrelated, Q], T],
+                     /) -> ServiceMethod[..., T]: ...
+
+        @overload
+        def __call__(self, function: Callable[Concatenate[S, Context, Q], T],
+                     /) -> ServiceMethod[Q, T]: ...
+
+        @overload
+        def __call__(self, function: Callable[Concatenate[S, Q], T], /) -> ServiceMethod[Q, T]: ...
+
+        @overload
+        def __call__(self, *, since: int = 1) -> Query: ...

@@ -32,8 +32,8 @@
 #include <utility>
 
 #include "raftcs_plugin.hpp"
+#include "raftcs_signatures.hpp"
 #include "raftcs_tables.h"
-#include "raftcs_values.hpp"
 
 namespace raftcs {
 
@@ -44,6 +44,7 @@ struct ServiceInfo {
   bool compare = true;            // replicas compare a hash of the whole state
   bool early_replies = false;     // RAFTCS_SM_EARLY_REPLIES
   uint32_t timeout_ms = 0;        // of each call of a table service; 0: 2000
+  const char* doc = nullptr;      // for the users of a table service
 };
 
 // A method throws it to refuse a call, before it changes anything. The typed client rethrows it.
@@ -224,6 +225,12 @@ class Method {
     later.since_ = version;
     return later;
   }
+  // A doc comment for the description of a table service.
+  constexpr Method doc(std::string_view text) const {
+    Method documented = *this;
+    documented.doc_ = text;
+    return documented;
+  }
   constexpr std::string_view name() const { return name_; }
 
  private:
@@ -234,6 +241,7 @@ class Method {
   std::string_view name_;
   std::array<std::string_view, kCount> arguments_;
   uint32_t since_ = 1;
+  std::string_view doc_{};
 };
 
 // The state machine of the class T, for RAFTCS_PLUGIN.

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "raftcs_service.hpp"
+#include "raftcs_value_types.hpp"
 
 // Lists the tables of a service. Their names are stored.
 #define RAFTCS_TABLES(...)                                                        \
@@ -32,11 +33,27 @@ struct Renamed {
   std::string_view name, former_name;
 };
 
+// In a record: static constexpr raftcs::Doc kDocs[] = {{"holder", "Who may withdraw."}};
+struct Doc {
+  std::string_view name, text;
+};
+
 namespace detail::typed {
 
 template <class T>
 std::string packed(const T& value) {
   return std::move(Encoder<Use::call>().put(value).bytes);
+}
+
+// Equal keys must have equal bytes, or a command could change two copies of one row.
+template <class T>
+decltype(auto) canonical_key(const T& key) {
+  if constexpr (std::is_same_v<T, Decimal>)
+    return key.normalized();
+  else if constexpr (Tuple<T>)
+    return std::apply([](const auto&... part) { return T{canonical_key(part)...}; }, key);
+  else
+    return key;
 }
 
 // Requires: the library has checked the value against the type.
@@ -47,16 +64,60 @@ T unpacked(raftcs_packed_t from) {
   T value{};
   const auto parsed = parse({static_cast<const char*>(from.data), from.len}, zone);
   if (!parsed || !Decoder<Use::call>().get(*parsed, value))
-    throw std::logic_error("a value does not have its declared type");
+    throw std::range_error(
+        "a time or a duration does not fit its std::chrono type exactly; use raftcs::Timestamp or "
+        "std::chrono::nanoseconds");
   return value;
 }
 
-// A type as the library reads it: with the defaults and former names of fields.
+template <class T>
+constexpr bool is_key_part() {
+  if constexpr (Formatted<T>)
+    return !std::is_same_v<T, float> && !std::is_same_v<T, Json>;
+  else
+    return Integer<T> || std::is_enum_v<T> || std::is_same_v<T, std::string> ||
+           std::is_same_v<T, Bytes>;
+}
+template <class T>
+inline constexpr bool kIsKey = is_key_part<T>();
+template <class... Ts>
+inline constexpr bool kIsKey<std::tuple<Ts...>> = (is_key_part<Ts>() && ...);
+template <class A, class B>
+inline constexpr bool kIsKey<std::pair<A, B>> = kIsKey<std::tuple<A, B>>;
+
+inline std::string declared_doc(std::string_view doc) {
+  std::string text;
+  for (const char c : doc) {
+    if (c == '"' || c == '\\' || c == '\n') text += '\\';
+    text += c == '\n' ? 'n' : c;
+  }
+  return doc.empty() ? text : " @\"" + text + '"';
+}
+
+// A field has no default if its initial value is invalid, as that of year_month_day is.
+template <class T>
+std::string declared_default(const T& initial) {
+  try {
+    std::string text = " = #";
+    for (const char byte : packed(initial)) append_hex(text, static_cast<uint8_t>(byte));
+    return text;
+  } catch (const std::out_of_range&) {
+    return {};
+  }
+}
+
+// A type as the library reads it: with the defaults, former names and doc comments of fields.
 template <class T>
 std::string declared() {
   std::string text;
-  if constexpr (kIs<T, std::vector> || kIs<T, std::optional>) {
-    text = (kIs<T, std::vector> ? "list[" : "optional[") + declared<typename T::value_type>() + "]";
+  if constexpr (Formatted<T>) {
+    text = Format<T>::declared();
+  } else if constexpr (std::is_enum_v<T>) {
+    text = declared<std::underlying_type_t<T>>();
+  } else if constexpr (Sequence<T> || kIs<T, std::optional>) {
+    using Item = typename T::value_type;
+    text = !Sequence<T> ? "optional[" : kIs<T, std::set> && kIsKey<Item> ? "set[" : "list[";
+    text += declared<Item>() + "]";
   } else if constexpr (kIs<T, std::map>) {
     text = "map[" + declared<typename T::key_type>() + ", " + declared<typename T::mapped_type>() +
            "]";
@@ -70,9 +131,10 @@ std::string declared() {
       if constexpr (requires { T::kRenamed; })
         for (const Renamed& each : T::kRenamed)
           if (each.name == name) (text += " was ") += each.former_name;
-      text += ": " + declared<F>() + " = #";
-      for (const char byte : packed(initial))
-        for (const int shift : {4, 0}) text += "0123456789abcdef"[byte >> shift & 15];
+      text += ": " + declared<F>() + declared_default(initial);
+      if constexpr (requires { T::kDocs; })
+        for (const Doc& each : T::kDocs)
+          if (each.name == name) text += declared_doc(each.text);
     });
     text = "{" + text + "}";
   } else {
@@ -85,7 +147,8 @@ std::string declared() {
 
 }  // namespace detail::typed
 
-// An ordered map. A key is a string, raftcs::Bytes, an integer or a std::tuple of those.
+// An ordered map. A key is a string, raftcs::Bytes, an integer, a value type that has an order, or
+// a std::tuple of those.
 //
 // A command may change a row through the references that at() and [] return. Everything else
 // returns constant copies, so that no change can get lost.
@@ -97,9 +160,9 @@ class Table {
   Table() = default;
   Table(const Table&) = delete;
 
-  const std::optional<Row> get(const Key& key) const { return find(detail::typed::packed(key)); }
+  const std::optional<Row> get(const Key& key) const { return find(raw_key(key)); }
   bool contains(const Key& key) const {
-    const std::string raw = detail::typed::packed(key);
+    const std::string raw = raw_key(key);
     return detail::typed::check_txn(txn()->get(txn_, number_, raw.data(), raw.size(), nullptr));
   }
   // Both throw std::out_of_range if there is no such row.
@@ -108,19 +171,19 @@ class Table {
     if (!row) missing();
     return std::move(*row);
   }
-  Row& at(const Key& key) { return track(detail::typed::packed(key), false); }
+  Row& at(const Key& key) { return track(raw_key(key), false); }
   // Inserts a default row if there is none.
-  Row& operator[](const Key& key) { return track(detail::typed::packed(key), true); }
+  Row& operator[](const Key& key) { return track(raw_key(key), true); }
 
   void put(const Key& key, const Row& row) {
-    const std::string raw = detail::typed::packed(key);
+    const std::string raw = raw_key(key);
     std::string stored = detail::typed::packed(row);
     write(raw, stored);
     if (const auto at = tracked_.find(raw); at != tracked_.end())
       at->second = {row, std::move(stored)};
   }
   bool erase(const Key& key) {  // false: there was no such row
-    const std::string raw = detail::typed::packed(key);
+    const std::string raw = raw_key(key);
     tracked_.erase(raw);
     return detail::typed::check_txn(txn()->erase(txn_, number_, raw.data(), raw.size()));
   }
@@ -142,6 +205,9 @@ class Table {
     std::string stored;
   };
 
+  static std::string raw_key(const Key& key) {
+    return detail::typed::packed(detail::typed::canonical_key(key));
+  }
   static std::string declaration() {
     return detail::typed::declared<Key>() + " -> " + detail::typed::declared<Row>();
   }
@@ -330,10 +396,11 @@ class __attribute__((visibility("hidden"))) TableService {
         methods.push_back({"session_end", &run<&T::on_session_end>});
       tables.push_back(nullptr);
       methods.push_back({nullptr, nullptr});
-      service = {sizeof service, T::kService.timeout_ms, tables.data(), methods.data(), nullptr};
+      service = {sizeof service, T::kService.timeout_ms, tables.data(), methods.data(),
+                 nullptr,        T::kService.doc};
     }
 
-    // The name of an argument may be followed by its default: "limit = 10".
+    // The name of an argument may be followed by its default and doc comment: "limit = 10".
     template <auto kFunction>
     void add(const Method<kFunction>& method) {
       using Shape = detail::typed::ShapeOf<kFunction>;
@@ -341,7 +408,7 @@ class __attribute__((visibility("hidden"))) TableService {
       text.append(method.name_) += '(';
       [[maybe_unused]] const auto argument =
           [&, next = method.arguments_.begin()](const std::string& type) mutable {
-            const std::string_view name = next->substr(0, next->find('='));
+            const std::string_view name = next->substr(0, next->find_first_of("=@"));
             text.append(text.back() == '(' ? "" : ", ").append(name).append(": " + type);
             text += (next++)->substr(name.size());
           };
@@ -349,6 +416,7 @@ class __attribute__((visibility("hidden"))) TableService {
                      const As&...) mutable { (each(detail::typed::declared<As>()), ...); },
                  typename Shape::Arguments{});
       text += ") -> " + detail::typed::declared<typename Shape::Result>();
+      text += detail::typed::declared_doc(method.doc_);
       methods.push_back({text.c_str(), &run<kFunction>});
     }
   };

@@ -62,6 +62,14 @@ concept Tuple = kIs<T, std::tuple> || kIs<T, std::pair>;
 // Calls have strict types. The state keeps any string and float, and omits initial values.
 enum class Use { call, state };
 
+// Converts T to a basic type and back, in calls. raftcs_value_types.hpp has the specializations.
+template <class T>
+struct Format {};
+template <class T>
+concept Formatted = requires(const T& value) {
+  Format<T>::write(value);
+};
+
 // Which fields a record in the state has. A digest has all, so that it does not depend on defaults.
 enum class Form { snapshot, stored_default, digest };
 
@@ -180,7 +188,9 @@ class Encoder {
 
   template <class T>
   Encoder& put(const T& value) {
-    if constexpr (std::is_same_v<T, bool>) {
+    if constexpr (kUse == Use::call && Formatted<T>) {
+      put(Format<T>::write(value));
+    } else if constexpr (std::is_same_v<T, bool>) {
       value ? packer().pack_true() : packer().pack_false();
     } else if constexpr (Integer<T> && std::is_signed_v<T>) {
       packer().pack_int64(value);
@@ -406,7 +416,13 @@ class Decoder {
     return get(from, real) && std::fabs(real) <= 0x1p53 && real == std::trunc(real) &&
            set(static_cast<int64_t>(real));
   }
-  template <class T, std::enable_if_t<std::is_enum_v<T>, int> = 0>
+  template <class T, std::enable_if_t<kUse == Use::call && Formatted<T>, bool> = true>
+  bool get(const msgpack::object& from, T& to) {
+    decltype(Format<T>::write(to)) basic{};
+    return get(from, basic) && Format<T>::read(basic, to);
+  }
+  template <class T,
+            std::enable_if_t<std::is_enum_v<T> && !(kUse == Use::call && Formatted<T>), int> = 0>
   bool get(const msgpack::object& from, T& to) {
     std::underlying_type_t<T> number{};
     return get(from, number) && (to = static_cast<T>(number), true);
@@ -461,11 +477,13 @@ class Decoder {
   }
   template <Tuple T>
   bool get(const msgpack::object& from, T& to) {
-    if (from.type != msgpack::type::ARRAY || from.via.array.size != std::tuple_size_v<T>)
-      return false;
+    // A table service gives out a tuple as the record {_0, _1}, in that order.
+    const bool is_record = kUse == Use::call && from.type == msgpack::type::MAP;
+    if (!is_record && from.type != msgpack::type::ARRAY) return false;
+    if ((is_record ? from.via.map.size : from.via.array.size) != std::tuple_size_v<T>) return false;
     [[maybe_unused]] uint32_t at = 0;
     [[maybe_unused]] const auto get_next = [&](auto& item) {
-      const msgpack::object& next = from.via.array.ptr[at];
+      const msgpack::object& next = is_record ? from.via.map.ptr[at].val : from.via.array.ptr[at];
       return this->get_at(std::to_string(at++), next, item);
     };
     return std::apply([&](auto&... item) { return (get_next(item) && ...); }, to);
@@ -543,70 +561,6 @@ class Decoder {
       return ok;
     unknown_field = given.begin()->first;
     return false;
-  }
-};
-
-// Writes a type in both of its forms: for `$methods`, and for a signature.
-struct TypeWriter {
-  Encoder<Use::call> encoded;
-  std::string text;
-
-  template <class T>
-  void type() {
-    if constexpr (std::is_void_v<T>) {
-      scalar("nil");
-    } else if constexpr (std::is_same_v<T, bool>) {
-      scalar("bool");
-    } else if constexpr (Integer<T>) {
-      std::string name = std::is_signed_v<T> ? "int" : "uint";
-      if (sizeof(T) < 8 || std::is_unsigned_v<T>) name += std::to_string(8 * sizeof(T));
-      scalar(name);
-    } else if constexpr (std::is_same_v<T, double>) {
-      scalar("float");
-    } else if constexpr (std::is_same_v<T, std::string>) {
-      scalar("str");
-    } else if constexpr (std::is_same_v<T, Bytes>) {
-      scalar("bytes");
-    } else if constexpr (kIs<T, std::vector> || kIs<T, std::optional>) {
-      generic<typename T::value_type>(kIs<T, std::vector> ? "list" : "optional");
-    } else if constexpr (kIs<T, std::map>) {
-      using Key = typename T::key_type;
-      static_assert(Integer<Key> || std::is_same_v<Key, std::string>,
-                    "the keys of a map are strings or integers");
-      generic<Key, typename T::mapped_type>("map");
-    } else {
-      static_assert(Record<T>,
-                    "arguments and results are bool, integers, double, std::string, raftcs::Bytes, "
-                    "std::vector, std::map, std::optional and structs with RAFTCS_FIELDS");
-      encoded.array(2).put("record").array(kFieldCount<T>);
-      text += '{';
-      const T sample{};
-      for_each_field(sample, [&]<class F>(std::string_view name, const F&) { field<F>(name); });
-      text += '}';
-    }
-  }
-  // A field after "{", or an argument after "(".
-  template <class T>
-  void field(std::string_view name) {
-    encoded.map(2).put("name").put(name).put("type");
-    if (text.back() != '{' && text.back() != '(') text += ", ";
-    text.append(name).append(": ");
-    type<T>();
-  }
-
- private:
-  void scalar(std::string_view name) {
-    encoded.put(name);
-    text += name;
-  }
-  template <class First, class... Rest>
-  void generic(std::string_view name) {
-    encoded.array(2 + sizeof...(Rest));
-    scalar(name);
-    text += '[';
-    type<First>();
-    ((text += ", ", type<Rest>()), ...);
-    text += ']';
   }
 };
 

@@ -19,6 +19,52 @@
 #include "raftcs_service.hpp"
 
 namespace raftcs {
+namespace detail::typed {
+
+template <class T, auto kFunction, class... Values>
+std::string encode_call(Values&&... arguments) {
+  using Declared = typename ShapeOf<kFunction>::Arguments;
+  static_assert(sizeof...(Values) == std::tuple_size_v<Declared>, "wrong number of arguments");
+  const std::tuple name{std::get<Method<kFunction>>(T::kMethods).name()};
+  Encoder<Use::call> out;
+  out.put(std::tuple_cat(name, Declared{std::forward<Values>(arguments)...}));
+  return std::move(out.bytes);
+}
+
+template <auto kFunction>
+typename ShapeOf<kFunction>::Result decode_reply(int32_t app_code, std::string_view reply) {
+  const auto bad_result = [] {
+    constexpr bool kIsQuery = ShapeOf<kFunction>::kIsQuery;
+    return Error(RAFTCS_ERR_MALFORMED,
+                 std::string(kIsQuery ? "the query ran" : "the command was applied") +
+                     ", but its result is too large or not of the declared type",
+                 kIsQuery ? Outcome::kNone : Outcome::kApplied);
+  };
+  if (app_code == Refused::kBadResult) throw bad_result();
+  if (app_code != 0) throw Refused(app_code, std::string(reply));
+  if constexpr (!std::is_void_v<typename ShapeOf<kFunction>::Result>) {
+    msgpack::zone zone;
+    const auto value = parse(reply, zone);
+    typename ShapeOf<kFunction>::Result result{};
+    Decoder<Use::call> decoder;
+    decoder.skips_unknown_fields = true;  // the service may be newer than this client
+    if (!value || !decoder.get(*value, result)) throw bad_result();
+    return result;
+  }
+}
+
+template <class... Values>
+std::optional<std::tuple<Values...>> push_values(std::string_view data, std::string_view name) {
+  msgpack::zone zone;
+  auto push = parse(data, zone);
+  std::tuple<Values...> values{};
+  Decoder<Use::call> decoder;
+  decoder.skips_unknown_fields = true;
+  if (!push || take_name(*push) != name || !decoder.get(*push, values)) return std::nullopt;
+  return values;
+}
+
+}  // namespace detail::typed
 
 // Calls throw Refused for a refusal of the service, and Error as the client does. If a method ran
 // but has no valid result, the Error has RAFTCS_ERR_MALFORMED and, for a command, kApplied.
@@ -41,7 +87,8 @@ class Proxy {
 
   template <auto kFunction, class... Values>
   typename Shape<kFunction>::Result call(Values&&... arguments) const {
-    const std::string payload = encode<kFunction>(std::forward<Values>(arguments)...);
+    const std::string payload =
+        detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...);
     return decode<kFunction>(Shape<kFunction>::kIsQuery
                                  ? client_->query_wait(service_, payload, options_)
                                  : client_->submit_wait(service_, payload, options_));
@@ -50,7 +97,8 @@ class Proxy {
   // Sends the call at once and returns a deferred future. Another thread must run the pump.
   template <auto kFunction, class... Values>
   std::future<typename Shape<kFunction>::Result> start(Values&&... arguments) const {
-    const std::string payload = encode<kFunction>(std::forward<Values>(arguments)...);
+    const std::string payload =
+        detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...);
     return std::async(
         std::launch::deferred,
         [](std::future<Event> reply) { return decode<kFunction>(reply.get()); },
@@ -64,36 +112,9 @@ class Proxy {
     return id.substr(id.rfind('.') + 1);
   }
 
-  template <auto kFunction, class... Values>
-  static std::string encode(Values&&... arguments) {
-    using Declared = typename Shape<kFunction>::Arguments;
-    static_assert(sizeof...(Values) == std::tuple_size_v<Declared>, "wrong number of arguments");
-    const std::tuple name{std::get<Method<kFunction>>(T::kMethods).name()};
-    detail::typed::Encoder<detail::typed::Use::call> out;
-    out.put(std::tuple_cat(name, Declared{std::forward<Values>(arguments)...}));
-    return std::move(out.bytes);
-  }
-
   template <auto kFunction>
   static typename Shape<kFunction>::Result decode(const Event& reply) {
-    const auto bad_result = [] {
-      constexpr bool kIsQuery = Shape<kFunction>::kIsQuery;
-      return Error(RAFTCS_ERR_MALFORMED,
-                   std::string(kIsQuery ? "the query ran" : "the command was applied") +
-                       ", but its result is too large or not of the declared type",
-                   kIsQuery ? Outcome::kNone : Outcome::kApplied);
-    };
-    if (reply.app_code() == Refused::kBadResult) throw bad_result();
-    if (reply.app_code() != 0) throw Refused(reply.app_code(), std::string(reply.data()));
-    if constexpr (!std::is_void_v<typename Shape<kFunction>::Result>) {
-      msgpack::zone zone;
-      const auto value = detail::typed::parse(reply.data(), zone);
-      typename Shape<kFunction>::Result result{};
-      detail::typed::Decoder<detail::typed::Use::call> decoder;
-      decoder.skips_unknown_fields = true;  // the service may be newer than this client
-      if (!value || !decoder.get(*value, result)) throw bad_result();
-      return result;
-    }
+    return detail::typed::decode_reply<kFunction>(reply.app_code(), reply.data());
   }
 
   Client* client_;
@@ -105,14 +126,7 @@ class Proxy {
 template <class... Values>
 std::optional<std::tuple<Values...>> decode_push(const Event& event, std::string_view name) {
   if (event.kind() != RAFTCS_EVENT_SERVER_REQUEST) return std::nullopt;
-  msgpack::zone zone;
-  auto push = detail::typed::parse(event.data(), zone);
-  std::tuple<Values...> values{};
-  detail::typed::Decoder<detail::typed::Use::call> decoder;
-  decoder.skips_unknown_fields = true;
-  if (!push || detail::typed::take_name(*push) != name || !decoder.get(*push, values))
-    return std::nullopt;
-  return values;
+  return detail::typed::push_values<Values...>(event.data(), name);
 }
 
 }  // namespace raftcs

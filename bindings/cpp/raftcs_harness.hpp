@@ -1,0 +1,107 @@
+// raftcs_harness.hpp: runs a table service in a unit test (docs/extend/testing-services.md).
+//
+// Header only, C++20.
+//
+//   raftcs::Harness<Bank> bank;
+//   bank.call<&Bank::open>("ann", 500);
+//   bank.advance(std::chrono::hours(1));
+#ifndef RAFTCS_HARNESS_HPP
+#define RAFTCS_HARNESS_HPP
+
+#include <chrono>
+#include <memory>
+
+#include "raftcs_harness.h"
+#include "raftcs_proxy.hpp"
+#include "raftcs_tables.hpp"
+
+namespace raftcs {
+
+// What Context::push has sent.
+struct Push {
+  uint64_t session = 0;
+  std::string data;
+
+  // Its values, if it has this name and these types.
+  template <class... Values>
+  std::optional<std::tuple<Values...>> values(std::string_view name) const {
+    return detail::typed::push_values<Values...>(data, name);
+  }
+};
+
+// Runs the table service T on the calling thread, without a cluster, files or deadlines. Its clock
+// moves only in advance(). Calls throw as those of a Proxy do: Refused, or an Error with
+// RAFTCS_ERR_PLUGIN_FAILED if a method or a hook fails.
+template <class T>
+class Harness {
+ public:
+  Harness() {
+    raftcs_harness_t* made = nullptr;
+    raftcs_error_t* error = nullptr;
+    detail::check(raftcs_harness_open(&service_type<T>(), &made, &error), error);
+    handle_.reset(made, raftcs_harness_close);
+  }
+  Harness(Harness&&) noexcept = default;
+  Harness& operator=(Harness&&) noexcept = default;
+
+  template <auto kFunction, class... Values>
+  typename detail::typed::ShapeOf<kFunction>::Result call(Values&&... arguments) {
+    const std::string payload =
+        detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...);
+    int32_t code = 0;
+    const void* reply = nullptr;
+    size_t size = 0;
+    run(raftcs_harness_call, detail::typed::ShapeOf<kFunction>::kIsQuery, payload.data(),
+        payload.size(), &code, &reply, &size);
+    return detail::typed::decode_reply<kFunction>(code, {static_cast<const char*>(reply), size});
+  }
+
+  // Replaces the code, and keeps the tables and timers. Both harnesses then call the new code. If
+  // it does not fit the tables, this throws RAFTCS_ERR_VERSION_MISMATCH, and the old code stays.
+  template <class Next>
+  Harness<Next> deploy() {
+    run(raftcs_harness_deploy, &service_type<Next>());
+    return Harness<Next>(handle_);
+  }
+
+  // Sets the session and the caller of the calls that follow. At first they are 1 and "".
+  void use_session(uint64_t session, const std::string& caller = "") {
+    run(raftcs_harness_use_session, session, caller.c_str());
+  }
+  // Runs on_session_end, if that session has sent a command.
+  void end_session(uint64_t session) { run(raftcs_harness_end_session, session); }
+
+  // Runs the timers that become due. What a method reads from system_clock does not advance.
+  void advance(std::chrono::milliseconds delay) { run(raftcs_harness_advance, delay.count()); }
+
+  // Takes the oldest committed push.
+  std::optional<Push> next_push() {
+    uint64_t session = 0;
+    const void* data = nullptr;
+    size_t size = 0;
+    const raftcs_status_t status = raftcs_harness_next_push(handle_.get(), &session, &data, &size);
+    if (status == RAFTCS_ERR_NOT_FOUND) return std::nullopt;
+    detail::check(status);
+    return Push{session, {static_cast<const char*>(data), size}};
+  }
+
+ private:
+  template <class>
+  friend class Harness;
+  explicit Harness(std::shared_ptr<raftcs_harness_t> shared) : handle_(std::move(shared)) {}
+
+  template <class Function, class... Arguments>
+  void run(Function* function, Arguments... arguments) {
+    raftcs_error_t* error = nullptr;
+    const raftcs_status_t status = function(handle_.get(), arguments..., &error);
+    if (status != RAFTCS_ERR_PLUGIN_FAILED) return detail::check(status, error);
+    const detail::Owner<raftcs_error_t, raftcs_error_destroy> reason(error);
+    throw Error(status, raftcs_error_text(error), Outcome::kNotApplied);  // as a node reports it
+  }
+
+  std::shared_ptr<raftcs_harness_t> handle_;
+};
+
+}  // namespace raftcs
+
+#endif

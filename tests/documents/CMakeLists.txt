@@ -41,6 +41,12 @@ if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv AND NOT RAFTCS_SANIT
       rcs_skip(documents_${language}_readme "needs the tools for ${language}")
     endif()
   endforeach()
+  if(TARGET raftcs-gateway)
+    add_test(NAME documents_first_year
+      COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/first_year.py)
+    set_tests_properties(documents_first_year PROPERTIES TIMEOUT 300 LABELS documents
+      ENVIRONMENT "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};CC=${CMAKE_C_COMPILER}")
+  endif()
   add_test(NAME documents_protocol
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_protocol.py)
   set_tests_properties(documents_protocol PROPERTIES TIMEOUT 120 LABELS documents

@@ -15,8 +15,8 @@ def blocks(page: str, language: str) -> list[str]:
     return re.findall(f'^```{language}\n(.*?)^```', text, re.S | re.M)
 
 
-NEW, DEV, INVOKE, CHANGE = blocks('table-services', 'sh')
-BANK_PY, CLIENT_PY, EMBEDDED_PY = blocks('table-services', 'python')
+NEW, _, DEV, INVOKE, *_ = blocks('table-services', 'sh')  # tests/documents/first_year.py runs all
+BANK_PY, _, _, EMBEDDED_PY = blocks('table-services', 'python')
 BANK_HPP, BANK_CPP, EMBEDDED_CPP = blocks('table-services', 'cpp')
 TALLY, = blocks('table-interface', 'sh')
 SEATS_DEV, = blocks('deterministic-services', 'sh')
@@ -65,13 +65,6 @@ class Tutorial(unittest.TestCase):
     def test_plugin(self) -> None:
         cluster = self.start_dev(DEV)
         self.assertRegex(self.shell(cluster + INVOKE), r'\n"[-0-9a-f]{36}"\n{"result":200}\n$')
-        failure = re.escape(re.search(r"KeyError: .*", CLIENT_PY)[0])
-        self.assertRegex(self.shell(cluster + 'python3', CLIENT_PY),
-                         rf'^1 no funds\n.*{failure}.*\n\[-50, -200\]\n$')
-        self.shell(CHANGE)
-        overdraw = cluster + 'raftcs invoke bank transfer ann bob 9000 >&2; echo $?'
-        support.wait_until(lambda: self.shell('set +e; ' + overdraw) == '0\n', 'the new code')
-        self.assertEqual(self.shell(cluster + 'raftcs invoke bank balance ann'), '-8750\n')
         self.assertIn('table service', self.shell('raftcs-plugin-check plugins/bank.run'))
         self.assertIn('failed to start', self.shell('raftcs dev --set no.such=1', code=1))
 

@@ -1,0 +1,194 @@
+#!/usr/bin/env python3
+"""An auction house: sellers offer lots, others bid, and a timer closes each lot."""
+from __future__ import annotations
+
+import enum
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from decimal import Decimal
+from itertools import islice
+from typing import NamedTuple
+from uuid import UUID, uuid4
+
+import raftcs
+
+MODERATORS = frozenset({"moderator"})  # names of keys
+PAGE_MAX = 100
+
+
+class Refusal(enum.IntEnum):
+    FORBIDDEN = 1
+    NO_SUCH_LOT = 2
+    CLOSED = 3
+    TOO_LOW = 4
+    HAS_BIDS = 5
+
+
+class State(enum.Enum):
+    OPEN = "open"
+    SOLD = "sold"
+    UNSOLD = "unsold"
+    WITHDRAWN = "withdrawn"
+
+
+@dataclass
+class Bid:
+    bidder: str
+    amount: Decimal
+    placed: datetime
+
+
+@dataclass
+class Lot:
+    title: str
+    ends: datetime
+    seller: str = raftcs.renamed("owner")  # its name in the first release
+    state: State = State.OPEN
+    best: Bid | None = None
+    reserve: Decimal = Decimal(0)  # lots of the first release have none, and get this default
+
+
+class Listing(NamedTuple):
+    """A lot as anyone may see it: without its reserve price."""
+
+    id: UUID
+    title: str
+    ends: datetime
+    state: State
+    best: Bid | None
+
+
+class BidKey(NamedTuple):
+    lot: UUID
+    amount: Decimal
+
+
+class Ending(NamedTuple):
+    ends: datetime
+    lot: UUID
+
+
+class Watcher(NamedTuple):
+    lot: UUID
+    session: int
+
+
+class Watched(NamedTuple):
+    session: int
+    lot: UUID
+
+
+@raftcs.service("org.example.auction")
+class Auction:
+    """An auction house. A user is the name of the key that makes the call."""
+
+    lots = raftcs.Table(UUID, Lot)
+    bids = raftcs.Table(BidKey, Bid)
+    open_by_end = raftcs.Table(Ending, bool)  # an index of the open lots
+    watchers = raftcs.Table(Watcher, bool)
+    watched = raftcs.Table(Watched, bool)  # an index of the watchers, by session
+
+    @raftcs.command
+    def offer(self, ctx: raftcs.Context, title: str, ends: datetime,
+              reserve: Decimal = Decimal(0)) -> UUID:
+        """Opens a lot. At its end it is sold if the best bid has reached the reserve price."""
+        lot = uuid4()
+        self.lots[lot] = Lot(title, ends, user_of(ctx), reserve=reserve)
+        self.open_by_end[Ending(ends, lot)] = True
+        ctx.at(ends, str(lot))
+        return lot
+
+    @raftcs.command
+    def bid(self, ctx: raftcs.Context, lot: UUID, amount: Decimal) -> None:
+        """Bids more than the best bid so far. A seller may not bid."""
+        row = self._open_lot(lot)
+        if user_of(ctx) == row.seller:
+            raise raftcs.Refused(Refusal.FORBIDDEN, "you cannot bid on your own lot")
+        to_beat = row.best.amount if row.best else Decimal(0)
+        if amount <= to_beat:
+            raise raftcs.Refused(Refusal.TOO_LOW, f"bid more than {to_beat}")
+        row.best = Bid(ctx.caller, amount, datetime.now(timezone.utc))
+        self.bids[BidKey(lot, amount)] = row.best
+        self._notify(ctx, lot, "bid", ctx.caller, amount)
+
+    @raftcs.command
+    def withdraw(self, ctx: raftcs.Context, lot: UUID) -> None:
+        """A moderator may withdraw any open lot, and its seller one that has no bids."""
+        row = self._open_lot(lot)
+        if user_of(ctx) not in MODERATORS:
+            if ctx.caller != row.seller:
+                raise raftcs.Refused(Refusal.FORBIDDEN, "only its seller may withdraw a lot")
+            if row.best:
+                raise raftcs.Refused(Refusal.HAS_BIDS, "the lot has bids; ask a moderator")
+        ctx.cancel(str(lot))
+        self._close(ctx, lot, State.WITHDRAWN)
+
+    @raftcs.command
+    def watch(self, ctx: raftcs.Context, lot: UUID) -> None:
+        """Sends this session the pushes bid(lot, bidder, amount) and closed(lot, state)."""
+        self._open_lot(lot)
+        self.watchers[Watcher(lot, ctx.session)] = self.watched[Watched(ctx.session, lot)] = True
+
+    @raftcs.query
+    def show(self, lot: UUID) -> Listing:
+        """One lot, open or closed."""
+        row = self._lot(lot)
+        return Listing(lot, row.title, row.ends, row.state, row.best)
+
+    @raftcs.query
+    def ending_soon(self, after: Ending | None = None, limit: int = 20) -> list[Listing]:
+        """The open lots by their end. For the next page, pass the end and id of the last one."""
+        keys = (key for key, _ in self.open_by_end.scan(after) if key != after)
+        return [self.show(key.lot) for key in islice(keys, max(0, min(limit, PAGE_MAX)))]
+
+    @raftcs.query
+    def history(self, ctx: raftcs.Context, lot: UUID) -> list[Bid]:
+        """The highest bids first, for the seller and for moderators."""
+        if user_of(ctx) not in {self._lot(lot).seller, *MODERATORS}:
+            raise raftcs.Refused(Refusal.FORBIDDEN, "only its seller may see the bids on a lot")
+        return [bid for _, bid in islice(self.bids.scan(prefix=lot, reverse=True), PAGE_MAX)]
+
+    def on_timer(self, ctx: raftcs.Context, name: str) -> None:
+        row = self.lots[UUID(name)]
+        is_sold = row.best is not None and row.best.amount >= row.reserve
+        self._close(ctx, UUID(name), State.SOLD if is_sold else State.UNSOLD)
+
+    def on_session_end(self, ctx: raftcs.Context) -> None:
+        for key, _ in self.watched.scan(prefix=ctx.session):
+            self._unwatch(key.lot, key.session)
+
+    def _lot(self, lot: UUID) -> Lot:
+        if lot not in self.lots:
+            raise raftcs.Refused(Refusal.NO_SUCH_LOT, f"there is no lot {lot}")
+        return self.lots[lot]
+
+    def _open_lot(self, lot: UUID) -> Lot:
+        row = self._lot(lot)
+        if row.state is not State.OPEN:
+            raise raftcs.Refused(Refusal.CLOSED, f"the lot is {row.state.value}")
+        return row
+
+    def _close(self, ctx: raftcs.Context, lot: UUID, state: State) -> None:
+        self.lots[lot].state = state
+        del self.open_by_end[Ending(self.lots[lot].ends, lot)]
+        self._notify(ctx, lot, "closed", state)
+        for key, _ in self.watchers.scan(prefix=lot):
+            self._unwatch(lot, key.session)
+
+    def _notify(self, ctx: raftcs.Context, lot: UUID, name: str, *values: object) -> None:
+        """A session that has stopped reading its pushes misses this one, and delays no bid."""
+        for key, _ in self.watchers.scan(prefix=lot):
+            ctx.push(key.session, name, lot, *values)
+
+    def _unwatch(self, lot: UUID, session: int) -> None:
+        del self.watchers[Watcher(lot, session)], self.watched[Watched(session, lot)]
+
+
+def user_of(ctx: raftcs.Context) -> str:
+    if not ctx.caller:
+        raise raftcs.Refused(Refusal.FORBIDDEN, "this call needs a key, and a cluster with keys")
+    return ctx.caller
+
+
+if __name__ == "__main__":
+    raftcs.serve(Auction)

@@ -1,4 +1,5 @@
 """What the methods of a table service can do in Python, on one embedded node."""
+import datetime
 import threading
 import time
 import unittest
@@ -226,7 +227,7 @@ class Methods(unittest.TestCase):
         with self.assertRaisesRegex(TypeError, 'is only annotated'):
             raftcs.service('org.test.c')(annotated)
         with self.assertRaisesRegex(TypeError, "cannot be a table's key"):
-            raftcs.Table(float, int)
+            raftcs.Table(list[datetime.date], int)
 
 
 if __name__ == '__main__':

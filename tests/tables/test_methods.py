@@ -227,7 +227,7 @@ class Methods(unittest.TestCase):
         with self.assertRaisesRegex(TypeError, 'is only annotated'):
             raftcs.service('org.test.c')(annotated)
         with self.assertRaisesRegex(TypeError, "cannot be a table's key"):
-            raftcs.Table(datetime.date, int)
+            raftcs.Table(list[datetime.date], int)
 
 
 if __name__ == '__main__':

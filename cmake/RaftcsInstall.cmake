@@ -13,6 +13,7 @@ install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT dev
   FILES_MATCHING PATTERN "*.h" PATTERN "*.hpp")
 install(FILES bindings/cpp/raftcs.hpp bindings/cpp/raftcs_kv.hpp bindings/cpp/raftcs_msgpack.hpp
   bindings/cpp/raftcs_queue.hpp bindings/cpp/raftcs_proxy.hpp bindings/cpp/raftcs_test_cluster.hpp
+  bindings/cpp/raftcs_harness.hpp
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
 install(EXPORT raftcsTargets NAMESPACE raftcs:: DESTINATION ${RAFTCS_CMAKE_DIR} COMPONENT development)
 configure_package_config_file(cmake/raftcsConfig.cmake.in ${PROJECT_BINARY_DIR}/raftcsConfig.cmake
@@ -43,3 +44,9 @@ foreach(name ${libraries})
   install(FILES ${PROJECT_BINARY_DIR}/${name}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
     COMPONENT development)
 endforeach()
+
+# The Rust binding, which a project of `raftcs new` uses as a path dependency.
+install(DIRECTORY bindings/rust/src bindings/rust/no-serde DESTINATION share/raftcs/rust
+  COMPONENT development)
+install(FILES bindings/rust/Cargo.toml bindings/rust/build.rs DESTINATION share/raftcs/rust
+  COMPONENT development)

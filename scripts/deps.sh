@@ -27,6 +27,7 @@ full_packages=(
   clang-format clang-tidy flake8 mypy shellcheck valgrind gdb
   python3-zmq python3-msgpack  # the state machine in Python
   python3-yaml curl openssl  # the gateway's description, its page and TLS
+  librust-serde-dev librust-serde-derive-dev  # the feature "serde" of the Rust binding
   python3-sqlalchemy python3-alembic python3-django python3-pytest  # run on the SQL driver
 )
 

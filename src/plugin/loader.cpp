@@ -20,6 +20,7 @@
 #include <set>
 
 #include "plugin/descriptor.hpp"
+#include "plugin/directory.hpp"
 #include "plugin/elf_file.hpp"
 #include "plugin/files_type.hpp"
 
@@ -40,10 +41,10 @@ FileMark mark_from(const struct stat& st) {
           st.st_mtim.tv_nsec};
 }
 
-Result<FileMark> check_stat(int result, const struct stat& st) {
+Result<FileMark> check_stat(int result, const struct stat& st, bool is_writable) {
   if (result != 0) return refuse(std::string("it cannot be opened: ") + std::strerror(errno));
   if (!S_ISREG(st.st_mode)) return refuse("it is not a regular file");
-  if ((st.st_mode & S_IWOTH) != 0) return refuse("it is world-writable");
+  if (is_writable) return refuse("it is world-writable");
   return mark_from(st);
 }
 
@@ -51,12 +52,14 @@ Result<FileMark> check_stat(int result, const struct stat& st) {
 
 Result<FileMark> check_file(const std::string& path) {
   struct stat st {};
-  return check_stat(stat(path.c_str(), &st), st);
+  const bool is_writable = is_world_writable(path);
+  return check_stat(stat(path.c_str(), &st), st, is_writable);
 }
 
 Result<FileMark> check_file(const sys::Descriptor& file) {
   struct stat st {};
-  return check_stat(fstat(file.get(), &st), st);
+  const bool is_writable = is_world_writable(file.get());
+  return check_stat(fstat(file.get(), &st), st, is_writable);
 }
 
 Status check_exports(const std::string& path) {

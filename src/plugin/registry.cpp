@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "plugin/descriptor.hpp"
+#include "plugin/directory.hpp"
 #include "plugin/files_type.hpp"
 #include "plugin/builtin_types.hpp"
 #include "rsm/hash.hpp"
@@ -113,7 +114,7 @@ Status Registry::set_directory(const std::string& directory) {
     if (ec || stat(canonical.c_str(), &st) != 0 || !S_ISDIR(st.st_mode))
       return Status(RAFTCS_ERR_PLUGIN_LOAD,
                     "the plugins directory " + directory + " does not exist");
-    if ((st.st_mode & S_IWOTH) != 0)
+    if (is_world_writable(canonical.string()))
       return Status(RAFTCS_ERR_PLUGIN_LOAD,
                     "the plugins directory is world-writable: " + directory);
     directory_ = canonical.string();
@@ -207,15 +208,8 @@ Result<size_t> Registry::rescan() {
   forget_table_plugins();
   std::map<std::string, std::string> refused;
   for (const std::string& name : names) {
-    std::error_code ec;
-    const fs::path canonical = fs::canonical(fs::path(directory_) / name, ec);
-    Status status;
-    if (ec)
-      status = Status(RAFTCS_ERR_PLUGIN_LOAD, "it cannot be opened: " + ec.message());
-    else if (canonical.parent_path() != directory_)
-      status = Status(RAFTCS_ERR_PLUGIN_LOAD, "it is a link that leads out of the directory");
-    else
-      status = load_locked(canonical.string()).status();
+    const Result<std::string> path = resolve_plugin_file((fs::path(directory_) / name).string());
+    const Status status = path ? load_locked(*path).status() : path.status();
     if (status.is_ok()) continue;
     if (refused_[name] != status.text())
       log(RAFTCS_LOG_WARNING, "plugin file " + name + " is refused: " + status.text());
@@ -332,8 +326,9 @@ const raftcs_sm_type_t* Registry::find_for(const std::string& type_id,
 // One that is refused is said to be so once, however often it is looked at.
 void Registry::load_newer(Held* held) {
   if (!is_replaced(*held)) return;
-  Result<LoadedPlugin> newer =
-      load(held->path, [this, held](const std::string& id) { return accept(id, held); });
+  const auto accept_newer = [this, held](const std::string& id) { return accept(id, held); };
+  const Status allowed = resolve_plugin_file(held->path).status();
+  Result<LoadedPlugin> newer = allowed.is_ok() ? load(held->path, accept_newer) : allowed;
   if (!newer) {
     std::string& told = no_newer_[held->path];
     if (told != newer.status().text())

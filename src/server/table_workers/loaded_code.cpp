@@ -7,10 +7,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <filesystem>
 #include <system_error>
 
 #include "isolated/program.hpp"
+#include "plugin/directory.hpp"
 #include "tables/serve.hpp"
 
 namespace raftcs::server {
@@ -146,12 +146,8 @@ Result<std::shared_ptr<LoadedCode>> load_code_file(const WorkerSetup& setup,
     RCS_TRY(code->load(name));
     return std::shared_ptr<LoadedCode>(code);
   };
-  // The next start would refuse such a link (plugin/registry.cpp).
-  std::error_code error;
-  if (std::filesystem::canonical(path, error).parent_path() !=
-      std::filesystem::canonical(std::filesystem::path(path).parent_path(), error))
-    return {RAFTCS_ERR_PLUGIN_LOAD,
-            name + " is a link that leads out of the plugins directory; copy the file instead"};
+  // The next start would refuse the same links.
+  RCS_TRY(plugin::resolve_plugin_file(path).status().with_context(name + " does not load"));
   Result<std::shared_ptr<LoadedCode>> code = load(!is_program);
   if (!code && !is_program) code = load(false);
   if (code) return code;

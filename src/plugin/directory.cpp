@@ -1,0 +1,44 @@
+// directory.cpp: see directory.hpp.
+#include "plugin/directory.hpp"
+
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include <algorithm>
+#include <filesystem>
+
+namespace raftcs::plugin {
+
+bool is_world_writable(const std::string& path) {
+  struct stat file {};
+  if (::stat(path.c_str(), &file) != 0 || (file.st_mode & S_IWOTH) == 0) return false;
+  struct statvfs mount {};
+  return ::statvfs(path.c_str(), &mount) != 0 || (mount.f_flag & ST_RDONLY) == 0;
+}
+
+bool is_world_writable(int descriptor) {
+  struct stat file {};
+  if (::fstat(descriptor, &file) != 0 || (file.st_mode & S_IWOTH) == 0) return false;
+  struct statvfs mount {};
+  return ::fstatvfs(descriptor, &mount) != 0 || (mount.f_flag & ST_RDONLY) == 0;
+}
+
+Result<std::string> resolve_plugin_file(const std::string& path) {
+  using Path = std::filesystem::path;
+  std::error_code error;
+  const Path directory = std::filesystem::canonical(Path(path).parent_path(), error);
+  const Path target = error ? Path() : std::filesystem::canonical(path, error);
+  if (error) return Status(RAFTCS_ERR_PLUGIN_LOAD, "it cannot be opened: " + error.message());
+  Path parent = target.parent_path();
+  if (parent == directory) return target.string();
+  if (std::mismatch(directory.begin(), directory.end(), parent.begin(), parent.end()).first !=
+      directory.end())
+    return Status(RAFTCS_ERR_PLUGIN_LOAD, "it is a link that leads out of the directory");
+  for (; parent != directory; parent = parent.parent_path())
+    if (is_world_writable(parent.string()))
+      return Status(RAFTCS_ERR_PLUGIN_LOAD,
+                    "it is a link into the world-writable directory " + parent.string());
+  return (directory / Path(path).filename()).string();
+}
+
+}  // namespace raftcs::plugin

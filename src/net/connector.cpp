@@ -28,10 +28,10 @@ std::string why_refused(const Socket::Event& event, const CredentialsPtr& creden
 }
 
 void Connector::begin(uint32_t search, const std::string& endpoint, Mono at,
-                      const CredentialsPtr& credentials) {
+                      const CredentialsPtr& credentials, const std::string& current) {
   ++searches_;
   if (credentials != nullptr) credentials_[search] = credentials;
-  dialer_.begin(search, endpoint, at);
+  dialer_.begin(search, endpoint, at, current);
 }
 
 void Connector::end(uint32_t search) {

@@ -36,9 +36,9 @@ class Connector {
         finder_([this] { names_found_.wake(); }) {}
   Status status() const { return names_found_.status(); }  // not OK: it must not be used
 
-  // The id must not be in use. Nothing is done before `at`.
+  // The id must not be in use. Nothing is done before `at`. For `current`, see Dialer.
   void begin(uint32_t search, const std::string& endpoint, Mono at,
-             const CredentialsPtr& credentials = nullptr);
+             const CredentialsPtr& credentials = nullptr, const std::string& current = {});
   void end(uint32_t search);
 
   struct News {

@@ -33,8 +33,9 @@ Dialer::Addresses in_turns(const Dialer::Addresses& found, const std::string& fi
 
 }  // namespace
 
-void Dialer::begin(SearchId id, const std::string& endpoint, Mono at) {
+void Dialer::begin(SearchId id, const std::string& endpoint, Mono at, const std::string& current) {
   Search s;
+  s.current = current;
   s.endpoint = endpoint;
   HostPort parts = split_endpoint(endpoint);
   s.has_name = is_name(parts.host);
@@ -80,6 +81,8 @@ void Dialer::offer(Search& s) const {
   const auto name = names_.find(s.host);
   if (name == names_.end()) return;
   s.untried = in_turns(name->second.addresses, name->second.answered);
+  const auto is_current = [&](const auto& each) { return endpoint_of(each, s.port) == s.current; };
+  if (std::ranges::any_of(name->second.addresses, is_current)) s.untried.clear();
   std::erase_if(s.untried, [&](const std::string& address) { return has(s.tried, address); });
 }
 

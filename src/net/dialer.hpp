@@ -49,8 +49,10 @@ class Dialer {
     bool is_silence = false;  // failed: for no other reason than that nothing answers
   };
 
-  // The id must not be in use. Nothing is done before `at`.
-  void begin(SearchId search, const std::string& endpoint, Mono at);
+  // The id must not be in use. Nothing is done before `at`. `current` is the numeric endpoint of an
+  // existing connection: while the name still has that address, the search fails without a try.
+  void begin(SearchId search, const std::string& endpoint, Mono at,
+             const std::string& current = {});
   void end(SearchId search);
 
   using Addresses = std::vector<std::string>;
@@ -76,7 +78,7 @@ class Dialer {
     Mono until;
   };
   struct Search {
-    std::string endpoint, host, port;
+    std::string endpoint, host, port, current;
     bool has_name = false;
     bool has_begun = false;
     bool awaits_name = false;  // a lookup may bring more addresses

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "net/endpoint.hpp"
 #include "sys/clock.hpp"
 
 namespace raftcs::net {
@@ -12,6 +13,7 @@ namespace {
 
 constexpr DurationNs kReconnectNs = 20 * kNsPerMs;
 constexpr DurationNs kReconnectMaxNs = 200 * kNsPerMs;
+constexpr DurationNs kResolveAgainNs = 5 * kNsPerSecond;
 constexpr int kPeerConnectTimeoutMs = 1000;
 
 Result<Socket> make_socket(uint64_t frame_bytes_max) {
@@ -36,7 +38,7 @@ void PeerLinks::set(NodeId id, const std::string& address) {
   const Mono now = sys::mono_now();
   if (auto it = find(id); it != peers_.end()) {
     if (it->second.address == address) return;
-    if (it->second.socket.handle() == nullptr) connector_.end(it->first);
+    if (it->second.is_sought()) connector_.end(it->first);
     peers_.erase(it);
   }
   if (!address.empty()) {
@@ -49,6 +51,10 @@ void PeerLinks::set(NodeId id, const std::string& address) {
 void PeerLinks::seek(uint32_t number, Peer& peer, Mono now) {
   connector_.begin(number, peer.address, now + peer.pause, credentials_);
   peer.pause = std::clamp(2 * peer.pause, kReconnectNs, kReconnectMaxNs);
+}
+
+void PeerLinks::watch_name(uint32_t number, const Peer& peer, Mono now) {
+  connector_.begin(number, peer.address, now + kResolveAgainNs, credentials_, peer.resolved);
 }
 
 void PeerLinks::set_credentials(CredentialsPtr credentials) {
@@ -68,11 +74,16 @@ void PeerLinks::set_credentials(CredentialsPtr credentials) {
       seek(number, peer, now);
     } else if (!is_believed(peer.server) || (!is_known_as_before && !peer.server.is_none())) {
       seek_anew(number, peer, now);
+    } else if (peer.is_sought()) {
+      connector_.end(number);
+      watch_name(number, peer, now);
     }
   }
 }
 
 void PeerLinks::seek_anew(uint32_t number, Peer& peer, Mono now) {
+  if (peer.is_sought()) connector_.end(number);
+  peer.resolved.clear();
   peer.socket.close();
   peer.sought_since = now;
   seek(number, peer, now);
@@ -80,7 +91,7 @@ void PeerLinks::seek_anew(uint32_t number, Peer& peer, Mono now) {
 
 void PeerLinks::clear() {
   for (const auto& [number, peer] : peers_)
-    if (peer.socket.handle() == nullptr) connector_.end(number);
+    if (peer.is_sought()) connector_.end(number);
   peers_.clear();
 }
 
@@ -110,20 +121,30 @@ void PeerLinks::take_news(Mono now) {
   connector_.turn(now, &news);
   for (Connector::News& each : news) {
     Peer& peer = peers_.at(each.search);
+    const bool is_connected = peer.socket.handle() != nullptr;
     switch (each.what) {
       case Connector::News::What::slow:
-        if (peer.trouble.empty()) peer.trouble = std::move(each.text);
+        if (!is_connected && peer.trouble.empty()) peer.trouble = std::move(each.text);
         break;
       case Connector::News::What::failed:
+        if (is_connected) {
+          watch_name(each.search, peer, now);
+          break;
+        }
         peer.trouble = each.is_silence ? std::string() : std::move(each.text);
         seek(each.search, peer, now);
         break;
       case Connector::News::What::connected:
+        if (is_connected) ended_.push_back(peer.id);
         peer.trouble.clear();
         peer.pause = kReconnectNs;
         peer.socket = std::move(each.socket);
         peer.server = each.server;
         peer.events_fd = peer.socket.monitor_fd();
+        if (is_name(split_endpoint(peer.address).host)) {
+          peer.resolved = std::move(each.text);
+          watch_name(each.search, peer, now);
+        }
         break;
     }
   }

@@ -5,6 +5,10 @@
 // reconnection stops permanently after a protocol mismatch, and resolves names on its only thread.)
 // Nothing is queued for an unreachable member.
 //
+// A stale DNS record may lead to another member, which discards our frames, and a send-only link
+// cannot notice that. So the name of a connected peer is resolved again every few seconds. If it
+// has lost the address in use, the link moves as soon as a new address accepts a connection.
+//
 // Threads: one.
 #pragma once
 
@@ -55,11 +59,14 @@ class PeerLinks {
     std::string trouble;
     CurveKey server;  // the key that it has
     Mono sought_since;
+    std::string resolved{};  // the numeric endpoint of a connection to a name
+    bool is_sought() const { return socket.handle() == nullptr || !resolved.empty(); }
   };
   using Peers = std::map<uint32_t, Peer>;  // by the number of their searches
 
   Peers::iterator find(NodeId peer);
   void seek(uint32_t number, Peer& peer, Mono now);
+  void watch_name(uint32_t number, const Peer& peer, Mono now);
   void hear_of_ends(Mono now);
   void take_news(Mono now);
   void find_trouble();

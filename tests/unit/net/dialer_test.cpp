@@ -47,6 +47,18 @@ TEST_F(DialerTest, NothingIsDoneBeforeItsTime) {
   EXPECT_EQ(steps(200), "open tcp://10.0.0.1:7");
 }
 
+TEST_F(DialerTest, AConnectionIsReplacedOnlyWhenItsNameHasLostTheAddress) {
+  const auto check = [&](int64_t at_ms, const Result<Dialer::Addresses>& addresses) {
+    dialer.begin(1, "tcp://host:7", at(at_ms), "tcp://10.0.0.1:7");
+    EXPECT_EQ(steps(at_ms), "look_up host");
+    dialer.found("host", addresses, at(at_ms));
+    return steps(at_ms);
+  };
+  EXPECT_TRUE(check(0, Dialer::Addresses{"10.0.0.2", "10.0.0.1"}).starts_with("failed"));
+  EXPECT_TRUE(check(5000, Status(RAFTCS_ERR_UNREACHABLE, "no DNS")).starts_with("failed"));
+  EXPECT_EQ(check(10000, Dialer::Addresses{"10.0.0.2"}), "open tcp://10.0.0.2:7");
+}
+
 TEST_F(DialerTest, FamiliesTakeTurnsAndTheNextBeginsSoon) {  // kNextAddressNs
   dialer.begin(1, "tcp://host:7", at(0));
   EXPECT_EQ(steps(0), "look_up host");

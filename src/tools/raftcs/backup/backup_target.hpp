@@ -22,6 +22,9 @@ class BackupTarget {
   virtual void write(std::string_view bytes) = 0;
   // Takes back what was written. False: that cannot be done.
   virtual bool restart() = 0;
+  // A target that accepts gaps gets write_gap() for bytes that the member cannot read.
+  virtual bool accepts_gaps() const { return false; }
+  virtual void write_gap(uint64_t /*size*/) {}
 };
 
 // Nobody else writes it meanwhile.

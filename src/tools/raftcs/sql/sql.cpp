@@ -110,6 +110,8 @@ void add_export(CLI::App& sql, Context& context, const std::shared_ptr<SqlOption
   command->add_flag("--force", options->to.replaces, "replace a file of this name");
   command->add_flag("--checkpoint", options->to.takes_checkpoint,
                     "Export the last checkpoint, which may lack recent commands. Needs no leader.");
+  command->add_flag("--salvage", options->to.salvages,
+                    "As --checkpoint, but skip corrupt pages and report the incomplete tables.");
   command->callback([&context, options] {
     context.action = [&context, options] {
       return export_service(context, options->service, options->to);

@@ -13,6 +13,7 @@
 #include "raftcs/backup/backup_fetch.hpp"
 #include "raftcs/process/interrupt.hpp"
 #include "raftcs/sql/sql_replicas.hpp"
+#include "raftcs/sql/sqlite_salvage.hpp"
 
 namespace tools {
 
@@ -61,7 +62,8 @@ Json export_current(const Context& context, const std::string& service, NewFile&
     if (interrupted()) throw;
     throw Failure(
         failure.exit_code(),
-        failure.what() + std::string(". To export the last checkpoint instead, add --checkpoint"));
+        failure.what() + std::string(". To export the last checkpoint instead, add --checkpoint, "
+                                     "or --salvage if it has corrupt pages"));
   }
 }
 
@@ -76,7 +78,7 @@ void warn_of_checkpoint(const SqlMember& member, const SqlReplica& replica, uint
 }
 
 // The newest readable checkpoint of any member. A diverged replica is the last resort.
-Json export_checkpoint(const Context& context, const std::string& service, NewFile& file) {
+Json export_checkpoint(const Context& context, const std::string& service, BackupTarget& file) {
   std::vector<SqlMember> members = sql_members(context);
   for (const SqlMember& member : members)
     if (!member.error.empty())
@@ -103,7 +105,60 @@ Json export_checkpoint(const Context& context, const std::string& service, NewFi
     }
   }
   throw Failure(kFailed, "no reachable member has a readable checkpoint of an SQL service named " +
-                             service + "; see: raftcs service list");
+                             service + "; see: raftcs service list" +
+                             (file.accepts_gaps() ? "" : ". If pages are corrupt, add --salvage"));
+}
+
+// A temporary copy of the database that records where its corrupt pages were.
+class CopyWithGaps final : public BackupTarget {
+ public:
+  explicit CopyWithGaps(const std::string& path) : file_(path) {}
+  void write(std::string_view bytes) override {
+    file_.write(bytes);
+    size_ += bytes.size();
+  }
+  bool restart() override {
+    gaps_.clear();
+    size_ = 0;
+    return file_.restart();
+  }
+  bool accepts_gaps() const override { return true; }
+  void write_gap(uint64_t size) override {
+    gaps_.push_back({size_, size_ + size});
+    write(std::string(size, '\0'));
+  }
+  const std::string& path() const { return file_.part(); }
+  const std::vector<ByteRange>& gaps() const { return gaps_; }
+
+ private:
+  NewFile file_;
+  uint64_t size_ = 0;
+  std::vector<ByteRange> gaps_;
+};
+
+Json export_salvaged(const Context& context, const std::string& service, const NewFile& file) {
+  CopyWithGaps copy(file.part() + ".corrupt");
+  Json got = export_checkpoint(context, service, copy);
+  if (got["bytes"] == 0) return got;
+  const Salvaged salvaged = salvage_sqlite(copy.path(), copy.gaps(), file.part());
+  got["bytes"] = fs::file_size(file.part());
+  got["corrupt_pages"] = copy.gaps().size();
+  got["tables"] = Json::array();
+  for (const SalvagedTable& table : salvaged.tables)
+    got["tables"].push_back(
+        {{"name", table.name}, {"rows", table.rows}, {"complete", table.is_complete}});
+  for (const std::string& warning : salvaged.warnings)
+    std::fprintf(stderr, "raftcs: warning: %s\n", warning.c_str());
+  return got;
+}
+
+std::string salvage_report(const Json& got) {
+  if (!got.contains("tables")) return {};
+  std::string text = "corrupt pages: " + cell_of(got["corrupt_pages"]) + "\n";
+  for (const Json& table : got["tables"])
+    text += "table " + terminal_text(table.value("name", "")) + ": " + cell_of(table["rows"]) +
+            " rows, " + (table["complete"] == true ? "complete\n" : "INCOMPLETE\n");
+  return text;
 }
 
 }  // namespace
@@ -116,22 +171,24 @@ int export_service(const Context& context, const std::string& service,
     throw Failure(kUsage, "an export needs the name of a new file, not a pipe or standard output");
   check_free(to.path, options.replaces);
   check_beside(to.path);
-  if (!options.takes_checkpoint) check_type(context, service);
+  if (!options.takes_checkpoint && !options.salvages) check_type(context, service);
   NewFile file(to.path + ".part");
-  const Json got = options.takes_checkpoint ? export_checkpoint(context, service, file)
-                                            : export_current(context, service, file);
+  const Json got = options.salvages           ? export_salvaged(context, service, file)
+                   : options.takes_checkpoint ? export_checkpoint(context, service, file)
+                                              : export_current(context, service, file);
   if (got["bytes"] == 0)
     throw Failure(kFailed, "service " + service + " is empty: it has had no command yet");
   file.sync();
   check_free(to.path, options.replaces);
   check_beside(to.path);
   file.publish(to.path);
+  Json report{{"file", options.file}, {"bytes", got["bytes"]}, {"index", got["index"]}};
+  report.update(got);
   if (context.json())
-    print_json({{"file", options.file}, {"bytes", got["bytes"]}, {"index", got["index"]}},
-               After::kDoing);
+    print_json(report, After::kDoing);
   else
     write_out(options.file + ": " + cell_of(got["bytes"]) + " bytes, service " + service +
-                  " as it was at index " + cell_of(got["index"]) + "\n",
+                  " as it was at index " + cell_of(got["index"]) + "\n" + salvage_report(got),
               After::kDoing);
   return kDone;
 }

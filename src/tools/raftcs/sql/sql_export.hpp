@@ -11,6 +11,7 @@ struct ExportOptions {
   std::string file;
   bool replaces = false;          // a file that is there
   bool takes_checkpoint = false;  // the last one, even if later commands were acknowledged
+  bool salvages = false;          // the readable rows of the last checkpoint
 };
 
 // As it was at one entry of the log, which has all that was answered before. The file has its name

@@ -1,6 +1,7 @@
 // without_sqlite.cpp: stubs that report that this build has no SQLite.
 #ifdef RAFTCS_WITHOUT_SQLITE
 #include "raftcs/sql/sqlite_import.hpp"
+#include "raftcs/sql/sqlite_salvage.hpp"
 
 namespace tools {
 
@@ -8,6 +9,10 @@ int import_sqlite(const Context&, SqlService& service, const std::string& path) 
   throw Failure(kUsage, "this raftcs was built without SQLite, so it cannot read " + path +
                             ". Instead: sqlite3 FILE .dump | raftcs sql -s " + service.name() +
                             " import -");
+}
+
+Salvaged salvage_sqlite(const std::string&, const std::vector<ByteRange>&, const std::string&) {
+  throw Failure(kUsage, "this raftcs was built without SQLite, which --salvage needs");
 }
 
 }  // namespace tools

@@ -87,6 +87,20 @@ set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS ${PROJECT_BINARY_DIR})
 
+# A file of each library whose code is compiled in. Shared libraries bring their own notices.
+set(compiled_in "")
+foreach(header boost/version.hpp msgpack.hpp nlohmann/json.hpp toml++/toml.h CLI/CLI.hpp
+               spdlog/spdlog.h fmt/format.h)
+  unset(header_path)
+  find_file(header_path ${header} NO_CACHE)
+  if(header_path)
+    string(APPEND compiled_in " [[${header_path}]]")
+  endif()
+endforeach()
+if(RAFTCS_SQLITE_STATIC)
+  string(APPEND compiled_in " [[${RAFTCS_SQLITE_STATIC}]]")
+endif()
+
 # rcs_package(COMPONENT NAME SECTION DEPENDS DESCRIPTION)
 function(rcs_package component name section depends description)
   string(TOUPPER ${component} upper)
@@ -96,8 +110,20 @@ function(rcs_package component name section depends description)
   set(CPACK_COMPONENT_${upper}_DESCRIPTION "${description}" PARENT_SCOPE)
   file(GLOB extra ${CMAKE_CURRENT_SOURCE_DIR}/debian/${component}/*)
   set(CPACK_DEBIAN_${upper}_PACKAGE_CONTROL_EXTRA "${extra}" PARENT_SCOPE)
-  install(FILES copyright DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/${name}
-    COMPONENT ${component} EXCLUDE_FROM_ALL)
+  set(documents ${CMAKE_INSTALL_DATADIR}/doc/${name})
+  set(only_packaged COMPONENT ${component} EXCLUDE_FROM_ALL)
+  if(component STREQUAL "python")
+    install(FILES copyright DESTINATION ${documents} ${only_packaged})
+    return()
+  endif()
+  # Written when cpack runs, so that they name the versions that are installed then.
+  set(notices ${CMAKE_CURRENT_BINARY_DIR}/notices)
+  install(CODE "execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND python3 -B
+    [[${CMAKE_CURRENT_SOURCE_DIR}/notices.py]] [[${notices}]] ${compiled_in})" ${only_packaged})
+  install(FILES ${notices}/copyright DESTINATION ${documents} ${only_packaged})
+  if(component STREQUAL "library")  # the others depend on it
+    install(DIRECTORY ${notices}/licenses DESTINATION ${documents} ${only_packaged})
+  endif()
 endfunction()
 # Built again from a later commit it is another version, so that apt takes it. When cpack runs the
 # commit may not be that of the configuration: version.cmake asks then.

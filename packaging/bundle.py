@@ -15,6 +15,8 @@ import tomllib
 import zipfile
 from pathlib import Path
 
+from notices import conda_entry, deb_entry, debian_source_entry
+
 SOURCE = Path(__file__).resolve().parents[1]
 PROJECT = tomllib.loads((SOURCE / 'pyproject.toml').read_text())['project']
 VERSION = PROJECT['version']
@@ -24,9 +26,11 @@ BUNDLED = 'lib/raftcs'
 NOTICES = 'share/doc/raftcs/licenses'
 SYSTEM_LIBRARY = re.compile(r'(lib(c|m|dl|rt|pthread|gcc_s)|ld-linux-x86-64)\.so')
 SYMBOL_VERSIONS_MAX = {'GLIBC': (2, 28), 'GCC': (7, 0)}  # those of manylinux_2_28
-PROGRAMS = ('raftcs', 'raftcs-server', 'raftcs-plugin-check')  # of the wheel and the npm package
-CONDA_PACKAGES = ('libstdcxx', 'libboost-headers', 'spdlog', 'cli11', 'msgpack-cxx',
-                  'nlohmann_json', 'tomlplusplus', 'openssl', 'mpfr', 'gmp')
+# The programs of the wheel and the npm package.
+PROGRAMS = ('raftcs', 'raftcs-server', 'raftcs-gateway', 'raftcs-plugin-check')
+# From conda-forge. The packages of shared libraries are found by their files.
+COMPILED_IN = ('libstdcxx', 'libboost-headers', 'spdlog', 'cli11', 'msgpack-cxx', 'nlohmann_json',
+               'tomlplusplus')
 
 
 def run(*command: str | Path) -> str:
@@ -72,16 +76,26 @@ def make_standalone(binary: Path) -> None:
     run('patchelf', '--remove-rpath', binary)
 
 
-def collect_notices(work: Path, notices: Path) -> None:
+def collect_notices(work: Path, prefix: Path) -> None:
+    notices = prefix / NOTICES
     copy(SOURCE / 'packaging/copyright', notices / 'raftcs')
-    records = [json.loads(path.read_text()) for path in work.glob('toolchain/conda-meta/*.json')]
-    for name in CONDA_PACKAGES:
-        record, = (record for record in records if record['name'] == name)
-        package = Path(record['extracted_package_dir'])
-        folder = 'share/licenses' if name == 'libstdcxx' else 'info/licenses'
-        copy(package / folder, notices / f'{name}-{record["version"]}')
+    bundled = {f'lib/{path.name.replace("-raftcs.so", ".so")}'
+               for path in prefix.glob(f'{BUNDLED}/*.so*')}
+    entries = []
+    missing = set(COMPILED_IN) | bundled
+    for path in sorted(work.glob('toolchain/conda-meta/*.json')):
+        record = json.loads(path.read_text())
+        if used := missing & {record['name'], *record['files']}:
+            entries.append(conda_entry(path, notices))
+            missing -= used
+    if missing:
+        sys.exit(f'no package in {work}/toolchain has {sorted(missing)}; delete it and build again')
     for name in ('libsodium', 'libsqlite3', 'libjemalloc'):
         copy(work / f'debian/usr/share/doc/{name}-dev/copyright', notices / name)
+        archive, = work.glob(f'debian/{name}-dev_*.deb')
+        entries.append(deb_entry(archive, f'in {name}'))
+    entries.append(debian_source_entry(work / 'debian/zeromq', 'in libzmq'))
+    (notices / 'SOURCES').write_text('\n'.join(entries))
     for name in ('COPYING', 'COPYING.LESSER', 'debian/copyright'):
         copy(work / 'debian/zeromq' / name, notices / 'libzmq' / Path(name).name)
     header = (work / 'toolchain/include/spdlog/fmt/bundled/format.h').read_text()
@@ -110,7 +124,7 @@ def make_tarball(prefix: Path, stage: Path, dist: Path) -> None:
     description.write_text(re.sub(r'\nLibs.private:.*', ' -Wl,-rpath,${libdir}',
                                   description.read_text()))
     pack(stage / 'raftcs', dist / f'{NAME}-linux-x86_64.tar.gz')
-    for name in ('Containerfile', 'compose.yaml'):
+    for name in ('Containerfile', 'compose.yaml', 'kubernetes.yaml'):
         copy(SOURCE / 'packaging' / name, dist / name)
 
 
@@ -180,7 +194,7 @@ def main(work: Path) -> None:
     make_standalone((prefix / LIBRARY).resolve())
     for binary in [*prefix.glob('bin/*'), *prefix.glob(f'{BUNDLED}/plugins/*')]:
         relocate(binary, prefix, work / 'toolchain')
-    collect_notices(work, prefix / NOTICES)
+    collect_notices(work, prefix)
     for make in (make_tarball, make_wheel, make_npm_package, make_jar):
         with tempfile.TemporaryDirectory() as stage:
             make(prefix, Path(stage), dist)

@@ -16,6 +16,7 @@ if(TARGET raftcs-server AND NOT RAFTCS_SANITIZE)
   rcs_install_test(install_configure_twice test_configure_twice.py)
   rcs_install_test(install_dependencies test_dependencies.py)
   rcs_install_test(install_build_systems test_build_systems.py)
+  rcs_install_test(install_package_contents test_package_contents.py)
   # As who only uses it may build it. With -O3 the compiler warns where nothing is wrong.
   add_test(NAME install_other_flags COMMAND ${CMAKE_CTEST_COMMAND} --build-and-test
     ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR}/other_flags --build-generator Ninja

@@ -118,6 +118,7 @@ class MinimalRoot(PlatformCase):
 
     def check_programs(self, *options: str) -> None:
         self.execute('raftcs-server', '--version')
+        self.execute('raftcs-gateway', '--version')
         self.serve('raftcs', 'dev', '--port', '7001', *options)
         self.write_and_read()
 
@@ -216,7 +217,7 @@ class Notices(unittest.TestCase):
                 names = self.enterContext(tarfile.open(path)).getnames()
             else:
                 names = self.enterContext(zipfile.ZipFile(path)).namelist()
-            for library in ('libzmq', 'libsodium', 'libstdcxx', 'mpfr', 'gmp'):
+            for library in ('libzmq', 'libsodium', 'libstdcxx', 'mpfr', 'gmp', 'SOURCES'):
                 self.assertIn(f'/licenses/{library}', ' '.join(names))
 
 

@@ -1,0 +1,69 @@
+#!/usr/bin/env python3
+"""test_package_contents.py BUILD_DIRECTORY: the sdist, and the notices of the Debian packages."""
+import json
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+def run(*command: object, folder: Path = ROOT) -> str:
+    return subprocess.run([str(word) for word in command], cwd=folder, text=True, check=True,
+                          stdout=subprocess.PIPE).stdout
+
+
+class Packages(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_the_sdist_has_what_the_library_build_reads(self) -> None:
+        tree = shutil.copytree(ROOT, self.folder / 'tree', ignore=shutil.ignore_patterns(
+            '.git', 'build', 'tests', 'target', 'node_modules', '*.egg-info'))
+        run('/usr/bin/python3', '-c',
+            'from setuptools import build_meta; build_meta.build_sdist("..")', folder=tree)
+        run('tar', '-xf', *self.folder.glob('raftcs-*.tar.gz'), '--strip-components=1',
+            '--one-top-level=sdist', folder=self.folder)
+        sdist, build = self.folder / 'sdist', self.folder / 'build'
+        # Compiling takes minutes, so this configures as the script does, and plans the build.
+        script = (sdist / 'packaging/build-library.sh').read_text()
+        options = re.findall(r'-DRAFTCS_\S+=OFF', script)
+        run('bash', '-c', f'cmake -G Ninja -S {sdist} -B {build} {" ".join(options)}')
+        run('ninja', '-C', build, '-n', 'raftcs')
+        objects = [name for name in run('ninja', '-C', BUILD, '-t', 'inputs', 'raftcs').split()
+                   if name.endswith('.o')]
+        read = {(BUILD / line.strip()).resolve()
+                for line in set(run('ninja', '-C', BUILD, '-t', 'deps', *objects).splitlines())
+                if line.startswith(' ')}
+        own = [path.relative_to(ROOT) for path in read
+               if path.is_relative_to(ROOT) and not path.is_relative_to(BUILD)]
+        self.assertIn(Path('include/raftcs.h'), own)
+        self.assertEqual([path for path in own if not (sdist / path).exists()], [])
+
+    def test_npm_may_publish_the_package(self) -> None:
+        self.assertNotIn('private', json.loads((ROOT / 'package.json').read_text()))
+
+    @unittest.skipUnless(shutil.which('dpkg-query'), 'needs Debian')
+    def test_debian_packages_have_notices(self) -> None:
+        for component in ('library', 'server'):
+            run('env', f'DESTDIR={self.folder}', 'cmake', f'-DCOMPONENT={component}',
+                '-DCMAKE_INSTALL_PREFIX=/usr', '-P', BUILD / 'packaging/cmake_install.cmake')
+        documents = self.folder / 'usr/share/doc'
+        for package in ('libsqlite3-dev', 'libmsgpack-cxx-dev', 'nlohmann-json3-dev',
+                        'libcli11-dev', 'libspdlog-dev', 'libtomlplusplus-dev'):
+            source, version = run('dpkg-query', '-W', '-f', '${source:Package} ${source:Version}',
+                                  package).split()
+            for name in ('libraftcs0', 'raftcs-server'):
+                self.assertIn(f'{source}={version}', (documents / name / 'copyright').read_text())
+            self.assertEqual((documents / 'libraftcs0/licenses' / source).read_bytes(),
+                             Path('/usr/share/doc', package, 'copyright').read_bytes())
+        self.assertTrue(list(documents.glob('libraftcs0/licenses/boost*')))
+
+
+if __name__ == '__main__':
+    BUILD = Path(sys.argv.pop(1)).resolve()
+    unittest.main()

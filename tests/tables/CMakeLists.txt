@@ -39,6 +39,8 @@ rcs_tables_test(python_mypy)
 rcs_tables_test(python_04)
 set_tests_properties(tables_python_mypy tables_python_04 PROPERTIES SKIP_RETURN_CODE 77)
 set_property(TEST tables_python_mypy tables_python_04 APPEND PROPERTY LABELS full)
+rcs_tables_test(config_map)
+set_tests_properties(tables_config_map PROPERTIES SKIP_RETURN_CODE 77)  # without root
 
 # Each other language has a folder, and needs the tools that tests/bindings has found. Its programs
 # are plugins, and embedded nodes if their arguments are settings.

@@ -9,11 +9,15 @@
 // by destroy() or with its environment.
 #include <dlfcn.h>
 #include <node_api.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "raftcs.h"
+#include "raftcs_harness.h"
 #include "raftcs_sql.h"
 
 #define FUNCTIONS(X)              \
@@ -152,6 +156,7 @@ static char* copy_text(napi_env env, napi_value value) {
 
 static void load_recipes(void* library);
 static void load_server(void* library);
+static void load_tables(void* library);
 
 static napi_value load(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
@@ -177,6 +182,7 @@ static napi_value load(napi_env env, napi_callback_info info) {
 #undef X
   load_recipes(library);
   load_server(library);
+  load_tables(library);
   return number(env, api.raftcs_version());
 }
 
@@ -695,6 +701,7 @@ static napi_value sql_follow_lost(napi_env env, napi_callback_info info) {
 
 #include "recipe_calls.h"
 #include "server_calls.h"
+#include "table_calls.h"
 
 NAPI_MODULE_INIT() {
   const struct {
@@ -738,6 +745,8 @@ NAPI_MODULE_INIT() {
     napi_set_named_property(env, exports, calls[i].name, made);
   }
   napi_set_named_property(env, exports, "rows", number(env, 1 + kBatch * kColumns));
-  napi_set_named_property(env, exports, "server", server_calls(env));
+  napi_set_named_property(env, exports, "server", calls_of(env, server_call_table, run_server_call));
+  napi_set_named_property(env, exports, "tables", calls_of(env, table_call_table, run_table_call));
+  napi_set_named_property(env, exports, "txn", calls_of(env, txn_call_table, run_txn_call));
   return exports;
 }

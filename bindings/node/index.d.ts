@@ -1,5 +1,9 @@
 // Types of the package raftcs.
 
+import { Method, MethodNames, TableCall, Value } from './tables';
+
+export * from './tables';
+
 /** Names of docs/operate/settings.md, such as "client.request.timeout_ms". */
 export type Settings = Record<string, string | number | boolean | string[] | null | undefined>;
 
@@ -454,8 +458,12 @@ export namespace sql {
   class Conflict extends SqlError {}
 }
 
-/** A type of an argument or result. An object of types is a record. */
-export type ValueType = string | readonly ValueType[] | { readonly [field: string]: ValueType };
+type IntegerType = 'int' | `${'int' | 'uint'}${8 | 16 | 32}` | 'uint64';
+type ScalarType = IntegerType | 'bool' | 'float' | 'str' | 'bytes';
+
+/** A type of a deterministic service's argument or result. An object of types is a record. */
+export type ValueType = ScalarType | readonly ['list' | 'optional', ValueType] |
+  readonly ['map', 'str' | IntegerType, ValueType] | { readonly [field: string]: ValueType };
 
 export interface MethodDeclaration {
   args?: Record<string, ValueType>;
@@ -464,13 +472,28 @@ export interface MethodDeclaration {
   since?: number;
 }
 
-/** A replicated class. Its commands take a Context first. */
+/** The type of `static commands` and `static queries`. With it, tsc checks the declarations. */
+export type Methods = Record<string, MethodDeclaration>;
+
+// Without an annotation or `as const`, tsc knows only that a declared type is some string.
+type WidenedType = string | readonly WidenedType[] | { readonly [field: string]: WidenedType };
+type WidenedMethods =
+  Record<string, { args?: Record<string, WidenedType>; result?: WidenedType; since?: number }>;
+type Misspelt<T> = [WidenedType] extends [T] ? never : T extends ValueType ? never
+  : T extends string
+    ? (string extends T ? never : Exclude<T, 'list' | 'optional' | 'map'>)
+    : T extends readonly unknown[] ? Misspelt<T[number]>
+      : T extends object ? Misspelt<T[keyof T]> : never;
+type MisspeltIn<C> = Misspelt<C[keyof C & ('commands' | 'queries')]>;
+type Checked<C> = [MisspeltIn<C>] extends [never] ? unknown : { unknownType: MisspeltIn<C> };
+
+/** A table service, or a deterministic one whose commands take a Context first. */
 export interface ServiceClass<S = object> {
   new (): S;
   service: { id: string; version?: number; snapshotVersion?: number; compare?: boolean;
-    earlyReplies?: boolean };
-  commands?: Record<string, MethodDeclaration>;
-  queries?: Record<string, MethodDeclaration>;
+    earlyReplies?: boolean; timeoutMs?: number; doc?: string };
+  commands?: WidenedMethods;
+  queries?: WidenedMethods;
 }
 
 /** Valid during one command or hook. */
@@ -489,8 +512,12 @@ export interface Context {
 }
 
 export type ServiceProxy<S> = {
-  [K in keyof S]: S[K] extends (...args: infer A) => infer R
-    ? (...args: A extends [Context, ...infer Rest] ? Rest : A) => Promise<R> : never;
+  [K in keyof S]: S[K] extends Method<infer Args, infer Result>
+    ? TableCall<Args, Promise<Value<Result>>>
+    : [MethodNames<S>] extends [never]
+      ? S[K] extends (...args: infer A) => infer R
+        ? (...args: A extends [Context, ...infer Rest] ? Rest : A) => Promise<R> : never
+      : never;
 };
 
 export interface ServiceOptions extends CommandOptions, QueryOptions {
@@ -500,12 +527,13 @@ export interface ServiceOptions extends CommandOptions, QueryOptions {
 
 export interface Client {
   /** The methods of a typed service, from its class or from its own description. */
-  service<S>(type: ServiceClass<S>, options?: ServiceOptions): ServiceProxy<S>;
+  service<S, C = unknown>(type: ServiceClass<S> & C & Checked<C>, options?: ServiceOptions):
+    ServiceProxy<S>;
   service(name: string, options?: ServiceOptions):
     Record<string, (...args: unknown[]) => Promise<unknown>>;
 }
 
-/** Thrown by a method to refuse a call, and to its caller. Nothing is rolled back. */
+/** Thrown by a method to refuse a call, and to its caller. Only tables are rolled back. */
 export class Refused extends Error {
   static readonly NO_SUCH_METHOD: number;
   static readonly WRONG_ARGUMENTS: number;
@@ -520,7 +548,8 @@ export class Refused extends Error {
 export function readPush(request: Request): [name: string, ...values: unknown[]];
 
 /** Runs this program as the plugin NAME.run. */
-export function serve(...classes: ServiceClass[]): never;
+export function serve<C extends ServiceClass[]>(...classes: C & { [I in keyof C]: Checked<C[I]> }):
+  never;
 
 export interface ServerOptions {
   /** By default, warnings and errors go to console.error. */
@@ -541,6 +570,8 @@ export class Server {
   clientSettings(): Settings;
   /** Makes this node a member of the cluster that server.join names. Safe to repeat. */
   join(options?: { learner?: boolean; timeout?: number }): Promise<void>;
+  /** Reads the files of the security.* settings again. After a failure the old keys stay. */
+  reload(): Promise<void>;
   /** Runs a verb of docs/extend/administration.md. */
   admin(verb: string, args?: object): Promise<unknown>;
   /** In the Prometheus text format. */

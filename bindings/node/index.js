@@ -11,6 +11,10 @@ const { serve } = require('./service_channel.js');
 const { readPush } = require('./service_proxy.js');
 const { Refused } = require('./service_types.js');
 const sql = require('./sql.js');
+const { table } = require('./table.js');
+const { Harness } = require('./table_harness.js');
+const { command, query } = require('./table_service.js');
+const { field } = require('./table_values.js');
 
-module.exports = { Client, Kv, Queue, RaftcsError, Refused, Server, TestCluster, kvCode, readPush,
-  serve, sql, workerSettings };
+module.exports = { Client, Harness, Kv, Queue, RaftcsError, Refused, Server, TestCluster, command,
+  field, kvCode, query, readPush, serve, sql, table, workerSettings };

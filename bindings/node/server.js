@@ -8,12 +8,14 @@ const { Worker } = require('node:worker_threads');
 const library = require('./library.js');
 const { Client } = require('./client.js');
 const { RaftcsError } = require('./errors.js');
-const { helloOf, loadDefinitions, unwrap } = require('./service_channel.js');
+const { unwrap } = require('./service_channel.js');
+const { sleep } = require('./service_output.js');
 
 const native = library.server;
 const CLOSED = -205;
 const COLUMNS = 10;
 const EVENT = { ADMIN_REPLY: 3, LOG: 9, CLOSED: 10, LEADERSHIP: 12 };
+const EXIT_WAIT_MS = 5000;
 const LEVELS = ['', 'debug', 'info', 'warning', 'error'];
 
 /** Passes settings to `use`, and returns them with the changes that it made. */
@@ -29,6 +31,32 @@ function logProblems(level, line) {
   if (level === 'warning' || level === 'error') console.error(`raftcs: ${line}`);
 }
 
+function urlOf(file) {
+  if (typeof file === 'function') {
+    throw new TypeError(`pass the path of the file that exports ${file.name}, not the class: an ` +
+      'embedded service runs in worker threads');
+  }
+  return String(file).startsWith('file:') ? new URL(file).href : pathToFileURL(file).href;
+}
+
+const spawn = (workerData) => new Worker(path.join(__dirname, 'service_worker.js'), { workerData });
+
+function firstMessage(worker) {
+  return new Promise((resolve, reject) => {
+    worker.once('message', resolve).once('error', reject).once('exit', (status) =>
+      reject(new Error(`a service's module exited with status ${status} while it was loading`)));
+  });
+}
+
+async function inspectModules(modules) {
+  const worker = spawn({ role: 'inspect', urls: modules.map(urlOf) });
+  return firstMessage(worker).finally(() => worker.terminate());
+}
+
+// A node takes an exit during a call for a crash of that service, so it must stop first.
+const stopsAtExit = new Set();
+process.on('exit', () => { for (const stop of stopsAtExit) stop(); });
+
 class Server {
   #handle;
   #options;
@@ -36,18 +64,19 @@ class Server {
   #clientSettings;
   #adminCalls = new Map(); // by tag
   #lastTag = 0;
-  #joins = Promise.resolve(); // they use the handle on other threads
+  #pool; // of the workers for table services
+  #stopAtExit;
+  #jobs = Promise.resolve(); // they use the handle on other threads
   #leadership;
   #stopped;
   #closed;
 
   /** `modules` are the paths or URLs of files that each export a service class by default. */
   static async start(settings, modules = [], options = {}) {
-    const urls = modules.map((file) => (file instanceof URL ? file : pathToFileURL(file)).href);
-    const hello = urls.length > 0 && helloOf(await loadDefinitions(urls));
+    const services = modules.length > 0 && await inspectModules(modules);
     const server = new Server(settings, options);
     try {
-      if (hello) server.#register(hello, urls);
+      if (services) await server.#register(services);
       await server.#start(settings);
     } catch (error) {
       await server.close();
@@ -69,15 +98,29 @@ class Server {
     this.#stopped = new Promise((resolve) => { socket.on('close', resolve); });
     socket.on('data', () => {
       if (this.#drain(events)) return;
+      stopsAtExit.delete(this.#stopAtExit);
       library.destroy(events);
       socket.destroy();
     });
+    this.#stopAtExit = () => {
+      for (const until = performance.now() + EXIT_WAIT_MS; performance.now() < until; sleep(1)) {
+        native.stop(this.#handle); // refused while the node is starting
+        if (!this.#drain(events)) return;
+      }
+    };
   }
 
-  #register(hello, urls) {
-    const program = unwrap(native.register(this.#handle, hello));
-    new Worker(path.join(__dirname, 'service_worker.js'), { workerData: { urls, program } })
-      .on('exit', () => native.destroyProgram(program));
+  async #register({ code, hello, declarations, version }) {
+    stopsAtExit.add(this.#stopAtExit);
+    if (hello) {
+      const program = unwrap(native.register(this.#handle, hello));
+      spawn({ role: 'accept', code, program }).on('exit', () => native.destroyProgram(program));
+    }
+    if (declarations.length > 0) {
+      this.#pool = library.tables.newPool();
+      unwrap(library.tables.register(this.#handle, declarations, version, this.#pool));
+      await firstMessage(spawn({ role: 'supervise', code, pool: this.#pool }));
+    }
   }
 
   async #start(settings) {
@@ -140,9 +183,17 @@ class Server {
   /** Makes this node a member of the cluster that server.join names. Safe to repeat. */
   async join({ learner = false, timeout = 60000 } = {}) {
     const timeoutMs = timeout === Infinity ? -1 : timeout;
-    const joining = native.join(this.#openHandle(), Number(learner), timeoutMs);
-    this.#joins = this.#joins.then(() => joining);
-    unwrap(await joining);
+    await this.#finish(native.join(this.#openHandle(), Number(learner), timeoutMs));
+  }
+
+  /** Reads the files of the security.* settings again. After a failure the old keys stay. */
+  async reload() {
+    await this.#finish(native.reload(this.#openHandle()));
+  }
+
+  async #finish(job) {
+    this.#jobs = this.#jobs.then(() => job);
+    unwrap(await job);
   }
 
   /** Runs a verb of docs/extend/administration.md. */
@@ -163,8 +214,9 @@ class Server {
     this.#closed ??= (async () => {
       await this.#client?.close();
       native.stop(this.#handle);
-      await Promise.all([this.#stopped, this.#joins]);
+      await Promise.all([this.#stopped, this.#jobs]);
       native.destroy(this.#handle);
+      if (this.#pool) library.tables.closePool(this.#pool);
     })();
     return this.#closed;
   }

@@ -14,6 +14,7 @@
   X(raftcs_server_watch_leadership) \
   X(raftcs_server_admin)            \
   X(raftcs_server_join)             \
+  X(raftcs_server_reload)           \
   X(raftcs_server_stop)             \
   X(raftcs_server_destroy)          \
   X(raftcs_program_accept)          \
@@ -202,6 +203,16 @@ static void run_join(napi_env env, void* data) {
       server_api.raftcs_server_join(job->server, job->flags, job->timeout_ms, &job->error);
 }
 
+static void run_reload(napi_env env, void* data) {
+  (void)env;
+  job_t* job = data;
+  job->status = server_api.raftcs_server_reload(job->server, &job->error);
+}
+
+static napi_value server_reload(napi_env env, napi_value* in) {
+  return begin_job(env, in, run_reload);
+}
+
 static napi_value server_start(napi_env env, napi_value* in) {
   return begin_job(env, in, run_start);
 }
@@ -306,6 +317,7 @@ static server_call_t server_call_table[] = {
     {"watchLeadership", watch_leadership},
     {"admin", server_admin},
     {"join", server_join},
+    {"reload", server_reload},
     {"stop", server_stop},
     {"destroy", server_destroy},
     {"accept", program_accept},
@@ -317,6 +329,7 @@ static server_call_t server_call_table[] = {
     {"newCluster", cluster_create},
     {"configureNode", cluster_configure},
     {"destroyCluster", cluster_destroy},
+    {NULL, NULL},
 };
 
 static bool has_server;
@@ -338,12 +351,11 @@ static napi_value run_server_call(napi_env env, napi_callback_info info) {
   return ((server_call_t*)call)->run(env, in);
 }
 
-static napi_value server_calls(napi_env env) {
+static napi_value calls_of(napi_env env, server_call_t* table, napi_callback run) {
   napi_value all = object_of(env, NULL, 0);
-  for (size_t i = 0; i < sizeof server_call_table / sizeof server_call_table[0]; ++i) {
-    server_call_t* call = &server_call_table[i];
+  for (server_call_t* call = table; call->name != NULL; ++call) {
     napi_value made = NULL;
-    napi_create_function(env, call->name, NAPI_AUTO_LENGTH, run_server_call, call, &made);
+    napi_create_function(env, call->name, NAPI_AUTO_LENGTH, run, call, &made);
     napi_set_named_property(env, all, call->name, made);
   }
   return all;

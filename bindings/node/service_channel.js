@@ -3,18 +3,21 @@
 
 const { createHash } = require('node:crypto');
 const { isAsyncFunction } = require('node:util').types;
-const { server: native } = require('./library.js');
+const { server: native, tables } = require('./library.js');
 const { RaftcsError } = require('./errors.js');
+const { writeOutputDirectly } = require('./service_output.js');
 const { Replica } = require('./service_replica.js');
-const { definitionOf } = require('./service_types.js');
 const { encode, parse } = require('./service_wire.js');
+const { runnerOf, serviceOf, usesTables } = require('./table_service.js');
 
+const UNSUPPORTED = -6;
 const PLUGIN_FAILED = -502;
 const LOG_WARNING = 3;
 const HOOKS = { onSessionStart: 1, onSessionEnd: 2, onTimer: 8, onIndexJump: 16 };
 const HAS_DIGEST = 8;
 const BEGINS_HIGHEST = 16;
 const EARLY_REPLIES = 32;
+const TABLES = 64;
 const DIGEST_KIND = 4n << 32n;
 
 function unwrap(result) {
@@ -23,14 +26,20 @@ function unwrap(result) {
 }
 
 /** Changes with the names of the fields, as the digest of an equal state does. */
-function layoutOf(Class) {
-  const hash = createHash('sha256').update(Object.keys(new Class()).sort().join()).digest();
+function layoutOf(sample) {
+  const hash = createHash('sha256').update(Object.keys(sample).sort().join()).digest();
   return BigInt(hash.readUInt32LE() & 0x7fffff | 1) << 40n;
 }
 
 /** Reports mistakes at startup, because later they would halt the service. */
-function offerOf({ Class, id, methods, version, snapshotVersion, compare }) {
+function offerOf({ Class, id, methods, version, snapshotVersion, compare, declarations }) {
+  if (declarations) return [id, 0, TABLES, 1, 1, 1, 1, 0];
   const { prototype } = Class;
+  const sample = prototype.writeSnapshot ? {} : new Class();
+  if (usesTables(sample)) {
+    throw new TypeError(`${id} is a table service: declare its methods as fields, with command() ` +
+      'and query(), not in static commands and queries');
+  }
   const hooks = Object.keys(HOOKS).filter((name) => name in prototype);
   const manual = prototype.writeSnapshot ? ['writeSnapshot', 'readSnapshot'] : [];
   for (const name of [...methods.keys(), ...hooks, ...manual]) {
@@ -45,15 +54,27 @@ function offerOf({ Class, id, methods, version, snapshotVersion, compare }) {
   const calls = hooks.reduce((sum, name) => sum + HOOKS[name], 0);
   const flags = BEGINS_HIGHEST | (compare ? HAS_DIGEST : 0) |
     (Class.service.earlyReplies ? EARLY_REPLIES : 0);
-  const digestKind = (manual.length ? 0n : layoutOf(Class)) + DIGEST_KIND + BigInt(snapshotVersion);
+  const digestKind = (manual.length ? 0n : layoutOf(sample)) + DIGEST_KIND +
+    BigInt(snapshotVersion);
   return [id, calls, flags, 1, version, 1, snapshotVersion, digestKind];
 }
 
-/** The version is a hash of the classes' source, so the node notices a correction. */
-function helloOf(definitions) {
+/** A hash of the classes' source, so the node notices a correction. */
+function versionOf(definitions) {
   const source = definitions.map(({ Class }) => String(Class)).join();
-  const version = createHash('sha256').update(source).digest('hex').slice(0, 12);
-  return encode(['hello', 1, definitions[0].service, version, definitions.map(offerOf)]);
+  return createHash('sha256').update(source).digest('hex').slice(0, 12);
+}
+
+function helloOf(definitions) {
+  return encode(['hello', 1, definitions[0].service, versionOf(definitions),
+    definitions.map(offerOf)]);
+}
+
+/** The definitions of these classes, by their kind. */
+function servicesOf(classes) {
+  const all = classes.map(serviceOf);
+  return { all, tabled: all.filter((each) => each.declarations),
+    deterministic: all.filter((each) => !each.declarations) };
 }
 
 /** Blocks until the channel fails or closes, and throws that. */
@@ -83,13 +104,18 @@ function serveChannel(channel, definitions) {
 
 /** Runs this program as the plugin NAME.run. The node ends the process. */
 function serve(...classes) {
-  const definitions = classes.map(definitionOf);
-  serveChannel(unwrap(native.connect(process.argv[2] ?? '', helloOf(definitions))), definitions);
+  const { all, tabled, deterministic } = servicesOf(classes);
+  const address = process.argv[2] ?? '';
+  writeOutputDirectly();
+  if (tabled.length > 0) {
+    const declarations = tabled.map((each) => each.declarations);
+    const result = tables.serve(address, declarations, versionOf(all), runnerOf(tabled));
+    if (result[0] !== UNSUPPORTED) { // the node has started this process as a worker for tables
+      unwrap(result);
+      process.exit(0);
+    }
+  }
+  serveChannel(unwrap(native.connect(address, helloOf(all))), deterministic);
 }
 
-/** Of the classes that these modules export by default. */
-function loadDefinitions(urls) {
-  return Promise.all(urls.map(async (url) => definitionOf((await import(url)).default)));
-}
-
-module.exports = { helloOf, loadDefinitions, serve, serveChannel, unwrap };
+module.exports = { helloOf, serve, serveChannel, servicesOf, unwrap, versionOf };

@@ -2,9 +2,11 @@
 'use strict';
 
 const { badResult } = require('./errors.js');
-const { Refused, convert, convertArguments, definitionOf, untyped } = require('./service_types.js');
+const { Refused, convertArguments, untyped } = require('./service_types.js');
 const { Pairs, STATE_DEPTH_MAX, encode, entriesOf, isPlainObject, parse } =
   require('./service_wire.js');
+const { serviceOf } = require('./table_service.js');
+const { read, write } = require('./table_values.js');
 
 const MARKER = encode('raftcs.methods/1');
 
@@ -50,39 +52,87 @@ async function fetchMethods(client, service, options) {
     throw new TypeError(`service '${service}' is not a typed service: use submit() or query()`);
   }
   const [, { methods }] = described(parse(data, STATE_DEPTH_MAX));
-  return new Map(methods.map((method) => [method.name, method]));
+  return new Map(methods.map((method) => [method.name, { ...method,
+    arguments: method.arguments.map((each) => ({ ...each, type: each.format ?? each.type })),
+    result: method.result_format ?? method.result }]));
+}
+
+/** A table service applies defaults, so a call stays the same when an argument is added. */
+function tableArguments(method, args, areNamed) {
+  const members = method.arguments;
+  if (args.length > (areNamed ? 1 : members.length)) {
+    throw new TypeError(areNamed ? 'pass one object of arguments' : 'there are too many');
+  }
+  const named = areNamed ? args[0] ?? {} : new Map(args.map((x, i) => [members[i].name, x]));
+  const given = new Map(write(['record', members], named));
+  const count = members.findLastIndex(({ name }) => given.has(name)) + 1;
+  return members.slice(0, count).map(({ name, default: fallback }) =>
+    (given.has(name) ? given.get(name) : fallback));
+}
+
+/** The payload of a call. `hasClass`: the method is known from a class, not from a description. */
+function encodeCall(method, args, hasClass) {
+  if (!method) throw new Refused(Refused.NO_SUCH_METHOD, 'no such method');
+  if (!method.applies_defaults) {
+    const values = hasClass ? args : argumentsWithDefaults(method, args);
+    return encode([method.name, ...convertArguments(method, values, true)]);
+  }
+  try {
+    return encode([method.name, ...tableArguments(method, args, hasClass)]);
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    throw new Refused(Refused.WRONG_ARGUMENTS,
+      `wrong arguments for ${method.name}: ${error.message}`);
+  }
+}
+
+function decodeReply(method, { appCode, data }, keepsUnknown) {
+  const isCommand = method.kind === 'command';
+  if (appCode === Refused.BAD_RESULT) throw badResult(isCommand, { appCode });
+  if (appCode !== 0) throw new Refused(appCode, data.toString());
+  try {
+    return read(method.result, parse(data, STATE_DEPTH_MAX), keepsUnknown);
+  } catch (cause) {
+    throw badResult(isCommand, { cause });
+  }
 }
 
 /** `target` is a service class, or the name of a service, which then describes itself. */
 function proxyOf(client, target, options = {}) {
-  const known = typeof target === 'string' ? { service: target } : definitionOf(target);
+  const hasClass = typeof target !== 'string';
+  const known = hasClass ? serviceOf(target) : { service: target, methods: new Map() };
   const { service = known.service, name: key, same, ...queryOptions } = options;
   const commandOptions = { timeout: options.timeout, signal: options.signal, name: key, same };
   let { methods } = known;
   let fetching; // shared, so that calls are sent in their order
-  const call = async (name, ...args) => {
-    if (fetching || (!known.Class && !methods?.has(name))) {
-      fetching ??= fetchMethods(client, service, queryOptions);
-      try {
-        methods = await fetching;
-      } finally {
-        fetching = undefined;
-      }
+  // A deployment may have changed a method, so a mismatch is a reason to fetch the description.
+  const refresh = async () => {
+    fetching ??= fetchMethods(client, service, queryOptions);
+    try {
+      methods = await fetching;
+    } finally {
+      fetching = undefined;
     }
+  };
+  const call = async (name, ...args) => {
+    let payload;
+    try {
+      if (!fetching) payload = encodeCall(methods.get(name), args, hasClass);
+    } catch (error) {
+      if (hasClass) throw error;
+    }
+    if (!payload) await refresh();
     const method = methods.get(name);
-    if (!method) throw new Refused(Refused.NO_SUCH_METHOD, 'no such method');
-    const values = known.Class ? args : argumentsWithDefaults(method, args);
-    const payload = encode([name, ...convertArguments(method, values, true)]);
-    const isCommand = method.kind === 'command';
-    const { appCode, data } = await (isCommand
+    payload ??= encodeCall(method, args, hasClass);
+    const reply = await (method.kind === 'command'
       ? client.submit(service, payload, commandOptions)
       : client.query(service, payload, queryOptions));
-    if (appCode === Refused.BAD_RESULT) throw badResult(isCommand, { appCode });
-    if (appCode !== 0) throw new Refused(appCode, data.toString());
     try {
-      return convert(method.result, parse(data, STATE_DEPTH_MAX), false);
-    } catch (cause) {
-      throw badResult(isCommand, { cause });
+      return decodeReply(method, reply, !hasClass);
+    } catch (error) {
+      if (hasClass || reply.appCode !== 0) throw error;
+      await refresh().catch(() => { throw error; }); // only that error has the call's outcome
+      return decodeReply(methods.get(name) ?? method, reply, true);
     }
   };
   const isMethod = (name) => typeof name === 'string' && name !== 'then' && name !== 'toJSON';
@@ -94,4 +144,4 @@ function readPush(request) {
   return untyped(parse(request.data, STATE_DEPTH_MAX));
 }
 
-module.exports = { proxyOf, readPush };
+module.exports = { decodeReply, encodeCall, proxyOf, readPush };

@@ -3,7 +3,7 @@
 
 const { createHash } = require('node:crypto');
 const { StateCodec } = require('./service_state.js');
-const { Refused, convert, convertArguments } = require('./service_types.js');
+const { Refused, convert, convertArguments, sessionOf } = require('./service_types.js');
 const { STATE_DEPTH_MAX, encode, isText, parse } = require('./service_wire.js');
 
 const NS_PER_MS = 1000000n;
@@ -80,7 +80,7 @@ class Context {
   push(session, name, ...values) {
     const payload = encode([convert('str', name), ...values]);
     return payload.length <= PAYLOAD_BYTES_MAX &&
-      this.#replica.ask('push', convert('uint64', session), payload) === 0;
+      this.#replica.ask('push', sessionOf(session), payload) === 0;
   }
 }
 
@@ -121,7 +121,7 @@ class Replica {
     this.ask = ask;
     const { Class } = definition;
     this.#codec = Class.prototype.writeSnapshot ? null : new StateCodec(Class);
-    this.state = this.#codec?.create() ?? Object.seal(new Class());
+    this.state = this.#codec?.create() ?? new Class();
   }
 
   /** Returns the call's `done`. An exception fails the call. */
@@ -238,7 +238,7 @@ class Replica {
     this.timers = new Timers(convert(['map', 'str', 'int'], deadlinesMs));
     const { Class } = this.#definition;
     if (fields === null && this.state.readSnapshot) {
-      this.state = Object.seal(new Class());
+      this.state = new Class();
       this.state.readSnapshot(data.subarray(end), format);
     } else {
       this.state = (this.#codec ?? new StateCodec(Class)).decode(fields);

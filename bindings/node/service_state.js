@@ -3,7 +3,7 @@
 // A restore preserves what code can observe: types, order, shared objects and constants.
 'use strict';
 
-const { inspect, types } = require('node:util');
+const { inspect, isDeepStrictEqual, types } = require('node:util');
 const { Constants, childrenOf, dataOf, hasOnlyChildren, isFrozenConstant, isObject, kindOf, lockOf,
   noteFreezing } = require('./service_objects.js');
 const { privateFieldsOf, variablesOf } = require('./service_scope.js');
@@ -13,6 +13,8 @@ const { Encoded, Pairs, STATE_DEPTH_MAX, encode, float, isText, parse } =
 const TAG = { MAP: 1, SET: 2, UNDEFINED: 3, UTF16: 4, BIGINT: 5, DATE: 6, DERIVED: 7, SHARED: 8,
   REFERENCE: 9 };
 const LOCKS = ['freeze', 'seal', 'preventExtensions'];
+// In a snapshot whose fields are not the constructor's: [its fields, the constructor's fields].
+const FIELD_LISTS = '#fields';
 const WHOLE = { depth: 16, maxArrayLength: null, maxStringLength: null, customInspect: false };
 
 const tag = (number) => new Encoded(Buffer.of(0xd4, 0, number));
@@ -196,12 +198,23 @@ class StateReader {
   }
 }
 
+/** Repeats on a new instance what commands have done to the set and the order of its fields. */
+function rearrange(state, names, declared) {
+  const initial = new Map(Object.entries(state));
+  for (const name of [...declared, ...names]) delete state[name];
+  for (const name of names) {
+    if (initial.has(name) || !declared.includes(name)) state[name] = initial.get(name);
+  }
+}
+
 /** Creates, saves and restores the instances of one class. */
 class StateCodec {
   #Class;
+  #prototype;
   #weakCollections;
   #constants;
   #initial; // the bytes of each field, before any command could change a shared default
+  #declared; // the fields that the constructor creates
   #initialHidden = new WeakMap();
   #inheritedCount = Object.keys(Object.prototype).length;
 
@@ -212,11 +225,12 @@ class StateCodec {
     this.#weakCollections = variables.filter(([, x]) => types.isWeakMap(x) || types.isWeakSet(x));
     this.#constants = new Constants(variables, sample, new Class());
     this.#initial = this.#defaultsOf(sample);
+    this.#declared = Object.keys(sample);
+    this.#prototype = Object.getPrototypeOf(sample);
   }
 
-  /** Sealed, because a restore knows only the fields that the constructor creates. */
   create() {
-    const state = Object.seal(new this.#Class());
+    const state = new this.#Class();
     this.#initialHidden.set(state, this.#hidden(state));
     return state;
   }
@@ -247,6 +261,9 @@ class StateCodec {
   }
 
   #refuseHiddenChanges(state) {
+    if (Object.getPrototypeOf(state) !== this.#prototype) {
+      inField('__proto__', () => { throw refusal('another prototype', 'use a Map'); });
+    }
     if (Object.keys(Object.prototype).length > this.#inheritedCount) {
       inField('__proto__', () => {
         throw refusal('what a command has added to Object.prototype', 'use a Map');
@@ -273,6 +290,10 @@ class StateCodec {
     const [firstDeclared] = Object.keys(state);
     if (written.size === 0 && firstDeclared) written.set(firstDeclared, omitted.get(firstDeclared));
     const items = [...written].flatMap(([name, bytes]) => [name, new Encoded(bytes)]);
+    // TypeScript creates an optional field when it is first assigned.
+    if (!isForDigest && !isDeepStrictEqual(Object.keys(state), this.#declared)) {
+      items.push(FIELD_LISTS, [Object.keys(state), this.#declared]);
+    }
     // The defaults go under a repeated key, which release 0.4 skips.
     return new Pairs(omitted.size > 0 ? [items[0], encode(omitted), ...items] : items);
   }
@@ -283,13 +304,16 @@ class StateCodec {
     const { items } = fields;
     const defaults = new Map(items.length > 2 && items[0] === items[2] ? parse(items[1]) : []);
     const own = this.#defaultsOf(state);
+    const stored = new Map(fields);
+    if (stored.has(FIELD_LISTS)) rearrange(state, ...stored.get(FIELD_LISTS));
+    stored.delete(FIELD_LISTS);
     for (const [name, bytes] of defaults) {
       if (Object.hasOwn(state, name) && !own.get(name)?.equals(bytes)) {
         state[name] = new StateReader(this.#constants).value(parse(bytes, STATE_DEPTH_MAX));
       }
     }
     const reader = new StateReader(this.#constants);
-    for (const [name, value] of new Map(fields)) {
+    for (const [name, value] of stored) {
       if (defaults.has(name)) continue;
       if (!Object.hasOwn(state, name)) throw new TypeError(`this build has no field '${name}'`);
       state[name] = reader.value(value);

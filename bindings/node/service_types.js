@@ -9,7 +9,7 @@ const INTEGERS = new Map([['int', signed(64)],
   ...[8, 16, 32].map((bits) => [`int${bits}`, signed(bits)]),
   ...[8, 16, 32, 64].map((bits) => [`uint${bits}`, [0, 2 ** bits]])]);
 
-/** Thrown by a method to refuse a call, and to its caller. Nothing is rolled back. */
+/** Thrown by a method to refuse a call, and to its caller. Only tables are rolled back. */
 class Refused extends Error {
   static NO_SUCH_METHOD = 1000001;
   static WRONG_ARGUMENTS = 1000002;
@@ -32,9 +32,12 @@ function membersOf(declared) {
     ({ name: checkName(name), type: describe(type) }));
 }
 
+const isBasicScalar = (type) =>
+  INTEGERS.has(type) || ['bool', 'float', 'str', 'bytes'].includes(type);
+
 /** A declaration is a description, except that a record is an object of types. */
 function describe(type) {
-  if (INTEGERS.has(type) || ['bool', 'float', 'str', 'bytes'].includes(type)) return type;
+  if (isBasicScalar(type)) return type;
   if (isPlainObject(type)) return ['record', membersOf(type)];
   const [kind, first, second] = Array.isArray(type) ? type : [];
   if (kind === 'list' || (kind === 'optional' && first?.[0] !== kind)) {
@@ -119,6 +122,12 @@ function convertArguments(method, values, isForWire) {
     `wrong arguments: expected ${method.name}(${spellMembers(method.arguments)})`);
 }
 
+/** A negative number wraps around, as in C, and so names a session that does not exist. */
+function sessionOf(value) {
+  if (typeof value === 'bigint' || Number.isInteger(value)) return BigInt.asUintN(64, BigInt(value));
+  throw new TypeError(`a session is an integer, not ${String(value)}`);
+}
+
 /** A parsed value without a declared type: maps become objects. */
 function untyped(value) {
   if (Array.isArray(value)) return value.map(untyped);
@@ -143,4 +152,5 @@ function definitionOf(Class) {
     version: Math.max(version, ...[...methods.values()].map(({ since }) => since)) };
 }
 
-module.exports = { Refused, convert, convertArguments, definitionOf, untyped };
+module.exports = { Refused, checkName, convert, convertArguments, definitionOf, isBasicScalar,
+  sessionOf, untyped };

@@ -143,3 +143,13 @@ test('mistakes in a class are refused at the start', () => {
   refuses(class extends Base { #count = 0; run() { this.#count++; } }, /private fields/);
   refuses(class extends Base { static commands = { run: { seat: 'str' } }; }, /args, result/);
 });
+
+test('fields that commands add or delete survive, in their order', () => {
+  const bytes = Buffer.from('82a17a01a7236669656c6473' + '9291a17a91a576616c7565', 'hex');
+  assert.deepEqual(saved(Box, (box) => { box.z = 1; delete box.value; }), bytes);
+  assert.deepEqual(Object.entries(restore(Box, bytes)), [['z', 1]]);
+  const later = saved(Box, (box) => { box.z = 1; box.a = undefined; });
+  assert.deepEqual(Object.entries(restore(Box, later)), [['value', 0], ['z', 1], ['a', undefined]]);
+  const changed = saved(Box, (box) => { box.z = box.value = 1; });
+  assert.throws(() => restore(class {}, changed), /no field 'value'/);
+});

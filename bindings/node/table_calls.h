@@ -1,0 +1,606 @@
+// table_calls.h: the part of addon.c for table services and their harness.
+//
+// In a plugin and a harness, the library runs a method on the thread that called it from
+// JavaScript. In an embedded node it uses threads of its own, which cannot enter JavaScript. Each
+// of those waits while a worker thread takes its call from a pool and runs it.
+
+// An older library lacks them, and does all but table services.
+#define TABLE_FUNCTIONS(X)          \
+  X(raftcs_server_register_sm_with) \
+  X(raftcs_tables_serve)            \
+  X(raftcs_harness_open)            \
+  X(raftcs_harness_close)           \
+  X(raftcs_harness_deploy)          \
+  X(raftcs_harness_use_session)     \
+  X(raftcs_harness_end_session)     \
+  X(raftcs_harness_call)            \
+  X(raftcs_harness_advance)         \
+  X(raftcs_harness_next_push)
+
+static struct {
+#define X(name) __typeof__(&name) name;
+  TABLE_FUNCTIONS(X)
+#undef X
+} table_api;
+
+typedef struct pooled_call {
+  raftcs_txn_t* txn;
+  pthread_cond_t finished;
+  bool is_finished;
+  struct pooled_call* next;
+} pooled_call_t;
+
+// Never freed, because an abandoned call may outlive its server.
+typedef struct {
+  pthread_mutex_t mutex;
+  pthread_cond_t has_call, has_load;
+  pooled_call_t* waiting;
+  uint32_t in_flight, workers;
+  bool is_closed;
+} pool_t;
+
+typedef struct {
+  raftcs_sm_type_t type;
+  raftcs_table_service_t service;
+  uint32_t number;  // its position among the program's table services
+  pool_t* pool;     // NULL unless it is embedded
+} table_type_t;
+
+static _Thread_local struct thread_state {
+  napi_env env;
+  napi_value run;  // the JavaScript function that runs a call
+  raftcs_txn_t* txn;
+  const table_type_t* deployed;  // what a harness is being given
+} here;
+
+static raftcs_packed_t packed_of(napi_env env, napi_value value) {
+  void* data = NULL;
+  size_t length = 0;
+  bytes_of(env, value, &data, &length);
+  return (raftcs_packed_t){data, length};
+}
+
+static napi_value buffer(napi_env env, raftcs_packed_t value) {
+  napi_value made = NULL;
+  napi_create_buffer_copy(env, value.len, value.len > 0 ? value.data : "", NULL, &made);
+  return made;
+}
+
+// A BigInt if a number cannot hold it.
+static napi_value natural(napi_env env, uint64_t value) {
+  return value >> 53 == 0 ? number(env, (double)value)
+                          : outcome(env, RAFTCS_OK, NULL, (void*)(uintptr_t)value);
+}
+
+static napi_value pair(napi_env env, napi_value first, napi_value second) {
+  napi_value made = NULL;
+  napi_create_array(env, &made);
+  napi_set_element(env, made, 0, first);
+  napi_set_element(env, made, 1, second);
+  return made;
+}
+
+static void* external_of(napi_env env, napi_value value) {
+  void* found = NULL;
+  napi_get_value_external(env, value, &found);
+  return found;
+}
+
+static uint32_t uint_of(napi_env env, napi_value value) {
+  uint32_t found = 0;
+  napi_get_value_uint32(env, value, &found);
+  return found;
+}
+
+static napi_value element(napi_env env, napi_value array, uint32_t i) {
+  napi_value found = NULL;
+  napi_get_element(env, array, i, &found);
+  return found;
+}
+
+static uint32_t length_of(napi_env env, napi_value array) {
+  uint32_t length = 0;
+  napi_get_array_length(env, array, &length);
+  return length;
+}
+
+// ---- running a method
+
+static void run_here(raftcs_txn_t* txn) {
+  static const char ended[] = "its thread has exited or run out of memory";
+  const struct thread_state outer = here;  // a method may use a harness of its own
+  napi_env env = here.env;
+  napi_handle_scope scope = NULL;
+  napi_open_handle_scope(env, &scope);
+  const napi_value values[] = {number(env, ((table_type_t*)txn->context)->number),
+                               number(env, txn->method),
+                               buffer(env, txn->argument_array),
+                               natural(env, txn->index),
+                               natural(env, txn->session),
+                               number(env, (double)txn->now_ms),
+                               text(env, txn->caller)};
+  napi_value ignored = NULL;
+  here.txn = txn;
+  if (napi_call_function(env, here.run, here.run, sizeof values / sizeof values[0], values,
+                         &ignored) != napi_ok) {
+    napi_get_and_clear_last_exception(env, &ignored);
+    txn->fail(txn, ended, sizeof ended - 1);
+  }
+  here = outer;
+  napi_close_handle_scope(env, scope);
+}
+
+static raftcs_status_t run_method(raftcs_txn_t* txn) {
+  pool_t* pool = ((table_type_t*)txn->context)->pool;
+  if (pool == NULL) {
+    run_here(txn);
+    return RAFTCS_OK;
+  }
+  pooled_call_t call = {.txn = txn, .finished = PTHREAD_COND_INITIALIZER};
+  pthread_mutex_lock(&pool->mutex);
+  if (!pool->is_closed) {
+    pooled_call_t** last = &pool->waiting;
+    while (*last != NULL) last = &(*last)->next;
+    *last = &call;
+    pthread_cond_signal(&pool->has_call);
+    if (++pool->in_flight >= pool->workers) pthread_cond_signal(&pool->has_load);
+    while (!call.is_finished) pthread_cond_wait(&call.finished, &pool->mutex);
+    --pool->in_flight;
+  }
+  pthread_mutex_unlock(&pool->mutex);
+  pthread_cond_destroy(&call.finished);
+  return call.txn == NULL ? RAFTCS_OK : RAFTCS_ERR_CLOSED;
+}
+
+// ---- types
+
+// `extension` has no argument that identifies its type, so each type needs a function of its own.
+#define SLOTS_4(X, n) X(n##0) X(n##1) X(n##2) X(n##3)
+#define SLOTS_16(X, n) SLOTS_4(X, n##0) SLOTS_4(X, n##1) SLOTS_4(X, n##2) SLOTS_4(X, n##3)
+#define SLOTS_64(X, n) SLOTS_16(X, n##0) SLOTS_16(X, n##1) SLOTS_16(X, n##2) SLOTS_16(X, n##3)
+#define SLOTS(X) SLOTS_64(X, 0) SLOTS_64(X, 1) SLOTS_64(X, 2) SLOTS_64(X, 3)
+
+static const void* service_of(const table_type_t* type, const char* name) {
+  return type != NULL && strcmp(name, RAFTCS_TABLES_EXTENSION) == 0 ? &type->service : NULL;
+}
+
+#define X(n)                                                     \
+  static table_type_t* _Atomic slot_##n;                         \
+  static const void* extension_##n(void* sm, const char* name) { \
+    (void)sm;                                                    \
+    return service_of(slot_##n, name);                           \
+  }
+SLOTS(X)
+#undef X
+
+static const struct {
+  table_type_t* _Atomic* type;
+  const void* (*extension)(void* sm, const char* name);
+} slots[] = {
+#define X(n) {&slot_##n, extension_##n},
+    SLOTS(X)
+#undef X
+};
+enum { kSlots = sizeof slots / sizeof slots[0] };
+
+// A harness has no threads, so its types need no slot.
+static const void* harness_extension(void* sm, const char* name) {
+  (void)sm;
+  return service_of(here.deployed, name);
+}
+
+static void free_type(table_type_t* self) {
+  if (self == NULL) return;
+  const raftcs_table_service_t* service = &self->service;
+  for (size_t i = 0; service->tables && service->tables[i]; ++i) free((void*)service->tables[i]);
+  for (size_t i = 0; service->methods && service->methods[i].declaration; ++i)
+    free((void*)service->methods[i].declaration);
+  free((void*)service->tables);
+  free((void*)service->methods);
+  free((void*)service->doc);
+  free((void*)self->type.id);
+  free(self);
+}
+
+// From [id, timeoutMs, doc, tables, methods]. NULL: it has thrown.
+static table_type_t* new_type(napi_env env, napi_value declared) {
+  napi_value table_texts = element(env, declared, 3), method_texts = element(env, declared, 4);
+  const uint32_t table_count = length_of(env, table_texts);
+  const uint32_t method_count = length_of(env, method_texts);
+  table_type_t* self = calloc(1, sizeof *self);
+  if (self == NULL) return (void)fail(env, "out of memory"), NULL;
+  const char** tables = calloc(table_count + 1, sizeof *tables);
+  raftcs_table_method_t* methods = calloc(method_count + 1, sizeof *methods);
+  self->type = (raftcs_sm_type_t){.struct_size = sizeof self->type,
+                                  .flags = RAFTCS_SM_TABLES,
+                                  .id = copy_text(env, element(env, declared, 0)),
+                                  .apply_version_min = 1,
+                                  .apply_version_max = 1,
+                                  .extension = harness_extension};
+  self->service = (raftcs_table_service_t){.struct_size = sizeof self->service,
+                                           .timeout_ms = uint_of(env, element(env, declared, 1)),
+                                           .tables = tables,
+                                           .methods = methods,
+                                           .context = self,
+                                           .doc = copy_text(env, element(env, declared, 2))};
+  bool is_whole = tables && methods && self->type.id && self->service.doc;
+  for (uint32_t i = 0; is_whole && i < table_count; ++i)
+    is_whole = (tables[i] = copy_text(env, element(env, table_texts, i))) != NULL;
+  for (uint32_t i = 0; is_whole && i < method_count; ++i) {
+    methods[i] = (raftcs_table_method_t){copy_text(env, element(env, method_texts, i)), run_method};
+    is_whole = methods[i].declaration != NULL;
+  }
+  if (is_whole) return self;
+  free_type(self);
+  fail(env, "a declaration of the service contains a NUL character, or memory is exhausted");
+  return NULL;
+}
+
+// A type for a node, which is never freed. NULL: it has thrown.
+static table_type_t* new_served_type(napi_env env, napi_value all, uint32_t i, pool_t* pool) {
+  table_type_t* self = new_type(env, element(env, all, i));
+  if (self == NULL) return NULL;
+  self->number = i;
+  self->pool = pool;
+  for (size_t slot = 0; slot < kSlots; ++slot) {
+    table_type_t* none = NULL;
+    self->type.extension = slots[slot].extension;
+    if (atomic_compare_exchange_strong(slots[slot].type, &none, self)) return self;
+  }
+  free_type(self);
+  fail(env, "a process can serve at most 256 table services at once: close unused servers");
+  return NULL;
+}
+
+// serve(address, declarations, version, run)
+static napi_value tables_serve(napi_env env, napi_value* in) {
+  const raftcs_sm_type_t* types[kSlots];
+  const uint32_t count = length_of(env, in[1]);
+  for (uint32_t i = 0; i < count; ++i) {
+    const table_type_t* made = new_served_type(env, in[1], i, NULL);
+    if (made == NULL) return NULL;
+    types[i] = &made->type;
+  }
+  char* address = copy_text(env, in[0]);
+  char* version = copy_text(env, in[2]);
+  raftcs_error_t* error = NULL;
+  here.env = env;
+  here.run = in[3];
+  const raftcs_status_t status =
+      table_api.raftcs_tables_serve(address, types, count, version, &error);
+  free(address);
+  free(version);
+  return outcome(env, status, error, NULL);
+}
+
+// ---- embedded services
+
+static napi_value pool_create(napi_env env, napi_value* in) {
+  (void)in;
+  pool_t* pool = calloc(1, sizeof *pool);
+  if (pool == NULL) return fail(env, "out of memory");
+  pthread_condattr_t monotonic;
+  pthread_condattr_init(&monotonic);
+  pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+  pthread_mutex_init(&pool->mutex, NULL);
+  pthread_cond_init(&pool->has_call, &monotonic);
+  pthread_cond_init(&pool->has_load, &monotonic);
+  pthread_condattr_destroy(&monotonic);
+  return outcome(env, RAFTCS_OK, NULL, pool);
+}
+
+// register(server, declarations, version, pool)
+static napi_value tables_register(napi_env env, napi_value* in) {
+  raftcs_error_t* error = NULL;
+  raftcs_status_t status = RAFTCS_OK;
+  for (uint32_t i = 0; status == RAFTCS_OK && i < length_of(env, in[1]); ++i) {
+    const table_type_t* made = new_served_type(env, in[1], i, pointer_of(env, in[3]));
+    if (made == NULL) return NULL;
+    char* version = copy_text(env, in[2]);
+    status = table_api.raftcs_server_register_sm_with(pointer_of(env, in[0]), &made->type, NULL,
+                                                      version, &error);
+    free(version);
+  }
+  return outcome(env, status, error, NULL);
+}
+
+static void wait_briefly(pool_t* pool, pthread_cond_t* condition) {
+  struct timespec until;
+  clock_gettime(CLOCK_MONOTONIC, &until);
+  until.tv_nsec += kPollMs * 1000000L;
+  until.tv_sec += until.tv_nsec / 1000000000L;
+  until.tv_nsec %= 1000000000L;
+  pthread_cond_timedwait(condition, &pool->mutex, &until);
+}
+
+// Requires: the pool is locked.
+static void finish_call(pooled_call_t* call) {
+  call->is_finished = true;
+  pthread_cond_signal(&call->finished);
+}
+
+// runNext(pool, run): runs a call if one comes soon. Returns 0 once the pool is closed.
+static napi_value pool_run_next(napi_env env, napi_value* in) {
+  pool_t* pool = pointer_of(env, in[0]);
+  pthread_mutex_lock(&pool->mutex);
+  if (pool->waiting == NULL && !pool->is_closed) wait_briefly(pool, &pool->has_call);
+  pooled_call_t* call = pool->waiting;
+  if (call != NULL) {
+    pool->waiting = call->next;
+    pthread_mutex_unlock(&pool->mutex);
+    here.env = env;
+    here.run = in[1];
+    run_here(call->txn);
+    pthread_mutex_lock(&pool->mutex);
+    call->txn = NULL;  // it has run
+    finish_call(call);
+  }
+  const bool is_open = !pool->is_closed;
+  pthread_mutex_unlock(&pool->mutex);
+  return number(env, is_open);
+}
+
+// load(pool, workers): waits briefly for all workers to be busy. The calls in flight; -1: closed.
+static napi_value pool_load(napi_env env, napi_value* in) {
+  pool_t* pool = pointer_of(env, in[0]);
+  pthread_mutex_lock(&pool->mutex);
+  pool->workers = uint_of(env, in[1]);
+  if (pool->in_flight < pool->workers && !pool->is_closed) wait_briefly(pool, &pool->has_load);
+  const double load = pool->is_closed ? -1.0 : pool->in_flight;
+  pthread_mutex_unlock(&pool->mutex);
+  return number(env, load);
+}
+
+// closePool(pool). Requires: its server is destroyed.
+static napi_value pool_close(napi_env env, napi_value* in) {
+  pool_t* pool = pointer_of(env, in[0]);
+  pthread_mutex_lock(&pool->mutex);
+  pool->is_closed = true;
+  for (; pool->waiting != NULL; pool->waiting = pool->waiting->next) finish_call(pool->waiting);
+  pthread_cond_broadcast(&pool->has_call);
+  pthread_cond_broadcast(&pool->has_load);
+  pthread_mutex_unlock(&pool->mutex);
+  for (size_t slot = 0; slot < kSlots; ++slot) {
+    const table_type_t* type = *slots[slot].type;
+    if (type != NULL && type->pool == pool) *slots[slot].type = NULL;
+  }
+  return NULL;
+}
+
+// ---- the transaction of the method that runs on this thread
+
+// The value for OK; undefined for a missing row or a full push window. The library keeps the reason
+// of any other status, so the exception only has to end the method.
+static napi_value if_ok(napi_env env, raftcs_status_t status, napi_value value) {
+  if (status == RAFTCS_OK) return value != NULL ? value : number(env, 1);
+  if (status != RAFTCS_ERR_NOT_FOUND && status != RAFTCS_ERR_BUSY)
+    napi_throw_error(env, api.raftcs_status_name(status), "the call has failed");
+  return NULL;
+}
+
+// get(table, key, wantsRow)
+static napi_value txn_get(napi_env env, napi_value* in) {
+  const raftcs_packed_t key = packed_of(env, in[1]);
+  raftcs_packed_t row = {0};
+  const raftcs_status_t status = here.txn->get(here.txn, uint_of(env, in[0]), key.data, key.len,
+                                               uint_of(env, in[2]) ? &row : NULL);
+  return if_ok(env, status, row.data != NULL ? buffer(env, row) : NULL);
+}
+
+// put(table, key, row)
+static napi_value txn_put(napi_env env, napi_value* in) {
+  const raftcs_packed_t key = packed_of(env, in[1]), row = packed_of(env, in[2]);
+  return if_ok(
+      env, here.txn->put(here.txn, uint_of(env, in[0]), key.data, key.len, row.data, row.len), NULL);
+}
+
+// erase(table, key)
+static napi_value txn_erase(napi_env env, napi_value* in) {
+  const raftcs_packed_t key = packed_of(env, in[1]);
+  return if_ok(env, here.txn->erase(here.txn, uint_of(env, in[0]), key.data, key.len), NULL);
+}
+
+// count(table)
+static napi_value txn_count(napi_env env, napi_value* in) {
+  uint64_t count = 0;
+  const raftcs_status_t status = here.txn->count(here.txn, uint_of(env, in[0]), &count);
+  return if_ok(env, status, natural(env, count));
+}
+
+// scan(table, wantsRow, start, stop, prefix, reverse, after): [key, row]
+static napi_value txn_scan(napi_env env, napi_value* in) {
+  const raftcs_range_t range = {sizeof range, uint_of(env, in[5]), packed_of(env, in[2]),
+                                packed_of(env, in[3]), packed_of(env, in[4])};
+  const raftcs_packed_t after = packed_of(env, in[6]);
+  raftcs_packed_t key = {0}, row = {0};
+  const raftcs_status_t status = here.txn->scan(here.txn, uint_of(env, in[0]), &range, after.data,
+                                                after.len, &key, uint_of(env, in[1]) ? &row : NULL);
+  return if_ok(env, status, pair(env, buffer(env, key), buffer(env, row)));
+}
+
+// setTimer(name, clock, ms)
+static napi_value txn_set_timer(napi_env env, napi_value* in) {
+  const raftcs_packed_t name = packed_of(env, in[0]);
+  const int32_t clock = (int32_t)uint_of(env, in[1]);
+  const int64_t ms = (int64_t)double_of(env, in[2]);
+  return if_ok(env, here.txn->set_timer(here.txn, name.data, name.len, clock, ms), NULL);
+}
+
+static napi_value txn_cancel_timer(napi_env env, napi_value* in) {
+  const raftcs_packed_t name = packed_of(env, in[0]);
+  return if_ok(env, here.txn->cancel_timer(here.txn, name.data, name.len), NULL);
+}
+
+// push(session, data)
+static napi_value txn_push(napi_env env, napi_value* in) {
+  const raftcs_packed_t data = packed_of(env, in[1]);
+  const uint64_t session = (uintptr_t)pointer_of(env, in[0]);
+  return if_ok(env, here.txn->push(here.txn, session, data.data, data.len), NULL);
+}
+
+static napi_value txn_reply(napi_env env, napi_value* in) {
+  const raftcs_packed_t value = packed_of(env, in[0]);
+  return number(env, here.txn->reply(here.txn, value.data, value.len));
+}
+
+// refuse(code, message)
+static napi_value txn_refuse(napi_env env, napi_value* in) {
+  const raftcs_packed_t message = packed_of(env, in[1]);
+  const int32_t code = (int32_t)uint_of(env, in[0]);
+  return number(env, here.txn->refuse(here.txn, code, message.data, message.len));
+}
+
+static napi_value txn_fail(napi_env env, napi_value* in) {
+  const raftcs_packed_t reason = packed_of(env, in[0]);
+  return number(env, here.txn->fail(here.txn, reason.data, reason.len));
+}
+
+// ---- harnesses: the first two arguments are the harness and the function that runs its calls
+
+typedef struct {
+  raftcs_harness_t* handle;
+  table_type_t* type;
+} harness_t;
+
+static void close_harness(harness_t* self) {
+  table_api.raftcs_harness_close(self->handle);
+  free_type(self->type);
+  *self = (harness_t){0};
+}
+
+static void finalize_harness(napi_env env, void* self, void* hint) {
+  (void)env, (void)hint;
+  close_harness(self);
+  free(self);
+}
+
+static napi_value harness_create(napi_env env, napi_value* in) {
+  (void)in;
+  harness_t* self = calloc(1, sizeof *self);
+  napi_value made = NULL;
+  if (self != NULL && napi_create_external(env, self, finalize_harness, NULL, &made) == napi_ok)
+    return made;
+  free(self);
+  return fail(env, "out of memory");
+}
+
+static raftcs_harness_t* enter_harness(napi_env env, napi_value* in) {
+  harness_t* self = external_of(env, in[0]);
+  here.env = env;
+  here.run = in[1];
+  here.deployed = self->type;
+  return self->handle;
+}
+
+// deploy(harness, run, declarations): the first deployment opens it.
+static napi_value harness_deploy(napi_env env, napi_value* in) {
+  harness_t* self = external_of(env, in[0]);
+  table_type_t* made = new_type(env, in[2]);
+  if (made == NULL) return NULL;
+  here.deployed = made;
+  raftcs_error_t* error = NULL;
+  const raftcs_status_t status =
+      self->handle == NULL ? table_api.raftcs_harness_open(&made->type, &self->handle, &error)
+                           : table_api.raftcs_harness_deploy(self->handle, &made->type, &error);
+  free_type(status == RAFTCS_OK ? self->type : made);
+  if (status == RAFTCS_OK) self->type = made;
+  return outcome(env, status, error, NULL);
+}
+
+// useSession(harness, run, session, caller)
+static napi_value harness_use_session(napi_env env, napi_value* in) {
+  char* caller = copy_text(env, in[3]);
+  raftcs_error_t* error = NULL;
+  const raftcs_status_t status =
+      caller == NULL
+          ? RAFTCS_ERR_INVALID_ARGUMENT
+          : table_api.raftcs_harness_use_session(enter_harness(env, in),
+                                                 (uintptr_t)pointer_of(env, in[2]), caller, &error);
+  free(caller);
+  return outcome(env, status, error, NULL);
+}
+
+static napi_value harness_end_session(napi_env env, napi_value* in) {
+  raftcs_error_t* error = NULL;
+  const raftcs_status_t status = table_api.raftcs_harness_end_session(
+      enter_harness(env, in), (uintptr_t)pointer_of(env, in[2]), &error);
+  return outcome(env, status, error, NULL);
+}
+
+// call(harness, run, isQuery, payload): {appCode, data}
+static napi_value harness_call(napi_env env, napi_value* in) {
+  const raftcs_packed_t call = packed_of(env, in[3]);
+  raftcs_packed_t reply = {0};
+  int32_t code = 0;
+  raftcs_error_t* error = NULL;
+  const raftcs_status_t status =
+      table_api.raftcs_harness_call(enter_harness(env, in), uint_of(env, in[2]), call.data, call.len,
+                                    &code, &reply.data, &reply.len, &error);
+  if (status != RAFTCS_OK) return outcome(env, status, error, NULL);
+  return message_of(env, &(field_t){"appCode", code}, 1, reply.data, reply.len, NULL);
+}
+
+static napi_value harness_advance(napi_env env, napi_value* in) {
+  int64_t ms = -1;
+  napi_get_value_int64(env, in[2], &ms);
+  raftcs_error_t* error = NULL;
+  const raftcs_status_t status =
+      table_api.raftcs_harness_advance(enter_harness(env, in), ms, &error);
+  return outcome(env, status, error, NULL);
+}
+
+// nextPush(harness, run): {session, data}, or undefined.
+static napi_value harness_next_push(napi_env env, napi_value* in) {
+  uint64_t session = 0;
+  raftcs_packed_t data = {0};
+  if (table_api.raftcs_harness_next_push(enter_harness(env, in), &session, &data.data, &data.len))
+    return NULL;
+  napi_value made = message_of(env, NULL, 0, data.data, data.len, NULL);
+  napi_set_named_property(env, made, "session", natural(env, session));
+  return made;
+}
+
+static napi_value harness_close(napi_env env, napi_value* in) {
+  close_harness(external_of(env, in[0]));
+  return NULL;
+}
+
+// ---- exports
+
+static server_call_t table_call_table[] = {
+    {"serve", tables_serve},         {"newPool", pool_create},
+    {"register", tables_register},   {"runNext", pool_run_next},
+    {"load", pool_load},             {"closePool", pool_close},
+    {"newHarness", harness_create},  {"deploy", harness_deploy},
+    {"call", harness_call},          {"useSession", harness_use_session},
+    {"advance", harness_advance},    {"endSession", harness_end_session},
+    {"nextPush", harness_next_push}, {"closeHarness", harness_close},
+    {NULL, NULL},
+};
+
+static server_call_t txn_call_table[] = {
+    {"get", txn_get},       {"put", txn_put},     {"erase", txn_erase},
+    {"count", txn_count},   {"scan", txn_scan},   {"setTimer", txn_set_timer},
+    {"push", txn_push},     {"reply", txn_reply}, {"cancelTimer", txn_cancel_timer},
+    {"refuse", txn_refuse}, {"fail", txn_fail},   {NULL, NULL},
+};
+
+static bool has_tables;
+
+static void load_tables(void* library) {
+  bool has_all = true;
+#define X(name) has_all &= (*(void**)& table_api.name = dlsym(library, #name)) != NULL;
+  TABLE_FUNCTIONS(X)
+#undef X
+  has_tables = has_all;
+}
+
+static napi_value run_table_call(napi_env env, napi_callback_info info) {
+  if (!has_tables) return fail(env, "this libraftcs has no table services: install a newer one");
+  return run_server_call(env, info);
+}
+
+static napi_value run_txn_call(napi_env env, napi_callback_info info) {
+  if (here.txn == NULL) return fail(env, "no method of a table service is running on this thread");
+  return run_server_call(env, info);
+}

@@ -1,0 +1,81 @@
+// table_harness.js: runs a table service in a unit test, without a cluster.
+'use strict';
+
+const { tables: native } = require('./library.js');
+const { RaftcsError } = require('./errors.js');
+const { decodeReply, encodeCall, readPush } = require('./service_proxy.js');
+const { sessionOf } = require('./service_types.js');
+const { Runner, serviceOf } = require('./table_service.js');
+
+class Harness {
+  #handle = native.newHarness();
+  #runner;
+  #isBusy = false;
+  service; // the methods, which return at once
+
+  constructor(Class) {
+    this.deploy(Class);
+  }
+
+  #use(action, ...args) {
+    if (!this.#handle) throw new Error('the harness is closed');
+    if (this.#isBusy) throw new Error('a method cannot use the harness that runs it');
+    const runner = this.#runner;
+    let cause;
+    this.#isBusy = true;
+    try {
+      const result = action(this.#handle, (_, ...call) => { cause = runner.run(...call); }, ...args);
+      if (Array.isArray(result)) throw new RaftcsError(...result, undefined, { cause });
+      return result;
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
+  /** Replaces the code, and keeps the tables and timers. */
+  deploy(Class) {
+    const definition = serviceOf(Class);
+    if (!definition.declarations) {
+      throw new TypeError('a harness runs only table services; test others in a TestCluster');
+    }
+    const runner = new Runner(definition);
+    this.#use(native.deploy, definition.declarations);
+    this.#runner = runner;
+    this.service = Object.fromEntries([...definition.methods].map(([name, method]) => [name,
+      (...args) => decodeReply(method, this.#use(native.call, Number(method.kind === 'query'),
+        encodeCall(method, args, true)))]));
+    return this;
+  }
+
+  /** Sets the session and the caller of the calls that follow. */
+  useSession(session, caller = '') {
+    this.#use(native.useSession, sessionOf(session), caller);
+  }
+
+  endSession(session) {
+    this.#use(native.endSession, sessionOf(session));
+  }
+
+  /** Moves the clock, and runs the timers that become due. */
+  advance(ms) {
+    if (!Number.isSafeInteger(ms)) throw new TypeError('advance() takes whole milliseconds');
+    this.#use(native.advance, ms);
+  }
+
+  /** Takes the pushes that were committed since the last call of this method. */
+  pushes() {
+    const all = [];
+    for (let push; (push = this.#use(native.nextPush));) {
+      const [name, ...values] = readPush(push);
+      all.push({ session: push.session, name, values });
+    }
+    return all;
+  }
+
+  close() {
+    if (this.#handle) this.#use(native.closeHarness);
+    this.#handle = undefined;
+  }
+}
+
+module.exports = { Harness };

@@ -1,0 +1,64 @@
+// table_json.js: JSON values whose numbers survive, which JSON.parse() would round.
+'use strict';
+
+const { inspect } = require('node:util');
+const { isPlainObject } = require('./service_wire.js');
+
+const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+const numerals = new WeakMap(); // Number object -> the digits that it stands for
+const originals = new WeakMap(); // object or array -> the text that it was parsed from
+
+/** The significant digits and the exponent: equal for numerals of equal magnitude. */
+function magnitudeOf(numeral) {
+  const [, whole = '', fraction = '', exponent = 0] =
+    /(\d+)\.?(\d*)(?:e(.+))?/i.exec(numeral) ?? [];
+  const digits = (whole + fraction).replace(/^0+/, '');
+  let end = digits.length;
+  while (digits[end - 1] === '0') end--;
+  return digits && `${digits.slice(0, end)}e${Number(exponent) + digits.length - fraction.length}`;
+}
+
+function numberOf(numeral) {
+  const number = Number(numeral);
+  if (/^-?\d+$/.test(numeral)) return Number.isSafeInteger(number) ? number : BigInt(numeral);
+  if (magnitudeOf(numeral) === magnitudeOf(String(number))) return number;
+  const boxed = Object(number);
+  numerals.set(boxed, numeral);
+  return boxed;
+}
+
+function parseNumbers(text) {
+  const numbers = [];
+  const indexed = text.replace(TOKEN,
+    (token) => (token[0] === '"' ? token : numbers.push(numberOf(token)) - 1));
+  return JSON.parse(indexed, (_, value) => (typeof value === 'number' ? numbers[value] : value));
+}
+
+function parseJson(text) {
+  const value = parseNumbers(text);
+  if (typeof value === 'object' && value !== null) originals.set(value, text);
+  return value;
+}
+
+function textOf(value) {
+  if (typeof value === 'bigint') return String(value);
+  if (Object.is(value, -0)) return '-0';
+  if (value === null || Number.isFinite(value) || ['string', 'boolean'].includes(typeof value)) {
+    return JSON.stringify(value);
+  }
+  if (numerals.has(value)) return numerals.get(value);
+  if (Array.isArray(value)) return `[${Array.from(value, textOf).join()}]`;
+  if (!isPlainObject(value) && (value === undefined || Object.getPrototypeOf(value) !== null)) {
+    throw new TypeError(`${inspect(value, { depth: 0 })} is not a JSON value`);
+  }
+  return `{${Object.entries(value).filter(([, item]) => item !== undefined)
+    .map(([key, item]) => `${JSON.stringify(key)}:${textOf(item)}`).join()}}`;
+}
+
+/** An unchanged value keeps its text, with the order of its keys and numerals such as 1.0. */
+function stringifyJson(value) {
+  const [text, original] = [textOf(value), originals.get(value)];
+  return original && original !== text && textOf(parseNumbers(original)) === text ? original : text;
+}
+
+module.exports = { parseJson, stringifyJson };

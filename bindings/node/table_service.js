@@ -1,0 +1,150 @@
+// table_service.js: declares a class with tables to the library, and runs the calls that it makes.
+'use strict';
+
+const path = require('node:path');
+const { inspect, types: { isAsyncFunction, isNativeError } } = require('node:util');
+const { txn } = require('./library.js');
+const { Refused, checkName, definitionOf } = require('./service_types.js');
+const { STATE_DEPTH_MAX, encode, parse } = require('./service_wire.js');
+const { Call, Table, TableContext } = require('./table.js');
+const { describe, describeFields, read, spell, spellDoc, spellFields, within, write } =
+  require('./table_values.js');
+
+const HOOKS = { onTimer: 'timer', onSessionStart: 'session_start', onSessionEnd: 'session_end' };
+const REFUSAL_CODE_MAX = 999999;
+const NOT_SYNCHRONOUS = 'a method is a transaction, so it must be a synchronous function';
+
+const declared = new WeakMap(); // what command() and query() return -> its declaration
+const definitions = new WeakMap(); // by class
+
+function declare(kind, { args = {}, result, doc = '', ...unknown }, body) {
+  if (Object.keys(unknown).length > 0 || typeof body !== 'function') {
+    throw new TypeError(`write ${kind}({ args, result, doc }, (ctx, args) => { ... })`);
+  }
+  if (isAsyncFunction(body)) throw new TypeError(NOT_SYNCHRONOUS);
+  function method(...given) {
+    return body.apply(this, given);
+  }
+  declared.set(method, { kind, arguments: describeFields(args), doc, applies_defaults: true,
+    result: result === undefined ? 'nil' : within('result', () => describe(result)) });
+  return method;
+}
+
+const command = (declaration, body) => declare('command', declaration, body);
+const query = (declaration, body) => declare('query', declaration, body);
+
+const tablesOf = (instance) => Object.entries(instance).filter(([, x]) => x instanceof Table);
+const methodsOf = (instance) => Object.entries(instance).filter(([, x]) => declared.has(x))
+  .map(([name, method]) => ({ name: checkName(name), ...declared.get(method) }));
+
+function hooksOf(instance) {
+  return Object.keys(HOOKS).filter((name) => instance[name] !== undefined).map((name) => {
+    if (typeof instance[name] === 'function' && !isAsyncFunction(instance[name])) return name;
+    throw new TypeError(`${name}: ${NOT_SYNCHRONOUS}`);
+  });
+}
+
+/** Whether the object belongs to a table service. */
+const usesTables = (instance) => tablesOf(instance).length + methodsOf(instance).length > 0;
+
+function tableDefinitionOf(Class, instance) {
+  const { id, timeoutMs = 0, doc = '', ...unknown } = Class.service;
+  if (Object.keys(unknown).length > 0 || timeoutMs !== timeoutMs >>> 0) {
+    throw new TypeError(`${id}: a table service takes static service = { id, timeoutMs, doc }, ` +
+      'with a whole number of milliseconds');
+  }
+  const methods = methodsOf(instance);
+  const methodTexts = methods.map((each) => `${each.kind} ${each.name}(${
+    spellFields(each.arguments)}) -> ${spell(each.result)}${spellDoc(each.doc)}`);
+  return { methods: new Map(methods.map((method) => [method.name, method])),
+    declarations: [id, timeoutMs, String(doc),
+      tablesOf(instance).map(([name, table]) => Table.declaration(table, checkName(name))),
+      [...methodTexts, ...hooksOf(instance).map((name) => HOOKS[name])]] };
+}
+
+/** The definition of either kind of service. Only a table service has `declarations`. */
+function serviceOf(Class) {
+  const plain = definitionOf(Class);
+  if (plain.methods.size > 0) return plain;
+  if (!definitions.has(Class)) {
+    const instance = new Class();
+    definitions.set(Class,
+      usesTables(instance) ? { ...plain, ...tableDefinitionOf(Class, instance) } : plain);
+  }
+  return definitions.get(Class);
+}
+
+function refuseAssignment(name) {
+  throw new TypeError(`cannot assign to '${String(name)}': a table service keeps its state in its ` +
+    'tables. Anything else would be lost at the next deployment or failover');
+}
+
+function lock(instance) {
+  for (const [name, value] of Object.entries(instance)) {
+    Object.defineProperty(instance, name, { get: () => value, set: () => refuseAssignment(name) });
+  }
+  const above = Object.create(Object.getPrototypeOf(instance));
+  Object.setPrototypeOf(instance, new Proxy(above, { set: (_, name) => refuseAssignment(name) }));
+  return Object.freeze(instance);
+}
+
+/** Names the innermost line of the user's own code, not one of a package that it called. */
+function reasonOf(error) {
+  if (!isNativeError(error)) return `it threw ${inspect(error)}`;
+  const frames = [...String(error.stack).matchAll(/^ +at (?:.*?\()?(?:file:\/\/)?(\/.+:\d+):\d+/gm)]
+    .map(([, place]) => place).filter((place) => path.dirname(place) !== __dirname);
+  const place = frames.find((each) => !each.includes('/node_modules/')) ?? frames[0];
+  return place ? `${error} (${path.basename(place)})` : String(error);
+}
+
+/** One instance of a table service. */
+class Runner {
+  #instance;
+  #places;
+  #methods; // in the order of the declarations
+
+  constructor({ Class, methods }) {
+    this.#instance = lock(new Class());
+    this.#places = new Map(tablesOf(this.#instance)
+      .map(([name, table], number) => [table, { name, number }]));
+    this.#methods = [...methods.values(), ...hooksOf(this.#instance).map((name) => ({ name }))];
+  }
+
+  #invoke({ name, kind, arguments: members, result: type }, raw, circumstances) {
+    const values = parse(raw, STATE_DEPTH_MAX);
+    const args = members ? [Object.fromEntries(members.map((member, i) =>
+      [member.name, read(member.type, values[i])]))] : values;
+    const call = new Call(this.#places, kind === 'query');
+    const ctx = new TableContext(call, ...circumstances);
+    const result = call.run(() => this.#instance[name](ctx, ...args));
+    if (result instanceof Promise) {
+      result.catch(() => {}); // it fails when it next uses a table
+      throw new TypeError(NOT_SYNCHRONOUS);
+    }
+    if (type) txn.reply(encode(within('its result', () => write(type, result))));
+  }
+
+  /** Takes the arguments of run_here() in table_calls.h. Returns what the method threw. */
+  run(number, raw, ...circumstances) {
+    try {
+      this.#invoke(this.#methods[number], raw, circumstances);
+      return undefined;
+    } catch (error) {
+      if (error instanceof Refused) {
+        const isValid = Number.isInteger(error.code) && Math.abs(error.code) <= REFUSAL_CODE_MAX;
+        txn.refuse(isValid ? error.code : 0, Buffer.from(String(error.message)));
+      } else {
+        txn.fail(Buffer.from(reasonOf(error)));
+      }
+      return error;
+    }
+  }
+}
+
+/** The function that the addon calls for these table services. */
+function runnerOf(services) {
+  const runners = services.map((definition) => new Runner(definition));
+  return (number, ...call) => runners[number].run(...call);
+}
+
+module.exports = { Runner, command, query, runnerOf, serviceOf, usesTables };

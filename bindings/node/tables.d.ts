@@ -1,0 +1,196 @@
+// Types of table services. Those of rows, arguments and results follow from their declarations.
+
+export type Json = null | boolean | number | bigint | string | Json[] | { [key: string]: Json };
+
+/** What each scalar type is in a program. */
+export interface Scalars {
+  bool: boolean;
+  str: string;
+  bytes: Buffer;
+  float: number;
+  float32: number;
+  /** Beyond 2^53 - 1, an `int` or `uint64` arrives as a bigint. Declare `bigint` for those. */
+  int: number;
+  int8: number;
+  int16: number;
+  int32: number;
+  uint8: number;
+  uint16: number;
+  uint32: number;
+  uint64: number;
+  bigint: bigint;
+  biguint: bigint;
+  timestamp: Date;
+  /** Such as "2026-01-31". */
+  date: string;
+  /** In nanoseconds. */
+  duration: bigint;
+  uuid: string;
+  decimal: string;
+  json: Json;
+}
+
+declare const declaration: unique symbol;
+
+export interface Field<T = unknown, HasDefault = boolean> {
+  readonly [declaration]: { type: T; hasDefault: HasDefault };
+}
+
+/** The fields of a record, or the arguments of a method. */
+export interface Fields {
+  readonly [name: string]: Type | Field;
+}
+
+// The two literals make tsc keep the values of an enumeration as literal types.
+type Choice = '' | 0 | (string & {}) | (number & {});
+type KeyElement = Exclude<keyof Scalars, 'bool' | 'float' | 'float32' | 'json'> |
+  readonly ['enum', readonly Choice[]] | readonly ['bytes', number];
+
+export type KeyType = KeyElement | readonly ['tuple', KeyElement, ...KeyElement[]];
+export type Type = keyof Scalars | KeyElement | Fields | readonly ['list' | 'optional', Type] |
+  readonly ['set', KeyType] | readonly ['map', KeyElement, Type] |
+  readonly ['tuple', Type, ...Type[]];
+
+/** What a program gets for a declared type: `type Account = Value<typeof Account>`. */
+export type Value<T> = [Type] extends [T] ? unknown
+  : T extends keyof Scalars ? Scalars[T]
+  : T extends undefined ? null
+  : T extends Field<infer U> ? Value<U>
+  : T extends readonly ['optional', infer U] ? Value<U> | null
+  : T extends readonly ['list', infer U] ? Value<U>[]
+  : T extends readonly ['set', infer U] ? Set<Value<U>>
+  : T extends readonly ['map', infer K, infer U] ? Map<Value<K>, Value<U>>
+  : T extends readonly ['enum', readonly (infer U)[]] ? U
+  : T extends readonly ['bytes', number] ? Buffer
+  : T extends readonly ['tuple', ...infer U] ? { [I in keyof U]: Value<U[I]> }
+  : { -readonly [K in keyof T]: Value<T[K]> };
+
+type Omissible<T> = { [K in keyof T]: T[K] extends Field<unknown, true> |
+  Field<readonly ['optional', unknown]> | readonly ['optional', unknown] ? K : never }[keyof T];
+
+/** What a program may give: it can omit the fields that are optional or have a default. */
+export type Input<T> = [Type] extends [T] ? unknown
+  : T extends 'bytes' | readonly ['bytes', number] ? Uint8Array
+  : T extends keyof Scalars | readonly ['enum', unknown] ? Value<T>
+  : T extends undefined ? void | undefined
+  : T extends Field<infer U> ? Input<U>
+  : T extends readonly ['optional', infer U] ? Input<U> | null | undefined
+  : T extends readonly ['list', infer U] ? readonly Input<U>[]
+  : T extends readonly ['set', infer U] ? ReadonlySet<Input<U>>
+  : T extends readonly ['map', infer K, infer U] ? ReadonlyMap<Input<K>, Input<U>>
+  : T extends readonly ['tuple', ...infer U] ? Readonly<{ [I in keyof U]: Input<U[I]> }>
+  : { [K in Exclude<keyof T, Omissible<T>>]: Input<T[K]> } & { [K in Omissible<T>]?: Input<T[K]> };
+
+// Keeps tsc from inferring a declaration from the values that it has to check.
+type Given<T> = [T][T extends unknown ? 0 : never];
+
+export interface FieldOptions {
+  /** Former names, under which rows may have stored the field. */
+  was?: string | readonly string[];
+  doc?: string;
+}
+
+/** A field or an argument with a default, former names or a doc comment. */
+export function field<T extends Type>(type: T, options: FieldOptions & { default: Input<Given<T>> }):
+  Field<T, true>;
+export function field<T extends Type>(type: T, options: FieldOptions): Field<T, false>;
+
+/** A key; for a tuple key also its first element, or its leading elements. */
+export type Bound<K> = K extends readonly ['tuple', infer First, ...unknown[]]
+  ? Input<First> | Partial<Input<K>> : Input<K>;
+
+export interface Range<K> {
+  /** The lowest key, inclusive. */
+  start?: Bound<K>;
+  /** The highest key, exclusive. */
+  stop?: Bound<K>;
+  /** The beginning of a string key, or leading elements of a tuple key. */
+  prefix?: Bound<K>;
+  reverse?: boolean;
+}
+
+/** An ordered Map whose rows the cluster stores. In a command, changing a row changes the table. */
+export interface Table<K, R> extends Iterable<[Value<K>, Value<R>]> {
+  readonly size: number;
+  has(key: Input<K>): boolean;
+  get(key: Input<K>): Value<R> | undefined;
+  /** Like get(), but a missing row fails the call. */
+  at(key: Input<K>): Value<R>;
+  set(key: Input<K>, row: Input<R>): void;
+  delete(key: Input<K>): boolean;
+  clear(): void;
+  /** Scans are lazy, and a command may write during one. */
+  keys(range?: Range<K>): IterableIterator<Value<K>>;
+  values(range?: Range<K>): IterableIterator<Value<R>>;
+  entries(range?: Range<K>): IterableIterator<[Value<K>, Value<R>]>;
+}
+
+/** Declares a table, as a public field of a service. */
+export function table<K extends KeyType, R extends Type>(key: K, row: R): Table<K, R>;
+
+export interface QueryContext {
+  /** The name of the caller's key; empty without keys, and in a timer. */
+  readonly caller: string;
+  readonly session: number;
+  /** Rises with each transaction, also across restores; 0 in a query. */
+  readonly index: number;
+  /** Cluster time, not the time of day. */
+  readonly nowMs: number;
+}
+
+/** Valid during one command or hook. */
+export interface TableContext extends QueryContext {
+  /** Sets or replaces a timer, which calls onTimer once. */
+  after(delayMs: number | bigint, name: string): void;
+  /** The same for a time of day, by the leader's clock. A number is as from Date.now(). */
+  at(when: Date | number, name: string): void;
+  cancel(name: string): void;
+  /** False if the session has too many unacknowledged pushes. */
+  push(session: number, name: string, ...values: unknown[]): boolean;
+}
+
+export interface Method<A = unknown, R = unknown> {
+  readonly [declaration]: { args: A; result: R };
+}
+export type MethodNames<S> = { [K in keyof S]-?: S[K] extends Method ? K : never }[keyof S];
+
+type Body<C, A, R> = (ctx: C, args: Value<A>) => Input<R>;
+
+/** Declares a command, as a public field of a service. */
+export function command<A extends Fields = {}, R extends Type | undefined = undefined>(
+  declared: { args?: A; result?: R; doc?: string }, body: Body<TableContext, Given<A>, Given<R>>):
+  Method<A, R> & Body<TableContext, A, R>;
+/** Declares a query, as a public field of a service. */
+export function query<A extends Fields = {}, R extends Type | undefined = undefined>(
+  declared: { args?: A; result?: R; doc?: string }, body: Body<QueryContext, Given<A>, Given<R>>):
+  Method<A, R> & Body<QueryContext, A, R>;
+
+/** A method as a client calls it. */
+export type TableCall<A, Result> =
+  {} extends Input<A> ? (args?: Input<A>) => Result : (args: Input<A>) => Result;
+
+export interface TableServiceClass<S> {
+  new (): S;
+  service: { id: string; timeoutMs?: number; doc?: string };
+}
+
+/** Runs a table service on this thread, without a cluster. A failed call throws a RaftcsError. */
+export class Harness<S> {
+  constructor(type: TableServiceClass<S>);
+  /** The commands and queries. They return their results at once. */
+  readonly service: {
+    [K in MethodNames<S>]: S[K] extends Method<infer A, infer R> ? TableCall<A, Value<R>> : never;
+  };
+  /** Replaces the code, and keeps the tables and timers. Returns this harness. */
+  deploy<Next>(type: TableServiceClass<Next>): Harness<Next>;
+  /** Sets the session and the caller of the calls that follow. At first they are 1 and "". */
+  useSession(session: number, caller?: string): void;
+  endSession(session: number): void;
+  /** Moves the clock, and runs the timers that become due. */
+  advance(ms: number): void;
+  /** Takes the pushes that were committed since the last call of this method. */
+  pushes(): { session: number; name: string; values: unknown[] }[];
+  close(): void;
+}
+
+export {};

@@ -1,0 +1,182 @@
+// embedded.test.js: both kinds of service in an embedded node, and the clients that call them.
+'use strict';
+
+const assert = require('node:assert/strict');
+const { spawnSync } = require('node:child_process');
+const fs = require('node:fs');
+const os = require('node:os');
+const path = require('node:path');
+const { test } = require('node:test');
+const { Client, Server, command, field, query, table } = require('raftcs');
+
+const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'raftcs-node-'));
+process.on('exit', () => fs.rmSync(folder, { recursive: true }));
+fs.mkdirSync(path.join(folder, 'node_modules'));
+fs.symlinkSync(path.resolve(__dirname, '../../..'), path.join(folder, 'node_modules/raftcs'));
+
+function write(name, text) {
+  fs.writeFileSync(path.join(folder, name), text);
+  return path.join(folder, name);
+}
+
+const settingsOf = (name) => ({ 'server.id': 1, 'server.data': path.join(folder, name),
+  'server.client_listen': '127.0.0.1:0', 'server.peer_listen': '127.0.0.1:0',
+  'client.request.timeout_ms': 60000 });
+
+async function withNode(name, files, use, settings = {}) {
+  const node = await Server.start({ ...settingsOf(name), ...settings }, files);
+  try {
+    await use(node.client(), node);
+  } finally {
+    await node.close();
+  }
+}
+
+/** A deterministic service as tsc writes it: `last?: string` leaves no trace in the class. */
+const COMPILED = `class Notes {
+  static service = { id: 'org.test.notes' };
+  static commands = { note: { args: { text: 'str' } }, notify: { args: { to: 'int' } } };
+  static queries = { read: { result: ['optional', 'str'] } };
+  note(ctx, text) { this.last = text; }
+  notify(ctx, to) { ctx.push(to, 'hello'); }
+  read() { return this.last; }
+}`;
+
+test('export default, as tsc compiles it', async () => {
+  const file = write('default.js', `Object.defineProperty(exports, '__esModule', { value: true });
+    exports.default = ${COMPILED}`);
+  await withNode('default', [file], async (client) => {
+    assert.equal(await client.service('notes').read(), null);
+  });
+  await assert.rejects(Server.start({}, [write('none.js', '')]), /must export a service class/);
+});
+
+test('an optional field of a deterministic service', async () => {
+  const files = [write('optional.js', `module.exports = ${COMPILED}`)];
+  await withNode('optional', files, async (client, node) => {
+    await client.service('notes', { timeout: 20000 }).note('first');
+    await node.admin('snapshot');
+  });
+  await withNode('optional', files, async (client) => {
+    assert.equal(await client.service('notes').read(), 'first');
+  });
+});
+
+test('a push to a negative session', async () => {
+  await withNode('negative', [write('negative.js', `module.exports = ${COMPILED}`)],
+    (client) => client.service('notes', { timeout: 20000 }).notify(-1));
+});
+
+test('a running node keeps the code that it started with', async () => {
+  const body = `class { static service = { id: 'org.test.word' };
+    static queries = { word: { result: 'str' } }; word() { return word; } }`;
+  for (const [name, source] of [
+    ['word.js', `const { word } = require('./part.js'); module.exports = ${body}`],
+    ['word.mjs', `import { word } from './part.js'; export default ${body}`]]) {
+    const [file, data] = [write(name, source), write('data.json', '"old"')];
+    write('part.js', "exports.word = require('./data.json');");
+    await withNode(`${name}.data`, [file], async (client, node) => {
+      assert.equal(await client.service('word').word(), 'old');
+      write(name, source.replace('return word', 'return "new"'));
+      write('part.js', 'half written (');
+      fs.rmSync(data);
+      await node.admin('service_create', { name: 'later', type: 'org.test.word' });
+      assert.equal(await client.service('later', { timeout: 20000 }).word(), 'old');
+    });
+  }
+});
+
+test('exits of the program do not disable its service', async () => {
+  const marker = path.join(folder, 'creating');
+  // The program exits while the node waits for the new instance.
+  const file = write('slow.js', `module.exports = ${COMPILED};
+    const { channel } = require('node:worker_threads').workerData ?? {};
+    if (channel && process.env.MARKER) {
+      require('node:fs').writeFileSync(process.env.MARKER, '');
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000);
+    }`);
+  for (const exit of ['process.exit(1)', 'throw new Error("no config")']) {
+    const program = write('host.js', `const { existsSync } = require('node:fs');
+      require('raftcs').Server.start(${JSON.stringify(settingsOf('exits'))}, ['${file}']);
+      setInterval(() => { if (existsSync(process.env.MARKER)) ${exit}; }, 5);`);
+    const { status } = spawnSync(process.execPath, [program],
+      { env: { ...process.env, MARKER: marker }, timeout: 60000 });
+    assert.equal(status, 1);
+    fs.rmSync(marker);
+  }
+  await withNode('exits', [file], (client) => client.service('notes', { timeout: 20000 }).read());
+});
+
+test('a call that hangs or exits fails alone', async () => {
+  const file = write('hangs.mjs', `import { command, query, table } from 'raftcs';
+    export default class {
+      static service = { id: 'org.test.hangs', timeoutMs: 1500 };
+      rows = table('str', 'int');
+      put = command({ args: { how: 'str' } }, (ctx, { how }) => {
+        this.rows.set(how, 1);
+        if (how === 'hang') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+        if (how === 'exit') process.exit(1);
+      });
+      keys = query({ result: ['list', 'str'] }, () => [...this.rows.keys()]);
+    }`);
+  await withNode('hangs', [file], async (client) => {
+    const hangs = client.service('hangs');
+    await assert.rejects(hangs.put('exit'), { code: 'PLUGIN_FAILED', message: /thread has exited/ });
+    await assert.rejects(hangs.put('hang'), { code: 'PLUGIN_FAILED', message: /deadline of 1500/ });
+    await hangs.put('fine');
+    assert.deepEqual(await hangs.keys(), ['fine']);
+  });
+});
+
+test('clients convert values, and leave defaults to the service', async () => {
+  const shop = (extra, more) => write('shop.js', `const { command, field } = require('raftcs');
+    const Order = { when: 'timestamp', tags: field(['set', 'str'], { default: new Set() }), ${more} };
+    module.exports = class {
+      static service = { id: 'org.test.shop' };
+      order = command({ args: { order: Order, count: field(['optional', 'bigint'], { default: 1n }),
+        ${extra} }, result: ['tuple', Order, ['optional', 'bigint']] },
+        (ctx, { order, count }) => [order, count]);
+    };`);
+  class OldShop {
+    static service = { id: 'org.test.shop' };
+    orders = table('int', 'int');
+    order = command({ args: { order: { when: 'timestamp' } },
+      result: ['tuple', { when: 'timestamp', gone: field('int', { default: 3 }) }, 'bigint'] },
+    () => {});
+    missing = query({}, () => {});
+  }
+  const when = new Date(1e12);
+  const first = [{ when, tags: new Set() }, 1n];
+  await withNode('shop', [shop('', '')], async (client) => {
+    assert.deepEqual(await client.service('shop', { name: 'once' }).order({ when }), first);
+    assert.deepEqual(await client.service(OldShop).order({ order: { when } }),
+      [{ when, gone: 3 }, 1n]);
+    await assert.rejects(client.service('shop').order({ when: 5 }), /when: expected/);
+  });
+  await withNode('shop', [shop("gift: field('bool', { default: false })", "note: ['optional', 'str']")],
+    async (client) => {
+      first[0].note = null;
+      assert.deepEqual(await client.service('shop', { name: 'once' }).order({ when }), first);
+      assert.deepEqual(await client.service('shop').order({ when }, undefined, true), first);
+      assert.equal((await client.service('shop').order({ when }, null))[1], null);
+    });
+});
+
+test('reload() reads the keys again', async () => {
+  const cli = path.join(path.dirname(process.env.RAFTCS_LIBRARY), 'bin/raftcs');
+  const key = (name) => path.join(folder, name);
+  for (const name of ['node', 'ann']) {
+    assert.equal(spawnSync(cli, ['keygen', key(name)]).status, 0);
+  }
+  const line = (name) => `${fs.readFileSync(key(`${name}.pub`), 'utf8').trim()} ${name} peer,read,write\n`;
+  const allow = write('allow', line('node'));
+  await withNode('keys', [], async (_, node) => {
+    fs.appendFileSync(allow, line('ann'));
+    await node.reload();
+    const ann = await Client.connect({ ...node.clientSettings(), 'security.key': key('ann.key') },
+      { timeout: 60000 });
+    await ann.close();
+    fs.appendFileSync(allow, 'nonsense\n');
+    await assert.rejects(node.reload(), /allow/);
+  }, { 'security.key': key('node.key'), 'security.allow': allow });
+});

@@ -1,0 +1,37 @@
+# Table services in Node.js and TypeScript. tests/bindings builds the addon.
+if(NOT TARGET bindings_node_cases)
+  return()
+endif()
+set(node_here ${CMAKE_CURRENT_LIST_DIR})
+foreach(version 1 2)
+  rcs_tables_program(node_bank_${version}
+    "env BANK_VERSION=${version} '${RAFTCS_NODE}' '${node_here}/bank.js'")
+endforeach()
+rcs_tables_program(node_values "'${RAFTCS_NODE}' '${node_here}/values.js'")
+rcs_tables_test(bank node)
+rcs_tables_test(values node)
+add_test(NAME tables_harness_node COMMAND ${RAFTCS_NODE} ${node_here}/harness.test.js)
+add_test(NAME tables_embedded_node COMMAND ${RAFTCS_NODE} ${node_here}/embedded.test.js)
+add_test(NAME tables_plugins_node COMMAND Python3::Interpreter ${node_here}/test_plugins.py)
+set(node_tests tables_harness_node tables_embedded_node tables_plugins_node)
+set_tests_properties(${node_tests} PROPERTIES TIMEOUT 300 LABELS process ENVIRONMENT
+  "RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR};RAFTCS_LIBRARY=$<TARGET_FILE:raftcs>;PYTHONDONTWRITEBYTECODE=1")
+list(APPEND node_tests tables_bank_node tables_values_node)
+
+find_program(RAFTCS_TSC tsc)
+find_program(RAFTCS_NPM npm)
+find_path(RAFTCS_NODE_TYPES worker_threads.d.ts NO_DEFAULT_PATH PATH_SUFFIXES @types/node
+  PATHS /usr/share/nodejs /usr/lib/node_modules /usr/local/lib/node_modules)
+if(RAFTCS_TSC AND RAFTCS_NPM AND RAFTCS_NODE_TYPES)
+  rcs_tables_test(project typescript)
+  set_property(TEST tables_project_typescript APPEND PROPERTY ENVIRONMENT
+    RAFTCS_NODE_TYPES=${RAFTCS_NODE_TYPES})
+  add_test(NAME tables_types_typescript COMMAND ${RAFTCS_TSC} --strict --noEmit --skipLibCheck
+    --target es2022 --lib es2022 --module node16 --typeRoots ${RAFTCS_NODE_TYPES}/.. --types node
+    ${node_here}/types.ts)
+  set_tests_properties(tables_types_typescript PROPERTIES TIMEOUT 120)
+  list(APPEND node_tests tables_project_typescript tables_types_typescript)
+else()
+  rcs_skip(tables_typescript "needs node-typescript, npm and @types/node")
+endif()
+set_property(TEST ${node_tests} APPEND PROPERTY LABELS full)

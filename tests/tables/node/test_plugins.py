@@ -1,0 +1,82 @@
+"""Node.js plugins of both kinds: ES modules, replaced files, and a burst of output."""
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from table_cluster import ROOT, TableCluster, raftcs, support  # noqa: E402
+
+CLASSES = {
+    'deterministic': '''class Service {
+      static service = { id: 'org.test.deterministic' };
+      static commands = { run: { args: { lines: 'int' }, result: 'str' } };
+      run(ctx, lines) { return say(lines); }
+    }''',
+    'tables': '''class Service {
+      static service = { id: 'org.test.tables' };
+      run = raftcs.command({ args: { lines: 'int' }, result: 'str' },
+        (ctx, { lines }) => say(lines));
+    }''',
+}
+IMPORTS = {
+    'module': "import * as raftcs from 'raftcs'; import { word } from './part.mjs'; await 0;",
+    'commonjs': "const raftcs = require('raftcs'), word = require.main === module && 'beside';",
+}
+
+
+def plugin(kind: str, system: str) -> bytes:
+    return f'''#!/usr/bin/env node
+    {IMPORTS[system]}
+    function say(lines) {{
+      if (lines < 0) process.exit(1);
+      for (let i = 0; i < lines; i++) console.log('.'.repeat(2000));
+      console.log(`{kind} wrote ${{lines}} lines`);
+      return word;
+    }}
+    {CLASSES[kind]}
+    raftcs.serve(Service);
+    '''.encode()
+
+
+def start(cluster: TableCluster, system: str, kinds: tuple = tuple(CLASSES)) -> raftcs.Client:
+    folder = cluster.folder_of(1)
+    Path(cluster.folder, 'node_modules').mkdir()
+    Path(cluster.folder, 'node_modules/raftcs').symlink_to(ROOT)
+    (folder / 'part.mjs').write_text("export const word = 'beside';")
+    # With an explicit type, no release of Node.js guesses the kind of a module.
+    (folder / 'package.json').write_text(f'{{"type": "{system}"}}')
+    for kind in kinds:
+        cluster.install(1, f'{kind}.run', plugin(kind, system))
+    cluster.found((1,))
+    return cluster.connect()
+
+
+class Plugins(unittest.TestCase):
+    def test_es_modules(self) -> None:
+        with TableCluster(1) as cluster:
+            client = start(cluster, 'module')
+            for kind in CLASSES:
+                self.assertEqual(client.service(kind).run(0), 'beside')
+
+    def test_output_continues_after_a_burst(self) -> None:
+        with TableCluster(1) as cluster:
+            client = start(cluster, 'commonjs')
+            for kind in CLASSES:
+                client.service(kind).run(500)
+                support.wait_until(lambda kind=kind: client.service(kind).run(1) and
+                                   f'{kind} wrote 1 lines' in cluster.servers[1].text(), 'output')
+
+    def test_the_old_code_restarts_after_a_refused_deployment(self) -> None:
+        with TableCluster(1) as cluster:
+            service = start(cluster, 'commonjs', ('tables',)).service('tables')
+            self.assertEqual(service.run(0), 'beside')
+            cluster.install(1, 'tables.run', b'#!/usr/bin/env node\nhalf written (')
+            support.wait_until(lambda: cluster.fault(1, 'tables'), 'the refusal')
+            self.assertIn('SyntaxError', str(cluster.fault(1, 'tables')))
+            with self.assertRaises(raftcs.errors.PluginFailed):
+                service.run(-1)
+            self.assertEqual(service.run(0), 'beside')
+
+
+if __name__ == '__main__':
+    unittest.main()

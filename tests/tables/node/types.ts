@@ -1,0 +1,100 @@
+// types.ts: what `tsc --strict` infers, and what it rejects. This file is not run.
+import { Client, Context, Harness, Json, Methods, TableContext, Value, command, field, query, serve,
+  table } from '../../../bindings/node';
+
+type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
+declare function is<Expected>(): <Actual>(value: Actual, ...ok: Same<Expected, Actual> extends true
+  ? [] : [never]) => void;
+
+const Account = { owner: 'str', cents: field('int', { default: 0 }), note: ['optional', 'str'],
+  state: field(['enum', ['open', 'shut']], { default: 'open' }) } as const;
+type Account = Value<typeof Account>;
+enum Colour { Red = 'red', Blue = 'blue' }
+
+class Bank {
+  static service = { id: 'org.test.bank', timeoutMs: 100 };
+  accounts = table('str', Account);
+  history = table(['tuple', 'str', 'timestamp'], { tags: ['set', 'uuid'], size: ['enum', [1, 2]],
+    pair: ['tuple', 'bigint', 'json'], colours: ['map', 'date', ['enum', Object.values(Colour)]] });
+
+  open = command({ args: { name: 'str', cents: field('int', { default: 0 }) }, result: Account },
+    (ctx, { name, cents }) => {
+      is<number>()(cents);
+      this.accounts.set(name, { owner: name });
+      // @ts-expect-error: a field is missing
+      this.accounts.set(name, { cents });
+      // @ts-expect-error: not a value of the enumeration
+      this.accounts.at(name).state = 'lost';
+      // @ts-expect-error: the key is a string
+      this.accounts.get(1);
+      for (const [key, row] of this.history.entries({ prefix: name, start: [name] })) {
+        is<[string, Date]>()(key);
+        is<Set<string>>()(row.tags);
+        is<1 | 2>()(row.size);
+        is<[bigint, Json]>()(row.pair);
+        is<Map<string, Colour>>()(row.colours);
+      }
+      ctx.after(this.total(ctx, {}), name);
+      return this.accounts.at(name);
+    });
+
+  total = query({ result: 'int' }, () => this.accounts.size);
+  reset = command({}, () => { this.accounts.clear(); });
+  onTimer(ctx: TableContext, name: string) { ctx.push(1, name); }
+}
+
+// @ts-expect-error: no such type
+table('strng', 'int');
+// @ts-expect-error: no such type
+table('str', { names: ['list', 'strng'] });
+// @ts-expect-error: a float has no order
+table('float', 'int');
+// @ts-expect-error: no such type
+command({ args: { name: 'strng' } }, () => {});
+// @ts-expect-error: the result is of another type
+query({ result: 'int' }, () => 'one');
+// @ts-expect-error: the result is not declared
+query({}, () => 1);
+// @ts-expect-error: a method is synchronous
+command({}, async () => {});
+// @ts-expect-error: a query sets no timers
+query({}, (ctx) => ctx.after(1, 'x'));
+// @ts-expect-error: the default is of another type
+field('int', { default: 'none' });
+
+declare const client: Client;
+const bank = client.service(Bank);
+is<Promise<Account>>()(bank.open({ name: 'ann' }));
+is<Promise<number>>()(bank.total());
+// @ts-expect-error: the argument is of another type
+bank.open({ name: 1 });
+// @ts-expect-error: an argument is missing
+bank.open();
+// @ts-expect-error: a hook is no method
+bank.onTimer('x');
+is<string | null>()(new Harness(Bank).service.open({ name: 'ann', cents: 1 }).note);
+
+// A deterministic service as in release 0.4, and with checked declarations.
+class Seats {
+  static service = { id: 'org.test.seats' };
+  static commands = { hold: { args: { seat: 'str' }, result: ['optional', 'int'] } };
+  static queries: Methods = { all: { result: ['map', 'str', ['list', { who: 'str' }]] } };
+  hold(ctx: Context, seat: string) { return seat.length; }
+}
+is<Promise<number>>()(client.service(Seats).hold('A1'));
+client.service<Seats>(Seats);
+// @ts-expect-error: no such type
+const annotated: Methods = { hold: { args: { seat: 'strng' } } };
+class Constant {
+  static service = { id: 'org.test.constant' };
+  static commands = { hold: { args: { seat: ['list', 'str'] }, since: 2 } } as const;
+}
+class Misspelt {
+  static service = { id: 'org.test.misspelt' };
+  static commands = { hold: { args: { seat: ['list', 'strng'] } } } as const;
+}
+// @ts-expect-error: no such type
+client.service(Misspelt);
+// @ts-expect-error: no such type
+export const misspelt = () => serve(Seats, Misspelt);
+serve(Bank, Seats, Constant);

@@ -107,6 +107,18 @@ test('exits of the program do not disable its service', async () => {
   await withNode('exits', [file], (client) => client.service('notes', { timeout: 20000 }).read());
 });
 
+test('output continues, however it is written', () => {
+  const file = write('talks.js', `module.exports = class extends (${COMPILED}) {
+    note(ctx, text) { process.stdout.write(text); require('node:console').log(text); } }`);
+  const program = write('talking.js', `(async () => {
+    const node = await require('raftcs').Server.start(${JSON.stringify(settingsOf('talks'))},
+      ['${file}']);
+    for (const text of 'ab') await node.client().service('notes').note(text);
+    await node.close();
+  })()`);
+  assert.equal(String(spawnSync(process.execPath, [program], { timeout: 60000 }).stdout), 'aa\nbb\n');
+});
+
 test('a call that hangs or exits fails alone', async () => {
   const file = write('hangs.mjs', `import { command, query, table } from 'raftcs';
     export default class {
@@ -146,7 +158,7 @@ test('clients convert values, and leave defaults to the service', async () => {
     missing = query({}, () => {});
   }
   const when = new Date(1e12);
-  const first = [{ when, tags: new Set() }, 1n];
+  const first = [{ when, tags: new Set() }, 1]; // to a client by name, a bigint is an int
   await withNode('shop', [shop('', '')], async (client) => {
     assert.deepEqual(await client.service('shop', { name: 'once' }).order({ when }), first);
     assert.deepEqual(await client.service(OldShop).order({ order: { when } }),

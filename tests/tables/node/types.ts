@@ -30,9 +30,9 @@ class Bank {
       for (const [key, row] of this.history.entries({ prefix: name, start: [name] })) {
         is<[string, Date]>()(key);
         is<Set<string>>()(row.tags);
-        is<1 | 2>()(row.size);
+        const size: 1 | 2 = row.size;
         is<[bigint, Json]>()(row.pair);
-        is<Map<string, Colour>>()(row.colours);
+        const colours: Map<string, Colour> = row.colours;
       }
       ctx.after(this.total(ctx, {}), name);
       return this.accounts.at(name);

@@ -745,7 +745,8 @@ NAPI_MODULE_INIT() {
     napi_set_named_property(env, exports, calls[i].name, made);
   }
   napi_set_named_property(env, exports, "rows", number(env, 1 + kBatch * kColumns));
-  napi_set_named_property(env, exports, "server", calls_of(env, server_call_table, run_server_call));
+  napi_set_named_property(env, exports, "server",
+                          calls_of(env, server_call_table, run_server_call));
   napi_set_named_property(env, exports, "tables", calls_of(env, table_call_table, run_table_call));
   napi_set_named_property(env, exports, "txn", calls_of(env, txn_call_table, run_txn_call));
   return exports;

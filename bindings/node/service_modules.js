@@ -36,10 +36,11 @@ function interceptRequire({ paths, sources }, isRecording) {
 async function facadeOf(url) {
   const names = Object.keys(await import(url)).filter((name) => name !== 'default')
     .map((name) => JSON.stringify(name));
+  const lines = names.map((name, i) => `const v${i} = all[${name}]; export { v${i} as ${name} };`);
   return { format: 'module', source: `import { createRequire } from 'node:module';
     const all = createRequire(import.meta.url)(${JSON.stringify(fileURLToPath(url))});
     export default all;
-    ${names.map((name, i) => `const v${i} = all[${name}]; export { v${i} as ${name} };`).join('')}` };
+    ${lines.join('')}` };
 }
 
 /** tsc turns `export default` into a property of a CommonJS module. */

@@ -124,7 +124,8 @@ function convertArguments(method, values, isForWire) {
 
 /** A negative number wraps around, as in C, and so names a session that does not exist. */
 function sessionOf(value) {
-  if (typeof value === 'bigint' || Number.isInteger(value)) return BigInt.asUintN(64, BigInt(value));
+  const isInteger = typeof value === 'bigint' || Number.isInteger(value);
+  if (isInteger) return BigInt.asUintN(64, BigInt(value));
   throw new TypeError(`a session is an integer, not ${String(value)}`);
 }
 

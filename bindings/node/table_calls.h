@@ -390,8 +390,9 @@ static napi_value txn_get(napi_env env, napi_value* in) {
 // put(table, key, row)
 static napi_value txn_put(napi_env env, napi_value* in) {
   const raftcs_packed_t key = packed_of(env, in[1]), row = packed_of(env, in[2]);
-  return if_ok(
-      env, here.txn->put(here.txn, uint_of(env, in[0]), key.data, key.len, row.data, row.len), NULL);
+  return if_ok(env,
+               here.txn->put(here.txn, uint_of(env, in[0]), key.data, key.len, row.data, row.len),
+               NULL);
 }
 
 // erase(table, key)
@@ -534,8 +535,8 @@ static napi_value harness_call(napi_env env, napi_value* in) {
   int32_t code = 0;
   raftcs_error_t* error = NULL;
   const raftcs_status_t status =
-      table_api.raftcs_harness_call(enter_harness(env, in), uint_of(env, in[2]), call.data, call.len,
-                                    &code, &reply.data, &reply.len, &error);
+      table_api.raftcs_harness_call(enter_harness(env, in), uint_of(env, in[2]), call.data,
+                                    call.len, &code, &reply.data, &reply.len, &error);
   if (status != RAFTCS_OK) return outcome(env, status, error, NULL);
   return message_of(env, &(field_t){"appCode", code}, 1, reply.data, reply.len, NULL);
 }
@@ -568,13 +569,20 @@ static napi_value harness_close(napi_env env, napi_value* in) {
 // ---- exports
 
 static server_call_t table_call_table[] = {
-    {"serve", tables_serve},         {"newPool", pool_create},
-    {"register", tables_register},   {"runNext", pool_run_next},
-    {"load", pool_load},             {"closePool", pool_close},
-    {"newHarness", harness_create},  {"deploy", harness_deploy},
-    {"call", harness_call},          {"useSession", harness_use_session},
-    {"advance", harness_advance},    {"endSession", harness_end_session},
-    {"nextPush", harness_next_push}, {"closeHarness", harness_close},
+    {"serve", tables_serve},
+    {"newPool", pool_create},
+    {"register", tables_register},
+    {"runNext", pool_run_next},
+    {"load", pool_load},
+    {"closePool", pool_close},
+    {"newHarness", harness_create},
+    {"deploy", harness_deploy},
+    {"call", harness_call},
+    {"useSession", harness_use_session},
+    {"advance", harness_advance},
+    {"endSession", harness_end_session},
+    {"nextPush", harness_next_push},
+    {"closeHarness", harness_close},
     {NULL, NULL},
 };
 

@@ -24,7 +24,8 @@ class Harness {
     let cause;
     this.#isBusy = true;
     try {
-      const result = action(this.#handle, (_, ...call) => { cause = runner.run(...call); }, ...args);
+      const run = (_, ...call) => { cause = runner.run(...call); };
+      const result = action(this.#handle, run, ...args);
       if (Array.isArray(result)) throw new RaftcsError(...result, undefined, { cause });
       return result;
     } finally {

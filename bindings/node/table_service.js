@@ -75,8 +75,8 @@ function serviceOf(Class) {
 }
 
 function refuseAssignment(name) {
-  throw new TypeError(`cannot assign to '${String(name)}': a table service keeps its state in its ` +
-    'tables. Anything else would be lost at the next deployment or failover');
+  throw new TypeError(`cannot assign to '${String(name)}': a table service keeps its state in ` +
+    'its tables. Anything else would be lost at the next deployment or failover');
 }
 
 function lock(instance) {

@@ -157,7 +157,7 @@ function write(type, value) {
   if (scalar) return writeScalar(type, value, scalar);
   const [kind, first, second] = type;
   const isArray = Array.isArray(value);
-  if (kind === 'optional') return value === null || value === undefined ? null : write(first, value);
+  if (kind === 'optional') return (value ?? null) === null ? null : write(first, value);
   if ((kind === 'list' && isArray) || (kind === 'set' && (isArray || types.isSet(value)))) {
     return Array.from(value, (item) => write(first, item));
   }

@@ -91,8 +91,8 @@ export interface FieldOptions {
 }
 
 /** A field or an argument with a default, former names or a doc comment. */
-export function field<T extends Type>(type: T, options: FieldOptions & { default: Input<Given<T>> }):
-  Field<T, true>;
+export function field<T extends Type>(type: T,
+  options: FieldOptions & { default: Input<Given<T>> }): Field<T, true>;
 export function field<T extends Type>(type: T, options: FieldOptions): Field<T, false>;
 
 /** A key; for a tuple key also its first element, or its leading elements. */

@@ -23,9 +23,18 @@ const settingsOf = (name) => ({ 'server.id': 1, 'server.data': path.join(folder,
   'server.client_listen': '127.0.0.1:0', 'server.peer_listen': '127.0.0.1:0',
   'client.request.timeout_ms': 60000 });
 
+/** A new cluster holds back its clients for only 5 seconds while it creates its services. */
+async function serviceIsCreated(node) {
+  for (const until = Date.now() + 30000; (await node.admin('status')).services.length === 0;) {
+    if (Date.now() > until) throw new Error('the node has not created its service');
+    await new Promise((resolve) => { setTimeout(resolve, 10); });
+  }
+}
+
 async function withNode(name, files, use, settings = {}) {
   const node = await Server.start({ ...settingsOf(name), ...settings }, files);
   try {
+    if (files.length > 0) await serviceIsCreated(node);
     await use(node.client(), node);
   } finally {
     await node.close();
@@ -113,10 +122,13 @@ test('output continues, however it is written', () => {
   const program = write('talking.js', `(async () => {
     const node = await require('raftcs').Server.start(${JSON.stringify(settingsOf('talks'))},
       ['${file}']);
+    await (${serviceIsCreated})(node);
     for (const text of 'ab') await node.client().service('notes').note(text);
     await node.close();
   })()`);
-  assert.equal(String(spawnSync(process.execPath, [program], { timeout: 60000 }).stdout), 'aa\nbb\n');
+  const { status, signal, stdout, stderr } =
+    spawnSync(process.execPath, [program], { timeout: 60000, encoding: 'utf8' });
+  assert.deepEqual([status ?? signal, stdout], [0, 'aa\nbb\n'], `${signal} ${stdout} ${stderr}`);
 });
 
 test('a call that hangs or exits fails alone', async () => {
@@ -133,7 +145,8 @@ test('a call that hangs or exits fails alone', async () => {
     }`);
   await withNode('hangs', [file], async (client) => {
     const hangs = client.service('hangs');
-    await assert.rejects(hangs.put('exit'), { code: 'PLUGIN_FAILED', message: /thread has exited/ });
+    await assert.rejects(hangs.put('exit'),
+      { code: 'PLUGIN_FAILED', message: /thread has exited/ });
     await assert.rejects(hangs.put('hang'), { code: 'PLUGIN_FAILED', message: /deadline of 1500/ });
     await hangs.put('fine');
     assert.deepEqual(await hangs.keys(), ['fine']);
@@ -142,7 +155,8 @@ test('a call that hangs or exits fails alone', async () => {
 
 test('clients convert values, and leave defaults to the service', async () => {
   const shop = (extra, more) => write('shop.js', `const { command, field } = require('raftcs');
-    const Order = { when: 'timestamp', tags: field(['set', 'str'], { default: new Set() }), ${more} };
+    const Order = { when: 'timestamp', tags: field(['set', 'str'], { default: new Set() }),
+      ${more} };
     module.exports = class {
       static service = { id: 'org.test.shop' };
       order = command({ args: { order: Order, count: field(['optional', 'bigint'], { default: 1n }),
@@ -165,13 +179,13 @@ test('clients convert values, and leave defaults to the service', async () => {
       [{ when, gone: 3 }, 1n]);
     await assert.rejects(client.service('shop').order({ when: 5 }), /when: expected/);
   });
-  await withNode('shop', [shop("gift: field('bool', { default: false })", "note: ['optional', 'str']")],
-    async (client) => {
-      first[0].note = null;
-      assert.deepEqual(await client.service('shop', { name: 'once' }).order({ when }), first);
-      assert.deepEqual(await client.service('shop').order({ when }, undefined, true), first);
-      assert.equal((await client.service('shop').order({ when }, null))[1], null);
-    });
+  const next = shop("gift: field('bool', { default: false })", "note: ['optional', 'str']");
+  await withNode('shop', [next], async (client) => {
+    first[0].note = null;
+    assert.deepEqual(await client.service('shop', { name: 'once' }).order({ when }), first);
+    assert.deepEqual(await client.service('shop').order({ when }, undefined, true), first);
+    assert.equal((await client.service('shop').order({ when }, null))[1], null);
+  });
 });
 
 test('reload() reads the keys again', async () => {
@@ -180,7 +194,8 @@ test('reload() reads the keys again', async () => {
   for (const name of ['node', 'ann']) {
     assert.equal(spawnSync(cli, ['keygen', key(name)]).status, 0);
   }
-  const line = (name) => `${fs.readFileSync(key(`${name}.pub`), 'utf8').trim()} ${name} peer,read,write\n`;
+  const line = (name) =>
+    `${fs.readFileSync(key(`${name}.pub`), 'utf8').trim()} ${name} peer,read,write\n`;
   const allow = write('allow', line('node'));
   await withNode('keys', [], async (_, node) => {
     fs.appendFileSync(allow, line('ann'));

@@ -38,7 +38,8 @@ test('scans', () => {
   const keys = [['a', -1], ['a', 2], ['ab', 0], ['b', 1]];
   run((t) => keys.forEach((key, i) => t.set(key, i)));
   assert.deepEqual(run((t) => [...t]), keys.map((key, i) => [key, i]));
-  for (const [range, rows] of [[{ prefix: 'a' }, [0, 1]], [{ prefix: ['a'], reverse: true }, [1, 0]],
+  for (const [range, rows] of [[{ prefix: 'a' }, [0, 1]],
+    [{ prefix: ['a'], reverse: true }, [1, 0]],
     [{ start: ['a', 0], stop: 'b' }, [1, 2]], [{ start: 'c' }, []]]) {
     assert.deepEqual(run((t) => [...t.values(range)], 'look'), rows);
   }
@@ -91,8 +92,9 @@ test('values pass exactly or are refused', () => {
     [['map', 'timestamp', 'bool'], new Map([[new Date(0), true]])], [['optional', 'str'], null]]) {
     assert.deepEqual(stored(type, value), value);
   }
-  for (const [type, value] of [['int', 2 ** 53], ['uint8', 256], ['float', 2n ** 60n], ['float', NaN],
-    ['duration', 1000], ['timestamp', new Date(NaN)], ['timestamp', new Date(8e15)], ['str', '\ud800'],
+  for (const [type, value] of [['int', 2 ** 53], ['uint8', 256], ['float', 2n ** 60n],
+    ['float', NaN], ['duration', 1000], ['timestamp', new Date(NaN)],
+    ['timestamp', new Date(8e15)], ['str', '\ud800'],
     ['decimal', 0.1], ['float32', 0.123456789], ['json', [NaN]], ['json', new Date()],
     ['date', new Date()], [['bytes', 2], Buffer.of(0)], [['enum', ['a']], 'b'],
     [['tuple', 'int'], [1, 2]], [{ a: 'int' }, {}]]) {

@@ -48,6 +48,8 @@ def start(cluster: TableCluster, system: str, kinds: tuple = tuple(CLASSES)) -> 
     for kind in kinds:
         cluster.install(1, f'{kind}.run', plugin(kind, system))
     cluster.found((1,))
+    support.wait_until(lambda: set(kinds) <= {each['name'] for each in
+                                              cluster.status(1).get('services', [])}, 'services')
     return cluster.connect()
 
 

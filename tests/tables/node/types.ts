@@ -2,7 +2,8 @@
 import { Client, Context, Harness, Json, Methods, TableContext, Value, command, field, query, serve,
   table } from '../../../bindings/node';
 
-type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
+type Same<A, B> =
+  (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
 declare function is<Expected>(): <Actual>(value: Actual, ...ok: Same<Expected, Actual> extends true
   ? [] : [never]) => void;
 

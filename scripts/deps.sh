@@ -33,7 +33,7 @@ full_packages=(
 
 # PROGRAM:PACKAGE. Many have these programs from elsewhere, so only missing ones are installed.
 tools=(node:nodejs node:libnode-dev npm:npm go:golang-go cargo:cargo javac:default-jdk-headless
-       chromium:chromium)
+       chromium:chromium tsc:node-typescript)
 for tool in "${tools[@]}"; do
   command -v "${tool%%:*}" >/dev/null || full_packages+=("${tool#*:}")
 done

@@ -14,6 +14,9 @@ install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT dev
 install(FILES bindings/cpp/raftcs.hpp bindings/cpp/raftcs_kv.hpp bindings/cpp/raftcs_msgpack.hpp
   bindings/cpp/raftcs_queue.hpp bindings/cpp/raftcs_proxy.hpp bindings/cpp/raftcs_test_cluster.hpp
   DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
+# The Go module, for a `replace` directive. raftcs.pc names the directory as `godir`.
+install(DIRECTORY bindings/go DESTINATION share/raftcs COMPONENT development
+  FILES_MATCHING PATTERN "*.go" PATTERN go.mod PATTERN "*_test.go" EXCLUDE PATTERN example EXCLUDE)
 install(EXPORT raftcsTargets NAMESPACE raftcs:: DESTINATION ${RAFTCS_CMAKE_DIR} COMPONENT development)
 configure_package_config_file(cmake/raftcsConfig.cmake.in ${PROJECT_BINARY_DIR}/raftcsConfig.cmake
   INSTALL_DESTINATION ${RAFTCS_CMAKE_DIR} PATH_VARS RAFTCS_PLUGINS_DIR)

@@ -27,6 +27,9 @@ func Serve(types ...AnyType) error {
 		return errors.New("raftcs: this program is a plugin: give Serve a type, and install the " +
 			"program as NAME.run in the plugins directory")
 	}
+	if err := serveTables(os.Args[1], types); !errors.Is(err, raftcs.Unsupported) {
+		return err
+	}
 	hello := helloOf(types)
 	var handle *C.raftcs_channel_t
 	err := check(func(failure **C.raftcs_error_t) C.raftcs_status_t {
@@ -44,13 +47,17 @@ func helloOf(types []AnyType) []byte {
 	for _, t := range types {
 		offered = append(offered, t.hello())
 	}
-	version := "(devel)"
-	if build, ok := debug.ReadBuildInfo(); ok && build.Main.Version != "" {
-		version = build.Main.Version
-	}
-	hello, err := values.Encode([]any{"hello", 1, defaultService(types[0].id()), version, offered})
+	name := defaultService(types[0].id())
+	hello, err := values.Encode([]any{"hello", 1, name, codeVersion(), offered})
 	must(err)
 	return hello
+}
+
+func codeVersion() string {
+	if build, ok := debug.ReadBuildInfo(); ok && build.Main.Version != "" {
+		return build.Main.Version
+	}
+	return "(devel)"
 }
 
 type channel struct {
@@ -84,7 +91,7 @@ func (c *channel) run(name string, fields []any) (done []any) {
 	}()
 	for _, t := range c.types {
 		if name == "create" && t.id() == string(fields[0].([]byte)) {
-			c.instance = t.instantiate(c)
+			c.instance = t.(deterministicType).instantiate(c)
 		}
 	}
 	return c.instance(name, fields)

@@ -3,6 +3,7 @@
 package service
 
 // #include <raftcs.h>
+// #include <raftcs_plugin.h>
 import "C"
 
 import (
@@ -48,16 +49,19 @@ type Server struct {
 
 // Start opens the data directory and starts the node. It does not wait for a leader.
 func Start(config Config) (*Server, error) {
+	tables, others, err := splitTypes(config.Types)
+	if err != nil {
+		return nil, err
+	}
 	var hello []byte
-	if len(config.Types) > 0 {
-		hello = helloOf(config.Types)
+	if len(others) > 0 {
+		hello = helloOf(others)
 	}
 	var queue *C.raftcs_queue_t
 	if err := errorOf(C.raftcs_queue_create(nil, &queue)); err != nil {
 		return nil, err
 	}
 	s := &Server{}
-	var err error
 	s.clientSettings, err = withConfig(config.Settings,
 		func(settings *C.raftcs_config_t, failure **C.raftcs_error_t) C.raftcs_status_t {
 			if bad := C.raftcs_server_create(settings, queue, 0, &s.handle, failure); bad != 0 {
@@ -65,7 +69,13 @@ func Start(config Config) (*Server, error) {
 			}
 			s.background.Add(1)
 			go s.readEvents(queue, config)
-			if bad := s.start(hello, config.Types, failure); bad != 0 {
+			for _, each := range tables {
+				if bad := C.raftcs_server_register_sm_with(s.handle, each, nil,
+					cString(codeVersion()), failure); bad != 0 {
+					return bad
+				}
+			}
+			if bad := s.start(hello, others, failure); bad != 0 {
 				return bad
 			}
 			return C.raftcs_server_configure_client(s.handle, settings, failure)
@@ -175,6 +185,14 @@ func (s *Server) JoinAsLearner(timeout time.Duration) error {
 func (s *Server) join(flags C.uint32_t, timeout time.Duration) error {
 	return s.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
 		return C.raftcs_server_join(s.handle, flags, C.int64_t(timeout.Milliseconds()), failure)
+	})
+}
+
+// Reload reads the files that the settings security.* name again, as after a change of keys or
+// roles. If it fails, the previous keys stay in force.
+func (s *Server) Reload() error {
+	return s.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+		return C.raftcs_server_reload(s.handle, failure)
 	})
 }
 

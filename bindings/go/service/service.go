@@ -1,8 +1,10 @@
-// Package service replicates a Go struct with typed methods: as a plugin of raftcs-server (Serve),
+// Package service runs your own service with typed methods: as a plugin of raftcs-server (Serve),
 // or in a node inside your program (Start).
 //
-// Commands and hooks must be deterministic: no clock, random numbers, goroutines or I/O, and no
-// dependence on the iteration order of a map.
+// A TableService keeps its state in tables, and each of its commands is a transaction.
+//
+// A Type replicates a Go struct. Its commands and hooks must be deterministic: no clock, random
+// numbers, goroutines or I/O, and no dependence on the iteration order of a map.
 package service
 
 import (
@@ -45,18 +47,20 @@ type Type[S any] struct {
 	methods map[string]*method
 }
 
-// AnyType is a *Type of any state.
+// AnyType is a *TableService, or a *Type of any state.
 type AnyType interface {
 	id() string
 	hello() []any
-	instantiate(node link) handler
 }
+
+type deterministicType interface{ instantiate(node link) handler }
 
 // None is the argument list of a method without arguments, or the result of one without a result.
 type None struct{}
 
 // Refused is the error with which a method refuses a call, and which the caller then receives.
-// Nothing is rolled back. Any other error or panic in a command halts the service.
+// In a TableService, any error or panic discards the effects of that call. In a Type, nothing is
+// rolled back, and any other error or panic in a command halts the service.
 type Refused struct {
 	Code int // 1 to 999,999, or one of the constants
 	Text string
@@ -85,6 +89,7 @@ type method struct {
 	since    uint64
 	argsType reflect.Type
 	run      func(state any, ctx *Context, args any) (any, error)
+	table    *tableMethod // nil in a deterministic service
 }
 
 // Method is a command or query. The fields of the struct A are its arguments, and R is its result.
@@ -111,12 +116,7 @@ func typeOf[T any]() reflect.Type { return reflect.TypeOf((*T)(nil)).Elem() }
 
 func declare[S, A, R any](t *Type[S], name, kind string,
 	run func(*S, *Context, A) (R, error)) Method[A, R] {
-	if !values.Name.MatchString(name) || t.methods[name] != nil {
-		panic(fmt.Sprintf("raftcs: the method name %q is invalid or taken", name))
-	}
-	if typeOf[A]().Kind() != reflect.Struct {
-		panic(fmt.Sprintf("raftcs: the arguments of %s must be the fields of a struct", name))
-	}
+	checkMethod(name, t.methods[name] != nil, typeOf[A]())
 	m := &method{since: 1, argsType: typeOf[A]()}
 	arguments := values.Describe(m.argsType).([]any)[1].([]values.Member)
 	m.methodDescription = methodDescription{name, kind, arguments, "nil"}
@@ -133,11 +133,28 @@ func declare[S, A, R any](t *Type[S], name, kind string,
 	return Method[A, R]{declared: m, service: defaultService(t.ID)}
 }
 
+func checkMethod(name string, isTaken bool, args reflect.Type) {
+	if !values.Name.MatchString(name) || isTaken {
+		panic(fmt.Sprintf("raftcs: the method name %q is invalid or taken", name))
+	}
+	if args.Kind() != reflect.Struct {
+		panic(fmt.Sprintf("raftcs: the arguments of %s must be the fields of a struct", name))
+	}
+}
+
 func defaultService(id string) string { return id[strings.LastIndex(id, ".")+1:] }
 
 // Since declares the behaviour version that added the method. Use it where the method is declared.
 func (m Method[A, R]) Since(version uint64) Method[A, R] {
 	m.declared.since = version
+	return m
+}
+
+// Doc describes a table service's method to its users. Use it where the method is declared.
+func (m Method[A, R]) Doc(text string) Method[A, R] {
+	if m.declared.table != nil {
+		m.declared.table.doc = text
+	}
 	return m
 }
 
@@ -163,22 +180,25 @@ func (m Method[A, R]) Stale() Method[A, R] {
 // If the method ran but has no valid result, the *raftcs.Error has the status Malformed and, for a
 // command, the outcome Applied.
 func (m Method[A, R]) Call(ctx context.Context, client *raftcs.Client, args A) (R, error) {
+	return m.call(args, func(payload []byte) (raftcs.Reply, error) {
+		switch {
+		case m.declared.Kind == "command":
+			return client.SubmitNamed(ctx, m.key, m.service, payload)
+		case m.isStale:
+			return client.QueryStale(ctx, m.service, payload)
+		}
+		return client.Query(ctx, m.service, payload)
+	})
+}
+
+func (m Method[A, R]) call(args A, send func([]byte) (raftcs.Reply, error)) (R, error) {
 	var result R
-	call := []any{m.declared.Name}
-	for _, field := range values.Fields(m.declared.argsType) {
-		call = append(call, reflect.ValueOf(args).FieldByIndex(field.Index).Interface())
+	payload, err := values.EncodeArguments(m.declared.Name, reflect.ValueOf(args),
+		m.declared.table != nil)
+	if err != nil {
+		return result, err
 	}
-	payload, err := values.Encode(call)
-	var reply raftcs.Reply
-	switch {
-	case err != nil:
-	case m.declared.Kind == "command":
-		reply, err = client.SubmitNamed(ctx, m.key, m.service, payload)
-	case m.isStale:
-		reply, err = client.QueryStale(ctx, m.service, payload)
-	default:
-		reply, err = client.Query(ctx, m.service, payload)
-	}
+	reply, err := send(payload)
 	if err == nil && reply.AppCode == BadResult {
 		err = m.declared.badResult(BadResult, "")
 	} else if err == nil && reply.AppCode != 0 {
@@ -189,7 +209,7 @@ func (m Method[A, R]) Call(ctx context.Context, client *raftcs.Client, args A) (
 	}
 	parsed, err := values.Parse(reply.Data, values.StateDepthMax)
 	if err == nil {
-		err = values.Decode(parsed, reflect.ValueOf(&result).Elem())
+		err = values.DecodeTyped(parsed, reflect.ValueOf(&result).Elem())
 	}
 	if err != nil {
 		err = m.declared.badResult(0, ": "+err.Error())
@@ -227,7 +247,7 @@ func ReadPush(request raftcs.Request, pointers ...any) (string, error) {
 		return name, errors.New("raftcs: the push has no name or too few values")
 	}
 	for i, pointer := range pointers {
-		if err := values.Decode(items[i], reflect.ValueOf(pointer).Elem()); err != nil {
+		if err := values.DecodeTyped(items[i], reflect.ValueOf(pointer).Elem()); err != nil {
 			return name, err
 		}
 	}

@@ -12,11 +12,18 @@ import (
 // Decode stores a parsed value of a call, a reply or a push in out.
 func Decode(parsed any, out reflect.Value) error { return decoder{}.value(parsed, out) }
 
-type decoder struct{ isState bool }
+type decoder struct{ isState, hasFormats bool }
 
 func mismatch(out reflect.Value) error { return fmt.Errorf("not a valid %v", out.Type()) }
 
 func (d decoder) value(parsed any, out reflect.Value) error {
+	if d.hasFormats {
+		return d.formatted(formatOf(out.Type()), parsed, out)
+	}
+	return d.basic(parsed, out)
+}
+
+func (d decoder) basic(parsed any, out reflect.Value) error {
 	out.Set(reflect.Zero(out.Type()))
 	items, isList := parsed.([]any)
 	pairs, isMap := parsed.(Pairs)
@@ -98,8 +105,8 @@ func (d decoder) record(pairs Pairs, out reflect.Value) error {
 		}
 		delete(given, field.Name)
 	}
-	if _, isDefault := given[recordMark]; isDefault && d.isState {
-		return nil // a later build may have added fields to it
+	if _, isDefault := given[recordMark]; d.hasFormats || isDefault && d.isState {
+		return nil // a later build may have added fields to a result or a stored default
 	}
 	for name := range given {
 		return fmt.Errorf("this build has no field '%s' in %v", name, out.Type())

@@ -27,6 +27,8 @@ type encoder struct {
 	depth   int
 	memory  *memory // only for state: the memory written so far
 	isWhole bool    // a stored default: its structs have all their fields
+
+	hasFormats bool // for a table service: see formats.go
 }
 
 func (e *encoder) length(short, long byte, count int) {
@@ -56,6 +58,7 @@ func (e *encoder) value(v reflect.Value) {
 	case e.err != nil:
 	case kind == reflect.Invalid:
 		e.out = append(e.out, 0xc0)
+	case e.hasFormats && e.formatted(formatOf(v.Type()), v):
 	case kind == reflect.Interface:
 		e.value(v.Elem())
 	case kind == reflect.Bool:
@@ -105,6 +108,9 @@ func (e *encoder) container(v reflect.Value) {
 		for i := 0; i < v.Len(); i++ {
 			e.value(v.Index(i))
 		}
+	case kind == reflect.Map && e.hasFormats:
+		e.length(0x80, 0xde, v.Len())
+		e.sorted(v, true)
 	case kind == reflect.Map && isKey(v.Type().Key()):
 		keys := v.MapKeys()
 		sort.Slice(keys, func(i, j int) bool { return isLess(keys[i], keys[j]) })
@@ -125,6 +131,20 @@ func (e *encoder) container(v reflect.Value) {
 	default:
 		e.err = fmt.Errorf("the type %v is not supported", v.Type())
 	}
+}
+
+// sorted writes the keys of a map in the order of their encodings, so equal maps give equal bytes.
+func (e *encoder) sorted(v reflect.Value, hasValues bool) {
+	entries := make([][]byte, 0, v.Len())
+	for each := v.MapRange(); e.err == nil && each.Next(); {
+		entry := encoder{hasFormats: true, depth: e.depth}
+		if entry.key(each.Key()); hasValues {
+			entry.value(each.Value())
+		}
+		entries, e.err = append(entries, entry.out), entry.err
+	}
+	sort.Slice(entries, func(i, j int) bool { return bytes.Compare(entries[i], entries[j]) < 0 })
+	e.out = append(e.out, bytes.Join(entries, nil)...)
 }
 
 func isLess(a, b reflect.Value) bool {

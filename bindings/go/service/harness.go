@@ -1,0 +1,133 @@
+// harness.go: runs a table service in a unit test, without a cluster.
+
+package service
+
+// #include <raftcs_harness.h>
+import "C"
+
+import (
+	"time"
+	"unsafe"
+
+	"raftcs"
+)
+
+// Harness runs methods on the caller's goroutine, with the checks and transactions of a node but
+// without a deadline. Its clock moves only in Advance. Use it from one goroutine at a time.
+type Harness struct {
+	handle *C.raftcs_harness_t
+	code   *offer
+}
+
+// NewHarness starts with empty tables, session 1 and a cluster time of 0.
+func NewHarness(s *TableService) (*Harness, error) {
+	h := &Harness{}
+	if err := h.Deploy(s); err != nil {
+		return nil, err
+	}
+	return h, nil
+}
+
+// Deploy replaces the code, and keeps the tables and timers. If the new code does not fit the
+// tables, the error has the status VersionMismatch and the old code stays.
+func (h *Harness) Deploy(s *TableService) error {
+	unused, err := newOffer(s)
+	if err != nil {
+		return err
+	}
+	err = check(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+		if h.handle != nil {
+			return C.raftcs_harness_deploy(h.handle, unused.native, failure)
+		}
+		var handle *C.raftcs_harness_t
+		status := C.raftcs_harness_open(unused.native, &handle, failure)
+		h.handle = handle
+		return status
+	})
+	if err == nil {
+		h.code, unused = unused, h.code
+	}
+	if unused != nil {
+		unused.release()
+	}
+	return err
+}
+
+// Close frees the tables. Calling it twice is harmless.
+func (h *Harness) Close() {
+	if h.handle != nil {
+		C.raftcs_harness_close(h.handle)
+		h.code.release()
+		*h = Harness{}
+	}
+}
+
+func (h *Harness) call(run func(failure **C.raftcs_error_t) C.raftcs_status_t) error {
+	if h.handle == nil {
+		return errorOf(C.RAFTCS_ERR_CLOSED)
+	}
+	err := check(run)
+	if failed, ok := err.(*raftcs.Error); ok && failed.Status == raftcs.PluginFailed {
+		failed.Outcome = raftcs.NotApplied
+	}
+	return err
+}
+
+// Run is Call for a Harness. If the method fails, the error has the status PluginFailed.
+func (m Method[A, R]) Run(h *Harness, args A) (R, error) {
+	return m.call(args, func(payload []byte) (raftcs.Reply, error) {
+		return h.send(m.declared.Kind == "query", payload)
+	})
+}
+
+func (h *Harness) send(isQuery bool, payload []byte) (raftcs.Reply, error) {
+	var code C.int32_t
+	var data unsafe.Pointer
+	var size C.size_t
+	err := h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+		return C.raftcs_harness_call(h.handle, flag(isQuery), unsafe.Pointer(&payload[0]),
+			C.size_t(len(payload)), &code, &data, &size, failure)
+	})
+	return raftcs.Reply{Data: C.GoBytes(data, C.int(size)), AppCode: int(code)}, err
+}
+
+// UseSession sets the session, a number above 0, and the caller of the calls that follow. A
+// session starts before its first command.
+func (h *Harness) UseSession(session uint64, caller string) error {
+	return h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+		return C.raftcs_harness_use_session(h.handle, C.uint64_t(session), cString(caller), failure)
+	})
+}
+
+// EndSession runs OnSessionEnd for a session that has started.
+func (h *Harness) EndSession(session uint64) error {
+	return h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+		return C.raftcs_harness_end_session(h.handle, C.uint64_t(session), failure)
+	})
+}
+
+// Advance moves cluster time and the time of day, and runs the timers that become due. It does not
+// affect time.Now. If a timer fails, the clock stays at that time.
+func (h *Harness) Advance(span time.Duration) error {
+	return h.call(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+		return C.raftcs_harness_advance(h.handle, C.int64_t(roundUpToMs(span)), failure)
+	})
+}
+
+// Push is a committed push. Pass its Request to ReadPush.
+type Push struct {
+	Session uint64
+	Request raftcs.Request
+}
+
+// Pushes takes the pushes since the last call, oldest first.
+func (h *Harness) Pushes() (pushes []Push) {
+	var session C.uint64_t
+	var data unsafe.Pointer
+	var size C.size_t
+	for C.raftcs_harness_next_push(h.handle, &session, &data, &size) == C.RAFTCS_OK {
+		pushes = append(pushes,
+			Push{uint64(session), raftcs.Request{Data: C.GoBytes(data, C.int(size))}})
+	}
+	return pushes
+}

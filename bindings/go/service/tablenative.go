@@ -1,0 +1,354 @@
+// tablenative.go: table services at the boundary to raftcs_tables.h.
+
+package service
+
+/*
+#include <raftcs.h>
+#include <raftcs_tables.h>
+#include <stdlib.h>
+
+extern void raftcsGoRunMethod(void *txn);
+
+typedef struct {
+	raftcs_sm_type_t type;
+	raftcs_table_service_t service;
+} slot_t;
+
+enum { SLOTS = 256 };
+static slot_t slots[SLOTS];
+
+// A type's extension function gets no context, so each slot needs a function of its own.
+#define SIXTEEN(X, n) X(n##0) X(n##1) X(n##2) X(n##3) X(n##4) X(n##5) X(n##6) X(n##7) \
+	X(n##8) X(n##9) X(n##a) X(n##b) X(n##c) X(n##d) X(n##e) X(n##f)
+#define ALL(X) SIXTEEN(X, 0x0) SIXTEEN(X, 0x1) SIXTEEN(X, 0x2) SIXTEEN(X, 0x3) SIXTEEN(X, 0x4) \
+	SIXTEEN(X, 0x5) SIXTEEN(X, 0x6) SIXTEEN(X, 0x7) SIXTEEN(X, 0x8) SIXTEEN(X, 0x9) \
+	SIXTEEN(X, 0xa) SIXTEEN(X, 0xb) SIXTEEN(X, 0xc) SIXTEEN(X, 0xd) SIXTEEN(X, 0xe) SIXTEEN(X, 0xf)
+#define DEFINE(n) static const void *extension_##n(void *sm, const char *name) { \
+	return strcmp(name, RAFTCS_TABLES_EXTENSION) == 0 ? &slots[n].service : NULL; }
+#define NAME(n) extension_##n,
+ALL(DEFINE)
+
+static __thread raftcs_txn_t *running;
+static raftcs_txn_t *running_txn(void) { return running; }
+
+static raftcs_status_t run(raftcs_txn_t *txn) {
+	raftcs_txn_t *outer = running;
+	running = txn;
+	raftcsGoRunMethod(txn);
+	running = outer;
+	return RAFTCS_OK;
+}
+
+static raftcs_sm_type_t *fill_slot(size_t n, char *id, char *doc, uint32_t timeout_ms,
+                                   char **tables, raftcs_table_method_t *methods) {
+	static const void *(*const extensions[])(void *, const char *) = {ALL(NAME)};
+	for (raftcs_table_method_t *each = methods; each->declaration; ++each) each->run = run;
+	slots[n].service = (raftcs_table_service_t){
+		.struct_size = sizeof(raftcs_table_service_t), .timeout_ms = timeout_ms, .doc = doc,
+		.tables = (const char *const *)tables, .methods = methods, .context = &slots[n]};
+	slots[n].type = (raftcs_sm_type_t){
+		.struct_size = sizeof(raftcs_sm_type_t), .flags = RAFTCS_SM_TABLES, .id = id,
+		.apply_version_min = 1, .apply_version_max = 1, .extension = extensions[n]};
+	return &slots[n].type;
+}
+
+static size_t slot_of(raftcs_txn_t *txn) { return (slot_t *)txn->context - slots; }
+
+typedef struct {
+	raftcs_status_t status;
+	raftcs_packed_t key, row;
+	uint64_t count;
+} found_t;
+
+#define BYTES(text) _GoStringPtr(text), _GoStringLen(text)
+#define OPTIONAL(text) _GoStringLen(text) ? _GoStringPtr(text) : NULL, _GoStringLen(text)
+
+static found_t txn_get(raftcs_txn_t *t, uint32_t table, _GoString_ key, int wants_row) {
+	found_t found = {0};
+	found.status = t->get(t, table, BYTES(key), wants_row ? &found.row : NULL);
+	return found;
+}
+static found_t txn_count(raftcs_txn_t *t, uint32_t table) {
+	found_t found = {0};
+	found.status = t->count(t, table, &found.count);
+	return found;
+}
+static found_t txn_scan(raftcs_txn_t *t, uint32_t table, _GoString_ start, _GoString_ stop,
+                        _GoString_ prefix, uint32_t reverse, _GoString_ after) {
+	const raftcs_range_t range = {
+		sizeof range, reverse, {OPTIONAL(start)}, {OPTIONAL(stop)}, {OPTIONAL(prefix)}};
+	found_t found = {0};
+	found.status = t->scan(t, table, &range, OPTIONAL(after), &found.key, &found.row);
+	return found;
+}
+static raftcs_status_t txn_put(raftcs_txn_t *t, uint32_t table, _GoString_ key, _GoString_ row) {
+	return t->put(t, table, BYTES(key), BYTES(row));
+}
+static raftcs_status_t txn_erase(raftcs_txn_t *t, uint32_t table, _GoString_ key) {
+	return t->erase(t, table, BYTES(key));
+}
+static raftcs_status_t txn_set_timer(raftcs_txn_t *t, _GoString_ name, int32_t clock, int64_t ms) {
+	return t->set_timer(t, BYTES(name), clock, ms);
+}
+static raftcs_status_t txn_cancel_timer(raftcs_txn_t *t, _GoString_ name) {
+	return t->cancel_timer(t, BYTES(name));
+}
+static raftcs_status_t txn_push(raftcs_txn_t *t, uint64_t session, _GoString_ data) {
+	return t->push(t, session, BYTES(data));
+}
+static void txn_reply(raftcs_txn_t *t, _GoString_ value) { t->reply(t, BYTES(value)); }
+static void txn_refuse(raftcs_txn_t *t, int64_t code, _GoString_ text) {
+	t->refuse(t, code == (int32_t)code ? code : 0, BYTES(text));
+}
+static void txn_fail(raftcs_txn_t *t, _GoString_ reason) { t->fail(t, BYTES(reason)); }
+*/
+import "C"
+
+import (
+	"errors"
+	"log"
+	"math"
+	"os"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"raftcs/internal/values"
+)
+
+const flagTables = C.RAFTCS_SM_TABLES
+
+// offer is a TableService in the form that the library reads.
+type offer struct {
+	service *TableService
+	methods []*tableMethod
+	native  *C.raftcs_sm_type_t
+	slot    int
+	memory  []unsafe.Pointer
+}
+
+var (
+	offersMutex sync.Mutex
+	offers      [C.SLOTS]atomic.Pointer[offer]
+)
+
+func newOffer(s *TableService) (*offer, error) {
+	o := &offer{service: s, methods: s.methodsAndHooks()}
+	for !offers[o.slot].CompareAndSwap(nil, o) {
+		if o.slot++; o.slot == len(offers) {
+			return nil, errors.New("raftcs: a process can use 256 table services at a time: " +
+				"close each Harness, and give all nodes the same *TableService")
+		}
+	}
+	tables := allocate[*C.char](o, len(s.tables)+1)
+	for i, each := range s.tables {
+		tables[i] = o.text(each)
+	}
+	methods := allocate[C.raftcs_table_method_t](o, len(o.methods)+1)
+	for i, each := range o.methods {
+		methods[i].declaration = o.text(each.declaration + values.Doc(each.doc))
+	}
+	timeoutMs := math.Max(0, math.Min(float64(roundUpToMs(s.Timeout)), math.MaxUint32))
+	o.native = C.fill_slot(C.size_t(o.slot), o.text(s.ID), o.text(s.Doc), C.uint32_t(timeoutMs),
+		&tables[0], &methods[0])
+	return o, nil
+}
+
+func (o *offer) zeroed(size uintptr) unsafe.Pointer {
+	o.memory = append(o.memory, C.CBytes(make([]byte, size)))
+	return o.memory[len(o.memory)-1]
+}
+
+func allocate[T any](o *offer, count int) []T {
+	return unsafe.Slice((*T)(o.zeroed(uintptr(count)*typeOf[T]().Size())), count)
+}
+
+func (o *offer) text(text string) *C.char {
+	room := allocate[byte](o, len(text)+1)
+	copy(room, text)
+	return (*C.char)(unsafe.Pointer(&room[0]))
+}
+
+func (o *offer) release() {
+	for _, each := range o.memory {
+		C.free(each)
+	}
+	offers[o.slot].Store(nil)
+}
+
+// splitTypes never releases its offers, because an abandoned method may outlive its node.
+func splitTypes(types []AnyType) (tables []*C.raftcs_sm_type_t, others []AnyType, err error) {
+	offersMutex.Lock()
+	defer offersMutex.Unlock()
+	for _, each := range types {
+		s, hasTables := each.(*TableService)
+		if !hasTables {
+			others = append(others, each)
+			continue
+		}
+		if s.offered == nil {
+			if s.offered, err = newOffer(s); err != nil {
+				return nil, nil, err
+			}
+		}
+		tables = append(tables, s.offered.native)
+	}
+	return tables, others, nil
+}
+
+// serveTables returns Unsupported unless the node has started this program as a worker.
+func serveTables(address string, types []AnyType) error {
+	tables, _, err := splitTypes(types)
+	if err == nil {
+		err = check(func(failure **C.raftcs_error_t) C.raftcs_status_t {
+			return C.raftcs_tables_serve(cString(address), &append(tables, nil)[0],
+				C.size_t(len(tables)), cString(codeVersion()), failure)
+		})
+	}
+	if err == nil {
+		os.Exit(0) // the node has closed the link
+	}
+	return err
+}
+
+// Tx is one call of a table service's method or hook. Use it only on the goroutine that runs the
+// method, until the method returns. Another goroutine that uses it ends, and the call fails.
+type Tx struct {
+	Index   uint64 // rises with each transaction, also across restores; 0 in a query
+	Session uint64 // of the caller, or the one that starts or ends; 0 in OnTimer
+	NowMs   int64  // cluster time, not the time of day
+	Caller  string // the name of the caller's key; empty without keys and in OnTimer
+
+	service *TableService
+	txn     *C.raftcs_txn_t
+	state   atomic.Int32
+	rows    map[rowID]interface{ writeBack(tx *Tx) } // nil in a query
+}
+
+const (
+	txRunning = iota
+	txMisused
+	txEnded
+)
+
+const misuseText = "tables and a Tx work only inside their method, on the goroutine that runs it"
+
+func beginTx(address unsafe.Pointer) (tx *Tx, method *tableMethod, arguments []byte) {
+	txn := (*C.raftcs_txn_t)(address)
+	offered := offers[C.slot_of(txn)].Load()
+	tx = &Tx{Index: uint64(txn.index), Session: uint64(txn.session), NowMs: int64(txn.now_ms),
+		Caller: C.GoString(txn.caller), service: offered.service, txn: txn}
+	if method = offered.methods[txn.method]; !method.isQuery {
+		tx.rows = map[rowID]interface{ writeBack(tx *Tx) }{}
+	}
+	return tx, method, bytesOf(txn.argument_array)
+}
+
+// check relies on cgo, which gives the goroutine of a callback a thread of its own.
+func (tx *Tx) check() *C.raftcs_txn_t {
+	running := C.running_txn()
+	if running == nil { // nothing would recover a panic here, so it would end the process
+		tx.state.CompareAndSwap(txRunning, txMisused)
+		log.Print("raftcs: ending a goroutine", placeOfPanic(), ": ", misuseText)
+		runtime.Goexit()
+	}
+	if running != tx.txn || tx.state.Load() == txEnded {
+		panic(misuseText)
+	}
+	return running
+}
+
+func bytesOf(value C.raftcs_packed_t) []byte { return C.GoBytes(value.data, C.int(value.len)) }
+
+// view shares the memory of data for one call of the library.
+func view(data []byte) string { return *(*string)(unsafe.Pointer(&data)) }
+
+// isOK returns false for a missing row or a full push window. After any other status the library
+// has failed the call with its own reason, and the panic only leaves the method.
+func isOK(status C.raftcs_status_t) bool {
+	if status != C.RAFTCS_ERR_NOT_FOUND && status != C.RAFTCS_ERR_BUSY {
+		must(errorOf(status))
+	}
+	return status == C.RAFTCS_OK
+}
+
+func flag(isSet bool) C.uint32_t {
+	if isSet {
+		return 1
+	}
+	return 0
+}
+
+// get returns nil if there is no such row.
+func (tx *Tx) get(table int, key []byte, wantsRow bool) []byte {
+	found := C.txn_get(tx.check(), C.uint32_t(table), view(key), C.int(flag(wantsRow)))
+	if !isOK(found.status) {
+		return nil
+	}
+	return bytesOf(found.row)
+}
+
+func (tx *Tx) put(table int, key, row []byte) {
+	isOK(C.txn_put(tx.check(), C.uint32_t(table), view(key), view(row)))
+}
+
+func (tx *Tx) erase(table int, key []byte) bool {
+	return isOK(C.txn_erase(tx.check(), C.uint32_t(table), view(key)))
+}
+
+func (tx *Tx) count(table int) int {
+	found := C.txn_count(tx.check(), C.uint32_t(table))
+	isOK(found.status)
+	return int(found.count)
+}
+
+// scan takes the start, the stop and the prefix as bounds, and returns nil after the last row.
+func (tx *Tx) scan(table int, bounds [3][]byte, reverse bool, after []byte) (key, row []byte) {
+	found := C.txn_scan(tx.check(), C.uint32_t(table), view(bounds[0]), view(bounds[1]),
+		view(bounds[2]), flag(reverse), view(after))
+	if !isOK(found.status) {
+		return nil, nil
+	}
+	return bytesOf(found.key), bytesOf(found.row)
+}
+
+func (tx *Tx) reply(value []byte) { C.txn_reply(tx.txn, view(value)) }
+func (tx *Tx) refuse(r *Refused)  { C.txn_refuse(tx.txn, C.int64_t(r.Code), r.Text) }
+
+// fail keeps an earlier reason.
+func (tx *Tx) fail(reason string) { C.txn_fail(tx.txn, reason) }
+
+func roundUpToMs(span time.Duration) int64 {
+	if span%time.Millisecond > 0 {
+		return span.Milliseconds() + 1
+	}
+	return span.Milliseconds()
+}
+
+// After sets or replaces a timer, which calls OnTimer once.
+func (tx *Tx) After(delay time.Duration, name string) { tx.AfterMs(roundUpToMs(delay), name) }
+
+// AfterMs is After in milliseconds. No value overflows, so the delay may come from a client.
+func (tx *Tx) AfterMs(delayMs int64, name string) {
+	isOK(C.txn_set_timer(tx.check(), name, C.RAFTCS_TIMER_AFTER, C.int64_t(delayMs)))
+}
+
+// At is After for a time of day, by the leader's clock.
+func (tx *Tx) At(when time.Time, name string) {
+	ms := when.Add(time.Millisecond - 1).UnixMilli()
+	isOK(C.txn_set_timer(tx.check(), name, C.RAFTCS_TIMER_AT, C.int64_t(ms)))
+}
+
+// Cancel removes a timer, if it exists.
+func (tx *Tx) Cancel(name string) { isOK(C.txn_cancel_timer(tx.check(), name)) }
+
+// Push sends values to a session when the command commits. It returns false and sends nothing if
+// that session has too many unacknowledged pushes.
+func (tx *Tx) Push(session uint64, name string, items ...any) bool {
+	txn := tx.check()
+	payload, err := values.EncodeList(append([]any{name}, items...))
+	must(err)
+	return isOK(C.txn_push(txn, C.uint64_t(session), view(payload)))
+}

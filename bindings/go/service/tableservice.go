@@ -1,0 +1,170 @@
+// tableservice.go: declares a table service, and runs its methods for the library.
+
+package service
+
+import "C"
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"reflect"
+	"runtime"
+	"strings"
+	"time"
+	"unsafe"
+
+	"raftcs/internal/values"
+)
+
+// TableService describes a service whose state is in tables. Only ID is required. Add all tables
+// and methods before its first use. Its methods need not be deterministic, and may run several
+// times for one call. In an embedded node, a command and a query can run at the same time.
+type TableService struct {
+	// ID is a name such as "org.example.bank". Its last part names the default service.
+	ID string
+	// Doc describes the service to its users.
+	Doc string
+	// Timeout is the deadline of each command, query and hook: 2 seconds by default.
+	Timeout time.Duration
+
+	OnTimer        func(tx *Tx, name string) error
+	OnSessionStart func(tx *Tx) error
+	OnSessionEnd   func(tx *Tx) error
+
+	tables  []string
+	methods []*tableMethod
+	offered *offer // for nodes; guarded by offersMutex
+}
+
+type tableMethod struct {
+	declaration, doc string
+	isQuery          bool
+	// run returns an invalid value if the method has no result.
+	run func(tx *Tx, arguments []any) (reflect.Value, error)
+}
+
+func (s *TableService) id() string   { return s.ID }
+func (s *TableService) hello() []any { return []any{s.ID, 0, flagTables, 1, 1, 1, 1, 0} }
+
+// TableCommand adds a method that runs as a transaction. It panics if A or R is not supported. A
+// program that only calls the method passes nil for run.
+func TableCommand[A, R any](s *TableService, name string,
+	run func(*Tx, A) (R, error)) Method[A, R] {
+	return declareTableMethod(s, name, "command", run)
+}
+
+// TableQuery adds a method that only reads the tables.
+func TableQuery[A, R any](s *TableService, name string, run func(*Tx, A) (R, error)) Method[A, R] {
+	return declareTableMethod(s, name, "query", run)
+}
+
+func declareTableMethod[A, R any](s *TableService, name, kind string,
+	run func(*Tx, A) (R, error)) Method[A, R] {
+	checkMethod(name, false, typeOf[A]()) // the library finds a repeated name
+	resultType, fields := "nil", values.Fields(typeOf[A]())
+	if typeOf[R]() != typeOf[None]() {
+		resultType = values.Declare(typeOf[R]())
+	}
+	added := &tableMethod{isQuery: kind == "query", declaration: fmt.Sprintf("%s %s(%s) -> %s",
+		kind, name, values.DeclareFields(typeOf[A]()), resultType)}
+	added.run = func(tx *Tx, given []any) (reflect.Value, error) {
+		var args A
+		for i, field := range fields {
+			must(values.DecodeTyped(given[i], reflect.ValueOf(&args).Elem().Field(field.Index[0])))
+		}
+		result, err := run(tx, args)
+		if resultType == "nil" {
+			return reflect.Value{}, err
+		}
+		return reflect.ValueOf(&result).Elem(), err
+	}
+	s.methods = append(s.methods, added)
+	described := methodDescription{Name: name, Kind: kind, Result: resultType}
+	return Method[A, R]{declared: &method{methodDescription: described, table: added},
+		service: defaultService(s.ID)}
+}
+
+func (s *TableService) methodsAndHooks() []*tableMethod {
+	all := append([]*tableMethod{}, s.methods...)
+	add := func(declaration string, isWanted bool, hook func(*Tx, []any) error) {
+		run := func(tx *Tx, args []any) (reflect.Value, error) {
+			return reflect.Value{}, hook(tx, args)
+		}
+		if isWanted {
+			all = append(all, &tableMethod{declaration: declaration, run: run})
+		}
+	}
+	add("timer", s.OnTimer != nil,
+		func(tx *Tx, args []any) error { return s.OnTimer(tx, string(args[0].([]byte))) })
+	add("session_start", s.OnSessionStart != nil,
+		func(tx *Tx, _ []any) error { return s.OnSessionStart(tx) })
+	add("session_end", s.OnSessionEnd != nil,
+		func(tx *Tx, _ []any) error { return s.OnSessionEnd(tx) })
+	return all
+}
+
+// A file that exports a function cannot define C functions, so those are in tablenative.go.
+//
+//export raftcsGoRunMethod
+func raftcsGoRunMethod(txn unsafe.Pointer) {
+	tx, method, arguments := beginTx(txn)
+	hasReturned := false
+	defer func() {
+		if cause := recover(); !hasReturned {
+			tx.fail(fmt.Sprint("panic: ", cause, placeOfPanic()))
+		}
+		if !tx.state.CompareAndSwap(txRunning, txEnded) {
+			tx.fail(misuseText)
+		}
+	}()
+	err := tx.run(method, arguments)
+	var refused *Refused
+	if errors.As(err, &refused) {
+		tx.refuse(refused)
+	} else if err != nil {
+		tx.fail(err.Error())
+	}
+	hasReturned = true
+}
+
+func (tx *Tx) run(method *tableMethod, arguments []byte) error {
+	result, err := method.run(tx, parse(arguments).([]any))
+	if err != nil {
+		return err
+	}
+	for _, row := range tx.rows {
+		row.writeBack(tx)
+	}
+	if !result.IsValid() {
+		return nil
+	}
+	data, err := values.EncodeTyped(result)
+	if err != nil {
+		return fmt.Errorf("its result: %w", err)
+	}
+	tx.reply(data)
+	return nil
+}
+
+func parse(data []byte) any {
+	parsed, err := values.Parse(data, values.CallDepthMax)
+	must(err)
+	return parsed
+}
+
+// placeOfPanic names the innermost line outside the runtime and this module.
+func placeOfPanic() string {
+	callers := make([]uintptr, 64)
+	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers)])
+	for {
+		frame, hasMore := frames.Next()
+		if !hasMore || strings.HasPrefix(frame.Function, "_cgoexp") {
+			return ""
+		}
+		if !strings.HasPrefix(frame.Function, "runtime.") &&
+			!strings.HasPrefix(frame.Function, "raftcs/") {
+			return fmt.Sprintf(" (%s:%d)", path.Base(frame.File), frame.Line)
+		}
+	}
+}

@@ -7,10 +7,12 @@
 // What must hold: no array of Java stays open over a call that waits, and only take() waits.
 #include <dlfcn.h>
 #include <jni.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "raftcs.h"
+#include "raftcs_harness.h"
 #include "raftcs_sql.h"
 
 #define FUNCTIONS(X)              \
@@ -502,3 +504,4 @@ NATIVE(void, sqlFollowLost, jlong follower) {
 
 #include "recipe_calls.h"
 #include "server_calls.h"
+#include "table_calls.h"

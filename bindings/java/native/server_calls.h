@@ -14,6 +14,17 @@
   X(raftcs_server_watch_leadership) \
   X(raftcs_server_admin_wait)       \
   X(raftcs_server_join)             \
+  X(raftcs_server_reload)           \
+  X(raftcs_server_register_sm_with) \
+  X(raftcs_tables_serve)            \
+  X(raftcs_harness_open)            \
+  X(raftcs_harness_close)           \
+  X(raftcs_harness_deploy)          \
+  X(raftcs_harness_use_session)     \
+  X(raftcs_harness_end_session)     \
+  X(raftcs_harness_call)            \
+  X(raftcs_harness_advance)         \
+  X(raftcs_harness_next_push)       \
   X(raftcs_server_stop)             \
   X(raftcs_server_destroy)          \
   X(raftcs_program_accept)          \
@@ -165,6 +176,11 @@ SERVER(void, join, jlong server, jboolean as_learner, jlong timeout_ms) {
   raftcs_error_t* error = NULL;
   CHECK_ERROR(
       raftcs_server_join(HANDLE(server), as_learner ? RAFTCS_JOIN_LEARNER : 0, timeout_ms, &error));
+}
+
+SERVER(void, reload, jlong server) {
+  raftcs_error_t* error = NULL;
+  CHECK_ERROR(raftcs_server_reload(HANDLE(server), &error));
 }
 
 SERVER(void, stop, jlong server) { server_api.raftcs_server_stop(HANDLE(server)); }

@@ -21,6 +21,9 @@ foreach(name bank_1 bank_2 values)
 endforeach()
 rcs_tables_language(go)
 
-add_test(NAME tables_unit_go WORKING_DIRECTORY ${go_here} COMMAND ${RAFTCS_GO} test -count=1 -vet=off .)
-set_tests_properties(tables_unit_go PROPERTIES TIMEOUT 300 LABELS full ENVIRONMENT
-  "${go_environment};LD_LIBRARY_PATH=$<TARGET_FILE_DIR:raftcs>;RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR}")
+add_test(NAME tables_unit_go WORKING_DIRECTORY ${go_here}
+  COMMAND ${RAFTCS_GO} test -count=1 -vet=off .)
+list(APPEND go_environment LD_LIBRARY_PATH=$<TARGET_FILE_DIR:raftcs>
+  RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR})
+set_tests_properties(tables_unit_go PROPERTIES TIMEOUT 300 LABELS full
+  ENVIRONMENT "${go_environment}")

@@ -5,7 +5,10 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
-/** A method that runs once on every replica, in log order. It must be deterministic. */
+/**
+ * A method that may change the state. In a {@link TableService} it is a transaction. In a {@link
+ * StateMachine} it runs once on every replica, in log order, and must be deterministic.
+ */
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.METHOD)
 public @interface Command {

@@ -56,8 +56,8 @@ public final class Context {
 
     /** Sends values to a session. False if its window is full or the push exceeds 16 MiB. */
     public boolean push(long to, String name, Object... values) {
-        byte[] payload = Message.encode(name, values);
+        byte[] payload = Message.encode(Encoder.CALLS, name, values);
         return payload.length <= Replica.PAYLOAD_BYTES_MAX
-                && replica.channel.ask("push", to, payload).equals(0L);
+                && replica.channel.ask("push", Wire.unsigned(to), payload).equals(0L);
     }
 }

@@ -12,12 +12,16 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
 /** Checks parsed values against a type and converts them; throws IllegalArgumentException. */
 final class Decoder {
     static final Decoder CALLS = new Decoder(null);
+
+    /** As CALLS, with the value types of table services. It ignores unknown fields. */
+    static final Decoder TYPED = new Decoder(null);
 
     private static final double EXACT_MAX = 0x1p53;
 
@@ -36,6 +40,20 @@ final class Decoder {
             return Optional.empty();
         } else if (parsed == null && isState() && !shape.raw().isPrimitive()) {
             return null;
+        } else if (this == TYPED && Formats.isNamed(shape.raw())) {
+            return Formats.read(shape.raw(), parsed);
+        } else if (this == TYPED && shape.raw().isRecord()
+                && Tuple.class.isAssignableFrom(shape.raw())) {
+            return key(shape, parsed);
+        } else if (this == TYPED && shape.kind().equals("set")) {
+            Collection<Object> set =
+                    SortedSet.class.isAssignableFrom(shape.raw())
+                            ? new TreeSet<>()
+                            : new LinkedHashSet<>();
+            for (Object item : Wire.as(List.class, parsed)) {
+                set.add(key(shape.parts().get(0), item));
+            }
+            return set;
         }
         return switch (shape.kind()) {
             case "nil" -> null;
@@ -45,6 +63,7 @@ final class Decoder {
             case "int32" -> Integer.valueOf((int) integer(parsed, 32));
             case "int" -> Long.valueOf(integer(parsed, 64));
             case "float" -> real(parsed);
+            case "float32" -> Formats.narrow(real(parsed));
             case "str" -> parsed instanceof List<?> utf16 && isState()
                     ? ByteBuffer.wrap(Wire.as(byte[].class, utf16.get(0))).asCharBuffer().toString()
                     : Wire.text(parsed);
@@ -61,6 +80,24 @@ final class Decoder {
                     : entries(shape, parsed, SortedMap.class.isAssignableFrom(shape.raw()));
             default -> construct(shape.raw(), parsed);
         };
+    }
+
+    /** Reads a record as a tuple: from an array, or from the fields _0, _1 and so on. */
+    Object key(Shape shape, Object parsed) {
+        if (!shape.raw().isRecord()) {
+            return value(shape, parsed);
+        }
+        List<Shape.Member> members = Shape.membersOf(shape.raw());
+        List<?> items = parsed instanceof List<?> list ? list : null;
+        Map<String, Object> fields = items == null ? byName(parsed) : Map.of();
+        int count = items == null ? fields.size() : items.size();
+        Wire.require(count == members.size(), "a tuple has the wrong length");
+        List<Object> named = new ArrayList<>();
+        for (int i = 0; i < count; i++) {
+            named.add(Wire.utf8(members.get(i).name()));
+            named.add(items == null ? fields.get("_" + i) : items.get(i));
+        }
+        return construct(shape.raw(), new Wire.Pairs(named));
     }
 
     private static long integer(Object parsed, int bits) {
@@ -130,7 +167,7 @@ final class Decoder {
             values.add(isOmitted ? shape.zero() : value(shape, given.remove(member.name())));
             types.add(shape.raw());
         }
-        if (!isState() || !given.containsKey(Encoder.RECORD_MARK)) {
+        if (isState() ? !given.containsKey(Encoder.RECORD_MARK) : this != TYPED) {
             refuseUnknown(given, type); // a later build may have added fields to a stored default
         }
         try {
@@ -141,6 +178,8 @@ final class Decoder {
         } catch (ReflectiveOperationException error) {
             if (error.getCause() instanceof Error fatal) {
                 throw fatal; // may differ between replicas, so it must not become a refusal
+            } else if (this == TYPED && error.getCause() instanceof Refused refused) {
+                throw refused;
             }
             throw new IllegalArgumentException(type + " rejects its values", error);
         }

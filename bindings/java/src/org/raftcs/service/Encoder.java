@@ -23,6 +23,9 @@ import java.util.TreeSet;
 final class Encoder {
     static final Encoder CALLS = new Encoder(null, false);
 
+    /** As CALLS, with the value types of table services. */
+    static final Encoder TYPED = new Encoder(null, false);
+
     /** The first key of a record in a stored default. */
     static final String RECORD_MARK = "$record";
 
@@ -66,7 +69,10 @@ final class Encoder {
         if (seen != null) {
             checkRestorable(value);
         }
-        if (value == null) {
+        Object formatted = this == TYPED ? formatted(value) : null;
+        if (formatted != null) {
+            return formatted;
+        } else if (value == null) {
             Wire.require(seen != null, "a value is null: use Optional");
             return null;
         } else if (value instanceof Double real) {
@@ -90,7 +96,27 @@ final class Encoder {
             Wire.require(seen != null, "only the state can hold a " + value.getClass().getName());
             return value.toString();
         }
+        Wire.require(!(value instanceof Float), "only a table service can use a float");
         return value;
+    }
+
+    /** Null unless the value has a format. */
+    private Object formatted(Object value) {
+        if (value instanceof Record && value instanceof Tuple) {
+            return items(elementsOf(value));
+        } else if (value instanceof Set<?> set) { // sorted, so that equal sets give equal bytes
+            return set.stream()
+                    .map(item -> item instanceof Record ? elementsOf(item) : item)
+                    .map(item -> Wire.encode(value(item)))
+                    .sorted(Arrays::compare)
+                    .map(Wire.Encoded::new)
+                    .toList();
+        }
+        return Formats.write(value);
+    }
+
+    static List<Object> elementsOf(Object tuple) {
+        return Shape.membersOf(tuple.getClass()).stream().map(each -> each.get(tuple)).toList();
     }
 
     /** UTF-8 cannot hold half of a surrogate pair. */
@@ -156,8 +182,9 @@ final class Encoder {
     private Wire.Pairs entries(Map<?, ?> map) {
         boolean isOrdered = map instanceof LinkedHashMap || map instanceof SortedMap;
         List<Object> items = new ArrayList<>();
-        (isOrdered ? map : new TreeMap<Object, Object>(map))
-                .forEach((key, item) -> Collections.addAll(items, value(key), value(item)));
+        Map<?, ?> ordered = isOrdered ? map : new TreeMap<Object, Object>(map);
+        Wire.require(this != TYPED || ordered.size() == map.size(), "a map has two equal keys");
+        ordered.forEach((key, item) -> Collections.addAll(items, value(key), value(item)));
         return new Wire.Pairs(items);
     }
 

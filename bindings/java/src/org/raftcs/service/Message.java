@@ -17,9 +17,9 @@ record Message(String name, List<?> fields) {
         }
     }
 
-    static byte[] encode(String name, Object[] values) {
+    static byte[] encode(Encoder encoder, String name, Object[] values) {
         List<Object> items = new ArrayList<>(List.of(name));
         Collections.addAll(items, values);
-        return Wire.encode(Encoder.CALLS.value(items));
+        return Wire.encode(encoder.value(items));
     }
 }

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
@@ -18,14 +19,15 @@ final class Operation {
     final List<Shape> arguments = new ArrayList<>();
     final Shape result;
     final String signature;
-    final Object description;
+    final String declaration; // for a table service
+    private final String[] names;
 
     private Operation(Method method) {
         Command command = method.getAnnotation(Command.class);
         Query query = method.getAnnotation(Query.class);
         isCommand = command != null;
         Wire.require(isCommand == (query == null), method + " needs either @Command or @Query");
-        String[] names = isCommand ? command.value() : query.value();
+        names = isCommand ? command.value() : query.value();
         Wire.require(
                 Set.of(names).size() == method.getParameterCount(),
                 method + " needs the name of each argument in its annotation");
@@ -34,20 +36,43 @@ final class Operation {
         since = isCommand ? command.since() : query.since();
         result = Shape.of(method.getGenericReturnType());
         StringJoiner spelled = new StringJoiner(", ", method.getName() + "(", ")");
-        List<Object> described = new ArrayList<>();
+        StringJoiner declared = new StringJoiner(", ", method.getName() + "(", ")");
+        Shape.checkName(method.getName());
         for (int i = 0; i < names.length; i++) {
             Shape shape = Shape.of(method.getGenericParameterTypes()[i]);
             arguments.add(shape);
-            described.add(shape.named(Shape.checkName(names[i]), 0));
+            Shape.checkName(names[i]);
+            declared.add(Formats.field(names[i], shape, method.getParameters()[i], 0));
             spelled.add(names[i] + ": " + shape.signature());
         }
         signature = spelled.toString();
-        description =
-                Wire.Pairs.of(
-                        "name", Shape.checkName(method.getName()),
-                        "kind", isCommand ? "command" : "query",
-                        "arguments", described,
-                        "result", result.describe(0));
+        declaration =
+                (isCommand ? "command " : "query ") + declared + " -> "
+                        + Formats.declare(result, method, 0) + Formats.doc(method);
+    }
+
+    /** For a deterministic service. */
+    Object description() {
+        List<Object> described = new ArrayList<>();
+        for (int i = 0; i < names.length; i++) {
+            described.add(arguments.get(i).named(names[i], 0));
+        }
+        return Wire.Pairs.of(
+                "name", method.getName(),
+                "kind", isCommand ? "command" : "query",
+                "arguments", described,
+                "result", result.describe(0));
+    }
+
+    /** A null for an argument with a default becomes nil, so that the service applies its own. */
+    byte[] encodeCall(Object[] given) {
+        Object[] values = given.clone();
+        for (int i = 0; i < values.length; i++) {
+            if (values[i] == null && method.getParameters()[i].isAnnotationPresent(Default.class)) {
+                values[i] = Optional.empty();
+            }
+        }
+        return Message.encode(Encoder.TYPED, method.getName(), values);
     }
 
     /** Sorted by name. */

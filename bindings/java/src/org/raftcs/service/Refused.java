@@ -3,8 +3,9 @@ package org.raftcs.service;
 import java.util.Objects;
 
 /**
- * Thrown by a method to refuse a call, and to its caller. Nothing is rolled back. Any other
- * exception in a command halts the service.
+ * Thrown by a method to refuse a call, and to its caller. In a {@link TableService}, any
+ * exception discards the effects of that call. In a {@link StateMachine}, nothing is rolled back,
+ * and any other exception in a command halts the service.
  */
 public final class Refused extends RuntimeException {
     public static final int NO_SUCH_METHOD = 1_000_001;

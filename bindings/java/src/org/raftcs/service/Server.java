@@ -63,7 +63,7 @@ public final class Server implements AutoCloseable {
         return thread;
     }
 
-    private void run(long config, List<ServiceType> types) {
+    private void run(long config, List<ServiceType> all) {
         long queue = ServerNative.createQueue();
         try {
             handle = ServerNative.create(config, queue);
@@ -72,6 +72,10 @@ public final class Server implements AutoCloseable {
             throw error;
         }
         spawn("raftcs server events", () -> readEvents(queue));
+        for (long type : ServiceType.tableHandles(all)) {
+            ServerNative.registerTables(handle, type, Native.text(ServiceType.version(all)));
+        }
+        List<ServiceType> types = all.stream().filter(type -> type.tables == null).toList();
         if (!types.isEmpty()) {
             long program = ServerNative.registerProgram(handle, ServiceType.hello(types));
             spawn("raftcs acceptor", () -> accept(program, types));
@@ -157,6 +161,14 @@ public final class Server implements AutoCloseable {
     /** As {@link #join}, without the vote. */
     public void joinAsLearner(Duration timeout) {
         withHandle(server -> ServerNative.join(server, true, timeout.toMillis()));
+    }
+
+    /**
+     * Reads the files that the settings security.* name again, as after a change of keys or roles.
+     * If it fails, the previous keys stay in force.
+     */
+    public void reload() {
+        withHandle(ServerNative::reload);
     }
 
     /** Runs a verb of docs/extend/administration.md, or "metrics", and returns its JSON. */

@@ -13,7 +13,7 @@ import org.raftcs.RaftcsException;
 import org.raftcs.Status;
 import org.raftcs.internal.Native;
 
-/** The calls of server_calls.h. The caller keeps each handle alive during a call. */
+/** The calls of server_calls.h and table_calls.h. The caller keeps each handle alive. */
 final class ServerNative {
     static {
         Native.text(""); // loads the libraries
@@ -80,6 +80,8 @@ final class ServerNative {
 
     static native void join(long server, boolean asLearner, long timeoutMs);
 
+    static native void reload(long server);
+
     static native void stop(long server);
 
     static native void destroy(long server);
@@ -101,4 +103,51 @@ final class ServerNative {
     static native void configureNode(long cluster, int i, long config);
 
     static native void destroyCluster(long cluster);
+
+    static synchronized native long offer(
+            TableType runner, byte[] texts, int tableCount, int methodCount, int timeoutMs);
+
+    static synchronized native void release(long type);
+
+    static native void registerTables(long server, long type, byte[] version);
+
+    static native boolean serveTables(byte[] address, long[] types, byte[] version);
+
+    static native int get(long txn, int table, byte[] key, byte[][] out);
+
+    static native int put(long txn, int table, byte[] key, byte[] row);
+
+    static native int erase(long txn, int table, byte[] key);
+
+    static native int count(long txn, int table, long[] out);
+
+    static native int scan(
+            long txn, int table, byte[] start, byte[] stop, byte[] prefix, boolean reverse,
+            byte[] after, byte[][] out);
+
+    static native int setTimer(long txn, byte[] name, boolean isTimeOfDay, long ms);
+
+    static native int cancelTimer(long txn, byte[] name);
+
+    static native int push(long txn, long session, byte[] data);
+
+    static native int reply(long txn, byte[] value);
+
+    static native int refuse(long txn, int code, byte[] text);
+
+    static native int failCall(long txn, byte[] reason);
+
+    static native long deploy(long harness, long type);
+
+    static native void closeHarness(long harness);
+
+    static native void useSession(long harness, long session, byte[] caller);
+
+    static native void endSession(long harness, long session);
+
+    static native void advance(long harness, long ms);
+
+    static native byte[] call(long harness, boolean isQuery, byte[] payload, long[] out);
+
+    static native byte[] nextPush(long harness, long[] out);
 }

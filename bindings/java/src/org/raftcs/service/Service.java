@@ -12,6 +12,9 @@ public @interface Service {
     /** The type id, such as "org.example.seats". Its last part names the default service. */
     String value();
 
+    /** The deadline of each command, query and hook of a {@link TableService}. */
+    int timeoutMs() default 2000;
+
     /** The highest behaviour version, if no method has a higher one. */
     int version() default 1;
 

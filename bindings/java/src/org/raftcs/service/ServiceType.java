@@ -18,22 +18,36 @@ public final class ServiceType {
     private static final int HAS_DIGEST = 8;
     private static final int BEGINS_HIGHEST = 16;
     private static final int EARLY_REPLIES = 32;
+    private static final int HAS_TABLES = 64;
     private static final long DIGEST_KIND = 5L << 32;
     private static final long LAYOUT_MASK = 0x7fffff;
     private static final int LAYOUT_SHIFT = 40;
 
     final Service info;
     final Map<String, Operation> operations;
+    final TableType tables; // null for a StateMachine
     final Supplier<? extends StateMachine> factory;
     final boolean hasTimers;
     final boolean hasOwnSnapshot;
     private final Class<?> implementation;
     private final Set<String> overridden = new HashSet<>(HOOKS.keySet());
 
+    private ServiceType(Class<?> api, Map<String, Operation> operations, TableType tables) {
+        this.operations = operations;
+        this.tables = tables;
+        info = infoOf(api);
+        implementation = tables.implementation;
+        factory = null;
+        hasTimers = false;
+        hasOwnSnapshot = false;
+    }
+
     private ServiceType(Class<?> api, Supplier<? extends StateMachine> factory) {
         this.factory = factory;
         info = infoOf(api);
         operations = Operation.allOf(api);
+        operations.values().forEach(Operation::description); // refuses the value types of tables
+        tables = null;
         StateMachine initial = factory.get();
         implementation = initial.getClass();
         Wire.require(api.isInstance(initial), implementation + " must implement " + api);
@@ -62,6 +76,23 @@ public final class ServiceType {
         return new ServiceType(api, factory);
     }
 
+    /**
+     * A table service. The factory returns a new instance each time.
+     *
+     * @throws IllegalArgumentException if a method, table or field is not supported
+     */
+    public static ServiceType ofTables(Class<?> api, Supplier<? extends TableService> factory) {
+        Map<String, Operation> operations = Operation.allOf(api);
+        return new ServiceType(api, operations, new TableType(api, operations.values(), factory));
+    }
+
+    static long[] tableHandles(List<ServiceType> types) {
+        return types.stream()
+                .filter(type -> type.tables != null)
+                .mapToLong(type -> type.tables.sharedHandle())
+                .toArray();
+    }
+
     static Service infoOf(Class<?> api) {
         Service info = api.getAnnotation(Service.class);
         Wire.require(info != null && api.isInterface(), api + " must be a @Service interface");
@@ -73,6 +104,9 @@ public final class ServiceType {
     }
 
     private List<Object> offer() {
+        if (tables != null) {
+            return List.of(info.value(), 0, HAS_TABLES, 1, 1, 1, 1, 0);
+        }
         int calls = overridden.stream().mapToInt(name -> HOOKS.getOrDefault(name, 0)).sum();
         int flags = BEGINS_HIGHEST | (info.compare() ? HAS_DIGEST : 0);
         flags |= info.earlyReplies() ? EARLY_REPLIES : 0;
@@ -86,8 +120,8 @@ public final class ServiceType {
         return List.of(info.value(), calls, flags, 1, version, 1, format, digestKind);
     }
 
-    /** The version is a checksum of the class files, so the node notices a correction. */
-    static byte[] hello(List<ServiceType> types) {
+    /** A checksum of the class files, so the node notices a correction. */
+    static String version(List<ServiceType> types) {
         CRC32 checksum = new CRC32();
         for (ServiceType type : types) {
             String file = "/" + type.implementation.getName().replace('.', '/') + ".class";
@@ -97,7 +131,11 @@ public final class ServiceType {
                 throw new IllegalStateException("cannot read " + file, error);
             }
         }
-        String version = Long.toHexString(checksum.getValue());
+        return Long.toHexString(checksum.getValue());
+    }
+
+    static byte[] hello(List<ServiceType> types) {
+        String version = version(types);
         List<?> offers = types.stream().map(ServiceType::offer).toList();
         return Wire.encode(List.of("hello", 1, defaultName(types.get(0).info), version, offers));
     }
@@ -106,7 +144,7 @@ public final class ServiceType {
         List<?> methods =
                 operations.values().stream()
                         .filter(operation -> operation.since <= version)
-                        .map(operation -> operation.description)
+                        .map(Operation::description)
                         .toList();
         return List.of(
                 "raftcs.methods/1",

@@ -8,6 +8,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BiFunction;
 import org.raftcs.CallOptions;
 import org.raftcs.Client;
 import org.raftcs.Outcome;
@@ -25,7 +26,10 @@ public final class Services {
     public static void serve(String[] arguments, ServiceType... types) {
         byte[] address = Native.text(arguments.length > 0 ? arguments[0] : "");
         List<ServiceType> all = List.of(types);
-        new Channel(ServerNative.connect(address, ServiceType.hello(all)), all).run();
+        byte[] version = Native.text(ServiceType.version(all));
+        if (!ServerNative.serveTables(address, ServiceType.tableHandles(all), version)) {
+            new Channel(ServerNative.connect(address, ServiceType.hello(all)), all).run();
+        }
     }
 
     /**
@@ -40,6 +44,15 @@ public final class Services {
 
     /** The same for any service, with options such as an idempotency key or stale reads. */
     public static <T> T proxy(Client client, Class<T> api, String service, CallOptions options) {
+        return proxy(
+                api,
+                (operation, payload) ->
+                        operation.isCommand
+                                ? client.submit(service, payload, options).join()
+                                : client.query(service, payload, options).join());
+    }
+
+    static <T> T proxy(Class<T> api, BiFunction<Operation, byte[], Reply> send) {
         Map<String, Operation> operations = Operation.allOf(api);
         Object identity = new Object();
         InvocationHandler handler =
@@ -51,12 +64,7 @@ public final class Services {
                         return InvocationHandler.invokeDefault(proxy, method, values);
                     }
                     Operation operation = operations.get(method.getName());
-                    byte[] payload = Message.encode(method.getName(), values);
-                    return resultOf(
-                            operation,
-                            operation.isCommand
-                                    ? client.submit(service, payload, options).join()
-                                    : client.query(service, payload, options).join());
+                    return resultOf(operation, send.apply(operation, operation.encodeCall(values)));
                 };
         Class<?>[] interfaces = {api};
         return api.cast(Proxy.newProxyInstance(api.getClassLoader(), interfaces, handler));
@@ -70,8 +78,8 @@ public final class Services {
         }
         try {
             Object parsed = Wire.parse(reply.data(), Wire.STATE_DEPTH_MAX);
-            return Decoder.CALLS.value(operation.result, parsed);
-        } catch (IllegalArgumentException error) {
+            return Decoder.TYPED.value(operation.result, parsed);
+        } catch (IllegalArgumentException | Refused error) {
             throw badResult(operation);
         }
     }
@@ -96,7 +104,7 @@ public final class Services {
         for (int i = 0; i < Math.min(members.size(), push.fields().size()); i++) {
             Collections.addAll(named, Wire.utf8(members.get(i).name()), push.fields().get(i));
         }
-        Object decoded = Decoder.CALLS.value(Shape.of(values), new Wire.Pairs(named));
+        Object decoded = Decoder.TYPED.value(Shape.of(values), new Wire.Pairs(named));
         return Optional.of(values.cast(decoded));
     }
 }

@@ -86,6 +86,7 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
         register("int32", int.class, Integer.class);
         register("int", long.class, Long.class);
         register("float", double.class, Double.class);
+        register("float32", float.class, Float.class);
         register("str", String.class);
         register("bytes", byte[].class);
         register("list", List.class, ArrayList.class);
@@ -171,6 +172,7 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
 
     /** Throws if a field at any depth has an unsupported type. */
     void checkState(Set<Class<?>> checked) {
+        Wire.require(!kind.equals("float32"), "only a table can hold a float: use double");
         parts.forEach(part -> part.checkState(checked));
         if (raw.isRecord() && checked.add(raw)) {
             membersOf(raw).forEach(member -> member.shape.checkState(checked));
@@ -181,9 +183,12 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
     Object describe(int depth) {
         boolean hasBadKey = kind.equals("map") && !parts.get(0).kind.matches("str|int.*");
         Wire.require(
-                depth < Wire.CALL_DEPTH_MAX && !hasBadKey && !kind.matches("set|enum|text"),
-                "a method cannot use sets, enums, dates, big numbers, UUIDs, recursive records, or"
-                        + " map keys other than strings and integers");
+                depth < Wire.CALL_DEPTH_MAX && !hasBadKey && !kind.matches("set|enum|text|float32"),
+                "a method of a StateMachine cannot use floats, sets, enums, dates, big numbers,"
+                        + " UUIDs, recursive records, or map keys other than strings and integers");
+        Wire.require(
+                raw != Json.class && !Tuple.class.isAssignableFrom(raw),
+                "only a table service can use Json and tuples");
         List<Object> description = new ArrayList<>(List.of(kind));
         parts.forEach(part -> description.add(part.describe(depth + 1)));
         if (raw.isRecord()) {
@@ -204,6 +209,13 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
             return fields.toString();
         }
         return parts.isEmpty() ? kind : kind + parts.stream().map(Shape::signature).toList();
+    }
+
+    /** Whether a value can change in place. Requires a type that is not recursive. */
+    boolean isMutable() {
+        return kind.matches("list|map|set|bytes")
+                || parts.stream().anyMatch(Shape::isMutable)
+                || raw.isRecord() && membersOf(raw).stream().anyMatch(m -> m.shape.isMutable());
     }
 
     /** A restore would turn such a null into Optional.empty(). */

@@ -123,6 +123,11 @@ final class Wire {
         };
     }
 
+    /** The 64 bits as a natural number. */
+    static Encoded unsigned(long bits) {
+        return new Encoded(ByteBuffer.allocate(9).put((byte) 0xcf).putLong(bits).array());
+    }
+
     /** Takes strings and the smaller integers too. */
     static byte[] encode(Object value) {
         return encode(value, STATE_DEPTH_MAX);

@@ -1,0 +1,271 @@
+// table_calls.h: the part of raftcs_java.c for table services and their harness.
+
+// ---- offering a service
+
+typedef struct {
+  raftcs_sm_type_t type;  // first, so that its address is that of the slot
+  raftcs_table_service_t service;
+  JavaVM* vm;
+  jobject runner;  // the TableType; NULL in a free slot
+  jmethodID run;
+} slot_t;
+
+// ServerNative synchronizes offer() and release().
+enum { kSlots = 256 };
+static slot_t slots[kSlots];
+
+// A type's extension function gets no context, so each slot needs a function of its own.
+// clang-format off
+#define SIXTEEN(X, n) X(n##0) X(n##1) X(n##2) X(n##3) X(n##4) X(n##5) X(n##6) X(n##7) \
+  X(n##8) X(n##9) X(n##a) X(n##b) X(n##c) X(n##d) X(n##e) X(n##f)
+#define ALL_SLOTS(X) SIXTEEN(X, 0x0) SIXTEEN(X, 0x1) SIXTEEN(X, 0x2) SIXTEEN(X, 0x3) \
+  SIXTEEN(X, 0x4) SIXTEEN(X, 0x5) SIXTEEN(X, 0x6) SIXTEEN(X, 0x7) SIXTEEN(X, 0x8) SIXTEEN(X, 0x9) \
+  SIXTEEN(X, 0xa) SIXTEEN(X, 0xb) SIXTEEN(X, 0xc) SIXTEEN(X, 0xd) SIXTEEN(X, 0xe) SIXTEEN(X, 0xf)
+// clang-format on
+#define X(n)                                                                      \
+  static const void* extension_##n(void* sm UNUSED, const char* name) {           \
+    return strcmp(name, RAFTCS_TABLES_EXTENSION) == 0 ? &slots[n].service : NULL; \
+  }
+ALL_SLOTS(X)
+#undef X
+#define X(n) extension_##n,
+static const void* (*const kExtensions[kSlots])(void*, const char*) = {ALL_SLOTS(X)};
+#undef X
+
+static pthread_key_t attached_vm;
+static void detach(void* vm) { (*(JavaVM*)vm)->DetachCurrentThread(vm); }
+static void create_attached_vm(void) { pthread_key_create(&attached_vm, detach); }
+
+// A worker thread of an embedded node stays attached until it ends.
+static JNIEnv* attach(JavaVM* vm) {
+  static pthread_once_t once = PTHREAD_ONCE_INIT;
+  JavaVMAttachArgs thread = {JNI_VERSION_1_8, "raftcs table worker", NULL};
+  void* env = NULL;
+  if ((*vm)->GetEnv(vm, &env, JNI_VERSION_1_8) == JNI_OK) return env;
+  if ((*vm)->AttachCurrentThreadAsDaemon(vm, &env, &thread) != JNI_OK) return NULL;
+  pthread_once(&once, create_attached_vm);
+  pthread_setspecific(attached_vm, vm);
+  return env;
+}
+
+static raftcs_status_t run_method(raftcs_txn_t* txn) {
+  const slot_t* slot = txn->context;
+  JNIEnv* env = attach(slot->vm);
+  if (env == NULL) return RAFTCS_ERR_NO_MEMORY;
+  if ((*env)->PushLocalFrame(env, 2) == JNI_OK) {
+    jbyteArray caller = text_from(env, txn->caller);
+    jbyteArray arguments =
+        caller ? bytes_from(env, txn->argument_array.data, txn->argument_array.len) : NULL;
+    if (arguments != NULL) {
+      (*env)->CallVoidMethod(env, slot->runner, slot->run, NUMBER(txn), (jint)txn->method,
+                             (jlong)txn->index, (jlong)txn->session, (jlong)txn->now_ms, caller,
+                             arguments);
+    }
+    (*env)->PopLocalFrame(env, NULL);
+  }
+  if (!(*env)->ExceptionCheck(env)) return RAFTCS_OK;
+  (*env)->ExceptionClear(env);  // TableType.run catches all that it has the memory to report
+  return RAFTCS_ERR_NO_MEMORY;
+}
+
+static const char* next_text(const char** texts) {
+  const char* text = *texts;
+  *texts += strlen(text) + 1;
+  return text;
+}
+
+// `texts` are the id, the doc, the tables and the methods, each ending with a NUL. Returns a
+// raftcs_sm_type_t, or 0 if no slot is free.
+SERVER(jlong, offer, jobject runner, jbyteArray texts, jint table_count, jint method_count,
+       jint timeout_ms) {
+  size_t n = 0;
+  while (n < kSlots && slots[n].runner != NULL) ++n;
+  if (n == kSlots) return 0;
+  slot_t* slot = &slots[n];
+  slot->run = (*env)->GetMethodID(env, (*env)->GetObjectClass(env, runner), "run", "(JIJJJ[B[B)V");
+  if (slot->run == NULL) return 0;
+  const jsize length = (*env)->GetArrayLength(env, texts);
+  const size_t tables_size = ((size_t)table_count + 1) * sizeof(char*);
+  const size_t methods_size = ((size_t)method_count + 1) * sizeof(raftcs_table_method_t);
+  const char** tables = calloc(1, tables_size + methods_size + (size_t)length);
+  if (!check(env, declaring, tables ? RAFTCS_OK : RAFTCS_ERR_NO_MEMORY, NULL)) return 0;
+  raftcs_table_method_t* methods = (void*)(tables + table_count + 1);
+  jbyte* copy = (void*)(methods + method_count + 1);
+  (*env)->GetByteArrayRegion(env, texts, 0, length, copy);
+  const char* rest = (const char*)copy;
+  slot->type = (raftcs_sm_type_t){.struct_size = sizeof slot->type,
+                                  .flags = RAFTCS_SM_TABLES,
+                                  .id = next_text(&rest),
+                                  .apply_version_min = 1,
+                                  .apply_version_max = 1,
+                                  .extension = kExtensions[n]};
+  slot->service = (raftcs_table_service_t){
+      sizeof slot->service, (uint32_t)timeout_ms, tables, methods, slot, next_text(&rest)};
+  for (jint i = 0; i < table_count; ++i) tables[i] = next_text(&rest);
+  for (jint i = 0; i < method_count; ++i)
+    methods[i] = (raftcs_table_method_t){next_text(&rest), run_method};
+  (*env)->GetJavaVM(env, &slot->vm);
+  slot->runner = (*env)->NewGlobalRef(env, runner);
+  return NUMBER(slot);
+}
+
+SERVER(void, release, jlong type) {
+  slot_t* slot = HANDLE(type);
+  free((void*)slot->service.tables);
+  (*env)->DeleteGlobalRef(env, slot->runner);
+  slot->runner = NULL;
+}
+
+SERVER(void, registerTables, jlong server, jlong type, jbyteArray version_text) {
+  raftcs_error_t* error = NULL;
+  const bytes_t version = open_bytes(env, version_text);
+  CHECK_ERROR(raftcs_server_register_sm_with(HANDLE(server), HANDLE(type), NULL, text_of(&version),
+                                             &error));
+  close_bytes(env, &version);
+}
+
+// False if the node has not started this program as a worker.
+SERVER(jboolean, serveTables, jbyteArray address_text, jlongArray handles,
+       jbyteArray version_text) {
+  const raftcs_sm_type_t* types[kSlots] = {0};
+  jsize count = 0;
+  for (jlong each = 0; count < (*env)->GetArrayLength(env, handles) && count < kSlots; ++count) {
+    (*env)->GetLongArrayRegion(env, handles, count, 1, &each);
+    types[count] = HANDLE(each);
+  }
+  raftcs_error_t* error = NULL;
+  const bytes_t address = open_bytes(env, address_text), version = open_bytes(env, version_text);
+  const raftcs_status_t status = server_api.raftcs_tables_serve(
+      text_of(&address), types, (size_t)count, text_of(&version), &error);
+  close_bytes(env, &address);
+  close_bytes(env, &version);
+  return status != RAFTCS_ERR_UNSUPPORTED && check(env, declaring, status, &error);
+}
+
+// ---- one call. These return the status; `out` gets a key and a row.
+
+#define TXN(name, ...) SERVER(jint, name, jlong txn, ##__VA_ARGS__)
+#define CALL(function, ...) POINTER(raftcs_txn_t, txn)->function(HANDLE(txn), __VA_ARGS__)
+
+// Calls a function of the transaction whose last arguments are the bytes of `array`.
+#define RETURN_WITH(array, call, ...)                                                   \
+  const bytes_t bytes = open_bytes(env, array);                                         \
+  if (bytes.data == NULL) return RAFTCS_ERR_NO_MEMORY;                                  \
+  const jint status = CALL(call, ##__VA_ARGS__, text_of(&bytes), (size_t)bytes.length); \
+  close_bytes(env, &bytes);                                                             \
+  return status
+
+static raftcs_packed_t packed_of(const bytes_t* bytes) {
+  return (raftcs_packed_t){bytes->data, (size_t)bytes->length};
+}
+
+TXN(get, jint table, jbyteArray key_array, jobjectArray out) {
+  raftcs_packed_t row = {0};
+  const bytes_t key = open_bytes(env, key_array);
+  const jint status = CALL(get, table, key.data, (size_t)key.length, out ? &row : NULL);
+  if (status == RAFTCS_OK && out != NULL) put_bytes(env, out, 1, row.data, row.len);
+  close_bytes(env, &key);
+  return status;
+}
+
+TXN(put, jint table, jbyteArray key_array, jbyteArray row_array) {
+  const bytes_t key = open_bytes(env, key_array), row = open_bytes(env, row_array);
+  const jint status = CALL(put, table, key.data, (size_t)key.length, row.data, (size_t)row.length);
+  close_bytes(env, &key);
+  close_bytes(env, &row);
+  return status;
+}
+
+TXN(count, jint table, jlongArray out) {
+  uint64_t count = 0;
+  const jint status = CALL(count, table, &count);
+  (*env)->SetLongArrayRegion(env, out, 0, 1, &(jlong){(jlong)count});
+  return status;
+}
+
+TXN(scan, jint table, jbyteArray start, jbyteArray stop, jbyteArray prefix, jboolean reverse,
+    jbyteArray after, jobjectArray out) {
+  const bytes_t in[] = {open_bytes(env, start), open_bytes(env, stop), open_bytes(env, prefix),
+                        open_bytes(env, after)};
+  const raftcs_range_t range = {sizeof range, reverse, packed_of(&in[0]), packed_of(&in[1]),
+                                packed_of(&in[2])};
+  raftcs_packed_t key = {0}, row = {0};
+  const jint status = CALL(scan, table, &range, in[3].data, (size_t)in[3].length, &key, &row);
+  if (status == RAFTCS_OK && put_bytes(env, out, 0, key.data, key.len))
+    put_bytes(env, out, 1, row.data, row.len);
+  for (int i = 0; i < 4; ++i) close_bytes(env, &in[i]);
+  return status;
+}
+
+TXN(setTimer, jbyteArray name_array, jboolean is_time_of_day, jlong ms) {
+  const bytes_t name = open_bytes(env, name_array);
+  const jint status = CALL(set_timer, text_of(&name), (size_t)name.length,
+                           is_time_of_day ? RAFTCS_TIMER_AT : RAFTCS_TIMER_AFTER, ms);
+  close_bytes(env, &name);
+  return status;
+}
+
+TXN(erase, jint table, jbyteArray key) { RETURN_WITH(key, erase, table); }
+TXN(cancelTimer, jbyteArray name) { RETURN_WITH(name, cancel_timer); }
+TXN(push, jlong session, jbyteArray data) { RETURN_WITH(data, push, (uint64_t)session); }
+TXN(reply, jbyteArray value) { RETURN_WITH(value, reply); }
+TXN(refuse, jint code, jbyteArray text) { RETURN_WITH(text, refuse, code); }
+TXN(failCall, jbyteArray reason) { RETURN_WITH(reason, fail); }
+
+// ---- harnesses
+
+// Opens a harness if `handle` is 0.
+SERVER(jlong, deploy, jlong handle, jlong type) {
+  raftcs_harness_t* harness = HANDLE(handle);
+  raftcs_error_t* error = NULL;
+  if (harness == NULL)
+    CHECK_ERROR(raftcs_harness_open(HANDLE(type), &harness, &error));
+  else
+    CHECK_ERROR(raftcs_harness_deploy(harness, HANDLE(type), &error));
+  return NUMBER(harness);
+}
+
+SERVER(void, closeHarness, jlong harness) { server_api.raftcs_harness_close(HANDLE(harness)); }
+
+SERVER(void, useSession, jlong harness, jlong session, jbyteArray caller_text) {
+  raftcs_error_t* error = NULL;
+  const bytes_t caller = open_bytes(env, caller_text);
+  CHECK_ERROR(
+      raftcs_harness_use_session(HANDLE(harness), (uint64_t)session, text_of(&caller), &error));
+  close_bytes(env, &caller);
+}
+
+SERVER(void, endSession, jlong harness, jlong session) {
+  raftcs_error_t* error = NULL;
+  CHECK_ERROR(raftcs_harness_end_session(HANDLE(harness), (uint64_t)session, &error));
+}
+
+SERVER(void, advance, jlong harness, jlong ms) {
+  raftcs_error_t* error = NULL;
+  CHECK_ERROR(raftcs_harness_advance(HANDLE(harness), ms, &error));
+}
+
+// `out` gets the reply's code.
+SERVER(jbyteArray, call, jlong harness, jboolean is_query, jbyteArray payload, jlongArray out) {
+  raftcs_error_t* error = NULL;
+  int32_t code = 0;
+  raftcs_packed_t reply = {0};
+  const bytes_t call = open_bytes(env, payload);
+  const int is_ok =
+      CHECK_ERROR(raftcs_harness_call(HANDLE(harness), is_query, call.data, (size_t)call.length,
+                                      &code, &reply.data, &reply.len, &error));
+  close_bytes(env, &call);
+  if (!is_ok) return NULL;
+  (*env)->SetLongArrayRegion(env, out, 0, 1, &(jlong){code});
+  return bytes_from(env, reply.data, reply.len);
+}
+
+// `out` gets the session. NULL if there is no push.
+SERVER(jbyteArray, nextPush, jlong harness, jlongArray out) {
+  uint64_t session = 0;
+  raftcs_packed_t push = {0};
+  if (server_api.raftcs_harness_next_push(HANDLE(harness), &session, &push.data, &push.len) != 0)
+    return NULL;
+  (*env)->SetLongArrayRegion(env, out, 0, 1, &(jlong){(jlong)session});
+  return bytes_from(env, push.data, push.len);
+}

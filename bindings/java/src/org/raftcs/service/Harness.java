@@ -1,0 +1,114 @@
+package org.raftcs.service;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongConsumer;
+import org.raftcs.Outcome;
+import org.raftcs.RaftcsException;
+import org.raftcs.Reply;
+import org.raftcs.Request;
+import org.raftcs.Status;
+import org.raftcs.internal.Native;
+
+/**
+ * Runs a table service in a unit test, without a cluster. Methods run on the caller's thread, with
+ * the checks and transactions of a node but without a deadline. A method or hook that fails throws
+ * a {@link RaftcsException} with the status PLUGIN_FAILED.
+ */
+public final class Harness implements AutoCloseable {
+    /** A committed push. Read its request with {@link Services#readPush}. */
+    public record Push(long session, Request request) {}
+
+    private long handle;
+    private long code;
+
+    /** Starts with empty tables, session 1 and a cluster time of 0. */
+    public Harness(ServiceType type) {
+        install(type);
+    }
+
+    private void install(ServiceType type) {
+        Wire.require(type.tables != null, "a harness runs only table services: use a TestCluster");
+        long unused = type.tables.offer();
+        try {
+            handle = ServerNative.deploy(handle, unused);
+            long previous = code;
+            code = unused;
+            unused = previous;
+        } finally {
+            if (unused != 0) {
+                ServerNative.release(unused);
+            }
+        }
+    }
+
+    private synchronized void withHandle(LongConsumer call) {
+        if (handle == 0) {
+            throw RaftcsException.of(Status.CLOSED, Outcome.NOT_APPLIED, "");
+        }
+        try {
+            call.accept(handle);
+        } catch (RaftcsException error) {
+            throw RaftcsException.of(error.status(), Outcome.NOT_APPLIED, error.sentence());
+        }
+    }
+
+    /** Replaces the code and keeps the tables and timers, or throws VERSION_MISMATCH. */
+    public void deploy(ServiceType type) {
+        withHandle(harness -> install(type));
+    }
+
+    /** A client of the service, as from {@link Services#proxy}. */
+    public <T> T proxy(Class<T> api) {
+        return Services.proxy(api, this::send);
+    }
+
+    private Reply send(Operation operation, byte[] payload) {
+        long[] appCode = new long[1];
+        byte[][] data = new byte[1][];
+        withHandle(h -> data[0] = ServerNative.call(h, !operation.isCommand, payload, appCode));
+        return new Reply(data[0], (int) appCode[0], 0);
+    }
+
+    /** Sets the session and the caller of later calls. A session starts at its first command. */
+    public void useSession(long session, String caller) {
+        withHandle(harness -> ServerNative.useSession(harness, session, Native.text(caller)));
+    }
+
+    /** Runs {@link TableService#onSessionEnd} for a session that has started. */
+    public void endSession(long session) {
+        withHandle(harness -> ServerNative.endSession(harness, session));
+    }
+
+    /**
+     * Moves cluster time and the time of day of timers, and runs those that become due. If one
+     * fails, the clock stays at that time.
+     */
+    public void advance(Duration span) {
+        withHandle(harness -> ServerNative.advance(harness, TableContext.roundUpToMs(span)));
+    }
+
+    /** Takes the committed pushes, oldest first. */
+    public List<Push> pushes() {
+        List<Push> pushes = new ArrayList<>();
+        long[] session = new long[1];
+        withHandle(
+                harness -> {
+                    for (byte[] data; (data = ServerNative.nextPush(harness, session)) != null; ) {
+                        pushes.add(new Push(session[0], new Request(0, data, 0)));
+                    }
+                });
+        return pushes;
+    }
+
+    /** Frees the tables. Calling it twice is harmless. */
+    @Override
+    public synchronized void close() {
+        if (handle != 0) {
+            ServerNative.closeHarness(handle);
+            ServerNative.release(code);
+            handle = 0;
+        }
+    }
+}

@@ -1,0 +1,128 @@
+package org.raftcs.service;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.Map;
+import org.raftcs.Status;
+
+/** One call of a table service's method or hook. It is valid until the method returns. */
+public final class TableContext {
+    private static final Duration DELAY_MAX = Duration.ofMillis(9_000_000_000_000L);
+    private static final String MISUSE =
+            "tables and the context work only inside a method of their service, on its thread";
+
+    /** The rows that a command may change in place; null in a query. */
+    final Map<Object, Table.Tracked<?>> rows;
+
+    private final long txn;
+    private final long index;
+    private final long session;
+    private final long nowMs;
+    private final String caller;
+    private volatile Thread thread = Thread.currentThread(); // null after the call
+    private volatile boolean isMisused;
+
+    TableContext(long txn, boolean isQuery, long index, long session, long nowMs, String caller) {
+        this.txn = txn;
+        this.rows = isQuery ? null : new HashMap<>();
+        this.index = index;
+        this.session = session;
+        this.nowMs = nowMs;
+        this.caller = caller;
+    }
+
+    static TableContext of(TableService service) {
+        TableContext context = service.currentContext;
+        if (context == null) {
+            throw new IllegalStateException(MISUSE);
+        }
+        context.txn();
+        return context;
+    }
+
+    long txn() {
+        if (thread != Thread.currentThread()) {
+            isMisused = true;
+            throw new IllegalStateException(MISUSE);
+        }
+        return txn;
+    }
+
+    /** A write on another thread must not vanish, even if nothing sees that thread's exception. */
+    void writeBack() {
+        if (isMisused) {
+            throw new IllegalStateException(MISUSE);
+        } else if (rows != null) {
+            rows.values().forEach(Table.Tracked::writeBack);
+        }
+    }
+
+    void end() {
+        thread = null;
+    }
+
+    /** False for a missing row or a full push window. The library keeps its own reason. */
+    static boolean isOk(int status) {
+        if (status != 0 && status != Status.NOT_FOUND.code() && status != Status.BUSY.code()) {
+            throw new IllegalStateException("the call has failed: " + Status.of(status).text());
+        }
+        return status == 0;
+    }
+
+    /** A number that rises with each transaction, also across restores; 0 in a query. */
+    public long index() {
+        return index;
+    }
+
+    /** The session of the caller, or the one that starts or ends; 0 in a timer. */
+    public long session() {
+        return session;
+    }
+
+    /** Cluster time, not the time of day. */
+    public long nowMs() {
+        return nowMs;
+    }
+
+    /** The name of the caller's key; empty without keys and in a timer. */
+    public String caller() {
+        return caller;
+    }
+
+    /** Sets or replaces a timer, which calls {@link TableService#onTimer} once. */
+    public void after(long delayMs, String name) {
+        isOk(ServerNative.setTimer(txn(), Wire.utf8(name), false, delayMs));
+    }
+
+    /** The same for a duration, which is rounded up to milliseconds. */
+    public void after(Duration delay, String name) {
+        after(roundUpToMs(delay), name);
+    }
+
+    /** The same for a time of day, by the leader's clock. */
+    public void at(Instant when, String name) {
+        long ms = roundUpToMs(Duration.ofSeconds(when.getEpochSecond(), when.getNano()));
+        isOk(ServerNative.setTimer(txn(), Wire.utf8(name), true, ms));
+    }
+
+    static long roundUpToMs(Duration span) {
+        if (span.isNegative()) {
+            return -1;
+        }
+        return (span.compareTo(DELAY_MAX) > 0 ? DELAY_MAX : span).plusNanos(999_999).toMillis();
+    }
+
+    /** Removes a timer, if it exists. */
+    public void cancel(String name) {
+        isOk(ServerNative.cancelTimer(txn(), Wire.utf8(name)));
+    }
+
+    /**
+     * Sends values to a session when the command commits. Returns false and sends nothing if that
+     * session has too many unacknowledged pushes.
+     */
+    public boolean push(long to, String name, Object... values) {
+        return isOk(ServerNative.push(txn(), to, Message.encode(Encoder.TYPED, name, values)));
+    }
+}

@@ -1,0 +1,193 @@
+package org.raftcs.service;
+
+import java.lang.reflect.Field;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.lang.reflect.ParameterizedType;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Supplier;
+
+/** Offers a {@link TableService} to the library, whose workers call its methods. */
+final class TableType {
+    private static final Map<String, String> HOOKS =
+            Map.of(
+                    "onTimer", "timer",
+                    "onSessionStart", "session_start",
+                    "onSessionEnd", "session_end");
+
+    private record Entry(Method method, boolean isQuery, List<Shape> arguments) {}
+
+    final Class<?> implementation;
+    private final Supplier<? extends TableService> factory;
+    private final int timeoutMs;
+    private final List<String> texts = new ArrayList<>(); // as ServerNative.offer takes them
+    private final Map<Field, Table.Layout> tables = new LinkedHashMap<>();
+    private final List<Entry> entries = new ArrayList<>();
+    private final Queue<TableService> idle = new ConcurrentLinkedQueue<>();
+    private long sharedHandle;
+
+    TableType(
+            Class<?> api,
+            Collection<Operation> operations,
+            Supplier<? extends TableService> factory) {
+        this.factory = factory;
+        TableService first = factory.get();
+        implementation = first.getClass();
+        Wire.require(api.isInstance(first), implementation + " must implement " + api);
+        timeoutMs = ServiceType.infoOf(api).timeoutMs();
+        Wire.require(timeoutMs > 0, "timeoutMs must be above 0");
+        texts.add(ServiceType.infoOf(api).value());
+        texts.add(api.isAnnotationPresent(Doc.class) ? api.getAnnotation(Doc.class).value() : "");
+        for (Class<?> c = implementation; c != TableService.class; c = c.getSuperclass()) {
+            for (Field field : c.getDeclaredFields()) {
+                addField(field);
+            }
+        }
+        for (Operation operation : operations) {
+            texts.add(operation.declaration);
+            entries.add(new Entry(operation.method, !operation.isCommand, operation.arguments));
+        }
+        for (Method hook : TableService.class.getDeclaredMethods()) {
+            if (HOOKS.containsKey(hook.getName()) && isOverridden(hook)) {
+                texts.add(HOOKS.get(hook.getName()));
+                entries.add(new Entry(hook, false, List.of(Shape.of(String.class))));
+            }
+        }
+        idle.add(bound(first));
+    }
+
+    private boolean isOverridden(Method hook) {
+        return !List.of(implementation.getMethods()).contains(hook);
+    }
+
+    private void addField(Field field) {
+        String name = field.getName();
+        Wire.require(
+                Modifier.isFinal(field.getModifiers()) || field.isSynthetic(),
+                "the field '" + name + "' must be final: a table service keeps its state in its"
+                        + " tables. Anything else would be lost at a deployment or failover");
+        if (field.getType() != Table.class) {
+            return;
+        }
+        Wire.require(
+                field.getGenericType() instanceof ParameterizedType
+                        && !Modifier.isStatic(field.getModifiers()),
+                "the table '" + name + "' needs a key and a row type, and must not be static");
+        var types = ((ParameterizedType) field.getGenericType()).getActualTypeArguments();
+        try {
+            Shape key = Shape.of(types[0]);
+            Shape row = Shape.of(types[1]);
+            texts.add(name + ": " + Formats.declareKey(key, 0) + " -> " + Formats.declare(row, 0));
+            tables.put(field, new Table.Layout(tables.size(), name, key, row, row.isMutable()));
+        } catch (IllegalArgumentException wrong) {
+            throw new IllegalArgumentException("the table '" + name + "': " + wrong.getMessage());
+        }
+        field.setAccessible(true);
+    }
+
+    private TableService bound(TableService service) {
+        for (Field field : tables.keySet()) {
+            Object table = new Shape.Member(field.getName(), null, field).get(service);
+            Wire.require(table != null, "the table '" + field.getName() + "' is null");
+            ((Table<?, ?>) table).bind(service, tables.get(field));
+        }
+        return service;
+    }
+
+    /** A new raftcs_sm_type_t, which {@link ServerNative#release} frees. */
+    long offer() {
+        Wire.require(texts.stream().noneMatch(t -> t.contains("\0")), "a @Doc contains a NUL");
+        byte[] joined = Wire.utf8(String.join("\0", texts) + "\0");
+        long handle = ServerNative.offer(this, joined, tables.size(), entries.size(), timeoutMs);
+        if (handle == 0) {
+            throw new IllegalStateException(
+                    "a process can use 256 table services at a time: close each Harness, and give"
+                            + " all nodes the same ServiceType");
+        }
+        return handle;
+    }
+
+    /** For nodes. It is never freed, because an abandoned method may outlive its node. */
+    synchronized long sharedHandle() {
+        if (sharedHandle == 0) {
+            sharedHandle = offer();
+        }
+        return sharedHandle;
+    }
+
+    /** Called from C. */
+    private void run(
+            long txn, int method, long index, long session, long now, byte[] caller, byte[] given) {
+        Entry entry = entries.get(method);
+        String name = ServerNative.text(caller);
+        TableContext context = new TableContext(txn, entry.isQuery, index, session, now, name);
+        TableService service = idle.poll();
+        try {
+            service = service != null ? service : bound(factory.get());
+            service.currentContext = context;
+            invoke(entry, service, (List<?>) Wire.parse(given, Wire.CALL_DEPTH_MAX));
+        } catch (Throwable thrown) {
+            report(txn, thrown instanceof InvocationTargetException ? thrown.getCause() : thrown);
+        } finally {
+            context.end();
+            if (service != null) {
+                service.currentContext = null;
+                idle.add(service);
+            }
+        }
+    }
+
+    private static void invoke(Entry entry, TableService service, List<?> given)
+            throws ReflectiveOperationException {
+        Object[] arguments = new Object[given.size()];
+        for (int i = 0; i < arguments.length; i++) {
+            arguments[i] = Decoder.TYPED.value(entry.arguments.get(i), given.get(i));
+        }
+        Object result = entry.method.invoke(service, arguments);
+        service.currentContext.writeBack();
+        try {
+            if (entry.method.getReturnType() != void.class) {
+                byte[] reply = Wire.encode(Encoder.TYPED.value(result));
+                ServerNative.reply(service.currentContext.txn(), reply);
+            }
+        } catch (IllegalArgumentException wrong) {
+            throw new IllegalArgumentException("its result: " + wrong.getMessage());
+        }
+    }
+
+    private static void report(long txn, Throwable error) {
+        if (error instanceof Refused refused) {
+            byte[] text = refused.getMessage().getBytes(StandardCharsets.UTF_8);
+            ServerNative.refuse(txn, refused.code(), text);
+            return;
+        }
+        String reason = error + placeOf(error);
+        Throwable cause = error.getCause();
+        if (cause instanceof InvocationTargetException) {
+            cause = cause.getCause();
+        }
+        reason += cause == null ? "" : ", caused by " + cause + placeOf(cause);
+        ServerNative.failCall(txn, reason.getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** The innermost line of the method that is outside the JDK and this package. */
+    private static String placeOf(Throwable error) {
+        for (StackTraceElement frame : error.getStackTrace()) {
+            String name = frame.getClassName();
+            if (name.equals(TableType.class.getName())) {
+                break;
+            } else if (!name.matches("(java|jdk|sun|org\\.raftcs)\\..*")) {
+                return " (" + frame.getFileName() + ":" + frame.getLineNumber() + ")";
+            }
+        }
+        return "";
+    }
+}

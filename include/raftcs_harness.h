@@ -21,6 +21,7 @@ typedef struct raftcs_harness raftcs_harness_t;
 RAFTCS_API raftcs_status_t raftcs_harness_open(const raftcs_sm_type_t* type,
                                                raftcs_harness_t** out_harness,
                                                raftcs_error_t** out_error);
+/* Does nothing while the harness is running a method. */
 RAFTCS_API void raftcs_harness_close(raftcs_harness_t* harness);
 
 /* Replaces the code and keeps the tables and timers. VERSION_MISMATCH: the new code does not fit

@@ -53,7 +53,7 @@ raftcs_status_t raftcs_harness_open(const raftcs_sm_type_t* type, raftcs_harness
 }
 
 void raftcs_harness_close(raftcs_harness_t* harness) {
-  if (raftcs::capi::is_handle(harness)) delete harness;
+  if (raftcs::capi::is_handle(harness) && !harness->is_in_use) delete harness;
 }
 
 raftcs_status_t raftcs_harness_deploy(raftcs_harness_t* harness, const raftcs_sm_type_t* type,

@@ -3,6 +3,9 @@
  * A harness has no cluster, files or threads. It runs each method on the caller's thread, with the
  * checks, transactions and limits of a node, but without a deadline. Its clock moves only when the
  * test advances it. One thread at a time may use a harness, and its own methods must not.
+ *
+ * A type from raftcs_plugin_type is the exception: it runs in a worker process with its deadline,
+ * as on a node, and each deployment starts a new worker. That needs raftcs-plugin-host.
  */
 #ifndef RAFTCS_HARNESS_H
 #define RAFTCS_HARNESS_H

@@ -5,7 +5,9 @@
 
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
+#include "capi/plugin_files.hpp"
 #include "raftcs_harness.h"
+#include "server/table_workers/loaded_code.hpp"
 #include "sys/clock.hpp"
 
 struct raftcs_harness : raftcs::capi::Handle<0x736e726168736372> {  // "rcsharns"
@@ -36,6 +38,18 @@ raftcs_status_t with_harness(raftcs_harness_t* harness, raftcs_error_t** out_err
   return status;
 }
 
+raftcs::Status deploy_type(raftcs::tables::Harness& service, const raftcs_sm_type_t& type) {
+  const std::string file = raftcs::capi::plugin_file_of(&type);
+  if (file.empty() || (type.flags & RAFTCS_SM_TABLES) == 0) return service.deploy(type);
+  raftcs::server::WorkerSetup setup;
+  setup.type = type.id;
+  setup.start_timeout_ns = 60 * raftcs::kNsPerSecond;
+  setup.is_cancelled = std::make_shared<std::atomic<bool>>(false);
+  setup.log_output = [](const std::string&) {};
+  RCS_ASSIGN(code, raftcs::server::load_code_file(setup, file, 0));
+  return service.deploy(std::move(code));
+}
+
 }  // namespace
 
 raftcs_status_t raftcs_harness_open(const raftcs_sm_type_t* type, raftcs_harness_t** out_harness,
@@ -59,7 +73,8 @@ void raftcs_harness_close(raftcs_harness_t* harness) {
 raftcs_status_t raftcs_harness_deploy(raftcs_harness_t* harness, const raftcs_sm_type_t* type,
                                       raftcs_error_t** out_error) {
   if (type == nullptr) return RAFTCS_ERR_INVALID_ARGUMENT;
-  return with_harness(harness, out_error, [&](auto& service) { return service.deploy(*type); });
+  return with_harness(harness, out_error,
+                      [&](auto& service) { return deploy_type(service, *type); });
 }
 
 raftcs_status_t raftcs_harness_use_session(raftcs_harness_t* harness, uint64_t session,

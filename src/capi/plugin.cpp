@@ -1,9 +1,14 @@
 // plugin.cpp: opening plugin files, for tools.
 //
-// One registry of the process keeps what was opened, because code once loaded is never
-// unloaded; a handle only points into it.
+// The process keeps what was opened, because code once loaded is never unloaded; a handle only
+// points there. Each file has its own registry, so that two versions can offer the same type.
+#include <filesystem>
+#include <map>
+#include <mutex>
+
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
+#include "capi/plugin_files.hpp"
 #include "isolated/loader.hpp"
 #include "isolated/serve.hpp"
 #include "plugin/registry.hpp"
@@ -20,23 +25,46 @@ using raftcs::capi::is_handle;
 
 namespace {
 
-raftcs::plugin::Registry& opened_plugins() {
-  // Never destroyed: plugins stay usable while the process ends.
-  static auto* registry = [] {
-    auto* made = new raftcs::plugin::Registry([](int, std::string_view) {});
-    made->set_apart(new raftcs::isolated::Loader({}));
-    return made;
-  }();
-  return *registry;
+struct OpenedPlugins {
+  std::mutex mutex;
+  raftcs::isolated::Loader loader{{}};
+  std::map<std::string, std::unique_ptr<raftcs::plugin::Registry>> registries;
+  std::map<const raftcs_sm_type_t*, std::string> files;
+};
+
+OpenedPlugins& opened_plugins() {
+  static auto* all = new OpenedPlugins;  // never destroyed: plugins stay usable during exit
+  return *all;
+}
+
+raftcs::Result<const raftcs::plugin::LoadedPlugin*> open_plugin_file(const char* path) {
+  OpenedPlugins& all = opened_plugins();
+  const std::lock_guard lock(all.mutex);
+  std::error_code missing;  // the registry reports it
+  auto& registry = all.registries[std::filesystem::canonical(path, missing)];
+  if (registry == nullptr) {
+    registry = std::make_unique<raftcs::plugin::Registry>([](int, std::string_view) {});
+    registry->set_apart(&all.loader);
+  }
+  RCS_ASSIGN(loaded, registry->load_file(path));
+  for (const raftcs_sm_type_t* type : loaded->types) all.files[type] = loaded->path;
+  return loaded;
 }
 
 }  // namespace
+
+std::string raftcs::capi::plugin_file_of(const raftcs_sm_type_t* type) {
+  OpenedPlugins& all = opened_plugins();
+  const std::lock_guard lock(all.mutex);
+  const auto found = all.files.find(type);
+  return found == all.files.end() ? std::string() : found->second;
+}
 
 raftcs_status_t raftcs_plugin_open(const char* path, raftcs_plugin_t** out_plugin,
                                    raftcs_error_t** out_error) {
   return guard([&]() -> raftcs_status_t {
     if (!path || !out_plugin) return RAFTCS_ERR_INVALID_ARGUMENT;
-    auto loaded = opened_plugins().load_file(path);
+    auto loaded = open_plugin_file(path);
     if (!loaded) return fail(loaded.status(), out_error);
     auto* handle = new raftcs_plugin;
     handle->loaded = *loaded;

@@ -8,6 +8,7 @@
 #include "base/check.hpp"
 #include "rsm/hash.hpp"
 #include "tables/schema.hpp"
+#include "tables/tool_import.hpp"
 #include "tables/transaction.hpp"
 
 namespace raftcs::tables {
@@ -150,7 +151,9 @@ Evaluator::Effects Evaluator::step(Mono now, Clocks clocks) {
   if (phase_ == Phase::open && code_ != nullptr) queue_tasks(now, clocks);
   if (phase_ == Phase::open && running_ == 0 && proposed_bytes_ < kProposedBytesMax) {
     batch_since_ = now;
-    if (code_ != nullptr)
+    if (proposed_ < items_.size() && items_[proposed_].is_tool())
+      run_tool();
+    else if (code_ != nullptr)
       start_batch(clocks);
     else if (!why_no_code_.empty())
       fail_waiting(why_no_code_);
@@ -250,7 +253,7 @@ void Evaluator::start_batch(Clocks clocks) {
   bool has_keys = false;
   for (uint64_t bytes = 0; end < items_.size() && end - proposed_ < kBatchCallsMax; ++end) {
     const Item& item = items_[end];
-    if (item.known == Known::unchecked || item.known == Known::checking) break;
+    if (item.known == Known::unchecked || item.known == Known::checking || item.is_tool()) break;
     const bool runs_alone = item.crashes != 0 || items_[proposed_].crashes != 0;
     if (end > proposed_ && (runs_alone || bytes >= kBatchBytesMax)) break;
     bytes += item.request.command.payload.size();
@@ -274,10 +277,22 @@ void Evaluator::start_batch(Clocks clocks) {
   effects_.batch = {BatchJob::Role::commands, code_, tables_, std::move(batch)};
 }
 
+// An import needs no code. It reads the applied tables, and its writes are in no worker's overlay,
+// so it runs between two drained states.
+void Evaluator::run_tool() {
+  const Item& item = items_.front();
+  if (proposed_ != 0 || item.known == Known::unchecked || item.known == Known::checking) return;
+  propose(item.known == Known::yes
+              ? CallResult()
+              : run_tool_command(tables_->tree(), item.request.command.payload.view(), limits_));
+  phase_ = Phase::draining;
+}
+
 // A failure has no writes, so it needs no worker. The log still answers duplicates as such.
 void Evaluator::fail_waiting(const std::string& reason) {
   drop_waiting_tasks(proposed_);
-  while (proposed_ < items_.size() && items_[proposed_].known != Known::checking) {
+  while (proposed_ < items_.size() && items_[proposed_].known != Known::checking &&
+         !items_[proposed_].is_tool()) {
     items_[proposed_].known = Known::no;
     propose(failed_call(reason));
   }

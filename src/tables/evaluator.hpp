@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "rsm/machine.hpp"
+#include "tables/tool_calls.hpp"
 #include "tables/worker.hpp"
 
 namespace raftcs::tables {
@@ -68,6 +69,7 @@ class Evaluator {
     uint64_t bytes = 0;  // of its proposal
 
     bool is_task() const { return !request.command.session; }
+    bool is_tool() const { return is_tool_call(request.command.payload.view()); }
   };
 
   void check_invariants() const;
@@ -77,6 +79,7 @@ class Evaluator {
   void drop_waiting_tasks(size_t from);
   void start_lookup();
   void start_batch(Clocks clocks);
+  void run_tool();
   void mark_repeated_keys(size_t end);
   void fail_waiting(const std::string& reason);
   void propose(CallResult&& result);

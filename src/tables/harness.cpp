@@ -4,6 +4,8 @@
 #include <algorithm>
 
 #include "tables/schema.hpp"
+#include "tables/tool_reader.hpp"
+#include "tables/transaction.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -19,10 +21,23 @@ Status Harness::deploy(const raftcs_sm_type_t& type) {
             "a harness runs only table services; test other services in a test cluster"};
   RCS_TRY(check_service(*service));
   RCS_ASSIGN(definition, parse_definition(definition_text(*service)));
-  RCS_ASSIGN(schema, bind(tables_->tree().get(store::kSchemaKey).value_or(""), &definition));
-  RCS_TRY(tables_->put(store::kSchemaKey, schema));
+  RCS_TRY(add_to_schema(std::move(definition)));
   runtime_.emplace(type.id, *service);
+  code_ = nullptr;
+  worker_ = {};
   return Status::ok();
+}
+
+Status Harness::deploy(std::shared_ptr<Code> code) {
+  RCS_TRY(add_to_schema(code->definition));
+  code_ = std::move(code);
+  worker_ = {};
+  return Status::ok();
+}
+
+Status Harness::add_to_schema(Definition definition) {
+  RCS_ASSIGN(schema, bind(tables_->tree().get(store::kSchemaKey).value_or(""), &definition));
+  return tables_->put(store::kSchemaKey, schema);
 }
 
 void Harness::use_session(SessionNum session, std::string caller) {
@@ -36,6 +51,11 @@ Status Harness::end_session(SessionNum session) {
 }
 
 Result<CallResult> Harness::call(Call::Kind kind, Bytes payload) {
+  if (kind == Call::Kind::query && is_tool_call(payload.view())) {
+    ToolReader reader;
+    reader.set_tables(tables_->pin());
+    return reader.answer(payload.view(), session_, {});
+  }
   if (kind == Call::Kind::command && started_.emplace(session_, caller_).second)
     RCS_TRY(run_hook(session_, caller_, store::TaskKind::session_start));
   return run({kind, session_, Bytes::copy(caller_), std::move(payload)});
@@ -74,12 +94,23 @@ Status Harness::run_hook(SessionNum session, const std::string& caller, store::T
   return run({Call::Kind::task, {}, {}, Bytes::copy(key)}).status();
 }
 
+CallResult Harness::run_method(const Batch& batch) {
+  if (code_ == nullptr)
+    return runtime_->run(batch, tables_->tree(), [](size_t) { return true; }).at(0);
+  BatchJob job{BatchJob::Role::commands, code_, tables_->pin(), batch};
+  job.batch.root = job.tables->root;
+  job.batch.segments = job.tables->segments;
+  BatchResult done = worker_.run(job).value();
+  return done.loss == BatchResult::Loss::none ? std::move(done.results.at(0))
+                                              : failed_call(done.reason);
+}
+
 // A failed task has writes too: they schedule its next attempt.
 Result<CallResult> Harness::run(Call call) {
   Batch batch{0, 0, tables_->head(), tables_->head() + 1, now_};
   const bool is_query = call.kind == Call::Kind::query;
   batch.calls.push_back(std::move(call));
-  CallResult result = runtime_->run(batch, tables_->tree(), [](size_t) { return true; }).at(0);
+  CallResult result = run_method(batch);
   Status stored;
   store::for_each_write(result.writes, [&](std::string_view key, Overlay::Value row) {
     return (stored = row ? tables_->put(key, *row) : tables_->erase(key)).is_ok();

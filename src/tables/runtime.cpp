@@ -68,9 +68,9 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
   const Method* method =
       definition_.find(is_query ? Method::Kind::query : Method::Kind::command, name);
   if (method == nullptr || count == 0) return {false, kNoSuchMethod, Bytes::copy("no such method")};
-  if (!read_arguments(*method, &in, count - 1))
+  if (const Status read = read_arguments(*method, &in, count - 1); !read.is_ok())
     return {false, kWrongArguments,
-            Bytes::adopt("wrong arguments: expected " + method->name + "(" +
+            Bytes::adopt("wrong arguments: " + read.text() + "; expected " + method->name + "(" +
                          text_of(method->arguments) + ")")};
   CallResult result = invoke(batch, *method, number, call.session.value, call.caller.str());
   return result.has_failed ? failed(result.reply) : std::move(result);
@@ -78,7 +78,7 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
 
 // A client may predate an argument and omit it, or know no defaults and send nil. It may also send
 // nil for an argument of code that has been rolled back.
-bool Runtime::read_arguments(const Method& method, In* in, size_t count) {
+Status Runtime::read_arguments(const Method& method, In* in, size_t count) {
   argument_array_.clear();
   Out out(&argument_array_);
   out.array(method.arguments.size());
@@ -86,13 +86,19 @@ bool Runtime::read_arguments(const Method& method, In* in, size_t count) {
     const Field& argument = method.arguments[i];
     const bool is_given =
         i < count && (argument.type.kind == Type::Kind::optional || !(*in)->take_nil());
-    if (is_given ? !canonicalize(argument.type, in, &out).is_ok() : !argument.fallback)
-      return false;
-    if (!is_given) out.raw(*argument.fallback);
+    if (is_given) {
+      if (const Status valid = canonicalize(argument.type, in, &out); !valid.is_ok())
+        return valid.with_context(argument.name);
+    } else if (argument.fallback) {
+      out.raw(*argument.fallback);
+    } else {
+      return {RAFTCS_ERR_INVALID_ARGUMENT, argument.name + " is missing"};
+    }
   }
-  for (size_t i = method.arguments.size(); i < count; ++i)
-    if (!(*in)->take_nil()) return false;
-  return (*in)->at_end();
+  size_t taken = method.arguments.size();
+  while (taken < count && (*in)->take_nil()) ++taken;
+  if (taken >= count && (*in)->at_end()) return Status::ok();
+  return {RAFTCS_ERR_INVALID_ARGUMENT, "there are too many"};
 }
 
 CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t number) {

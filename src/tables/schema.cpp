@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 namespace raftcs::tables {
 namespace {
@@ -110,6 +111,8 @@ class TableBinder {
                           "declare its old name if it was renamed");
     if (is_added) stored->push_back({field->name, {}, outline_of(field->type)});
     Field& known = (*stored)[field->slot];
+    if (!known.is_named(field->name))  // tools show the first name
+      known.other_names.push_back(std::exchange(known.name, field->name));
     for (const std::string& name : names)
       if (!known.is_named(name)) known.other_names.push_back(name);
     RCS_TRY(bind_type(&known.type, &field->type, path, is_added));

@@ -12,9 +12,30 @@
 namespace raftcs::tables {
 namespace {
 
+const char* example_of(Type::Format format) {
+  switch (format) {
+    case Type::Format::timestamp:
+      return ", such as 2026-01-31T08:30:00Z";
+    case Type::Format::date:
+      return ", such as 2026-01-31";
+    case Type::Format::duration:
+      return ", a whole number of nanoseconds";
+    case Type::Format::uuid:
+      return ", such as 0b1e6c52-7a2f-4c1d-9e33-5f0a8d2c4b71";
+    case Type::Format::decimal:
+      return ", such as -12.50";
+    case Type::Format::json:
+      return ", one JSON value that is nested at most 64 deep";
+    case Type::Format::float32:
+      return ", a number that 32 bits hold without rounding, such as 0.1";
+    default:
+      return "";
+  }
+}
+
 Status mismatch(const Type& type) {
   if (type.format != Type::Format::none)
-    return {RAFTCS_ERR_INVALID_ARGUMENT, "expected " + text_of(type)};
+    return {RAFTCS_ERR_INVALID_ARGUMENT, "expected " + text_of(type) + example_of(type.format)};
   return {RAFTCS_ERR_INVALID_ARGUMENT, std::string("expected ") +
                                            (type.kind == Type::Kind::real   ? "a finite "
                                             : type.kind == Type::Kind::text ? "a UTF-8 "

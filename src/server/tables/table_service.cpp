@@ -101,6 +101,7 @@ void TableService::choose_code() {
     code_ = std::move(chosen);
     without_code_since_ = node_.now;
     start_failure_.clear();
+    failures_ = {};
     if (code_ != nullptr) node_.log_line(RAFTCS_LOG_INFO, label() + " runs " + code_->label);
     for (const TableRole role : {TableRole::commands, TableRole::queries}) post(0, {role, code_});
   }
@@ -139,8 +140,10 @@ void TableService::publish_health() {
     node_.log_line(RAFTCS_LOG_ERROR, fault->status.text());
 }
 
+// Each method and kind of exception is counted on its own, so that one hides no other.
 void TableService::log_failure(const std::string& reason) {
-  std::string line = failures_.tell("failure", label() + ": " + reason, node_.now);
+  const size_t kind_end = reason.starts_with("method") ? reason.find(':', reason.find(':') + 1) : 0;
+  std::string line = failures_.tell(reason.substr(0, kind_end), label() + ": " + reason, node_.now);
   if (!line.empty()) node_.log_line(RAFTCS_LOG_WARNING, std::move(line));
 }
 

@@ -26,6 +26,8 @@ bool TableServices::have_timers() const {
 Mono TableServices::next() const {
   Mono at = Mono::never();
   for (const auto& [num, service] : services_) at = std::min(at, service.next());
+  if (node_.can_take_part())
+    for (const auto& [num, reader] : readers_) at = std::min(at, reader.next());
   return at;
 }
 
@@ -42,6 +44,8 @@ void TableServices::applied(ApplyDone& done) {
                         [num](const auto& each) { return each.second.num == num; });
   };
   for (auto& [num, applied] : done.tables) {
+    if (services_.contains(num) || info_of(num) != node_.services.end())
+      readers_[num].set_tables(applied);
     if (const auto at = services_.find(num); at != services_.end()) {
       at->second.set_tables(std::move(applied));
     } else if (const auto info = info_of(num); info != node_.services.end()) {
@@ -58,6 +62,7 @@ void TableServices::applied(ApplyDone& done) {
   for (auto next = services_.begin(); next != services_.end();) {
     if (info_of((next++)->first) != node_.services.end()) continue;
     auto dropped = services_.extract(std::prev(next));
+    readers_.erase(dropped.key());
     // The log refuses them, or finds that they were applied before.
     const std::vector<tables::Request> unanswered = dropped.mapped().close();
     for (const tables::Request& request : unanswered) sessions_.proposals.add(request.command);
@@ -141,6 +146,13 @@ void TableServices::ask(QueryItem&& item) {
         {std::move(item), {{RAFTCS_ERR_NOT_FOUND, "the service was dropped"}, 0, {}}, {}}};
     return sessions_.requests.answer_queries(refusal);
   }
+  if (tables::is_tool_call(item.payload.view())) {
+    const tables::CallResult result =
+        readers_.at(item.service).answer(item.payload.view(), item.session, node_.now);
+    std::vector<QueryDone> answer{
+        {std::move(item), {{}, result.app_code, result.reply}, node_.applied}};
+    return sessions_.requests.answer_queries(answer);
+  }
   const Connection* connection = clients_.find(item.conn);
   Bytes caller = connection ? Bytes::copy(node_.access.name_of(connection->key)) : Bytes();
   at->second.add_query(std::move(item), std::move(caller));
@@ -160,6 +172,8 @@ void TableServices::step_queries() {
     });
   }
   for (auto& [num, service] : services_) service.step_queries();
+  for (auto& [num, reader] : readers_)
+    reader.expire(node_.now, [this](SessionNum of) { return sessions_.table.find(of) != nullptr; });
 }
 
 }  // namespace raftcs::server

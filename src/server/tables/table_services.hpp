@@ -12,6 +12,7 @@
 #include <unordered_map>
 
 #include "server/tables/table_service.hpp"
+#include "tables/tool_reader.hpp"
 
 namespace raftcs::server {
 
@@ -51,6 +52,7 @@ class TableServices {
   Clients& clients_;
   Sessions& sessions_;
   std::map<ServiceNum, TableService> services_;
+  std::map<ServiceNum, tables::ToolReader> readers_;  // of the same services
   bool is_leading_ = false;
   std::unordered_map<SessionNum, SessionOrder> orders_;  // of those with a command here
 };

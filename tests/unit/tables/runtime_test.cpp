@@ -111,9 +111,14 @@ TEST(Runtime, ArgumentsAreCheckedAndCompletedBeforeTheMethodRuns) {
   rig.call(body, "[f,255,nil,nil]");
   EXPECT_EQ(seen, V("[255,-200,nil]"));
   seen.clear();
-  for (const char* wrong : {"[f]", "[f,256]", "[f,-1]", "[f,x]", "[f,1,2,3,4]"})
+  const std::pair<const char*, std::string> mistakes[] = {{"[f]", "a is missing"},
+                                                          {"[f,256]", "a: expected uint8"},
+                                                          {"[f,-1]", "a: expected uint8"},
+                                                          {"[f,x]", "a: expected uint8"},
+                                                          {"[f,1,2,3,4]", "there are too many"}};
+  for (const auto& [wrong, why] : mistakes)
     EXPECT_EQ(rig.call(body, wrong).reply.view(),
-              "wrong arguments: expected f(a: uint8, b: int, c: optional[int])");
+              "wrong arguments: " + why + "; expected f(a: uint8, b: int, c: optional[int])");
   for (const char* unknown : {"[g]", "[]", "f", "[1]"})
     EXPECT_EQ(rig.call(body, unknown).app_code, 1'000'001);
   EXPECT_EQ(seen, "");

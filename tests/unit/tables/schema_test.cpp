@@ -71,7 +71,7 @@ TEST(Schema, AnIncompatibleChangeNamesTheTableAndTheField) {
       {"t: int -> {a: str, in: {b: int}}", "table 't', field 'a': its type is int"},
       {"t: int -> {a: int, in: {b: optional[int]}}", "field 'in.b': its type is int"},
       {"t: int -> {a: int, in: {b: int, e: int}}", "field 'in.e': it is new"},
-      {"t: int -> {in: {b: int}}", "field 'a': it is missing"},
+      {"t: int -> {in: {b: int}}", "field 'c': it is missing"},
       {"t: int -> {a: int, c: int, in: {b: int}}", "field 'c': it is another name"},
       {"t: int -> {a: int, in: {b: int}, e was typo: int = 0}", "'typo' is not stored, and 'd'"},
       {"t: int -> {d was a: int, in: {b: int}}", "field 'd': its old and its new name"}};

@@ -1,0 +1,61 @@
+// tool_calls.cpp: see tool_calls.hpp.
+#include "tables/tool_calls.hpp"
+
+#include "tables/schema.hpp"
+#include "tables/transaction.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+// Each field is at its own slot, and gets its default in the form that a caller would write.
+void bind_to_itself(Type* type) {
+  type->has_records = type->kind == Type::Kind::record;
+  for (Type& part : type->parts) {
+    bind_to_itself(&part);
+    type->has_records = type->has_records || part.has_records;
+  }
+  for (Field& field : type->fields) {
+    bind_to_itself(&field.type);
+    field.slot = type->slot_defaults.size();
+    type->slot_defaults.push_back(field.fallback.value_or(std::string(kNil)));
+    if (!field.fallback) continue;
+    Out out(&field.fallback.emplace());
+    from_stored(field.type, type->slot_defaults.back(), &out);
+  }
+}
+
+}  // namespace
+
+Result<std::vector<Table>> stored_tables(const store::Tree& tree) {
+  RCS_ASSIGN(all, parse_schema(tree.get(store::kSchemaKey).value_or("")));
+  auto space = static_cast<uint16_t>(store::Space::first_table);
+  for (Table& table : all) {
+    table.space = static_cast<store::Space>(space++);
+    bind_to_itself(&table.row);
+  }
+  return all;
+}
+
+Result<const Table*> find_table(const std::vector<Table>& tables, std::string_view name) {
+  for (const Table& table : tables)
+    if (table.name == name) return &table;
+  return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no table '" + message_of(name, 200) + "'"};
+}
+
+uint64_t stored_row_count(const store::Tree& tree, const Table& table) {
+  Overlay rows;
+  rows.rebase(tree, 0);
+  return count_rows(rows, table.space);
+}
+
+Status malformed_tool_call() {
+  return {RAFTCS_ERR_MALFORMED, "the call is malformed; use the raftcs command of this release"};
+}
+
+CallResult tool_refusal(const Status& why, uint64_t number) {
+  std::string reply;
+  Out(&reply).array(2).natural(number).text(message_of(why.text(), 2000));
+  return {false, -why.code(), Bytes::adopt(std::move(reply))};
+}
+
+}  // namespace raftcs::tables

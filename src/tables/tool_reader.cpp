@@ -1,0 +1,151 @@
+// tool_reader.cpp: see tool_reader.hpp.
+#include "tables/tool_reader.hpp"
+
+#include <algorithm>
+
+#include "tables/description.hpp"
+#include "tables/keys.hpp"
+#include "tables/schema.hpp"
+#include "tables/tool_import.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+// A page is made in the event loop, so it must take no longer than a batch of commands.
+constexpr size_t kPageRowsMax = 2000, kPageBytesMax = 256 << 10;
+
+struct KeyRange {
+  std::string low, high;
+};
+
+// Reads a prefix, a start and a stop, each of which may be nil.
+Result<KeyRange> take_range(const Table& table, In* in) {
+  const auto take = [&](KeyUse use, const std::string& otherwise) -> Result<std::string> {
+    if ((*in)->take_nil()) return otherwise;
+    return encode_key(table, in->value(), use);
+  };
+  RCS_ASSIGN(prefix, take(KeyUse::prefix, store::key_in(table.space)));
+  const std::string end = after_prefix(prefix);
+  RCS_ASSIGN(start, take(KeyUse::bound, prefix));
+  RCS_ASSIGN(stop, take(KeyUse::bound, end));
+  return KeyRange{std::max(prefix, start), std::min(end, stop)};
+}
+
+// The reply has [key, row] for each row, and the stored key to continue after, or nil at the end.
+Status read_page(const store::Tree& tree, In* in, Out* out) {
+  RCS_ASSIGN(tables, stored_tables(tree));
+  RCS_ASSIGN(table, find_table(tables, in->text()));
+  RCS_ASSIGN(range, take_range(*table, in));
+  const bool is_reverse = (*in)->read_bool("");
+  std::string after(in->text()), rows;
+  const uint64_t limit = std::clamp<uint64_t>((*in)->read_uint("", UINT64_MAX), 1, kPageRowsMax);
+  Out page(&rows);
+  for (size_t count = 0;; ++count) {
+    if (!after.empty() && is_reverse) range.high = std::min(range.high, after);
+    if (!after.empty() && !is_reverse) range.low = std::max(range.low, after + '\0');
+    const auto row = is_reverse ? tree.last_before(range.high) : tree.first_from(range.low);
+    const bool has_ended = !row || row->key < range.low || row->key >= range.high;
+    if (has_ended || count == limit || rows.size() >= kPageBytesMax) {
+      out->array(2).array(count).raw(rows);
+      has_ended ? out->raw(kNil) : out->bytes(after);
+      return Status::ok();
+    }
+    decode_key(*table, row->key, &page.array(2));
+    from_stored(table->row, row->value, &page);
+    after = row->key;
+  }
+}
+
+Status read_row(const store::Tree& tree, In* in, Out* out) {
+  RCS_ASSIGN(tables, stored_tables(tree));
+  RCS_ASSIGN(table, find_table(tables, in->text()));
+  std::string key;
+  RCS_TRY(canonicalize(table->key, in->value(), &key).with_context("key"));
+  RCS_ASSIGN(stored_key, encode_key(*table, key, KeyUse::whole));
+  const std::optional<std::string_view> row = tree.get(stored_key);
+  if (!row) return {RAFTCS_ERR_NOT_FOUND, "table '" + table->name + "' has no row with this key"};
+  from_stored(table->row, *row, out);
+  return Status::ok();
+}
+
+}  // namespace
+
+CallResult ToolReader::answer(std::string_view payload, SessionNum session, Mono now) {
+  In in(payload.substr(kToolMark.size()));
+  in.array();
+  const std::string_view verb = in.text();
+  if (verb == "check") return check_rows(applied_->tree(), &in, {});
+  std::string reply;
+  Out out(&reply);
+  Status status = malformed_tool_call();
+  const uint64_t holder = verb == "get" ? 0 : in->read_uint("", UINT64_MAX);
+  if (verb == "get") {
+    status = read_row(applied_->tree(), &in, &out);
+  } else if (verb == "list" && holder != 0 && !hold(holder, {applied_, session, now})) {
+    status = {RAFTCS_ERR_RESOURCE_LIMIT, std::to_string(kPinsMax) +
+                                             " scans or exports of this service are running, which "
+                                             "is the limit. Wait for one of them, or end it"};
+  } else if (verb == "list") {
+    status = list(&out);
+  } else if (verb == "read") {
+    const Result<Pinned> state = state_for(holder, in->read_uint("", UINT64_MAX), session, now);
+    status = state ? read_page((*state)->tree(), &in, &out) : state.status();
+  } else if (verb == "release") {
+    out.boolean(pins_.erase(holder) != 0);
+    status = Status::ok();
+  }
+  if (status.is_ok() && !in->at_end()) status = malformed_tool_call();
+  return status.is_ok() ? CallResult{false, 0, Bytes::adopt(std::move(reply))}
+                        : tool_refusal(status);
+}
+
+Status ToolReader::list(Out* out) const {
+  const store::Tree tree = applied_->tree();
+  RCS_ASSIGN(tables, stored_tables(tree));
+  out->map(3).text("state").natural(applied_->head).text("pins").natural(pins_.size());
+  out->text("tables").array(tables.size());
+  for (const Table& table : tables) {
+    out->map(4).text("name").text(table.name).text("rows").natural(stored_row_count(tree, table));
+    describe_with_formats(table.key, &out->text("key"));
+    describe_with_formats(table.row, &out->text("row"));
+  }
+  return Status::ok();
+}
+
+// A pin whose holder has gone makes room for a new one.
+bool ToolReader::hold(uint64_t holder, Pin pin) {
+  if (pins_.size() >= kPinsMax && !pins_.contains(holder)) {
+    const auto oldest = std::min_element(pins_.begin(), pins_.end(), [](auto& a, auto& b) {
+      return a.second.has_holder != b.second.has_holder ? b.second.has_holder
+                                                        : a.second.seen < b.second.seen;
+    });
+    if (oldest->second.has_holder) return false;
+    pins_.erase(oldest);
+  }
+  pins_.insert_or_assign(holder, std::move(pin));
+  return true;
+}
+
+Result<Pinned> ToolReader::state_for(uint64_t holder, uint64_t head, SessionNum session, Mono now) {
+  const auto pin = pins_.find(holder);
+  Pinned state =
+      pin != pins_.end() && pin->second.tables->head == head ? pin->second.tables : applied_;
+  if (state->head != head)
+    return {RAFTCS_ERR_EVICTED,
+            "the tables have changed, and the state that was being read is no longer kept: the "
+            "leader has changed, or the pause was too long"};
+  if (holder != 0) hold(holder, {state, session, now});  // without room it lasts until a write
+  return state;
+}
+
+void ToolReader::expire(Mono now, const std::function<bool(SessionNum)>& is_open) {
+  if (pins_.empty()) return;
+  checked_ = now;
+  for (auto& [holder, pin] : pins_) {
+    pin.has_holder = is_open(pin.session);
+    if (pin.has_holder) pin.seen = now;
+  }
+  std::erase_if(pins_, [now](const auto& each) { return now - each.second.seen >= kKeptForNs; });
+}
+
+}  // namespace raftcs::tables

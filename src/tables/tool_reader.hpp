@@ -1,0 +1,45 @@
+// tool_reader.hpp: answers the queries of `raftcs table`, and pins the states that they read.
+//
+// A state is named by its head, so any member whose tables are at that head can continue a read.
+// A pin costs at most one copy of the tables. It ends when its holder releases it, or some time
+// after the holder's session, so that an interrupted export can resume. No I/O, clock or thread.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+
+#include "tables/tool_calls.hpp"
+#include "tables/worker.hpp"
+
+namespace raftcs::tables {
+
+class ToolReader {
+ public:
+  static constexpr size_t kPinsMax = 4;
+  static constexpr DurationNs kKeptForNs = 60 * kNsPerSecond;
+
+  void set_tables(Pinned applied) { applied_ = std::move(applied); }
+  CallResult answer(std::string_view payload, SessionNum session, Mono now);
+
+  void expire(Mono now, const std::function<bool(SessionNum)>& is_open);
+  Mono next() const { return pins_.empty() ? Mono::never() : checked_ + kNsPerSecond; }
+
+ private:
+  struct Pin {
+    Pinned tables;
+    SessionNum session;
+    Mono seen;
+    bool has_holder = true;  // its session is open
+  };
+
+  bool hold(uint64_t holder, Pin pin);
+  Status list(Out* out) const;
+  Result<Pinned> state_for(uint64_t holder, uint64_t head, SessionNum session, Mono now);
+
+  Pinned applied_;
+  std::map<uint64_t, Pin> pins_;  // by a number that the holder has chosen
+  Mono checked_;
+};
+
+}  // namespace raftcs::tables

@@ -276,6 +276,22 @@ paths:
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/NotFound'}
         '503': {$ref: '#/components/responses/NotApplied'}
+  /v1/services/{name}/openapi.json:
+    parameters:
+      - $ref: '#/components/parameters/name'
+    get:
+      operationId: getServiceOpenapi
+      summary: Describes the methods of a typed service with their types, for generators of clients.
+      responses:
+        '200':
+          description: OpenAPI 3.1
+          content:
+            application/json:
+              schema: {type: object, additionalProperties: true}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '503': {$ref: '#/components/responses/NotApplied'}
   /v1/services/{name}/{method}:
     parameters:
       - $ref: '#/components/parameters/name'

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <bit>
 #include <charconv>
-#include <cmath>
 #include <cstdint>
 #include <cstdlib>
 #include <iterator>
@@ -21,15 +20,14 @@ using Json = nlohmann::ordered_json;
 
 class JsonReader : public nlohmann::json_sax<Json> {
  public:
-  JsonReader() : open_(1) {}
+  explicit JsonReader(size_t depth_max) : depth_max_(depth_max), open_(1) {}
   Json take() { return std::move(open_.front().items.front()); }
 
   bool null() override { return add(nullptr); }
   bool boolean(bool value) override { return add(value); }
   bool number_integer(number_integer_t value) override { return add(value); }
   bool number_unsigned(number_unsigned_t value) override { return add(value); }
-  bool number_float(number_float_t value, const string_t& literal) override {
-    if (value != std::trunc(value)) return add(value);
+  bool number_float(number_float_t /*value*/, const string_t& literal) override {
     return add(Json::binary(std::vector<uint8_t>(literal.begin(), literal.end())));
   }
   bool string(string_t& value) override { return add(std::move(value)); }
@@ -69,8 +67,7 @@ class JsonReader : public nlohmann::json_sax<Json> {
     return true;
   }
   bool open() {
-    constexpr size_t kJsonDepthMax = 33;  // the 32 of a call, and {"base64": "..."}
-    if (open_.size() > kJsonDepthMax) throw BadJson("is nested too deeply");
+    if (open_.size() > depth_max_) throw BadJson("is nested too deeply");
     open_.emplace_back();
     return true;
   }
@@ -80,6 +77,7 @@ class JsonReader : public nlohmann::json_sax<Json> {
     return container;
   }
 
+  const size_t depth_max_;
   std::vector<Container> open_;  // the result, then each unfinished array or object
 };
 
@@ -140,10 +138,32 @@ void settle_numbers(Json& value, IntegerRange range) {
     throw too_many_digits(value.dump());
 }
 
+void append_written(std::string& out, const Json& value) {
+  if (value.is_binary()) {
+    out += literal_of(value);
+  } else if (value.is_structured()) {
+    out += value.is_object() ? '{' : '[';
+    for (auto item = value.begin(); item != value.end(); ++item) {
+      if (item != value.begin()) out += ',';
+      if (value.is_object()) out.append(Json(item.key()).dump()).append(":");
+      append_written(out, *item);
+    }
+    out += value.is_object() ? '}' : ']';
+  } else {  // the parser gives a signed integer only after a minus
+    out += value.type() == Json::value_t::number_integer && value == 0 ? "-0" : value.dump();
+  }
+}
+
 }  // namespace
 
-Json read_json(std::string_view text) {
-  JsonReader reader;
+std::string written_json(const Json& value) {
+  std::string text;
+  append_written(text, value);
+  return text;
+}
+
+Json read_json(std::string_view text, size_t depth_max) {
+  JsonReader reader(depth_max);
   Json::sax_parse(text, &reader);
   return reader.take();
 }

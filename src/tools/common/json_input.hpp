@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <stdexcept>
+#include <string>
 #include <string_view>
 
 namespace tools {
@@ -17,10 +18,16 @@ class BadJson : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-// Objects keep their order, and a repeated key has its last value. A float that may be meant as an
-// integer is kept as written, in a binary value. Convert it with one of the functions below once
-// its type is known. Throws BadJson.
-nlohmann::ordered_json read_json(std::string_view text);
+inline constexpr size_t kJsonDepthMax = 33;  // the 32 of a call, and {"base64": "..."}
+inline constexpr size_t kTypedJsonDepthMax = kJsonDepthMax + 64;  // and a value of the type json
+
+// Objects keep their order, and a repeated key has its last value. A float may be meant as an
+// integer or a decimal, so it is kept as written, in a binary value. Convert it with one of the
+// functions below once its type is known. Throws BadJson.
+nlohmann::ordered_json read_json(std::string_view text, size_t depth_max = kJsonDepthMax);
+
+// The text of a value from read_json, without white space and with its numbers as written.
+std::string written_json(const nlohmann::ordered_json& value);
 
 // Nothing if the value is not exactly an integer of 64 bits. From 1e16 on, a number with an
 // exponent is not one either: that is how programs print a rounded float.

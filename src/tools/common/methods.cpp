@@ -18,13 +18,36 @@ namespace {
 using Json = nlohmann::ordered_json;
 using ValueKind = ValueType::Kind;
 
-std::string fields_text(const std::vector<ValueType>& fields) {
+std::string fields_text(const std::vector<ValueType>& fields, bool with_defaults = false) {
   std::string text;
   for (const ValueType& field : fields) {
     if (!text.empty()) text += ", ";
-    text.append(field.name).append(": ").append(field.text);
+    text.append(field.name).append(": ");
+    text += with_defaults ? text_with_defaults(field) : field.text;
+    if (with_defaults && !field.default_json.empty()) text.append(" = ").append(field.default_json);
   }
   return text;
+}
+
+// Of a list, a set, a map, an optional type or a tuple.
+std::string compound_text(const ValueType& type, bool with_defaults) {
+  std::string parts;
+  for (const ValueType& part : type.parts)
+    parts.append(parts.empty() ? "" : ", ")
+        .append(with_defaults ? text_with_defaults(part) : part.text);
+  if (type.format == "tuple") return std::string("(").append(parts).append(")");
+  std::string name = !type.format.empty()           ? type.format
+                     : type.kind == ValueKind::list ? "list"
+                     : type.kind == ValueKind::map  ? "map"
+                                                    : "optional";
+  return name.append("[").append(parts).append("]");
+}
+
+// A default is described in its canonical form, which is a value of the basic type.
+ValueType without_formats(ValueType type) {
+  type.format.clear();
+  for (ValueType& part : type.parts) part = without_formats(std::move(part));
+  return type;
 }
 
 void append_typed(std::string& out, const ValueType& type, const Json& value,
@@ -33,13 +56,28 @@ void append_typed(std::string& out, const ValueType& type, const Json& value,
 // The parse functions throw for a malformed description.
 ValueType parse_type(const Json& type);
 
+// A later release may add formats. Their values then pass as those of the basic type.
+ValueType parse_formatted(const Json& described, const char* format_key, const char* type_key) {
+  try {
+    if (described.contains(format_key)) return parse_type(described[format_key]);
+  } catch (const std::invalid_argument&) {
+    return parse_type(described.at(type_key));
+  }
+  return parse_type(described.at(type_key));
+}
+
 std::vector<ValueType> parse_fields(const Json& fields) {
   std::vector<ValueType> all;
   for (const Json& field : fields) {
-    ValueType& type = all.emplace_back(parse_type(field.at("type")));
+    ValueType& type = all.emplace_back(parse_formatted(field, "format", "type"));
     type.name = field.at("name").get<std::string>();
-    if (field.contains("default"))
-      append_typed(type.encoded_default.emplace(), type, field["default"], type.name);
+    type.doc = field.value("doc", "");
+    if (field.contains("was")) type.old_names = field["was"].get<std::vector<std::string>>();
+    if (!field.contains("default")) continue;
+    std::string encoded;
+    append_typed(encoded, without_formats(type), field["default"], type.name);
+    type.encoded_default = std::move(encoded);
+    type.default_json = json_text(type, field["default"]);
   }
   return all;
 }
@@ -66,28 +104,58 @@ ValueType parse_scalar(const std::string& name) {
                                         {"uint64", ValueKind::integer, 0, UINT64_MAX}};
   for (const Scalar& each : kScalars)
     if (each.name == name) return {each.kind, name, "", {}, each.min, each.max};
-  throw std::invalid_argument(name);
+  const bool is_string = name == "timestamp" || name == "date" || name == "uuid" ||
+                         name == "decimal" || name == "json";
+  if (!is_string && name != "duration" && name != "float32") throw std::invalid_argument(name);
+  ValueType formatted = parse_scalar(is_string ? "str" : name == "duration" ? "int" : "float");
+  formatted.text = formatted.format = name;
+  return formatted;
+}
+
+ValueType parse_enumeration(const Json& choices) {
+  ValueType parsed = parse_scalar(choices.at(0).is_string() ? "str" : "int");
+  parsed.format = "enum";
+  parsed.text.clear();
+  for (const Json& choice : choices) {
+    parsed.text.append(parsed.choices.empty() ? "enum[" : ", ").append(choice.dump());
+    parsed.choices.push_back(choice);
+  }
+  parsed.text += "]";
+  return parsed;
 }
 
 ValueType parse_type(const Json& type) {
   if (type.is_string()) return parse_scalar(type.get<std::string>());
   const auto name = type.at(0).get<std::string>();
+  if (name == "enum") return parse_enumeration(type.at(1));
   ValueType parsed;
   if (name == "record") {
     parsed.kind = ValueKind::record;
     parsed.parts = parse_fields(type.at(1));
     parsed.text.append("{").append(fields_text(parsed.parts)).append("}");
+    return parsed;
+  }
+  if (name == "bytes" || name == "set" || name == "tuple") parsed.format = name;
+  if (name == "bytes") {
+    parsed.kind = ValueKind::bytes;
+    parsed.max = type.at(1).get<uint64_t>();
+    parsed.text.append("bytes[").append(std::to_string(parsed.max)).append("]");
+    return parsed;
+  }
+  if (name == "tuple") {
+    parsed.kind = ValueKind::record;
+    for (size_t i = 1; i < type.size(); ++i)
+      parsed.parts.emplace_back(parse_type(type[i])).name.append("_").append(std::to_string(i - 1));
   } else if (name == "map") {
     parsed.kind = ValueKind::map;
     parsed.parts = {parse_type(type.at(1)), parse_type(type.at(2))};
-    parsed.text = name + "[" + parsed.parts[0].text + ", " + parsed.parts[1].text + "]";
-  } else if (name == "list" || name == "optional") {
-    parsed.kind = name == "list" ? ValueKind::list : ValueKind::optional;
+  } else if (name == "list" || name == "set" || name == "optional") {
+    parsed.kind = name == "optional" ? ValueKind::optional : ValueKind::list;
     parsed.parts = {parse_type(type.at(1))};
-    parsed.text = name + "[" + parsed.parts[0].text + "]";
   } else {
     throw std::invalid_argument(name);
   }
+  parsed.text = compound_text(parsed, false);
   return parsed;
 }
 
@@ -128,6 +196,8 @@ std::optional<Json> integer_of(const ValueType& type, const Json& value) {
 }
 
 std::optional<Json> scalar_of(const ValueType& type, const Json& value) {
+  if (type.format == "json" || (type.format == "decimal" && nearest_float(value)))
+    return std::make_optional<Json>(written_json(value));
   if (type.kind == ValueKind::integer) return integer_of(type, value);
   if (type.kind == ValueKind::bytes) return binary_of(value);
   if (type.kind == ValueKind::real) {
@@ -190,6 +260,20 @@ void append_fields(std::string& out, const std::vector<ValueType>& fields, const
   }
 }
 
+// Nothing: the record has no field under an old name.
+std::optional<Json> with_new_names(const ValueType& type, const Json& record) {
+  std::optional<Json> renamed;
+  for (const ValueType& field : type.parts)
+    for (const std::string& old : field.old_names) {
+      if (!record.contains(old) || (renamed ? *renamed : record).contains(field.name)) continue;
+      if (!renamed) renamed.emplace(record);
+      renamed->erase(old);
+      (*renamed)[field.name] = record[old];
+    }
+  return renamed;
+}
+
+// The library checks the formats of scalars, so their rules exist only there.
 void append_typed(std::string& out, const ValueType& type, const Json& value,
                   const std::string& path) {
   if (type.kind == ValueKind::optional) {
@@ -203,14 +287,49 @@ void append_typed(std::string& out, const ValueType& type, const Json& value,
       append_typed(out, type.parts[0], entry.key(), "a key of " + path);
       append_typed(out, type.parts[1], entry.value(), path + "[]");
     }
+  } else if (type.format == "tuple") {
+    if (!value.is_array() || value.size() != type.parts.size())
+      throw WrongArguments(path + " is not of type " + type.text + ", which is an array");
+    append_count(out, false, value.size());
+    for (size_t i = 0; i < value.size(); ++i)
+      append_typed(out, type.parts[i], value[i], path + "[" + std::to_string(i) + "]");
   } else if (type.kind == ValueKind::record && value.is_object()) {
+    if (const auto renamed = with_new_names(type, value))
+      return append_typed(out, type, *renamed, path);
     append_count(out, true, fields_to_send(type.parts, value, true).size());
     append_fields(out, type.parts, value, path + ".");
   } else if (const auto scalar = scalar_of(type, value)) {
     append_scalar(out, *scalar);
   } else {
-    throw WrongArguments(path + " is not of type " + type.text);
+    throw WrongArguments(path + " is not of type " + type.text +
+                         (type.format == "duration" ? ", a whole number of nanoseconds" : ""));
   }
+}
+
+void append_json(std::string& out, const ValueType& type, const Json& value) {
+  if (type.kind == ValueKind::optional && !value.is_null())
+    return append_json(out, type.parts[0], value);
+  if (type.format == "json" && value.is_string() &&
+      Json::accept(value.get_ref<const std::string&>()))
+    return void(out += value.get_ref<const std::string&>());
+  const auto plain = [](const Json& any) {
+    return any.dump(-1, ' ', false, Json::error_handler_t::replace);
+  };
+  if (type.parts.empty() || !value.is_structured()) return void(out += plain(value));
+  const bool is_object = value.is_object() && type.format != "tuple";
+  out += is_object ? '{' : '[';
+  size_t i = 0;
+  for (auto item = value.begin(); item != value.end(); ++item, ++i) {
+    if (i > 0) out += ',';
+    if (is_object) out.append(plain(item.key())).append(":");
+    // A value with formats is canonical, so its fields are in their declared order.
+    const size_t part = type.kind == ValueKind::record ? i : type.parts.size() - 1;
+    if (part < type.parts.size())
+      append_json(out, type.parts[part], *item);
+    else
+      out += plain(*item);
+  }
+  out += is_object ? '}' : ']';
 }
 
 void append_untyped(std::string& out, const Json& value, int depth_left) {
@@ -235,7 +354,8 @@ std::optional<ServiceDescription> description_of(const std::optional<Json>& mark
     for (const Json& method : description.document.at("methods")) {
       description.methods.push_back(
           {method.at("name").get<std::string>(), method.at("kind").get<std::string>() == "query",
-           parse_fields(method.at("arguments")), parse_type(method.at("result"))});
+           parse_fields(method.at("arguments")), parse_formatted(method, "result_format", "result"),
+           method.value("doc", ""), method.contains("applies_defaults")});
       if (method.contains("applies_defaults"))
         leave_defaults_to_service(description.methods.back().arguments);
     }
@@ -257,6 +377,34 @@ std::string bad_result_text(bool is_query) {
 }
 
 std::string ServiceMethod::signature() const { return name + "(" + fields_text(arguments) + ")"; }
+
+std::string ServiceMethod::declaration() const {
+  return name + "(" + fields_text(arguments, true) + ")";
+}
+
+std::string text_with_defaults(const ValueType& type) {
+  if (type.kind == ValueKind::record && type.format.empty())
+    return std::string("{").append(fields_text(type.parts, true)).append("}");
+  return type.parts.empty() ? type.text : compound_text(type, true);
+}
+
+ValueType parse_stored_type(const Json& type) {
+  ValueType parsed = parse_type(type);
+  leave_defaults_to_service(parsed.parts);
+  return parsed;
+}
+
+std::string encode_value(const ValueType& type, const Json& value, const std::string& name) {
+  std::string out;
+  append_typed(out, type, value, name);
+  return out;
+}
+
+std::string json_text(const ValueType& type, const Json& value) {
+  std::string text;
+  append_json(text, type, value);
+  return text;
+}
 
 const ServiceMethod* ServiceDescription::find(std::string_view name) const {
   for (const ServiceMethod& method : methods)
@@ -288,13 +436,22 @@ std::string encode_call(const ServiceMethod& method, const Json& arguments) {
 Json arguments_of_words(const ServiceMethod& method, const std::vector<std::string>& words) {
   Json arguments = words;
   for (size_t i = 0; i < std::min(words.size(), method.arguments.size()); ++i) {
-    const ValueType& type = method.arguments[i];
-    const ValueKind kind = type.kind == ValueKind::optional ? type.parts[0].kind : type.kind;
-    if (kind == ValueKind::string || kind == ValueKind::bytes) continue;
+    const ValueType& argument = method.arguments[i];
+    const bool is_optional = argument.kind == ValueKind::optional;
+    const ValueType& type = is_optional ? argument.parts[0] : argument;
+    const bool is_word = type.kind == ValueKind::string || type.kind == ValueKind::bytes;
+    // "null" is no time, UUID or decimal, and an object is the only way to write some bytes.
+    const bool is_json =
+        !is_word || type.format == "json" ||
+        (type.format == "bytes" && words[i].starts_with("{\"")) ||
+        (is_optional && words[i] == "null" && !type.format.empty() && type.format != "enum");
     try {
-      arguments[i] = read_json(words[i]);
-    } catch (const BadJson&) {
-      continue;  // It stays a string, which encode_call checks against the type.
+      if (is_json) arguments[i] = read_json(words[i], kTypedJsonDepthMax);
+    } catch (const BadJson& bad) {
+      // Other words stay strings, which encode_call checks against the type.
+      if (type.format == "json")
+        throw WrongArguments("wrong arguments: " + argument.name + " " + bad.what() +
+                             "; expected " + method.signature());
     }
   }
   return arguments;

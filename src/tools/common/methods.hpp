@@ -14,6 +14,8 @@
 namespace tools {
 
 inline constexpr std::string_view kDescribeQuery = "\x91\xa8$methods";
+// Begins each call of `raftcs table` (docs/internals/table-services.md).
+inline constexpr std::string_view kTableToolMark = "\xc1raftcs.tables/1";
 
 enum ReservedCode : int32_t {
   kNoSuchMethod = 1'000'001,
@@ -34,6 +36,13 @@ struct ValueType {
   uint64_t max = 0;
   std::optional<std::string> encoded_default{};  // of the argument or field
   bool may_be_left_out = false;                  // because the service applies that default
+
+  // Narrows the kind (docs/extend/value-types.md). A `bytes` has `max` bytes. A `tuple` is a record
+  // whose fields are named by their places.
+  std::string format{};
+  std::vector<nlohmann::ordered_json> choices{};  // of an enumeration
+  std::string default_json{}, doc{};              // of the argument or field; may be empty
+  std::vector<std::string> old_names{};
 };
 
 struct ServiceMethod {
@@ -41,8 +50,11 @@ struct ServiceMethod {
   bool is_query = false;
   std::vector<ValueType> arguments;
   ValueType result;
+  std::string doc{};
+  bool applies_defaults = false;
 
-  std::string signature() const;  // "hold(seat: str, ms: int)"
+  std::string signature() const;    // "hold(seat: str, ms: int)"
+  std::string declaration() const;  // "hold(seat: str, ms: int = 5000)"
 };
 
 struct ServiceDescription {
@@ -66,6 +78,16 @@ std::string encode_call(const ServiceMethod& method, const nlohmann::ordered_jso
 // For the command line: a word is a string where the method takes one, and JSON elsewhere.
 nlohmann::ordered_json arguments_of_words(const ServiceMethod& method,
                                           const std::vector<std::string>& words);
+
+// A table's key or row, from its type with formats. Throws if that is malformed.
+ValueType parse_stored_type(const nlohmann::ordered_json& type);
+// `name` is the value's name in errors. Throws WrongArguments.
+std::string encode_value(const ValueType& type, const nlohmann::ordered_json& value,
+                         const std::string& name);
+// The JSON text of a result, a key or a row. `value` is from json_of_msgpack, with BytesAs::object.
+std::string json_text(const ValueType& type, const nlohmann::ordered_json& value);
+std::string text_with_defaults(const ValueType& type);
+
 // Any value of read_untyped_json, with {"base64": "..."} as bytes. Throws WrongArguments.
 std::string msgpack_of_json(const nlohmann::ordered_json& value);
 

@@ -125,6 +125,7 @@ std::variant<Accepted, Answer> Gateway::receive(const Head& head) const {
     // What an SQL text is for is seen later: who may write may read there as well.
     // The role for a method is checked again once its kind is known.
     const bool takes_either_role = route.action == Action::sql || route.action == Action::methods ||
+                                   route.action == Action::openapi ||
                                    route.action == Action::invoke;
     const bool is_open = takes_either_role && request.grant->has(Role::write, route.service);
     if (!is_open)
@@ -152,6 +153,7 @@ void Gateway::run(const Accepted& request, std::string_view body, Done done) {
     case Action::query:
       return run_service(request, body, std::move(done));
     case Action::methods:
+    case Action::openapi:
     case Action::invoke:
       return run_method_call(cluster_, request, body, std::move(done));
     default:
@@ -181,6 +183,11 @@ void Gateway::run_kv(const Accepted& request, std::string_view body, Done done) 
 }
 
 void Gateway::run_service(const Accepted& request, std::string_view body, Done done) {
+  // The cluster sees only the gateway's key, which may have more roles than any token.
+  if (body.starts_with(tools::kTableToolMark))
+    return done(problem(403,
+                        "The calls of 'raftcs table' need the role admin, which the gateway does "
+                        "not grant. Use the command line."));
   Message message{std::string(body), request.route.action == Action::query};
   message.bounds = request.route.bounds;
   const Repetition repetition = repetition_of(message, request.command_name);

@@ -154,7 +154,8 @@ std::variant<Route, Answer> service_route(Method method, Action action, std::str
 std::variant<Route, Answer> typed_route(Method method, std::string_view path,
                                         std::string_view query) {
   const size_t slash = path.find('/');
-  const bool describes = slash == std::string_view::npos;
+  const bool has_name = slash != std::string_view::npos;
+  const bool describes = !has_name || path.substr(slash) == "/openapi.json";
   if (describes ? method != Method::get && method != Method::head : method != Method::post)
     return wrong_method(describes ? "GET, HEAD" : "POST");
   auto service = decode(path.substr(0, slash));
@@ -163,7 +164,7 @@ std::variant<Route, Answer> typed_route(Method method, std::string_view path,
   if (!is_service(*service)) return problem(404, "Name a service: /v1/services/SERVICE.");
   if (describes && !query.empty()) return problem(400, "This path takes no parameters.");
   Route route;
-  route.action = describes ? Action::methods : Action::invoke;
+  route.action = !describes ? Action::invoke : has_name ? Action::openapi : Action::methods;
   route.service = std::move(*service);
   route.key = std::move(*name);
   if (auto refused = take_parameters(route, query)) return std::move(*refused);

@@ -6,6 +6,7 @@
 //   /v1/sql/SERVICE           POST
 //   /v1/call/SERVICE          POST: a command;  /v1/query/SERVICE: what only reads
 //   /v1/services/SERVICE      GET: its methods;  /v1/services/SERVICE/METHOD: POST
+//   /v1/services/SERVICE/openapi.json   GET
 //   /openapi.yaml             GET
 #pragma once
 
@@ -30,6 +31,7 @@ enum class Action : uint8_t {
   command,
   query,
   methods,
+  openapi,
   invoke,
   description,
 };

@@ -50,7 +50,24 @@ class ValueGenerator {
     return all;
   }
 
+  Json formatted(const tools::ValueType& type) {
+    const std::string digit = std::to_string(1 + bits_() % 4);
+    if (type.format == "timestamp") return "2026-01-31T08:30:0" + digit + "Z";
+    if (type.format == "date") return "2026-01-0" + digit;
+    if (type.format == "uuid") return "0b1e6c52-7a2f-4c1d-9e33-5f0a8d2c4b7" + digit;
+    if (type.format == "decimal") return digit + ".50";
+    if (type.format == "json") return Json::object({{"a", digit}});
+    if (type.format == "enum") return type.choices[bits_() % type.choices.size()];
+    if (type.format == "bytes") return std::string(type.max, digit[0]);
+    Json elements = Json::array();
+    for (const tools::ValueType& part : type.parts) elements.push_back(value(part));
+    return elements;
+  }
+
   Json value(const tools::ValueType& type) {
+    const bool takes_any = type.format.empty() || type.format == "set" ||
+                           type.format == "duration" || type.format == "float32";
+    if (!takes_any) return formatted(type);
     switch (type.kind) {
       case Kind::boolean:
         return one_in(2);
@@ -97,6 +114,10 @@ std::vector<std::string> generate_calls(const raftcs_sm_type_t* type, const Opti
     for (int n = method.is_query ? kCallsPerQuery : kCallsPerCommand; n > 0; --n)
       calls.push_back(tools::encode_call(method, generator.fields(method.arguments)));
   return calls;
+}
+
+std::string generate_call(const tools::ServiceMethod& method, uint64_t seed) {
+  return tools::encode_call(method, ValueGenerator(seed).fields(method.arguments));
 }
 
 std::string refusing_method(const std::string& call, int32_t code) {

@@ -22,6 +22,7 @@
 #include "common/replay_process.hpp"
 #include "common/text.hpp"
 #include "raftcs.h"
+#include "table_checks.hpp"
 
 namespace {
 
@@ -29,12 +30,14 @@ constexpr char kUsage[] =
     "usage: raftcs-plugin-check [--seed N] [--count N] [--commands FILE] [--capability N=V]...\n"
     "                           [--timeout MS] PLUGIN.so\n"
     "       raftcs-plugin-check --against OLD.so NEW.so --data DIR [--timeout MS]\n"
+    "       raftcs-plugin-check --against OLD NEW      (table services)\n"
     "  --seed N         seed for the random commands (default: 1)\n"
     "  --count N        number of commands (default: 2000)\n"
     "  --commands FILE  sample commands to run and mutate, one per line in hexadecimal\n"
     "  --capability N=V a capability of the test sessions\n"
     "  --timeout MS     time after which a call counts as hung (default: 10000)\n"
-    "  --against FILE   the previous plugin file: report the first entry that diverges\n"
+    "  --against FILE   the previous plugin file: report the first entry that diverges,\n"
+    "                   or the first change of a table that a node would refuse\n"
     "  --data DIR       data directory of a stopped node, or a backup\n";
 
 int digit(char c) {
@@ -114,7 +117,7 @@ bool parse(int argc, char** argv, Arguments* out) {
   const std::string& file = out->rehearsal.plugin;
   out->options.in_process = file.size() < 4 || file.compare(file.size() - 4, 4, ".run") != 0;
   return !out->rehearsal.plugin.empty() &&
-         out->rehearsal.against.empty() == out->rehearsal.data.empty();
+         (out->rehearsal.data.empty() || !out->rehearsal.against.empty());
 }
 
 // The first byte that the child says is whether it passed.
@@ -198,6 +201,53 @@ plugin_check::Options options_for_type(const Arguments& arguments, uint32_t i) {
   return options;
 }
 
+// Returns 1 for a failure.
+int print_finding(const plugin_check::Finding& f) {
+  std::printf("%s %s: %s\n", !f.passed ? "FAIL" : f.doubtful ? "warn" : "ok  ", f.check.c_str(),
+              f.text.c_str());
+  std::fflush(stdout);
+  return f.passed ? 0 : 1;
+}
+
+// The child prints the findings. Workers have deadlines of their own.
+int check_tables(const Arguments& arguments, const std::function<plugin_check::Findings(
+                                                 const raftcs_plugin_t*)>& findings_of) {
+  plugin_check::Finding ended = run_loaded(arguments, [&](const auto* plugin, const auto&) {
+    int failed = 0;
+    for (const auto& finding : findings_of(plugin)) failed |= print_finding(finding);
+    return plugin_check::Finding{"", failed == 0, ""};
+  });
+  ended.check = "load";
+  ended.text = tools::escape_controls(ended.text);
+  return !ended.text.empty() ? print_finding(ended) : ended.passed ? 0 : 1;
+}
+
+// Table services need no data for this, and the others need nothing else.
+int check_against(const Arguments& arguments) {
+  Arguments old = arguments;
+  old.rehearsal.plugin = arguments.rehearsal.against;
+  const std::vector<std::string> items = reported(run_loaded(old, list_types));
+  size_t with_tables = 0;
+  for (size_t i = 3; i < items.size(); i += 2) {
+    raftcs_sm_type_t type{};
+    items[i].copy(reinterpret_cast<char*>(&type), sizeof type);
+    with_tables += (type.flags & RAFTCS_SM_TABLES) != 0 ? 1 : 0;
+  }
+  const bool has_data = !arguments.rehearsal.data.empty();
+  const bool has_others = items.empty() || with_tables + 1 < items.size() / 2;
+  if (with_tables == 0 && !has_data && !items.empty()) {
+    std::fputs(kUsage, stderr);
+    return 2;
+  }
+  int failed = 0;
+  if (with_tables != 0 || !has_data)
+    failed = check_tables(arguments, [&](const raftcs_plugin_t* plugin) {
+      return plugin_check::check_schemas(arguments.rehearsal.against, plugin);
+    });
+  return has_others && has_data ? failed | tools::rehearse(arguments.rehearsal, tools::print_step)
+                                : failed;
+}
+
 int check(const Arguments& arguments) {
   const plugin_check::Finding loaded = run_loaded(arguments, list_types);
   if (!loaded.passed) {
@@ -214,6 +264,9 @@ int check(const Arguments& arguments) {
     type.id = items[2 * i + 2].c_str();
     if ((type.flags & RAFTCS_SM_TABLES) != 0) {
       std::printf("ok   kind: %s is a table service, which need not be deterministic\n", type.id);
+      failed |= check_tables(arguments, [&](const raftcs_plugin_t* plugin) {
+        return plugin_check::check_table_service(raftcs_plugin_type(plugin, i), arguments.options);
+      });
       continue;
     }
     plugin_check::check_type(
@@ -224,15 +277,7 @@ int check(const Arguments& arguments) {
             return one(on_call);
           });
         },
-        [&](const plugin_check::Finding& f) {
-          std::printf("%s %s: %s\n",
-                      !f.passed    ? "FAIL"
-                      : f.doubtful ? "warn"
-                                   : "ok  ",
-                      f.check.c_str(), f.text.c_str());
-          std::fflush(stdout);
-          if (!f.passed) failed = 1;
-        });
+        [&](const plugin_check::Finding& f) { failed |= print_finding(f); });
   }
   return failed;
 }
@@ -248,9 +293,7 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);  // else who stops reading would look like a crash of the plugin
   int code = 1;
   try {
-    code = arguments.rehearsal.against.empty()
-               ? check(arguments)
-               : tools::rehearse(arguments.rehearsal, tools::print_step);
+    code = arguments.rehearsal.against.empty() ? check(arguments) : check_against(arguments);
   } catch (const std::exception& error) {
     std::printf("FAIL %s\n", error.what());
   }

@@ -2,6 +2,7 @@
 //
 // Data goes to stdout, everything for people to stderr. Exit codes: 0 done, 1 definitely
 // failed, 2 usage, 3 outcome unknown, 4 unavailable and not sent.
+#include <algorithm>
 #include <csignal>
 #include <cstdio>
 #include <iostream>
@@ -36,16 +37,33 @@ void accept_parent_options(CLI::App& app) {
   app.fallthrough();
 }
 
+// Does the command that these words name end with a list of values?
+bool takes_list(CLI::App& app, const std::vector<std::string>& words) {
+  CLI::App* command = &app;
+  for (const std::string& word : words)
+    for (CLI::App* inner : command->get_subcommands({}))
+      if (inner->get_name() == word) command = inner;
+  for (const CLI::Option* option : command->get_options())
+    if (option->get_positional() && option->get_items_expected_max() > 1) return true;
+  return false;
+}
+
 void parse(CLI::App& app, int argc, char** argv) {
   remove_marks(app);
   accept_parent_options(app);
   std::vector<std::string> marked(argv, argv + argc);
   std::vector<const char*> arguments;
+  // Once a list has a value, CLI11 takes "--" for the end of the command. So the words after it are
+  // marked as values instead.
+  const auto dashes = std::find(marked.begin(), marked.end(), "--");
+  const bool ends_options = dashes != marked.end() && takes_list(app, {marked.begin(), dashes});
   for (std::string& argument : marked) {
-    if (needs_mark(argument)) argument.insert(0, 1, kMark);
+    if (ends_options && &argument == &*dashes) continue;
+    if (needs_mark(argument) || (ends_options && &argument > &*dashes))
+      argument.insert(0, 1, kMark);
     arguments.push_back(argument.c_str());
   }
-  app.parse(argc, arguments.data());
+  app.parse(static_cast<int>(arguments.size()), arguments.data());
 }
 
 int parse_and_run(int argc, char** argv) {
@@ -93,6 +111,7 @@ int parse_and_run(int argc, char** argv) {
   tools::add_admin_commands(app, context);
   tools::add_call_command(app, context);
   tools::add_invoke_command(app, context);
+  tools::add_table_commands(app, context);
   tools::add_new_command(app, context);
   tools::add_dev_command(app, context);
   tools::add_kv_commands(app, context);

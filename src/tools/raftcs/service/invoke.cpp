@@ -1,6 +1,7 @@
 // invoke.cpp: `raftcs service describe` and `raftcs invoke`, for typed services.
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,14 +37,43 @@ ServiceDescription fetch_description(Session& session, const std::string& servic
   return std::move(*description);
 }
 
+void append_doc(std::string& out, const std::string& indent, const std::string& doc) {
+  std::istringstream lines(doc);
+  for (std::string line; std::getline(lines, line);)
+    out.append(indent).append(escape_controls(line)).append("\n");
+}
+
+void append_field_docs(std::string& out, const ValueType& type, const std::string& outer) {
+  const std::string path = outer + (outer.empty() || type.name.empty() ? "" : ".") + type.name;
+  if (!type.doc.empty()) append_doc(out, "    ", path + ": " + type.doc);
+  for (const ValueType& part : type.parts) append_field_docs(out, part, path);
+}
+
+// Doc comments are indented below the rows of their methods.
+std::string description_text(const ServiceDescription& description) {
+  Table table({"KIND", "METHOD", "RESULT"});
+  for (const ServiceMethod& method : description.methods)
+    table.row({method.is_query ? "query" : "command", escape_controls(method.declaration()),
+               escape_controls(method.result.text)});
+  std::istringstream rows(table.text());
+  std::string text, row;
+  append_doc(text, "", description.document.value("doc", ""));
+  std::getline(rows, row);
+  text.append(text.empty() ? "" : "\n").append(row).append("\n");
+  for (const ServiceMethod& method : description.methods) {
+    std::getline(rows, row);
+    text.append(row).append("\n");
+    append_doc(text, "    ", method.doc);
+    for (const ValueType& argument : method.arguments) append_field_docs(text, argument, "");
+    append_field_docs(text, method.result, "result");
+  }
+  return text;
+}
+
 int describe_service(const Context& context, const std::string& service) {
   Session session(context.endpoint_list(), context.timeout_ms);
   const ServiceDescription description = fetch_description(session, service, {});
-  Table table({"KIND", "METHOD", "RESULT"});
-  for (const ServiceMethod& method : description.methods)
-    table.row({method.is_query ? "query" : "command", terminal_text(method.signature()),
-               terminal_text(method.result.text)});
-  context.json() ? print_json(description.document) : write_out(table.text());
+  context.json() ? print_json(description.document) : write_out(description_text(description));
   return kDone;
 }
 
@@ -53,12 +83,12 @@ std::string payload_of(const Invocation& call, const ServiceMethod& method) {
   if (!method.is_query && !call.fresh.needs_leader())
     throw Failure(kUsage, method.name + " is a command; --stale and its bounds are for queries");
   try {
-    return encode_call(method,
-                       call.json ? read_json(*call.json) : arguments_of_words(method, call.words));
+    return encode_call(method, call.json ? read_json(*call.json, kTypedJsonDepthMax)
+                                         : arguments_of_words(method, call.words));
   } catch (const BadJson& bad) {
     throw Failure(kUsage, std::string("the value of --json ") + bad.what());
   } catch (const WrongArguments& wrong) {
-    throw Failure(kUsage, terminal_text(wrong.what()));
+    throw Failure(kUsage, escape_controls(wrong.what()));
   }
 }
 
@@ -72,17 +102,20 @@ int print_method_reply(const Context& context, const ServiceMethod& method,
     const std::string text = has_run ? bad_result_text(method.is_query) : std::string(reply.data());
     document["error"] = text;
     if (context.json()) print_json(document, after);
+    if (reply.app_code() == kWrongArguments) throw Failure(kUsage, escape_controls(text));
     throw Failure(has_run ? exit_if_ran : kFailed, method.name + ": " + terminal_text(text) +
                                                        " (code " +
                                                        std::to_string(reply.app_code()) + ")");
   }
   const auto result = json_of_msgpack(reply.data(), BytesAs::object);
   if (!result) throw Failure(exit_if_ran, method.name + " ran, but its result is not MessagePack");
-  document["result"] = *result;
-  if (context.json())
-    print_json(document, after);
-  else if (method.result.kind != ValueType::Kind::nil)
-    print_json(*result, after);
+  std::string text = escape_controls(json_text(method.result, *result));
+  if (context.json()) {
+    std::string head = document.dump();
+    head.back() = ',';
+    text = head + "\"result\":" + text + "}";
+  }
+  if (context.json() || method.result.kind != ValueType::Kind::nil) write_out(text + "\n", after);
   return kDone;
 }
 

@@ -1,0 +1,220 @@
+// openapi.cpp: see openapi.hpp.
+#include "raftcs-gateway/openapi.hpp"
+
+#include <cctype>
+#include <utility>
+#include <vector>
+
+#include "common/text.hpp"
+
+namespace gateway {
+
+namespace {
+
+using tools::ValueType;
+
+// A request may omit what has a default. So may a result, unless it is a table service's.
+enum class SchemaUse : uint8_t { request, result, whole_result };
+
+constexpr const char* kCommonParts = R"({
+  "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}},
+  "parameters": {
+    "idempotencyKey": {"name": "Idempotency-Key", "in": "header",
+      "description": "Requests with the same key take effect once, and get the same response.",
+      "schema": {"type": "string", "minLength": 1, "maxLength": 1024}},
+    "maxAge": {"name": "max_age_ms", "in": "query", "description": "Maximum staleness.",
+      "schema": {"type": "integer", "format": "int64", "minimum": 1}},
+    "minIndex": {"name": "min_index", "in": "query", "description": "Minimum log index to read.",
+      "schema": {"type": "integer", "format": "int64", "minimum": 0}}},
+  "schemas": {"Problem": {"type": "object", "required": ["status", "detail", "outcome"],
+    "properties": {"status": {"type": "integer"}, "detail": {"type": "string"},
+      "outcome": {"type": "string", "enum": ["done", "refused", "not_applied", "unknown"]},
+      "code": {"type": "integer", "description": "The service's result code."}}}}})";
+
+constexpr std::pair<const char*, const char*> kProblemResponses[] = {
+    {"400", "The arguments are wrong."},
+    {"409", "The method refused; see `code`."},
+    {"500", "The method failed. With the outcome `done` it was applied, so do not repeat it."},
+    {"503", "The request was not applied. Retry after the time in Retry-After."},
+    {"504", "The request may have been applied. Retry with the same Idempotency-Key."},
+    {"default", "The request was refused; see `detail`."}};
+
+Json typed(const char* type) { return Json::object({{"type", type}}); }
+Json component(const std::string& path) { return Json::object({{"$ref", "#/components/" + path}}); }
+Json content_of(const char* media_type, Json schema) {
+  Json content;
+  content[media_type]["schema"] = std::move(schema);
+  return content;
+}
+
+Json schema_of(const ValueType& type, SchemaUse use);
+
+Json record_schema(const std::vector<ValueType>& fields, SchemaUse use) {
+  Json schema = typed("object");
+  schema["properties"] = Json::object();
+  for (const ValueType& field : fields) {
+    Json& property = schema["properties"][field.name] = schema_of(field, use);
+    if (!field.doc.empty()) property["description"] = field.doc;
+    if (!field.default_json.empty() && use != SchemaUse::whole_result)
+      property["default"] = Json::parse(field.default_json);
+    if (use == SchemaUse::whole_result ||
+        (!field.encoded_default && field.kind != ValueType::Kind::optional))
+      schema["required"].push_back(field.name);
+  }
+  // A deployment may add fields to a result.
+  if (use == SchemaUse::request) schema["additionalProperties"] = false;
+  return schema;
+}
+
+Json tuple_schema(const ValueType& type, SchemaUse use) {
+  Json schema = typed("array");
+  for (const ValueType& part : type.parts) schema["prefixItems"].push_back(schema_of(part, use));
+  schema["minItems"] = type.parts.size();
+  schema["maxItems"] = type.parts.size();
+  return schema;
+}
+
+Json bytes_schema(const ValueType& type) {
+  Json digits = typed("string");
+  digits["contentEncoding"] = "base64";
+  if (type.format == "bytes")
+    digits["pattern"] = "^[A-Za-z0-9+/]{" + std::to_string((type.max * 4 + 2) / 3) + "}" +
+                        std::string((3 - type.max % 3) % 3, '=') + "$";
+  Json schema = typed("object");
+  schema["properties"]["base64"] = std::move(digits);
+  schema["required"].push_back("base64");
+  schema["additionalProperties"] = false;
+  return schema;
+}
+
+Json string_schema(const ValueType& type) {
+  if (type.format == "json") return Json::object();
+  Json schema = typed("string");
+  if (!type.format.empty())
+    schema["format"] = type.format == "timestamp" ? "date-time" : type.format;
+  if (type.format == "decimal") schema["pattern"] = R"(^[+-]?[0-9]+(\.[0-9]+)?([eE][+-]?[0-9]+)?$)";
+  return schema;
+}
+
+Json integer_schema(const ValueType& type) {
+  Json schema = typed("integer");
+  if (type.max <= INT64_MAX) schema["format"] = type.max <= INT32_MAX ? "int32" : "int64";
+  schema["minimum"] = type.min;
+  schema["maximum"] = type.max;
+  if (type.format == "duration") schema["description"] = "Nanoseconds.";
+  return schema;
+}
+
+Json map_schema(const ValueType& type, SchemaUse use) {
+  const ValueType& key = type.parts[0];
+  Json schema = typed("object");
+  schema["additionalProperties"] = schema_of(type.parts[1], use);
+  if (key.kind != ValueType::Kind::integer) {
+    if (!key.format.empty()) schema["propertyNames"] = schema_of(key, use);
+  } else if (key.choices.empty()) {
+    schema["propertyNames"]["pattern"] = key.min < 0 ? "^-?[0-9]+$" : "^[0-9]+$";
+  } else {
+    for (const Json& choice : key.choices) schema["propertyNames"]["enum"].push_back(choice.dump());
+  }
+  return schema;
+}
+
+Json schema_of(const ValueType& type, SchemaUse use) {
+  using Kind = ValueType::Kind;
+  Json schema;
+  if (!type.choices.empty()) {
+    schema = typed(type.kind == Kind::string ? "string" : "integer");
+    for (const Json& choice : type.choices) schema["enum"].push_back(choice);
+    return schema;
+  }
+  switch (type.kind) {
+    case Kind::nil:
+      return typed("null");
+    case Kind::boolean:
+      return typed("boolean");
+    case Kind::integer:
+      return integer_schema(type);
+    case Kind::string:
+      return string_schema(type);
+    case Kind::bytes:
+      return bytes_schema(type);
+    case Kind::map:
+      return map_schema(type, use);
+    case Kind::record:
+      return type.format == "tuple" ? tuple_schema(type, use) : record_schema(type.parts, use);
+    case Kind::real:
+      schema = typed("number");
+      schema["format"] = type.format.empty() ? "double" : "float";
+      break;
+    case Kind::list:
+      schema = typed("array");
+      schema["items"] = schema_of(type.parts[0], use);
+      if (type.format == "set" && use != SchemaUse::request) schema["uniqueItems"] = true;
+      break;
+    case Kind::optional:
+      schema["anyOf"] = Json::array({schema_of(type.parts[0], use), typed("null")});
+      break;
+  }
+  return schema;
+}
+
+Json operation_of(const tools::ServiceMethod& method) {
+  Json operation;
+  operation["operationId"] = method.name;
+  operation["summary"] = (method.is_query ? "query " : "command ") + method.name;
+  if (!method.doc.empty()) operation["description"] = method.doc;
+  operation["parameters"] =
+      method.is_query
+          ? Json::array({component("parameters/maxAge"), component("parameters/minIndex")})
+          : Json::array({component("parameters/idempotencyKey")});
+  if (!method.arguments.empty()) {
+    Json arguments = record_schema(method.arguments, SchemaUse::request);
+    operation["requestBody"]["required"] = arguments.contains("required");
+    operation["requestBody"]["content"] = content_of("application/json", std::move(arguments));
+  }
+  Json result = typed("object");
+  result["required"].push_back("result");
+  result["properties"]["result"] = schema_of(
+      method.result, method.applies_defaults ? SchemaUse::whole_result : SchemaUse::result);
+  Json& responses = operation["responses"];
+  responses["200"]["description"] = "The method's result.";
+  responses["200"]["content"] = content_of("application/json", std::move(result));
+  for (const auto& [status, meaning] : kProblemResponses) {
+    responses[status]["description"] = meaning;
+    responses[status]["content"] =
+        content_of("application/problem+json", component("schemas/Problem"));
+  }
+  return operation;
+}
+
+std::string path_segment(const std::string& name) {
+  std::string encoded = "/";
+  for (const char each : name) {
+    if (std::isalnum(static_cast<unsigned char>(each)) != 0 || each == '-' || each == '_' ||
+        each == '.')
+      encoded += each;
+    else
+      encoded.append("%").append(tools::to_hex({&each, 1}));
+  }
+  return encoded;
+}
+
+}  // namespace
+
+Json openapi_of(const std::string& service, const tools::ServiceDescription& description) {
+  Json document;
+  document["openapi"] = "3.1.0";
+  document["info"]["title"] = service;
+  document["info"]["version"] = description.document.value("version", Json(1)).dump();
+  if (const auto doc = description.document.find("doc"); doc != description.document.end())
+    document["info"]["description"] = *doc;
+  document["security"] = Json::parse(R"([{}, {"token": []}])");
+  document["paths"] = Json::object();
+  for (const tools::ServiceMethod& method : description.methods)
+    document["paths"]["/v1/services" + path_segment(service) + path_segment(method.name)]["post"] =
+        operation_of(method);
+  document["components"] = Json::parse(kCommonParts);
+  return document;
+}
+
+}  // namespace gateway

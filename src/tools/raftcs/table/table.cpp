@@ -1,0 +1,164 @@
+// table.cpp: the commands `raftcs table`, which read and write a service's tables without its code.
+#include <memory>
+#include <utility>
+
+#include "common/json_input.hpp"
+#include "common/payload.hpp"
+#include "raftcs/process/interrupt.hpp"
+#include "raftcs/table/table_client.hpp"
+#include "raftcs/table/table_transfer.hpp"
+
+namespace tools {
+
+namespace {
+
+struct TableLookup {
+  std::string service, table, key;
+  std::optional<std::string> prefix, from, until;
+  uint64_t limit = UINT64_MAX;
+  bool is_reverse = false;
+};
+
+// A word is JSON, as `scan` prints it. A string needs no quotes. A tuple that is only a bound may
+// lack trailing elements, and its first one needs no array.
+std::string packed_key(ValueType type, const std::string& word, bool is_bound) {
+  if (type.format == "tuple" && is_bound && !word.starts_with('['))
+    return packed_key(type.parts[0], word, false);
+  const bool is_word =
+      !word.starts_with('"') && (type.kind == ValueType::Kind::string ||
+                                 (type.kind == ValueType::Kind::bytes && !word.starts_with('{')));
+  try {
+    const Json key = is_word ? Json(word) : read_json(word);
+    if (is_bound && key.is_array() && key.size() < type.parts.size()) type.parts.resize(key.size());
+    return encode_value(type, key, "the key");
+  } catch (const BadJson&) {
+    throw Failure(kUsage, "the key " + word + " is not JSON of type " + type.text);
+  } catch (const WrongArguments& wrong) {
+    throw Failure(kUsage, wrong.what());
+  }
+}
+
+int list_tables(const Context& context, const TableLookup& lookup) {
+  const TableListing listing = TableClient(context, lookup.service).list();
+  Json all = Json::array();
+  for (const StoredTable& table : listing.tables)
+    all.push_back({{"table", table.name},
+                   {"rows", table.rows},
+                   {"key", table.key.text},
+                   {"row", text_with_defaults(table.row)}});
+  context.json() ? print_json(all) : write_out(table_of(all, {"table", "rows", "key", "row"}));
+  return kDone;
+}
+
+int get_table_row(const Context& context, const TableLookup& lookup) {
+  TableClient client(context, lookup.service);
+  const TableListing listing = client.list();
+  const StoredTable& table = listing.at(lookup.table);
+  const Json row =
+      client.query("get", {packed_text(table.name), packed_key(table.key, lookup.key, false)});
+  write_out(escape_controls(json_text(table.row, row)) + "\n");
+  return kDone;
+}
+
+void print_scan(const Context& context, const TableLookup& lookup, TableClient& client,
+                uint64_t holder) {
+  const TableListing state = client.list(holder);
+  const StoredTable& table = state.at(lookup.table);
+  TableRange range;
+  if (lookup.prefix) range.prefix = packed_key(table.key, *lookup.prefix, true);
+  if (lookup.from) range.start = packed_key(table.key, *lookup.from, true);
+  if (lookup.until) range.stop = packed_key(table.key, *lookup.until, true);
+  range.is_reverse = lookup.is_reverse;
+  uint64_t count = 0;
+  for (std::optional<std::string> after = ""; after && count < lookup.limit;) {
+    TablePage page = client.read(holder, state, table, range, *after, lookup.limit - count);
+    std::string text;
+    for (const auto& [key, row] : page.rows) {
+      if (context.json())
+        text.append(count == 0 ? "[" : ",\n").append("{\"key\":" + key + ",\"row\":" + row + "}");
+      else
+        text.append(key).append("\t").append(row).append("\n");
+      ++count;
+    }
+    write_out(text);
+    after = std::move(page.after);
+  }
+  if (context.json()) write_out(count == 0 ? "[]\n" : "]\n");
+}
+
+int scan_table(const Context& context, const TableLookup& lookup) {
+  TableClient client(context, lookup.service);
+  catch_interrupts(true);
+  const uint64_t holder = new_holder();
+  try {
+    print_scan(context, lookup, client, holder);
+  } catch (const Failure& failure) {
+    if (failure.exit_code() != kUnavailable) client.release(holder);
+    throw;
+  }
+  client.release(holder);
+  return kDone;
+}
+
+CLI::App* add_lookup(CLI::App& parent, Context& context, const char* name, const char* about,
+                     const std::shared_ptr<TableLookup>& lookup,
+                     int (*run)(const Context&, const TableLookup&)) {
+  CLI::App* command = parent.add_subcommand(name, about);
+  command->add_option("SERVICE", lookup->service, "name of the service")->required();
+  if (run != list_tables)
+    command->add_option("TABLE", lookup->table, "name of the table")->required();
+  command->callback([&context, lookup, run] {
+    context.action = [&context, lookup, run] { return run(context, *lookup); };
+  });
+  return command;
+}
+
+CLI::App* add_transfer(CLI::App& parent, Context& context, const char* name, const char* about,
+                       const std::shared_ptr<TableTransfer>& transfer,
+                       int (*run)(const Context&, const TableTransfer&)) {
+  CLI::App* command = parent.add_subcommand(name, about);
+  command->add_option("SERVICE", transfer->service, "name of the service")->required();
+  command->add_option("TABLE", transfer->table, "name of the table; default: all");
+  command->add_option("FILE", transfer->file, "a file of JSON Lines; default: a standard stream");
+  command->add_flag("--restart", transfer->restart, "do not resume an interrupted run");
+  command->callback([&context, transfer, run] {
+    // No table has these characters in its name.
+    if (transfer->file.empty() && transfer->table.find_first_of("./-") != std::string::npos)
+      std::swap(transfer->table, transfer->file);
+    if (transfer->file == "-") transfer->file.clear();
+    context.action = [&context, transfer, run] { return run(context, *transfer); };
+  });
+  return command;
+}
+
+}  // namespace
+
+void add_table_commands(CLI::App& app, Context& context) {
+  CLI::App& table =
+      *app.add_subcommand("table", "read, export and import the tables of a table service");
+  table.require_subcommand(1);
+  const auto lookup = std::make_shared<TableLookup>();
+  add_lookup(table, context, "list", "list the tables with their sizes and types", lookup,
+             list_tables);
+  add_lookup(table, context, "get", "print one row as JSON", lookup, get_table_row)
+      ->add_option("KEY", lookup->key, "the key as JSON; a string needs no quotes")
+      ->required();
+  CLI::App* scan =
+      add_lookup(table, context, "scan", "print keys and rows in key order", lookup, scan_table);
+  scan->add_option("--prefix", lookup->prefix,
+                   "the start of a string, or first elements of a tuple")
+      ->type_name("KEY");
+  scan->add_option("--from", lookup->from, "the lowest key")->type_name("KEY");
+  scan->add_option("--until", lookup->until, "stop before this key")->type_name("KEY");
+  add_number(scan, "--limit", lookup->limit, "print at most this many rows");
+  scan->add_flag("--reverse", lookup->is_reverse, "start with the highest key");
+  const auto transfer = std::make_shared<TableTransfer>();
+  add_transfer(table, context, "export", "write one consistent state as JSON Lines", transfer,
+               export_tables);
+  add_transfer(table, context, "import", "check and store the rows of a JSON Lines file", transfer,
+               import_tables)
+      ->add_option("--encoding", transfer->encoding, "encoding of the file; default: detected")
+      ->type_name("NAME");
+}
+
+}  // namespace tools

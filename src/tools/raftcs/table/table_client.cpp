@@ -1,0 +1,128 @@
+// table_client.cpp: see table_client.hpp.
+#include "raftcs/table/table_client.hpp"
+
+#include <unistd.h>
+
+#include <cstdio>
+#include <random>
+#include <utility>
+
+#include "common/msgpack.hpp"
+#include "common/packing.hpp"
+#include "common/payload.hpp"
+#include "raftcs/process/interrupt.hpp"
+
+namespace tools {
+
+namespace {
+
+std::string tool_call(const std::string& verb, const std::vector<std::string>& arguments) {
+  std::string call(kTableToolMark);
+  append_count(call, false, 1 + arguments.size());
+  put_text(call, verb);
+  for (const std::string& argument : arguments) call += argument;
+  return call;
+}
+
+}  // namespace
+
+uint64_t new_holder() {
+  std::random_device random;
+  return uint64_t{random()} << 31 | random() | 1;
+}
+
+std::string packed_number(uint64_t number) { return msgpack_of_json(number); }
+
+std::string packed_text(std::string_view text) {
+  std::string packed;
+  put_text(packed, text);
+  return packed;
+}
+
+TableListing::TableListing(Json reply) : document(std::move(reply)) {
+  for (const Json& table : document.at("tables"))
+    tables.push_back({table.at("name").get<std::string>(), table.at("rows").get<uint64_t>(),
+                      parse_stored_type(table.at("key")), parse_stored_type(table.at("row"))});
+}
+
+const StoredTable& TableListing::at(const std::string& name) const {
+  std::vector<std::string> names;
+  for (const StoredTable& table : tables) {
+    if (table.name == name) return table;
+    names.push_back(table.name);
+  }
+  throw Failure(kUsage, "there is no table '" + name + "'; the service has " +
+                            (names.empty() ? "none until its code has run" : join(names, ", ")));
+}
+
+// A pinned state is on one member, so all reads go to the leader.
+TableClient::TableClient(const Context& context, std::string service)
+    : service_(std::move(service)),
+      session_(context.endpoint_list(), context.timeout_ms, {"client.reads=leader"}) {
+  session_.open();
+}
+
+Json TableClient::query(const std::string& verb, const std::vector<std::string>& arguments) {
+  return result_of(session_.query(service_, tool_call(verb, arguments)));
+}
+
+Json TableClient::command(const std::string& verb, const std::vector<std::string>& arguments) {
+  return result_of(session_.submit(service_, tool_call(verb, arguments)));
+}
+
+Json TableClient::result_of(const raftcs::Event& reply) const {
+  if (reply.status() == RAFTCS_ERR_TOO_LARGE)
+    throw TableRefusal(RAFTCS_ERR_TOO_LARGE, 0, std::string(reply.text()));
+  expect_ok(reply, "the tables of " + service_);
+  std::optional<Json> result = json_of_msgpack(reply.data(), BytesAs::object);
+  if (result && reply.app_code() == 0) return std::move(*result);
+  if (result && result->is_array() && result->size() == 2 && result->front().is_number_unsigned())
+    throw TableRefusal(-reply.app_code(), result->front().get<uint64_t>(), cell_of(result->back()));
+  throw Failure(kFailed, "service " + service_ + " is not a table service");
+}
+
+TableListing TableClient::list(uint64_t holder) {
+  Json reply = query("list", {packed_number(holder)});
+  if (!reply.contains("tables"))  // a server of release 0.4 gives the call to the service
+    throw Failure(kFailed, "service " + service_ + " is not a table service");
+  return TableListing(std::move(reply));
+}
+
+TablePage TableClient::read(uint64_t holder, const TableListing& state, const StoredTable& table,
+                            const TableRange& range, const std::string& after, uint64_t limit) {
+  if (interrupted()) throw Failure(kFailed, "interrupted");
+  std::string last;
+  put_blob(last, after);
+  const Json reply =
+      query("read", {packed_number(holder), msgpack_of_json(state.document.at("state")),
+                     packed_text(table.name), range.prefix, range.start, range.stop,
+                     msgpack_of_json(range.is_reverse), last, packed_number(limit)});
+  TablePage page;
+  for (const Json& each : reply.at(0))
+    page.rows.emplace_back(escape_controls(json_text(table.key, each.at(0))),
+                           escape_controls(json_text(table.row, each.at(1))));
+  if (!reply.at(1).is_null()) page.after = from_base64(reply[1].at("base64").get<std::string>());
+  return page;
+}
+
+void TableClient::release(uint64_t holder) noexcept {
+  try {
+    query("release", {packed_number(holder)});
+  } catch (const std::exception&) {
+    return;
+  }
+}
+
+RowProgress::RowProgress(const std::string& label, uint64_t total)
+    : label_(label), total_(total), bar_(label, total) {}
+
+void RowProgress::update(uint64_t done) {
+  constexpr int64_t kLineEveryMs = 2000;
+  bar_.update(done);
+  if (isatty(STDERR_FILENO) == 1 || mono_ms() - printed_ms_ < kLineEveryMs) return;
+  printed_ms_ = mono_ms();
+  std::fprintf(stderr, "%s: %s of %s rows\n", label_.c_str(), std::to_string(done).c_str(),
+               std::to_string(total_).c_str());
+}
+
+}  // namespace tools

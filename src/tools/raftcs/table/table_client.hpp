@@ -1,0 +1,90 @@
+// table_client.hpp: the calls of `raftcs table` (docs/internals/table-services.md).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/methods.hpp"
+#include "common/text.hpp"
+#include "raftcs/context.hpp"
+
+namespace tools {
+
+class TableRefusal : public Failure {
+ public:
+  TableRefusal(raftcs_status_t why, uint64_t its_number, const std::string& text)
+      : Failure(why == RAFTCS_ERR_INVALID_ARGUMENT ? kUsage : kFailed, text),
+        status(why),
+        number(its_number) {}
+
+  raftcs_status_t status;
+  uint64_t number;  // the row at fault, or the progress of an import
+};
+
+struct StoredTable {
+  std::string name;
+  uint64_t rows = 0;
+  ValueType key{}, row{};
+};
+
+// The tables of one state of a service.
+struct TableListing {
+  explicit TableListing(Json reply);
+  const StoredTable& at(const std::string& name) const;  // throws Failure
+
+  Json document;
+  std::vector<StoredTable> tables;
+};
+
+struct TableRange {
+  std::string prefix = "\xc0", start = "\xc0", stop = "\xc0";  // MessagePack; nil: none
+  bool is_reverse = false;
+};
+
+struct TablePage {
+  std::vector<std::pair<std::string, std::string>> rows;  // keys and rows, as JSON
+  std::optional<std::string> after;                       // nothing: this is the last page
+};
+
+// Functions throw TableRefusal, or Failure if the cluster does not answer.
+class TableClient {
+ public:
+  TableClient(const Context& context, std::string service);
+
+  // `arguments` are MessagePack values.
+  Json query(const std::string& verb, const std::vector<std::string>& arguments);
+  Json command(const std::string& verb, const std::vector<std::string>& arguments);
+
+  // With a holder, the node keeps this state for that holder's reads.
+  TableListing list(uint64_t holder = 0);
+  TablePage read(uint64_t holder, const TableListing& state, const StoredTable& table,
+                 const TableRange& range, const std::string& after, uint64_t limit);
+  void release(uint64_t holder) noexcept;  // otherwise the node does so later
+
+ private:
+  Json result_of(const raftcs::Event& reply) const;
+
+  const std::string service_;
+  Session session_;
+};
+
+uint64_t new_holder();
+std::string packed_number(uint64_t number);
+std::string packed_text(std::string_view text);
+
+// A bar on a terminal, and otherwise a line on stderr every few seconds.
+class RowProgress {
+ public:
+  RowProgress(const std::string& label, uint64_t total);
+  void update(uint64_t done);
+
+ private:
+  const std::string label_;
+  const uint64_t total_;
+  Progress bar_;
+  int64_t printed_ms_ = mono_ms();
+};
+
+}  // namespace tools

@@ -1,0 +1,210 @@
+// table_export.cpp: writes one state of a service's tables as JSON Lines.
+//
+// An export to a file writes FILE.partial, and notes its place in FILE.progress after each page. So
+// FILE is either complete or absent, and a repeated export continues if the state is still there.
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <functional>
+#include <utility>
+
+#include "raftcs/process/interrupt.hpp"
+#include "raftcs/table/table_client.hpp"
+#include "raftcs/table/table_transfer.hpp"
+
+namespace tools {
+
+namespace {
+
+struct ExportPlace {
+  Json listing;
+  uint64_t holder = 0;
+  size_t table = 0;  // an index into the listing
+  std::string after{};
+  uint64_t rows = 0, bytes = 0;
+};
+
+ExportPlace begin_export(TableClient& client, const TableTransfer& transfer) {
+  if (!transfer.table.empty()) client.list().at(transfer.table);  // before anything is pinned
+  const uint64_t holder = new_holder();
+  return {client.list(holder).document, holder};
+}
+
+// Calls `write` with the lines of each page, when `place` is past them.
+void export_from(TableClient& client, const std::string& only, ExportPlace* place,
+                 const std::function<void(const std::string&)>& write) {
+  const TableListing state(place->listing);
+  uint64_t total = 0;
+  for (const StoredTable& table : state.tables)
+    total += only.empty() || table.name == only ? table.rows : 0;
+  RowProgress progress("exporting", total);
+  while (place->table < state.tables.size()) {
+    const StoredTable& table = state.tables[place->table];
+    TablePage page;
+    if (only.empty() || table.name == only)
+      page = client.read(place->holder, state, table, {}, place->after, UINT64_MAX);
+    const std::string head = only.empty() ? R"({"table":")" + table.name + "\"," : "{";
+    std::string lines;
+    for (const auto& [key, row] : page.rows)
+      lines.append(head).append("\"key\":").append(key).append(",\"row\":").append(row) += "}\n";
+    place->after = page.after.value_or("");
+    place->table += page.after ? 0 : 1;
+    place->rows += page.rows.size();
+    place->bytes += lines.size();
+    write(lines);
+    progress.update(place->rows);
+  }
+}
+
+class ExportFile {
+ public:
+  // The rows are what only an administrator may read, so the file is private.
+  ExportFile(std::string path, int flags)
+      : path_(std::move(path)), fd_(open(path_.c_str(), flags | O_WRONLY | O_CLOEXEC, 0600)) {
+    check(fd_ >= 0);
+  }
+  ExportFile(const ExportFile&) = delete;
+  ~ExportFile() { close(fd_); }
+
+  void append(std::string_view bytes) const {
+    while (!bytes.empty()) {
+      const ssize_t written = write(fd_, bytes.data(), bytes.size());
+      check(written > 0);
+      bytes.remove_prefix(static_cast<size_t>(written));
+    }
+  }
+  void truncate(uint64_t size) const { check(ftruncate(fd_, static_cast<off_t>(size)) == 0); }
+  void sync() const { check(fdatasync(fd_) == 0); }
+
+ private:
+  void check(bool is_done) const {
+    if (!is_done) throw Failure(kFailed, "cannot write " + path_ + ": " + std::strerror(errno));
+  }
+
+  const std::string path_;
+  const int fd_;
+};
+
+class ResumableExport {
+ public:
+  ResumableExport(TableClient& client, const TableTransfer& transfer)
+      : client_(client),
+        transfer_(transfer),
+        partial_(transfer.file + ".partial"),
+        notes_(transfer.file + ".progress") {}
+
+  uint64_t run() {
+    constexpr int kAttemptsMax = 3;
+    std::optional<ExportPlace> place = transfer_.restart ? std::nullopt : saved_place();
+    if (place)
+      std::fprintf(stderr, "raftcs: resuming after %s rows\n", std::to_string(place->rows).c_str());
+    if (!place) place = begin_export(client_, transfer_);
+    for (int attempt = 1;; ++attempt, place = begin_export(client_, transfer_)) {
+      try {
+        return finish(&*place);
+      } catch (const TableRefusal& refusal) {
+        if (refusal.status != RAFTCS_ERR_EVICTED || attempt == kAttemptsMax) throw;
+        std::fprintf(stderr, "raftcs: %s. Starting again\n", refusal.what());
+      } catch (const Failure& failure) {
+        if (!std::filesystem::exists(notes_)) client_.release(place->holder);
+        throw Failure(failure.exit_code(),
+                      std::string(failure.what()) + ". Repeat the command to resume the export");
+      }
+    }
+  }
+
+ private:
+  uint64_t finish(ExportPlace* place) {
+    if (place->bytes == 0) std::filesystem::remove(notes_);  // they describe other bytes
+    const ExportFile file(partial_, O_CREAT | O_APPEND | O_NOFOLLOW);
+    file.truncate(place->bytes);
+    export_from(client_, transfer_.table, place, [&](const std::string& lines) {
+      if (lines.empty()) return;
+      file.append(lines);
+      file.sync();
+      save(*place);
+    });
+    std::filesystem::rename(partial_, transfer_.file);
+    std::filesystem::remove(notes_);
+    client_.release(place->holder);
+    return place->rows;
+  }
+
+  void save(const ExportPlace& place) const {
+    const Json notes = {{"service", transfer_.service}, {"only", transfer_.table},
+                        {"listing", place.listing},     {"holder", place.holder},
+                        {"table", place.table},         {"after", to_hex(place.after)},
+                        {"rows", place.rows},           {"bytes", place.bytes}};
+    ExportFile(notes_ + ".new", O_CREAT | O_TRUNC | O_NOFOLLOW).append(notes.dump());
+    std::filesystem::rename(notes_ + ".new", notes_);
+  }
+
+  // Nothing: there is no interrupted export of the same tables.
+  std::optional<ExportPlace> saved_place() const {
+    try {
+      const Json notes = Json::parse(std::ifstream(notes_));
+      ExportPlace place{notes.at("listing"),
+                        notes.at("holder").get<uint64_t>(),
+                        notes.at("table").get<size_t>(),
+                        from_hex(notes.at("after").get<std::string>()).value_or(""),
+                        notes.at("rows").get<uint64_t>(),
+                        notes.at("bytes").get<uint64_t>()};
+      // Another cluster, or a service that was created again, may have a state of the same number.
+      const Json now = client_.list().document;
+      const bool is_other = now.at("state") == place.listing.at("state") &&
+                            now.at("tables") != place.listing.at("tables");
+      if (is_other || notes.at("service") != transfer_.service ||
+          notes.at("only") != transfer_.table || std::filesystem::file_size(partial_) < place.bytes)
+        return std::nullopt;
+      return place;
+    } catch (const Json::exception&) {
+      return std::nullopt;
+    } catch (const std::filesystem::filesystem_error&) {
+      return std::nullopt;
+    }
+  }
+
+  TableClient& client_;
+  const TableTransfer& transfer_;
+  const std::string partial_, notes_;
+};
+
+uint64_t export_to_stream(TableClient& client, const TableTransfer& transfer) {
+  std::optional<ExportFile> file;
+  if (!transfer.file.empty()) file.emplace(transfer.file, O_CREAT | O_TRUNC);
+  ExportPlace place = begin_export(client, transfer);
+  try {
+    export_from(client, transfer.table, &place,
+                [&](const std::string& lines) { file ? file->append(lines) : write_out(lines); });
+  } catch (const Failure& failure) {
+    if (failure.exit_code() != kUnavailable) client.release(place.holder);
+    throw Failure(failure.exit_code(), std::string(failure.what()) +
+                                           ". The export is incomplete; one to a file can resume");
+  }
+  client.release(place.holder);
+  return place.rows;
+}
+
+}  // namespace
+
+int export_tables(const Context& context, const TableTransfer& transfer) {
+  TableClient client(context, transfer.service);
+  catch_interrupts(true);
+  // A rename would replace a link, a pipe or a device.
+  std::error_code missing;
+  const auto target = std::filesystem::symlink_status(transfer.file, missing);
+  const bool is_stream = transfer.file.empty() || (std::filesystem::exists(target) &&
+                                                   !std::filesystem::is_regular_file(target));
+  const uint64_t rows =
+      is_stream ? export_to_stream(client, transfer) : ResumableExport(client, transfer).run();
+  if (context.json() && !is_stream) print_json({{"rows", rows}});
+  std::fprintf(stderr, "exported %s rows\n", std::to_string(rows).c_str());
+  return kDone;
+}
+
+}  // namespace tools

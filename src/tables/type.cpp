@@ -96,7 +96,8 @@ bool canonical_formatted(const Type& type, In& in, Out* out) {
     case Type::Format::uuid:
       return write_text(canonical_uuid(in.text()), out);
     case Type::Format::decimal:
-      return write_text(in.next_is_integer() ? integer_text(in) : canonical_decimal(in.text()), out);
+      return write_text(in.next_is_integer() ? integer_text(in) : canonical_decimal(in.text()),
+                        out);
     case Type::Format::json: {
       const std::string_view text = in.text();
       return is_utf8(text) && write_text(canonical_json(text), out);

@@ -56,6 +56,10 @@ class PluginCheck(InFolder):
             '\n    seen = []' + NOTES.replace('RESULT', 'seen.append(name) or len(seen)')))
         self.assertRegex(self.check(1, plugin), 'FAIL state outside tables: in the call.*add')
 
+    def test_state_that_the_binding_refuses(self):
+        plugin = self.write('notes.run', program(NOTES.replace("notes[name] = ''", 'last = name')))
+        self.assertRegex(self.check(1, plugin), 'no call of add succeeded.*last')
+
     def test_against(self):
         old = self.write('old.so', shop())
         for name, row, code, text in (

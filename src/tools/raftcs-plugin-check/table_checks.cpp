@@ -117,6 +117,8 @@ class StateSearch {
     // The replaced run is in the middle, so a clock that has moved on shows in the last one.
     const std::vector<Leaves> first = play(steps_.size(), false);
     Findings findings = count_outcomes();
+    if (!findings.back().passed) return findings;
+    const bool has_unchecked = findings.size() > 1;
     const std::vector<Leaves> replaced = play(steps_.size(), true);
     const std::vector<Leaves> last = play(steps_.size(), false);
     constexpr int kSuspectsOfEach = 2;
@@ -129,7 +131,10 @@ class StateSearch {
         findings.push_back({"state outside tables", false, report(i, path, value, other)});
         return findings;
       }
-    findings.push_back({"state outside tables", true, "replacing the worker changed no result"});
+    findings.push_back({"state outside tables", true,
+                        has_unchecked ? "not every method was checked; see the reasons above"
+                                      : "replacing the worker changed no result",
+                        false, has_unchecked});
     return findings;
   }
 
@@ -208,10 +213,17 @@ class StateSearch {
     }
   }
 
-  // A method that never succeeds has not been checked.
+  // A method that never succeeds has not been checked. A binding may fail it for keeping state.
   Findings count_outcomes() const {
     Findings findings;
     Tally all;
+    bool has_commands = false, has_working_command = false;
+    for (const Step& step : steps_) {
+      if (step.kind != Step::Kind::command) continue;
+      const Tally& tally = tallies_.at(step.name);
+      has_commands = true;
+      has_working_command = has_working_command || tally.done + tally.refused != 0;
+    }
     for (const auto& [name, tally] : tallies_) {
       all.done += tally.done;
       all.refused += tally.refused;
@@ -225,6 +237,8 @@ class StateSearch {
     findings.push_back({"calls", true,
                         std::to_string(all.done) + " done, " + std::to_string(all.refused) +
                             " refused, " + std::to_string(all.failed) + " failed"});
+    if (has_commands && !has_working_command)
+      findings.push_back({"calls", false, "every command failed; see the reasons above"});
     return findings;
   }
 

@@ -1,4 +1,5 @@
 // invoke.cpp: `raftcs service describe` and `raftcs invoke`, for typed services.
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -49,20 +50,24 @@ void append_field_docs(std::string& out, const ValueType& type, const std::strin
   for (const ValueType& part : type.parts) append_field_docs(out, part, path);
 }
 
-// Doc comments are indented below the rows of their methods.
+// Doc comments are indented below the rows of their methods. A long method widens only its own row.
 std::string description_text(const ServiceDescription& description) {
-  Table table({"KIND", "METHOD", "RESULT"});
+  constexpr size_t kAlignedWidthMax = 80;
+  size_t width = text_width("METHOD");
   for (const ServiceMethod& method : description.methods)
-    table.row({method.is_query ? "query" : "command", escape_controls(method.declaration()),
-               escape_controls(method.result.text)});
-  std::istringstream rows(table.text());
-  std::string text, row;
+    if (const size_t own = text_width(method.declaration()); own <= kAlignedWidthMax)
+      width = std::max(width, own);
+  std::string text;
+  const auto add_row = [&](const char* kind, const std::string& method, const std::string& result) {
+    text.append(kind).append(escape_controls(method));
+    text.append(2 + width - std::min(width, text_width(method)), ' ');
+    text.append(escape_controls(result)).append("\n");
+  };
   append_doc(text, "", description.document.value("doc", ""));
-  std::getline(rows, row);
-  text.append(text.empty() ? "" : "\n").append(row).append("\n");
+  if (!text.empty()) text += '\n';
+  add_row("KIND     ", "METHOD", "RESULT");
   for (const ServiceMethod& method : description.methods) {
-    std::getline(rows, row);
-    text.append(row).append("\n");
+    add_row(method.is_query ? "query    " : "command  ", method.declaration(), method.result.text);
     append_doc(text, "    ", method.doc);
     for (const ValueType& argument : method.arguments) append_field_docs(text, argument, "");
     append_field_docs(text, method.result, "result");

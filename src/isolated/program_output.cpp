@@ -76,7 +76,9 @@ void ProgramOutput::choose(std::string_view line) {
     others_.clear();
     others_seen_ = 0;
     follows_place_ = is_place;
-  } else if (indent == 0 || errors_.empty()) {  // else it is source text, or a detail
+  } else if (follows_place_) {  // the source text at that place
+    if (errors_.back().size() < kKeptLineBytes) errors_.back().append(" | ").append(text);
+  } else if (indent == 0 || errors_.empty()) {  // else it is a detail of the error
     others_.emplace_back(text);
     if (++others_seen_ > kLinesUntilStale) errors_.clear();
     while (others_.size() > (errors_.empty() ? 1 : kLinesAfterErrorMax)) others_.pop_front();

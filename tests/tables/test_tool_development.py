@@ -38,8 +38,8 @@ class InFolder(unittest.TestCase):
 
 class PluginCheck(InFolder):
     def check(self, code, *words):
-        done = subprocess.run(['raftcs-plugin-check', '--timeout', '60000', '--count', '30', *words],
-                              text=True, stdout=subprocess.PIPE, check=False)
+        command = ['raftcs-plugin-check', '--timeout', '60000', '--count', '30', *words]
+        done = subprocess.run(command, text=True, stdout=subprocess.PIPE, check=False)
         self.assertEqual(done.returncode, code, done.stdout)
         return done.stdout
 
@@ -111,8 +111,8 @@ class Dev(InFolder):
         dev.terminate()
         self.assertEqual(dev.wait(), 0)
         self.start()
-        self.assertEqual(support.cli('-e', self.endpoints, 'table', 'scan', 'notes', 'notes').stdout,
-                         '"a"\t""\n')
+        rows = support.cli('-e', self.endpoints, 'table', 'scan', 'notes', 'notes').stdout
+        self.assertEqual(rows, '"a"\t""\n')
         self.assertEqual(support.cli('dev', '--data', self.folder).returncode, 2)
 
 

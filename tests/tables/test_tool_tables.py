@@ -30,7 +30,8 @@ class Tables(unittest.TestCase):
         return self.cluster.must('table', verb, 'shop', *words, **more).stdout
 
     def sizes(self):
-        return {each['table']: each['rows'] for each in json.loads(self.table('list', '-o', 'json'))}
+        listed = json.loads(self.table('list', '-o', 'json'))
+        return {each['table']: each['rows'] for each in listed}
 
     def pins(self):
         return unpack(self.cluster.connect().query('shop', MARK + pack(['list', 0])).data)['pins']
@@ -101,7 +102,8 @@ class Tables(unittest.TestCase):
                            ('{"key":"x","value":{}}', '"row"'), ('x,1', 'expected a JSON object'),
                            ('{"table":"counts","key":["x",1],"row":1}', "table 'counts'"),
                            (json.dumps({'key': 'x' * 2000, 'row': {'owner': ''}}), 'limit is 1024'),
-                           (json.dumps({'key': '', 'row': {'owner': 'x' * 2**20}}), 'payload_bytes')):
+                           (json.dumps({'key': '', 'row': {'owner': 'x' * 2**20}}),
+                            'payload_bytes')):
             done = self.cluster.cli('table', 'import', 'shop', 'accounts', stdin=good + line)
             self.assertEqual(done.returncode, 2, done.stderr)
             self.assertIn('line 1201', done.stderr)

@@ -229,10 +229,9 @@ class StateSearch {
       all.refused += tally.refused;
       all.failed += tally.failed;
       if (tally.done != 0) continue;
-      const std::string why = tally.failed == 0 ? "all were refused" : tally.reason;
-      findings.push_back({"calls", true,
-                          tools::escape_controls("no call of " + name + " succeeded: " + why),
-                          false, true});
+      std::string text = "no call of " + name + " succeeded: ";
+      text += tally.failed == 0 ? "all were refused" : tally.reason;
+      findings.push_back({"calls", true, tools::escape_controls(text), false, true});
     }
     findings.push_back({"calls", true,
                         std::to_string(all.done) + " done, " + std::to_string(all.refused) +

@@ -74,10 +74,12 @@ void print_scan(const Context& context, const TableLookup& lookup, TableClient& 
     TablePage page = client.read(holder, state, table, range, *after, lookup.limit - count);
     std::string text;
     for (const auto& [key, row] : page.rows) {
-      if (context.json())
-        text.append(count == 0 ? "[" : ",\n").append("{\"key\":" + key + ",\"row\":" + row + "}");
-      else
+      if (context.json()) {
+        text.append(count == 0 ? "[" : ",\n").append("{\"key\":").append(key);
+        text.append(",\"row\":").append(row).append("}");
+      } else {
         text.append(key).append("\t").append(row).append("\n");
+      }
       ++count;
     }
     write_out(text);

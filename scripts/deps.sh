@@ -26,7 +26,7 @@ full_packages=(
   perl e2fsprogs tzdata  # an HTTP client, disks that fail, Django's time zone
   clang-format clang-tidy flake8 mypy shellcheck valgrind gdb
   python3-zmq python3-msgpack  # the state machine in Python
-  python3-yaml curl openssl  # the gateway's description, its page and TLS
+  python3-yaml python3-jsonschema curl openssl  # the gateway's description, its page and TLS
   librust-serde-dev librust-serde-derive-dev  # the feature "serde" of the Rust binding
   python3-sqlalchemy python3-alembic python3-django python3-pytest  # run on the SQL driver
   maven junit4 libsurefire-java  # the Java project of raftcs new, built offline

@@ -87,6 +87,7 @@ std::shared_ptr<const Version> Store::pin() {
   version->root = root_;
   version->head = head_;
   version->bytes = row_bytes_;
+  version->spaces = spaces_;
   pins_.push_back({version_++, version->is_released, {}});
   unchanged_ = version;
   return version;
@@ -160,6 +161,7 @@ Status Store::put(std::string_view key, std::string_view value) {
   }
   row_hashes_ += row_hash(key, value);
   row_bytes_ += key.size() + value.size();
+  spaces_.of_key(key) += key.size() + value.size();
   root_ = root_ == 0 ? new_page(0, {}) : writable(root_);
   if (const std::optional<Split> split = insert(page(root_), cell)) {
     const Offset left = root_;
@@ -228,6 +230,7 @@ void Store::remove_row(Page& leaf, size_t i) {
   const std::string_view value = value_of(*memory_, cell);
   row_hashes_ -= row_hash(cell.key, value);
   row_bytes_ -= cell.key.size() + value.size();
+  spaces_.of_key(cell.key) -= cell.key.size() + value.size();
   if (cell.is_spilled) retire({cell.spill().offset, sizeof version_ + value.size()}, pins_.size());
   drop_cell(leaf, i);
 }

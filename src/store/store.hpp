@@ -14,19 +14,39 @@
 #include <string>
 #include <vector>
 
+#include "store/layout.hpp"
 #include "store/tree.hpp"
 
 namespace raftcs::store {
 
+// The bytes of keys and values in each key space.
+class SpaceBytes {
+ public:
+  uint64_t of(Space space) const {
+    const auto i = static_cast<size_t>(space);
+    return i < bytes_.size() ? bytes_[i] : 0;
+  }
+  uint64_t& of_key(std::string_view key) {
+    const size_t i = number_in(key.substr(0, kSpaceBytes));
+    if (i >= bytes_.size()) bytes_.resize(i + 1);
+    return bytes_[i];
+  }
+
+ private:
+  std::vector<uint64_t> bytes_;
+};
+
 struct Version {
   ~Version() { is_released->store(true, std::memory_order_release); }
   Tree tree() const { return {*memory, root}; }
+  uint64_t space_bytes(Space space) const { return spaces.of(space); }
 
   std::shared_ptr<const Memory> memory;
   size_t segments = 0;  // that a reader must map
   Offset root = 0;
   uint64_t head = 0;
   uint64_t bytes = 0;  // of keys and values
+  SpaceBytes spaces;
   std::shared_ptr<std::atomic<bool>> is_released;
 };
 
@@ -46,6 +66,7 @@ class Store {
   std::shared_ptr<const Version> pin();
   uint64_t digest() const;  // of the rows and the head, in constant time
   uint64_t memory_bytes() const { return allocator_.used_bytes(); }
+  uint64_t space_bytes(Space space) const { return spaces_.of(space); }
 
  private:
   struct Block {
@@ -82,6 +103,7 @@ class Store {
   Offset root_ = 0;
   uint64_t head_ = 0;
   uint64_t row_hashes_ = 0, row_bytes_ = 0;  // sums over all rows
+  SpaceBytes spaces_;
   uint64_t version_ = 1;                     // above that of every pin
   std::vector<Pin> pins_;                    // oldest first
   std::weak_ptr<const Version> unchanged_;   // the latest pin, until the next change

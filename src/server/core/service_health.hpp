@@ -38,10 +38,17 @@ inline const char* text_of(ReplicaPhase phase) {
 }
 inline const char* text_of(FaultCode code) { return kFaultCodeNames[static_cast<size_t>(code)]; }
 
+struct ServiceCall {
+  enum class Kind : uint8_t { other, command, timer, session_hook, query, digest };
+  Kind kind = Kind::other;
+  Index entry{};
+};
+
 struct ServiceFault {
   FaultCode code = FaultCode::call_failed;
   Status status;
-  Index entry{};  // 0: it is not about a log entry
+  Index entry{};       // 0: it is not about a log entry
+  ServiceCall call{};  // that failed or has not returned
 
   // Another member would do no better, so this is no reason to give up leadership.
   bool is_warning() const {

@@ -8,6 +8,7 @@
 #include <functional>
 
 #include "server/core/audit_record.hpp"
+#include "server/core/current_call.hpp"
 #include "server/core/engine_plan.hpp"
 #include "server/core/jobs.hpp"
 #include "server/core/service_health.hpp"
@@ -27,6 +28,7 @@ struct RestoreInstance {  // replaces the instance
   Index stored;                 // the last log index when the node started
   bool reloads_plugin = false;  // use the file that has replaced the loaded one, if there is one
   EnginePlan engines{};
+  std::shared_ptr<CurrentCall> call{};  // where the instance notes its calls; may be null
 };
 struct DiscardInstance {
   uint64_t epoch = 0;

@@ -7,6 +7,7 @@
 // Threads: the service's worker thread.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -15,6 +16,7 @@
 #include "plugin/library.hpp"
 #include "rsm/machine.hpp"
 #include "rsm/supervision.hpp"
+#include "server/core/current_call.hpp"
 #include "server/core/engine_plan.hpp"
 #include "server/core/state_files.hpp"
 #include "server/lanes/divergence_record.hpp"
@@ -39,6 +41,8 @@ class ServiceHome final : public rsm::TypeSource {
   DivergenceRecord& difference() { return difference_; }
   // The replica starts. `leaders`: the leader's plugin. `stored`: the last log index at startup.
   void begins(plugin::Edition leaders, Index stored, EnginePlan engines);
+  // Requires: there is no instance.
+  void note_calls_in(std::shared_ptr<CurrentCall> call) { call_ = std::move(call); }
   void restored(Index at);  // a checkpoint
   // Records the library before the first command runs. On an error the entry must not be applied.
   Status before(const raft::Entry& work);
@@ -54,6 +58,7 @@ class ServiceHome final : public rsm::TypeSource {
   }
   rsm::TypeOffer offer(const std::string& type_id) override { return types_.offer(type_id); }
   rsm::TypeOrigin origin(const std::string& type_id) override { return types_.origin(type_id); }
+  rsm::CallRecord* calls() override { return call_.get(); }
   const raftcs_host_t* host() override { return host_.get(); }
 
  private:
@@ -64,6 +69,7 @@ class ServiceHome final : public rsm::TypeSource {
   void warn(const std::string& text);
 
   rsm::TypeSource& types_;
+  std::shared_ptr<CurrentCall> call_;
   files::Home home_;
   rsm::Supervision supervision_;
   const plugin::HostWith supervised_, host_;

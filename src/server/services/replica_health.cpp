@@ -18,6 +18,23 @@ std::string list_entries(const ReplyAudit::Mismatch& report) {
   return text;
 }
 
+const char* call_name(ServiceCall::Kind kind) {
+  switch (kind) {
+    case ServiceCall::Kind::timer:
+      return "a timer";
+    case ServiceCall::Kind::session_hook:
+      return "a session hook";
+    case ServiceCall::Kind::query:
+      return "a query";
+    case ServiceCall::Kind::digest:
+      return "the digest of its state";
+    case ServiceCall::Kind::command:
+    case ServiceCall::Kind::other:
+      break;
+  }
+  return "a call that is not a command";
+}
+
 }  // namespace
 
 // --- divergence ---------------------------------------------------------------------------------
@@ -164,13 +181,24 @@ std::string ServiceReplica::advice(const ServiceFault& found) const {
   std::string replace = ". Rename a file of its plugin that can run it over the old one";
   if (found.code == FaultCode::engine_mismatch)
     return replace + ", or see 'raftcs sql upgrade-engine --help'";
+  // A skip discards commands and nothing else, so it is no remedy for any other call.
+  const bool is_stalled = found.code == FaultCode::stalled;
+  const auto [kind, entry] = found.call;
+  if (kind != ServiceCall::Kind::command && is_stalled)
+    return std::string(". The service is busy with ") + call_name(kind) +
+           ", and the commands wait for it. If it never returns, correct the plugin and restart "
+           "this member";
   // If the log has replies, another member has executed the command.
-  if (found.entry <= replies_.answered() || found.code == FaultCode::plugin_unavailable)
+  if (kind != ServiceCall::Kind::command || entry <= replies_.answered() ||
+      found.code == FaultCode::plugin_unavailable)
     return replace;
   const std::string skip =
-      "raftcs service skip " + context_.info(service_).name + " " + to_string(found.entry);
-  if (found.code == FaultCode::stalled) return ". If the command never returns, skip it: " + skip;
-  return replace + ". If no file can run its command, skip it: " + skip;
+      "raftcs service skip " + context_.info(service_).name + " " + to_string(entry);
+  if (!is_stalled) return replace + ". If no file can run its command, skip it: " + skip;
+  if (check_skip(entry).is_ok()) return ". If the command never returns, skip it: " + skip;
+  return ". The slow command is at entry " + to_string(entry) +
+         ", and cannot be discarded while earlier ones have no replies. Wait until "
+         "plugins.timeout_ms ends it, or correct the plugin and restart this member";
 }
 
 void ServiceReplica::publish_health() {

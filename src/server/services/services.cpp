@@ -81,6 +81,14 @@ Result<rsm::ServiceInfo> service_named(const NodeState& node, const std::string&
                 "there is no service '" + name + "'; see: raftcs service list");
 }
 
+Status check_can_skip(const rsm::ServiceInfo& service) {
+  if (!service.tables) return Status::ok();
+  return {RAFTCS_ERR_INVALID_ARGUMENT,
+          "'service skip' does not apply to the table service '" + service.name +
+              "': a call that fails has no effect and halts nothing. To correct a method, deploy "
+              "a new file"};
+}
+
 // A new cluster: one service per type found here. Those that were dropped stay away.
 void Services::try_first() {
   initial().first_services.clear();
@@ -455,6 +463,9 @@ void Services::skip(const AdminOrigin& origin, const nlohmann::json& args) {
   if (name.empty() || !index || node_.environment.calls == nullptr)
     return clients_.answer(origin, {RAFTCS_ERR_INVALID_ARGUMENT,
                                     "service_skip needs \"name\" and \"index\" of an entry"});
+  if (const auto service = node_.services.find(name); service != node_.services.end())
+    if (const Status can = check_can_skip(service->second); !can.is_ok())
+      return clients_.answer(origin, can);
   const SkipWish wish{flag_arg(args, "dry_run"), flag_arg(args, "hold"),
                       node_.has(Trouble::stalled)};
   clients_.answer(origin, node_.environment.calls->skip(name, index, wish), "{}");

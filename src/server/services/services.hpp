@@ -17,6 +17,8 @@ namespace raftcs::server {
 
 // The service of this name; or why there is none.
 Result<rsm::ServiceInfo> service_named(const NodeState& node, const std::string& name);
+// Refuses `service skip`, which only a deterministic service needs.
+Status check_can_skip(const rsm::ServiceInfo& service);
 Status check_service_name(const std::string& name);  // of a new one
 
 class Services {

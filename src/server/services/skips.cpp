@@ -39,6 +39,8 @@ Status Skips::check(const Skip& skip, bool force) const {
 void Skips::request(const AdminOrigin& origin, const nlohmann::json& args) {
   const Result<rsm::ServiceInfo> service = service_named(node_, text_arg(args, "name"));
   if (!service) return clients_.answer(origin, service.status());
+  if (const Status can = check_can_skip(*service); !can.is_ok())
+    return clients_.answer(origin, can);
   Skip skip{service->name, service->num, Index(number_arg(args, "index")), node_.peers_with_state(),
             node_.now + kSkipTimeoutNs};
   if (flag_arg(args, "force")) return finish(origin, skip, true);

@@ -38,6 +38,12 @@ void Upgrades::upgrade(const AdminOrigin& origin, const json& args) {
   const std::string name = text_arg(args, "name");
   const Result<rsm::ServiceInfo> service = service_named(node_, name);
   if (!service) return clients_.answer(origin, service.status());
+  if (service->tables)
+    return clients_.answer(
+        origin, {RAFTCS_ERR_INVALID_ARGUMENT,
+                 "'service upgrade' does not apply to the table service '" + name +
+                     "': it has no behaviour versions. Rename the new file into each member's "
+                     "plugins directory, and it runs at once"});
   const uint64_t version = number_arg(args, "version");
   if (args.contains("version") && (version == 0 || version > UINT32_MAX))
     return clients_.answer(

@@ -361,9 +361,8 @@ TEST_F(SlowApartsTest, OneThatHangsIsFoundOutAfterTenSeconds) {  // kNoSignNs
   EXPECT_TRUE(others_go_on());
   EXPECT_NE(status(leader_)["health"].get<std::string>().find("has not returned for 10 s"),
             std::string::npos);
-  EXPECT_NE(status(leader_)["health"].get<std::string>().find(
-                "or later. If the command never returns, skip it: raftcs service skip apart "),
-            std::string::npos);
+  EXPECT_EQ(status(leader_)["health"].get<std::string>().find("service skip"), std::string::npos)
+      << "the thread is late, but no command is running";
   EXPECT_EQ(answer(3), "status " + std::to_string(RAFTCS_ERR_EVICTED));
   EXPECT_EQ(insist(4, "d"), "status " + std::to_string(RAFTCS_ERR_PLUGIN_FAILED));
 }

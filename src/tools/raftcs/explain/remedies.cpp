@@ -103,6 +103,8 @@ void suggest(Explanation& explanation, const std::string& command, const std::st
 
 void suggest_for(Explanation& explanation, const NodeTrouble& trouble, const ClusterView& view,
                  uint64_t member) {
+  // A restart would replay a command that hangs. The fault's text has the right advice.
+  if (trouble.code == "stalled") return;
   for (const Remedy& remedy : kRemedies) {
     if (remedy.kind != (trouble.code.empty() ? trouble.kind : trouble.code)) continue;
     if (trouble.text.find(remedy.only_if) == std::string::npos) continue;

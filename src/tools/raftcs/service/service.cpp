@@ -146,7 +146,8 @@ int skip_entry(const Context& context, const std::string& name, uint64_t index, 
   Session session(context.endpoint_list(), context.left_ms());
   const raftcs::Event listed = session.admin({}, "services");  // none where the nodes stand
   for (const Json& service : listed.ok() ? parse_reply(listed, "services") : Json())
-    if (service.value("name", "") == name && service.value("apart", false))
+    if (service.value("name", "") == name &&
+        (service.value("apart", false) || service.value("tables", false)))
       return refuse_entry(context, session, name, index, force);
   const Json members = parse_reply(session.admin({}, "members"), "members");
   struct Step {

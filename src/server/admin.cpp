@@ -5,6 +5,7 @@
 
 #include "raft/membership.hpp"
 #include "server/core/admin_json.hpp"
+#include "server/core/library_record.hpp"
 #include "server/node_impl.hpp"
 #include "server/server.hpp"
 #include "server/services/engines.hpp"
@@ -263,6 +264,10 @@ std::string Node::Impl::status_json() const {
     one["version"] = info.apply_version;
     const bool lags = service.lag_entries > 0 || service.phase != ReplicaPhase::running;
     if (lags && services_.replicas.find(info.num) != nullptr) one["behind"] = true;
+    // Time passes in the service only with its entries, so `explain` subtracts this from a lease.
+    if (const ServiceReplica* replica = services_.replicas.find(info.num);
+        replica != nullptr && info.type == kSqlType && replica->backlog().last_at() != Mono())
+      one["idle_ms"] = (node_.now - replica->backlog().last_at()) / kNsPerMs;
     if (service.files.is_any()) one["files"] = files_json(service.files);
   }
   json j{{"id", node_.identity.node.value},

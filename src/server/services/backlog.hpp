@@ -22,6 +22,7 @@ class Backlog {
     items_.push_back({entry, now});
     bytes_ += entry.payload.size();
     last_ = std::max(last_, entry.index);
+    last_at_ = now;
     if (!uses_library(entry)) return;
     last_command_ = entry.index;
     last_command_at_ = now;
@@ -65,6 +66,7 @@ class Backlog {
   uint64_t memory_bytes() const { return bytes_ + kItemBytes * items_.size(); }
   Index applied() const { return applied_; }
   Index last() const { return last_; }
+  Mono last_at() const { return last_at_; }
   Index last_command() const { return last_command_; }  // not session events or timers
   Mono last_command_at() const { return last_command_at_; }
   Index first_command_after(Index index) const {  // 0: none
@@ -88,7 +90,7 @@ class Backlog {
   size_t applied_items_ = 0;
   uint64_t bytes_ = 0;
   Index applied_, last_, last_command_;
-  Mono last_command_at_;
+  Mono last_at_, last_command_at_;
 };
 
 }  // namespace raftcs::server

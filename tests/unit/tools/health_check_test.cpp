@@ -139,6 +139,27 @@ TEST(Judgement, AFullDisk) {
   EXPECT_EQ(judge(nodes).level, Level::critical);
 }
 
+TEST(Judgement, AHaltedServiceIsNoLostQuorum) {
+  auto nodes = healthy(3);
+  const auto halt = [&nodes](size_t i, const char* kind, const char* service) {
+    nodes[i].status.update({{"health", "halted"}, {"health_level", 2}});
+    nodes[i].status["troubles"] = {{{"kind", kind}, {"level", 2}, {"service", service}}};
+  };
+  halt(1, "service", "shop");
+  EXPECT_EQ(judge(nodes).line(), "WARNING: member 2: halted");
+  halt(2, "service", "shop");
+  EXPECT_EQ(judge(nodes).findings[0].text,
+            "service 'shop' is unhealthy on 2 of 3 voters; the cluster has its quorum");
+  EXPECT_EQ(judge(nodes).level, Level::critical);
+  for (const size_t i : {0u, 1u, 2u}) halt(i, "stalled", "");
+  EXPECT_EQ(judge(nodes).findings[0].text,
+            "the cluster has its quorum, but 3 of 3 voters are unhealthy");
+  halt(0, "halted", "");
+  nodes[0].status.update({{"serving", false}, {"quorum", true}});
+  EXPECT_EQ(judge(nodes).findings[0].text,
+            "member 1 leads and has a quorum, but has halted and serves nothing");
+}
+
 TEST(Judgement, AServerOfAnEarlierRelease) {
   auto nodes = healthy(3);
   for (NodeAnswer& node : nodes) node.status.erase("health_level");

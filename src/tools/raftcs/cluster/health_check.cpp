@@ -25,6 +25,18 @@ Level health_of(const Json& status) {
   return static_cast<Level>(std::clamp(level, 0, 2));
 }
 
+// The services that make a member's health critical. Empty if the member itself is at fault.
+std::set<std::string> only_faulty_services(const Json& status) {
+  std::set<std::string> services;
+  for (const Json& trouble : status.value("troubles", Json::array())) {
+    if (field_or(trouble, "level", 0) < static_cast<int>(Level::critical)) continue;
+    if (field_or<std::string>(trouble, "kind", "") != "service") return {};
+    const auto name = field_or<std::string>(trouble, "service", "");
+    services.insert(name.empty() ? "a service" : "service '" + name + "'");
+  }
+  return services;
+}
+
 std::string names_of(const std::vector<const NodeAnswer*>& nodes) {
   std::string names;
   for (const NodeAnswer* node : nodes)
@@ -109,10 +121,25 @@ class Judge {
           std::to_string(leaders_.size()) + " servers lead: " + names_of(leaders_));
     else if (const std::string unreached = unreached_leader(); !unreached.empty())
       say(Level::critical, unreached);
+    else if (const NodeAnswer* halted = halted_leader())
+      say(Level::critical, "member " + std::to_string(id_of(halted->status)) +
+                               " leads and has a quorum, but has halted and serves nothing");
     else
       say(Level::critical, "no leader; " + std::to_string(answered_.size()) + " of " +
                                std::to_string(std::max(answered_.size(), known_members())) +
                                " members answer");
+  }
+
+  const NodeAnswer* halted_leader() const {
+    for (const auto& [id, node] : answered_) {
+      const Json& status = node->status;
+      if (field_or<std::string>(status, "role", "") != "leader") continue;
+      for (const Json& trouble : status.value("troubles", Json::array()))
+        if (field_or<std::string>(trouble, "kind", "") == "halted" &&
+            field_or(status, "quorum", false))
+          return node;
+    }
+    return nullptr;
   }
 
   // The others hear it, so they know better than we who do not.
@@ -146,19 +173,26 @@ class Judge {
       for (const Json& peer : leader["peers"])
         silent_ms[id_of(peer)] =
             field_or(peer, "silent_ms", field_or(peer, "active", true) ? int64_t{0} : int64_t{1});
-    size_t voters = 0, well = 0;
+    size_t voters = 0, well = 0, reachable = 0;
+    std::map<std::string, size_t> faulty_voters;  // by service
+    size_t voters_with_faults = 0;
     for (const Json& member : leader["members"]) {
       const uint64_t id = id_of(member);
       const std::string name = "member " + std::to_string(id);
       members_.insert(field_or<std::string>(member, "client_address", ""));
       const auto answer = answered_.find(id);
       const int64_t silent = silent_ms[id];
-      const bool does_its_part =
-          silent == 0 &&
-          (answer == answered_.end() || health_of(answer->second->status) <= Level::warning);
+      const bool is_critical =
+          answer != answered_.end() && health_of(answer->second->status) == Level::critical;
+      const auto faulty =
+          is_critical ? only_faulty_services(answer->second->status) : std::set<std::string>();
+      const bool does_its_part = silent == 0 && (!is_critical || !faulty.empty());
       if (field_or<std::string>(member, "role", "voter") == "voter") {
         ++voters;
+        reachable += silent == 0 ? 1 : 0;
         well += does_its_part ? 1 : 0;
+        voters_with_faults += does_its_part && !faulty.empty() ? 1 : 0;
+        for (const std::string& service : faulty) faulty_voters[service] += does_its_part ? 1 : 0;
       }
       if (silent > 0)
         say(Level::warning,
@@ -177,7 +211,17 @@ class Judge {
     const size_t majority = voters / 2 + 1;
     const std::string count =
         std::to_string(well) + " of " + std::to_string(voters) + " voters are healthy";
-    if (well < majority)
+    // With a fault on most voters, leadership may have nowhere better to go.
+    const std::set<std::string> on_leader = only_faulty_services(leader);
+    for (const auto& [service, faults] : faulty_voters)
+      if (well >= majority && (well - faults < majority || (on_leader.contains(service) &&
+                                                            well - voters_with_faults < majority)))
+        say(Level::critical, service + " is unhealthy on " + std::to_string(faults) + " of " +
+                                 std::to_string(voters) + " voters; the cluster has its quorum");
+    if (well < majority && reachable >= majority)
+      say(Level::critical, "the cluster has its quorum, but " + std::to_string(reachable - well) +
+                               " of " + std::to_string(voters) + " voters are unhealthy");
+    else if (well < majority)
       say(Level::critical, count + ", and " + std::to_string(majority) + " are needed");
     else if (well == majority && well < voters)
       say(Level::warning, count + ": one more loss stops the cluster");

@@ -8,7 +8,9 @@
 #include <algorithm>
 #include <charconv>
 
+#include "common/msgpack.hpp"
 #include "common/payload.hpp"
+#include "raftcs/cluster/cluster_view.hpp"
 #include "raftcs/cluster/status_poll.hpp"
 #include "raftcs/context.hpp"
 #include "raftcs/explain/explanation.hpp"
@@ -19,6 +21,7 @@ namespace {
 
 constexpr int64_t kBetweenMs = 1'000;     // the two looks
 constexpr int64_t kSessionTryMs = 3'000;  // an election passes in it
+constexpr int64_t kLockLookMs = 2'000, kBetweenLockLooksMs = 300;
 constexpr uint64_t kSessionPageRows = 1'000;
 
 struct Question {
@@ -44,6 +47,49 @@ SessionTry try_session(const Context& context) {
     tried.text = told->text();
   }
   return tried;
+}
+
+// 0 if the lock is free, or if the service is too old, too slow or not ours to read.
+uint64_t write_lease_ms(Session& session, const std::string& service) {
+  const raftcs::Event reply = session.query(service, "\x91\xa8writable");
+  if (!reply.ok() || reply.app_code() != 0) return 0;
+  const std::optional<Json> state = json_of_msgpack(reply.data());  // [writable, ms]
+  const bool is_held = state && state->is_array() && state->size() == 2 &&
+                       state->front() == false && state->back().is_number_integer();
+  return is_held ? state->back().get<uint64_t>() : 0;
+}
+
+// The service counts a lease from its last entry. Without that time, the lease may be long over.
+uint64_t lease_left_ms(Session& session, const std::string& service) {
+  const uint64_t lease_ms = write_lease_ms(session, service);
+  const Json status = parse_reply(session.admin({}, "status"), "status");
+  for (const Json& each : status.value("services", Json::array()))
+    if (field_or<std::string>(each, "name", "") == service)
+      return lease_ms - std::min(lease_ms, field_or(each, "idle_ms", lease_ms));
+  return 0;
+}
+
+// Short transactions take the lock too, so it counts only if it is still held a moment later.
+std::vector<WriteLock> find_write_locks(const Context& context, const ClusterView& view) {
+  std::vector<WriteLock> locks;
+  for (const Json& service : view.leader->status.value("services", Json::array()))
+    if (field_or<std::string>(service, "type", "") == "org.raftcs.sql" &&
+        !service.contains("fault"))
+      locks.push_back({field_or<std::string>(service, "name", ""), 0});
+  if (locks.empty()) return locks;
+  try {
+    Session session(context.endpoint_list(), std::min(context.left_ms(), kLockLookMs));
+    session.open();
+    for (WriteLock& lock : locks) {
+      if (context.left_ms() <= 1 || write_lease_ms(session, lock.service) == 0) continue;
+      const timespec pause{0, kBetweenLockLooksMs * 1'000'000};
+      nanosleep(&pause, nullptr);
+      lock.lease_ms = lease_left_ms(session, lock.service);
+    }
+  } catch (const Failure&) {  // the other facts explain why there is no session
+  }
+  std::erase_if(locks, [](const WriteLock& lock) { return lock.lease_ms == 0; });
+  return locks;
 }
 
 uint64_t number_of(const Json& row) { return field_or(row, "number", uint64_t{0}); }
@@ -101,6 +147,8 @@ int run_explain(const Context& context, const Question& question) {
       else if (!(facts.session = find_session(context, question.which)))
         throw Failure(kFailed, "there is no session " + question.which +
                                    ": it has ended or never existed; see: raftcs session list");
+      if (facts.session || facts.session_try->connected)
+        facts.write_locks = find_write_locks(context, ClusterView(facts.nodes));
     }
     explanation = question.about.empty() ? what_is_wrong(facts) : why_session_waits(facts);
   }

@@ -20,11 +20,17 @@ struct SessionTry {
   bool is_hurried = false;   // --timeout left less time than a try is given
 };
 
+struct WriteLock {  // of an SQL service, held at both of two looks
+  std::string service;
+  uint64_t lease_ms = 0;
+};
+
 struct Facts {
   std::vector<NodeAnswer> before, nodes;  // all that were asked, and again
   double seconds = 0;                     // between the two
   std::optional<SessionTry> session_try;
   std::optional<nlohmann::ordered_json> session;  // the row of the one that is asked about
+  std::vector<WriteLock> write_locks{};
 };
 
 struct Explanation {

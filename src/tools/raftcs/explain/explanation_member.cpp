@@ -155,7 +155,9 @@ Explanation why_member_lags(const Facts& facts, uint64_t id) {
     add_applying(e, facts, view, *member);
     add_troubles(e, view, *member, 1);
     e.is_well = e.facts.empty() && files.empty();
-    e.answer = !files.empty() ? files : say(member->name(), " leads: the others catch up with it");
+    e.answer = say(member->name(), e.is_well ? " leads: the others catch up with it"
+                                             : " leads, but is lagging or unhealthy");
+    if (!files.empty()) e.answer = files;
     return e;
   }
   const uint64_t silent_ms =

@@ -66,6 +66,16 @@ void add_table(Explanation& e, const ClusterView& view) {
   suggest(e, command_at(view, "session list"));
 }
 
+void add_write_locks(Explanation& e, const Facts& facts, const ClusterView& view) {
+  for (const WriteLock& lock : facts.write_locks) {
+    e.facts.push_back(say("a transaction holds the write lock of the SQL service '", lock.service,
+                          "', so all other writers wait or get 'database is locked'. End that "
+                          "transaction, or stop its program: the lock expires in ",
+                          seconds_text(lock.lease_ms), " unless its holder renews it"));
+    suggest(e, command_at(view, "session list"));
+  }
+}
+
 void add_row(Explanation& e, const ClusterView& view, const Json& row) {
   const uint64_t pushed = number(row, "last_push"), acked = number(row, "acked_push");
   if (!field_or(row, "connected_here", true)) {
@@ -104,6 +114,7 @@ Explanation why_session_waits(const Facts& facts) {
         add_troubles(e, view, *leader, 2);
         break;
       }
+  add_write_locks(e, facts, view);
   add_load(e, facts, view);
   if (facts.session) add_row(e, view, *facts.session);
   if (const auto& tried = facts.session_try; tried && !tried->connected) {

@@ -40,7 +40,7 @@ raftcs_status_t raftcs_log_verify(const char* data_dir, raftcs_line_fn line, uin
     size_t damaged = 0;
     std::string first;
     for (const raftcs::storage::Finding& f : *findings) {
-      std::string text = std::string(f.damage ? "damage: " : "note: ") + f.file + " at byte " +
+      std::string text = (f.damage ? "corruption: " : "note: ") + f.file + " at byte " +
                          std::to_string(f.offset) + ": " + f.text;
       if (f.damage && damaged++ == 0) first = text;
       line(user_data, text.data(), text.size());

@@ -79,7 +79,7 @@ Status heal_or_refuse(sys::FileSystem& fs, const Options& options, sys::RandomSo
       damage.text() + "; the highest entry that was found is " + to_string(salvage.last);
   if (Status done = storage::heal_directory(fs, options.data_dir, healing); !done.is_ok())
     return refuse(damage, "It was not set aside: " + done.text());
-  notes->push_back("damage: " + healing.damage);
+  notes->push_back("corruption: " + healing.damage);
   notes->push_back("the old data is kept in " + options.data_dir + "/" + storage::kDamagedName +
                    "; this node starts with an empty log, does not vote until the leader readmits "
                    "it, and gets its data from the others");

@@ -339,6 +339,11 @@ typedef struct raftcs_sm_type {
      * plugins.timeout_ms says. A state machine in a process of its own that takes longer is ended
      * and gets the call once more; after the second time its service stops there. */
     uint32_t call_timeout_ms;
+    /* minor 4. Optional: the names of the commands that a key with the role `read` may send,
+     * separated by spaces. Such a command is a MessagePack array that begins with its name, and
+     * must change nothing but what its session is sent. A table service declares them among its
+     * methods instead. */
+    const char *subscriptions;
 } raftcs_sm_type_t;
 
 typedef struct raftcs_plugin_entry {

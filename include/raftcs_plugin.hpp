@@ -57,6 +57,7 @@ struct Type {
   uint64_t digest_kind = 0;         // another number when digest() is made another way
   bool leaps = false;               // leap is called
   uint32_t call_timeout_ms = 0;     // the longest that a call may take; 0: plugins.timeout_ms
+  const char* subscriptions = nullptr;  // commands that the role `read` may send: "watch unwatch"
 };
 
 struct Command {
@@ -551,6 +552,7 @@ __attribute__((visibility("hidden"))) const raftcs_sm_type_t* type_of() {
       d.presence ? &detail::session_presence : nullptr,
       d.digest_kind,
       d.call_timeout_ms,
+      d.subscriptions,
   };
   return &type;
 }

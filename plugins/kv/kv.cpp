@@ -138,7 +138,8 @@ class Kv : public raftcs_sm::StateMachine {
       .apply_version_max = 4,
       .timers = true,
       .host_minor_required = 1,
-      .leaps = true};
+      .leaps = true,
+      .subscriptions = "watch unwatch"};
 
   // Most commands are puts, and those that follow each other are stored together.
   [[gnu::flatten]] void apply_batch(const raftcs_sm::CommandBatch& batch) override {

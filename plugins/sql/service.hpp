@@ -24,7 +24,8 @@ class SqlService : public raftcs_sm::FilesMachine {
                                          .flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY |
                                                   RAFTCS_SM_BEGIN_HIGHEST | RAFTCS_SM_EARLY_REPLIES,
                                          .apply_version_max = kKeepsChildrenFrom,
-                                         .leaps = true};
+                                         .leaps = true,
+                                         .subscriptions = "follow"};
 
   void begin() override;
   void apply_batch(const raftcs_sm::CommandBatch& batch) override;

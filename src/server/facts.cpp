@@ -39,8 +39,13 @@ Facts Node::Impl::facts(Mono now) {
   f.connections = clients_.count();
   f.relayed_connections = relays_.carrier.count();
   f.services = services_.facts(now);
-  for (ServiceFacts& service : f.services)
+  for (ServiceFacts& service : f.services) {
     if (service.fault) service.fault->status = {service.fault->status.code(), public_text(service)};
+    service.num = node_.services.at(service.name).num;
+    service.methods = sessions_.requests.meter.facts(service.num);
+    if (const TableService* hosted = services_.table_services.find(service.num))
+      service.tables = hosted->table_facts();
+  }
   f.log_memory_bytes = node_.raft.log_memory_bytes();
   f.log_file_bytes = log_file_bytes_;
   f.snapshot_bytes = upkeep_.snapshots.bytes();

@@ -148,9 +148,16 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
   if (s == nullptr) return;
   sessions_.liveness.heard(*s, now);
   const auto name = take_name(c, &m.service);
-  const Status allowed = node_.access.to_use(c.key, config::Role::write, m.service);
-  if (!allowed.is_ok())
-    return clients_.send(c, wire::RequestError{m.channel, m.id, allowed.code(), 0, allowed.text()});
+  if (!node_.access.has(c.key, config::Role::write, m.service)) {
+    // Idempotency keys outlive the session and are limited, so a reader may store none.
+    const bool may_subscribe = !name && node_.access.has(c.key, config::Role::read, m.service);
+    const auto subscribes = may_subscribe ? sessions_.requests.is_subscription(c, *s, m) : false;
+    if (!subscribes.has_value()) return;
+    if (!*subscribes) {
+      const Status why = node_.access.to_use(c.key, config::Role::write, m.service);
+      return clients_.send(c, wire::RequestError{m.channel, m.id, why.code(), 0, why.text()});
+    }
+  }
   sessions_.requests.command(c, *s, m, name, now);
 }
 

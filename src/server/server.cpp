@@ -40,9 +40,7 @@ Status RealServer::start_monitor() {
 // The system calls run on the caller's thread. Only the event loop may read the node, so that part
 // runs in the completion of a trivial verb.
 void RealServer::metrics(std::function<void(AdminResult)> done) {
-  Surroundings around;
-  around.process = sys::process_stats();
-  if (const auto free = fs_->free_bytes(options_.data_dir)) around.disk_free_bytes = *free;
+  Surroundings around = measure_surroundings(*fs_, options_.data_dir);
   admin("member_status", "{}", [this, around, reply = std::move(done)](AdminResult result) mutable {
     if (!result.status.is_ok()) return reply(std::move(result));
     const Facts facts = node_->facts(sys::mono_now());
@@ -153,6 +151,9 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   environment.list_plugins = [this] { return plugins_.list(); };
   environment.unconnected_peers = [this] { return sockets_->unconnected_peers(); };
   environment.runs_apart = [this](const std::string& type) { return plugins_.run_apart(type); };
+  environment.is_subscription = [this](const std::string& type, std::string_view command) {
+    return plugins_.is_subscription(type, command);
+  };
   if (dir_->healing() != nullptr) environment.healing = *dir_->healing();
   environment.lost_end = told_lost_end(*dir_);
   environment.wall_ms = [] { return sys::wall_now_ns() / kNsPerMs; };

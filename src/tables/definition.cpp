@@ -150,9 +150,10 @@ class LineParser {
     if (kind == "timer") return {Method::Kind::timer};
     if (kind == "session_start") return {Method::Kind::session_start};
     if (kind == "session_end") return {Method::Kind::session_end};
-    if (kind != "command" && kind != "query")
-      fail("a method is a command, query, timer, session_start or session_end");
+    if (kind != "command" && kind != "subscription" && kind != "query")
+      fail("a method is a command, subscription, query, timer, session_start or session_end");
     Method made{kind == "query" ? Method::Kind::query : Method::Kind::command, word()};
+    made.is_subscription = kind == "subscription";
     expect("(");
     made.arguments = fields(")", 1);
     if (take("->")) made.result = type(1);

@@ -16,7 +16,7 @@ namespace raftcs::tables {
 struct Table {
   std::string name;
   Type key{}, row{};
-  store::Space space{};  // set by bind()
+  store::Space space{};              // set by bind()
   bool has_unknown_choices = false;  // set by bind(): the code lacks a stored enum value
 };
 
@@ -27,6 +27,7 @@ struct Method {
   std::vector<Field> arguments{};
   Type result{};
   std::string doc{};
+  bool is_subscription = false;  // a command that the role `read` may send
 };
 
 struct Definition {
@@ -35,6 +36,10 @@ struct Definition {
   std::string doc{};
 
   const Method* find(Method::Kind kind, std::string_view name = {}) const;
+  bool is_subscription(std::string_view name) const {
+    const Method* method = find(Method::Kind::command, name);
+    return method != nullptr && method->is_subscription;
+  }
   bool has_hooks() const {
     return find(Method::Kind::session_start) != nullptr ||
            find(Method::Kind::session_end) != nullptr;

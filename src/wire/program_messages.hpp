@@ -45,7 +45,8 @@ struct ProgramType {
   uint32_t apply_version_min = 1, apply_version_max = 1;
   uint32_t snapshot_version_read_min = 1, snapshot_version_write = 1;
   uint64_t digest_kind = 0;
-  uint32_t call_timeout_ms = 0;  // 0: as for everything else
+  uint32_t call_timeout_ms = 0;      // 0: as for everything else
+  std::string_view subscriptions{};  // as in raftcs_sm_type_t
   template <class V, class Io>
   static void fields(V& v, Io& io) {
     io.text("id", v.id);
@@ -57,6 +58,7 @@ struct ProgramType {
     io.number("snapshot_version_write", v.snapshot_version_write);
     io.number("digest_kind", v.digest_kind);
     io.number("call_timeout_ms", v.call_timeout_ms);
+    io.text("subscriptions", v.subscriptions);
   }
 };
 

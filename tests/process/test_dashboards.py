@@ -15,15 +15,20 @@ import urllib.request
 import support
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-EXAMPLES = os.path.join(HERE, '..', '..', 'examples', 'monitoring')
+ROOT = os.path.join(HERE, '..', '..')
+EXAMPLES = os.path.join(ROOT, 'examples', 'monitoring')
 # Other programs that write to the same disk trigger these. alerts_test.yml checks them.
 OF_THE_HOSTS_DISK = {'RaftcsDiskFillsUp', 'RaftcsSlowDisk'}
 
 
 class Dashboards(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(support.Cluster(
-            1, settings=['server.http_listen=127.0.0.1:' + str(support.free_ports(1)[0])]))
+        cluster = support.Cluster(
+            1, settings=['server.http_listen=127.0.0.1:' + str(support.free_ports(1)[0])])
+        subprocess.run(['cc', '-shared', '-fPIC', '-I', os.path.join(ROOT, 'include'), '-o',
+                        os.path.join(cluster.plugins, 'tally.so'),  # a table service
+                        os.path.join(ROOT, 'examples', 'tally.c')], check=True)
+        self.cluster = self.enterContext(cluster)
         http = next(a for a in self.cluster.servers[1].arguments if 'http_listen' in a)
         port = support.free_ports(1)[0]
         self.url = f'http://127.0.0.1:{port}/api/v1/'

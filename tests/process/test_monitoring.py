@@ -67,7 +67,8 @@ class Monitoring(unittest.TestCase):
             with open(os.path.join(root, 'examples', 'monitoring', name), encoding='utf-8') as f:
                 text = f.read()
             for metric in set(re.findall(r'\b(?:raftcs|process)_[a-z_]+', text)):
-                self.assertIn('\n' + metric, metrics)
+                # A cluster without a table service has no rows to count.
+                self.assertRegex(metrics, f'\n(# TYPE )?{metric}')
             for alert in re.findall(r'alert: (\w+)', text):
                 self.assertIn(f'\n| `{alert}` |', page)
 

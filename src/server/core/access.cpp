@@ -32,12 +32,16 @@ Status Access::to_open(const CurveKey& key) {
   return refuse(grant, "open a session");
 }
 
-Status Access::to_use(const CurveKey& key, config::Role role, const std::string& service) {
-  if (list_ == nullptr) return {};
+bool Access::has(const CurveKey& key, config::Role role, const std::string& service) const {
+  if (list_ == nullptr) return true;
   const config::Grant* grant = find(key);
-  if (grant != nullptr && grant->has(role, service)) return {};
+  return grant != nullptr && grant->has(role, service);
+}
+
+Status Access::to_use(const CurveKey& key, config::Role role, const std::string& service) {
+  if (has(key, role, service)) return {};
   const char* what = role == config::Role::write ? "write to" : "read from";
-  return refuse(grant, what + (" service '" + service.substr(0, 200) + "'"));
+  return refuse(find(key), what + (" service '" + service.substr(0, 200) + "'"));
 }
 
 Status Access::to_administer(const CurveKey& key, const std::string& verb, bool only_looks) {

@@ -24,6 +24,8 @@ class Access {
   // Its name; empty where no keys are asked for.
   const std::string& name_of(const CurveKey& key) const;
 
+  bool has(const CurveKey& key, config::Role role, const std::string& service) const;
+
   // Not OK: PERMISSION_DENIED, with a sentence.
   Status to_open(const CurveKey& key);
   Status to_use(const CurveKey& key, config::Role role, const std::string& service);

@@ -49,6 +49,8 @@ struct NodeEnvironment {
   std::function<DurationNs()> wall_offset_ns;
   std::function<sys::ProcessStats()> process_stats;  // may be empty
   std::vector<ChangedCode> changed_code;
+  // Does the deterministic type declare the command as a subscription? May be empty.
+  std::function<bool(const std::string& type, std::string_view command)> is_subscription;
 };
 
 struct NodeEffects {

@@ -77,11 +77,10 @@ http::Answer Monitor::answer(std::string_view path) {
       history = history_;
     }
     answer.type = "application/json";
-    answer.body = page_json(*facts, is_ready(phase, *facts, now), history);
+    answer.body = page_json(*facts, is_ready(phase, *facts, now), history,
+                            measure_surroundings(files_, data_dir_));
   } else if (path == "/metrics") {
-    Surroundings around;
-    around.process = sys::process_stats();
-    if (const auto free = files_.free_bytes(data_dir_)) around.disk_free_bytes = *free;
+    Surroundings around = measure_surroundings(files_, data_dir_);
     around.is_live = is_live(phase, *facts, now).good;
     around.is_ready = is_ready(phase, *facts, now).good;
     answer.type = "text/plain; version=0.0.4; charset=utf-8";

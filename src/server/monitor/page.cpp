@@ -26,9 +26,37 @@ json history_json(const History& history) {
   return j;
 }
 
+json methods_json(const ServiceFacts& service) {
+  json all = json::array();
+  for (const MethodFacts& method : service.methods) {
+    const Histogram& latency = method.calls.latency;
+    if (latency.count() == 0) continue;
+    json one{{"name", method.label()},
+             {"kind", method.kind()},
+             {"mean_ms", 1000 * latency.sum_seconds() / static_cast<double>(latency.count())},
+             {"p99_ms", 1000 * quantile(0.99, {}, latency)}};
+    for (size_t i = 0; i < kCallOutcomeNames.size(); ++i)
+      one[kCallOutcomeNames[i]] = method.calls.outcomes[i];
+    all.push_back(std::move(one));
+  }
+  return all;
+}
+
+json page_service_json(const ServiceFacts& service, const Surroundings& around) {
+  json one = service_json(service);
+  if (service.fault) one["fault"]["warning"] = service.fault->is_warning();
+  one["files_disk_bytes"] = around.disk_bytes_of(service.num);
+  one["methods"] = methods_json(service);
+  one["tables"] = json::array();
+  for (const TableFacts& table : service.tables)
+    one["tables"].push_back({{"name", table.name}, {"rows", table.rows}, {"bytes", table.bytes}});
+  return one;
+}
+
 }  // namespace
 
-std::string page_json(const Facts& f, const Probe& ready, const History& history) {
+std::string page_json(const Facts& f, const Probe& ready, const History& history,
+                      const Surroundings& around) {
   json members = json::array(), services = json::array();
   for (const MemberFacts& m : f.members)
     members.push_back({{"id", m.id.value},
@@ -38,7 +66,8 @@ std::string page_json(const Facts& f, const Probe& ready, const History& history
                        {"lag", m.lag},
                        {"silent_ms", m.silent_ns / kNsPerMs},
                        {"clock_ahead_ms", m.clock_ahead_ms}});
-  for (const ServiceFacts& service : f.services) services.push_back(service_json(service));
+  for (const ServiceFacts& service : f.services)
+    services.push_back(page_service_json(service, around));
   return text_of({{"id", f.id.value},
                   {"cluster", f.cluster},
                   {"role", role_text(f.role)},
@@ -55,6 +84,8 @@ std::string page_json(const Facts& f, const Probe& ready, const History& history
                   {"connections", f.connections},
                   {"log_file_bytes", f.log_file_bytes},
                   {"snapshot_bytes", f.snapshot_bytes},
+                  {"memory_bytes", around.process.resident_bytes},
+                  {"plugin_memory_bytes", around.plugins.resident_bytes},
                   {"members", std::move(members)},
                   {"services", std::move(services)},
                   {"history", history_json(history)}});

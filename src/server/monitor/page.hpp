@@ -5,11 +5,13 @@
 
 #include "server/monitor/history.hpp"
 #include "server/monitor/probes.hpp"
+#include "server/monitor/surroundings.hpp"
 
 namespace raftcs::server {
 
 // The same for every node; it asks for /state and needs no other file.
 std::string page_html();
-std::string page_json(const Facts& facts, const Probe& ready, const History& history);
+std::string page_json(const Facts& facts, const Probe& ready, const History& history,
+                      const Surroundings& around = {});
 
 }  // namespace raftcs::server

@@ -21,12 +21,13 @@ body { margin: 0 auto; padding: 1.5rem; max-width: 70rem; background: var(--back
 h1 { font-size: 1.35rem; margin: 0; } h2 { font-size: 1rem; margin: 1.6rem 0 .5rem; }
 .soft { color: var(--soft); } .good { color: var(--good); } .warning { color: var(--warning); }
 .bad { color: var(--bad); }
-#state { font-weight: 600; margin: .3rem 0 0; overflow-wrap: anywhere; }
+#state p { font-size: 1.1rem; font-weight: 600; margin: .5rem 0 0; padding: .5rem .8rem;
+  background: var(--panel); border-left: 4px solid; overflow-wrap: anywhere; }
+#hint { margin: .5rem 0 0; } .wide { overflow-x: auto; }
 .numbers { display: flex; flex-wrap: wrap; gap: .6rem 2rem; margin-top: 1rem; }
 .numbers b { display: block; font-size: 1.25rem; font-variant-numeric: tabular-nums; }
 table { border-collapse: collapse; width: 100%; }
-th, td { text-align: left; padding: .35rem .8rem .35rem 0; border-bottom: 1px solid var(--line);
-  overflow-wrap: anywhere; }
+th, td { text-align: left; padding: .35rem .8rem .35rem 0; border-bottom: 1px solid var(--line); }
 th { color: var(--soft); font-weight: 500; } td { font-variant-numeric: tabular-nums; }
 .plots { display: grid; gap: 1rem;
   grid-template-columns: repeat(auto-fit, minmax(min(24rem, 100%), 1fr)); }
@@ -38,17 +39,24 @@ svg text { fill: var(--soft); font-size: 11px; } svg line { stroke: var(--line);
 polyline { fill: none; stroke-width: 1.6; vector-effect: non-scaling-stroke; }
 </style>
 <h1 id="title">raftcs</h1>
-<p id="state" role="status">Loading</p>
+<div id="state" role="status">Loading</div>
 <p id="hint" class="soft"></p>
-<div class="numbers" id="numbers"></div>
-<h2>Members</h2>
-<table><thead><tr><th>Member<th>Role<th>Client address<th>Lag<th>Reachable</thead>
-<tbody id="members"></tbody></table>
+<h2>Services</h2>
+<div class="wide"><table><thead><tr><th>Name<th>Type<th>Phase<th>Calls<th>Failed<th>Lag<th>Size
+<th>State files<th>Transfers</thead><tbody id="services"></tbody></table></div>
+<section class="wide"><h2>Calls since this node started</h2>
+<table><thead><tr><th>Service<th>Method<th>Kind<th>Calls<th>Refused<th>Failed<th>Mean<th>p99</thead>
+<tbody id="methods"></tbody></table></section>
+<section class="wide"><h2>Tables</h2>
+<table><thead><tr><th>Service<th>Table<th>Rows<th>Size</thead>
+<tbody id="tables"></tbody></table></section>
 <h2>The last five minutes</h2>
 <div class="plots" id="plots"></div>
-<h2>Services</h2>
-<table><thead><tr><th>Name<th>Type<th>Phase<th>Lag<th>Size<th>Transfers</thead>
-<tbody id="services"></tbody></table>
+<h2>This node</h2>
+<div class="numbers" id="numbers"></div>
+<h2>Members</h2>
+<div class="wide"><table><thead><tr><th>Member<th>Role<th>Client address<th>Lag<th>Reachable</thead>
+<tbody id="members"></tbody></table></div>
 <script>
 'use strict';
 const at = id => document.getElementById(id);
@@ -68,10 +76,22 @@ const row = cells => {
   made.append(...cells.map(cell => cell instanceof Node ? cell : node('td', cell)));
   return made;
 };
-const short = n => n >= 1e6 ? (n / 1e6).toFixed(1) + ' M' : n >= 1e4 ? (n / 1e3).toFixed(1) + ' k'
-  : n >= 100 || Number.isInteger(n) ? Math.round(n).toString() : n.toPrecision(2);
+const whole = n => Math.round(n).toLocaleString('en');
+const short = n => n >= 10 ? whole(n) : n.toLocaleString('en', { maximumSignificantDigits: 2 });
+const duration = ms => ms >= 1000 ? `${short(ms / 1000)} s` : `${short(ms)} ms`;
+const amount = (n, unit) => unit === 'ms' ? duration(n) : `${short(n)} ${unit}`;
 const bytes = n => n >= 2 ** 30 ? (n / 2 ** 30).toFixed(1) + ' GiB'
-  : (n / 2 ** 20).toFixed(1) + ' MiB';
+  : n >= 2 ** 20 ? (n / 2 ** 20).toFixed(1) + ' MiB'
+  : n >= 2 ** 10 ? (n / 2 ** 10).toFixed(1) + ' KiB' : n + ' B';
+const calls = m => m.ok + m.refused + m.failed;
+const failures = n => node('td', whole(n), n ? 'bad' : '');
+const sum = (items, value) => items.reduce((all, item) => all + value(item), 0);
+const serviceKind = v => v.fault ? (v.fault.warning ? 'warning' : 'bad')
+  : v.phase === 'running' ? 'good' : v.phase === 'restoring' ? 'warning' : 'bad';
+const causes = { call_failed: 'a call failed', process_crashed: 'its process keeps crashing',
+  process_killed: 'its process keeps being killed', plugin_unavailable: 'no plugin file can run it',
+  stalled: 'a call has not returned', checkpoint_failed: 'its checkpoints keep failing',
+  deployment_refused: 'its new code was refused', timer_failing: 'a timer or hook keeps failing' };
 const apart = ms => `${Math.round(Math.abs(ms) / 1000)} s ${ms > 0 ? 'ahead' : 'behind'}`;
 const kinds = ['good', 'warning', 'bad'];
 
@@ -99,26 +119,64 @@ function plot(title, unit, lines) {
     const name = node('span', `${line.name} `), mark = node('i', '— ');
     mark.style.color = `var(${line.color})`;
     name.prepend(mark);
-    name.append(node('b', short(line.values.at(-1) || 0) + ' ' + unit));
+    name.append(node('b', amount(line.values.at(-1) || 0, unit)));
     caption.append(name);
   }
-  figure.append(caption, drawing, node('span', `axis maximum: ${short(top)} ${unit}`, 'soft'));
+  figure.append(caption, drawing, node('span', `axis maximum: ${amount(top, unit)}`, 'soft'));
   return figure;
+}
+
+function section(id, rows) {
+  at(id).replaceChildren(...rows.map(row));
+  at(id).closest('section').hidden = rows.length === 0;
+}
+
+// What is wrong comes first. The node's own state is only one of the lines.
+function headlines(s) {
+  const lines = s.ready ? [] : [node('p', `Not ready: ${s.reason}`, 'bad')];
+  for (const v of s.services.filter(each => each.fault))
+    lines.push(node('p', `Service '${v.name}' `
+      + (v.phase === 'halted' ? 'has halted' : 'is unhealthy')
+      + ` on this node: ${causes[v.fault.code] || v.fault.code.replaceAll('_', ' ')}.`
+      + " Run 'raftcs explain' for details.", serviceKind(v)));
+  if (s.health && !lines.length) lines.push(node('p', s.health, kinds[s.health_level]));
+  for (const m of s.members.filter(each => each.silent_ms))
+    lines.push(node('p', `Member ${m.id} is unreachable.`, 'warning'));
+  if (lines.length) return lines;
+  const waiting = s.services.filter(v => v.phase !== 'running');
+  return waiting.length
+    ? waiting.map(v => node('p', `Service '${v.name}' is ${v.phase}.`, serviceKind(v)))
+    : [node('p', s.services.length ? 'All services are running.' : 'Ready.', 'good')];
+}
+
+function showServices(services) {
+  at('services').replaceChildren(...services.map(v => row([v.name, v.type,
+    node('td', v.fault ? `${v.phase} (${v.fault.code})` : v.phase, serviceKind(v)),
+    whole(sum(v.methods, calls)), failures(sum(v.methods, m => m.failed)),
+    v.lag ? `${whole(v.lag)} entries` : 'none', 'size_bytes' in v ? bytes(v.size_bytes) : '–',
+    v.files_disk_bytes ? bytes(v.files_disk_bytes) : '–',
+    (v.transfers || []).map(t => `${t.to ? 'to' : 'from'} member ${t.to || t.from}: `
+      + `${bytes(t.done)} of ${bytes(t.bytes)}`).join(', ') || '–'])));
+  section('methods', services.flatMap(v => v.methods.map(m => [v.name, m.name, m.kind,
+    whole(calls(m)), whole(m.refused), failures(m.failed), duration(m.mean_ms),
+    duration(m.p99_ms)])));
+  section('tables', services.flatMap(v => v.tables.map(t =>
+    [v.name, t.name, whole(t.rows), bytes(t.bytes)])));
 }
 
 function show(s) {
   document.title = `raftcs ${s.id}: ${s.role}`;
   at('title').textContent = `Node ${s.id} of cluster ${s.cluster.slice(0, 8)}`;
-  at('state').textContent = (s.ready ? 'Ready: ' : 'Not ready: ') + s.reason;
-  at('state').className = s.ready ? kinds[s.health_level] : 'bad';
+  at('state').replaceChildren(...headlines(s));
   const leads = s.leader === s.id;
-  at('hint').textContent = s.health && s.health !== s.reason ? s.health
-    : leads || !s.leader ? '' : `Node ${s.leader} is the leader; its page shows replication lag.`;
+  at('hint').textContent = (s.ready ? `This node ${s.reason}. ` : '')
+    + (leads || !s.leader ? '' : "The leader's page shows commands and replication lag.");
   const spare = s.voters_to_spare < 0 ? 'no majority' : s.voters_to_spare;
   at('numbers').replaceChildren(...[['Role', s.role], ['Term', s.term], ['Committed', s.commit],
     ['Applied', s.applied], ['Sessions', s.sessions], ['Connections', s.connections],
     ['Failures tolerated', leads ? spare : '–'], ['Log', bytes(s.log_file_bytes)],
-    ['Snapshot', bytes(s.snapshot_bytes)]].map(([name, value]) => {
+    ['Snapshot', bytes(s.snapshot_bytes)], ['Memory', bytes(s.memory_bytes)],
+    ['Plugin memory', bytes(s.plugin_memory_bytes)]].map(([name, value]) => {
       const made = node('div', name, 'soft'), number = node('b', value);
       made.prepend(number);
       return made;
@@ -129,12 +187,7 @@ function show(s) {
     !leads ? '–' : m.silent_ms ? node('td', `not for ${Math.round(m.silent_ms / 1000)} s`, 'bad')
       : m.clock_ahead_ms ? node('td', `yes; its clock is ${apart(m.clock_ahead_ms)}`, 'warning')
       : node('td', 'yes', 'good')])));
-  at('services').replaceChildren(...s.services.map(v => row([v.name, v.type,
-    node('td', v.fault ? `${v.phase} (${v.fault.code})` : v.phase,
-      v.fault ? 'bad' : v.phase === 'running' ? 'good' : 'warning'),
-    `${v.lag} entries`, 'size_bytes' in v ? bytes(v.size_bytes) : '–',
-    (v.transfers || []).map(t => `${t.to ? 'to' : 'from'} member ${t.to || t.from}: `
-      + `${bytes(t.done)} of ${bytes(t.bytes)}`).join(', ') || '–'])));
+  showServices(s.services);
   const h = s.history;
   at('plots').replaceChildren(
     plot('Throughput', '/s', [{ name: 'commands', values: h.commands_per_s, color: '--a' },
@@ -150,8 +203,8 @@ async function turn() {
   try {
     show(await (await fetch('state')).json());
   } catch (error) {
-    at('state').textContent = 'The server is unreachable. This page is out of date.';
-    at('state').className = 'bad';
+    at('state').replaceChildren(
+      node('p', 'The server is unreachable. This page is out of date.', 'bad'));
   }
   setTimeout(turn, 2000);
 }

@@ -41,14 +41,18 @@ class Writer {
   }
   void histogram(const char* name, const char* help, const Histogram& h) {
     family(name, "histogram", help);
+    buckets("", h);
+  }
+  void buckets(const std::string& labels, const Histogram& h) {
+    const std::string le = labels + (labels.empty() ? "le=\"" : ",le=\"");
     uint64_t up_to = 0;
     for (size_t i = 0; i < Histogram::kBounds.size(); ++i) {
       up_to += h.counts()[i];
-      sample("le=\"" + number_text(seconds(Histogram::kBounds[i])) + "\"", up_to, "_bucket");
+      sample(le + number_text(seconds(Histogram::kBounds[i])) + "\"", up_to, "_bucket");
     }
-    sample("le=\"+Inf\"", h.count(), "_bucket");
-    sample("", h.sum_seconds(), "_sum");
-    sample("", h.count(), "_count");
+    sample(le + "+Inf\"", h.count(), "_bucket");
+    sample(labels, h.sum_seconds(), "_sum");
+    sample(labels, h.count(), "_count");
   }
   std::string take() { return std::move(text_); }
 
@@ -58,6 +62,46 @@ class Writer {
 
 std::string label(const char* name, const std::string& value) {
   return std::string(name) + "=\"" + value + "\"";
+}
+
+std::string labels_of(const ServiceFacts& service, const MethodFacts& method) {
+  return label("service", service.name) + "," + label("kind", method.kind()) + "," +
+         label("method", method.label());
+}
+
+void write_services(Writer& w, const Facts& f, const Surroundings& around) {
+  w.family("raftcs_service_calls_total", "counter",
+           "Calls that this member answered, by service, kind, method and outcome: ok, refused by "
+           "the service, or failed.");
+  for (const ServiceFacts& s : f.services)
+    for (const MethodFacts& method : s.methods)
+      for (size_t i = 0; i < kCallOutcomeNames.size(); ++i)
+        w.sample(labels_of(s, method) + "," + label("outcome", kCallOutcomeNames[i]),
+                 method.calls.outcomes[i]);
+  w.family("raftcs_service_call_duration_seconds", "histogram",
+           "Latency from admission to the reply, by service, kind and method.");
+  for (const ServiceFacts& s : f.services)
+    for (const MethodFacts& method : s.methods)
+      w.buckets(labels_of(s, method), method.calls.latency);
+  const auto each_table = [&](uint64_t TableFacts::*value) {
+    for (const ServiceFacts& s : f.services)
+      for (const TableFacts& table : s.tables)
+        w.sample(label("service", s.name) + "," + label("table", table.name), table.*value);
+  };
+  w.family("raftcs_table_rows", "gauge", "Rows in each table of a table service.");
+  each_table(&TableFacts::rows);
+  w.family("raftcs_table_bytes", "gauge",
+           "Size of the keys and rows in each table of a table service.");
+  each_table(&TableFacts::bytes);
+  w.family("raftcs_service_files_disk_bytes", "gauge",
+           "Disk space of a service's state files, including checkpoints that are not merged yet.");
+  for (const ServiceFacts& s : f.services)
+    w.sample(label("service", s.name), around.disk_bytes_of(s.num));
+  w.gauge("raftcs_plugin_processes", "Processes that descend from this one, such as plugins.",
+          around.plugins.processes);
+  w.gauge("raftcs_plugin_resident_memory_bytes",
+          "Resident memory of plugin processes, without the tables that they share with the node.",
+          around.plugins.resident_bytes);
 }
 
 void write_state(Writer& w, const Facts& f, const Surroundings& around) {
@@ -250,8 +294,7 @@ void write_clients(Writer& w, const Facts& f) {
   w.family("raftcs_inflight_budget_bytes", "gauge", "Current admission limit for bytes in flight.");
   w.sample(label("class", "commands"), f.commands_budget);
   w.sample(label("class", "queries"), f.queries_budget);
-  w.histogram("raftcs_command_duration_seconds",
-              "Command latency, from admission of the log entry's first command to the reply.",
+  w.histogram("raftcs_command_duration_seconds", "Command latency, from admission to the reply.",
               f.timings.commands);
   w.histogram("raftcs_query_duration_seconds", "Query latency, from admission to the reply.",
               f.timings.queries);
@@ -281,6 +324,7 @@ void write_process(Writer& w, const sys::ProcessStats& p) {
 std::string prometheus_text(const Facts& facts, const Surroundings& around) {
   Writer w;
   write_state(w, facts, around);
+  write_services(w, facts, around);
   write_members(w, facts);
   write_log(w, facts, around);
   write_files(w, facts);

@@ -4,8 +4,10 @@
 #include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "server/core/service_health.hpp"
+#include "server/core/usage_facts.hpp"
 #include "server/services/files_facts.hpp"
 
 namespace raftcs::server {
@@ -18,6 +20,11 @@ struct ServiceFacts {
   std::optional<uint64_t> size_bytes{};  // checkpoint, backlog and state files; unknown if inline
   FilesFacts files{};
   DurationNs busy_ns = 0;
+
+  // Only for the metrics and the status page.
+  ServiceNum num{};
+  std::vector<MethodFacts> methods{};
+  std::vector<TableFacts> tables{};
 };
 
 nlohmann::json service_json(const ServiceFacts& service);

@@ -25,6 +25,15 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
   offers.plugin_of = [this](const std::string& type) { return leaders_plugins.plugin_of(type); };
   offers.vote_on = [this](const std::string& text) { return leaders_plugins.vote_on(text); };
   lists.service_facts = [this] { return facts(node_.now); };
+  sessions.requests.subscribes = [this](const rsm::ServiceInfo& service,
+                                        std::string_view method) -> std::optional<bool> {
+    if (!service.tables)
+      return node_.environment.is_subscription &&
+             node_.environment.is_subscription(service.type, method);
+    const TableService* hosted = table_services.find(service.num);
+    if (hosted == nullptr || hosted->is_loading()) return std::nullopt;
+    return hosted->has_code() && hosted->definition().is_subscription(method);
+  };
 }
 
 void ServiceManager::restored(const Restored& state) {

@@ -92,9 +92,7 @@ void Proposals::committed(Index commit, Mono now) {
 
 void Proposals::applied(Mono now) {
   while (!proposals_.empty() && proposals_.front().index <= node_.applied) {
-    const Admission::Bill& bill = proposals_.front().bill;
-    admission_.applied(bill, now);
-    if (bill.commands > 0) node_.timings.commands.add(now - bill.since, bill.commands);
+    admission_.applied(proposals_.front().bill, now);
     proposals_.pop_front();
     if (committed_ > 0) --committed_;
   }

@@ -59,6 +59,17 @@ const char* refusal_text(rsm::RefusalCause cause) {
   return "there is no such service; see: raftcs service list";
 }
 
+CallEnding ending_of(const rsm::Reply& reply) {
+  if (reply.kind == rsm::ReplyKind::applied || reply.kind == rsm::ReplyKind::duplicate)
+    return CallEnding::replied(false, reply.app_code);
+  return {.has_run = reply.kind == rsm::ReplyKind::failed};
+}
+
+CallEnding ending_of(const rsm::QueryResult& result) {
+  if (result.status.is_ok()) return CallEnding::replied(true, result.app_code);
+  return {.is_query = true, .has_run = result.status.code() == RAFTCS_ERR_PLUGIN_FAILED};
+}
+
 Admission::Asker asker_of(const QueryItem& item) {
   return item.session ? Admission::asker(item.session) : Admission::asker_of_connection(item.conn);
 }
@@ -124,6 +135,7 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   if (!admitted.accepted()) return not_now(admitted);
   s.order.accepted(m.id);
   ++s.inflight;
+  s.pending.add(m.id, {num, now, MethodName(method_of(m.payload.view()))});
   s.last_logged = s.last_command = now;
   if (s.has_table_commands || (num && service->second.tables)) {
     admission_.defer(m.payload.size());
@@ -133,6 +145,20 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
     proposals_.add_command(s.num, m, num);
   else
     proposals_.add(rsm::Command{s.num, m.id, m.lowest_pending, num, m.payload, name});
+}
+
+std::optional<bool> Requests::is_subscription(Connection& c, Session& s, const wire::Request& m) {
+  std::optional<bool> verdict;
+  if (const auto service = node_.services.find(m.service); service != node_.services.end())
+    verdict = subscribes(service->second, method_of(m.payload.view()));
+  else if (!node_.makes_service(m.service))
+    verdict = false;
+  if (verdict) return verdict;
+  clients_.send(c, wire::RequestError{m.channel, m.id, RAFTCS_ERR_BUSY, kRetrySoonMs,
+                                      "the service is starting"});
+  s.order.refused(m.id);
+  s.refused_for = Verdict::accepted;
+  return std::nullopt;
 }
 
 const char* Requests::why_not_now(const Decision& decision) const {
@@ -337,6 +363,8 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
       doubts_.emplace(r.session, r.id);
     else if (!doubts_.empty())
       doubts_.erase({r.session, r.id});
+    if (r.kind != rsm::ReplyKind::in_doubt)
+      if (const AdmittedCall* call = s.pending.take(r.id)) meter.ended(*call, ending_of(r));
     if (!s.bound) continue;
     Connection* conn = clients_.find(s.conn);
     if (conn == nullptr) continue;
@@ -396,19 +424,33 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
     }
     clients_.send(c, error);
   }
+  meter.flush();
 }
 
 void Requests::send_doubts() {
   for (const auto& [session, id] : std::exchange(doubts_, {})) {
-    const Session* s = sessions_.find(session);
+    Session* s = sessions_.find(session);
+    if (const AdmittedCall* call = s != nullptr ? s->pending.take(id) : nullptr)
+      meter.ended(*call, {});
     Connection* conn = s != nullptr && s->bound ? clients_.find(s->conn) : nullptr;
     if (conn == nullptr) continue;  // it asks again when it is back
     clients_.send(*conn, wire::RequestError{s->channel, id, RAFTCS_ERR_EVICTED, 0, kInDoubtText});
   }
+  meter.flush();
 }
 
-void Requests::forget_doubts(SessionNum session) {
+// A command whose client has given up counts as failed. It may be the slowest of all.
+void Requests::session_ended(SessionNum session) {
   doubts_.erase(doubts_.lower_bound({session, {}}), doubts_.lower_bound({session.next(), {}}));
+  if (const Session* s = sessions_.find(session))
+    s->pending.for_each([this](const AdmittedCall& call) { meter.ended(call, {}); });
+  meter.flush();
+}
+
+// Clients send their commands to the next leader, which counts them.
+void Requests::lost_leadership() {
+  doubts_.clear();
+  sessions_.for_each([](Session& s) { s.pending = {}; });
 }
 
 void Requests::answer_queries(std::vector<QueryDone>& queries) {
@@ -428,11 +470,13 @@ void Requests::answer_queries(std::vector<QueryDone>& queries) {
       continue;
     }
     settle(q.item);
-    node_.timings.queries.add(node_.now - q.item.since);
-    Connection* conn = clients_.find(q.item.conn);
-    if (conn == nullptr) continue;
     if (q.result.status.is_ok() && q.result.data.size() > node_.wire_limits.payload_bytes_max)
       q.result.status = clients_.too_large("the result", q.result.data.size());
+    if (code != RAFTCS_ERR_BUSY)  // the client sends that one again
+      meter.ended({q.item.service, q.item.since, MethodName(method_of(q.item.payload.view()))},
+                  ending_of(q.result));
+    Connection* conn = clients_.find(q.item.conn);
+    if (conn == nullptr) continue;
     wire::QueryResponse m;
     m.channel = q.item.channel;
     m.correlation = q.item.correlation;
@@ -442,6 +486,7 @@ void Requests::answer_queries(std::vector<QueryDone>& queries) {
     m.index = q.applied;
     clients_.send(*conn, m);
   }
+  meter.flush();
 }
 
 void Requests::settle(const QueryItem& item) {

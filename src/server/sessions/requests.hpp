@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "server/members/leadership_transfer.hpp"
 #include "server/reads/read_requests.hpp"
 #include "server/sessions/admission.hpp"
+#include "server/sessions/call_meter.hpp"
 #include "server/sessions/proposals.hpp"
 #include "server/sessions/session_table.hpp"
 
@@ -21,6 +23,7 @@ class Requests {
   Requests(NodeState& node, Clients& clients, const LeadershipTransfer& transfer,
            SessionTable& sessions, Proposals& proposals, Admission& admission, Index log_at_start)
       : questions(node.options.election_timeout_ns / kQuestionsPerTimeout),
+        meter(node),
         node_(node),
         clients_(clients),
         transfer_(transfer),
@@ -35,6 +38,10 @@ class Requests {
   void query(Connection& c, const wire::Query& m, Mono now);
   // Takes the commands to table services, and those that must wait for such commands.
   std::function<void(Session&, rsm::Command&&, bool may_be_known)> to_tables;
+  // Does the service's code declare the method as a subscription? nullopt: it is still loading.
+  std::function<std::optional<bool>(const rsm::ServiceInfo&, std::string_view method)> subscribes;
+  // As `subscribes`, for a command. If that is not known yet, tells the client to send it again.
+  std::optional<bool> is_subscription(Connection& c, Session& s, const wire::Request& m);
   void answer_replies(std::vector<rsm::Reply>& replies);
   void answer_queries(std::vector<QueryDone>& queries);
 
@@ -44,8 +51,8 @@ class Requests {
   void tell_doubts() {
     if (!doubts_.empty() && node_.has(Trouble::service)) send_doubts();
   }
-  void forget_doubts(SessionNum session);
-  void forget_doubts() { doubts_.clear(); }
+  void session_ended(SessionNum session);
+  void lost_leadership();
 
   // Linearizable queries wait for a read round.
   bool want_round() const { return !reads_.empty(); }
@@ -62,6 +69,7 @@ class Requests {
   void refuse_here(std::vector<WaitingRead>&& reads);
   ReadRequests questions;
   Freshness freshness;  // of what is applied here
+  CallMeter meter;
 
  private:
   static constexpr int kQuestionsPerTimeout = 4;  // to a leader that does not answer

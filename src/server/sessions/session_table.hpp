@@ -9,6 +9,7 @@
 #include "rsm/ring.hpp"
 #include "server/core/clients.hpp"
 #include "server/sessions/admission.hpp"
+#include "server/sessions/pending_calls.hpp"
 #include "server/sessions/request_order.hpp"
 
 namespace raftcs::server {
@@ -24,6 +25,7 @@ struct Session {
   uint64_t timeout_ms = 0;
   std::string key_name;  // of who opened it; empty: it came without a key
   RequestId highest_request;
+  PendingCalls pending;  // admitted by this leader
 
   bool bound = false;
   net::ConnId conn = 0;

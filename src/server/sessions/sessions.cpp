@@ -63,7 +63,7 @@ void Sessions::lost_leadership() {
   opening.refuse_creates();
   opening.refuse_takeovers();
   requests.refuse_reads();
-  requests.forget_doubts();
+  requests.lost_leadership();
   opening.refuse_continues();
   pushes.drop_acks();
   timers.lost();
@@ -86,7 +86,7 @@ void Sessions::applied(ApplyDone& done, Mono now) {
   for (auto& push : done.output.pushes) pushes.deliver(push);
   for (auto& fetched : done.pushes_fetched) pushes.fetched(fetched);
   for (const auto& ended : done.output.sessions_ended) {
-    requests.forget_doubts(ended.num);
+    requests.session_ended(ended.num);
     opening.ended(ended);
   }
   for (const auto& change : done.output.presence) timers.presence_changed(change);

@@ -2,9 +2,13 @@
 #include "server/start/plugins.hpp"
 
 #include <algorithm>
+#include <sstream>
 
 #include "plugin/builtin_types.hpp"
+#include "rsm/services.hpp"
 #include "server/start/plugin_order.hpp"
+#include "server/start/start_check.hpp"
+#include "sys/clock.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -29,8 +33,24 @@ Status Plugins::load(const std::vector<plugin::EmbeddedType>& types) {
     registry_.load_first(read_plugin_order(fs_, options_.data_dir));
     RCS_TRY(registry_.set_directory(options_.plugins_dir));
   }
+  for (const std::string& warning : unmatched_plugin_settings(fs_, options_))
+    log_(RAFTCS_LOG_WARNING, warning);
   refresh();
   return Status::ok();
+}
+
+void Plugins::log_for_plugin(int level, std::string_view line) {
+  if (level < RAFTCS_LOG_ERROR) return log_(level, std::string(line));
+  std::unique_lock lock(errors_mutex_);
+  const std::string admitted = errors_.admit(line, sys::mono_now());
+  lock.unlock();
+  if (!admitted.empty()) log_(level, admitted);
+}
+
+bool Plugins::is_subscription(const std::string& type, std::string_view command) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = subscriptions_.find(type);
+  return found != subscriptions_.end() && found->second.contains(command);
 }
 
 void Plugins::refresh() {
@@ -38,9 +58,18 @@ void Plugins::refresh() {
   for (const plugin::PluginInfo& info : registry_.list())
     files.push_back({info.file, info.name, info.version, info.types, info.error, info.state,
                      info.isolated, info.mark});
+  Subscriptions declared;
+  for (const PluginFile& file : files)
+    for (const std::string& id : file.types) {
+      const raftcs_sm_type_t* type = registry_.find(id);
+      const char* text = type ? rsm::function_of(*type, &raftcs_sm_type_t::subscriptions) : nullptr;
+      std::istringstream words(text == nullptr ? "" : text);
+      for (std::string word; words >> word;) declared[id].insert(word);
+    }
   record_code();
   const std::lock_guard lock(mutex_);
   list_ = std::move(files);
+  subscriptions_ = std::move(declared);
   if (keeps_order_) write_order();
 }
 

@@ -8,6 +8,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "server/core/effects.hpp"
 #include "server/core/options.hpp"
 #include "server/start/code_record.hpp"
+#include "server/start/plugin_errors.hpp"
 #include "sys/file_system.hpp"
 
 namespace raftcs::server {
@@ -28,7 +30,7 @@ class Plugins {
         fs_(fs),
         log_(std::move(log)),
         isolated_(options.isolated),
-        registry_([this](int level, std::string_view line) { log_(level, std::string(line)); }) {}
+        registry_([this](int level, std::string_view line) { log_for_plugin(level, line); }) {}
 
   Status load(const std::vector<plugin::EmbeddedType>& types);
   plugin::Registry& registry() { return registry_; }
@@ -48,8 +50,11 @@ class Plugins {
   void look_again();  // likewise, for a service that stands
   // Does a new service of the type?
   bool run_apart(const std::string& type) const;
+  // [any thread] Does the type declare that the role `read` may send the command?
+  bool is_subscription(const std::string& type, std::string_view command) const;
 
  private:
+  void log_for_plugin(int level, std::string_view line);
   void refresh();
   void write_order();
   std::vector<TypeCode> user_code();
@@ -57,6 +62,8 @@ class Plugins {
   const Options& options_;
   sys::FileSystem& fs_;
   const Log log_;
+  std::mutex errors_mutex_;
+  PluginErrors errors_;
   isolated::Loader isolated_;
   plugin::Registry registry_;
   std::map<std::string, std::string> embedded_files_;  // by type
@@ -64,6 +71,8 @@ class Plugins {
   std::string rescan_failed_;  // said once
   mutable std::mutex mutex_;   // of what follows
   std::vector<PluginFile> list_;
+  using Subscriptions = std::map<std::string, std::set<std::string, std::less<>>>;  // by type
+  Subscriptions subscriptions_;
   bool keeps_order_ = false;
   std::vector<std::string> order_;  // as the directory has it
 };

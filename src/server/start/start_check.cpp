@@ -59,11 +59,36 @@ Status check_sizes(const Options& o) {
               std::to_string(needed)};
 }
 
+std::vector<std::string> unmatched_plugin_settings(sys::FileSystem& fs, const Options& options) {
+  std::vector<std::string> files, warnings;
+  if (!options.plugins_dir.empty())
+    if (auto listed = fs.list(options.plugins_dir)) files = std::move(*listed);
+  const auto is_plugin = [&files](const std::string& name) {
+    return (name.ends_with(".so") || name.ends_with(".run")) && std::ranges::count(files, name) > 0;
+  };
+  const auto check = [&](const std::string& setting, const std::vector<std::string>& names) {
+    for (const std::string& name : names) {
+      if (name == "*" || is_plugin(name)) continue;
+      std::string meant = name.substr(name.rfind('/') + 1);
+      if (!meant.ends_with(".so")) meant += ".so";
+      std::string& warning = warnings.emplace_back(setting);
+      warning += " names '" + name + "', which matches no plugin file in server.plugins. ";
+      warning += is_plugin(meant) ? "Did you mean '" + meant + "'?"
+                                  : "Give a file name such as kv.so, or *";
+    }
+  };
+  check("plugins.isolated", options.isolated.files);
+  check("plugins.in_node", options.isolated.in_node);
+  return warnings;
+}
+
 Result<std::vector<std::string>> check_start(sys::FileSystem& fs, const Options& options) {
   RCS_TRY(check_sizes(options));
   RCS_ASSIGN(security, read_security(options));
   std::vector<std::string> lines;
   for (const std::string& doubt : security.doubts) lines.push_back("warning: " + doubt);
+  for (const std::string& warning : unmatched_plugin_settings(fs, options))
+    lines.push_back("warning: " + warning);
   lines.push_back(security.keys
                       ? "keys are required"
                       : "no keys are required: anyone who reaches a port has full access");

@@ -18,4 +18,7 @@ Status check_sizes(const Options& options);
 // with "warning: ".
 Result<std::vector<std::string>> check_start(sys::FileSystem& fs, const Options& options);
 
+// A warning for each file in plugins.isolated and plugins.in_node that is not there.
+std::vector<std::string> unmatched_plugin_settings(sys::FileSystem& fs, const Options& options);
+
 }  // namespace raftcs::server

@@ -10,6 +10,7 @@
 
 #include "server/core/node_state.hpp"
 #include "server/core/repeated_logs.hpp"
+#include "server/core/usage_facts.hpp"
 #include "server/sessions/sessions.hpp"
 #include "tables/evaluator.hpp"
 #include "tables/query_queue.hpp"
@@ -39,6 +40,8 @@ class TableService {
   bool has_timers() const { return has_timers_; }
   uint64_t bytes() const { return tables_->bytes; }
   bool has_code() const { return code_ != nullptr; }
+  const tables::Definition& definition() const { return code_->definition; }  // requires code
+  std::vector<TableFacts> table_facts() const;                                // table_facts.cpp
   bool is_loading() const { return newest_ == nullptr && load_status_.is_ok(); }
 
  private:

@@ -84,6 +84,17 @@ TEST(Metrics, TheSameSeriesFromTheStartAndForEver) {
     with_ledger.insert("raftcs_service_phase{service=\"ledger\",phase=\"" + phase + "\"}");
   for (const std::string code : server::kFaultCodeNames)
     with_ledger.insert("raftcs_service_fault{service=\"ledger\",code=\"" + code + "\"}");
+  with_ledger.insert("raftcs_service_files_disk_bytes{service=\"ledger\"}");
+  for (const std::string kind : {"command", "query"}) {
+    const std::string labels = "{service=\"ledger\",kind=\"" + kind + "\",method=\"(other)\"";
+    const std::string latency = "raftcs_service_call_duration_seconds", all = "raftcs_" + kind;
+    for (const std::string outcome : server::kCallOutcomeNames)
+      with_ledger.insert("raftcs_service_calls_total" + labels + ",outcome=\"" + outcome + "\"}");
+    with_ledger.insert({latency + "_sum" + labels + "}", latency + "_count" + labels + "}"});
+    for (const std::string& series : fresh)
+      if (series.starts_with(all + "_duration_seconds_bucket"))
+        with_ledger.insert(latency + "_bucket" + labels + "," + series.substr(series.find("le=")));
+  }
   EXPECT_EQ(series_of(busy), with_ledger);
   EXPECT_EQ(value_of(busy, "raftcs_sessions"), 100);
   EXPECT_EQ(value_of(busy, "raftcs_commands_total{outcome=\"accepted\"}"), 1);

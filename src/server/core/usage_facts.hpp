@@ -1,0 +1,36 @@
+// usage_facts.hpp: monitoring data about the methods and tables of a service.
+#pragma once
+
+#include <array>
+#include <string>
+
+#include "server/core/histogram.hpp"
+
+namespace raftcs::server {
+
+enum class CallOutcome : uint8_t { ok, refused, failed };
+constexpr std::array kCallOutcomeNames{"ok", "refused", "failed"};
+inline const char* text_of(CallOutcome outcome) {
+  return kCallOutcomeNames[static_cast<size_t>(outcome)];
+}
+
+struct CallCounts {
+  std::array<uint64_t, kCallOutcomeNames.size()> outcomes{};
+  Histogram latency{};
+};
+
+struct MethodFacts {
+  std::string name;  // empty: all calls that have no row of their own
+  bool is_query = false;
+  CallCounts calls{};
+
+  std::string label() const { return name.empty() ? "(other)" : name; }
+  const char* kind() const { return is_query ? "query" : "command"; }
+};
+
+struct TableFacts {
+  std::string name;
+  uint64_t rows = 0, bytes = 0;
+};
+
+}  // namespace raftcs::server

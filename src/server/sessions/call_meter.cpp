@@ -1,0 +1,106 @@
+// call_meter.cpp: see call_meter.hpp.
+#include "server/sessions/call_meter.hpp"
+
+#include <utility>
+
+#include "plugin/builtin_types.hpp"
+
+namespace raftcs::server {
+namespace {
+
+constexpr size_t kServiceRowsMax = 128, kNodeRowsMax = 1024;
+constexpr DurationNs kLoggedCallNs = 500 * kNsPerMs, kSlowLinePauseNs = 10 * kNsPerSecond;
+// How typed services, and the built-in ones, refuse an unknown name.
+constexpr int32_t kNoSuchMethodCode = 1'000'001, kBuiltinMalformedCode = 4;
+
+bool is_method_name(std::string_view name) {
+  return !name.empty() && std::ranges::all_of(name, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
+           c == '$';
+  });
+}
+
+}  // namespace
+
+const rsm::ServiceInfo* CallMeter::info_of(ServiceNum num) const {
+  for (const auto& [name, info] : node_.services)
+    if (info.num == num) return &info;
+  return nullptr;
+}
+
+CallMeter::Service* CallMeter::find_service() {
+  if (const auto known = services_.find(call_.service); known != services_.end())
+    return &known->second;
+  const rsm::ServiceInfo* info = info_of(call_.service);
+  if (info == nullptr) return nullptr;
+  std::erase_if(services_, [this](const auto& each) { return info_of(each.first) == nullptr; });
+  named_rows_ = 0;
+  for (const auto& [num, service] : services_)
+    for (const Rows& rows : service.rows) named_rows_ += rows.size() - 1;
+  Service& added = services_[call_.service];
+  added.is_builtin = plugin::is_builtin_type(info->type);
+  for (Rows& rows : added.rows) rows.try_emplace("");
+  return &added;
+}
+
+// An untyped service may refuse unknown names with any code, so half of the rows are kept for
+// methods that have succeeded.
+bool CallMeter::deserves_row(const Service& service) const {
+  if (!ending_.has_run || ending_.app_code == kNoSuchMethodCode ||
+      (service.is_builtin && ending_.app_code == kBuiltinMalformedCode))
+    return false;
+  if (ending_.outcome == CallOutcome::failed && node_.service_faults.contains(call_.service))
+    return false;  // then every name fails
+  const size_t share = ending_.outcome == CallOutcome::ok ? 1 : 2;
+  const size_t named = service.rows[0].size() + service.rows[1].size() - service.rows.size();
+  return named < kServiceRowsMax / share && named_rows_ < kNodeRowsMax / share &&
+         is_method_name(call_.method.view());
+}
+
+void CallMeter::flush() {
+  const uint64_t count = std::exchange(count_, 0);
+  if (count == 0) return;
+  const DurationNs took = node_.now - call_.since;
+  (ending_.is_query ? node_.timings.queries : node_.timings.commands).add(took, count);
+  Service* service = find_service();
+  if (service == nullptr) return;
+  Rows& rows = service->rows[ending_.is_query ? 1 : 0];
+  auto row = rows.find(call_.method.view());
+  if (row == rows.end() && deserves_row(*service)) {
+    row = rows.try_emplace(std::string(call_.method.view())).first;
+    ++named_rows_;
+  }
+  if (row == rows.end()) row = rows.begin();
+  row->second.calls.outcomes[static_cast<size_t>(ending_.outcome)] += count;
+  row->second.calls.latency.add(took, count);
+  // Health already reports why the calls of an unhealthy service wait.
+  if (took >= kLoggedCallNs && !node_.service_faults.contains(call_.service))
+    log_slow(row->first, &row->second, count);
+}
+
+void CallMeter::log_slow(const std::string& method, Row* row, uint64_t count) {
+  row->unlogged += count;
+  if (node_.now < row->quiet_until) return;
+  const rsm::ServiceInfo* info = info_of(call_.service);
+  if (info == nullptr) return;
+  row->quiet_until = node_.now + kSlowLinePauseNs;
+  std::string line = ending_.is_query ? "slow query" : "slow command";
+  line += ": service '" + info->name + "'" + (method.empty() ? "" : ", method '" + method + "'") +
+          ": " + text_of(ending_.outcome) + " after " +
+          std::to_string((node_.now - call_.since) / kNsPerMs) + " ms";
+  if (const uint64_t more = std::exchange(row->unlogged, 0) - 1; more > 0)
+    line += " (and " + std::to_string(more) + " more since the last such line)";
+  node_.log_line(RAFTCS_LOG_INFO, std::move(line));
+}
+
+std::vector<MethodFacts> CallMeter::facts(ServiceNum service) const {
+  const auto found = services_.find(service);
+  if (found == services_.end()) return {{"", false, {}}, {"", true, {}}};
+  std::vector<MethodFacts> all;
+  for (const bool is_query : {false, true})
+    for (const auto& [name, row] : found->second.rows[is_query ? 1 : 0])
+      all.push_back({name, is_query, row.calls});
+  return all;
+}
+
+}  // namespace raftcs::server

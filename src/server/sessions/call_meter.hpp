@@ -1,0 +1,73 @@
+// call_meter.hpp: counts and times calls by service and method, and logs the slow ones.
+//
+// A client can send any name, and the HTTP port is public. So a method gets its own row only when
+// the service has run it, and the rows are limited. All other calls share a row without a name.
+//
+// Threads: none.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "server/core/node_state.hpp"
+#include "server/core/usage_facts.hpp"
+#include "server/sessions/pending_calls.hpp"
+
+namespace raftcs::server {
+
+struct CallEnding {
+  bool is_query = false;
+  CallOutcome outcome = CallOutcome::failed;
+  int32_t app_code = 0;
+  bool has_run = false;  // the service's code has replied, or has failed
+  bool operator==(const CallEnding&) const = default;
+
+  static CallEnding replied(bool query, int32_t code) {
+    return {query, code == 0 ? CallOutcome::ok : CallOutcome::refused, code, true};
+  }
+};
+
+class CallMeter {
+ public:
+  explicit CallMeter(NodeState& node) : node_(node) {}
+
+  // Equal calls in a row are counted together. flush() must follow before the time changes.
+  void ended(const AdmittedCall& call, const CallEnding& ending) {
+    if (count_ == 0 || call != call_ || ending != ending_) {
+      flush();
+      call_ = call;
+      ending_ = ending;
+    }
+    ++count_;
+  }
+  void flush();
+
+  std::vector<MethodFacts> facts(ServiceNum service) const;
+
+ private:
+  struct Row {
+    CallCounts calls{};
+    Mono quiet_until{};     // no slow call is logged before this
+    uint64_t unlogged = 0;  // slow calls since the last line
+  };
+  using Rows = std::map<std::string, Row, std::less<>>;
+  struct Service {
+    bool is_builtin = false;
+    std::array<Rows, 2> rows{};  // of commands and of queries
+  };
+
+  const rsm::ServiceInfo* info_of(ServiceNum num) const;
+  Service* find_service();
+  bool deserves_row(const Service& service) const;
+  void log_slow(const std::string& method, Row* row, uint64_t count);
+
+  NodeState& node_;
+  std::map<ServiceNum, Service> services_;
+  size_t named_rows_ = 0;  // of all services
+  AdmittedCall call_;
+  CallEnding ending_;
+  uint64_t count_ = 0;
+};
+
+}  // namespace raftcs::server

@@ -146,6 +146,7 @@ Result<server::Options> server_options(const config::Config& v) {
   o.isolated.timeout_ns = ms(v, "plugins.timeout_ms");
   o.query_timeout_ns = ms(v, "plugins.query_timeout_ms");
   o.files_memory_bytes = u64(v, "plugins.files_memory_bytes");
+  o.isolated.blocking_query_ns = ms(v, "plugins.blocking_query_ms");
   o.isolated.memory_bytes = u64(v, "plugins.memory_bytes");
   o.cluster_name = v.text("cluster.name");
   RCS_ASSIGN(members, config::parse_cluster(v.text("server.cluster")));

@@ -92,6 +92,7 @@ Result<EmbeddedProgram> make_embedded_program(const Bytes& hello,
   isolated::Launch launch;
   launch.name = parsed.name;
   launch.timeout_ns = options.timeout_ns;
+  launch.blocking_query_ns = options.blocking_query_ns;
   launch.start_embedded = [backlog](
                               const isolated::Launch& how,
                               isolated::Say say) -> Result<std::unique_ptr<isolated::Program>> {

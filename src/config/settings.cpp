@@ -137,12 +137,17 @@ constexpr Setting kSettings[] = {
      nullptr},
     {"plugins.query_timeout_ms", Type::duration_ms, "60000", "100..86400000", "ms",
      "Timeout of a query that runs concurrently with commands.", nullptr},
+    {"plugins.blocking_query_ms", Type::duration_ms, "5000", "100..86400000", "ms",
+     "Time after which a query that delays other calls of its deterministic service is aborted.",
+     nullptr},
     {"plugins.files_memory_bytes", Type::bytes, "67108864", "65536..1099511627776", "bytes",
      "Memory limit per service for dirty pages of state files; the rest spill to disk. Applies "
      "separately to the old page versions that concurrent queries need.",
      nullptr},
     {"plugins.memory_bytes", Type::bytes, "0", "0..1099511627776", "bytes",
-     "Memory limit of a plugin process, which is replaced if it needs more. 0: no limit.", nullptr},
+     "Limit of the private memory that a plugin process uses; it is replaced if it uses more. "
+     "0: no limit.",
+     nullptr},
 
     {"security.key", Type::text, "", "", "",
      "Secret key file from 'raftcs keygen'. On a server, it enables encryption and requires a key "

@@ -5,6 +5,7 @@
 
 #include "isolated/sink.hpp"
 #include "rsm/services.hpp"
+#include "sys/clock.hpp"
 
 namespace raftcs::isolated {
 namespace {
@@ -50,7 +51,12 @@ Status Instance::start_at(uint32_t apply_version) {
   const auto say = [host = host_](int level, std::string_view text) {
     host->log(host, level, text.data(), text.size());
   };
-  RCS_ASSIGN(program, Program::start(launch_, say, &hello));
+  Launch launch = launch_;
+  launch.on_stopped = supervision_.on_stopped;
+  launch.is_cancelled = [this] {
+    return (launch_.is_cancelled && launch_.is_cancelled()) || must_abort_query();
+  };
+  RCS_ASSIGN(program, Program::start(launch, say, &hello));
   program_ = std::move(program);
   wire::ProgramCreate message{about_.type, service_, apply_version, {}};
   if (home_ != nullptr) {
@@ -98,8 +104,32 @@ Result<Word> Instance::complete(const Try& attempt) {
     return lose(ProcessExit::crashed, {kEndedItself, "the plugin process ran out of memory"});
   const raftcs_status_t code = word.status().code();
   if (code == kEndedByOthers) return lose(ProcessExit::killed, word.status());
+  if (code == RAFTCS_ERR_TIMED_OUT) return lose(ProcessExit::query_aborted, word.status());
   const bool is_refusal = !started.is_ok() && code != kEndedItself;
   return lose(is_refusal ? ProcessExit::none : ProcessExit::crashed, word.status());
+}
+
+bool Instance::must_abort_query() {
+  const auto& is_in_the_way = supervision_.is_query_in_the_way;
+  is_query_aborted_ = sys::mono_now() >= query_deadline_ && (!is_in_the_way || is_in_the_way());
+  return is_query_aborted_;
+}
+
+// An aborted batch is repeated query by query. An inline service runs nothing else in between, so
+// its batch gets less time.
+Result<Word> Instance::complete_query(const Try& attempt, bool is_batch) {
+  return complete([&]() -> Result<Word> {
+    const DurationNs limit_ns =
+        launch_.blocking_query_ns / (is_batch && !supervision_.is_query_in_the_way ? 2 : 1);
+    if (limit_ns != 0) query_deadline_ = sys::mono_now() + limit_ns;
+    Result<Word> word = attempt();
+    query_deadline_ = Mono::never();
+    if (!std::exchange(is_query_aborted_, false)) return word;
+    return Status(RAFTCS_ERR_TIMED_OUT,
+                  "the query was aborted because it ran for more than " +
+                      std::to_string(limit_ns / kNsPerMs) +
+                      " ms while other calls waited (plugins.blocking_query_ms)");
+  });
 }
 
 Result<Word> Instance::talk(const Bytes& frame, const Answerer& answer, DurationNs timeout_ns) {
@@ -153,7 +183,8 @@ raftcs_status_t Instance::change(const wire::ProgramMessage& call, const raftcs_
 }
 
 raftcs_status_t Instance::query(const wire::ProgramMessage& call, const raftcs_sink_t* sink) {
-  return finish(complete([&] { return ask(call, sink, launch_.call_timeout_ns); }), sink, false);
+  return finish(complete_query([&] { return ask(call, sink, launch_.call_timeout_ns); }), sink,
+                false);
 }
 
 std::vector<rsm::QueryResult> Instance::query_batch(std::span<const raftcs_query_t> batch) {
@@ -162,7 +193,8 @@ std::vector<rsm::QueryResult> Instance::query_batch(std::span<const raftcs_query
   wire::ProgramQueries call{{batch.front().apply_version, batch.front().cluster_time_ns, {}}};
   for (const raftcs_query_t& each : batch)
     call.commands.push_back({0, each.session, {static_cast<const char*>(each.data), each.len}});
-  const Result<Word> word = complete([&] { return ask(call, nullptr, launch_.call_timeout_ns); });
+  const Result<Word> word =
+      complete_query([&] { return ask(call, nullptr, launch_.call_timeout_ns); }, true);
   if (!word || done_of(*word).status != RAFTCS_OK) return results;
   for (const wire::ProgramReply& reply : done_of(*word).replies) {
     if (reply.entry != results.size() || reply.entry >= batch.size() || reply.app_code < 0) break;

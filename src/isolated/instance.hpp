@@ -74,6 +74,8 @@ class Instance {
   Status start_at(uint32_t apply_version);
   // Runs one exchange with the process. Any error ends the process.
   virtual Result<Word> complete(const Try& attempt);
+  // Wraps an exchange that only queries, so that it is aborted if it blocks others for too long.
+  Result<Word> complete_query(const Try& attempt, bool is_batch = false);
   Status lose(rsm::ProcessExit exit, Status why);
   Result<Word> talk(const Bytes& frame, const Answerer& answer, DurationNs timeout_ns = 0);
   Result<Word> load(const wire::ProgramRestore& about, const std::function<Result<Bytes>()>& next);
@@ -90,6 +92,7 @@ class Instance {
  private:
   Result<Word> ask(const wire::ProgramMessage& message, const raftcs_sink_t* sink,
                    DurationNs timeout_ns = 0);
+  bool must_abort_query();
   std::shared_ptr<Saving> save(const Image& about, const std::vector<wire::ProgramState>& files);
 
   const About about_;
@@ -101,6 +104,8 @@ class Instance {
   std::shared_ptr<QueryChannels> lines_;
   std::shared_ptr<rsm::Beside> beside_;  // the same
   std::weak_ptr<Saving> saving_;
+  Mono query_deadline_ = Mono::never();
+  bool is_query_aborted_ = false;
 
   int64_t next_timer_ns_ = INT64_MAX;
   raftcs_status_t next_timer_status_ = RAFTCS_OK;

@@ -129,7 +129,7 @@ raftcs_status_t JournaledInstance::change(const wire::ProgramMessage& message,
 raftcs_status_t JournaledInstance::query(const wire::ProgramMessage& message,
                                          const raftcs_sink_t* sink) {
   Call call{wire::encode_program(message)};
-  return finish(complete([&] { return run(&call, sink); }), sink, false);
+  return finish(complete_query([&] { return run(&call, sink); }), sink, false);
 }
 
 uint64_t JournaledInstance::weight_of(const Call& call) const {

@@ -30,10 +30,10 @@ bool reaches_plugin_code(const Launch& launch) {
       {launch.host, "--probe", launch.path, std::to_string(::getpid()), "0"}, launch.file->get());
   if (!probe) return false;
   net::Poller poller;
-  if ((*probe)->end_fd() >= 0) poller.add((*probe)->end_fd());
+  poller.add((*probe)->end_fd());
   for (const Mono until = sys::mono_now() + kInspectMinNs; !(*probe)->has_ended();) {
     if (sys::mono_now() >= until) return true;
-    poller.wait(sys::mono_in_ms(20));
+    poller.wait(until);
   }
   char output[4096];
   const ssize_t size = ::read((*probe)->output_fd(), output, sizeof output);
@@ -107,6 +107,7 @@ Result<plugin::LoadedPlugin> Loader::run(Purpose purpose, const std::string& pat
   launch.host = std::move(program);
   launch.timeout_ns = options_.timeout_ns;
   launch.is_cancelled = [flag = is_cancelled_] { return flag->load(); };
+  launch.blocking_query_ns = options_.blocking_query_ns;
   launch.memory_bytes = options_.memory_bytes;
 
   const Say say = [host](int level, std::string_view text) {

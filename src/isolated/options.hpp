@@ -20,7 +20,8 @@ struct Options {
   std::vector<std::string> files;    // names of *.so files; "*": all
   std::vector<std::string> in_node;  // likewise: whose new services do not run apart
   DurationNs timeout_ns = 60 * kNsPerSecond;
-  uint64_t memory_bytes = 0;  // of each process; 0: no limit
+  DurationNs blocking_query_ns = 5 * kNsPerSecond;  // of a query that other calls wait for
+  uint64_t memory_bytes = 0;                        // of each process; 0: no limit
   Bounds bounds;
 };
 

@@ -17,10 +17,11 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr char kHostName[] = "raftcs-plugin-host";
-constexpr size_t kLineBytesMax = 4096;              // of output; longer ones are told in parts
-constexpr int kReadsAtOnce = 64;                    // of one that never stops writing
-constexpr DurationNs kLookAgainNs = 20 * kNsPerMs;  // where a process has no handle
+constexpr size_t kLineBytesMax = 4096;  // of output; longer ones are told in parts
+constexpr int kReadsAtOnce = 64;        // of one that never stops writing
 constexpr DurationNs kEndingNs = kNsPerSecond;
+// Another member leads meanwhile, and continuing the process is cheaper than a restore.
+constexpr DurationNs kReportedStopNs = 15 * kNsPerSecond;
 
 bool is_program(const fs::path& path) { return ::access(path.c_str(), X_OK) == 0; }
 
@@ -65,15 +66,18 @@ Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, W
   const bool was_named = launch.is_named();
   using Kind = net::IpcChannel::Kind;
   RCS_ASSIGN(line, net::IpcChannel::listen(launch.is_program() ? Kind::kEither : Kind::kStream));
-  auto activity = std::make_unique<SharedActivity>(line.address());
+  sys::Descriptor memory(-1);
+  auto activity = create_activity(&memory);
+  sys::ChildLimits limits{launch.memory_bytes};
+  if (launch.on_stopped) limits = {launch.memory_bytes, kReportedStopNs, launch.on_stopped};
   const std::vector<std::string> arguments{launch.host, line.address(), launch.path,
                                            std::to_string(::getpid()),
                                            std::to_string(launch.memory_bytes)};
-  RCS_ASSIGN(process, sys::ChildProcess::start(arguments, launch.file->get()));
+  RCS_ASSIGN(process,
+             sys::ChildProcess::start(arguments, launch.file->get(), memory.get(), limits));
   std::unique_ptr<ProcessProgram> program(new ProcessProgram(
       launch, std::move(say), std::move(process), std::move(line), std::move(activity)));
   RCS_ASSIGN(word, program->receive());
-  program->activity_->take_away();
   program->line_.take_away();
   if (was_named && !launch.is_named())  // so it may be the other file that runs
     return Status(kEndedByOthers, program->end("started while its file was being replaced").text());
@@ -125,13 +129,10 @@ Status ProcessProgram::ended() {
 // The line of a process that ends goes a moment before it.
 Status ProcessProgram::send(const Bytes& frame) {
   if (line_.send(frame, static_cast<int>(timeout_ns_ / kNsPerMs)).is_ok()) return Status::ok();
-  for (const Mono until = sys::mono_now() + kEndingNs; sys::mono_now() < until;) {
-    if (process_->has_ended()) return ended();
-    net::Poller poller;
-    if (process_->end_fd() >= 0) poller.add(process_->end_fd());
-    poller.wait(sys::mono_now() + kLookAgainNs);
-  }
-  return end("closed its IPC channel or does not read it");
+  net::Poller poller;
+  poller.add(process_->end_fd());
+  poller.wait(sys::mono_now() + kEndingNs);
+  return process_->has_ended() ? ended() : end("closed its IPC channel or does not read it");
 }
 
 Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
@@ -151,6 +152,7 @@ Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
       word.message = std::move(*message);
       if (std::holds_alternative<wire::ProgramPost>(word.message)) return word;
       pass_on_output();  // or it would wait for the next call
+      if (!process_->fits_in_memory()) return ended();
       return word;
     }
     if (has_waited) {  // output, or its end, would end the first wait at once
@@ -168,8 +170,8 @@ Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
     poller.clear();
     line_.watch(&poller);
     if (has_output_) poller.add(process_->output_fd());
-    if (process_->end_fd() >= 0) poller.add(process_->end_fd());
-    poller.wait(std::min(until, now + (process_->end_fd() >= 0 ? kCancelPollNs : kLookAgainNs)));
+    poller.add(process_->end_fd());
+    poller.wait(std::min(until, now + kCancelPollNs));
   }
 }
 

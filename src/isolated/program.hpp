@@ -1,7 +1,7 @@
 // program.hpp: a state machine's process and its IPC channel.
 //
-// Started by raftcs-plugin-host, which ties the process's lifetime to the starting thread and
-// limits its memory. The process is killed on any fault, including a timeout. All calls then fail
+// Started by raftcs-plugin-host, which ties the process's lifetime to the starting thread.
+// The process is killed on any fault, including a timeout. All calls then fail
 // with a message that says whether it terminated by itself (kEndedItself) or was killed externally
 // (kEndedByOthers), as by an administrator or the OOM killer. Its stdout and stderr are logged the
 // next time a caller waits for it.
@@ -31,12 +31,14 @@ struct Launch {
   std::string path, name;  // name: the last part of the path
   std::shared_ptr<sys::Descriptor> file;
   plugin::FileMark mark;
-  std::string host;                // the program raftcs-plugin-host
-  DurationNs timeout_ns = 0;       // of everything that is asked of it
-  DurationNs call_timeout_ns = 0;  // of what services ask; 0: the same
-  uint64_t memory_bytes = 0;       // 0: as much as there is
+  std::string host;                  // the program raftcs-plugin-host
+  DurationNs timeout_ns = 0;         // of everything that is asked of it
+  DurationNs call_timeout_ns = 0;    // of what services ask; 0: the same
+  DurationNs blocking_query_ns = 0;  // see Options; 0: no limit
+  uint64_t memory_bytes = 0;         // 0: as much as there is
   // Optional. Polled while a call waits; once it is true, the call fails with kEndedByOthers.
   std::function<bool()> is_cancelled;
+  std::function<void(bool is_stopped)> on_stopped;  // optional; see rsm::Supervision
   // If set, instances run inside this process, and there is no file.
   std::function<Result<std::unique_ptr<Program>>(const Launch&, Say)> start_embedded;
   // Nobody has written to it since it was loaded: what is run again must be the same code.
@@ -82,12 +84,12 @@ class ProcessProgram final : public Program {
     return process_->has_ended() ? ended().text() : std::string();
   }
   int end_fd() const override { return process_->end_fd(); }
-  const std::shared_ptr<files::Activity>& activity() const override { return activity_->get(); }
+  const std::shared_ptr<files::Activity>& activity() const override { return activity_; }
 
  private:
   friend class Program;
   ProcessProgram(const Launch& launch, Say say, std::unique_ptr<sys::ChildProcess> process,
-                 net::IpcChannel line, std::unique_ptr<SharedActivity> activity)
+                 net::IpcChannel line, std::shared_ptr<files::Activity> activity)
       : name_(launch.name),
         timeout_ns_(launch.timeout_ns),
         is_cancelled_(launch.is_cancelled),
@@ -106,10 +108,10 @@ class ProcessProgram final : public Program {
   const Say say_;
   std::unique_ptr<sys::ChildProcess> process_;
   net::IpcChannel line_;
-  std::unique_ptr<SharedActivity> activity_;  // goes before the line
-  std::string output_;                        // of a line that is not finished
-  std::string last_line_;                     // often says why it ends
-  bool has_output_ = true;                    // it has not closed it
+  std::shared_ptr<files::Activity> activity_;
+  std::string output_;      // of a line that is not finished
+  std::string last_line_;   // often says why it ends
+  bool has_output_ = true;  // it has not closed it
 };
 
 // Where raftcs-plugin-host is: beside this program, in the bin folder beside the library's, or in

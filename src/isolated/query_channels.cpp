@@ -92,9 +92,10 @@ bool QueryChannels::meet(DurationNs timeout_ns) {
   for (const Line& line : idle_) {
     Bytes hello;
     for (net::Poller poller; !line.to->receive(&hello); poller.wait(until)) {
-      if (sys::mono_now() >= until) return false;
+      if (sys::mono_now() >= until || poller.has_found(end_.get())) return false;
       poller.clear();
       poller.add(line.to->event_fd());
+      poller.add(end_.get());
     }
     line.to->take_away();
   }

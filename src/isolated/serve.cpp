@@ -570,7 +570,7 @@ Status serve(const std::string& path, const std::string& known_as, const std::st
     return tables::serve(link, plugin.types, plugin.version);
   }
   RCS_ASSIGN(line, net::IpcChannel::connect(address));
-  return Serving(plugin, std::move(line), SharedActivity::find(address)).run();
+  return Serving(plugin, std::move(line), inherited_activity()).run();
 }
 
 }  // namespace raftcs::isolated

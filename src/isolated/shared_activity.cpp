@@ -5,56 +5,42 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include <new>
-#include <string_view>
-
-#include "sys/descriptors.hpp"
+#include "sys/child_process.hpp"
 
 namespace raftcs::isolated {
 namespace {
 
 using files::Activity;
 
-// In the folder of the line, which only this user may enter. Another form of Activity needs another
-// name, for the program may be of another release.
-std::string path_beside(const std::string& line_address) {
-  constexpr std::string_view kBehindScheme = "://";
-  const size_t scheme = line_address.find(kBehindScheme);
-  if (scheme == std::string::npos || line_address[scheme + kBehindScheme.size()] == '@') return {};
-  return line_address.substr(scheme + kBehindScheme.size()) + ".activity-2";
+constexpr int kActivitySeals = F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL;
+
+// The seals and the size identify it: the node may be of another release, and pass something else.
+bool is_activity(int fd) {
+  const int seals = ::fcntl(fd, F_GET_SEALS);
+  return seals >= 0 && (seals & kActivitySeals) == kActivitySeals &&
+         ::lseek(fd, 0, SEEK_END) == sizeof(Activity);
 }
 
-// Null: it cannot be.
-std::shared_ptr<Activity> map(const sys::Descriptor& file) {
-  if (file.get() < 0) return nullptr;
-  void* at = ::mmap(nullptr, sizeof(Activity), PROT_READ | PROT_WRITE, MAP_SHARED, file.get(), 0);
-  if (at == MAP_FAILED) return nullptr;
+std::shared_ptr<Activity> map_activity(int fd) {
+  void* at = ::mmap(nullptr, sizeof(Activity), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+  if (at == MAP_FAILED) return std::make_shared<Activity>();
   return {static_cast<Activity*>(at), [](Activity* a) { ::munmap(a, sizeof *a); }};
 }
 
 }  // namespace
 
-// Written first: a page that a full disk has no place for ends who touches it.
-SharedActivity::SharedActivity(const std::string& line_address) : path_(path_beside(line_address)) {
-  const Activity none;
-  const sys::Descriptor file(
-      ::open(path_.c_str(), O_CREAT | O_EXCL | O_RDWR | O_CLOEXEC, S_IRUSR | S_IWUSR));
-  if (file.get() >= 0 && ::write(file.get(), &none, sizeof none) == sizeof none)
-    activity_ = map(file);
-  if (activity_ != nullptr) return;
-  take_away();  // the program would crash on a short file
-  activity_ = std::make_shared<Activity>();
+std::shared_ptr<Activity> create_activity(sys::Descriptor* memory) {
+  memory->reset(::memfd_create("raftcs-activity", MFD_CLOEXEC | MFD_ALLOW_SEALING));
+  if (::ftruncate(memory->get(), sizeof(Activity)) != 0 ||
+      ::fcntl(memory->get(), F_ADD_SEALS, kActivitySeals) != 0)
+    memory->reset(-1);
+  return map_activity(memory->get());
 }
 
-void SharedActivity::take_away() {
-  if (!path_.empty()) ::unlink(path_.c_str());
-  path_.clear();
-}
-
-std::shared_ptr<Activity> SharedActivity::find(const std::string& line_address) {
-  const sys::Descriptor file(sys::open_retry(path_beside(line_address), O_RDWR));
-  std::shared_ptr<Activity> found = map(file);
-  return found == nullptr ? std::make_shared<Activity>() : found;
+std::shared_ptr<Activity> inherited_activity() {
+  constexpr int kInherited = sys::ChildProcess::kFileDescriptor + 1;
+  const sys::Descriptor memory(is_activity(kInherited) ? kInherited : -1);
+  return map_activity(memory.get());
 }
 
 }  // namespace raftcs::isolated

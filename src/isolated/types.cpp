@@ -140,8 +140,7 @@ Result<const raftcs_sm_type_t*> Types::add(const Launch& launch, const Bounds& b
   made->bounds = bounds;
   made->about.type = told.id;
   made->about.snapshot_version = told.snapshot_version_write;
-  // Another thread and its buffers are more than a process near its limit has.
-  made->about.saves = (told.calls & wire::kHasSave) != 0 && launch.memory_bytes == 0;
+  made->about.saves = (told.calls & wire::kHasSave) != 0;
   made->about.has_streams = (told.calls & wire::kHasStreams) != 0;
   made->about.has_queries =
       (told.calls & (wire::kHasQueries | wire::kHasBeside)) == wire::kHasQueries;
@@ -154,9 +153,7 @@ Result<const raftcs_sm_type_t*> Types::add(const Launch& launch, const Bounds& b
   t.struct_size = sizeof t;
   // The bytes of a snapshot are here when it has begun, or come on a line of their own.
   t.flags = (told.flags & (kPassedFlags | RAFTCS_SM_ON_DISK)) | RAFTCS_SM_CONCURRENT_SNAPSHOT;
-  // As with snapshots: a process near its limit has no more threads.
-  if ((told.calls & wire::kHasBeside) != 0 && launch.memory_bytes == 0)
-    t.flags |= RAFTCS_SM_CONCURRENT_QUERY;
+  if ((told.calls & wire::kHasBeside) != 0) t.flags |= RAFTCS_SM_CONCURRENT_QUERY;
   t.id = made->about.type.c_str();
   t.snapshot_version_write = told.snapshot_version_write;
   t.snapshot_version_read_min = told.snapshot_version_read_min;

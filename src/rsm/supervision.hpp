@@ -14,12 +14,17 @@ constexpr char kSupervisionExtension[] = "raftcs.supervision/1";
 
 enum class ProcessExit : uint8_t {
   none,
-  crashed,  // possibly because of the call: it also covers timeouts and running out of memory
-  killed,   // from outside, or between two calls
+  crashed,        // possibly because of the call: it also covers timeouts and running out of memory
+  killed,         // from outside, or between two calls
+  query_aborted,  // killed to end a slow query
 };
 
 struct Supervision {
-  std::function<bool()> is_cancelled;      // [any thread] the host no longer waits for the instance
+  std::function<bool()> is_cancelled;  // [any thread] the host no longer waits for the instance
+  // Optional. Does other work wait for the running query? If not, it may take its time.
+  std::function<bool()> is_query_in_the_way;
+  // Optional. [any thread] A signal has stopped or continued the process.
+  std::function<void(bool is_stopped)> on_stopped;
   ProcessExit exit = ProcessExit::none;    // set by the call that fails because of it
   std::atomic<bool> has_lost_save{false};  // a concurrent checkpoint failed; outlives the instance
 };

@@ -2,29 +2,32 @@
 #include "sys/child_process.hpp"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <spawn.h>
-#include <sys/syscall.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
 #include <system_error>
+#include <utility>
 
-#ifndef SYS_pidfd_open  // older headers; the numbers are those of x86-64 and aarch64
-#define SYS_pidfd_open 434
-#endif
-#ifndef SYS_pidfd_send_signal
-#define SYS_pidfd_send_signal 424
-#endif
+#include "sys/clock.hpp"
+#include "sys/fork.hpp"
+#include "sys/process_tree.hpp"
+#include "sys/signals.hpp"
 
 namespace raftcs::sys {
 namespace {
 
-constexpr int kLowestOwn = 10;            // above those that the child gets
-constexpr unsigned kWholeGroup = 1 << 2;  // PIDFD_SIGNAL_PROCESS_GROUP, since Linux 6.9
+constexpr int kLowestOwn = 10;  // above those that the child gets
+// The watcher looks again before the child can reach its memory limit at this rate.
+constexpr uint64_t kGrowthBytesPerMs = 2 << 20;
+constexpr uint64_t kLookMinMs = 10, kLookMaxMs = 250;
 
 Status failed(const std::string& what, int error) {
   return {RAFTCS_ERR_RESOURCE_LIMIT,
@@ -69,7 +72,8 @@ class Setup {
 }  // namespace
 
 Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std::string>& arguments,
-                                                          int file, int socket) {
+                                                          int file, int socket,
+                                                          ChildLimits limits) {
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) return failed("cannot create a pipe", errno);
   const Descriptor low_in(ends[0]), low_out(ends[1]);
@@ -77,7 +81,7 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std:
   const Descriptor out(::fcntl(low_out.get(), F_DUPFD_CLOEXEC, kLowestOwn));
   const Descriptor given(::fcntl(file, F_DUPFD_CLOEXEC, kLowestOwn));
   const Descriptor link(socket < 0 ? -1 : ::fcntl(socket, F_DUPFD_CLOEXEC, kLowestOwn));
-  std::unique_ptr<ChildProcess> child(new ChildProcess(in));
+  std::unique_ptr<ChildProcess> child(new ChildProcess(in, std::move(limits)));
   if (in < 0 || out.get() < 0 || given.get() < 0 || (socket >= 0 && link.get() < 0))
     return failed("cannot pass a descriptor on", errno);
   ::fcntl(in, F_SETFL, O_NONBLOCK);
@@ -91,52 +95,108 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std:
                                   words.data(), environ);
   if (error != 0) return failed("cannot start " + arguments[0], error);
   child->ended_ = false;
-  child->handle_.reset(static_cast<int>(::syscall(SYS_pidfd_open, child->pid_, 0)));
+  RCS_TRY(child->start_watching());
   return child;
 }
 
 ChildProcess::~ChildProcess() { end(); }
 
-void ChildProcess::wait(int flags) {
-  while (!ended_) {
-    siginfo_t found{};
-    const int error = ::waitid(P_PID, pid_, &found, WEXITED | WNOWAIT | flags) == 0 ? 0 : errno;
-    if (error == 0 && found.si_pid == 0) return;  // it runs
-    if (error == EINTR) continue;
-    ended_ = true;
-    if (error == 0)
-      end_group();
-    else  // this process ignores how its children end, or somebody else in it has waited
-      ::syscall(SYS_pidfd_send_signal, handle_.get(), SIGKILL, nullptr, kWholeGroup);
+// Either end may be closed first, so each signals when the other ends. The kernel remembers the
+// group itself and not its number, so a reused number is never hit.
+Status ChildProcess::start_watching() {
+  int ends[2];
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+    return failed("cannot create a socket", errno);
+  own_end_.reset(ends[0]);
+  ended_end_.reset(ends[1]);
+  for (const int each : ends) {
+    close_in_children(each);
+    ::fcntl(each, F_SETOWN, -pid_);
+    ::fcntl(each, F_SETSIG, SIGKILL);
+    ::fcntl(each, F_SETFL, O_ASYNC);
   }
+  try {
+    const BlockedSignals blocked;
+    watcher_ = std::thread([this] { watch(); });
+  } catch (const std::system_error& error) {
+    return failed("cannot start a thread", error.code().value());
+  }
+  return Status::ok();
 }
 
-// Until the child is waited for, its number is no stranger's. What it left behind is ours to wait
-// for where this process is the first one of a container.
-void ChildProcess::end_group() {
-  ::kill(-pid_, SIGKILL);
-  while (::waitpid(pid_, &state_, 0) < 0 && errno == EINTR) {
+// An error means that this process ignores SIGCHLD, or that other code in it has reaped the child.
+bool ChildProcess::is_running() const {
+  siginfo_t found{};
+  return ::waitid(P_PID, pid_, &found, WEXITED | WNOWAIT | WNOHANG) == 0 && found.si_pid == 0;
+}
+
+bool ChildProcess::has_outgrown(uint64_t bytes) {
+  if (limits_.memory_bytes != 0 && bytes > limits_.memory_bytes) is_outgrown_ = true;
+  return is_outgrown_;
+}
+
+// The child's output closes a moment before it exits. The time that it is stopped is a sum of
+// pauses, so that stopping and continuing all processes together counts for nothing.
+void ChildProcess::watch() {
+  ::pthread_setname_np(::pthread_self(), "rcs-watch");
+  pollfd ends[] = {{ended_end_.get(), POLLIN, 0}, {output_.get(), 0, 0}};
+  DurationNs stopped_ns = 0;
+  bool is_reported = false;
+  for (uint64_t pause_ms = kLookMinMs;;) {
+    ::poll(ends, 2, static_cast<int>(pause_ms));
+    if (ends[0].revents != 0 || !is_running()) break;
+    ProcessTree tree;
+    try {
+      tree = inspect_process_tree(pid_);
+      siginfo_t found{};  // needs no /proc
+      ::waitid(P_PID, pid_, &found, WSTOPPED | WNOWAIT | WNOHANG);
+      tree.is_stopped = tree.is_stopped || found.si_pid != 0;
+      if (limits_.on_stopped && is_reported != (tree.is_stopped && stopped_ns > 0)) {
+        limits_.on_stopped(!is_reported);
+        is_reported = !is_reported;
+      }
+    } catch (const std::exception&) {  // out of memory; the next look may succeed
+    }
+    stopped_ns = tree.is_stopped ? stopped_ns + static_cast<DurationNs>(pause_ms) * kNsPerMs : 0;
+    if (stopped_ns > limits_.stopped_ns) is_stopped_too_long_ = true;
+    if (has_outgrown(tree.memory_bytes) || is_stopped_too_long_) ::kill(-pid_, SIGKILL);
+    pause_ms = std::min(2 * pause_ms, kLookMaxMs);
+    if (const uint64_t limit = limits_.memory_bytes; limit != 0) {
+      const uint64_t room = limit - std::min(limit, tree.memory_bytes);
+      pause_ms = std::min(pause_ms, std::max(room / kGrowthBytesPerMs, kLookMinMs));
+    }
+    if (ends[1].revents != 0) ends[1].fd = -1, pause_ms = 1;
   }
-  while (::waitpid(-pid_, nullptr, 0) > 0 || errno == EINTR) {
-  }
+  ::shutdown(own_end_.get(), SHUT_RDWR);
 }
 
 bool ChildProcess::has_ended() {
-  wait(WNOHANG);
+  if (!ended_ && !is_running()) end();
   return ended_;
 }
 
+bool ChildProcess::fits_in_memory() {
+  if (ended_ || limits_.memory_bytes == 0 || mono_now() < measure_at_) return true;
+  measure_at_ = mono_in_ms(kLookMinMs);
+  if (has_outgrown(inspect_process_tree(pid_).memory_bytes)) end();
+  return !ended_;
+}
+
+// Until the child is reaped, its number cannot be reused. The rest of its group is ours to reap
+// only if this process is the first one of a container.
 void ChildProcess::end() {
-  if (has_ended()) return;
-  // Somebody else in this process may have waited for it by now: the handle is of no stranger.
-  if (handle_.get() >= 0)
-    ::syscall(SYS_pidfd_send_signal, handle_.get(), SIGKILL, nullptr, 0);
-  else
-    ::kill(pid_, SIGKILL);
-  wait(0);
+  if (std::exchange(ended_, true)) return;
+  if (siginfo_t found{}; ::waitid(P_PID, pid_, &found, WEXITED | WNOWAIT | WNOHANG) == 0)
+    for (const pid_t each : {pid_, -pid_}) ::kill(each, SIGKILL);
+  ::shutdown(own_end_.get(), SHUT_RDWR);
+  if (watcher_.joinable()) watcher_.join();
+  while (::waitpid(pid_, &state_, 0) < 0 && errno == EINTR) continue;
+  while (::getpid() == 1 && (::waitpid(-pid_, nullptr, 0) > 0 || errno == EINTR)) continue;
 }
 
 std::string ChildProcess::how_it_ended() const {
+  if (is_outgrown_) return "ran out of memory (plugins.memory_bytes)";
+  if (is_stopped_too_long_) return "was killed because a signal had stopped it";
   if (WIFSIGNALED(state_)) {
     const int signal = WTERMSIG(state_);
     return "was killed by signal " + std::to_string(signal) + " (" + ::strsignal(signal) + ")";
@@ -145,7 +205,8 @@ std::string ChildProcess::how_it_ended() const {
 }
 
 bool ChildProcess::was_ended_by_others() const {
-  return WIFSIGNALED(state_) && (WTERMSIG(state_) == SIGKILL || WTERMSIG(state_) == SIGTERM);
+  return !is_outgrown_ && WIFSIGNALED(state_) &&
+         (WTERMSIG(state_) == SIGKILL || WTERMSIG(state_) == SIGTERM);
 }
 
 }  // namespace raftcs::sys

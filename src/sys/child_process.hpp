@@ -1,23 +1,36 @@
-// child_process.hpp: starts, monitors and kills a child process through a handle.
+// child_process.hpp: starts, watches and kills a child process.
 //
 // The child has the standard descriptors, one file (kFileDescriptor), any descriptors without
-// close-on-exec, no blocked signals, and its own process group: terminal signals reach only the
-// parent, and the child's descendants are killed with it. Only an unreaped child and its group are
-// ever signalled, so a reused pid is never hit.
+// close-on-exec, no blocked signals, and its own process group, so terminal signals reach only the
+// parent.
+//
+// The group lives as long as a socket pair. When the pair ends, as it does with this process, the
+// kernel kills the group. When the child exits, a watching thread ends the pair. The child holds
+// neither end, so this works whatever a program does with its descriptors.
 //
 // Threads: one at a time.
 #pragma once
 
 #include <sys/types.h>
 
+#include <atomic>
+#include <functional>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "base/result.hpp"
+#include "base/time.hpp"
 #include "sys/descriptors.hpp"
 
 namespace raftcs::sys {
+
+struct ChildLimits {
+  uint64_t memory_bytes = 0;             // see ProcessTree; 0: no limit
+  DurationNs stopped_ns = kNsPerSecond;  // a child that stays stopped for longer is killed
+  std::function<void(bool is_stopped)> on_stopped{};  // optional; called by the watching thread
+};
 
 class ChildProcess {
  public:
@@ -26,27 +39,36 @@ class ChildProcess {
   // `arguments` begin with the program's path; `file` is open there too. What it writes to stdout
   // and stderr comes from output_fd(). It has `socket`, if any, as the descriptor after `file`.
   static Result<std::unique_ptr<ChildProcess>> start(const std::vector<std::string>& arguments,
-                                                     int file, int socket = -1);
+                                                     int file, int socket = -1,
+                                                     ChildLimits limits = {});
   ~ChildProcess();  // ends it
 
   int output_fd() const { return output_.get(); }  // does not block
-  int end_fd() const { return handle_.get(); }  // readable when it has ended; -1: look again soon
+  int end_fd() const { return ended_end_.get(); }  // readable when it has ended
   pid_t pid() const { return pid_; }
   bool has_ended();
   void end();  // by force, and waits
+  // Measures now, without waiting for the watcher's next look. False: the child has been ended.
+  bool fits_in_memory();
 
   // Requires: has_ended().
   std::string how_it_ended() const;  // "was ended by signal 11 (Segmentation fault)"
   bool was_ended_by_others() const;  // as an administrator or a lack of memory does it
 
  private:
-  explicit ChildProcess(int output) : output_(output) {}
-  void wait(int flags);
-  void end_group();
+  ChildProcess(int output, ChildLimits limits) : limits_(std::move(limits)), output_(output) {}
+  Status start_watching();
+  void watch();
+  bool is_running() const;
+  bool has_outgrown(uint64_t bytes);
 
+  const ChildLimits limits_;
   pid_t pid_ = 0;
   Descriptor output_;
-  Descriptor handle_{-1};
+  Descriptor own_end_{-1}, ended_end_{-1};  // the socket pair
+  std::thread watcher_;
+  std::atomic<bool> is_outgrown_{false}, is_stopped_too_long_{false};
+  Mono measure_at_;
   bool ended_ = true;
   int state_ = 0;  // as waitpid() tells it
 };

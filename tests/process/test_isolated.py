@@ -88,7 +88,7 @@ class Isolated(unittest.TestCase):
             self.assertTrue(file['isolated'])
             for n in range(1, 81):  # a mebibyte each
                 self.assertEqual(self.call(cluster, 'sum', '1'), str(n))
-            cluster.servers[1].says('the plugin process ran out of memory; a new process')
+            cluster.servers[1].says('the plugin process ran out of memory', '; a new process')
             cluster.cli('call', 'sum', 'die', timeout_ms=2000)
             cluster.servers[1].says('the plugin process was killed by signal 6 (Aborted)',
                                     "service 'sum' is unhealthy on this node")

@@ -25,7 +25,7 @@ NOTES = '''
         def add(self, ctx: raftcs.Context, text: str) -> str:
             self.notes[len(self.notes)] = Note(text)
             if text == 'greedy':
-                bytearray(1 << 30)
+                b'x' * (1 << 30)
             if text == 'fatal':
                 os._exit(9)
             return ctx.caller
@@ -214,7 +214,7 @@ class Operation(unittest.TestCase):
             with ThreadPoolExecutor() as pool:
                 query = pool.submit(cluster.connect().service('notes').wait_for, str(gate))
                 support.wait_until(gate.with_suffix('.waiting').exists, 'the query')
-                with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'MemoryError'):
+                with self.assertRaisesRegex(raftcs.errors.PluginFailed, 'ran out of memory'):
                     notes.add('greedy')
                 notes.add('second')
                 gate.touch()

@@ -110,7 +110,8 @@ void Clients::take_frames() {
 void Clients::sweep(Mono now) {
   std::erase_if(connections_, [&](const auto& item) {
     const Connection& c = item.second;
-    return c.channels.empty() && !c.dirty && now - c.last_frame > kIdleConnectionNs;
+    return c.channels.empty() && !c.dirty &&
+           now - std::max(c.last_frame, c.probed) > kIdleConnectionNs;
   });
 }
 

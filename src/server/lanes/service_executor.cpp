@@ -55,6 +55,21 @@ ServiceExecutor::ServiceExecutor(ServiceNum service, rsm::TypeSource& types,
   home_.supervision().is_cancelled = [this] { return is_cancelled(); };
 }
 
+// A query is not to blame for the time that its process is stopped.
+void ServiceExecutor::supervise(std::function<bool()> has_jobs,
+                                std::function<void(ServiceDone&&)> notify) {
+  home_.supervision().is_query_in_the_way = [this, has_queued = std::move(has_jobs)] {
+    return stopped_epoch_ != epoch_ && (has_later_jobs_ || has_later_queries_ || has_queued());
+  };
+  home_.supervision().on_stopped = [this, tell = std::move(notify)](bool is_stopped) {
+    stopped_epoch_ = is_stopped ? epoch_.load() : 0;
+    ServiceDone done;
+    done.epoch = epoch_;
+    done.is_stopped = is_stopped;
+    tell(std::move(done));
+  };
+}
+
 void ServiceExecutor::expect(const ServiceJob& job) {
   uint64_t epoch = 0;
   if (const auto* next = std::get_if<RestoreInstance>(&job)) epoch = next->epoch;
@@ -76,6 +91,7 @@ void ServiceExecutor::run(std::vector<ServiceJob>* jobs, ServiceDone* out) {
     // A checkpoint has its own run, so that replies do not wait for it and its time is known.
     is_alone = std::holds_alternative<TakeCheckpoint>(*job);
     if (is_alone && job != jobs->begin()) break;
+    has_later_jobs_ = job + 1 != jobs->end();
     if (!std::visit([&](auto& each) { return this->on(each, out); }, *job)) break;
   }
   jobs->erase(jobs->begin(), job);
@@ -113,7 +129,7 @@ void ServiceExecutor::fail(const Status& why, Index entry, ServiceDone* out) {
     if (out->files_lost == files::Lost::absent) return FaultCode::files_missing;
     if (out->files_lost == files::Lost::damaged) return FaultCode::files_corrupt;
     if (exit == rsm::ProcessExit::crashed) return FaultCode::process_crashed;
-    if (exit == rsm::ProcessExit::killed) return FaultCode::process_killed;
+    if (exit != rsm::ProcessExit::none) return FaultCode::process_killed;
     if (why.code() == RAFTCS_ERR_PLUGIN_FAILED) return FaultCode::call_failed;
     const bool is_of_disk = why.code() == RAFTCS_ERR_IO || why.code() == RAFTCS_ERR_CORRUPT ||
                             why.code() == RAFTCS_ERR_NO_SPACE;
@@ -212,6 +228,7 @@ Status ServiceExecutor::apply(const raft::Entry& entry, ServiceDone* out) {
 bool ServiceExecutor::on(ApplyQueries& job, ServiceDone* out) {
   auto item = job.items.begin();
   for (bool batches = true; item != job.items.end() && !is_full(*out);) {
+    has_later_queries_ = item + 1 != job.items.end();
     const ptrdiff_t answered = batches ? query_batch({item, job.items.end()}, out) : 0;
     batches = answered > 0;
     item += answered;
@@ -246,6 +263,10 @@ ptrdiff_t ServiceExecutor::query_batch(std::span<QueryItem> items, ServiceDone* 
 void ServiceExecutor::query(QueryItem&& item, bool as_call, ServiceDone* out) {
   if (!has_instance()) return out->unanswered.push_back(std::move(item));
   item.epoch = epoch_;
+  const auto is_aborted = [this] {
+    return home_.supervision().exit == rsm::ProcessExit::query_aborted;
+  };
+  const bool was_aborted = is_aborted();  // in a batch, so the slow query may be another one
   if (!as_call) {
     if (auto concurrent = machine_.query_beside(kOnlyService, item.session, item.payload))
       return out->reads_beside.push_back({std::move(item), std::move(concurrent)});
@@ -256,6 +277,7 @@ void ServiceExecutor::query(QueryItem&& item, bool as_call, ServiceDone* out) {
     // A query that may have caused the crash gets only one more instance.
     const bool is_blamed = out->failure->code == FaultCode::process_crashed;
     item.failures += is_blamed ? kQueryFailuresMax / 2 : 1;
+    if (is_aborted() && !was_aborted) item.failures = kQueryFailuresMax;
     if (item.failures < kQueryFailuresMax) return out->unanswered.push_back(std::move(item));
   }
   out->result_bytes += result.data.size();

@@ -35,6 +35,8 @@ class ServiceExecutor {
   // Asked between two entries or queries: should the run end and report its results?
   void set_pace(std::function<bool()> enough) { enough_ = std::move(enough); }
   void set_clock(std::function<Mono()> clock) { digests_.set_clock(std::move(clock)); }
+  // `has_jobs`: do jobs wait that run() was not given? `notify` gets ServiceDone::is_stopped.
+  void supervise(std::function<bool()> has_jobs, std::function<void(ServiceDone&&)> notify);
   // Runs jobs from the front, and leaves the unfinished ones in *jobs.
   void run(std::vector<ServiceJob>* jobs, ServiceDone* out);
   // [any thread] If `job` replaces the instance, kills a plugin process that is in a call.
@@ -84,6 +86,8 @@ class ServiceExecutor {
   DigestSchedule digests_;
   Index fatal_digest_at_;  // a digest is optional, so the replay omits those up to here
   std::function<bool()> enough_;
+  bool has_later_jobs_ = false, has_later_queries_ = false;  // than the running ones
+  std::atomic<uint64_t> stopped_epoch_{0};
 };
 
 }  // namespace raftcs::server

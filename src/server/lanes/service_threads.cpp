@@ -6,6 +6,11 @@
 #include "sys/clock.hpp"
 
 namespace raftcs::server {
+namespace {
+
+constexpr DurationNs kQueriesTurnNs = 500 * kNsPerMs;  // then other jobs pass the waiting queries
+
+}  // namespace
 
 void ServiceThreads::start(ServiceNum service, Threads* threads) {
   const Options& options = env_.options;
@@ -19,6 +24,11 @@ void ServiceThreads::start(ServiceNum service, Threads* threads) {
   // A worker that reports nothing for long counts as stalled.
   threads->executor->set_pace(
       [this, threads] { return env_.ends || sys::mono_now() >= threads->report_at; });
+  threads->executor->supervise(
+      [threads] { return threads->worker->has_jobs(); },
+      [this, service](ServiceDone&& done) {
+        env_.outbox.post([&](Handed& o) { o.services.emplace_back(service, std::move(done)); });
+      });
   threads->queries = std::make_unique<QueryThreads>(
       options.lane_bounds.query_threads,
       [this, service, threads](std::vector<ReadBeside>&& queries, const auto& is_over) {
@@ -59,19 +69,25 @@ void ServiceThreads::run(ServiceNum service, Threads& threads, std::vector<Servi
     return restore != nullptr && restore->reloads_plugin;
   });
   if (reloads) env_.plugins.look_again();
-  while (!jobs->empty() && !env_.ends) {
+  if (std::exchange(threads.defers_queries, false))
+    std::stable_partition(jobs->begin(), jobs->end(), [](const ServiceJob& job) {
+      return !std::holds_alternative<ApplyQueries>(job);
+    });
+  for (DurationNs queries_ns = 0; !jobs->empty() && !env_.ends && !threads.defers_queries;) {
     ServiceDone done;
     const Mono begun = sys::mono_now();
     threads.report_at = begun + env_.report_ns;
     threads.executor->run(jobs, &done);
     done.took_ns = sys::mono_now() - begun;
+    if (!done.queries.empty()) queries_ns += done.took_ns;
+    threads.defers_queries = queries_ns >= kQueriesTurnNs && !jobs->empty();
     std::vector<ReadBeside> reads = std::exchange(done.reads_beside, {});
     env_.outbox.leave([&](Handed& o) { o.services.emplace_back(service, std::move(done)); });
     // The core must learn of a diverged reply before it gets query results from the state after it.
     if (!reads.empty()) threads.queries->post(std::move(reads));
     env_.hand_over(!jobs->empty() || threads.worker->has_jobs());
   }
-  jobs->clear();
+  if (env_.ends) jobs->clear();  // otherwise the worker returns with the rest and with new jobs
   if (reloads) env_.plugins.record_code();  // the restore may have loaded another file
 }
 

@@ -44,8 +44,9 @@ class ServiceThreads {
   void stop();
 
  private:
-  struct Threads {   // the threads are destroyed before the executor
-    Mono report_at;  // [worker]
+  struct Threads {                // the threads are destroyed before the executor
+    Mono report_at;               // [worker]
+    bool defers_queries = false;  // [worker]
     std::unique_ptr<ServiceExecutor> executor;
     std::unique_ptr<QueryThreads> queries;
     std::unique_ptr<Worker<WriteCheckpoint>> checkpoints;

@@ -74,6 +74,10 @@ void Replicas::applied(const ApplyDone& done) {
 }
 
 void Replicas::executed(ServiceNum service, ServiceDone& done) {
+  if (done.is_stopped)
+    return deliver(service, [&](ServiceReplica& r) {
+      if (r.epoch() == done.epoch) r.set_stopped(*done.is_stopped);
+    });
   const auto found = replicas_.find(service);
   const bool is_current = found != replicas_.end() && found->second.epoch() == done.epoch;
   if (is_current) found->second.executed(done);

@@ -202,7 +202,10 @@ void ServiceReplica::advance() {
   for (const Mono at : {retry_at(), checkpoint_at, send_dissent(), stalls_at()})
     if (at > node_.now) next_ = std::min(next_, at);
   next_ = std::min(next_, publish_backpressure());
-  publish_health();
+  if (instance_.is_stopped && has_instance() && phase() != ReplicaPhase::diverged)
+    publish_stop();
+  else
+    publish_health();
   check_invariants();
 }
 
@@ -391,6 +394,17 @@ Mono ServiceReplica::publish_backpressure() {
   for (const Mono at : {behind_at, throttled_until})
     if (at > now) change_at = std::min(change_at, at);
   return change_at;
+}
+
+// At once, so that another member leads before the log declares the waiting commands in doubt.
+void ServiceReplica::publish_stop() {
+  const ServiceFault found{
+      FaultCode::stalled,
+      {RAFTCS_ERR_PLUGIN_FAILED,
+       label() + " is unhealthy on this node: a signal has stopped its process. Continue it with "
+                 "SIGCONT, or wait until the node replaces it"}};
+  if (node_.set_service_fault(Owner<ServiceReplica>(), service_, found))
+    node_.log_line(RAFTCS_LOG_ERROR, found.status.text());
 }
 
 void ServiceReplica::unpublish(NodeState& node, ServiceNum service) {

@@ -57,6 +57,7 @@ class ServiceReplica {
   void end_fetch();
   // Another reader than the instance has found the state files corrupt; OK: they are intact.
   void set_corruption(Status found) { corruption_ = std::move(found); }
+  void set_stopped(bool is_stopped) { instance_.is_stopped = is_stopped; }  // by a signal
 
   void dissent_received(NodeId from, const wire::PeerDissent& dissent);
   // A majority has another digest of the state at this index; 0: it has not.
@@ -127,6 +128,7 @@ class ServiceReplica {
   void drop_backlog();
   uint64_t lag_bytes() const;
   Mono publish_backpressure();
+  void publish_stop();
 
   // replica_engine.cpp
   EnginePlan engine_plan() const;
@@ -173,6 +175,7 @@ class ServiceReplica {
     std::deque<wire::ServiceDigest> digests;  // of states that are not settled yet
     uint64_t plugin_on_trial = 0;             // its file, until a reply has matched the log
     bool has_unproposed = false;
+    bool is_stopped = false;
   } instance_;
 };
 

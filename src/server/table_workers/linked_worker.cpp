@@ -61,10 +61,11 @@ Result<std::unique_ptr<LinkedWorker>> LinkedWorker::connect(const WorkerSetup& s
 }
 
 Result<std::unique_ptr<LinkedWorker>> LinkedWorker::start_process(
-    const WorkerSetup& setup, const std::vector<std::string>& arguments, int file) {
+    const WorkerSetup& setup, const std::vector<std::string>& arguments, int file,
+    uint64_t memory_bytes) {
   sys::Descriptor other_end(-1);
   RCS_ASSIGN(worker, connect(setup, -1, &other_end));
-  RCS_ASSIGN(process, sys::ChildProcess::start(arguments, file, other_end.get()));
+  RCS_ASSIGN(process, sys::ChildProcess::start(arguments, file, other_end.get(), {memory_bytes}));
   worker->process_ = std::move(process);
   return worker;
 }

@@ -25,7 +25,8 @@ class LinkedWorker final : public tables::Worker {
  public:
   // `arguments` and `file` are those of sys::ChildProcess.
   static Result<std::unique_ptr<LinkedWorker>> start_process(
-      const WorkerSetup& setup, const std::vector<std::string>& arguments, int file);
+      const WorkerSetup& setup, const std::vector<std::string>& arguments, int file,
+      uint64_t memory_bytes = 0);
   // The file `note` holds the progress, so that it outlasts a crash of this process.
   static Result<std::unique_ptr<LinkedWorker>> start_thread(const WorkerSetup& setup,
                                                             const raftcs_sm_type_t& type,

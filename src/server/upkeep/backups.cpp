@@ -16,6 +16,8 @@ using nlohmann::json;
 
 constexpr size_t kPartsWaitingMax = 16;  // each is bounded by Bounds::snapshot_chunk_bytes
 constexpr DurationNs kReaderSilentNs = 10 * kNsPerSecond;
+constexpr size_t kAttachedMax = 1024;
+constexpr int kReconnectSeconds = 3;
 
 int64_t wall_ms_arg(const json& args) {
   return static_cast<int64_t>(std::min<uint64_t>(number_arg(args, "wall_time_ms"), INT64_MAX));
@@ -47,6 +49,11 @@ void Backups::begin(const AdminOrigin& origin, const json& args, const Replicas&
 }
 
 void Backups::read(const AdminOrigin& origin, const json& args) {
+  if (flag_arg(args, "attach")) {
+    if (!origin.local && attached_.size() < kAttachedMax)
+      attached_[number_arg(args, "reader")] = {origin.conn};
+    return clients_.answer(origin, Status::ok(), "{}");
+  }
   BackupRead job;
   job.index = Index(number_arg(args, "index"));
   job.offset = number_arg(args, "offset");
@@ -159,6 +166,23 @@ void Backups::forget_silent_reader(Mono now) {
   log_read_at_ = Mono::never();
 }
 
+// A closed connection says nothing about a reader that is not attached: the client library closes
+// idle ones, for example while the backup waits for a slow pipe.
+void Backups::tick(Mono now) {
+  probe_at_ = now + kNsPerSecond;
+  for (auto following = attached_.begin(); following != attached_.end();) {
+    const auto each = following++;
+    clients_.probe(each->second.conn, now);
+    if (clients_.find(each->second.conn) != nullptr || ++each->second.misses < kReconnectSeconds)
+      continue;
+    BackupRead job;
+    job.reader = each->first;
+    job.releases = true;
+    if (node_.can_take_part()) node_.out.snapshot.push_back(std::move(job));
+    attached_.erase(each);
+  }
+}
+
 void Backups::ask(const AdminOrigin& origin, const json& args, BackupRead job) {
   job.reader = number_arg(args, "reader");
   if (!node_.can_take_part()) return clients_.answer(origin, node_.why(Trouble::failed));
@@ -167,6 +191,7 @@ void Backups::ask(const AdminOrigin& origin, const json& args, BackupRead job) {
 }
 
 void Backups::was_read(BackupPart&& part) {
+  if (part.step == BackupPart::Step::last) attached_.erase(part.reader);
   if (const auto asked = reads_.take(part.token))  // else the node has stopped meanwhile
     clients_.answer(asked->origin, std::move(part.status), std::move(part.json));
 }

@@ -2,7 +2,7 @@
 // (docs/operate/backup.md).
 //
 //   backup       starts a backup: returns its file header and a description
-//   backup_read  one chunk of its body
+//   backup_read  one chunk of its body; with "attach", ties the reader to this connection
 //   log_read     committed entries after an index, as a chunk of archived log
 //   log_timestamp       the leader logs its wall clock, which dates the entries after a backup
 //   service_files       a service's state files, covering all commands so far; or the index
@@ -17,6 +17,7 @@
 // Threads: none.
 #pragma once
 
+#include <map>
 #include <nlohmann/json_fwd.hpp>
 
 #include "server/core/waiting_calls.hpp"
@@ -38,6 +39,8 @@ class Backups {
   void forget_silent_reader(Mono now);  // before the log is cut
   void was_read(BackupPart&& part);
   void log_was_read(const LogWasRead& done, Mono now);
+  void tick(Mono now);  // releases the state files of readers whose connection has closed
+  Mono next() const { return attached_.empty() ? Mono::never() : probe_at_; }
 
  private:
   void ask(const AdminOrigin& origin, const nlohmann::json& args, BackupRead job);
@@ -47,6 +50,12 @@ class Backups {
   Clients& clients_;
   WaitingCalls<> reads_;
   WaitingCalls<int64_t> log_reads_;  // each with its time of day
+  struct Attached {
+    net::ConnId conn = 0;
+    int misses = 0;  // probes that found the connection closed
+  };
+  std::map<uint64_t, Attached> attached_;  // by reader
+  Mono probe_at_;
   Mono log_read_at_ = Mono::never();
 };
 

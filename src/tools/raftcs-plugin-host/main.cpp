@@ -1,17 +1,14 @@
 // main.cpp: raftcs-plugin-host: the process of one state machine.
 //
-// A node starts it with only the plugin file open, as descriptor 3. It arranges to die with the
-// node and to be the OOM killer's first choice, and applies the memory limit. Then it loads the
-// file, or execs it if it is a program.
+// A node starts it with the plugin file open as descriptor 3. Descriptor 4 is the socket of a table
+// service's worker, or the activity counters of a library. It arranges to die with the node and to
+// be the OOM killer's first choice. Then it loads the file, or execs it if it is a program.
 #include <dlfcn.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -25,10 +22,6 @@
 #include "daemon/backtrace.hpp"
 #include "daemon/huge_pages.hpp"
 #include "raftcs.h"
-
-#ifndef SYS_pidfd_open
-#define SYS_pidfd_open 434  // on x86-64 and aarch64; older headers lack it
-#endif
 
 namespace {
 
@@ -44,27 +37,6 @@ constexpr int kFailed = 1, kWrongUse = 2;
 bool end_with(pid_t node) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   return getppid() == node;  // else it ended before
-}
-
-// A program may be a script that starts the real one, and the kernel ends only the node's own
-// child. So one more process waits for the end of the node, and ends the group that it is in: as
-// long as it waits, the number of the group is no stranger's. It is nobody's child, for the program
-// may wait for its own.
-void end_group_with(pid_t node) {
-  const int end = static_cast<int>(syscall(SYS_pidfd_open, node, 0));
-  if (end < 0) return;
-  const pid_t between = fork();
-  if (between == 0) {
-    if (fork() != 0) _exit(0);
-    dup2(end, STDIN_FILENO);
-    tools::close_descriptors_from(STDIN_FILENO + 1);
-    pollfd gone{STDIN_FILENO, POLLIN, 0};
-    while (poll(&gone, 1, -1) < 0 && errno == EINTR) {
-    }
-    kill(0, SIGKILL);
-  }
-  if (between > 0) waitpid(between, nullptr, 0);
-  close(end);
 }
 
 // Its own name, so that it finds what lies beside it, unless another file has that by now.
@@ -92,6 +64,12 @@ void leave_stopping_to_the_node() {
 void bound_memory(unsigned long long bytes) {
   std::ofstream("/proc/self/oom_score_adj") << "500";
   if (bytes == 0) return;
+  // Java sizes its heap by the machine, and would pass the limit before it collects garbage.
+  const std::string heap = "-Xmx" + std::to_string(bytes / 1024 * 3 / 5) + "k";
+  setenv("JAVA_TOOL_OPTIONS", heap.c_str(), 0);
+  // The node measures the memory in use through /proc. Without it, only mappings can be limited.
+  char self[16] = {};
+  if (readlink("/proc/self", self, sizeof self - 1) > 0 && self == std::to_string(getpid())) return;
   const rlimit limit{bytes, bytes};
   setrlimit(RLIMIT_DATA, &limit);
 }
@@ -123,8 +101,8 @@ int main(int argc, char** argv) {
   const char* path = argv[2];
   const auto node = static_cast<pid_t>(std::strtol(argv[3], nullptr, 10));
   if (!end_with(node)) return kFailed;
-  const bool has_socket = std::strcmp(address, "tables:4") == 0;  // a table service's worker
-  tools::close_descriptors_from(kFirstUnwanted + (has_socket ? 1 : 0));
+  const bool has_fourth = std::strcmp(address, "tables:4") == 0 || !is_program(path);
+  tools::close_descriptors_from(kFirstUnwanted + (has_fourth ? 1 : 0));
   leave_stopping_to_the_node();
   bound_memory(std::strtoull(argv[4], nullptr, 10));
   if (std::strcmp(address, "--probe") == 0) probe(path);
@@ -133,7 +111,6 @@ int main(int argc, char** argv) {
     return kFailed;
   }
   if (is_program(path)) {
-    end_group_with(node);
     prctl(PR_SET_THP_DISABLE, 0, 0, 0, 0);  // it would keep what daemon/huge_pages.cpp has set
     setenv("PYTHONUNBUFFERED", "1", 0);
     if (name_of_file(path) != path) find_modules_beside(path);

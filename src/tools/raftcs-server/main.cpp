@@ -9,9 +9,11 @@
 // settings.
 #include <poll.h>
 #include <signal.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -80,6 +82,12 @@ void take_all_descriptors() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+// Orphans become children of the main thread. The library's own children belong to its threads, and
+// it needs their exit status.
+void reap_orphans() {
+  while (waitpid(-1, nullptr, WNOHANG | __WNOTHREAD) > 0) continue;
+}
+
 class Daemon {
  public:
   explicit Daemon(const raftcs::Config& config)
@@ -107,6 +115,7 @@ class Daemon {
   void on_signal(int signals, const tools::Reload& reload) {
     signalfd_siginfo info{};
     if (read(signals, &info, sizeof info) != static_cast<ssize_t>(sizeof info)) return;
+    if (info.ssi_signo == SIGCHLD) return reap_orphans();
     if (info.ssi_signo == SIGHUP) return reload.run();
     if (stopping_at_ms_ != 0) {
       if (tools::mono_ms() - stopping_at_ms_ < kOneSignalMs) return;
@@ -202,8 +211,9 @@ int check_config(const tools::ServerOptions& options) {
 int serve(const tools::ServerOptions& options) {
   signal(SIGPIPE, SIG_IGN);  // a node does not die with whoever reads its log
   take_all_descriptors();
+  prctl(PR_SET_CHILD_SUBREAPER, 1);  // PID 1 may never reap what a plugin leaves behind
   // A SIGHUP that comes during the start is read behind it: some settings were read before.
-  const int signals = open_signals({SIGINT, SIGTERM, SIGHUP});
+  const int signals = open_signals({SIGINT, SIGTERM, SIGHUP, SIGCHLD});
   const int endings = open_signals({SIGINT, SIGTERM});
   const raftcs::Config config = tools::settings_of(options);
   set_log(config);

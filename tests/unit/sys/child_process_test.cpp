@@ -100,6 +100,13 @@ TEST(ChildProcess, TakesItAlongThoughNobodyWaits) {
   expect_silence(*left);
 }
 
+TEST(ChildProcess, IsKilledWhenItStaysStopped) {
+  const auto stopped = shell("kill -STOP $$");
+  output_of(*stopped);
+  EXPECT_EQ(stopped->how_it_ended(), "was killed because a signal had stopped it");
+  EXPECT_TRUE(stopped->was_ended_by_others());
+}
+
 TEST(ChildProcess, AProgramThatIsNotThere) {
   const auto child = ChildProcess::start({"/no/such/program"}, 0);
   EXPECT_EQ(child.status().text(), "cannot start /no/such/program: No such file or directory");

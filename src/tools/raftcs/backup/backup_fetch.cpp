@@ -5,8 +5,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <csignal>
 #include <cstdio>
+#include <future>
 #include <random>
+#include <thread>
 
 #include "common/payload.hpp"
 #include "common/text.hpp"
@@ -88,10 +91,12 @@ void end_if_interrupted() {
 class SourceHold {
  public:
   SourceHold(const Context& context, const std::string& source)
-      : context_(context), source_(source) {}
+      : context_(context), source_(source), attacher_([this] { stay_attached(); }) {}
   SourceHold(const SourceHold&) = delete;
   SourceHold& operator=(const SourceHold&) = delete;
   ~SourceHold() {
+    end_.set_value();
+    attacher_.join();
     if (!is_open_) return;
     try {
       (void)Session(context_.endpoint_list(), kReleaseMs)
@@ -103,10 +108,28 @@ class SourceHold {
   void has_read_all() { is_open_ = false; }
 
  private:
+  // Keeps a connection open, by whose end the member notices that this process was killed.
+  void stay_attached() {
+    sigset_t all;
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, &all, nullptr);  // they must interrupt the main thread
+    const std::future<void> end = end_.get_future();
+    try {
+      Session session(context_.endpoint_list(), kReleaseMs);
+      const std::string args = Json{{"reader", id_}, {"attach", true}}.dump();
+      do {
+        (void)session.client().admin_event("backup_read", args, source_);
+      } while (end.wait_for(std::chrono::seconds(1)) == std::future_status::timeout);
+    } catch (const std::exception&) {  // the transfer itself reports what is wrong
+    }
+  }
+
   const Context& context_;
   const std::string& source_;
   const uint64_t id_ = uint64_t{std::random_device()()} + 1;
   bool is_open_ = true;
+  std::promise<void> end_;
+  std::thread attacher_;
 };
 
 // The bytes from `begin` to, without, `end`. `which`: what else the verb is to be told.

@@ -45,6 +45,8 @@ struct ServiceInfo {
   bool early_replies = false;     // RAFTCS_SM_EARLY_REPLIES
   uint32_t timeout_ms = 0;        // of each call of a table service; 0: 2000
   const char* doc = nullptr;      // for the users of a table service
+  // The commands that the role `read` may send: "watch unwatch".
+  const char* subscriptions = "";
 };
 
 // A method throws it to refuse a call, before it changes anything. The typed client rethrows it.
@@ -288,7 +290,8 @@ class Service final : public raftcs_sm::StateMachine {
       .timers = kHasTimers,
       .host_minor_required = 2,
       .digest_kind = layout_hash() << 40 | uint64_t{1} << 32 | T::kService.snapshot_version,
-      .leaps = kHasJumpHook};
+      .leaps = kHasJumpHook,
+      .subscriptions = T::kService.subscriptions};
 
   void apply(const raftcs_sm::Command& command, raftcs_sm::Answer& answer) override {
     dispatch(false, command, answer);

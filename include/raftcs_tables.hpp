@@ -404,7 +404,12 @@ class __attribute__((visibility("hidden"))) TableService {
     template <auto kFunction>
     void add(const Method<kFunction>& method) {
       using Shape = detail::typed::ShapeOf<kFunction>;
-      std::string& text = texts.emplace_back(Shape::kIsQuery ? "query " : "command ");
+      const auto padded = [](std::string_view words) { return ' ' + std::string(words) + ' '; };
+      const bool subscribes =
+          padded(T::kService.subscriptions).find(padded(method.name_)) != std::string::npos;
+      std::string& text = texts.emplace_back(Shape::kIsQuery ? "query "
+                                             : subscribes    ? "subscription "
+                                                             : "command ");
       text.append(method.name_) += '(';
       [[maybe_unused]] const auto argument =
           [&, next = method.arguments_.begin()](const std::string& type) mutable {

@@ -17,8 +17,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr char kHostName[] = "raftcs-plugin-host";
-constexpr size_t kLineBytesMax = 4096;  // of output; longer ones are told in parts
-constexpr int kReadsAtOnce = 64;        // of one that never stops writing
 constexpr DurationNs kEndingNs = kNsPerSecond;
 // Another member leads meanwhile, and continuing the process is cheaper than a restore.
 constexpr DurationNs kReportedStopNs = 15 * kNsPerSecond;
@@ -91,39 +89,21 @@ Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, W
   return std::unique_ptr<Program>(std::move(program));
 }
 
-void ProcessProgram::tell_line() {
-  if (!output_.empty()) {
-    say_(RAFTCS_LOG_INFO, name_ + " says: " + output_);
-    if (!output_.starts_with("  at ")) last_line_ = std::move(output_);  // not a stack frame
-  }
-  output_.clear();
-}
-
 void ProcessProgram::pass_on_output() {
-  char bytes[kLineBytesMax];
-  for (int reads = 0; reads < kReadsAtOnce && has_output_; ++reads) {
-    const ssize_t n = ::read(process_->output_fd(), bytes, sizeof bytes);
-    has_output_ = n != 0;
-    if (n <= 0) return;
-    for (ssize_t i = 0; i < n; ++i) {
-      if (bytes[i] == '\n' || output_.size() == kLineBytesMax) tell_line();
-      if (bytes[i] != '\n') output_ += bytes[i];
-    }
-  }
+  has_output_ = has_output_ && read_output(process_->output_fd(), &output_);
 }
 
 Status ProcessProgram::end(const std::string& why) {
   process_->end();
   pass_on_output();
-  tell_line();
+  output_.end_line();
   return {kEndedItself, "the plugin process " + why};
 }
 
 Status ProcessProgram::ended() {
   const Status status = end(process_->how_it_ended());
   if (process_->was_ended_by_others()) return {kEndedByOthers, status.text()};
-  return last_line_.empty() ? status
-                            : Status(status.code(), status.text() + "; last output: " + last_line_);
+  return {status.code(), status.text() + output_.summary()};
 }
 
 // The line of a process that ends goes a moment before it.

@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "base/time.hpp"
+#include "isolated/program_output.hpp"
 #include "isolated/shared_activity.hpp"
 #include "net/ipc_channel.hpp"
 #include "plugin/loader.hpp"
@@ -98,7 +99,6 @@ class ProcessProgram final : public Program {
         line_(std::move(line)),
         activity_(std::move(activity)) {}
   void pass_on_output();
-  void tell_line();
   Status end(const std::string& why);
   Status ended();
 
@@ -109,8 +109,8 @@ class ProcessProgram final : public Program {
   std::unique_ptr<sys::ChildProcess> process_;
   net::IpcChannel line_;
   std::shared_ptr<files::Activity> activity_;
-  std::string output_;      // of a line that is not finished
-  std::string last_line_;   // often says why it ends
+  ProgramOutput output_{
+      [this](const std::string& text) { say_(RAFTCS_LOG_INFO, name_ + " says: " + text); }};
   bool has_output_ = true;  // it has not closed it
 };
 

@@ -141,6 +141,8 @@ class Serving {
       service.type = t;
       told.digest_kind = service.digest_kind();
       told.call_timeout_ms = service.call_timeout_ms();
+      if (const char* names = rsm::function_of(*t, &raftcs_sm_type_t::subscriptions))
+        told.subscriptions = names;
       if (t->session_started != nullptr) told.calls |= wire::kHasSessionStarted;
       if (t->session_ended != nullptr) told.calls |= wire::kHasSessionEnded;
       if (rsm::function_of(*t, &raftcs_sm_type_t::session_presence) != nullptr)

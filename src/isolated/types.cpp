@@ -14,6 +14,7 @@ struct Types::Type {
   Launch launch;
   Bounds bounds;
   Instance::About about;
+  std::string subscriptions;
   raftcs_sm_type_t type{};
   raftcs_status_t create(const raftcs_host_t* host, const raftcs_sm_args_t* args,
                          void** out) const {
@@ -160,6 +161,8 @@ Result<const raftcs_sm_type_t*> Types::add(const Launch& launch, const Bounds& b
   t.apply_version_min = told.apply_version_min;
   t.apply_version_max = told.apply_version_max;
   t.digest_kind = told.digest_kind;
+  made->subscriptions = told.subscriptions;
+  t.subscriptions = made->subscriptions.c_str();
   t.create = create;
   t.destroy = [](void* sm) { delete static_cast<Instance*>(sm); };
   t.apply = &apply;

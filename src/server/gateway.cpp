@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "server/tables/tool_access.hpp"
 #include "wire/command_name.hpp"
 
 namespace raftcs::server {
@@ -148,7 +149,11 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
   if (s == nullptr) return;
   sessions_.liveness.heard(*s, now);
   const auto name = take_name(c, &m.service);
-  if (!node_.access.has(c.key, config::Role::write, m.service)) {
+  if (tables::is_tool_call(m.payload.view())) {
+    const Status why = authorize_call(node_, c.key, config::Role::write, m.service, m.payload);
+    if (!why.is_ok())
+      return clients_.send(c, wire::RequestError{m.channel, m.id, why.code(), 0, why.text()});
+  } else if (!node_.access.has(c.key, config::Role::write, m.service)) {
     // Idempotency keys outlive the session and are limited, so a reader may store none.
     const bool may_subscribe = !name && node_.access.has(c.key, config::Role::read, m.service);
     const auto subscribes = may_subscribe ? sessions_.requests.is_subscription(c, *s, m) : false;
@@ -164,7 +169,7 @@ void Gateway::on(Connection& c, wire::Request&& m, Mono now) {
 void Gateway::on(Connection& c, wire::Query&& m, Mono now) {
   if (auto it = c.channels.find(m.channel); it != c.channels.end())
     sessions_.liveness.heard(*it->second, now);
-  const Status allowed = node_.access.to_use(c.key, config::Role::read, m.service);
+  const Status allowed = authorize_call(node_, c.key, config::Role::read, m.service, m.payload);
   if (!allowed.is_ok()) {
     wire::QueryResponse refusal;
     refusal.channel = m.channel;

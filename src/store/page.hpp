@@ -62,11 +62,11 @@ struct Cell {
 struct Page {
   static constexpr size_t kRoom = kPageBytes - 16, kSlotBytes = 6;
 
-  uint64_t version;   // that wrote it
-  uint16_t count;     // of cells
-  uint16_t cells_at;  // the lowest cell's place in `room`
-  uint16_t used;      // bytes of the live cells and their slots
-  uint8_t height;     // 0: a leaf
+  uint64_t version;      // that wrote it
+  uint16_t count;        // of cells
+  uint16_t cells_at;     // the lowest cell's place in `room`
+  uint16_t used;         // bytes of the live cells and their slots
+  uint8_t height;        // 0: a leaf
   uint8_t prefix_bytes;  // all keys that count agree in at least so many
   char room[kRoom];
 

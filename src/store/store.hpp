@@ -106,9 +106,9 @@ class Store {
   uint64_t head_ = 0;
   uint64_t row_hashes_ = 0, row_bytes_ = 0;  // sums over all rows
   SpaceBytes spaces_;
-  uint64_t version_ = 1;                     // above that of every pin
-  std::vector<Pin> pins_;                    // oldest first
-  std::weak_ptr<const Version> unchanged_;   // the latest pin, until the next change
+  uint64_t version_ = 1;                    // above that of every pin
+  std::vector<Pin> pins_;                   // oldest first
+  std::weak_ptr<const Version> unchanged_;  // the latest pin, until the next change
 };
 
 }  // namespace raftcs::store

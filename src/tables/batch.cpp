@@ -60,8 +60,12 @@ bool decode(const Bytes& message, Batch* batch) {
             {in.varint(), in.varint(), in.varint()}};
   read_each(in, &batch->full_sessions, [&] { return SessionNum(in.varint()); });
   read_each(in, &batch->calls, [&] {
-    return Call{static_cast<Call::Kind>(in.u8()), SessionNum(in.varint()), read_blob(in),
-                read_blob(in), read_blob(in), in.u64()};
+    return Call{static_cast<Call::Kind>(in.u8()),
+                SessionNum(in.varint()),
+                read_blob(in),
+                read_blob(in),
+                read_blob(in),
+                in.u64()};
   });
   return in.at_end();
 }
@@ -90,9 +94,11 @@ bool decode(const Bytes& message, std::vector<CallResult>* results) {
   ByteReader in(message);
   bool is_valid = true;
   read_each(in, results, [&] {
-    CallResult result{in.u8() != 0, static_cast<int32_t>(in.varint()), read_blob(in), read_blob(in)};
-    read_each(in, &result.pushes,
-              [&] { return rsm::Answers::Push{SessionNum(in.varint()), in.blob()}; });
+    CallResult result{in.u8() != 0, static_cast<int32_t>(in.varint()), read_blob(in),
+                      read_blob(in)};
+    read_each(in, &result.pushes, [&] {
+      return rsm::Answers::Push{SessionNum(in.varint()), in.blob()};
+    });
     is_valid = is_valid && result.app_code >= 0 && store::are_valid_writes(result.writes);
     return result;
   });

@@ -15,7 +15,7 @@ namespace raftcs::tables {
 
 class Changes {
  public:
-  using Position = uint64_t;  // rises with each change; 0: none
+  using Position = uint64_t;                                   // rises with each change; 0: none
   using ByKey = std::map<std::string, Position, std::less<>>;  // the newest change of each key
 
   struct Change {

@@ -235,8 +235,8 @@ std::optional<std::string> canonical_decimal(std::string_view text) {
     const int64_t sign = in.take("+-") == '-' ? -1 : 1;
     point += sign * in.number(in.rest().size(), kDecimalDigitsMax);
   }
-  const int64_t count = std::max(static_cast<int64_t>(digits.size()), point) +
-                        std::max<int64_t>(1 - point, 0);
+  const int64_t count =
+      std::max(static_cast<int64_t>(digits.size()), point) + std::max<int64_t>(1 - point, 0);
   if (!in.is_complete() || digits.empty() || count > kDecimalDigitsMax) return std::nullopt;
   return decimal_text(is_negative, std::move(digits), point);
 }

@@ -9,7 +9,7 @@ namespace {
 
 constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;
 constexpr uint64_t kResultBytesMax = 4 << 20;  // a batch ends early beyond this
-constexpr size_t kWritesBytesExpected = 160;    // of a call; only for reserving
+constexpr size_t kWritesBytesExpected = 160;   // of a call; only for reserving
 
 Method::Kind method_for(store::TaskKind kind) {
   if (kind == store::TaskKind::timer) return Method::Kind::timer;
@@ -43,7 +43,8 @@ std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& appl
   ByteWriter writes(kWritesBytesExpected * batch.calls.size());  // one block for all calls
   std::vector<size_t> ends;
   ends.reserve(batch.calls.size());
-  for (size_t i = 0; i < batch.calls.size() && bytes + writes.size() < kResultBytesMax && may_start(i); ++i) {
+  for (size_t i = 0;
+       i < batch.calls.size() && bytes + writes.size() < kResultBytesMax && may_start(i); ++i) {
     const Call& call = batch.calls[i];
     const uint64_t number = call.kind == Call::Kind::query ? 0 : batch.first_number + i;
     tables_.begin(number);
@@ -150,8 +151,8 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.argument_count = arguments_.size();
   txn.arguments = arguments_.data();
   txn.argument_array = {argument_array_.data(), argument_array_.size()};
-  CallResult result =
-      Transaction(definition_, method, batch, tables_, buffers_).run(txn, service_.methods[txn.method].run);
+  CallResult result = Transaction(definition_, method, batch, tables_, buffers_)
+                          .run(txn, service_.methods[txn.method].run);
   if (result.has_failed || result.app_code != 0) tables_.roll_back();
   return result;
 }

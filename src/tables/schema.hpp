@@ -1,8 +1,8 @@
 // schema.hpp: the stored schema of a service, and rows as one version of its code sees them.
 //
 // The schema only grows: tables, fields, names of fields, defaults and the values of enumerations
-// are added, and nothing else changes. A stored record is an array with one slot for each field, in the order of their
-// addition. It ends early if it was written before the later fields existed.
+// are added, and nothing else changes. A stored record is an array with one slot for each field,
+// in the order of their addition. It ends early if it was written before the later fields existed.
 #pragma once
 
 #include <string>

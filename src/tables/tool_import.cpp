@@ -58,7 +58,9 @@ class RowWriter {
     rows_.set(kImportsKey, imports_.empty() ? std::nullopt : Overlay::Value(imports_));
     std::string reply;
     Out(&reply).natural(replaced_);
-    return {false, 0, Bytes::adopt(std::move(reply)), rows_.commit()};
+    ByteWriter writes;
+    rows_.commit(&writes);
+    return {false, 0, Bytes::adopt(std::move(reply)), writes.take_bytes()};
   }
   uint64_t done() const { return done_; }
 

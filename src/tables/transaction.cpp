@@ -122,7 +122,8 @@ Status Transaction::check_size() const {
 
 // --- tables -------------------------------------------------------------------------------------
 
-Status Transaction::give_row(const Table& table, std::string_view stored, raftcs_packed_t* out_row) {
+Status Transaction::give_row(const Table& table, std::string_view stored,
+                             raftcs_packed_t* out_row) {
   if (out_row == nullptr) return Status::ok();
   buffers_.row.clear();
   Out out(&buffers_.row);
@@ -156,7 +157,8 @@ Status Transaction::put(uint32_t index, const void* key, size_t key_len, const v
   Out out(&stored);
   if (table->row.has_records)
     to_stored(table->row, canonical,
-              erased != erased_.end() ? std::string_view(erased->second) : replaced.value_or(""), &out);
+              erased != erased_.end() ? std::string_view(erased->second) : replaced.value_or(""),
+              &out);
   else
     stored.swap(canonical);
   if (erased != erased_.end()) erased_.erase(erased);

@@ -22,7 +22,11 @@ class Transaction {
   // Requires: `definition` is bound.
   Transaction(const Definition& definition, const Method& method, const Batch& batch,
               Overlay& tables, Buffers& buffers)
-      : definition_(definition), method_(method), batch_(batch), tables_(tables), buffers_(buffers) {}
+      : definition_(definition),
+        method_(method),
+        batch_(batch),
+        tables_(tables),
+        buffers_(buffers) {}
 
   // `txn` has the arguments and the context. Unless the result is a plain reply, the caller must
   // roll the overlay back.

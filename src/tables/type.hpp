@@ -51,8 +51,8 @@ struct Type {
   uint64_t max;
   Format format = Format::none;
   std::vector<std::string> choices;  // the values of an enumeration, encoded
-  std::vector<Type> parts;    // a list's item; a map's key and value; a tuple's elements
-  std::vector<Field> fields;  // of a record
+  std::vector<Type> parts;           // a list's item; a map's key and value; a tuple's elements
+  std::vector<Field> fields;         // of a record
 
   // Set by bind() in schema.hpp.
   std::vector<std::string> slot_defaults;  // of a record: one for each stored field

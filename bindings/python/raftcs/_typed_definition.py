@@ -46,7 +46,7 @@ class Method:
 
     def __init__(self, name: str, function: Any, has_tables: bool) -> None:
         self.function = function
-        self.is_query, self.since = function.__raftcs_method__
+        self.is_query, self.since, self.is_subscription = function.__raftcs_method__
         parameters = list(inspect.signature(function).parameters.values())
         hints = hints_of(function)
         if not self.is_query and (len(parameters) < 2 or getattr(
@@ -90,7 +90,9 @@ class Method:
             declare_field(checked_name(each.name), hints[each.name], kinds[each.name],
                           MISSING if each.default is each.empty else each.default)
             for each in self.parameters.parameters.values())
-        self.declaration = (f"{'query' if self.is_query else 'command'} {name}({arguments}) -> "
+        keyword = ("query" if self.is_query
+                   else "subscription" if self.is_subscription else "command")
+        self.declaration = (f"{keyword} {name}({arguments}) -> "
                             + (result.declaration if result else "nil")
                             + declare_doc(inspect.getdoc(self.function)))
 
@@ -118,17 +120,17 @@ def definition_of(cls: type) -> Definition:
     return found
 
 
-def _mark(function: Any, is_query: bool, since: int) -> Any:
+def _mark(function: Any, is_query: bool, since: int, is_subscription: bool = False) -> Any:
     if function is None:
-        return lambda later: _mark(later, is_query, since)
-    function.__raftcs_method__ = (is_query, since)
+        return lambda later: _mark(later, is_query, since, is_subscription)
+    function.__raftcs_method__ = (is_query, since, is_subscription)
     return function
 
 
-def _command(function: Any = None, /, *, since: int = 1) -> Any:
+def _command(function: Any = None, /, *, since: int = 1, subscription: bool = False) -> Any:
     """Marks a method that may change the state: (self, ctx, arguments...). It exists from the
-    behaviour version `since` on."""
-    return _mark(function, False, since)
+    behaviour version `since` on. A key with the role `read` may send a `subscription`."""
+    return _mark(function, False, since, subscription)
 
 
 def _query(function: Any = None, /, *, since: int = 1) -> Any:

@@ -256,7 +256,8 @@ def _offer(service: Definition) -> List[Any]:
     flags = BEGIN_HIGHEST | (HAS_DIGEST if service.compare else 0)
     return [service.id, calls, flags | (EARLY_REPLIES if service.early_replies else 0),
             1, service.version, 1, service.snapshot_version,
-            layout + DIGEST_KIND + service.snapshot_version]
+            layout + DIGEST_KIND + service.snapshot_version, 0,
+            b" ".join(name for name, each in service.methods.items() if each.is_subscription)]
 
 
 def _source_hash(definitions: List[Definition]) -> str:

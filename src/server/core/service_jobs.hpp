@@ -77,6 +77,8 @@ struct ServiceDone {
   bool is_dropped = false;
   uint64_t result_bytes = 0;
   DurationNs took_ns = 0;
+  // Comes alone: a signal has stopped or continued the process of this epoch's instance.
+  std::optional<bool> is_stopped;
 };
 
 }  // namespace raftcs::server

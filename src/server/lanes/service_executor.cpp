@@ -164,6 +164,7 @@ bool ServiceExecutor::on(const RestoreInstance& job, ServiceDone* out) {
   files.next = files.durable = {};
   files.lost = files::Lost::no;
   home_.supervision().exit = rsm::ProcessExit::none;
+  home_.note_calls_in(job.call);
   home_.begins(job.leaders, job.stored, job.engines);
   if (const raftcs_sm_type_t* loaded = job.reloads_plugin ? home_.find(job.type) : nullptr)
     (void)home_.find_for(job.type, {loaded->apply_version_max, 0, loaded});

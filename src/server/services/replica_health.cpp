@@ -131,7 +131,8 @@ std::optional<ServiceFault> ServiceReplica::fault() const {
                       {RAFTCS_ERR_PLUGIN_FAILED,
                        "a call has not returned for " + std::to_string(kNoSignNs / kNsPerSecond) +
                            " s at entry " + to_string(entry) + " or later"},
-                      entry};
+                      entry,
+                      instance_.call->get()};
 }
 
 ServiceFault ServiceReplica::divergence() const {

@@ -133,7 +133,7 @@ void ServiceReplica::restore(Restoring restoring, bool reloads_plugin) {
     if (instance_.plugin_on_trial != 0) calls->has_state(instance_.plugin_on_trial);
   }
   post(RestoreInstance{epoch_, from, type_, context_.leaders_plugins[type_], context_.log_at_start,
-                       reloads_plugin, std::move(plan)});
+                       reloads_plugin, std::move(plan), instance_.call});
   post(ApplyEntries{std::move(entries)});
 }
 
@@ -146,6 +146,7 @@ void ServiceReplica::restart() {
 
 void ServiceReplica::failed(ServiceFault failure) {
   RCS_CHECK(has_instance());
+  failure.call = instance_.call->get();
   if (checkpoints_.is_in_progress()) checkpoint_failed(failure.status);
   if (failure.code == FaultCode::process_killed) checkpoints_.process_killed();
   if (auto* diverged = std::get_if<Diverged>(&phase_)) {

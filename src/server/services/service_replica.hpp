@@ -168,6 +168,7 @@ class ServiceReplica {
 
   uint64_t epoch_ = 0;
   struct Instance {  // discarded with it
+    std::shared_ptr<CurrentCall> call = std::make_shared<CurrentCall>();
     Mono progress_at;
     uint64_t heartbeats = 0;  // of its plugin, as last seen
     Wishes wishes;

@@ -17,9 +17,6 @@
 namespace raftcs::server {
 namespace {
 
-constexpr size_t kOutputLineBytesMax = 4096;
-constexpr size_t kLastLines = 4, kLastLineBytes = 300;  // enough for a syntax error and its place
-constexpr int kOutputReadsMax = 64;  // at once, from a worker that never stops writing
 constexpr DurationNs kCancelCheckNs = 100 * kNsPerMs;
 constexpr DurationNs kWorkerExitNs = kNsPerSecond;  // its socket closes a moment before it exits
 
@@ -44,6 +41,8 @@ struct LinkedWorker::Thread {
   std::shared_ptr<tables::Pinned> in_use = std::make_shared<tables::Pinned>();
   std::thread thread{};
 };
+
+LinkedWorker::LinkedWorker(const WorkerSetup& setup, int socket) : setup_(setup), link_(socket) {}
 
 Result<std::unique_ptr<LinkedWorker>> LinkedWorker::connect(const WorkerSetup& setup, int page,
                                                             sys::Descriptor* other_end) {
@@ -104,28 +103,8 @@ LinkedWorker::~LinkedWorker() {
   ::unlink(thread_->note.c_str());
 }
 
-void LinkedWorker::end_line() {
-  if (!line_.empty()) {
-    setup_.log_output(line_);
-    const size_t begin = line_.find_first_not_of(" ^~\r");
-    if (begin != std::string::npos && line_.compare(begin, 3, "at ") != 0)  // not a stack frame
-      last_lines_.push_back(line_.substr(begin, kLastLineBytes));
-    if (last_lines_.size() > kLastLines) last_lines_.pop_front();
-  }
-  line_.clear();
-}
-
 void LinkedWorker::read_output() {
-  char bytes[kOutputLineBytesMax];
-  for (int reads = 0; reads < kOutputReadsMax && has_output_; ++reads) {
-    const ssize_t n = ::read(process_->output_fd(), bytes, sizeof bytes);
-    has_output_ = n != 0;
-    if (n <= 0) return;
-    for (const char byte : std::string_view(bytes, static_cast<size_t>(n))) {
-      if (byte == '\n' || line_.size() == kOutputLineBytesMax) end_line();
-      if (byte != '\n') line_ += byte;
-    }
-  }
+  has_output_ = has_output_ && isolated::read_output(process_->output_fd(), &output_);
 }
 
 // A thread cannot be killed, so it gets the rest of its time even when the server stops.
@@ -152,12 +131,9 @@ std::string LinkedWorker::how_it_ended() {
   const bool has_ended = process_->has_ended();
   process_->end();
   read_output();
-  end_line();
-  std::string output;
-  for (const std::string& line : last_lines_)
-    output += (output.empty() ? "; last output: " : " | ") + line;
+  output_.end_line();
   return "its process " + (has_ended ? process_->how_it_ended() : "broke the worker protocol") +
-         output;
+         output_.summary();
 }
 
 Result<tables::Hello> LinkedWorker::await_hello(const std::function<bool()>& is_wanted) {
@@ -190,7 +166,7 @@ tables::BatchResult LinkedWorker::run(const tables::Batch& batch, const tables::
   const tables::Link::Wait in_time = [&](short events) { return wait(events, until); };
   const int memory = memory_.lock() == applied->memory ? -1 : applied->memory->fd();
   memory_ = applied->memory;
-  last_lines_.clear();
+  output_.forget();
   if (thread_ != nullptr) *thread_->in_use = applied;
   Bytes message;
   tables::BatchResult done;

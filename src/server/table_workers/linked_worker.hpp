@@ -2,12 +2,12 @@
 #pragma once
 
 #include <atomic>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "isolated/program_output.hpp"
 #include "sys/child_process.hpp"
 #include "tables/link.hpp"
 #include "tables/worker.hpp"
@@ -41,12 +41,11 @@ class LinkedWorker final : public tables::Worker {
  private:
   struct Thread;
 
-  LinkedWorker(const WorkerSetup& setup, int socket) : setup_(setup), link_(socket) {}
+  LinkedWorker(const WorkerSetup& setup, int socket);
   static Result<std::unique_ptr<LinkedWorker>> connect(const WorkerSetup& setup, int page,
                                                        sys::Descriptor* other_end);
   bool wait(short events, Mono until);
   void read_output();
-  void end_line();
   std::string how_it_ended();
 
   const WorkerSetup setup_;
@@ -57,8 +56,7 @@ class LinkedWorker final : public tables::Worker {
 
   std::unique_ptr<sys::ChildProcess> process_;
   bool has_output_ = true;
-  std::string line_;  // of its output
-  std::deque<std::string> last_lines_;
+  isolated::ProgramOutput output_{setup_.log_output};
   std::unique_ptr<Thread> thread_;
 };
 

@@ -69,7 +69,7 @@ class FileCode final : public LoadedCode {
     return LinkedWorker::start_process(setup_,
                                        {host_, std::string(tables::kWorkerAddress), path_,
                                         std::to_string(::getpid()), std::to_string(memory_bytes_)},
-                                       (uses_copy ? copy_ : file_).get());
+                                       (uses_copy ? copy_ : file_).get(), memory_bytes_);
   }
 
   const WorkerSetup setup_;

@@ -125,7 +125,6 @@ void TableServices::release(SessionNum num) {
 void TableServices::settle(const tables::Request& request) {
   sessions_.admission.settle(Admission::asker(request.command.session),
                              request.command.payload.size(), request.since, node_.now);
-  node_.timings.commands.add(node_.now - request.since);
 }
 
 void TableServices::answered(const tables::Request& request) {

@@ -157,6 +157,8 @@ void Backups::read_files(const AdminOrigin& origin, const json& args) {
   job.index = Index(number_arg(args, "index"));
   job.offset = number_arg(args, "offset");
   job.bytes_max = node_.options.bounds.snapshot_chunk_bytes;
+  if (const uint64_t size = number_arg(args, "size"); size > 0 && size < job.bytes_max)
+    job.bytes_max = size;
   ask(origin, args, job);
 }
 

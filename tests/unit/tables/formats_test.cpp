@@ -139,8 +139,9 @@ TEST(Formats, PreserveUnknownFieldsOfARecordInATuple) {
 
 TEST(Formats, AreDescribedBesideTheirBasicTypes) {
   const Definition definition =
-      parse_definition("query q(at: set[date] @\"when\") -> (enum[1], bytes[2]) @\"what\"\n"
-                       "service @\"all\"")
+      parse_definition(
+          "query q(at: set[date] @\"when\") -> (enum[1], bytes[2]) @\"what\"\n"
+          "service @\"all\"")
           .value();
   EXPECT_EQ(describe(definition, "id"),
             "\x92" + S("raftcs.methods/1") + "\x84" + V("[type,id,version,1,methods]").substr(1) +

@@ -23,6 +23,7 @@ constexpr int64_t kPatienceMs = 3'600'000;  // a large state takes its time
 constexpr int kAskedMax = 20;               // a member that is behind, or away for a moment
 constexpr int kPauseMs = 100;
 constexpr int kReleaseMs = 1'000;
+constexpr uint64_t kPageBytes = 4096, kPartBytesMax = 1 << 30;
 
 Json status_of(const Context& context, const std::string& member) {
   Session session(context.endpoint_list(), context.timeout_ms);
@@ -69,9 +70,9 @@ void take_snapshot(const Context& context, const std::string& source, uint64_t l
   throw Failure(kUnavailable, source + " is behind the leader");
 }
 
-// To read again changes nothing, so a connection that is lost does not end the backup.
+// To read again changes nothing, so a connection that is lost does not end the backup. Null: a gap.
 Json read_part(Session& session, const std::string& source, const std::string& verb,
-               const Json& which) {
+               const Json& which, bool accepts_gaps) {
   raftcs::Event reply = session.admin(source, verb, which.dump());
   const auto may_come = [&] {
     return reply.status() == RAFTCS_ERR_UNREACHABLE || reply.status() == RAFTCS_ERR_BUSY;
@@ -80,6 +81,8 @@ Json read_part(Session& session, const std::string& source, const std::string& v
     usleep(kPauseMs * 1'000);
     reply = session.admin(source, verb, which.dump());
   }
+  if (accepts_gaps && (reply.status() == RAFTCS_ERR_CORRUPT || reply.status() == RAFTCS_ERR_IO))
+    return nullptr;
   return parse_reply(reply, verb);
 }
 
@@ -141,7 +144,16 @@ void read_parts(const Context& context, const std::string& source, const std::st
   for (uint64_t at = begin; at < end;) {
     end_if_interrupted();
     which["offset"] = at;
-    const Json part = read_part(session, source, verb, which);
+    const Json part = read_part(session, source, verb, which, target.accepts_gaps());
+    // After a corrupt part, reads begin again with one page and then grow.
+    const uint64_t asked = which.value("size", kPartBytesMax);
+    which["size"] = part.is_null() ? kPageBytes : std::min(2 * asked, kPartBytesMax);
+    if (part.is_null()) {
+      if (asked > kPageBytes) continue;
+      target.write_gap(std::min(kPageBytes, end - at));
+      at += kPageBytes;
+      continue;
+    }
     if (part.value("last", false)) hold.has_read_all();
     const auto data = from_base64(part.value("data", ""));
     if (!data || data->empty()) throw Failure(kFailed, source + " sent an invalid answer");

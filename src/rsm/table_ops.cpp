@@ -22,7 +22,8 @@ Status Applier::on(const Transaction& op, uint64_t* outcome) {
   if (service == nullptr || !service->has_tables) return Status::ok();
   store::Store& tables = store_of(*service);
   TransactionEnded ended{op.service, op.number};
-  if (op.number == tables.head() + 1) ended.full_sessions = full_sessions(*service, op);
+  if (op.number == tables.head() + 1 && !op.pushes.empty())
+    ended.full_sessions = full_sessions(*service, op);
   if (op.number != tables.head() + 1 || !ended.full_sessions.empty()) {
     ended.fate = TransactionFate::ignored;
   } else if (!op.command.session) {

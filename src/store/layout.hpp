@@ -62,10 +62,16 @@ inline void append_write(ByteWriter* out, std::string_view key,
 template <class Visit>
 bool for_each_write(const Bytes& writes, const Visit& visit) {
   for (ByteReader in(Bytes::borrow(writes.data(), writes.size())); !in.at_end();) {
-    const std::string_view key = in.blob().view();
+    const auto take = [&in](size_t bytes) {
+      in.skip(bytes);
+      return std::string_view(reinterpret_cast<const char*>(in.peek()) - bytes, bytes);
+    };
+    const uint64_t key_bytes = in.varint();
+    if (key_bytes > kKeyBytesMax || key_bytes > in.remaining()) return false;
+    const std::string_view key = take(key_bytes);
     const uint64_t size = in.varint();
-    const auto value = size == 0 ? std::nullopt : std::optional(in.raw(size - 1).view());
-    if (in.failed() || key.size() > kKeyBytesMax || size > kValueBytesMax + 1) return false;
+    if (in.failed() || size > kValueBytesMax + 1 || size > in.remaining() + 1) return false;
+    const auto value = size == 0 ? std::nullopt : std::optional(take(size - 1));
     if (!visit(key, value)) return false;
   }
   return true;

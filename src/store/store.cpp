@@ -2,6 +2,7 @@
 #include "store/store.hpp"
 
 #include <algorithm>
+#include <cstddef>
 
 #include "base/check.hpp"
 #include "base/crc32c.hpp"
@@ -147,7 +148,11 @@ Offset Store::new_page(uint8_t height, std::span<const Cell> cells) {
 Offset Store::writable(Offset offset) {
   if (pins_.empty() || page(offset).version > pins_.back().version) return offset;
   const Offset copy = allocator_.allocate(kPageBytes);
-  std::memmove(&page(copy), &page(offset), kPageBytes);  // faster than the inlined assignment
+  // The gap between the slots and the cells holds nothing.
+  const Page& from = page(offset);
+  std::memmove(&page(copy), &from, offsetof(Page, room) + kSlotBytes * from.count);
+  std::memmove(page(copy).room + from.cells_at, from.room + from.cells_at,
+               Page::kRoom - from.cells_at);
   page(copy).version = version_;
   retire({offset, kPageBytes}, pins_.size());
   return copy;

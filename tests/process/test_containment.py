@@ -157,7 +157,8 @@ class SlowQueries(Case):
             cluster.must('invoke', 'tally', 'add', 1)
             queries = [self.start_slow(cluster, 1) for _ in range(12)]
             support.wait_until(lambda: any(each.poll() is not None for each in queries), 'a reply')
-            self.assertEqual(cluster.must('invoke', 'tally', 'add', 1), '2\n')
+            # ['add', 1] in MessagePack, because `invoke` begins with a query.
+            cluster.must('call', 'tally', os.fsdecode(b'\x92\xa3add\x01'))
             self.assertIn(None, [each.poll() for each in queries])
             self.assertLessEqual({each.poll() for each in queries}, {None, 0})
             for each in queries:

@@ -52,7 +52,8 @@ struct ServiceFault {
 
   // Another member would do no better, so this is no reason to give up leadership.
   bool is_warning() const {
-    return code == FaultCode::deployment_refused || code == FaultCode::timer_failing;
+    return code == FaultCode::deployment_refused || code == FaultCode::timer_failing ||
+           (code == FaultCode::stalled && call.kind == ServiceCall::Kind::query);
   }
   bool needs_files() const {
     return code == FaultCode::files_missing || code == FaultCode::files_corrupt ||

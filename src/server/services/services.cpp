@@ -30,9 +30,9 @@ constexpr uint32_t kSilentRoundsMax = 5;
 constexpr DurationNs kClientsWaitNs = 30 * kNsPerSecond;  // for a late member, under one leader
 // For those that run apart to begin. Else a plugin that hangs would hold up the others.
 constexpr DurationNs kFirstHeldNs = 5 * kNsPerSecond;
-// A decoupled service holds 3 descriptors from its start, 5 more from its first concurrent query,
+// A decoupled service holds 4 descriptors from its start, 5 more from its first concurrent query,
 // and some for the duration of a checkpoint or transfer.
-constexpr uint64_t kDescriptorsPerService = 10;
+constexpr uint64_t kDescriptorsPerService = 11;
 constexpr uint64_t kDescriptorsForClients = 128;  // also for peers, the log and snapshots
 
 // The name of the service that a new cluster creates for a type.

@@ -18,21 +18,22 @@ namespace raftcs::server {
 class Access {
  public:
   using List = std::shared_ptr<const config::AllowList>;
-  void set(List list) { list_ = std::move(list); }  // null: everybody may do everything
+  void set(List list) { list_ = std::move(list); }  // null allows every request
 
-  bool is_known(const CurveKey& key) const;  // else it was taken back
-  // Its name; empty where no keys are asked for.
+  bool is_known(const CurveKey& key) const;  // false if the key was revoked
+  // Returns the key's name, or an empty string if authentication is off.
   const std::string& name_of(const CurveKey& key) const;
 
   bool has(const CurveKey& key, config::Role role, const std::string& service) const;
 
-  // Not OK: PERMISSION_DENIED, with a sentence.
+  // These return PERMISSION_DENIED with an explanation if the key lacks the permission.
   Status to_open(const CurveKey& key);
   Status to_use(const CurveKey& key, config::Role role, const std::string& service);
   Status to_administer(const CurveKey& key, const std::string& verb, bool only_looks);
 
   uint64_t refused() const { return refused_; }
-  // A refusal to be told in the log; empty: there is none, or its like was told just now.
+  // Returns the log line for the last refusal. It is empty if there was none, or if a refusal of
+  // the same key was logged recently.
   std::string take_line(Mono now);
 
  private:
@@ -42,7 +43,7 @@ class Access {
   List list_;
   uint64_t refused_ = 0;
   std::string line_, refused_name_;
-  Repeats told_;  // by name
+  Repeats told_;  // rate-limits the log lines by key name
 };
 
 }  // namespace raftcs::server

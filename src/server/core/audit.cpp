@@ -5,7 +5,7 @@ namespace raftcs::server {
 namespace {
 
 constexpr size_t kArgsBytesMax = 400;
-constexpr size_t kAskedMax = 4096;  // nobody has so many under way
+constexpr size_t kAskedMax = 4096;  // far more calls than are ever in progress
 
 }  // namespace
 

@@ -18,9 +18,9 @@ std::string single_line(const std::string& text);
 
 class Audit {
  public:
-  // `who`: the name of a key; empty where none is asked for. `args` is JSON.
+  // `who` is the name of the caller's key, or empty if authentication is off. `args` is JSON.
   uint64_t begin(const std::string& who, const std::string& verb, const std::string& args);
-  std::string end(uint64_t id, const Status& outcome);  // the line
+  std::string end(uint64_t id, const Status& outcome);  // returns the line to log
 
  private:
   std::map<uint64_t, std::string> asked_;  // not answered yet, oldest first

@@ -13,66 +13,71 @@ namespace raftcs::server {
 
 struct Bounds {
   // Consensus.
-  uint32_t inflight_appends_max = 64;      // to a peer, unanswered
-  uint64_t inflight_bytes_max = 16 << 20;  // likewise
+  uint32_t inflight_appends_max = 64;      // unacknowledged appends to one peer
+  uint64_t inflight_bytes_max = 16 << 20;  // bytes in those appends
   uint32_t append_entries_max = 16'384;    // in one append
-  uint64_t trailing_bytes = 16 << 20;      // kept behind a snapshot
-  uint64_t held_bytes = 512 << 20;         // of log, for a member that gets a snapshot
-  uint64_t log_memory_bytes = 1 << 20;     // of applied entries; older ones are on the disk only
+  uint64_t trailing_bytes = 16 << 20;      // log bytes retained before a snapshot's index
+  uint64_t held_bytes = 512 << 20;         // log bytes retained for a snapshot's receiver
+  uint64_t log_memory_bytes = 1 << 20;     // applied entries in memory; older ones are on disk
   uint64_t snapshot_chunk_bytes = 256 << 10;
   uint64_t usual_snapshot_bytes = 64 << 20;  // beyond it, default snapshot intervals grow
   // While so many of our entries are not committed, further commands gather in the batch (unless it
   // is full): under load entries grow instead of multiplying.
   size_t pipelined_batches = 2;
-  // From so many to so many commands wait for each other, so long at most, and not for so many
-  // entries after nobody came (sessions/group_commit.hpp).
+  // Group commit (sessions/group_commit.hpp) delays an entry if it expects between gather_min and
+  // gather_max commands, by at most gather_ns. If the commands do not arrive, the next gather_pause
+  // entries are not delayed.
   uint64_t gather_min = 3;
   uint64_t gather_max = 256;
   DurationNs gather_ns = 2 * kNsPerMs;
   uint64_t gather_pause = 32;
-  // Answers whose replies have left wait so long for commands (services/early_replies.hpp).
+  // Replies that were sent early wait this long for commands with which to share a log entry
+  // (services/early_replies.hpp).
   DurationNs replied_wait_ns = 5 * kNsPerMs;
-  uint64_t peer_frame_bytes = 1 << 20;  // a frame is ended when it has reached this
-  uint64_t return_lag_max = 4'096;      // entries that any disk writes within a round
+  uint64_t peer_frame_bytes = 1 << 20;  // a peer frame is closed at this size
+  uint64_t return_lag_max = 4'096;      // a lag, in entries, that any disk makes up in one round
 
-  uint64_t apart_work_bytes = 8 << 20;  // of a service apart, before its state is saved anew
+  uint64_t apart_work_bytes = 8 << 20;  // a decoupled service's backlog that triggers a checkpoint
 
-  // Of state files, before their state is saved, and before a snapshot of the node names it.
+  // This many changed bytes in state files trigger a checkpoint. As many bytes in checkpoints that
+  // no snapshot references trigger a node snapshot.
   uint64_t changed_bytes = 256 << 20;
 
-  // Of commands that wait while state files come; then a later state is asked for.
+  // If this many bytes of commands queue up during a transfer of state files, the receiver requests
+  // a later checkpoint.
   uint64_t waiting_work_bytes = 128 << 20;
 
-  size_t late_checks = 60;  // comparisons of replicas that still take answers: one each second
+  size_t late_checks = 60;  // replica comparisons (one per second) that still accept responses
 
   // Clients.
   size_t connections_max = 50'000;
-  size_t continues_max = 10'000;         // of sessions that are not known here, in one turn
+  size_t continues_max = 10'000;         // resumptions of unknown sessions per read round
   uint32_t creates_max = 10'000;         // sessions that are being opened
   size_t push_window = 1'024;            // delivered and not acknowledged, per session
-  uint64_t push_window_bytes = 8 << 20;  // likewise; one always fits
-  size_t presence_max = 4'096;           // sessions of one proposal
-  size_t many_sessions = 10'000;         // a walk over more costs
+  uint64_t push_window_bytes = 8 << 20;  // bytes in those pushes; one push always fits
+  size_t presence_max = 4'096;           // sessions in one presence proposal
+  size_t many_sessions = 10'000;         // scanning more sessions than this is expensive
 
-  // What waits while the state machine stands; more where snapshots are further apart.
+  // The backlog that may build up while the apply thread is stalled or halted. The limit is higher
+  // if the snapshot interval is longer.
   uint64_t backlog_bytes_min = 64 << 20;
   uint64_t backlog_entries_min = 1'000'000;
 };
 
-// Of the log lane and the apply lane.
+// Limits of the log, apply and service threads.
 struct LaneBounds {
-  uint64_t merged_bytes = 8 << 20;   // appends become one write until they have so many
-  uint64_t result_bytes = 32 << 20;  // a run of the apply lane ends when it has so many
-  size_t push_fetch_count = 1'024;   // of a session, read at once
+  uint64_t merged_bytes = 8 << 20;   // appends are coalesced into a write up to this size
+  uint64_t result_bytes = 32 << 20;  // a worker ends its run at this size of results
+  size_t push_fetch_count = 1'024;   // pushes of one session that one fetch reads
   size_t push_fetch_bytes = 4 << 20;
-  size_t silent_max = 4'096;           // sessions found at once
-  uint64_t measured_bytes = 16 << 20;  // of a service that may be dropped; then it is "more"
-  // A check may ask for the hash at each of the last entries, and at each of the last marks: those
-  // have the digests too, for which a plugin may need time.
+  size_t silent_max = 4'096;           // inactive sessions that one scan returns
+  uint64_t measured_bytes = 16 << 20;  // a drop's dry run measures a service up to this size
+  // A replica comparison may request the hash at any of the last `past_hashes` entries or `marks`
+  // marks. Only marks also have digests, because a plugin may be slow to compute them.
   size_t past_hashes = 4'096;
   uint64_t mark_every = 4'096;  // entries; equal on all members
   size_t marks = 256;
-  size_t query_threads = 4;  // of a service whose queries run beside its commands
+  size_t query_threads = 4;  // threads for one service's concurrent queries
 };
 
 }  // namespace raftcs::server

@@ -18,9 +18,9 @@ struct RunningCall {
 };
 
 struct SkipWish {
-  bool dry_run = false;  // only say whether it could be done
-  bool hold = false;     // a call that is under way does not count any more, whatever becomes of it
-  bool hangs = false;    // one that is under way may be meant
+  bool dry_run = false;  // only check whether the call can be skipped
+  bool hold = false;     // discard the result of the call in progress, whatever it is
+  bool hangs = false;    // the node is stalled, so the call in progress may be skipped
 };
 
 // Threads: any.
@@ -28,19 +28,21 @@ class CallWatch {
  public:
   virtual ~CallWatch() = default;
   virtual std::optional<RunningCall> running() const = 0;
-  // What the calls into each service have taken since the start.
+  // Returns the total time spent in each service's calls since the node started.
   virtual std::map<std::string, DurationNs> spent() const = 0;
-  // The command by which all members go past the call at which this one stands; empty: none.
+  // Returns the CLI command that skips the call at which this node has halted or stalled, or an
+  // empty string if there is no such call.
   virtual std::string way_past() const = 0;
-  // Is there a plugin file whose results were not compared yet? Those of all files were, up to an
-  // entry; or those of the one with this mark (lanes/plugin_trials.hpp).
+  // A plugin file is on trial until its results have matched the other members'
+  // (lanes/plugin_trials.hpp). agreed_at() reports a match for all files up to a log index, and
+  // agreed() a match for the file with this mark.
   virtual bool any_on_trial() const = 0;
   virtual void agreed_at(Index index) = 0;
   virtual void agreed(uint64_t mark) = 0;
-  // A service apart has a state that this file made.
+  // Reports that the file with this mark holds the state of a decoupled service.
   virtual void has_state(uint64_t mark) = 0;
-  // From its next start on the process goes past this call, without it. BAD_STATE: it does not
-  // stand there.
+  // Records that the node must skip this call from its next start on. Returns BAD_STATE if the node
+  // has not halted at this call.
   virtual Status skip(const std::string& service, Index entry, const SkipWish& wish) = 0;
 };
 

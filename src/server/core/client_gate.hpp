@@ -9,9 +9,11 @@ class ClientGate {
  public:
   virtual ~ClientGate() = default;
   virtual void frame(net::ConnId conn, const CurveKey& key, const Bytes& frame, Mono now) = 0;
-  virtual void moves(net::ConnId conn, Mono now) = 0;  // something long comes: a sign of life
+  // A large frame is arriving: the client is alive.
+  virtual void moves(net::ConnId conn, Mono now) = 0;
   virtual void ended(net::ConnId conn) = 0;
-  virtual void greet(Connection& c) = 0;  // unasked: another member has answered on it until now
+  // Unsolicited: another member served this connection before.
+  virtual void greet(Connection& c) = 0;
 };
 
 }  // namespace raftcs::server

@@ -7,7 +7,7 @@ namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kIdleConnectionNs = 30 * kNsPerSecond;
-constexpr DurationNs kProbeAfterNs = kNsPerSecond;  // of silence
+constexpr DurationNs kProbeAfterNs = kNsPerSecond;  // silence before a connection is probed
 
 }  // namespace
 
@@ -88,7 +88,7 @@ void Clients::announce_topology() {
     if (c.greeted) send(c, topology);
 }
 
-// The topology does no harm.
+// The probe is a topology message, which a client accepts at any time.
 void Clients::probe(net::ConnId id, Mono now) {
   Connection* c = find(id);
   if (c == nullptr || !c->greeted) return;

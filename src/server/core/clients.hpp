@@ -18,15 +18,15 @@ namespace raftcs::server {
 struct Session;         // sessions/session_table.hpp
 class AnyWaitingCalls;  // waiting_calls.hpp
 
-// What brings the answer to an administration call that waits.
+// The component that completes a pending administration call.
 enum class AnsweredBy : uint8_t { leader, apply_lane, node };
 
-// Who asked for administration: a connection's correlation, or a local token.
+// The origin of an administration call. `id` is a remote call's correlation id or a local token.
 struct AdminOrigin {
   bool local = false;
   net::ConnId conn = 0;
   uint64_t id = 0;
-  uint64_t audit = 0;  // not 0: its outcome is told in the log
+  uint64_t audit = 0;  // if not 0, the outcome is written to the audit log
 };
 
 struct Connection {
@@ -35,9 +35,9 @@ struct Connection {
   std::unordered_map<wire::Channel, Session*> channels;
   wire::FrameBuilder out;
   bool dirty = false;    // has frames to send
-  bool greeted = false;  // said hello: is told of topology changes
-  bool foreign = false;  // said hello to another cluster
-  NodeId relayed_by;     // the member that carries it (relay/host.hpp); 0: none
+  bool greeted = false;  // the client sent a hello, and receives topology changes
+  bool foreign = false;  // the client's hello named another cluster
+  NodeId relayed_by;     // the member that relays this connection (relay/host.hpp), or 0
   Mono last_frame;
   Mono probed;
 };
@@ -46,8 +46,8 @@ class Clients {
  public:
   explicit Clients(NodeState& node) : node_(node) {}
 
-  Connection& at(net::ConnId id);    // made if it is new
-  Connection* find(net::ConnId id);  // null: it is gone
+  Connection& at(net::ConnId id);    // creates the connection if it is new
+  Connection* find(net::ConnId id);  // returns null if the connection is gone
   void forget(net::ConnId id) { connections_.erase(id); }
   size_t count() const { return connections_.size(); }
   template <class Visit>
@@ -61,17 +61,17 @@ class Clients {
               const std::string& text, uint64_t retry_after_ms = 0);
   void answer(const AdminOrigin& origin, Status status, std::string json = {});
   Audit audit;
-  std::vector<AnyWaitingCalls*> waiting;  // of all parts
-  // Calls that nothing will answer any more. With the node all are over.
+  std::vector<AnyWaitingCalls*> waiting;  // the pending calls of all components
+  // Fails the pending calls that depend on `by`. AnsweredBy::node fails all of them.
   void end_calls(AnsweredBy by, const Status& status);
-  // A client drops a connection that brings what it does not take.
+  // Returns the error to send instead of an oversized message, on which a client would disconnect.
   Status too_large(const char* what, size_t bytes) const;
   void announce_topology();
-  // A connection that has died shows when something is sent to it.
+  // Sends a message on a silent connection, because only sending reveals that it is dead.
   void probe(net::ConnId id, Mono now);
 
-  void take_frames();    // at the end of a turn, into the effects
-  void sweep(Mono now);  // who has no session and has said nothing for long may come again
+  void take_frames();    // moves the frames into the effects at the end of an iteration
+  void sweep(Mono now);  // forgets idle connections without sessions; they may return
 
  private:
   NodeState& node_;

@@ -20,7 +20,7 @@ constexpr size_t kDigestsKept = 8;
 
 class DigestSchedule {
  public:
-  // Without one, every mark gets a digest.
+  // Without a clock, every mark gets a digest.
   void set_clock(std::function<Mono()> clock) { clock_ = std::move(clock); }
 
   template <class Machine>

@@ -21,7 +21,7 @@ struct PluginFile {  // for administration
   std::string name;
   std::string version;
   std::vector<std::string> types;
-  std::string error;             // refused, and why
+  std::string error;             // why the file was refused
   std::string state = "loaded";  // or refused, replaced, gone: plugin/registry.hpp
   bool isolated = false;
   uint64_t mark = 0;  // rsm::TypeOrigin
@@ -31,18 +31,18 @@ struct PluginFile {  // for administration
 struct ChangedCode {
   std::string type;
   Index after, through;
-  bool has_crashed = false;  // that process
+  bool has_crashed = false;  // the earlier process crashed
 };
 
 struct NodeEnvironment {
   sys::RandomSource* random = nullptr;                                   // session ids
   std::function<std::vector<PluginFile>()> list_plugins;                 // may be empty
-  std::function<std::vector<net::UnconnectedPeer>()> unconnected_peers;  // likewise
-  // Do new services of a state machine type run apart? May be empty.
+  std::function<std::vector<net::UnconnectedPeer>()> unconnected_peers;  // may be empty
+  // Returns whether new services of a state machine type are decoupled. May be empty.
   std::function<bool(const std::string& type)> runs_apart;
   std::function<int64_t()> wall_ms;         // the time of day; may be empty
   CallWatch* calls = nullptr;               // may be null
-  Index last_skipped;                       // the last entry that has a call that is not made
+  Index last_skipped;                       // the last entry with a skipped call
   std::optional<storage::Healing> healing;  // DataDir::healing()
   Status lost_end;                          // told_lost_end(), in damage.hpp
   // Wall time minus Mono, for the log's timestamps. May be empty.
@@ -79,20 +79,21 @@ struct NodeEffects {
   std::vector<PeerFrame> peer_frames;
   std::vector<LogJob> log;
   std::vector<ApplyJob> apply;
-  // Somebody waits until the committed entries are applied. Else they may gather for a moment.
+  // A caller is waiting for the committed entries to be applied. Otherwise applying may be deferred
+  // briefly, to batch it.
   bool awaits_applied = false;
   struct ApartJob {
     ServiceNum service;
     ServiceJob job;
   };
-  std::vector<ApartJob> apart;  // the first one for a service makes its lane
+  std::vector<ApartJob> apart;  // a service's first job starts its worker thread
   std::vector<WriteCheckpoint> checkpoints;
   std::vector<TableJob> tables;
   std::vector<SnapshotJob> snapshot;
   std::vector<LogLine> lines;
   std::vector<std::string> states;  // JSON, for the observer
   std::vector<LocalReply> local_replies;
-  bool stopped = false;  // begin_stop is done; nothing more will come
+  bool stopped = false;  // shutdown is complete; no further effects follow
 };
 
 }  // namespace raftcs::server

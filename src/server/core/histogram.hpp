@@ -12,7 +12,7 @@ namespace raftcs::server {
 
 class Histogram {
  public:
-  // Up to and including; what took longer is counted behind the last one.
+  // The inclusive upper bounds of the buckets. One further bucket counts longer durations.
   static constexpr std::array<DurationNs, 18> kBounds = {
       100'000,       250'000,       500'000,       1'000'000,      2'500'000,      5'000'000,
       10'000'000,    25'000'000,    50'000'000,    100'000'000,    250'000'000,    500'000'000,

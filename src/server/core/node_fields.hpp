@@ -39,8 +39,8 @@ class Owner {
   Owner() = default;
 };
 
-// Who leads and who belongs, noted together at the end of a turn. Consensus itself may be further:
-// the frame that took it there can be of this very turn.
+// The leader and the membership, captured together at the end of an event-loop iteration. The Raft
+// state may be newer, because a frame of the current iteration may have changed it.
 struct View {
   raft::Role role = raft::Role::follower;
   Term term;

@@ -12,7 +12,7 @@ namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kCommitNoticeDelayNs = 3 * kNsPerMs;
-constexpr int kPatienceElectionTimeouts = 2;  // with other members, before a witness is told
+constexpr int kPatienceElectionTimeouts = 2;  // wait for other members before using the witness
 
 raft::Options raft_options(const Options& o, const storage::Identity& identity,
                            const NodeEnvironment& environment) {
@@ -53,7 +53,7 @@ wire::Limits wire_limits_for(const Options& o) {
 
 }  // namespace
 
-// Whatever a state machine answers can be read by every client.
+// Every client must be able to receive the largest reply of a state machine.
 static_assert(rsm::kAnswerBytesMax <= wire::Limits().payload_bytes_max);
 
 NodeState::NodeState(const Options& o, const storage::Identity& i, const raft::BootImage& image,
@@ -70,7 +70,7 @@ NodeState::NodeState(const Options& o, const storage::Identity& i, const raft::B
   if (image.snapshot) fields_.snapshot_index = image.snapshot->index;
 }
 
-// --- what the node is ---------------------------------------------------------------------------
+// --- role and state -----------------------------------------------------------------------------
 
 bool NodeState::serving() const {
   return can_take_part() && view.leader_ready && applied >= view.serve_after &&
@@ -96,7 +96,7 @@ const raft::Member* NodeState::self() const {
   return raft::find_member(raft.membership(), identity.node);
 }
 
-// --- what it tells ------------------------------------------------------------------------------
+// --- health and reporting -----------------------------------------------------------------------
 
 const ServiceFault* NodeState::fault_or_warning(ServiceNum service) const {
   for (const auto* all : {&service_faults_, &service_warnings_})
@@ -170,7 +170,7 @@ std::set<NodeId> NodeState::members_up() const {
 wire::LeaderHint NodeState::leader_hint() const {
   if (!view.leader || has(Trouble::failed)) return {};
   if (view.leader == identity.node) {
-    if (!serving() || stopping) return {};  // not yet, or not for long; ask again soon
+    if (!serving() || stopping) return {};  // the client retries soon
     return {view.leader, own.client_address};
   }
   const raft::Member* leader = raft::find_member(view.members, view.leader);
@@ -180,7 +180,7 @@ wire::LeaderHint NodeState::leader_hint() const {
 std::vector<wire::MemberInfo> NodeState::member_infos() const {
   std::vector<wire::MemberInfo> infos;
   for (const raft::Member& m : view.members.members) {
-    if (m.witness) continue;  // it serves nobody, however near it is
+    if (m.witness) continue;  // a witness serves no clients
     infos.push_back({m.id, m.id == identity.node ? own.client_address : m.client_address,
                      m.role == raft::MemberRole::voter});
   }

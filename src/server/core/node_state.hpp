@@ -23,34 +23,34 @@
 
 namespace raftcs::server {
 
-// What may be wrong, the least first: the worst is what health says.
+// Health conditions in ascending order of severity. `health` reports the most severe one.
 enum class Trouble : uint8_t {
-  leaderless,     // for long
-  slow_service,   // it holds up the others on the common lane
-  slow_disk,      // beside those of others
-  other_cluster,  // one of the two is in the list of the other
-  standing,       // no member, or refused by the others
-  no_newcomers,   // nobody else can connect
-  nameless,       // came to a cluster that was founded already, and does not vote yet
-  contradicted,   // somebody leads by another history
-  lost_end,       // the log had lost its end at the start
-  table_service,  // it serves, but has a fault that is a warning
+  leaderless,     // there has been no leader for a long time
+  slow_service,   // an inline service delays the others on the apply thread
+  slow_disk,      // the disk is much slower than those of other members
+  other_cluster,  // this cluster or another one lists an address of the other
+  standing,       // this node is not a member, or the other members reject it
+  no_newcomers,   // no new connections can be accepted
+  nameless,       // this node started after the bootstrap, and does not vote yet
+  contradicted,   // another node leads with a conflicting history
+  lost_end,       // the end of the log was missing at startup
+  table_service,  // a table service serves, but has a warning
   changed_code,   // has replayed commands after a crash (upkeep/code_changes.hpp)
-  service,        // one that runs apart does not get on
-  no_snapshot,    // a service refuses it, or none can be taken and the log is very long
+  service,        // a decoupled or table service is unhealthy
+  no_snapshot,    // a service refuses snapshots, or none is possible and the log is very long
   no_space,       // little disk space is left
-  damaged,        // the disk is, and what is being done
-  quarantined,    // the state of this node is wrong
-  diverged,       // the states of the members differ, and nobody knows who is right
+  damaged,        // data on the disk is corrupt; the text describes the repair
+  quarantined,    // this node's state has diverged from the majority's
+  diverged,       // the members' states differ, and it is unknown which is correct
   stalled,        // the state machine has been in one call for long
-  halted,         // the apply lane stands at an entry
-  failed,         // final: storage
+  halted,         // the apply thread has halted at an entry
+  failed,         // storage has failed; this is permanent
 };
 constexpr size_t kTroubles = 20;
 
-constexpr uint64_t kRetrySoonMs = 20;  // an election or the first apply is under way
-// What a member says of itself to the leader, as long as it is so; who is silent for longer has
-// nothing to say.
+constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
+// A member repeats a status report at the first interval while the condition lasts. The receiver
+// discards a report that was not repeated within the second.
 constexpr DurationNs kSayAgainNs = kNsPerSecond;
 constexpr DurationNs kSaidForNs = 3 * kSayAgainNs;
 
@@ -58,18 +58,18 @@ struct Counters {
   uint64_t requests = 0, queries = 0, replies = 0, pushes = 0;
   uint64_t malformed_client = 0, malformed_peer = 0, foreign_peer = 0;
   uint64_t too_large = 0, no_space = 0, sessions_limit = 0, admin_busy = 0, connections_refused = 0;
-  uint64_t keys_refused = 0;  // at the door; what a key may not do is counted by Access
+  uint64_t keys_refused = 0;  // at connection time; Access counts denied requests
   uint64_t sessions_expired = 0, entries_applied = 0, entries_read = 0, dropped_frames = 0;
   uint64_t pushes_dropped = 0, push_resets = 0, ticks = 0;
   uint64_t relayed_bytes = 0;   // between clients here and the leader
-  uint64_t leader_changes = 0;  // another one than before, also when there was none between
+  uint64_t leader_changes = 0;  // counts a new leader even if there was no leaderless period
 };
 
-// How long what ended here took.
+// The durations of operations that completed on this node.
 struct Timings {
-  Histogram commands, queries;  // from being let in to the answer
-  Histogram log_writes;         // written and synced, all that waited at once
-  Histogram applies;            // likewise, by the state machines
+  Histogram commands, queries;  // from admission to the reply
+  Histogram log_writes;         // to write and sync one batch
+  Histogram applies;            // to apply one batch
   Histogram snapshots;          // written by this node
 };
 
@@ -88,11 +88,11 @@ struct NodeState {
 
   bool has(Trouble trouble) const { return !troubles_[static_cast<size_t>(trouble)].is_ok(); }
   const Status& why(Trouble trouble) const { return troubles_[static_cast<size_t>(trouble)]; }
-  // Told by update_health().
+  // The change is published by the next update_health().
   void set(Trouble trouble, Status status = {}) {
     troubles_[static_cast<size_t>(trouble)] = std::move(status);
   }
-  // Returns whether that is a change.
+  // Returns whether the fault has changed.
   bool set_service_fault(Owner<ServiceReplica>, ServiceNum service,
                          const std::optional<ServiceFault>& fault) {
     return change_service_fault(service, fault);
@@ -107,7 +107,7 @@ struct NodeState {
 
   bool can_take_part() const { return !has(Trouble::failed) && !finished; }
   bool serving() const;
-  // Clients may ask for a first service before it is there.
+  // Whether a new cluster is still creating this initial service. Clients may already call it.
   bool makes_service(const std::string& name) const {
     return serving() && (first_services.contains(name) || first_apart.contains(name));
   }
@@ -116,17 +116,18 @@ struct NodeState {
   }
   bool leads() const { return view.role == raft::Role::leader; }
   bool is_restoring() const { return applied < restoring_to; }
-  // The data was damaged, and the cluster does not know the disk yet (members/healing.hpp).
+  // The data was corrupt, and the cluster has not yet recorded the new incarnation
+  // (members/healing.hpp).
   bool is_healing() const { return environment.healing && !raft.disk_is_named(); }
-  // Not OK: the apply lane does not get on, and why (upkeep/stall_detector.hpp).
+  // Returns why the apply thread is halted or stalled, or OK (upkeep/stall_detector.hpp).
   const Status& standstill() const;
-  // It drains, its state is wrong or its apply lane stands or restores a snapshot.
+  // True if the node is draining, has diverged, is halted or stalled, or is restoring a snapshot.
   bool should_not_lead() const;
-  // Its state of that service is known to differ from the cluster's.
+  // Whether this node's replica of the service is known to have diverged.
   bool is_wrong(ServiceNum service) const;
 
   const raft::Member* self() const;
-  // This node, and the peers that answer it.
+  // Returns this node and the peers that have responded recently.
   std::set<NodeId> members_up() const;
   wire::LeaderHint leader_hint() const;
   std::vector<wire::MemberInfo> member_infos() const;
@@ -139,7 +140,8 @@ struct NodeState {
   // Does the member have disk space, as far as is known?
   bool has_space(NodeId id, Mono now) const;
   bool majority_has_space(Mono now) const;
-  // Did it say so (members/leader_priority.hpp)?
+  // Whether the member has reported that it should lead only as a last resort
+  // (members/leader_priority.hpp).
   bool is_second_choice(NodeId id, Mono at) const { return faulty_services_of(id, at) != 0; }
   uint64_t faulty_services_of(NodeId id, Mono now) const;  // the maximum if it gave no number
   bool is_alone() const { return view.members.members.size() < 2; }
@@ -202,7 +204,7 @@ struct NodeState {
   const std::set<NodeId>& out_of_service = fields_.out_of_service;
 };
 
-// Why an operation of the level cannot be proposed yet; OK: it can.
+// Returns OK if operations of this feature level may be proposed, and otherwise the reason.
 Status check_level(const NodeState& node, uint32_t level);
 
 }  // namespace raftcs::server

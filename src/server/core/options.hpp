@@ -23,7 +23,7 @@ struct ClusterMember {
   bool witness = false;  // it votes and keeps no data (raft/witness.cpp)
 };
 
-// Where a node is reached: by the other members, and by clients.
+// The addresses at which other members and clients reach a node.
 struct Place {
   std::string peer_address, client_address;
   bool operator==(const Place&) const = default;
@@ -31,37 +31,39 @@ struct Place {
 
 // The settings security.*; start/security.hpp reads what they name.
 struct SecurityFiles {
-  std::string key;  // empty: nobody is asked for a key
+  std::string key;  // empty disables authentication
   std::string allow;
   std::string server_keys;
-  bool asks = true;          // for keys; else it only has one, for when others ask
-  bool without_too = false;  // members that ask for no key are believed as well
+  bool asks = true;          // false: the node only uses its key with members that require one
+  bool without_too = false;  // also accept members that require no key
 };
 
 struct Options {
-  std::string version, version_commit;  // of the library, as it is told
+  std::string version, version_commit;  // the library version that is reported
   NodeId id;
   std::string data_dir;
   std::string client_listen = "tcp://127.0.0.1:7001";  // port 0 or * picks a free one
   std::string peer_listen = "tcp://127.0.0.1:7101";
-  std::string client_advertise;  // what clients are told; empty: as in cluster, else what was bound
+  // Advertised to clients; default: from `cluster`, else the bound one.
+  std::string client_advertise;
   std::string peer_advertise;
-  // No settings: what earlier starts have left (start/advertised_addresses.hpp).
-  Place other_place;                      // perhaps it is reached there; empty: no
-  std::vector<std::string> left_clients;  // client addresses that it told before, and no more
+  // The next three fields are not settings. Earlier runs stored them
+  // (start/advertised_addresses.hpp).
+  Place other_place;                      // alternative addresses of this node; may be empty
+  std::vector<std::string> left_clients;  // client addresses that are no longer advertised
   std::map<ServiceNum, plugin::Edition> known_libraries;  // core/library_record.hpp
   std::string http_listen;  // HOST:PORT of metrics, probes and a page; empty: none
   std::string plugins_dir;  // empty: no plugins
-  DurationNs query_timeout_ns = 60 * kNsPerSecond;  // of one that runs beside commands
-  uint64_t files_memory_bytes = 64 << 20;           // of a service, for changed pages
-  isolated::Options isolated;                       // which of them run in processes of their own
+  DurationNs query_timeout_ns = 60 * kNsPerSecond;  // limits a concurrent query
+  uint64_t files_memory_bytes = 64 << 20;           // memory for one service's changed pages
+  isolated::Options isolated;                       // which plugins run out of process
   std::string cluster_name = "raftcs";              // part of a new cluster's identity
-  std::vector<ClusterMember> cluster;  // empty on a virgin directory: a one-node cluster
+  std::vector<ClusterMember> cluster;  // empty in a new directory means a one-node cluster
   std::vector<std::string> join;       // client addresses of the cluster a new node is to join
-  Uuid join_cluster;                   // its id, once it is known (join.hpp)
-  bool witness = false;                // of an empty directory; `cluster` says it of its members
-  std::string restore;                 // a backup or an archive that an empty directory begins with
-  config::Moment restore_until;        // in the archive; none: the last there is
+  Uuid join_cluster;                   // that cluster's id, once it is known (join.hpp)
+  bool witness = false;                // for an empty directory; `cluster` decides for its members
+  std::string restore;                 // a backup or archive to restore into an empty directory
+  config::Moment restore_until;        // the point in the archive; by default its end
 
   SecurityFiles security;
 
@@ -75,22 +77,22 @@ struct Options {
   uint64_t segment_bytes = 64 << 20;
   bool direct_io = true;
   uint64_t disk_reserve_bytes = 32 << 20;  // below this much free space commands are refused
-  bool heal_damage = true;  // damaged data: begin anew, from the others; false: refuse to start
-  uint64_t scrub_bytes_per_second = 1 << 20;         // files are read again so fast; 0: never
-  DurationNs scrub_period_ns = 3600 * kNsPerSecond;  // from pass to pass
-  bool reseed = false;  // as if the data were damaged: for a node whose state is wrong
-  uint64_t snapshot_entries = 100'000;      // snapshot after this many entries ...
-  uint64_t snapshot_log_bytes = 256 << 20;  // ... or this much log
+  bool heal_damage = true;  // recover corrupt data from other members; false: refuse to start
+  uint64_t scrub_bytes_per_second = 1 << 20;         // the read rate of scrubbing; 0 disables it
+  DurationNs scrub_period_ns = 3600 * kNsPerSecond;  // the interval between scrub passes
+  bool reseed = false;                  // treat the data as corrupt; for a node that has diverged
+  uint64_t snapshot_entries = 100'000;  // snapshot after this many entries ...
+  uint64_t snapshot_log_bytes = 256 << 20;                              // ... or this much log
   bool snapshot_entries_grow = false, snapshot_log_bytes_grow = false;  // with the snapshot's size
   DurationNs snapshot_work_ns = 5 * kNsPerSecond;  // ... or this much work (replay_time.hpp)
   uint64_t trailing_entries = 1'024;
   uint64_t payload_bytes_max = 1 << 20;
-  uint64_t name_keep_ms = 24 * 3600 * 1000;  // the reply to a command with a name
+  uint64_t name_keep_ms = 24 * 3600 * 1000;  // retention of idempotency keys and their replies
   uint64_t frame_bytes_max = 64 << 20;
   uint32_t sessions_max = 100'000;
   uint32_t requests_per_session_max = 1'024;   // outstanding
   uint64_t inflight_bytes_max = 64 << 20;      // requests accepted and not yet answered
-  DurationNs queue_delay_ns = 250 * kNsPerMs;  // accepted work may wait about so long; 0: any time
+  DurationNs queue_delay_ns = 250 * kNsPerMs;  // target queueing delay; 0: unlimited
   uint32_t commands_per_second_max = 0;        // of one session; 0: any number
   uint32_t queries_per_second_max = 0;         // of one session; 0: any number
   uint32_t sessions_per_second_max = 0;        // opened at this node; 0: any number
@@ -98,8 +100,8 @@ struct Options {
   uint64_t session_timeout_ms_max = 600'000;
   bool auto_services = true;  // a new cluster gets one service per state machine type found
   std::vector<std::string> first_services;  // only these; empty: all
-  Bounds bounds;                            // no settings
-  LaneBounds lane_bounds;                   // likewise
+  Bounds bounds;                            // not configurable
+  LaneBounds lane_bounds;                   // not configurable
   storage::Bounds storage_bounds;
 };
 

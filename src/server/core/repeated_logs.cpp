@@ -6,11 +6,11 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kRepeatPauseNs = 10 * kNsPerSecond;  // after the first line; each is longer
+constexpr DurationNs kRepeatPauseNs = 10 * kNsPerSecond;  // the first pause; later ones grow
 constexpr int kRepeatPauseGrows = 6;
 constexpr DurationNs kRepeatPauseMaxNs = 3'600 * kNsPerSecond;
-constexpr DurationNs kForgottenNs = 600 * kNsPerSecond;  // what did not happen for so long is new
-constexpr size_t kToldMax = 64;                          // strangers may bring ever other names
+constexpr DurationNs kForgottenNs = 600 * kNsPerSecond;  // an event is new after this much quiet
+constexpr size_t kToldMax = 64;  // remote peers can cause any number of distinct keys
 
 }  // namespace
 

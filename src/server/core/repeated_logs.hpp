@@ -13,15 +13,15 @@ namespace raftcs::server {
 
 class Repeats {
  public:
-  // `line` as it is to be told now; empty: it is only counted. `what` tells apart what is counted
-  // together.
+  // Returns the line to log now, or an empty string if the event is only counted. Events with the
+  // same `what` are counted together.
   std::string tell(const std::string& what, const std::string& line, Mono now);
 
  private:
   struct Told {
-    Mono at, last;       // when it was told, and when it happened last
-    DurationNs pause;    // between the two
-    uint64_t since = 0;  // how often it has happened after it was told
+    Mono at, last;       // when the event was last logged, and when it last occurred
+    DurationNs pause;    // the minimum time from `at` to the next line
+    uint64_t since = 0;  // occurrences since `at`
   };
   bool has_room(Mono now);
 

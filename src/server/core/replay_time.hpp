@@ -20,12 +20,12 @@ class ReplayTime {
   bool is_above(DurationNs limit_ns) const {
     return work_ns_ > std::max(limit_ns, kWorkPerSave * save_ns_);
   }
-  DurationNs take() { return std::exchange(work_ns_, 0); }  // a save begins
+  DurationNs take() { return std::exchange(work_ns_, 0); }  // call when a save begins
   void saved_in(DurationNs took_ns) { save_ns_ = took_ns; }
 
  private:
   DurationNs work_ns_ = 0;
-  DurationNs save_ns_ = 0;  // that the last save took
+  DurationNs save_ns_ = 0;  // the duration of the last save
 };
 
 }  // namespace raftcs::server

@@ -48,7 +48,7 @@ struct ServiceFault {
   FaultCode code = FaultCode::call_failed;
   Status status;
   Index entry{};       // 0: it is not about a log entry
-  ServiceCall call{};  // that failed or has not returned
+  ServiceCall call{};  // the call that failed or has not returned
 
   // Another member would do no better, so this is no reason to give up leadership.
   bool is_warning() const {

@@ -77,7 +77,8 @@ struct ServiceDone {
   bool is_dropped = false;
   uint64_t result_bytes = 0;
   DurationNs took_ns = 0;
-  // Comes alone: a signal has stopped or continued the process of this epoch's instance.
+  // Set if a signal has stopped or continued this epoch's process. The result then holds nothing
+  // else.
   std::optional<bool> is_stopped;
 };
 

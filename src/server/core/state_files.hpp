@@ -14,18 +14,19 @@ inline files::Where files_of(const std::string& directory, ServiceNum service) {
   return files::of_service(directory, service.value);
 }
 
-// The files of a service as they were at an entry.
+// A service's state files as of the log index `at`.
 struct ServiceFiles {
   ServiceNum service;
   Index at;
   files::CopyList list;
 };
 
-// Those that a snapshot names, with their digests; their names and sizes are not in it.
+// Returns the state files that a snapshot references. The snapshot has only their digests, not
+// their names or sizes.
 std::vector<ServiceFiles> files_named_in(const rsm::SnapshotContents& contents);
 
 uint64_t bytes_of(const std::vector<ServiceFiles>& all);
-Bytes encode(const std::vector<ServiceFiles>& all);  // nothing for none
+Bytes encode(const std::vector<ServiceFiles>& all);  // an empty list encodes to no bytes
 Result<std::vector<ServiceFiles>> decode_service_files(const Bytes& bytes);
 
 // Whether a service's checkpoint needs state files. It does not if its type had none at the time.

@@ -18,7 +18,8 @@ namespace raftcs::server {
 
 class AnyWaitingCalls {
  public:
-  // `if_lost`: what they are told when this node leads no more; OK: they do not depend on that.
+  // `if_lost` is the error that the calls get if this node loses leadership. OK means that they do
+  // not depend on leadership.
   AnyWaitingCalls(Clients& clients, AnsweredBy by, size_t max, const char* too_many,
                   Status if_lost = {})
       : clients_(clients), by_(by), max_(max), too_many_(too_many), if_lost_(std::move(if_lost)) {
@@ -56,7 +57,7 @@ class WaitingCalls final : public AnyWaitingCalls {
     return std::any_of(calls_.begin(), calls_.end(),
                        [&](const auto& call) { return which(call.second.about); });
   }
-  // Its token; 0: too many wait already, and the caller was told so.
+  // Returns the call's token. If too many calls are pending, replies with BUSY and returns 0.
   uint64_t add(const AdminOrigin& origin, About about = {}) {
     if (calls_.size() >= max_) {
       clients_.answer(origin, {RAFTCS_ERR_BUSY, too_many_});
@@ -65,7 +66,7 @@ class WaitingCalls final : public AnyWaitingCalls {
     calls_.emplace(++token_, Call{origin, std::move(about)});
     return token_;
   }
-  About* find(uint64_t token) {  // null: it has its answer
+  About* find(uint64_t token) {  // returns null if the call was already answered
     const auto call = calls_.find(token);
     return call == calls_.end() ? nullptr : &call->second.about;
   }
@@ -74,7 +75,7 @@ class WaitingCalls final : public AnyWaitingCalls {
     if (call.empty()) return std::nullopt;
     return std::move(call.mapped());
   }
-  // In the order in which they came.
+  // Removes and returns the matching calls, in order of arrival.
   template <class Which>
   std::vector<Call> take_if(const Which& which) {
     std::vector<Call> taken;

@@ -9,7 +9,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr uint32_t kEndsMax = 2;  // in a row at the same place
+constexpr uint32_t kEndsMax = 2;  // consecutive crashes in the same call
 constexpr size_t kServicesTimed = 1024;
 
 std::string code_of(const std::string& type, const std::string& file, const std::string& version) {
@@ -104,7 +104,7 @@ Status ApplyWatch::begins(const rsm::CallPlace& place) {
       skips_.contains({place.entry, std::string(place.service)}))
     return {rsm::kCallSkipped, ""};
   {
-    // Queries come by the thousand, and are one place.
+    // Fast path: queries are frequent, and consecutive ones have the same CallPlace.
     const std::lock_guard lock(mutex_);
     if (is_same(now_, place)) {
       start();
@@ -164,7 +164,7 @@ raftcs_status_t ApplyWatch::ends(raftcs_status_t status, std::string* what) {
 
 Status ApplyWatch::applied(const raft::Entry& entry, const rsm::Machine& machine, uint64_t hash,
                            const std::optional<rsm::Digest>& digest) {
-  if (refused_.entry && entry.index >= refused_.entry) {  // the state came from elsewhere
+  if (refused_.entry && entry.index >= refused_.entry) {  // a snapshot has passed the call
     const std::lock_guard lock(mutex_);
     refused_ = {};
   }
@@ -189,7 +189,8 @@ std::string ApplyWatch::services_of(const raft::Entry& entry, const rsm::Machine
     if (const auto* command = std::get_if<rsm::Command>(&op)) used.insert(command->service);
   std::string text;
   for (const rsm::ServiceInfo& service : machine.services()) {
-    if (!used.empty() && used.count(service.num) == 0) continue;  // a session concerns all
+    // Session events reach all services.
+    if (!used.empty() && used.count(service.num) == 0) continue;
     const rsm::TypeOrigin origin = types_.origin(service.type);
     text += (text.empty() ? "service '" : " or '") + service.name + "' " +
             code_of(service.type, origin.file, origin.version);

@@ -33,10 +33,11 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
   // Requires: the directory is locked by the caller.
   ApplyWatch(rsm::TypeSource& types, sys::FileSystem& fs, const std::string& directory,
              uint64_t history_entries);
-  // Without one all calls take no time.
+  // Without a clock, every call has the duration zero.
   void set_clock(std::function<Mono()> clock) { clock_ = std::move(clock); }
 
-  // In which call the process has ended, as a sentence; empty: in none since that one was passed.
+  // Describes the call in which the previous process exited. The text is empty if there was no such
+  // call, or if the node has since got past it.
   std::string last_end() const;
 
   std::optional<RunningCall> running() const override;
@@ -48,15 +49,15 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
   void agreed(uint64_t mark) override;
   void has_state(uint64_t mark) override;
 
-  // Is there a call that has ended the process too often, and is not made any more?
+  // Whether the node has halted at a call, because it failed or crashed the process too often.
   bool stands() const;
 
   Index last_skipped() const { return skips_.empty() ? Index() : skips_.rbegin()->first; }
 
-  // After each entry. Not OK: it led to something else than in the last process.
+  // Call after each entry. Fails if the result differs from that in the previous process.
   Status applied(const raft::Entry& entry, const rsm::Machine& machine, uint64_t hash,
                  const std::optional<rsm::Digest>& digest);
-  // Before the results of a run leave.
+  // Call before the results of a run are handed to the core.
   void run_ends();
 
   const raftcs_sm_type_t* find(const std::string& type_id) override { return types_.find(type_id); }
@@ -82,16 +83,16 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
   std::function<Mono()> clock_;
   storage::CallNote note_;
   storage::History history_;
-  storage::Skips skips_;      // as they were at the start
-  mutable std::mutex mutex_;  // of what follows
+  storage::Skips skips_;      // as read at startup
+  mutable std::mutex mutex_;  // guards the fields below
   PluginTrials trials_;
   storage::NotedCall now_;
   Mono began_;
   bool under_way_ = false;
-  bool held_ = false;  // the call under way does not count
+  bool held_ = false;  // the result of the call in progress will be discarded
   std::map<std::string, DurationNs> spent_;
-  DurationNs* spent_now_ = nullptr;  // of the service of now_
-  storage::NotedCall refused_;       // where it stands
+  DurationNs* spent_now_ = nullptr;  // the entry of spent_ for the service of now_
+  storage::NotedCall refused_;       // the call at which the node has halted
   std::atomic<bool> any_on_trial_{false};
 };
 

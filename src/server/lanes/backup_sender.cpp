@@ -10,9 +10,9 @@
 namespace raftcs::server {
 namespace {
 
-constexpr size_t kOpenedMax = 16;  // snapshots of which backups may be read at once
+constexpr size_t kOpenedMax = 16;  // snapshots that backups may read concurrently
 
-// Not by the JSON library, which would look at each byte again.
+// Builds the JSON by hand, because the JSON library would scan every byte again.
 void put_part(const Bytes& data, bool is_last, BackupPart* out) {
   if (is_last) out->step = BackupPart::Step::last;
   out->json = "{\"last\":" + std::string(is_last ? "true" : "false") + ",\"data\":\"" +

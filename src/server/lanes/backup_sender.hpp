@@ -18,7 +18,7 @@ class BackupSender {
  public:
   BackupSender(storage::DataDir& dir, FilesSender& files) : dir_(dir), files_(files) {}
   BackupPart read(const BackupRead& job);
-  // The states of files that a snapshot names.
+  // Returns the index of each checkpoint whose state files the snapshot references.
   std::map<ServiceNum, Index> files_of(Index snapshot);
 
  private:
@@ -27,7 +27,7 @@ class BackupSender {
     std::vector<ServiceFiles> files;
     std::vector<ServiceNum> services{};
     uint64_t checksum = 0;   // a snapshot may be written again at the same index
-    bool has_lists = false;  // in `files`
+    bool has_lists = false;  // the file names and sizes in `files` are filled in
   };
   BackupPart read_once(const BackupRead& job);
   Result<Opened*> open(Index snapshot);

@@ -6,7 +6,8 @@
 namespace raftcs::server {
 namespace {
 
-// Then it was only in danger from saves of the service, and those have ended.
+// Whether the checkpoint is already on this disk. Only the service's own checkpoints could have
+// removed it, and the service takes no more.
 bool is_here(const files::Home& home, Index at, const files::CopyList& list) {
   const auto store = files::Store::open_to_read(*home.fs, home.where, {at.value, 0});
   return store && files::list_of(**store).digest == list.digest;
@@ -45,7 +46,7 @@ Status FilesReceiver::begin_copy() {
 }
 
 void FilesReceiver::end() {
-  if (copy_ != nullptr) (void)copy_->save();  // else it comes again
+  if (copy_ != nullptr) (void)copy_->save();  // on failure the pages are fetched again
   copy_.reset();
   repair_.reset();
 }
@@ -63,7 +64,7 @@ Result<files::CopyAsk> FilesReceiver::next(const std::optional<files::CopyPart>&
   return copy_->next();
 }
 
-// Gives what to ask for next; nothing: all of it is here.
+// Returns the next request to send, or no bytes if the transfer is complete.
 Result<Bytes> FilesReceiver::go_on(const ApplyFiles& job) {
   std::optional<files::CopyPart> part;
   if (job.begins) {

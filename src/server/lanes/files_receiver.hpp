@@ -27,9 +27,9 @@ class FilesReceiver {
   Result<Bytes> go_on(const ApplyFiles& job);
 
   files::Home& home_;
-  ApplyFiles first_;  // of this round
+  ApplyFiles first_;  // the job that began this round
   files::CopyList list_;
-  std::unique_ptr<files::Repair> repair_;  // at most one of these two
+  std::unique_ptr<files::Repair> repair_;  // at most one of repair_ and copy_ is set
   std::unique_ptr<files::Copy> copy_;
 };
 

@@ -11,7 +11,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr size_t kOpenMax = 4;  // services; each has as many descriptors as files
+constexpr size_t kOpenMax = 4;  // open services; each holds a descriptor per file
 
 }  // namespace
 
@@ -22,7 +22,8 @@ bool FilesSender::has_any() const {
          });
 }
 
-// Numbers rise, so a service that is made meanwhile has a higher one than all of these.
+// Service numbers only grow, so a concurrently created service has a higher one than all in
+// `there`, and keeps its files.
 void FilesSender::sweep(const std::set<ServiceNum>& there) {
   close();
   if (there.empty()) return;
@@ -77,8 +78,8 @@ Status FilesSender::answer(const FilesRead& job, FilesWereRead* done) {
   return Status::ok();
 }
 
-// Pages that others have merged meanwhile are taken for damaged: so files are opened anew before
-// anything is said.
+// Pages that were merged since the store was opened look corrupt, so the files are reopened before
+// corruption is reported.
 FilesScrubbed FilesSender::scrub(const FilesScrub& job) {
   FilesScrubbed done;
   done.next = job;

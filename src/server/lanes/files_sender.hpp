@@ -26,13 +26,14 @@ class FilesSender {
   Result<std::optional<plugin::Edition>> library_record(ServiceNum service) const {
     return read_library_record(fs_, files_of(directory_, service));
   }
-  bool has_any() const;  // of any service
-  // A service was dropped, and the process ended before its files went.
+  bool has_any() const;  // whether any service has state files
+  // Removes the files of dropped services, which remain if the process exited during the drop.
+  // `there` lists the existing services.
   void sweep(const std::set<ServiceNum>& there);
   void close() { open_.clear(); }
-  // Valid until the next call.
+  // The returned store is valid until the next call.
   Result<files::Store*> store_of(ServiceNum service, Index at);
-  // Likewise, as the disk has it now: one that is open can be read after its files have gone.
+  // Like store_of(), but reopens the files: an open store stays readable after they are deleted.
   Result<files::Store*> open_anew(ServiceNum service, Index at);
 
  private:

@@ -32,17 +32,17 @@ struct Handed {
   std::vector<std::pair<ServiceNum, ServiceDone>> services;
   std::vector<CheckpointWritten> checkpoints;
   std::vector<QueryDone> read_beside;
-  std::vector<std::pair<ServiceNum, QueryItem>> read_again;  // as calls
+  std::vector<std::pair<ServiceNum, QueryItem>> read_again;  // queries to retry as ordinary calls
   std::vector<TableDone> tables;
   std::vector<SnapshotDone> snapshot;
   std::vector<AdminCall> admin;
-  std::optional<Security> security;  // read again
+  std::optional<Security> security;  // reloaded keys
   bool stop = false;
 };
 
 class Outbox {
  public:
-  // `wake` ends the core's waiting.
+  // `wake` interrupts the core's poll.
   Outbox(uint64_t result_bytes_max, std::function<void()> wake)
       : result_bytes_max_(result_bytes_max), wake_(std::move(wake)) {}
 
@@ -51,28 +51,29 @@ class Outbox {
     leave(std::forward<F>(fill));
     wake_();
   }
-  // What the core may take with the next thing that it is woken for.
+  // Like post(), but does not wake the core, which takes the results when it next wakes.
   template <class F>
   void leave(F&& fill) {
     const std::lock_guard lock(mutex_);
     fill(handed_);
   }
   void wake() { wake_(); }
-  // Wakes the core if the apply lane has left something.
+  // Wakes the core if results of the apply thread are pending.
   void tell_applied() {
     bool untold = false;
     leave([&](const Handed& handed) { untold = !handed.apply.empty(); });
     if (untold) wake_();
   }
-  // [apply lane] False: the server ends.
+  // [apply thread] Blocks while too many results are pending. Returns false if the server is
+  // stopping.
   bool wait_for_room() {
     std::unique_lock lock(mutex_);
     const auto may_go_on = [&] { return lanes_end_ || handed_.result_bytes < result_bytes_max_; };
-    if (!may_go_on()) wake_();  // it may not know of them yet
+    if (!may_go_on()) wake_();  // the core may not know of the pending results yet
     results_taken_.wait(lock, may_go_on);
     return !lanes_end_;
   }
-  // False: the core takes no more calls.
+  // Returns false if the core no longer accepts calls.
   bool call(AdminCall call) {
     {
       const std::lock_guard lock(mutex_);
@@ -89,12 +90,12 @@ class Outbox {
     if (handed.result_bytes >= result_bytes_max_) results_taken_.notify_one();
     return handed;
   }
-  // Nobody takes results any more.
+  // Releases a waiting apply thread, because the core will take no more results.
   void end_lanes() {
     leave([&](const Handed&) { lanes_end_ = true; });
     results_taken_.notify_one();
   }
-  // Gives the calls that came too late.
+  // Rejects further calls, and returns those that the core has not taken.
   std::vector<AdminCall> end() {
     const std::lock_guard lock(mutex_);
     ended_ = true;

@@ -12,7 +12,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr size_t kPassedMax = 1000;  // files: then the next start begins anew
+constexpr size_t kPassedMax = 1000;  // at this size the list is cleared and trials repeat
 
 }  // namespace
 
@@ -62,7 +62,7 @@ void PluginTrials::pass(uint64_t mark) {
   changed_ = passed_.insert(mark).second || changed_;
 }
 
-// A help and no promise: without a sync, and where it cannot be written the next start asks again.
+// Best effort: the file is not synced. If it is lost, the trials repeat after the next start.
 void PluginTrials::save() {
   if (!std::exchange(changed_, false)) return;
   std::string text;

@@ -27,12 +27,13 @@ class PluginTrials {
   // Requires: the directory is locked by the caller.
   PluginTrials(sys::FileSystem& fs, const std::string& directory);
 
-  // The file with this mark (rsm::TypeOrigin; 0: it has none) has a state, or runs this entry.
+  // Records that the plugin file with this mark (rsm::TypeOrigin; 0 is ignored) holds a state or,
+  // with `entry`, runs that entry.
   void runs(uint64_t mark, std::optional<Index> entry);
-  void agreed_at(Index index);  // the states that all files have made
-  void agreed(uint64_t mark);   // the answers of one
+  void agreed_at(Index index);  // the members' states were equal at this index
+  void agreed(uint64_t mark);   // this file's replies matched the log
   bool any() const;
-  void save();  // what has passed; cheap when nothing has
+  void save();  // stores the files that have passed; cheap if nothing has changed
 
  private:
   struct Trial {

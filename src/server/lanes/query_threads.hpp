@@ -27,7 +27,7 @@ namespace raftcs::server {
 
 class QueryThreads {
  public:
-  // Ends soon when nobody waits any more.
+  // Runs a batch of queries. It must return soon after `is_over` becomes true.
   using Run = std::function<void(std::vector<ReadBeside>&&, const std::atomic<bool>& is_over)>;
   QueryThreads(size_t threads_max, Run run) : threads_max_(threads_max), run_(std::move(run)) {}
   ~QueryThreads() { stop(); }
@@ -41,7 +41,7 @@ class QueryThreads {
     }
     ready_.notify_all();
   }
-  void stop() {  // and waits
+  void stop() {  // like end(), but also joins the threads
     end();
     for (std::thread& thread : std::exchange(threads_, {})) thread.join();
   }
@@ -54,7 +54,7 @@ class QueryThreads {
     std::unique_lock lock(mutex_);
     const Mono late = sys::mono_now() + kLateNs;
     for (ReadBeside& job : jobs) queue_.push_back({std::move(job), late});
-    std::string no_more;  // threads: then fewer do it, or this one
+    std::string no_more;  // if no thread can start, the existing ones or the caller run the queries
     (void)rsm::guarded(&no_more, [this] {
       while (threads_.size() < threads_max_ && threads_.size() - busy_ < queue_.size())
         threads_.emplace_back([this] { loop(); });
@@ -64,7 +64,7 @@ class QueryThreads {
     if (busy_ == 0 || !is_watched_) ready_.notify_one();
   }
 
-  // [query threads] What another one was in the way of.
+  // [query threads] Requeues, at the front, a query that another query of its batch held up.
   void again(ReadBeside&& job) {
     {
       const std::lock_guard lock(mutex_);
@@ -80,7 +80,7 @@ class QueryThreads {
     Mono late;
   };
 
-  // What waits when it ends is run, too, by then with nobody who waits for it.
+  // Queries that are still queued at shutdown also run, with `is_over` set.
   void loop() {
     prepare_thread("rcs-query");
     for (std::unique_lock lock(mutex_);;) {

@@ -86,7 +86,7 @@ class ServiceExecutor {
   DigestSchedule digests_;
   Index fatal_digest_at_;  // a digest is optional, so the replay omits those up to here
   std::function<bool()> enough_;
-  bool has_later_jobs_ = false, has_later_queries_ = false;  // than the running ones
+  bool has_later_jobs_ = false, has_later_queries_ = false;  // more are queued
   std::atomic<uint64_t> stopped_epoch_{0};
 };
 

@@ -43,10 +43,10 @@ class ServiceHome final : public rsm::TypeSource {
   void begins(plugin::Edition leaders, Index stored, EnginePlan engines);
   // Requires: there is no instance.
   void note_calls_in(std::shared_ptr<CurrentCall> call) { call_ = std::move(call); }
-  void restored(Index at);  // a checkpoint
+  void restored(Index at);  // a checkpoint at this index was restored
   // Records the library before the first command runs. On an error the entry must not be applied.
   Status before(const raft::Entry& work);
-  // Its state is about to be saved.
+  // Records the library. Call before each checkpoint.
   Status note_library();
   EngineVerdict::Kind verdict() const { return verdict_; }  // on the plugin that was found last
 
@@ -74,10 +74,10 @@ class ServiceHome final : public rsm::TypeSource {
   rsm::Supervision supervision_;
   const plugin::HostWith supervised_, host_;
   DivergenceRecord difference_;
-  plugin::Edition runs_;        // as it was found last
-  std::string file_;            // of runs_
+  plugin::Edition runs_;        // the plugin that was found last
+  std::string file_;            // the file of runs_
   uint32_t apply_version_ = 0;  // in force; 0: no plugin was found yet
-  plugin::Edition leaders_;     // no version: not known
+  plugin::Edition leaders_;     // the leader's plugin; its version is empty if unknown
   std::optional<plugin::Edition> recorded_;
   Index stored_;
   EnginePlan engines_;
@@ -86,7 +86,7 @@ class ServiceHome final : public rsm::TypeSource {
   bool is_assumed_ = false;       // see LibraryRecord
   bool has_new_command_ = false;  // one that was not in the log at startup
   bool has_warned_ = false;
-  std::string other_library_;  // why what was found last may not run; empty: it may
+  std::string other_library_;  // why the plugin found last may not run; empty if it may
 };
 
 }  // namespace raftcs::server

@@ -2,8 +2,8 @@
 // its executor and, when it needs them, a checkpoint thread and query threads. No thread is shared,
 // so a plugin that hangs delays no other service.
 //
-// Threads: the holder of the core's turn; sweep() and stop() the core thread. Results arrive
-// through the outbox.
+// Threads: whichever runs the event-loop iteration; sweep() and stop() only the core thread.
+// Results arrive through the outbox.
 #pragma once
 
 #include <atomic>

@@ -15,8 +15,8 @@ namespace raftcs::server {
 constexpr size_t kPageRowsMax = 1000;
 constexpr size_t kPageBytesMax = 1 << 20;  // about; one row may be larger
 
-// [apply lane] Those with numbers above `after`, in order: at least one if there is one. `rows_max`
-// 0: no wish. `more`: there are others after these.
+// [apply thread] Returns a page of the sessions with numbers above `after`, in order, and at least
+// one if any exists. `rows_max` 0 selects the default size. Sets `more` if further sessions follow.
 std::vector<SessionRow> session_page(const rsm::Machine& machine, SessionNum after, size_t rows_max,
                                      bool* more);
 

@@ -14,7 +14,7 @@
 
 namespace raftcs::server {
 
-// What a query asks of the state that it sees, where that need not be linearizable.
+// The staleness that a non-linearizable query accepts.
 struct ReadBounds {
   DurationNs max_age_ns = 0;  // 0: any
   Index min_index;            // 0: any
@@ -22,7 +22,7 @@ struct ReadBounds {
 
 class Freshness {
  public:
-  void read_clock(Mono reading) { reading_ = reading; }  // as for Node
+  void read_clock(Mono reading) { reading_ = reading; }  // see Node::read_clock()
   Mono clock(Mono now) const { return reading_.value_or(now); }
 
   void confirmed(Mono asked, Index index) {
@@ -33,22 +33,23 @@ class Freshness {
     for (; !ahead_.empty() && ahead_.front().index <= index; ahead_.pop_front())
       as_of_ = std::max(as_of_.value_or(ahead_.front().asked), ahead_.front().asked);
   }
-  // Does the applied state do? Requires: bounds are given. All times are those of clock().
+  // Whether the applied state satisfies the bounds. Requires: a bound is set. All times come from
+  // clock().
   bool holds(const ReadBounds& bounds, Mono now) const {
     if (applied_ < bounds.min_index) return false;
     return bounds.max_age_ns == 0 || (as_of_ && now - *as_of_ <= bounds.max_age_ns);
   }
 
  private:
-  static constexpr size_t kAheadMax = 1024;  // more are not needed: others come
+  static constexpr size_t kAheadMax = 1024;  // further points are dropped; new ones follow
   struct Point {
     Mono asked;
     Index index;
   };
   std::optional<Mono> reading_;
   Index applied_;
-  std::optional<Mono> as_of_;  // all that was committed then is applied
-  std::deque<Point> ahead_;    // of what is not
+  std::optional<Mono> as_of_;  // everything committed by this time is applied
+  std::deque<Point> ahead_;    // confirmed read indexes that are not applied yet
 };
 
 }  // namespace raftcs::server

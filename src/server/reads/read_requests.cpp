@@ -26,7 +26,7 @@ uint64_t ReadRequests::ask_anyway(Mono clock) {
 }
 
 std::optional<Mono> ReadRequests::answered(uint64_t number, Index index) {
-  if (number <= first_ || number > count_) return std::nullopt;  // of an earlier process
+  if (number <= first_ || number > count_) return std::nullopt;  // a reply to an earlier process
   std::optional<Mono> asked;
   for (; !sent_.empty() && sent_.front().number <= number; sent_.pop_front())
     asked = sent_.front().at;
@@ -40,7 +40,8 @@ std::optional<Mono> ReadRequests::answered(uint64_t number, Index index) {
   return asked;
 }
 
-// In their order: an index that is lower than the one before is there all the more.
+// Queries leave in order of arrival. If one has a lower index than its predecessor, that index is
+// applied too by then.
 std::vector<WaitingRead> ReadRequests::take_applied(Index applied) {
   std::vector<WaitingRead> taken;
   for (; !applying_.empty() && applying_.front().index <= applied; applying_.pop_front())

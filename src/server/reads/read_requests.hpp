@@ -21,29 +21,32 @@ namespace raftcs::server {
 struct WaitingRead {
   QueryItem item;
   std::string service;
-  Mono until;           // then somebody else is to answer it
-  uint64_t number = 0;  // of the first question that was sent after it came; 0: none yet
-  Index index = {};     // to be applied
+  Mono until;           // at this time the client is redirected
+  uint64_t number = 0;  // the first request sent after the query arrived; 0: none yet
+  Index index = {};     // the read index, which must be applied before the query runs
 };
 
 class ReadRequests {
  public:
-  // again_ns: after which a question without an answer is repeated, under a number of its own.
+  // An unanswered request is repeated after `again_ns`, with a new number.
   explicit ReadRequests(DurationNs again_ns) : again_ns_(again_ns) {}
 
-  // The numbers begin somewhere behind `seed`: no answer to an earlier process has one of these.
+  // Request numbers start at a value derived from `seed`, so that replies to an earlier process
+  // match none of them.
   bool has_begun() const { return first_ != 0; }
   void begin(uint64_t seed) { first_ = count_ = (seed >> 2) + 1; }
 
-  // Requires: has_begun(); `until` is not before that of the last one.
+  // Requires: has_begun(), and `read.until` is not earlier than that of the previous query.
   void add(WaitingRead&& read) { asking_.push_back(std::move(read)); }
   bool empty() const { return asking_.empty() && applying_.empty(); }
-  // The number of a question that is to leave now. `clock` goes on while the machine sleeps.
+  // Returns the number of a request to send now, if one is due. `clock` includes system suspend.
   std::optional<uint64_t> ask(Mono now, Mono clock);
-  // Likewise, though no query waits: its answer tells how new the state is. Requires: has_begun().
+  // Like ask(), but without a waiting query: the reply bounds the staleness of the local state.
+  // Requires: has_begun().
   uint64_t ask_anyway(Mono clock);
   void ask_again_at(Mono at) { again_at_ = at; }
-  // When the question was sent, at least; nothing: there was none, or it is too long ago.
+  // Handles a reply. Returns a lower bound of the time at which the request was sent, or nullopt if
+  // the request is unknown or too old.
   std::optional<Mono> answered(uint64_t number, Index index);
 
   std::vector<WaitingRead> take_applied(Index applied);
@@ -58,11 +61,11 @@ class ReadRequests {
     Mono at;
   };
   const DurationNs again_ns_;
-  uint64_t first_ = 0, count_ = 0;  // of this process
+  uint64_t first_ = 0, count_ = 0;  // this process has used the numbers in (first_, count_]
   Mono again_at_ = Mono::never();
-  std::deque<Sent> sent_;             // and not answered, oldest first
-  std::deque<WaitingRead> asking_;    // for an index, in the order in which they came
-  std::deque<WaitingRead> applying_;  // they have one
+  std::deque<Sent> sent_;             // unanswered requests, oldest first
+  std::deque<WaitingRead> asking_;    // queries without a read index, in order of arrival
+  std::deque<WaitingRead> applying_;  // queries that wait for their read index to be applied
 };
 
 }  // namespace raftcs::server

@@ -16,7 +16,7 @@ namespace {
 
 using nlohmann::json;
 
-constexpr size_t kChangesMax = 256;  // that wait, of each kind
+constexpr size_t kChangesMax = 256;  // pending calls of each kind
 constexpr const char* kTooManyChanges = "too many services are being changed";
 
 Status change_was_lost() {
@@ -169,7 +169,8 @@ void ServiceChanges::renamed(const rsm::ServiceRenamed& renamed) {
     service.name = renamed.name;
     node_.edit(Owner<ServiceChanges>()).services[renamed.name] = std::move(service);
   }
-  // The first that waits is meant: operations on a service are applied in the order of asking.
+  // The result belongs to the oldest pending rename, because operations on a service are applied in
+  // request order.
   bool is_first = true;
   const auto asked = proposed_.take_if([&](const Change& change) {
     return change.service.num == renamed.num && !change.to.empty() &&

@@ -30,16 +30,16 @@ class ServiceChanges {
 
  private:
   struct Change {
-    rsm::ServiceInfo service;  // as it was
-    std::string to;            // its new name; empty: it goes
+    rsm::ServiceInfo service;  // the service at the time of the request
+    std::string to;            // the new name; empty for a drop
   };
 
   NodeState& node_;
   Clients& clients_;
   Proposals& proposals_;
   WaitingCalls<Change> proposed_;
-  WaitingCalls<rsm::ServiceInfo> measures_;     // before a drop
-  WaitingCalls<rsm::ServiceInfo> reply_modes_;  // as requested
+  WaitingCalls<rsm::ServiceInfo> measures_;     // dry runs of a drop
+  WaitingCalls<rsm::ServiceInfo> reply_modes_;  // each holds the requested mode
 };
 
 }  // namespace raftcs::server

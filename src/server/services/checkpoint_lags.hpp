@@ -18,11 +18,12 @@ class CheckpointLags {
  public:
   explicit CheckpointLags(NodeState& node) : node_(node) {}
 
-  // This member keeps so many bytes of commands; 0: few. Gives when to call it again at the latest.
+  // Reports that this member holds `kept_bytes` of commands; 0 means that it does not lag. Returns
+  // the time by which it must be called again.
   Mono tell(ServiceNum service, uint64_t kept_bytes, Mono now);
-  // Gives the service that a follower has spoken of; 0: none.
+  // Records a follower's report. Returns its service, or 0 if the report is ignored.
   ServiceNum told(NodeId from, const wire::PeerContact& contact, Mono now);
-  uint64_t most_kept_bytes(ServiceNum service, Mono now) const;  // by a follower
+  uint64_t most_kept_bytes(ServiceNum service, Mono now) const;  // the maximum over followers
   void forget(ServiceNum service) { said_.erase(service); }
 
  private:
@@ -32,7 +33,7 @@ class CheckpointLags {
   };
 
   NodeState& node_;
-  std::map<ServiceNum, Mono> said_;  // again then
+  std::map<ServiceNum, Mono> said_;  // when each service's next report is due
   std::map<std::pair<ServiceNum, NodeId>, Heard> heard_;
 };
 

@@ -140,7 +140,7 @@ DurationNs CheckpointSet::commit() {
   return done.replay_ns;
 }
 
-// One failure may be chance.
+// A single failure may be transient, so only the second in a row is reported.
 void CheckpointSet::failed(const Status& why, Mono now) {
   abandon();
   is_requested_ = false;

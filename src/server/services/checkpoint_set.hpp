@@ -53,7 +53,7 @@ class CheckpointSet {
   DurationNs commit();  // returns the replay time that it saves
   void abandon() { pending_.reset(); }
   void failed(const Status& why, Mono now);  // abandons it, and schedules a retry
-  void process_killed();                     // from outside, which explains a few failures
+  void process_killed();                     // an external kill excuses a few failures
   // Not OK: the last two attempts have failed.
   const Status& failure() const { return failure_; }
   bool has_failed_since(Mono at) const { return !failure_.is_ok() && failed_at_ >= at; }

@@ -17,7 +17,7 @@ auto find_entry(Opens& opens, Index index) {
 
 void EarlyReplies::committed(const std::vector<raft::Entry>& entries) {
   for (const raft::Entry& entry : entries) {
-    if (entry.type != raft::EntryType::ops) continue;  // others may overtake the answers
+    if (entry.type != raft::EntryType::ops) continue;  // other types may overtake the replies
     if (!term_ends_.empty() && term_ends_.back().term == entry.term) term_ends_.pop_back();
     term_ends_.push_back({entry.index, entry.term, entry.time});
   }
@@ -59,7 +59,7 @@ void EarlyReplies::taken(const rsm::AnswersTaken& taken) {
   send(service->first, service->second);
 }
 
-// Leaders of the releases before this level refuse any command that has no answer in the log.
+// Leaders of releases below kLevelEarly may skip any command whose reply is not in the log.
 bool EarlyReplies::may_send(const Open& open) const {
   return !open.askers.empty() && open.replies.size() == open.askers.size() && node_.serving() &&
          node_.cluster_level >= rsm::kLevelEarly && open.entry.term == node_.raft.term() &&
@@ -78,7 +78,8 @@ void EarlyReplies::send(ServiceNum num, Service& service) {
   }
 }
 
-// In a later term the clients have come back and asked again: these replies are all that they get.
+// In a later term, clients have reconnected and resent their commands. They get only the replies
+// from the log, so those must not be dropped.
 void EarlyReplies::drop_sent(std::vector<rsm::Reply>* replies) const {
   if (services_.empty()) return;
   std::erase_if(*replies, [this](const rsm::Reply& reply) {

@@ -22,7 +22,7 @@
 
 namespace raftcs::server {
 
-// Equal on all members for ever.
+// This value must be the same on all members and in all releases.
 constexpr DurationNs kEarlyNs = 500 * kNsPerMs;
 
 class EarlyReplies {
@@ -36,14 +36,16 @@ class EarlyReplies {
   // Without `askers` or `is_early`, the replies wait for the log.
   void given(ServiceNum service, const raft::Entry& work, std::vector<rsm::Asker> askers,
              bool is_early);
-  // What this leader's copy has answered, for any service apart.
+  // Proposes the replies of the leader's replica, and sends them early if that is allowed. It is
+  // called for every decoupled service.
   void propose(const rsm::Answers& answers);
   void taken(const rsm::AnswersTaken& taken);
 
   std::vector<rsm::Reply> take_replies() { return std::exchange(replies_, {}); }
-  // Of the replies that the log brings about, those that have left already.
+  // Removes from the logged replies those that were already sent early.
   void drop_sent(std::vector<rsm::Reply>* replies) const;
-  // Replies to an entry that has no answers in the log, from any leader. Requires: serving.
+  // Whether any leader may have sent early replies for an entry whose replies are not in the log.
+  // Requires: serving.
   bool may_have_left(ServiceNum service, Index entry) const;
 
  private:
@@ -52,14 +54,14 @@ class EarlyReplies {
     Term term;
     LogTime time;
   };
-  struct Open {  // an entry with work, and without answers in the log
+  struct Open {  // an entry for the service whose replies are not logged yet
     Stamp entry;
     std::vector<rsm::Asker> askers;
     std::vector<rsm::Answers::Reply> replies;  // as this leader has proposed them
     bool is_early = true;  // other entries are listed because later replies wait for them
   };
   struct Service {
-    std::deque<Open> sent, waiting;  // all of the first come before all of the second
+    std::deque<Open> sent, waiting;  // in log order; all of `sent` precede all of `waiting`
   };
   bool may_send(const Open& open) const;
   void send(ServiceNum num, Service& service);

@@ -13,15 +13,15 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kLaterNs = 200 * kNsPerMs;             // it has no such state yet
+constexpr DurationNs kLaterNs = 200 * kNsPerMs;  // retry delay if the sender lacks the checkpoint
 constexpr DurationNs kSlowestAnswerNs = 16 * kNsPerSecond;  // within the sender's hold
 constexpr int kUnansweredMax = 5;
 
 }  // namespace
 
-// --- who needs them -----------------------------------------------------------------------------
+// --- receiving ----------------------------------------------------------------------------------
 
-// The leader first: it has what its snapshots name.
+// The leader is asked first, because it has the files that its snapshots reference.
 NodeId FileTransfers::next_member(NodeId after) const {
   const NodeId self = node_.identity.node, leader = node_.view.leader;
   if (!after && leader && leader != self) return leader;
@@ -70,7 +70,7 @@ void FileTransfers::worked(ServiceNum service, const ServiceDone& done, Mono now
       wanted.at = wanted.own.value().at;
       wanted.rest.clear();
     }
-    if (taken.status.code() == RAFTCS_ERR_CANCELLED) {  // the service has begun anew
+    if (taken.status.code() == RAFTCS_ERR_CANCELLED) {  // the replica has restarted
       if (wanted.is_exact) {
         wanted.again_at = now + kLaterNs;
       } else {
@@ -119,7 +119,8 @@ void FileTransfers::work_came(Mono now) {
     wanted.least = std::max(replica.replies().answered(), replicas_.begins_at(service).next());
     begin(service, wanted, now);
   }
-  // Only where the lane has begun to take pages: until then the service may go on with its own.
+  // A later checkpoint is requested only once the worker thread receives pages. Until then the
+  // replica may still resume from its own checkpoint.
   for (auto& [service, wanted] : wanted_) {
     const bool is_under_way = !wanted.is_exact && wanted.bytes_all > 0;
     if (!is_under_way || wanted.later != nullptr || !replicas_.has_much_waiting(service)) continue;
@@ -132,7 +133,7 @@ void FileTransfers::work_came(Mono now) {
 void FileTransfers::begin(ServiceNum service, Wanted& wanted, Mono now) {
   wanted.round = ++count_;
   if (wanted.is_exact) {
-    // The next leader may have the same snapshot, and then goes on with it where this one stopped.
+    // A new leader may have the same snapshot, and can then continue the transfer.
     if (install_->unanswered++ > 0) wanted.from = next_member({});
     return ask(service, wanted, wire::FilesPart::state, {}, now);
   }
@@ -209,7 +210,8 @@ void FileTransfers::go_on(ServiceNum service, Wanted& wanted, Mono now) {
     replicas_.begin_later(service,
                           {wanted.at, Bytes::copy(wanted.rest.data(), wanted.rest.size())});
   if (wanted.is_later) return wanted_.at(service).later.reset();
-  // Which state has to stay is known when this node's own snapshot is restored, if it can be.
+  // The checkpoint to keep is not known until this node's own snapshot is restored, or the restore
+  // has halted.
   if (wanted.is_exact && node_.is_restoring() && !node_.has(Trouble::halted)) {
     wanted.again_at = now + kLaterNs;
     return;
@@ -220,7 +222,8 @@ void FileTransfers::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   first.at = wanted.at;
   first.begins = true;
   first.doubts = wanted.doubts;
-  // The next snapshot of this node may name it. What the last one names lies on the way to it.
+  // This node's next snapshot may reference the latest checkpoint. Keeping that one also keeps the
+  // earlier checkpoint that the last snapshot references.
   if (wanted.is_exact) first.keep = replicas_.begins_at(service);
   if (wanted.own) first.own_digest = files_digest(wanted.own->base);
   if (first.own_digest) first.keep = wanted.own->at;
@@ -229,7 +232,7 @@ void FileTransfers::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   node_.out.apart.push_back({service, std::move(first)});
 }
 
-// --- a snapshot that needs them -----------------------------------------------------------------
+// --- installing a snapshot that references state files ------------------------------------------
 
 void FileTransfers::write_chunk(raft::Effects::WriteChunk&& write) {
   SnapshotWriteChunk job{std::move(write), {}};
@@ -239,7 +242,8 @@ void FileTransfers::write_chunk(raft::Effects::WriteChunk&& write) {
 
 void FileTransfers::install(SnapshotWriteChunk&& last, const std::map<ServiceNum, Index>& lacks,
                             Mono now) {
-  // Services that have the files of this snapshot wait on: else two could lack them by turns.
+  // Services that already have this snapshot's files keep waiting. Otherwise two services could
+  // alternate in lacking them.
   std::map<ServiceNum, Index> states = lacks;
   if (install_ && install_->is_of(last.write.chunk.meta))
     states.merge(install_->states);
@@ -266,7 +270,7 @@ void FileTransfers::installed(const raft::SnapshotMeta& snapshot, bool is_restor
   install_.reset();
 }
 
-// The services go on with what they had.
+// The services resume from their previous checkpoints.
 void FileTransfers::end_install() {
   if (!install_) return;
   for (const auto& [service, at] : install_->states) {
@@ -286,7 +290,7 @@ void FileTransfers::give_up_install(const std::string& why, Mono now) {
   node_.raft.snapshot_chunk_lost(snapshot, now);
 }
 
-// --- both ---------------------------------------------------------------------------------------
+// --- common to sender and receiver --------------------------------------------------------------
 
 void FileTransfers::send(NodeId to, const wire::PeerFiles& files) {
   if (!node_.can_take_part()) return;

@@ -41,17 +41,18 @@ class FileTransfers {
  public:
   FileTransfers(NodeState& node, Replicas& replicas) : node_(node), replicas_(replicas) {}
 
-  void worked(ServiceNum service, const ServiceDone& done, Mono now);  // by its lane
-  void work_came(Mono now);                                            // for any service
+  void worked(ServiceNum service, const ServiceDone& done, Mono now);  // a worker thread's result
+  void work_came(Mono now);  // call when a backlog may have grown
   void lost(ServiceNum service, bool is_damaged, Mono now);
   // Found by any reader. The replica is unhealthy until its files are repaired.
   void corrupt(ServiceNum service, const Status& found, Mono now);
-  // Requires: the frames of who sent it are taken.
+  // Requires: the caller has checked that the sender's frames are accepted.
   void take(const wire::PeerEnvelope& envelope, wire::PeerFiles&& files, Mono now);
-  void read(FilesWereRead&& done, Mono now);            // by the snapshot lane
+  void read(FilesWereRead&& done, Mono now);            // a result of the snapshot thread
   void write_chunk(raft::Effects::WriteChunk&& write);  // of the leader's snapshot
-  // A snapshot that lacks files, and what became of it when its last chunk was written: with
-  // `is_restored` all services begin anew from it.
+  // install() holds back the last chunk of a snapshot until the state files in `lacks` have
+  // arrived. installed() reports the outcome; with `is_restored`, all services restart from that
+  // snapshot.
   void install(SnapshotWriteChunk&& last, const std::map<ServiceNum, Index>& lacks, Mono now);
   void installed(const raft::SnapshotMeta& snapshot, bool is_restored);
   // Holds the checkpoints of a snapshot that is being sent. False: they may be merged already.
@@ -70,19 +71,19 @@ class FileTransfers {
     NodeId from;
     uint64_t round = 0;
     bool doubts = false;
-    bool is_exact = false;          // `at` is the one that a snapshot needs
-    Mono again_at = Mono::never();  // asks anew; never: the lane has what came
+    bool is_exact = false;          // a snapshot needs exactly the checkpoint `at`
+    Mono again_at = Mono::never();  // retry time; never while the worker thread has a part
     Mono asked_at;
     DurationNs timeout_ns = kAnswerNs;  // then another member is asked
-    std::optional<Checkpoint> own;      // that is being repaired
+    std::optional<Checkpoint> own;      // the local checkpoint that is being repaired
     Index least;                        // not 0: the backlog up to here has overflowed
     Index at;
     Bytes list;
-    std::vector<uint8_t> rest;  // what the state machine has beside the files
+    std::vector<uint8_t> rest;  // the part of the checkpoint that is not in state files
     uint64_t rest_bytes = 0;
-    uint64_t bytes_done = 0, bytes_all = 0;  // 0: the list has not come
-    std::unique_ptr<Wanted> later;           // of which only `at` and `rest` are wanted ...
-    bool is_later = false;                   // ... as this one
+    uint64_t bytes_done = 0, bytes_all = 0;  // both are 0 until the file list has arrived
+    std::unique_ptr<Wanted> later;  // a request for only `at` and `rest` of a later checkpoint
+    bool is_later = false;          // this is another request's `later`
   };
   struct Install {
     SnapshotWriteChunk last;
@@ -131,9 +132,9 @@ class FileTransfers {
   std::set<ServiceNum> corrupt_;  // until repaired, also if a snapshot interrupts the repair
   uint64_t in_flight_bytes_ = kSmallestPartBytes;  // limit for the parts of all services together
   FileHolds holds_;
-  Mono poll_at_ = Mono::never();                            // for the end of a snapshot transfer
-  std::map<uint64_t, Asker> askers_;                        // the snapshot lane reads for them
-  std::map<std::pair<ServiceNum, NodeId>, Giving> giving_;  // how far they are
+  Mono poll_at_ = Mono::never();      // for the end of a snapshot transfer
+  std::map<uint64_t, Asker> askers_;  // reads that the snapshot thread is running
+  std::map<std::pair<ServiceNum, NodeId>, Giving> giving_;  // the progress of outgoing transfers
 };
 
 }  // namespace raftcs::server

@@ -10,17 +10,17 @@
 
 namespace raftcs::server {
 
-struct FilesCopy {  // on its way between this member and another one
+struct FilesCopy {  // a transfer in progress between this member and another
   NodeId member;
-  bool is_given = false;  // else it comes here
+  bool is_given = false;  // true if this member sends, false if it receives
   uint64_t bytes_done = 0, bytes_all = 0;
 };
 
 struct FilesFacts : files::Sizes {
   uint64_t hits = 0, misses = 0;  // pages that were read from memory, and from a file
   uint64_t merges = 0;
-  DurationNs pause_ns = 0;                     // of commands, when the last save began
-  uint64_t merge_bytes = 0, merged_bytes = 0;  // of the one that is under way; 0: none is
+  DurationNs pause_ns = 0;                     // how long the last checkpoint paused commands
+  uint64_t merge_bytes = 0, merged_bytes = 0;  // size and progress of the running merge, or 0
   std::vector<FilesCopy> copies;
   bool is_any() const { return bytes > 0 || !copies.empty(); }
 };

@@ -30,7 +30,7 @@ void LeadersPlugins::look() {
   ++round_;
   comparisons_.clear();
   again_at_ = Mono::never();
-  if (!node_.view.leader) return;  // what was held is held on
+  if (!node_.view.leader) return;  // an existing hold on checkpoints stays in force
   const std::set<std::string> types = types_to_compare();
   for (const std::string& type : types) comparisons_[type] = {};
   for (const std::string& type : types)
@@ -38,7 +38,7 @@ void LeadersPlugins::look() {
   update_hold();
 }
 
-// Also those of services that wait for a plugin: it may come with any library.
+// Includes the types of services whose plugin is missing, because it may arrive with any library.
 std::set<std::string> LeadersPlugins::types_to_compare() const {
   std::set<std::string> types;
   if (!node_.environment.list_plugins) return types;
@@ -72,7 +72,8 @@ void LeadersPlugins::ask_leader(const std::string& type) {
   offers_.ask_one(node_.view.leader, type, node_.options.election_timeout_ns,
                   [this, type, round = round_](const MemberOffers& offers, Mono at) {
                     if (round != round_) return;
-                    if (offers.empty() || !offers.front().told)  // or it is no member yet
+                    // Or the leader is not a known member yet.
+                    if (offers.empty() || !offers.front().told)
                       again_at_ = at + kAskLeaderAgainNs;
                     else
                       begin_polls(type, {offers.front().plugin, offers.front().max});

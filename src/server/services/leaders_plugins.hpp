@@ -20,7 +20,7 @@ class LeadersPlugins {
   LeadersPlugins(NodeState& node, Offers& offers, Replicas& replicas)
       : node_(node), offers_(offers), replicas_(replicas) {}
 
-  // Another one leads, or there are other services or behaviour versions.
+  // Starts a new comparison. Call when the leader, the services or their behaviour versions change.
   void look();
   void tick() { look(); }
   Mono next() const { return again_at_; }

@@ -18,10 +18,11 @@ namespace {
 
 using nlohmann::json;
 
-constexpr size_t kRaisesMax = 64;  // asked for, and proposed
+constexpr size_t kRaisesMax = 64;  // limits both the polling and the proposed calls
 constexpr const char* kTooManyRaises = "the feature level is already being raised";
-constexpr DurationNs kLevelPatienceNs = 4 * kNsPerSecond;    // for members to tell what they know
-constexpr DurationNs kAskSilentAgainNs = 10 * kNsPerSecond;  // a new cluster, who is silent
+constexpr DurationNs kLevelPatienceNs = 4 * kNsPerSecond;  // for members to report their levels
+// A new cluster polls silent members again.
+constexpr DurationNs kAskSilentAgainNs = 10 * kNsPerSecond;
 
 std::string what_it_knows(const MemberOffer& m) {
   const std::string name = "member " + to_string(m.id);
@@ -39,7 +40,8 @@ std::string who_does_not_know(const MemberOffers& offers, uint32_t level) {
 
 }  // namespace
 
-// A cluster may have begun with a witness, and who does not know such a configuration is not in it.
+// A cluster may have been bootstrapped with a witness. Every member then supports kLevelWitness,
+// because an older release could not be part of that configuration.
 uint32_t level_of_all(const NodeState& node, const MemberOffers& offers) {
   const bool has_witness = raft::find_witness(node.raft.membership()) != nullptr;
   return std::max(highest_of_all(offers), has_witness ? rsm::kLevelWitness : 0);

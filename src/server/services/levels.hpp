@@ -10,7 +10,7 @@
 
 namespace raftcs::server {
 
-// The highest level that every member knows, as far as they have told.
+// Returns the highest level that every member is known to support.
 uint32_t level_of_all(const NodeState& node, const MemberOffers& offers);
 
 class Levels {
@@ -22,7 +22,7 @@ class Levels {
   void raise(const AdminOrigin& origin, const nlohmann::json& args);
   void restored(uint32_t level) { node_.edit(Owner<Levels>()).cluster_level = level; }
   void raised(const rsm::LevelRaised& raised);
-  void lost() { ask_again_at_ = Mono::never(); }  // leadership
+  void lost() { ask_again_at_ = Mono::never(); }  // this node has lost leadership
   void tick();
   Mono next() const { return ask_again_at_; }
 
@@ -42,7 +42,7 @@ class Levels {
   Proposals& proposals_;
   Offers& offers_;
   WaitingCalls<Wish> asked_, proposed_;
-  Mono ask_again_at_ = Mono::never();  // who was not heard of when the cluster began
+  Mono ask_again_at_ = Mono::never();  // when to poll the members that were silent at bootstrap
 };
 
 }  // namespace raftcs::server

@@ -9,8 +9,8 @@ namespace {
 
 using nlohmann::json;
 
-constexpr size_t kListsWaitingMax = 256;                 // for the apply lane
-constexpr DurationNs kTellingPatienceNs = kNsPerSecond;  // for members to tell what they have
+constexpr size_t kListsWaitingMax = 256;                 // calls that wait for the apply thread
+constexpr DurationNs kTellingPatienceNs = kNsPerSecond;  // for members to report their versions
 
 }  // namespace
 
@@ -33,7 +33,8 @@ void Lists::ask(const AdminOrigin& origin, ApplyList::What what, const json& arg
   job.token =
       lists_.add(origin, {what, job.rows_max == 0, flag_arg(args, "members"), origin.local});
   if (job.token == 0) return;
-  // Who founds a cluster and sees it lead asks for services next, and is to find them.
+  // A user who has bootstrapped a cluster often lists its services as soon as it has a leader. The
+  // list waits, so that it includes the initial services.
   if (what == ApplyList::What::services && node_.makes_services())
     early_.push_back(job);
   else

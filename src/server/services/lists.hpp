@@ -19,14 +19,14 @@ class Lists {
 
   void ask(const AdminOrigin& origin, ApplyList::What what, const nlohmann::json& args);
   void listed(const Listed& listed);
-  void turn();  // asks for what had to wait
+  void turn();  // posts the deferred requests once the initial services exist
   std::function<std::vector<ServiceFacts>()> service_facts;
 
  private:
   struct List {
     ApplyList::What what = ApplyList::What::sessions;
-    bool whole = false;    // page after page until all sessions are in it
-    bool members = false;  // with what the members' plugins have, of services
+    bool whole = false;    // fetch further pages until all sessions are listed
+    bool members = false;  // include the versions that each member's plugins support
     bool is_local = false;
     std::string json = "[";
   };
@@ -39,7 +39,7 @@ class Lists {
   SessionTable& sessions_;
   Offers& offers_;
   WaitingCalls<List> lists_;
-  std::vector<ApplyList> early_;  // of services, while a new cluster makes its first ones
+  std::vector<ApplyList> early_;  // service lists deferred until the initial services exist
 };
 
 }  // namespace raftcs::server

@@ -14,8 +14,8 @@ namespace raftcs::server {
 
 struct MemberOffer {
   NodeId id;
-  bool told = false;          // else nothing is known of its plugins:
-  bool heard = false;         // ... it may be of an older release, or hang
+  bool told = false;          // the member has replied; otherwise its plugins are unknown
+  bool heard = false;         // it is reachable; if it has not replied, it is old or hangs
   uint32_t min = 0, max = 0;  // behaviour versions; 0: it does not have the type
   bool replaced = false;      // its file was replaced, and it has the old one loaded
   std::string plugin{};       // its version, where that names a library (plugin/library.hpp)
@@ -26,20 +26,22 @@ struct MemberOffer {
 using MemberOffers = std::vector<MemberOffer>;  // of all members, for one type
 using OffersByType = std::map<std::string, MemberOffers, std::less<>>;
 
-// The highest version that every member has; 0: there is none.
+// Returns the highest version that every member supports, or 0 if there is none.
 uint32_t highest_of_all(const MemberOffers& offers);
-// The highest that any member has.
+// Returns the highest version that any member supports.
 uint32_t highest_of_any(const MemberOffers& offers);
-// Who does not have the version, and what each has instead; empty: nobody.
+// Describes the members that lack the version, and what each supports. Empty if there are none.
 std::string who_lacks(const MemberOffers& offers, uint32_t version);
-// Who has told that it has no plugin for the type, although others have one; empty: nobody.
+// Describes the members that report no plugin for the type although others have one. Empty if there
+// are none.
 std::string who_lacks_type(const MemberOffers& offers);
-// Whose plugin file was replaced since it was loaded.
+// Describes the members whose plugin file was replaced after it was loaded.
 std::string who_was_replaced(const MemberOffers& offers);
-// Who has told nothing: it may stand at the new service when it comes back.
+// Describes the members that have not replied. They may halt at a new service when they return.
 std::string who_was_not_asked(const MemberOffers& offers);
-// What a new service begins with: the highest version of all. Where a member has told nothing, or
-// lacks the type, the lowest that the others share: it may get any file. 0: nobody has the type.
+// Returns the version for a new service: the highest that all members support. If a member has not
+// replied or lacks the type, it may get any plugin file, so the result is the lowest version that
+// the others share. Returns 0 if no member has the type.
 Result<uint32_t> first_version(const std::string& type, const MemberOffers& offers);
 
 nlohmann::json offers_json(const MemberOffers& offers);

@@ -16,9 +16,10 @@ namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kAskAgainNs = 200 * kNsPerMs;
-constexpr size_t kAskersMax = 1024;  // questions of others that wait for the apply lane
+constexpr size_t kAskersMax = 1024;  // requests of peers that wait for the apply thread
 
-// What the node itself can do, whatever its plugins and its apply lane are at.
+// Whether the request is about a capability of the node itself, which depends on neither the
+// plugins nor the apply thread.
 bool is_of_node(const std::vector<wire::TypeOffer>& types) {
   return types.size() == 1 && types.front().type == wire::kReadsOffer;
 }
@@ -75,7 +76,7 @@ const Offers::Answer* Offers::answer_of(const Round& round, const raft::Member& 
   return same ? &found->second : nullptr;
 }
 
-// Who leads knows who is heard of; another node waits for all.
+// Only the leader knows which members are reachable. Any other node waits for all of them.
 bool Offers::is_complete(const Round& round, Mono now) const {
   const bool knows = node_.leads() && round.absent == Absent::skip_soon && now >= round.skip_at;
   const std::set<NodeId> up = knows ? node_.members_up() : std::set<NodeId>();
@@ -87,7 +88,7 @@ bool Offers::is_complete(const Round& round, Mono now) const {
 
 // --- answers ------------------------------------------------------------------------
 
-// Requires: the frames of who sent it are taken.
+// Requires: the caller has checked that the sender's frames are accepted.
 void Offers::take(const wire::PeerEnvelope& e, wire::PeerOffers&& o) {
   if (o.answers) {
     const auto round = rounds_.find(o.round);
@@ -98,7 +99,7 @@ void Offers::take(const wire::PeerEnvelope& e, wire::PeerOffers&& o) {
   }
   if (is_of_node(o.types))
     return send(e.from, {true, o.round, {{wire::kReadsOffer, 1, 1, false, {}}}});
-  if (node_.identity.witness)  // without an apply lane
+  if (node_.identity.witness)  // a witness has no apply thread
     return send(e.from, {true, o.round, {{rsm::kLevelType, 1, rsm::kLevelMax, false, {}}}});
   if (const auto vote = o.types.size() == 1 && vote_on ? vote_on(o.types[0].type) : std::nullopt)
     return send(e.from, {true, o.round, {*vote}});

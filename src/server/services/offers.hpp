@@ -15,23 +15,25 @@ namespace raftcs::server {
 class Offers {
  public:
   using Done = std::function<void(const OffersByType& offers, Mono now)>;
-  // Members that are not heard of: one that was just restarted is heard soon.
+  // Whether a round waits for unreachable members. skip_soon waits one election timeout, which is
+  // enough for a member that has just restarted.
   enum class Absent { skip_soon, wait };
 
   explicit Offers(NodeState& node) : node_(node), count_(static_cast<uint64_t>(node.now.ns)) {}
 
-  // `done` is called once: when all have told, or the patience ends. Who asks bounds how often.
+  // Calls `done` once, when all members have replied or `patience` has elapsed. The caller must
+  // limit the number of rounds.
   void ask(std::vector<std::string> types, DurationNs patience, Absent absent, Done done);
 
-  // As above, of one other member: an empty list, or what it has told.
+  // ask_one() polls a single other member. The list holds its offer, or is empty.
   using OneDone = std::function<void(const MemberOffers& offers, Mono now)>;
   void ask_one(NodeId member, const std::string& type, DurationNs patience, OneDone done);
 
   void take(const wire::PeerEnvelope& envelope, wire::PeerOffers&& offers);
-  void found(OffersFound&& found, Mono now);  // by the apply lane
+  void found(OffersFound&& found, Mono now);  // a result of the apply thread
   void tick(Mono now);
   Mono next() const;
-  void stop(Mono now);  // with what is known
+  void stop(Mono now);  // ends all rounds with the replies received so far
 
   // TypeOffer::plugin of this node. With nullopt there is no answer, so the member asks again.
   std::function<std::optional<std::string>(const std::string& type)> plugin_of;
@@ -49,7 +51,7 @@ class Offers {
     NodeId only;              // 0: all members are asked
     Mono until, again_at, skip_at;
     bool asks(const raft::Member& m) const {
-      if (m.witness && !asks_level) return false;  // it runs nothing
+      if (m.witness && !asks_level) return false;  // a witness runs no services
       return only ? m.id == only : m.role != raft::MemberRole::leaving;
     }
     Absent absent = Absent::skip_soon;
@@ -68,9 +70,9 @@ class Offers {
   void send(NodeId to, const wire::PeerOffers& offers);
 
   NodeState& node_;
-  uint64_t count_;                    // never that of an earlier process: its answers may come late
-  std::map<uint64_t, Round> rounds_;  // of this node
-  std::map<uint64_t, Asker> askers_;  // the apply lane looks for them
+  uint64_t count_;                    // differs from earlier processes, whose replies may be late
+  std::map<uint64_t, Round> rounds_;  // the rounds that this node has started
+  std::map<uint64_t, Asker> askers_;  // requests of peers that wait for the apply thread
 };
 
 }  // namespace raftcs::server

@@ -14,7 +14,8 @@ EnginePlan ServiceReplica::engine_plan() const {
   return plan;
 }
 
-// One before the change, for the new engine; and one after it, so that indexes are rebuilt once.
+// Requests a checkpoint before the change, for the new engine to start from, and one after it, so
+// that indexes are rebuilt only once.
 void ServiceReplica::request_engine_checkpoint() {
   const Index needed =
       instance_.barrier ? backlog_.last_command_before(instance_.barrier) : engine_changed_at();

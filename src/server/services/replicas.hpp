@@ -58,7 +58,7 @@ class Replicas {
 
   // For incoming state files (file_transfers.hpp).
   void files_come(ServiceNum service);
-  void files_are_over(ServiceNum service);  // they are here, or will not come
+  void files_are_over(ServiceNum service);  // the files have arrived, or will not arrive
   void took_files(ServiceNum service, Index at, Bytes base);
   std::vector<ServiceNum> overflowing() const;
   bool has_much_waiting(ServiceNum service) const;

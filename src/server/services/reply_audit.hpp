@@ -25,7 +25,7 @@ class ReplyAudit {
  public:
   // The replies of one term that differ from this replica's.
   struct Mismatch {
-    wire::ReplyDigest expected;  // of the first ones
+    wire::ReplyDigest expected;  // the digest of the first such replies
     uint64_t own = 0;            // this replica's digest there; 0: unknown
     bool votes = false;
     std::vector<Index> entries{};  // the first few that are not reported yet

@@ -71,7 +71,7 @@ class ServiceReplica {
 
   // Takes the steps that are due, and publishes the replica's health.
   void advance();
-  void propose_replies();  // those that had to wait
+  void propose_replies();  // proposes the replies that were held back
   Mono next() const { return next_; }
 
   ReplicaPhase phase() const { return static_cast<ReplicaPhase>(phase_.index()); }

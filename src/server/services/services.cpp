@@ -18,17 +18,18 @@ using nlohmann::json;
 
 constexpr size_t kServicesWaitingMax = 256;
 constexpr size_t kPluginListsMax = 256;
-// In the place of a caller's token. Lists have theirs from a half of their own.
+// Reserved tokens, used in place of a caller's. Tokens of plugin lists have the top bit set.
 constexpr uint64_t kAutoServices = 0;
 constexpr uint64_t kOfLists = uint64_t{1} << 63;
 constexpr uint64_t kLateServices = kOfLists - 1;
-// For members to tell what their plugins have. Those of a new cluster may still be starting.
+// How long members may take to report their plugins. Those of a new cluster may still be starting.
 constexpr DurationNs kCreatePatienceNs = kNsPerSecond;
 constexpr DurationNs kFirstPatienceNs = 3 * kNsPerSecond;
 // A member that is reachable and ignores this many such questions runs the first release.
 constexpr uint32_t kSilentRoundsMax = 5;
 constexpr DurationNs kClientsWaitNs = 30 * kNsPerSecond;  // for a late member, under one leader
-// For those that run apart to begin. Else a plugin that hangs would hold up the others.
+// How long the initial services wait for the dry run of the decoupled ones. Without this limit, a
+// plugin that hangs would block all of them.
 constexpr DurationNs kFirstHeldNs = 5 * kNsPerSecond;
 // A decoupled service holds 4 descriptors from its start, 5 more from its first concurrent query,
 // and some for the duration of a checkpoint or transfer.
@@ -89,7 +90,8 @@ Status check_can_skip(const rsm::ServiceInfo& service) {
               "a new file"};
 }
 
-// A new cluster: one service per type found here. Those that were dropped stay away.
+// In a new cluster, creates one service for each type found here. Dropped services are not
+// recreated.
 void Services::try_first() {
   initial().first_services.clear();
   initial().first_apart.clear();
@@ -113,12 +115,13 @@ void Services::try_first() {
   offers_.ask(std::move(types), kFirstPatienceNs, Offers::Absent::wait,
               [this, wanted](const OffersByType& offers, Mono) {
                 if (!node_.serving() || node_.services_made != 0)
-                  return initial().first_services.clear();  // the log had them, or another leads
+                  return initial().first_services.clear();  // they exist, or leadership was lost
                 const MemberOffers& members = offers.at(rsm::kLevelType);
                 uint32_t level = first_level_ = raise_level(members);
                 if (has_silent(members)) {
                   unfinished_.emplace();
-                  level = std::max(level, rsm::kLevelServices);  // such services wait for it
+                  // Decoupled services wait for this level.
+                  level = std::max(level, rsm::kLevelServices);
                 }
                 ApplyTryServices job{kAutoServices, {}};
                 for (const auto& [name, type] : wanted) {
@@ -141,7 +144,8 @@ uint32_t Services::raise_level(const MemberOffers& members) {
   return level;
 }
 
-// Then nothing that happens to it holds up another (replicas.hpp).
+// Whether a new service of this type is decoupled, so that its faults delay no other service
+// (replicas.hpp).
 bool Services::runs_apart(const std::string& type, uint32_t level) const {
   return level >= rsm::kLevelServices && node_.environment.runs_apart &&
          node_.environment.runs_apart(type);
@@ -218,7 +222,8 @@ void Services::create(const AdminOrigin& origin, const std::string& name, const 
     return clients_.answer(
         origin, {RAFTCS_ERR_ALREADY_EXISTS, "service '" + name + "' already exists"}, {});
   const uint64_t token = creations_.add(origin, {name, type, Stage::early, {}});
-  // The first ones are made where there is no service: another must not come before them.
+  // The initial services are created only in a cluster without services, so no other service may be
+  // created before them.
   if (token == 0 || node_.makes_services()) return;
   creations_.find(token)->stage = Stage::tried;
   std::vector<std::string> types{type};
@@ -266,8 +271,8 @@ void Services::turn() {
     create(origin, asked.name, asked.type);
 }
 
-// All are proposed together: a leader that dies between two of them would leave out the rest for
-// good, as the next one sees a cluster that has services.
+// All initial services are proposed together. If the leader crashed between two of them, the rest
+// would never be created, because the next leader sees a cluster that has services.
 void Services::tried_first(ServicesTried& done) {
   if (!node_.serving() || (node_.services_made != 0 && !done.in_own_process)) {
     held_.clear();
@@ -276,7 +281,7 @@ void Services::tried_first(ServicesTried& done) {
   }
   ApplyTryServices apart{kAutoServices, {}, true};
   for (auto& [op, status] : done.tried) {
-    if (done.in_own_process && !node_.first_apart.contains(op.name)) continue;  // of another term
+    if (done.in_own_process && !node_.first_apart.contains(op.name)) continue;  // an earlier term's
     if (status.is_ok() && first_level_ < level_needed(op)) {
       status = check_level(node_, level_needed(op));
       if (unfinished_) {
@@ -425,9 +430,9 @@ void Services::tried(ServicesTried&& done) {
   const auto is_proposed = [&name = op.name](const Creation& c) {
     return c.stage == Stage::proposed && c.name == name;
   };
-  if (status.is_ok() && creations_.has(is_proposed))  // whose outcome would be told to both
+  if (status.is_ok() && creations_.has(is_proposed))  // both callers would get one result
     status = {RAFTCS_ERR_BUSY, "the service '" + op.name + "' is being created already"};
-  // Its code says that nothing was done: there is no such service.
+  // PLUGIN_LOAD tells the caller that nothing was applied: the service does not exist.
   if (status.code() == RAFTCS_ERR_PLUGIN_FAILED) status = {RAFTCS_ERR_PLUGIN_LOAD, status.text()};
   if (!status.is_ok()) return clients_.answer(creations_.take(done.token)->origin, status, {});
   creation->stage = Stage::proposed;
@@ -449,7 +454,7 @@ void Services::created(const rsm::ServiceCreated& created) {
   Status status;
   if (!created.num)
     status = {RAFTCS_ERR_ALREADY_EXISTS, created.refused};
-  else if (created.type != creation.type)  // made by somebody else a moment before
+  else if (created.type != creation.type)  // another caller has just created it
     status = {RAFTCS_ERR_ALREADY_EXISTS,
               "service '" + created.name + "' already exists, of type '" + created.type + "'"};
   clients_.answer(asked.front().origin, status, text_of(reply));
@@ -471,7 +476,7 @@ void Services::skip(const AdminOrigin& origin, const nlohmann::json& args) {
   clients_.answer(origin, node_.environment.calls->skip(name, index, wish), "{}");
 }
 
-// New files are looked for first, by the apply lane. Where that stands: as known.
+// The apply thread first scans for new files. If it is stalled, the reply lists the known ones.
 void Services::list_plugins(const AdminOrigin& origin) {
   if (node_.has(Trouble::stalled)) return clients_.answer(origin, Status::ok(), plugins_json());
   if (const uint64_t token = lists_.add(origin); token != 0)

@@ -15,30 +15,30 @@
 
 namespace raftcs::server {
 
-// The service of this name; or why there is none.
+// Returns the service with this name, or an error that says why there is none.
 Result<rsm::ServiceInfo> service_named(const NodeState& node, const std::string& name);
 // Refuses `service skip`, which only a deterministic service needs.
 Status check_can_skip(const rsm::ServiceInfo& service);
-Status check_service_name(const std::string& name);  // of a new one
+Status check_service_name(const std::string& name);  // validates the name for a new service
 
 class Services {
  public:
   Services(NodeState& node, Clients& clients, Proposals& proposals, Offers& offers);
 
-  void try_first();  // this node serves: a new cluster gets its first ones
+  void try_first();  // on becoming the serving leader: creates a new cluster's initial services
   // Verbs. create requires: serving.
   void create(const AdminOrigin& origin, const std::string& name, const std::string& type);
   void list_plugins(const AdminOrigin& origin);
   void skip(const AdminOrigin& origin, const nlohmann::json& args);  // CallWatch::skip
 
-  void turn();  // does what had to wait for the first ones
+  void turn();  // continues the work that waited for the initial services
   void tick() { propose_first(); }
   Mono next() const { return held_.empty() ? Mono::never() : held_until_; }
   void tried(ServicesTried&& done);
   void created(const rsm::ServiceCreated& created);
   void restored(const std::vector<rsm::SessionInfo>& sessions);
   void sessions_changed(const rsm::ApplyOutput& output);
-  void answer_lists();  // of plugins, with what is known
+  void answer_lists();  // answers the pending plugin lists with the files known so far
 
  private:
   struct Creation;
@@ -68,7 +68,7 @@ class Services {
   Proposals& proposals_;
   Offers& offers_;
   enum class Stage : uint8_t {
-    early,  // a new cluster makes its first ones
+    early,  // waits until a new cluster has created its initial services
     tried,
     proposed
   };
@@ -79,10 +79,10 @@ class Services {
     uint32_t level = 1;     // in force when it is applied
   };
   WaitingCalls<Creation> creations_;
-  std::vector<rsm::CreateService> held_;  // first ones that are proposed with those apart
+  std::vector<rsm::CreateService> held_;  // initial services that wait for the decoupled ones
   Mono held_until_;
   WaitingCalls<> lists_;      // of plugins
-  uint32_t first_level_ = 1;  // at which a new cluster makes its first services
+  uint32_t first_level_ = 1;  // the feature level at which the initial services are created
   // Set if an initial member had not started by then: the types to record with `held_`.
   std::optional<std::set<std::string>> unfinished_;
   std::optional<PendingBootstrap> pending_;  // as applied

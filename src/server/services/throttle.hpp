@@ -13,26 +13,28 @@
 
 namespace raftcs::server {
 
-// For the time in which a save is under way.
+// The throttle applies only while a checkpoint is in progress.
 class Throttle {
  public:
-  // `due_bytes`: of changed pages, from which on a save is due.
+  // `due_bytes` is the size of the changed pages at which a checkpoint is due.
   explicit Throttle(uint64_t due_bytes = 1) : due_bytes_(due_bytes) {}
 
-  // The service has worked so long. Nobody waits up to twice `due_bytes`.
+  // Accounts for `took_ns` of execution. There is no delay until `changed_bytes` exceeds twice
+  // `due_bytes`.
   void worked(DurationNs took_ns, uint64_t changed_bytes, Mono now) {
     const double excess = static_cast<double>(changed_bytes) / static_cast<double>(due_bytes_) - 2;
     if (excess > 0) wait(kSlope * excess * static_cast<double>(took_ns), now);
   }
-  // It was given so many bytes of commands. Nobody waits while free_bytes() are kept. At twice
-  // that, as much again may come in a second; at three times, a quarter of it.
+  // Accounts for `bytes` of new commands. There is no delay while the backlog, `kept_bytes`, is at
+  // most free_bytes(). At twice that size, free_bytes() are admitted per second; at three times, a
+  // quarter as much.
   void given(uint64_t bytes, uint64_t kept_bytes, Mono now) {
     const auto free = static_cast<double>(free_bytes());
     const double excess = static_cast<double>(kept_bytes) / free - 1;
     if (excess > 0) wait(excess * excess * static_cast<double>(bytes) / free * kNsPerSecond, now);
   }
-  // Likewise, where a follower keeps them. One whose saves hang must not stop the cluster, so a
-  // sixteenth of free_bytes() may always come in a second.
+  // Like given(), for a follower's backlog. A follower whose checkpoints hang must not stop the
+  // cluster, so a sixteenth of free_bytes() per second is always admitted.
   void given_to_follower(uint64_t bytes, uint64_t kept_bytes, Mono now) {
     given(bytes, std::min(kept_bytes, kFollowerFreesMax * free_bytes()), now);
   }
@@ -41,7 +43,7 @@ class Throttle {
   Mono until() const { return until_; }
 
  private:
-  static constexpr double kSlope = 4;  // times the work, for each `due_bytes` more
+  static constexpr double kSlope = 4;  // delay per unit of work, for each excess `due_bytes`
   static constexpr DurationNs kMaxNs = 5 * kNsPerSecond;
   static constexpr uint64_t kFollowerFreesMax = 5;
 

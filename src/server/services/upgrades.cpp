@@ -16,8 +16,8 @@ namespace {
 
 using nlohmann::json;
 
-constexpr size_t kUpgradesMax = 64;                          // asked for, and proposed
-constexpr DurationNs kUpgradePatienceNs = 4 * kNsPerSecond;  // for members to tell what they have
+constexpr size_t kUpgradesMax = 64;  // limits both polling and proposed calls
+constexpr DurationNs kUpgradePatienceNs = 4 * kNsPerSecond;  // for members to report their versions
 constexpr const char* kTooManyUpgrades = "too many services are being upgraded";
 
 }  // namespace
@@ -73,7 +73,8 @@ void Upgrades::told(const Call& call) {
   const uint32_t now = service->second.apply_version;
   uint32_t version = wish.version;
   if (version == 0) version = highest_of_all(offers);
-  // Where that is nothing new, who asks means the one that some members have already.
+  // If the members have no newer version in common, the caller means the one that some of them
+  // already have.
   if (wish.version == 0 && version <= now) version = std::max(now, highest_of_any(offers));
   if (version < now)
     return answer(call,
@@ -98,7 +99,8 @@ void Upgrades::told(const Call& call) {
   Wish proposed = wish;
   proposed.version = version;
   if (proposed_.add(call.origin, std::move(proposed)) == 0) return;
-  // Who lacks the version then stands between two entries, and not in the middle of one.
+  // In its own entry, so that a member without the version halts between two entries and not in the
+  // middle of one.
   proposals_.add_alone(rsm::RaiseVersion{wish.service.num, version});
 }
 

@@ -20,7 +20,7 @@ class Upgrades {
 
  private:
   struct Wish {
-    rsm::ServiceInfo service;  // as it was
+    rsm::ServiceInfo service;  // the service at the time of the request
     uint32_t version = 0;      // 0: the highest that all members have
     bool dry_run = false;
     MemberOffers offers;

@@ -23,16 +23,16 @@
 namespace raftcs::server {
 
 struct Waiting {
-  uint64_t clients = 0;      // who sent a command, or is to get an answer
-  bool has_answers = false;  // of services that run apart
+  uint64_t clients = 0;      // clients that sent a command or are due a reply
+  bool has_answers = false;  // the batch holds replies of decoupled services
 };
 
 class GroupCommit {
  public:
   explicit GroupCommit(const Bounds& bounds) : bounds_(bounds) {}
 
-  // When an entry of what waits is to go; `now` or earlier: at once. Requires: there is something,
-  // and consensus has room.
+  // Returns when to propose the waiting operations; `now` or earlier means at once. Requires: the
+  // batch is not empty, and Raft can accept another entry.
   Mono due(const Waiting& waiting, Mono now) const {
     if (under_way_ > 0)
       return is_worth_it(under_way_ + waiting.clients) ? last_at_ + 2 * round_ns_ : now;
@@ -40,7 +40,7 @@ class GroupCommit {
     return idle_since_ + std::min(2 * round_ns_, bounds_.gather_ns);
   }
 
-  // An entry of these has gone.
+  // An entry with these operations was proposed.
   void proposed(const Waiting& gone, Mono now) {
     if (under_way_ == 0 && pause_ > 0)
       --pause_;
@@ -49,7 +49,7 @@ class GroupCommit {
     under_way_ += gone.clients;
     last_at_ = now;
   }
-  // All that had gone is committed.
+  // All proposed entries are committed.
   void committed(uint64_t waiting, Mono now) {
     expected_ = waiting + std::exchange(under_way_, 0);
     idle_since_ = now;
@@ -57,7 +57,7 @@ class GroupCommit {
   }
   // Clients were answered only now, some time after their entry was committed.
   void replied(Mono now) { idle_since_ = now; }
-  void lost() { under_way_ = expected_ = pause_ = 0; }  // leadership
+  void lost() { under_way_ = expected_ = pause_ = 0; }  // this node has lost leadership
 
  private:
   bool is_worth_it(uint64_t commands) const {
@@ -69,10 +69,10 @@ class GroupCommit {
 
   const Bounds& bounds_;
   uint64_t under_way_ = 0;  // commands that are not committed
-  uint64_t expected_ = 0;   // those that waited when all was committed, and those answered then
-  uint64_t pause_ = 0;      // entries that wait for nobody
+  uint64_t expected_ = 0;   // commands that were waiting or answered at the last commit
+  uint64_t pause_ = 0;      // how many further entries are proposed without waiting
   Mono last_at_, idle_since_;
-  DurationNs round_ns_ = 0;  // that the last entry took
+  DurationNs round_ns_ = 0;  // the commit latency of the last entry
 };
 
 }  // namespace raftcs::server

@@ -16,7 +16,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr uint64_t kOpeningRetryMs = 20;  // somebody else leads soon
+constexpr uint64_t kOpeningRetryMs = 20;  // another member will lead soon
 constexpr uint64_t kContinueRetryMs = 50;
 constexpr uint64_t kRetryLimitMs = 1'000;  // sessions must end before there is room
 constexpr DurationNs kLogFullAfterNs = 500 * kNsPerMs;
@@ -70,8 +70,8 @@ void Opening::bind(Connection& c, const Asked& asked, Session& s, PushId receive
   s.nonce = asked.nonce;
   sessions_.bind(c, asked.channel, s);
   pushes_.begin(s, received);
-  // One that was forgotten while nothing was said on it: its client has greeted, and waits for
-  // news.
+  // The connection may have been forgotten while it was idle. Its client has sent its hello before,
+  // and expects topology updates.
   if (!std::exchange(c.greeted, true))
     clients_.send(c, wire::Topology{node_.leader_hint(), node_.member_infos()});
   liveness_.heard(s, now);
@@ -91,7 +91,7 @@ void Opening::ended(const rsm::SessionEnded& ended) {
 
 // --- create -------------------------------------------------------------------------------
 
-// Of a cluster of one, this is the only word that a client gets.
+// In a one-node cluster, this text is the only explanation that a client gets.
 std::string Opening::why_not_serving() const {
   const Status& stands = node_.standstill();
   return stands.is_ok() ? "this server is not the leader"
@@ -125,7 +125,7 @@ void Opening::create(Connection& c, wire::CreateSession&& m, Mono now) {
   if (node_.stopping || (node_.draining && transfer_.best_successor()))
     return clients_.reject(c, m.channel, m.nonce, RejectReason::draining,
                            "the server is transferring leadership; retry shortly", kOpeningRetryMs);
-  // Services are told of sessions that begin, and not of those that there were.
+  // A service is notified only of sessions that start after its creation.
   if (!node_.first_services.empty())
     return clients_.reject(c, m.channel, m.nonce, RejectReason::overloaded,
                            "a new cluster is creating its first services", kOpeningRetryMs);
@@ -174,7 +174,8 @@ void Opening::create(Connection& c, wire::CreateSession&& m, Mono now) {
   proposals_.add(std::move(op));
 }
 
-// Asked again after a lost answer (SES-16); or a late copy, when its sender has gone on since.
+// Handles a retry after a lost reply (SES-16), or a delayed duplicate of a request whose sender has
+// since moved on.
 void Opening::create_known(Connection& c, const wire::CreateSession& m, Session& s, Mono now) {
   if (!node_.raft.has_quorum_contact(now))
     return clients_.reject(c, m.channel, m.nonce, wire::RejectReason::not_leader,
@@ -219,14 +220,14 @@ void Opening::continue_session(Connection& c, const wire::ContinueSession& m, Mo
     return clients_.reject(c, m.channel, m.nonce, RejectReason::not_leader, why_not_serving());
   if (m.nonce == 0)
     return clients_.reject(c, m.channel, m.nonce, RejectReason::invalid, "nonce must not be zero");
-  // A leader that was cut off or asleep may not know what others have done since.
+  // A leader that was partitioned or suspended may not know what a newer leader has done.
   if (!node_.raft.has_quorum_contact(now))
     return clients_.reject(c, m.channel, m.nonce, RejectReason::not_leader,
                            "leadership is in doubt");
   go_on(c, m, false, now);
 }
 
-// sure: everything committed when the question came has been applied here.
+// `sure` means that everything committed when the request arrived has been applied here.
 void Opening::go_on(Connection& c, const wire::ContinueSession& m, bool sure, Mono now) {
   using wire::RejectReason;
   Session* found = sessions_.find_id(m.session);
@@ -239,7 +240,8 @@ void Opening::go_on(Connection& c, const wire::ContinueSession& m, bool sure, Mo
     return clients_.reject(c, m.channel, m.nonce, RejectReason::wrong_proof,
                            "the proof is not this session's");
   if (!is_owner(c, m.channel, m.nonce, s)) return;
-  // Believed, it would skip what the client never had, and acknowledge it in the log.
+  // If the server trusted this value, it would skip pushes that the client never received, and
+  // acknowledge them in the log.
   if (m.received_push > s.pushes.last && !sure) return ask_first(c, m);
   if (m.received_push > s.pushes.last)
     return clients_.reject(c, m.channel, m.nonce, RejectReason::invalid,
@@ -278,7 +280,7 @@ void Opening::taken(const rsm::TakenOver& taken, Mono now) {
     s.holder = taken.holder;
   }
   auto pending = takeovers_.find(s.num);
-  // One that waits for an entry further behind is answered by that.
+  // A takeover that waits for a later entry is answered when that entry is applied.
   if (pending == takeovers_.end() || supersedes(pending->second.holder, s.holder)) return;
   const Takeover waiting = pending->second;
   takeovers_.erase(pending);
@@ -321,10 +323,10 @@ void Opening::refuse_creates() {
 
 // --- sessions that are continued and not known here ----------------------------------------------
 //
-// Denied only after a read round, because a leader that was cut off or asleep does not know what
-// another has opened since, and a client believes a denial (RD-02). Contact with a majority is not
-// enough to know: answers of peers that waited in the sockets of a sleeper look fresh. Every one is
-// answered once, or its connection is gone.
+// Such a request is denied only after a read round. A leader that was partitioned or suspended does
+// not know the sessions that another leader has opened since, and a client treats a denial as final
+// (RD-02). Contact with a majority is not enough, because responses that queued in a suspended
+// node's sockets look fresh. Each request is answered once, unless its connection is gone.
 
 void Opening::ask_first(Connection& c, const wire::ContinueSession& m) {
   if (unknown_.size() >= node_.options.bounds.continues_max)

@@ -38,11 +38,11 @@ class Opening {
   void round_begins(uint64_t token);
   void round_ready(uint64_t token, Index index);
   void round_failed(uint64_t token);
-  void decide(Mono now);  // after everything that was applied
+  void decide(Mono now);  // call after each batch of applied entries
 
   void refuse_creates();
   void refuse_takeovers();
-  void refuse_continues();  // but those whose round is under way
+  void refuse_continues();  // except those whose read round is in progress
   void refuse_rounds();
 
  private:
@@ -58,7 +58,7 @@ class Opening {
     HolderId holder;
     PushId received_push;
   };
-  struct Continue {  // of a session that this node does not know, yet
+  struct Continue {  // a request to resume a session that this node does not know yet
     net::ConnId conn = 0;
     wire::ContinueSession message;
   };
@@ -85,11 +85,11 @@ class Opening {
   Pushes& pushes_;
   Liveness& liveness_;
   std::unordered_map<Uuid, Asked> creates_;  // by proof
-  Mono creates_progress_at_;                 // the last one was applied, or the first proposed
+  Mono creates_progress_at_;  // when the last create was applied, or the first proposed
   std::unordered_map<SessionNum, Takeover> takeovers_;
-  Continues unknown_;                      // to be decided after a read, for the next round
-  std::map<uint64_t, Continues> waiting_;  // by token
-  std::vector<std::pair<Index, Continues>> ready_;  // once applied
+  Continues unknown_;                               // requests that wait for the next read round
+  std::map<uint64_t, Continues> waiting_;           // by token
+  std::vector<std::pair<Index, Continues>> ready_;  // decided once the index is applied
 };
 
 }  // namespace raftcs::server

@@ -50,7 +50,8 @@ void Proposals::count() {
     seal();
 }
 
-// A copy of its own size: the log may have to keep many of them.
+// The entry gets an exactly sized copy of the batch, because the log may hold many entries in
+// memory. An oversized batch is moved instead.
 void Proposals::seal() {
   const bool is_large = batch_.size() > 2 * node_.options.batch_bytes_max;
   sealed_.push_back(
@@ -104,8 +105,8 @@ void Proposals::applied(Mono now) {
   }
 }
 
-// Never proposed, so never applied: clients are told that this node does not lead and send their
-// requests again elsewhere.
+// These operations were never proposed, so they are never applied. Clients learn that this node is
+// not the leader, and resend their requests elsewhere.
 void Proposals::drop() {
   sealed_.clear();
   batch_ = rsm::OpsWriter();

@@ -21,21 +21,21 @@ class Proposals {
 
   void add(const rsm::Op& operation);
   void add(const rsm::Transaction& transaction);
-  void add(const rsm::Answers& answers);          // of a service that runs apart
-  void add_replied(const rsm::Answers& answers);  // likewise, and nobody waits for them
-  void add_alone(const rsm::Op& operation);       // in an entry of its own
+  void add(const rsm::Answers& answers);          // the replies of a decoupled service
+  void add_replied(const rsm::Answers& answers);  // replies that were already sent early
+  void add_alone(const rsm::Op& operation);       // puts the operation in its own entry
   void add_command(SessionNum session, const wire::Request& request, ServiceNum service);
 
   bool empty() const { return batch_.empty() && sealed_.empty(); }
-  bool are_held_up() const { return !sealed_.empty(); }  // consensus takes nothing at the moment
-  Mono last_at() const { return last_at_; }              // something went into the log
-  LogTime last_time() const { return last_time_; }       // likewise, by cluster time
+  bool are_held_up() const { return !sealed_.empty(); }  // Raft has not accepted a full batch yet
+  Mono last_at() const { return last_at_; }              // when the last entry was proposed
+  LogTime last_time() const { return last_time_; }       // the cluster time of that entry
 
-  void flush(Mono now);                  // into consensus, as far as it takes them
-  Mono next() const { return due_at_; }  // when to flush, if nothing comes before
+  void flush(Mono now);                  // proposes as many batches as Raft accepts
+  Mono next() const { return due_at_; }  // the deadline for the next flush()
   void committed(Index commit, Mono now);
   void applied(Mono now);  // up to node.applied
-  void lost();             // leadership
+  void lost();             // this node has lost leadership
 
  private:
   struct Proposal {  // an entry of ours that has not been applied yet
@@ -55,11 +55,11 @@ class Proposals {
   NodeState& node_;
   Admission& admission_;
   rsm::OpsWriter batch_;
-  uint64_t batch_size_ = 0;    // operations
-  uint64_t replied_ = 0;       // of them, those of add_replied() ...
-  Mono replied_since_;         // ... and when the first one came
-  Waiting waiting_;            // in it
-  std::deque<Sealed> sealed_;  // before batch_; more than one when a turn was rich
+  uint64_t batch_size_ = 0;    // the number of operations in batch_
+  uint64_t replied_ = 0;       // how many of them came from add_replied()
+  Mono replied_since_;         // when the first of those was added
+  Waiting waiting_;            // the clients that wait for batch_
+  std::deque<Sealed> sealed_;  // these precede batch_; a busy iteration may seal several
   std::deque<Proposal> proposals_;
   size_t committed_ = 0;  // prefix of proposals_ that is committed
   Mono last_at_;

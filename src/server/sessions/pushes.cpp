@@ -15,10 +15,10 @@ namespace {
 constexpr DurationNs kAckDelayNs = 5 * kNsPerMs;
 }  // namespace
 
-// Delivery to a new binding starts after what its client has.
+// Delivery to a new binding starts after the last push that its client has received.
 void Pushes::begin(Session& s, PushId received) {
   s.pushes.sent = s.pushes.base = received;
-  s.pushes.acked = PushId();  // the client says it again; the fetch shows whether it was logged
+  s.pushes.acked = PushId();  // the client acknowledges again; the fetch shows what was logged
   s.pushes.behind = false;
   s.pushes.unacked_sizes = {};
   s.pushes.unacked_bytes = 0;
@@ -30,7 +30,7 @@ bool Pushes::has_room(const Session& s) const {
           s.pushes.unacked_bytes < node_.options.bounds.push_window_bytes);
 }
 
-// One at a time for each session, however often its client continues it.
+// A session has at most one fetch in progress, however often its client resumes it.
 void Pushes::fetch(Session& s) {
   if (s.pushes.fetch_epoch != 0) return;
   s.pushes.fetch_epoch = s.epoch;
@@ -63,7 +63,8 @@ void Pushes::deliver(rsm::Push& push) {
                                   static_cast<uint64_t>(push.created.ns)});
 }
 
-// An earlier holder of the session acknowledged what this client never had.
+// Skips the pushes that an earlier holder of the session acknowledged, and that this client never
+// received.
 void Pushes::skip(Session& s, PushId acked) {
   if (acked <= s.pushes.sent) return;
   if (Connection* conn = clients_.find(s.conn); conn != nullptr) {
@@ -75,7 +76,7 @@ void Pushes::skip(Session& s, PushId acked) {
   s.pushes.unacked_bytes = 0;
 }
 
-// It takes no place in the window any more, and saying it again is nothing new.
+// Acknowledged pushes leave the window. A repeated acknowledgement has no effect.
 void Pushes::acknowledged(Session& s, PushId up_to) {
   if (up_to <= s.pushes.acked) return;
   for (PushId id = std::max(s.pushes.acked, s.pushes.base); id < up_to; ++id) {
@@ -91,7 +92,7 @@ void Pushes::fetched(PushesFetched& fetched) {
   Session& s = *found;
   s.pushes.fetch_epoch = 0;
   if (!s.bound) return;
-  if (s.epoch != fetched.epoch) return fetch(s);  // it was bound anew meanwhile
+  if (s.epoch != fetched.epoch) return fetch(s);  // the session was rebound meanwhile
   const bool was_behind = std::exchange(s.pushes.behind, false);
   const bool more = was_behind || !fetched.pushes.empty();
   skip(s, fetched.acked);
@@ -119,7 +120,7 @@ void Pushes::acked(Session& s, PushId up_to, Mono now) {
   if (d.behind && has_room(s)) fetch(s);
 }
 
-// Rides with whatever is written anyway; alone it may wait a little for others.
+// Acknowledgements join the next entry. If there is none, they wait briefly for further ones.
 void Pushes::flush_acks(Mono now) {
   if (acks_due_.empty() || (proposals_.empty() && now < ack_at_)) return;
   write_acks(now);

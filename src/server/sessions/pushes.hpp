@@ -13,17 +13,17 @@ class Pushes {
   Pushes(NodeState& node, Clients& clients, SessionTable& sessions, Proposals& proposals)
       : node_(node), clients_(clients), sessions_(sessions), proposals_(proposals) {}
 
-  // Delivery to a new binding starts after what its client has.
+  // Delivery to a new binding starts after the last push that its client has received.
   void begin(Session& s, PushId received);
   void fetch(Session& s);
   void deliver(rsm::Push& push);
   void fetched(PushesFetched& fetched);
 
-  void acked(Session& s, PushId up_to, Mono now);  // by its client
+  void acked(Session& s, PushId up_to, Mono now);  // the client has sent an acknowledgement
   void flush_acks(Mono now);
   void write_acks(Mono now);
   void drop_acks();
-  void forget_acks() { acks_due_.clear(); }  // of sessions that are gone, all of them
+  void forget_acks() { acks_due_.clear(); }  // call when the session table is replaced
   Mono next() const { return acks_due_.empty() ? Mono::never() : ack_at_; }
 
  private:
@@ -35,7 +35,7 @@ class Pushes {
   Clients& clients_;
   SessionTable& sessions_;
   Proposals& proposals_;
-  std::vector<SessionNum> acks_due_;  // by number: they may end meanwhile, and many at once
+  std::vector<SessionNum> acks_due_;  // session numbers, because many sessions may end meanwhile
   Mono ack_at_;
 };
 

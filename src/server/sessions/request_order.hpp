@@ -16,11 +16,11 @@
 
 namespace raftcs::server {
 
-constexpr size_t kRefusedMax = 65'536;  // of a session: more than any client has open
+constexpr size_t kRefusedMax = 65'536;  // per session; more than any client has in flight
 
 class RequestOrder {
  public:
-  // False: it must be refused, and refused() is to be called.
+  // Returns false if the command must be rejected. The caller must then call refused().
   bool lets(RequestId id) {
     if (refused_ == nullptr) return true;
     const auto before = refused_->find(id);
@@ -41,7 +41,7 @@ class RequestOrder {
   }
 
  private:
-  std::unique_ptr<std::map<RequestId, uint64_t>> refused_;  // and when; null: none
+  std::unique_ptr<std::map<RequestId, uint64_t>> refused_;  // id to rejection order; null if empty
   uint64_t count_ = 0;
 };
 

@@ -15,8 +15,8 @@ namespace raftcs::server {
 namespace {
 
 constexpr size_t kServicesToldMax = 10;
-// A session that writes no more often is not throttled. Else it would rarely get in beside a bulk
-// load, as those who are refused do not queue.
+// A session that writes at most this often is not throttled. Rejected commands do not queue, so it
+// would otherwise rarely be admitted during a bulk load.
 constexpr DurationNs kSeldomNs = kNsPerSecond;
 
 constexpr const char* kNoSpaceText =
@@ -112,12 +112,13 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   auto service = node_.services.find(m.service);
   if (service == node_.services.end() && node_.makes_service(m.service))
     return not_now({Verdict::accepted, kRetrySoonMs});
-  // Where services have come and gone, the command may have run in one of this name: the log knows.
+  // If services were dropped or renamed, the command may have run in an earlier service of this
+  // name. Only the log can decide that.
   if (service == node_.services.end() && !node_.services_changed)
     return refuse(RAFTCS_ERR_NOT_FOUND, 0, no_service(m.service));
   const ServiceNum num = service == node_.services.end() ? ServiceNum() : service->second.num;
-  const bool is_new = m.id > s.highest_request;  // else it is let through: its answer is there
-  // The log may come to take such a service for one that stands, and refuse the command for good.
+  const bool is_new = m.id > s.highest_request;  // a retry skips the next checks: its reply exists
+  // If a service lags, the log may declare it stalled and reject the command permanently.
   if (is_new && node_.catching_up.contains(num)) return not_now({Verdict::accepted, kRetrySoonMs});
   if (is_new && now < node_.paused_until && num && !service->second.tables &&
       (service->second.apart || !plugin::is_builtin_type(service->second.type)))
@@ -187,19 +188,21 @@ void Requests::query(Connection& c, const wire::Query& m, Mono now) {
   if (!m.cluster.is_zero() && m.cluster != node_.identity.cluster)
     return refuse(item, RAFTCS_ERR_WRONG_CLUSTER, 0,
                   "the minimum index belongs to another cluster");
-  // Either the state that is applied here does, or a majority has to confirm a read index first.
+  // Either the locally applied state is fresh enough, or a majority must confirm a read index
+  // first.
   const bool does = sees_enough(m);
   const bool asks_leader = !does && m.channel == 0 && !node_.serving() && may_answer_here();
   const bool has_state = !node_.has(Trouble::failed) && !node_.identity.witness;
   if (!((does || asks_leader) && has_state) && !node_.serving())
     return refuse(item, node_.view.leader ? RAFTCS_ERR_NOT_LEADER : RAFTCS_ERR_NO_LEADER);
-  // A binding that this server has lost: without a word the client would take the session for well.
+  // This server has lost the binding. Unless it says so, the client considers its session healthy.
   if (m.channel != 0 && !item.session && node_.serving()) return void(sessions_.on(c, m.channel));
   if (!node_.standstill().is_ok()) return refuse(item, who_may_answer_instead());
   auto service = node_.services.find(m.service);
   if (service == node_.services.end() && node_.makes_service(m.service))
     return refuse(item, RAFTCS_ERR_BUSY, kRetrySoonMs);
-  const bool is_there = service != node_.services.end() || asks_leader;  // it may come until then
+  // It may exist at the read index.
+  const bool is_there = service != node_.services.end() || asks_leader;
   if (!is_there && (!knows_services() || awaits_bootstrap(node_, m.service)))
     return refuse(item, RAFTCS_ERR_NO_LEADER);
   if (!is_there) return refuse(item, RAFTCS_ERR_NOT_FOUND, 0, no_service(m.service));
@@ -232,7 +235,7 @@ std::string Requests::too_large(size_t bytes) const {
          std::to_string(node_.options.payload_bytes_max);
 }
 
-// Names are mistyped: what was asked for and what there is stand side by side.
+// The name may be mistyped, so the message lists the existing services.
 std::string Requests::no_service(const std::string& name) const {
   if (sessions_.find_id(PendingBootstrap::session_id()) != nullptr)
     return "there is no such service yet: a new cluster creates its decoupled services when all "
@@ -250,14 +253,14 @@ std::string Requests::no_service(const std::string& name) const {
   return text;
 }
 
-// One that was restarted has applied nothing until a leader says again what is committed: what it
-// lacks by then may well be there.
+// A restarted node applies nothing until a leader sends the commit index. Until it has caught up, a
+// service that it does not know may still exist.
 bool Requests::knows_services() const {
   const Index begun_with = std::min(log_at_start_, node_.raft.last_index());
   return node_.applied >= std::max({node_.snapshot_index, begun_with, node_.raft.commit_index()});
 }
 
-// This node's state machine stands. Only where there is no other node that is the last word.
+// This node's state machine cannot serve. The error is final only if no other node can take over.
 raftcs_status_t Requests::who_may_answer_instead() const {
   if (node_.view.leader && node_.view.leader != node_.identity.node) return RAFTCS_ERR_NOT_LEADER;
   return transfer_.best_successor() ? RAFTCS_ERR_NO_LEADER : RAFTCS_ERR_PLUGIN_FAILED;
@@ -265,7 +268,7 @@ raftcs_status_t Requests::who_may_answer_instead() const {
 
 // --- read rounds --------------------------------------------------------------------------------
 
-// Also a round for other members tells how new the state is here.
+// A round that runs only for other members also bounds the staleness of the local state.
 void Requests::round_begins(uint64_t token) {
   waiting_[token] = {freshness.clock(node_.now), std::exchange(reads_, {})};
 }
@@ -284,7 +287,8 @@ void Requests::round_failed(uint64_t token) {
     for (const QueryItem& item : round.mapped().items) refuse_accepted(item, RAFTCS_ERR_NOT_LEADER);
 }
 
-// What a client was told by this cluster is committed. False: refused.
+// Any index that this cluster has returned to a client is committed, so a higher minimum index is
+// invalid. Returns false if it has rejected the query.
 bool Requests::sees_index(const QueryItem& item, Index committed) {
   if (item.min_index <= committed) return true;
   refuse_accepted(item, RAFTCS_ERR_INVALID_ARGUMENT,
@@ -335,7 +339,7 @@ void Requests::answer_here(std::vector<WaitingRead>&& reads) {
                       no_service(read.service));
       continue;
     }
-    if (node_.is_wrong(service->second.num)) {  // found out while it waited
+    if (node_.is_wrong(service->second.num)) {  // it diverged while the query waited
       refuse_accepted(read.item, RAFTCS_ERR_NOT_LEADER);
       continue;
     }
@@ -433,7 +437,7 @@ void Requests::send_doubts() {
     if (const AdmittedCall* call = s != nullptr ? s->pending.take(id) : nullptr)
       meter.ended(*call, {});
     Connection* conn = s != nullptr && s->bound ? clients_.find(s->conn) : nullptr;
-    if (conn == nullptr) continue;  // it asks again when it is back
+    if (conn == nullptr) continue;  // the client resends the command after it reconnects
     clients_.send(*conn, wire::RequestError{s->channel, id, RAFTCS_ERR_EVICTED, 0, kInDoubtText});
   }
   meter.flush();
@@ -455,12 +459,11 @@ void Requests::lost_leadership() {
 
 void Requests::answer_queries(std::vector<QueryDone>& queries) {
   for (QueryDone& q : queries) {
-    if (node_.has(
-            Trouble::failed)) {  // no answer any more (S21), also to what the lane had already
+    if (node_.has(Trouble::failed)) {  // S21: no results after a failure, even if already computed
       refuse_accepted(q.item, RAFTCS_ERR_NO_LEADER);
       continue;
     }
-    if (node_.is_wrong(q.item.service)) {  // found out while it ran
+    if (node_.is_wrong(q.item.service)) {  // it diverged while the query ran
       refuse_accepted(q.item, who_may_answer_instead());
       continue;
     }

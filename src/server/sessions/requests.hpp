@@ -19,7 +19,7 @@ namespace raftcs::server {
 
 class Requests {
  public:
-  // log_at_start: its last entry, committed or not.
+  // `log_at_start` is the last log index at startup, committed or not.
   Requests(NodeState& node, Clients& clients, const LeadershipTransfer& transfer,
            SessionTable& sessions, Proposals& proposals, Admission& admission, Index log_at_start)
       : questions(node.options.election_timeout_ns / kQuestionsPerTimeout),
@@ -32,7 +32,7 @@ class Requests {
         admission_(admission),
         log_at_start_(log_at_start) {}
 
-  // `name`: of the command; null: it has none.
+  // `name` is the command's idempotency key, or null.
   void command(Connection& c, Session& s, const wire::Request& m,
                const std::shared_ptr<const rsm::CommandName>& name, Mono now);
   void query(Connection& c, const wire::Query& m, Mono now);
@@ -45,9 +45,10 @@ class Requests {
   void answer_replies(std::vector<rsm::Reply>& replies);
   void answer_queries(std::vector<QueryDone>& queries);
 
-  // The log takes a service apart for one that stands when a command has waited for long. It may
-  // only be slow, or run its work again after a start. So clients hear that their commands are in
-  // doubt only when a service cannot go on here; else the answers come.
+  // The log declares a decoupled service stalled when a command has waited too long. But the
+  // service may only be slow, or replaying its backlog after a restart. So clients are told that
+  // their commands are in doubt only while a service is unhealthy on this node. Otherwise the
+  // replies will still arrive.
   void tell_doubts() {
     if (!doubts_.empty() && node_.has(Trouble::service)) send_doubts();
   }
@@ -59,20 +60,20 @@ class Requests {
   void round_begins(uint64_t token);
   void round_ready(uint64_t token, Index index);
   void round_failed(uint64_t token);
-  void refuse_reads();  // but those whose round is under way
+  void refuse_reads();  // except those whose read round is in progress
   void refuse_rounds();
 
-  // At a member that does not lead they wait for a read index of the leader (read_indexes.hpp).
+  // On a follower, they wait for a read index from the leader (read_indexes.hpp).
   bool may_answer_here() const;
-  void begin_questions();  // before the first one
+  void begin_questions();  // call before the first read index request
   void answer_here(std::vector<WaitingRead>&& reads);
   void refuse_here(std::vector<WaitingRead>&& reads);
   ReadRequests questions;
-  Freshness freshness;  // of what is applied here
+  Freshness freshness;  // bounds the staleness of the locally applied state
   CallMeter meter;
 
  private:
-  static constexpr int kQuestionsPerTimeout = 4;  // to a leader that does not answer
+  static constexpr int kQuestionsPerTimeout = 4;  // read index retries per election timeout
   struct Round {
     Mono asked;
     std::vector<QueryItem> items;
@@ -83,14 +84,14 @@ class Requests {
   void send_doubts();
   const char* why_not_now(const Decision& decision) const;
   Status check_name(const rsm::CommandName& name) const;
-  // Why a request is refused, for people.
+  // These two build error messages.
   std::string too_large(size_t bytes) const;
   std::string no_service(const std::string& name) const;
   raftcs_status_t who_may_answer_instead() const;
   void settle(const QueryItem& item);
   void refuse(const QueryItem& item, raftcs_status_t status, uint64_t retry_after_ms = 0,
               const std::string& text = {});
-  // Counted as open before.
+  // Rejects a query that was already admitted, and releases its share of the admission budget.
   void refuse_accepted(const QueryItem& item, raftcs_status_t status, const std::string& text = {});
   bool sees_index(const QueryItem& item, Index committed);
 
@@ -103,7 +104,7 @@ class Requests {
   const Index log_at_start_;
   std::vector<QueryItem> reads_;                       // for the next round
   std::map<uint64_t, Round> waiting_;                  // by token
-  std::set<std::pair<SessionNum, RequestId>> doubts_;  // that are not told
+  std::set<std::pair<SessionNum, RequestId>> doubts_;  // in-doubt commands not reported yet
 };
 
 }  // namespace raftcs::server

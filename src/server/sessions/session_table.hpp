@@ -21,45 +21,45 @@ struct Session {
   SessionNum num;
   Uuid id;
   Uuid proof;
-  HolderId holder;  // the process it belongs to, by the log
+  HolderId holder;  // the process that owns the session, according to the log
   uint64_t timeout_ms = 0;
-  std::string key_name;  // of who opened it; empty: it came without a key
+  std::string key_name;  // the key that opened the session; empty without authentication
   RequestId highest_request;
   PendingCalls pending;  // admitted by this leader
 
   bool bound = false;
   net::ConnId conn = 0;
   wire::Channel channel = 0;
-  uint64_t nonce = 0;     // the highest of `holder` that was bound: an earlier attempt is stale
+  uint64_t nonce = 0;     // the highest nonce bound for `holder`; lower ones are stale
   uint64_t epoch = 0;     // rises with every binding; fences fetched pushes
   uint32_t inflight = 0;  // requests accepted and not answered on this binding
-  RequestOrder order;     // likewise
-  Verdict refused_for = Verdict::accepted;  // the last one; accepted: its service is being made
-  bool has_table_commands = false;          // without an answer; its later commands wait for them
-  bool closing = false;                     // its end was proposed on this binding
+  RequestOrder order;     // the rejected commands on this binding
+  Verdict refused_for = Verdict::accepted;  // last rejection; `accepted`: the service was not ready
+  bool has_table_commands = false;          // some are unanswered, so later commands wait
+  bool closing = false;                     // closing was proposed on this binding
 
   struct Delivery {
-    PushId last;   // the highest there is; no client can have more
+    PushId last;   // the session's highest push id; no client can have a higher one
     PushId sent;   // delivered to this binding up to here
-    PushId base;   // what the client had when it bound: the window counts from here
+    PushId base;   // the client's last push when it bound; the window starts here
     PushId acked;  // acknowledged on this binding, or logged before
-    rsm::Ring<uint32_t> unacked_sizes;  // of what was delivered to this binding, oldest first
+    rsm::Ring<uint32_t> unacked_sizes;  // sizes of unacknowledged pushes, oldest first
     uint64_t unacked_bytes = 0;
-    PushId ack_to;  // to be written up to here, if ack_due
+    PushId ack_to;  // the acknowledgement to propose, if ack_due
     bool ack_due = false;
-    uint64_t fetch_epoch = 0;  // they are being read, for this binding or one before; 0: not
-    bool behind = false;       // there are some beyond `sent` that wait for room
+    uint64_t fetch_epoch = 0;  // the binding epoch of the fetch in progress; 0: none
+    bool behind = false;       // pushes after `sent` wait for room in the window
   } pushes;
 
-  Mono last_heard;     // by this leader, in this leadership
+  Mono last_heard;     // when this leader last heard from the client, in this term
   Mono last_logged;    // when this leader last proposed anything for it
-  Mono last_command;   // when this leader last let one in
-  bool heard = false;  // since the last touch
+  Mono last_command;   // when this leader last admitted a command
+  bool heard = false;  // the session was active since the last touch
 
-  bool connected = true;        // as the log says
-  bool here = false;            // as this leader sees it ...
-  Mono here_since;              // ... and since when
-  bool presence_asked = false;  // a proposal is under way
+  bool connected = true;        // the client's presence according to the log
+  bool here = false;            // the client's presence as this leader observes it
+  Mono here_since;              // when `here` last changed
+  bool presence_asked = false;  // a presence change is proposed and not yet applied
 
   DurationNs timeout_ns() const { return static_cast<DurationNs>(timeout_ms) * kNsPerMs; }
 };
@@ -68,10 +68,11 @@ class SessionTable {
  public:
   SessionTable(NodeState& node, Clients& clients) : node_(node), clients_(clients) {}
 
-  Session* find(SessionNum num);  // null: it has ended
+  Session* find(SessionNum num);  // returns null if the session has ended
   Session* find_id(const Uuid& id);
   Session* find_proof(const Uuid& proof);
-  // The one bound to the channel; null: the client has been told why.
+  // Returns the session bound to the channel. If there is none, notifies the client and returns
+  // null.
   Session* on(Connection& c, wire::Channel channel);
   size_t size() const { return sessions_.size(); }
   template <class Visit>
@@ -81,11 +82,11 @@ class SessionTable {
 
   Session& add(SessionNum num, const Uuid& id, const Uuid& proof, uint64_t timeout_ms);
   void erase(Session& s);
-  void restore(const std::vector<rsm::SessionInfo>& sessions);  // in the place of all
+  void restore(const std::vector<rsm::SessionInfo>& sessions);  // replaces all sessions
 
   void bind(Connection& c, wire::Channel channel, Session& s);
   void unbind(Session& s);
-  // Tells the channel why, if there is one.
+  // Unbinds the session, and sends the reason to its channel if it has one.
   void drop_binding(Session& s, wire::CloseReason reason);
   void close_all(wire::CloseReason reason);
 

@@ -14,7 +14,7 @@
 namespace raftcs::server {
 
 struct Sessions {
-  // log_at_start: the last entry that the node began with.
+  // `log_at_start` is the last log index at startup.
   Sessions(NodeState& node, Clients& clients, const LeadershipTransfer& transfer,
            Index log_at_start, Mono now);
 
@@ -22,7 +22,7 @@ struct Sessions {
   Mono next() const;
 
   SessionFacts facts() const;
-  // What has come becomes entries of the log.
+  // Proposes the pending operations to the log.
   void propose(Mono now) {
     pushes.flush_acks(now);
     proposals.flush(now);
@@ -46,15 +46,15 @@ struct Sessions {
     liveness.began(now);
     timers.began(now);
   }
-  // Whatever was accepted and cannot end here any more is answered, once.
+  // Answers, exactly once, every accepted request that can no longer complete on this node.
   void lost_leadership();
-  // Nothing is answered here any more, however it was asked.
+  // Rejects the requests whose read rounds are in progress, when this node can answer none of them.
   void refuse_rounds() {
     opening.refuse_rounds();
     requests.refuse_rounds();
   }
   void restored(const Restored& restored);
-  // What the apply lane has done.
+  // Processes the results of the apply thread.
   void applied(ApplyDone& done, Mono now);
 
   Admission admission;

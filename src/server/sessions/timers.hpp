@@ -11,7 +11,7 @@ class Timers {
   Timers(NodeState& node, Clients& clients, SessionTable& sessions, Proposals& proposals)
       : node_(node), clients_(clients), sessions_(sessions), proposals_(proposals) {}
 
-  void began(Mono now);  // this node serves
+  void began(Mono now);  // this node has become the serving leader
   void lost();
   void ticked() { tick_asked_ = false; }
   void want(const Wishes& wishes, Mono now);
@@ -31,8 +31,8 @@ class Timers {
   Clients& clients_;
   SessionTable& sessions_;
   Proposals& proposals_;
-  LogTime next_timer_ = LogTime::never();  // of the state machines
-  Mono timer_at_ = Mono::never();          // when to look at it
+  LogTime next_timer_ = LogTime::never();  // the earliest timer of any state machine
+  Mono timer_at_ = Mono::never();          // when to check next_timer_
   Mono tick_proposed_at_;
   Mono time_logged_at_;
   bool tick_asked_ = false;

@@ -14,7 +14,7 @@ using TableRole = tables::BatchJob::Role;
 // A leader without code first tries to transfer leadership (members/leader_priority.hpp).
 constexpr DurationNs kTransferPatienceNs = kSaidForNs + 2 * kNsPerSecond;
 
-// A transaction may follow a full batch in an entry, and that a full append in a frame.
+// One frame must hold a full append, followed by an entry with a full batch and a transaction.
 tables::Limits table_limits(const Options& o) {
   tables::Limits limits;
   const uint64_t taken = o.append_bytes_max + o.batch_bytes_max + (1 << 20);
@@ -160,7 +160,7 @@ void TableService::ran(TablesRan&& done) {
   }
   std::vector<QueryDone> answers;
   for (auto& [item, result] : queries_.done(std::move(done.result))) {
-    item.elsewhere = !has_started && !node_.leads();  // the leader would fail a method likewise
+    item.elsewhere = !has_started && !node_.leads();  // a method fails on the leader too
     rsm::QueryResult answer{{}, result.app_code, result.reply};
     if (result.has_failed) {
       answer = {{RAFTCS_ERR_PLUGIN_FAILED, result.reply.str()}, 0, {}};

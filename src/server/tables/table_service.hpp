@@ -65,11 +65,11 @@ class TableService {
   std::string schema_, task_failure_;  // as in `tables_`
   bool has_timers_ = false;
 
-  std::shared_ptr<tables::Code> code_;    // that runs; null: none fits
-  std::shared_ptr<tables::Code> newest_;  // that has loaded; it may not fit the schema
-  Status load_status_;                    // of the latest attempt
-  Status schema_status_;                  // of `newest_`
-  std::string start_failure_;             // of the latest worker
+  std::shared_ptr<tables::Code> code_;    // the running code; null if none fits the schema
+  std::shared_ptr<tables::Code> newest_;  // the code loaded last; it may not fit the schema
+  Status load_status_;                    // the result of the latest load
+  Status schema_status_;                  // whether `newest_` fits the schema
+  std::string start_failure_;             // why the latest worker did not start
   Mono without_code_since_;
 
   std::optional<tables::Evaluator> evaluator_;

@@ -37,7 +37,7 @@ class TableServices {
     bool may_be_known = false;
   };
   struct SessionOrder {
-    ServiceNum service;  // that is evaluating its commands
+    ServiceNum service;  // the service that is evaluating the session's commands
     size_t evaluating = 0;
     std::deque<Held> held;
   };
@@ -54,7 +54,7 @@ class TableServices {
   std::map<ServiceNum, TableService> services_;
   std::map<ServiceNum, tables::ToolReader> readers_;  // of the same services
   bool is_leading_ = false;
-  std::unordered_map<SessionNum, SessionOrder> orders_;  // of those with a command here
+  std::unordered_map<SessionNum, SessionOrder> orders_;  // sessions with a command in progress
 };
 
 }  // namespace raftcs::server

@@ -52,7 +52,7 @@ class LinkedWorker final : public tables::Worker {
   tables::Link link_;
   std::shared_ptr<tables::Progress> progress_;
   DurationNs timeout_ns_ = 0;
-  std::weak_ptr<const store::Memory> memory_;  // that it has mapped
+  std::weak_ptr<const store::Memory> memory_;  // the memory that the worker has mapped
 
   std::unique_ptr<sys::ChildProcess> process_;
   bool has_output_ = true;

@@ -26,7 +26,7 @@ class CodeWatcher {
   CodeWatcher(const TableThreads::Environment& environment, WorkerSetup setup, std::string notes)
       : environment_(environment), setup_(std::move(setup)), notes_(std::move(notes)) {}
 
-  // Nothing: there is no news.
+  // Returns nullopt if nothing has changed.
   std::optional<CodeLoaded> poll() {
     if (is_embedded_) return std::nullopt;
     const std::optional<plugin::FileMark> mark = plugin::mark_of(path_);

@@ -8,14 +8,14 @@ namespace raftcs::server {
 namespace {
 
 constexpr int kWorkerRetryMs = 500;            // a full disk, a missing plugin
-constexpr int kApplyEveryMs = 10;              // where nobody waits for it
-constexpr DurationNs kTellNs = 50 * kNsPerMs;  // results of state machines are told so often
+constexpr int kApplyEveryMs = 10;              // the apply interval while no caller is waiting
+constexpr DurationNs kTellNs = 50 * kNsPerMs;  // busy workers report results this often
 
 }  // namespace
 
 void RealServer::start_service_lanes() {
   const rsm::Limits
-      limits;  // replicated: never of one node's settings (limits.sessions is admission)
+      limits;  // replicated, so independent of node settings (limits.sessions is only admission)
   apply_lane_ = std::make_unique<ApplyLane>(*dir_, *apply_watch_, limits, options_.lane_bounds);
   apply_lane_->set_pace([this] { return end_lanes_ || sys::mono_now() >= tell_at_; },
                         [this] { return end_lanes_.load(); });
@@ -55,7 +55,8 @@ void RealServer::start_lanes() {
   log_lane_ = std::make_unique<LogLane>(*dir_, options_.lane_bounds);
   log_lane_->set_clock(sys::mono_now);
   auto run_log = [this](std::vector<LogJob>* jobs) {
-    // Apart from the writes, whose time tells of a slow disk.
+    // Reads run separately from writes, because the duration of writes is used to detect a slow
+    // disk.
     if (std::vector<LogDone> read = log_lane_->run_reads(jobs); !read.empty()) {
       outbox_.post(
           [&](Handed& o) { std::move(read.begin(), read.end(), std::back_inserter(o.log)); });
@@ -72,12 +73,13 @@ void RealServer::start_lanes() {
         [&](Handed& o) { std::move(done.begin(), done.end(), std::back_inserter(o.log)); });
     hand_over(log_worker_->has_jobs());
   };
-  // With the disk full a vote behind the refused entries does not wait for the next try.
+  // If the disk is full, a vote that is queued after the blocked entries does not wait for the
+  // retry.
   log_worker_ = std::make_unique<Worker<LogJob>>("rcs-log", kWorkerRetryMs, true, run_log,
                                                  [this] { return dir_->prepare_ahead(); });
 }
 
-// Many results leave in parts, and none is made before the core has taken those before it.
+// Large results are handed over in parts. The next part is produced only when the outbox has room.
 void RealServer::run_apply(std::vector<ApplyJob>* jobs) {
   const bool from_files = !options_.plugins_dir.empty();
   if (from_files && ApplyLane::wants_plugins(*jobs)) plugins_.find_new();
@@ -95,15 +97,16 @@ void RealServer::run_apply(std::vector<ApplyJob>* jobs) {
       o.result_bytes += done.result_bytes;
       o.apply.push_back(std::move(done));
     });
-    // After the results are there: post_apply() looks for them after it has set the flag.
+    // The flag must be read after the results are in the outbox, because post_apply() sets the flag
+    // and then looks for results.
     if (awaits_applied_ || !only_entries || halted)
       hand_over(!jobs->empty() || apply_worker_->has_jobs());
   }
-  apply_lane_->trim_tables();  // a busy node has no quiet moment for it
+  apply_lane_->trim_tables();  // a busy apply thread never runs its idle task
 }
 
-// Mostly nobody waits for what a follower applies: to wake the lane or the core for it costs as
-// much as a message.
+// Usually no caller waits for a follower to apply entries, and waking the apply thread or the core
+// costs as much as a message. So those wake-ups are deferred.
 void RealServer::post_apply(std::vector<ApplyJob>&& jobs, bool awaits_applied) {
   const bool awaited_before = awaits_applied_.exchange(awaits_applied);
   const bool may_wait = !awaits_applied && ApplyLane::only_entries(jobs);
@@ -130,7 +133,7 @@ void RealServer::run_core() {
     inputs.clear();
     sockets_->poll(next_deadline(), &inputs, &lock);
     if (!finished_) turn(&inputs);
-    if (service_threads_) service_threads_->sweep();  // it waits for threads, so no lane does it
+    if (service_threads_) service_threads_->sweep();  // joins threads, so only the core may call it
     if (table_threads_) table_threads_->sweep();
   }
   end_core();
@@ -141,8 +144,9 @@ Mono RealServer::next_deadline() const {
   return monitor_ ? std::min(deadline, monitor_->next()) : deadline;
 }
 
-// [a lane, between its jobs] It has left results in the outbox. To wake the core costs more than
-// the turn that follows. Timers that are due are left to the core, which reads its frames first.
+// [a worker thread, between jobs] Call after leaving results in the outbox. Waking the core costs
+// more than an iteration, so an idle worker runs the iteration itself. Timers that are due are left
+// to the core, which reads its frames first.
 void RealServer::hand_over(bool lane_is_busy) {
   std::unique_lock lock(turn_mutex_, std::defer_lock);
   if (!lane_is_busy && lock.try_lock() && !finished_ && sys::mono_now() < next_deadline()) {
@@ -179,7 +183,7 @@ void RealServer::turn(std::vector<net::ServerInput>* inputs) {
   if (monitor_ && now >= monitor_->next()) monitor_->publish(node_->facts(now));
 }
 
-// One member may have several in turn, for as long as it is not mended.
+// Rate-limited, because a member's connection errors may alternate until their cause is fixed.
 void RealServer::tell_peer_trouble(Mono now) {
   if (sockets_->peer_trouble() == peer_trouble_) return;
   peer_trouble_ = sockets_->peer_trouble();
@@ -213,8 +217,9 @@ void RealServer::take_outbox(Mono now) {
   if (box.stop) node_->begin_stop(now);
 }
 
-// Peers first: their way is the longest, over two networks and a disk, and a majority needs one of
-// them. What must not leave before a write is not among these frames (Outgoing::after_write).
+// Frames to peers go first: they have the longest path (two network hops and a disk write), and a
+// commit needs a peer. Messages that must wait for a write are not among these frames
+// (Outgoing::after_write).
 void RealServer::carry_out(NodeEffects&& e) {
   for (const auto& p : e.peer_addresses) sockets_->set_peer(p.peer, p.address);
   for (const auto& f : e.peer_frames)

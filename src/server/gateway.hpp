@@ -23,17 +23,17 @@ class Gateway final : public ClientGate {
 
   void frame(net::ConnId conn, const CurveKey& key, const Bytes& frame, Mono now) override;
   void moves(net::ConnId conn, Mono now) override;
-  void gone(net::ConnId conn);  // a frame for it could not be sent
+  void gone(net::ConnId conn);  // call when a frame could not be sent to the connection
   void ended(net::ConnId conn) override;
   void greet(Connection& c) override;
-  void access_changed();      // connections whose key has gone lose their sessions
-  void serve_rest(Mono now);  // at the end of a turn
+  void access_changed();      // connections whose key was revoked lose their sessions
+  void serve_rest(Mono now);  // serves the deferred frames at the end of an iteration
 
  private:
   std::shared_ptr<const rsm::CommandName> take_name(const Connection& c,
                                                     std::string* service) const;
   void serve(Connection& c, const Bytes& frame, Mono now);
-  void welcome(Connection& c, uint32_t version);  // 0: none in common
+  void welcome(Connection& c, uint32_t version);  // version 0: there is no common one
   void on(Connection& c, wire::Hello&& m, Mono now);
   void on(Connection& c, wire::CreateSession&& m, Mono now);
   void on(Connection& c, wire::ContinueSession&& m, Mono now);
@@ -49,9 +49,9 @@ class Gateway final : public ClientGate {
   Clients& clients_;
   Sessions& sessions_;
   const Admin admin_;
-  std::vector<std::pair<net::ConnId, Bytes>> rest_;  // frames of this turn that can wait
+  std::vector<std::pair<net::ConnId, Bytes>> rest_;  // this iteration's deferred frames
   std::vector<wire::ClientMessage> decoded_;
-  size_t admin_calls_ = 0;  // in this turn
+  size_t admin_calls_ = 0;  // in this iteration
 };
 
 }  // namespace raftcs::server

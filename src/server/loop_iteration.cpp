@@ -11,7 +11,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kLookAgainNs = 20 * kNsPerMs;  // at operations that are under way
+constexpr DurationNs kLookAgainNs = 20 * kNsPerMs;  // polls membership operations in progress
 
 }  // namespace
 
@@ -80,8 +80,8 @@ void Node::Impl::begin_read_round(Mono now) {
 }
 
 void Node::Impl::maybe_snapshot(Mono now) {
-  // Who joins later must not get the log with an entry that only the members know to skip, and
-  // cannot get one that the disk has lost.
+  // A snapshot removes entries that a new member must not or cannot receive: one that only the
+  // current members know to skip, or one that this disk has lost.
   const bool hides_entries = node_.raft.wants_snapshot();
   const bool is_wanted = upkeep_.scrubbing.wants_snapshot() ||
                          services_.replicas.wants_snapshot() ||
@@ -135,7 +135,7 @@ void Node::Impl::carry_out(raft::Effects&& e) {
   for (auto& write : e.write_chunks) services_.transfers.write_chunk(std::move(write));
 }
 
-// Requires: all that is to be applied before was handed to the lane.
+// Requires: all earlier entries were handed to the apply thread.
 void Node::Impl::restore(const raft::SnapshotMeta& snapshot) {
   upkeep_.handed_to_lane(snapshot, node_.now);
 }
@@ -148,7 +148,7 @@ void Node::Impl::roles_changed(Mono now) {
   const Term term = node_.raft.term();
   const NodeId leader = node_.raft.leader();
   const bool changed = role != view.role || term != view.term || leader != view.leader;
-  // Comparing addresses at each turn costs more than the turn.
+  // Comparing the members' addresses in every iteration would cost more than the rest of it.
   const uint64_t changes = node_.raft.membership_changes();
   const bool new_members = std::exchange(view.membership_changes, changes) != changes &&
                            !(node_.raft.membership() == view.members);
@@ -194,7 +194,7 @@ void Node::Impl::began_serving(Mono now) {
   sessions_.began_serving(now);
   upkeep_.began_serving(now);
   members_.began_serving(now);
-  clients_.announce_topology();  // only now it names itself, and clients that wait come at once
+  clients_.announce_topology();  // the hint now names this node, so waiting clients connect
   node_.publish_state();
   services_.began_serving();
 }
@@ -210,8 +210,8 @@ void Node::Impl::lost_leadership() {
   upkeep_.lost_leadership();
 }
 
-// Consensus takes nothing of a leader whose log contradicts what is committed here. This may be the
-// only node that has it, so nobody is to be told to give it up.
+// Raft rejects a leader whose log contradicts the entries committed here. This node may hold the
+// only copy of them, so the message must not simply advise discarding its data.
 void Node::Impl::history_refused(NodeId by) {
   node_.set(Trouble::contradicted);
   if (by) {
@@ -231,15 +231,16 @@ void Node::Impl::history_refused(NodeId by) {
   node_.update_health();
 }
 
-// --- the end ------------------------------------------------------------------------------------
+// --- failure and shutdown -----------------------------------------------------------------------
 
 void Node::Impl::end_what_waits_for_lane(const Status& status) {
   clients_.end_calls(AnsweredBy::apply_lane, status);
-  // Where the lane only stands at an entry, new plugins are looked for: it may wait for one.
+  // An apply thread that has only halted still scans for plugins, because it may be waiting for
+  // one. A stalled one cannot, so the plugin lists are answered here.
   if (node_.has(Trouble::stalled)) services_.catalog.answer_lists();
 }
 
-// Every accepted request, creation, query and admin call that still waits gets its end.
+// Fails every accepted request, session creation, query and admin call that is still pending.
 void Node::Impl::fail_everything(const Status& status) {
   members_.transfer.answer_drains(status);
   lost_leadership();
@@ -262,7 +263,7 @@ void Node::Impl::fail(const Status& status) {
   fail_everything(status);
   view.role = raft::Role::follower;
   view.leader = NodeId();
-  node_.update_health();  // tells all of it
+  node_.update_health();  // publishes the fault together with the new role
 }
 
 }  // namespace raftcs::server

@@ -26,7 +26,7 @@ void ReadIndexes::take(const wire::PeerEnvelope& e, const wire::PeerRead& read) 
       freshness.confirmed(RCS_MUTANT("RD-07") ? freshness.clock(node_.now) : *asked, read.index);
     return;
   }
-  // Who was removed gets no more entries, and would wait for them.
+  // A removed member receives no more entries, so it would wait in vain for the read index.
   if (raft::find_member(node_.raft.membership(), e.from) == nullptr) return;
   if (RCS_MUTANT("RD-06")) return send(e.from, {true, read.number, node_.raft.commit_index()});
   if (!node_.leads()) return;
@@ -46,7 +46,7 @@ void ReadIndexes::round_ready(uint64_t token, Index index) {
     for (const auto& [member, number] : questions.mapped()) send(member, {true, number, index});
 }
 
-// --- who asks -----------------------------------------------------------------------------------
+// --- the follower -------------------------------------------------------------------------------
 
 void ReadIndexes::turn(Mono now) {
   ReadRequests& questions = requests_.questions;
@@ -63,8 +63,9 @@ void ReadIndexes::turn(Mono now) {
     send(node_.view.leader, {false, *number, {}});
 }
 
-// So that a query with `max_age` needs no question of its own, and has an answer when the leader is
-// gone. Heartbeats bring the turns. From the level of witnesses on, each leader knows the question.
+// Requests a read index periodically, so that a query with `max_age` needs no request of its own
+// and can be answered while the leader is down. Heartbeats trigger the iterations that call this.
+// From kLevelWitness on, every leader supports the request.
 void ReadIndexes::keep_fresh(Mono now) {
   if (now < refresh_at_) return;
   const bool is_known = leader_ == Leader::answers || node_.cluster_level >= rsm::kLevelWitness;
@@ -75,7 +76,7 @@ void ReadIndexes::keep_fresh(Mono now) {
   send(node_.view.leader, {false, requests_.questions.ask_anyway(clock), {}, true});
 }
 
-// One that says nothing is of a very old release, or out of reach at the moment.
+// A leader that does not reply runs a very old release, or is temporarily unreachable.
 void ReadIndexes::ask_what_leader_knows(Mono now) {
   leader_ = Leader::asked;
   ask_leader_at_ = now + kAskSilentAgainNs;

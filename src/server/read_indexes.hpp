@@ -15,24 +15,24 @@ class ReadIndexes {
   ReadIndexes(NodeState& node, Requests& requests, Offers& offers)
       : node_(node), requests_(requests), offers_(offers) {}
 
-  // Requires: the frames of who sent it are taken.
+  // Requires: the caller has checked that the sender's frames are accepted.
   void take(const wire::PeerEnvelope& envelope, const wire::PeerRead& read);
 
-  // Of this member: the queries that wait here.
+  // As a follower: requests read indexes for the queries that wait on this member.
   void turn(Mono now);
   void leader_changed(Mono now);
   Mono next() const { return requests_.questions.next(); }
 
-  // As leader: questions wait for a read round, as its own queries do.
+  // As the leader: the requests of followers wait for a read round, like its own queries.
   bool want_round() const { return !asked_.empty(); }
-  bool may_wait() const { return may_wait_; }  // all of them, for the next heartbeat
+  bool may_wait() const { return may_wait_; }  // all requests can wait for the next heartbeat
   void round_begins(uint64_t token);
   void round_ready(uint64_t token, Index index);
   void round_failed(uint64_t token) { waiting_.erase(token); }
   void lost_leadership() { asked_.clear(); }
 
  private:
-  using Questions = std::map<NodeId, uint64_t>;  // the last one of each member
+  using Questions = std::map<NodeId, uint64_t>;  // the latest request number of each member
   enum class Leader : uint8_t { unknown, asked, answers, does_not };
   static constexpr DurationNs kAskSilentAgainNs = 10 * kNsPerSecond;
   static constexpr int kRefreshElectionTimeouts = 2;
@@ -43,8 +43,8 @@ class ReadIndexes {
   NodeState& node_;
   Requests& requests_;
   Offers& offers_;
-  Leader leader_ = Leader::unknown;     // of this term: does it answer?
-  Mono ask_leader_at_ = Mono::never();  // once more: it has said nothing
+  Leader leader_ = Leader::unknown;     // whether this term's leader serves read indexes
+  Mono ask_leader_at_ = Mono::never();  // when to ask a silent leader again
   Mono refresh_at_;
   Questions asked_;  // for the next round
   bool may_wait_ = true;

@@ -1,5 +1,5 @@
-// real_server.hpp: a node's I/O layer: four threads, the sockets and the disk.
-// server.cpp starts it, and event_loop.cpp has the thread loops.
+// real_server.hpp: a node's I/O layer: its threads, the sockets and the disk. server.cpp starts it,
+// and event_loop.cpp has the loops of the four fixed threads.
 //
 //   rcs-core   polls the sockets, feeds the node, carries out its effects; never waits for
 //              anything else
@@ -103,16 +103,16 @@ class RealServer final : public Server {
   void read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& items, Mono now);
 
   Options options_;
-  Security security_;  // at the start
+  Security security_;  // as loaded at startup
   Observer* observer_;
   std::unique_ptr<sys::FileSystem> fs_;
   Plugins plugins_;
-  std::unique_ptr<Monitor> monitor_;  // null: none is wished for
+  std::unique_ptr<Monitor> monitor_;  // null if monitoring is disabled
   std::unique_ptr<net::ServerSockets> sockets_;
-  Listening clients_, peers_;  // as it is asked for
+  Listening clients_, peers_;  // the requested listeners
   std::unique_ptr<storage::DataDir> dir_;
   std::unique_ptr<Node> node_;
-  bool runs_services_ = true;  // a witness does not: what is of the other lanes is null
+  bool runs_services_ = true;  // false on a witness, which has only the log worker
   std::unique_ptr<LogLane> log_lane_;
   std::unique_ptr<ApplyWatch> apply_watch_;
   std::unique_ptr<ApplyLane> apply_lane_;
@@ -121,22 +121,22 @@ class RealServer final : public Server {
   std::unique_ptr<Worker<ApplyJob>> apply_worker_;
   std::unique_ptr<Worker<SnapshotJob>> snapshot_worker_;
   std::atomic<bool> end_lanes_{false};
-  std::atomic<bool> awaits_applied_{false};  // as the node said last
-  Mono tell_at_;                             // apply lane
+  std::atomic<bool> awaits_applied_{false};  // the node's latest NodeEffects::awaits_applied
+  Mono tell_at_;                             // [apply thread] when to report results
 
   Outbox outbox_{options_.lane_bounds.result_bytes, [this] {
                    if (sockets_) sockets_->wake();
                  }};
   std::unique_ptr<ServiceThreads> service_threads_;
   std::unique_ptr<TableThreads> table_threads_;
-  // Of the node, the sockets and what follows. The core holds it, except while it sleeps.
+  // Guards the node, the sockets and the fields below. The core holds it except while it sleeps.
   std::mutex turn_mutex_;
   std::map<uint64_t, std::function<void(AdminResult)>> admin_calls_;
   uint64_t admin_token_ = 0;
   bool finished_ = false;
 
-  uint64_t foreign_frames_ = 0;  // told of in the log
-  std::string peer_trouble_;     // likewise
+  uint64_t foreign_frames_ = 0;  // the count at the last iteration; only the first are logged
+  std::string peer_trouble_;     // the last peer connection error
   Repeats peer_troubles_;
 
   mutable std::mutex info_mutex_;

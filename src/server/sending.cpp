@@ -7,7 +7,7 @@
 namespace raftcs::server {
 namespace {
 
-// About what a message takes in a frame.
+// Estimates the size of a message in a frame.
 uint64_t size_of(const raft::Message& message) {
   constexpr uint64_t kFieldsBytes = 64;
   uint64_t bytes = kFieldsBytes;
@@ -41,7 +41,7 @@ void Sending::hard_state_durable(uint64_t write_seq) {
   release(true);
 }
 
-// all: also behind one that still waits.
+// With `all`, also releases messages that are queued after one that still waits.
 void Sending::release(bool all) {
   std::deque<raft::Outgoing> still;
   while (!held_.empty() && (all || held_.front().after_write <= durable_seq_)) {
@@ -52,10 +52,10 @@ void Sending::release(bool all) {
     else
       still.push_back(std::move(o));
   }
-  if (!still.empty()) held_ = std::move(still);  // then all of it was looked at
+  if (!still.empty()) held_ = std::move(still);  // only with `all`, so held_ is empty
 }
 
-// One frame per peer and turn, unless that would be too large for one: then several.
+// Sends one frame per peer and iteration, or several if one would be too large.
 void Sending::take_frames(Mono now) {
   const bool has_failed = node_.has(Trouble::failed);
   for (auto& [peer, messages] : ready_) {

@@ -18,11 +18,12 @@ class Sending {
       : node_(node), standing_(standing), contacts_(contacts) {}
 
   void send(raft::Outgoing&& outgoing);
-  // The log lane has written up to here.
+  // The log thread has made all writes up to `write_seq` durable.
   void durable(uint64_t write_seq, Mono now);
-  // The disk is full: only the hard state of the writes up to here is durable, and votes go on.
+  // The disk is full, so only the hard state of the writes up to `write_seq` is durable. Votes can
+  // still be sent.
   void hard_state_durable(uint64_t write_seq);
-  void take_frames(Mono now);  // at the end of a turn, into the effects
+  void take_frames(Mono now);  // moves the frames into the effects at the end of an iteration
   void drop_all();
 
  private:

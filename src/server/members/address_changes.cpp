@@ -7,13 +7,13 @@
 namespace raftcs::server {
 namespace {
 
-// A restarted member is reached much sooner. One that is believed too soon is lost where it only
-// thinks that it is reached there: the leader writes that address down.
+// A restarted member is reachable much sooner. Accepting a move too early is dangerous: the leader
+// would record the announced address even if the member is unreachable there.
 constexpr int kElectionTimeoutsToMove = 3;
-// Twice as long: who is searched believes this node within one turn. Else two members that search
-// each other by turns can miss each other for ever.
+// This is twice as long, so that the member accepts this node's move within one search period.
+// Otherwise two members that alternate between addresses could miss each other forever.
 constexpr int kElectionTimeoutsToSearch = 6;
-// So long that one address is said during a whole turn of the search.
+// This is long enough to announce one address during a whole cycle of the search.
 constexpr int kElectionTimeoutsToSay = 12;
 
 bool share_an_address(const raft::Member& a, const raft::Member& b) {
@@ -99,7 +99,7 @@ const std::string* Moves::address_of(NodeId id) const {
 
 // --- the configuration --------------------------------------------------------------------------
 
-// A cluster of one has nobody who could tell it.
+// A single-node cluster uses its own addresses, because no other member can report the move.
 Place Moves::place_of(const raft::Member& member, bool is_alone) const {
   Place place{member.peer_address, member.client_address};
   Place known;
@@ -130,7 +130,7 @@ bool Moves::correct(raft::Membership* membership) const {
       continue;
     }
     member = before.members[i];
-    i = 0;  // who is put back may be in the way of another
+    i = 0;  // the reverted member may now conflict with another
   }
   return !(*membership == before);
 }
@@ -140,10 +140,10 @@ void Moves::forget_settled(const raft::Membership& membership) {
     const raft::Member* member = raft::find_member(membership, seen.first);
     return member == nullptr || member->peer_address == seen.second.place.peer_address;
   });
-  clients_.clear();  // who is not content says it again
+  clients_.clear();  // a member whose address is still wrong reports it again
   const raft::Member* self = raft::find_member(membership, self_);
   if (self == nullptr) return;
-  // It was answered there, and the leader has written it down.
+  // The members reached this node at the other address, and the leader has recorded it.
   if (says_other_ && self->peer_address == other_.peer_address) was_told();
   if (self->peer_address == own_.peer_address) has_moved_ = false;
 }

@@ -27,7 +27,7 @@ namespace raftcs::server {
 
 class Moves {
  public:
-  // `other`: where this node may be instead; `left_clients`: where clients found it before.
+  // `other` is an alternative address of this node. `left_clients` are its former client addresses.
   Moves(NodeId self, Place own, DurationNs election_timeout_ns,
         std::map<NodeId, std::string> started_with = {}, Place other = {},
         std::vector<std::string> left_clients = {})
@@ -40,38 +40,40 @@ class Moves {
 
   // --- this node ---
   const Place& own() const { return own_; }
-  // What it says to whom it does not hear.
+  // Returns the addresses that this node announces to silent members.
   const Place& says() const { return says_other_ ? other_ : own_; }
-  // Nobody has been heard for so long: perhaps they answer at the other place.
+  // All members have been silent for `silent_ns`. They may be replying to the other address, so the
+  // announced address alternates.
   void nobody_heard(DurationNs silent_ns, Mono now);
-  // A member reaches this node where it says, not at the configuration's address. True: news.
+  // A member reaches this node at the announced address, not the configured one. Returns true if
+  // the move was not known yet.
   bool was_told();
-  // The configuration has an address where clients found it before.
+  // Returns whether the configuration has one of this node's former client addresses.
   bool has_left_clients(const raft::Member& self) const;
 
   // --- others ---
-  // It is tried elsewhere, and has not said yet that it is there.
+  // Returns whether the member is being tried at its startup address, and has not replied yet.
   bool is_elsewhere(NodeId id) const {
     const auto search = searches_.find(id);
     return search != searches_.end() && search->second.is_elsewhere;
   }
-  // It said that it is elsewhere, and is answered there.
+  // Returns whether the member announced another address, and this node now sends there.
   bool has_moved(NodeId id) const {
     const auto seen = seen_.find(id);
     return seen != seen_.end() && seen->second.is_taken;
   }
-  // A member has not been heard for so long. True: from now on it is tried elsewhere.
+  // The member has been silent for `silent_ns`. Returns true if the address to try has changed.
   bool unheard(const raft::Member& member, DurationNs silent_ns, Mono now);
-  // A member said hello, and that it had not heard this node for so long. True: from now on it
-  // counts as moved there, or as back.
+  // The member sent a hello, and has not heard from this node for `silent_ns`. Returns true if it
+  // now counts as moved to `place`, or as back at its configured address.
   bool said(const raft::Member& member, const Place& place, DurationNs silent_ns, Mono now);
-  // A member says that clients find it there now. True: that was news.
+  // Records a member's new client address. Returns true if that was not known yet.
   bool said_clients(const raft::Member& member, const std::string& address);
-  // Null: where the configuration has it.
+  // Returns the peer address to use, or null for the configured one.
   const std::string* address_of(NodeId id) const;
 
-  // Puts what is known into the members. An address is never given to two: who was there first
-  // keeps it. False: nothing is new.
+  // Writes the known moves into `membership`, and returns whether it changed. If two members would
+  // share an address, the current holder keeps it.
   bool correct(raft::Membership* membership) const;
   void forget_settled(const raft::Membership& membership);
 
@@ -96,9 +98,9 @@ class Moves {
 
   const DurationNs timeout_ns_;
   const std::map<NodeId, std::string> started_with_;  // peer addresses
-  std::map<NodeId, Search> searches_;                 // of silent members
+  std::map<NodeId, Search> searches_;                 // silent members
   std::map<NodeId, Seen> seen_;
-  std::map<NodeId, std::string> clients_;  // where clients find members
+  std::map<NodeId, std::string> clients_;  // new client addresses that members reported
 };
 
 }  // namespace raftcs::server

@@ -14,8 +14,8 @@ namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kClockLookNs = 5 * kNsPerSecond;
-constexpr size_t kDigitsMax = 15;      // differences stay far from the end of the type
-constexpr int64_t kClockOffMs = 2000;  // above what a frame may be late
+constexpr size_t kDigitsMax = 15;      // keeps differences from overflowing
+constexpr int64_t kClockOffMs = 2000;  // more than the delay of a frame
 
 std::string apart_text(int64_t ms) {
   const int64_t s = (std::abs(ms) + 500) / 1000;
@@ -31,7 +31,7 @@ void Clocks::leader_changed(Mono now) {
 }
 
 void Clocks::tick(Mono now) {
-  look_at_ = node_.view.leader ? now + kClockLookNs : Mono::never();  // it may have failed
+  look_at_ = node_.view.leader ? now + kClockLookNs : Mono::never();  // this node may have failed
   if (!node_.view.leader) return;
   if (node_.leads()) return compare();
   node_.send_contact(node_.view.leader, node_.view.leader,
@@ -62,12 +62,12 @@ void Clocks::compare() {
   for (const auto& [id, clock] : clocks_)
     if (clock.is_fresh) ahead.push_back(clock.ahead_ms);
   std::sort(ahead.begin(), ahead.end());
-  // Of two that differ nobody can say which is wrong; the leader's counts then.
+  // With an even count, use the value between the middle two that is closest to the leader's clock.
   int64_t middle = ahead[ahead.size() / 2];
   if (ahead.size() % 2 == 0) middle = std::clamp<int64_t>(0, ahead[ahead.size() / 2 - 1], middle);
   for (auto& [id, clock] : clocks_) {
     if (!std::exchange(clock.is_fresh, false)) continue;
-    // Twice in a row: a frame that was held up on its way tells an old time.
+    // Require two samples in a row, because a delayed frame carries an old time.
     const int64_t off_ms = clock.ahead_ms - middle;
     const bool is_far = std::abs(off_ms) >= kClockOffMs;
     const bool is_off = std::exchange(clock.was_far, is_far) && is_far;

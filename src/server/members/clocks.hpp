@@ -20,17 +20,17 @@ class Clocks {
   Mono next() const { return look_at_; }
   void told(NodeId from, const wire::PeerContact& contact);
 
-  // How far the member's clock is ahead of the others' (below 0: behind); 0: not by much, or this
-  // node does not lead.
+  // Returns how far the member's clock is ahead of the median (negative: behind). Returns 0 if the
+  // skew is small or this node is not the leader.
   int64_t ahead_ms(NodeId id) const;
 
  private:
   struct Clock {
-    int64_t ahead_ms = 0;   // of this node's
-    bool is_fresh = false;  // told since the last look
-    bool was_far = false;   // from the middle of all, when it was looked at last
-    int64_t off_ms = 0;     // and how far
-    bool is_told = false;   // in the log
+    int64_t ahead_ms = 0;   // relative to this node's clock
+    bool is_fresh = false;  // reported since the last comparison
+    bool was_far = false;   // far from the median at the last comparison
+    int64_t off_ms = 0;     // offset from the median, once confirmed; else 0
+    bool is_told = false;   // a warning has been logged
   };
   void compare();
 

@@ -33,8 +33,8 @@ namespace {
 constexpr size_t kGuestsMax = 64;
 constexpr size_t kRefusalsMax = 8;
 constexpr size_t kStrangersMax = 8;
-constexpr size_t kIdShown = 8;                             // letters of a cluster's id
-constexpr DurationNs kStrangerKeptNs = 10 * kNsPerSecond;  // it is greeted several times in one
+constexpr size_t kIdShown = 8;                             // hex digits of a cluster id in messages
+constexpr DurationNs kStrangerKeptNs = 10 * kNsPerSecond;  // spans several greetings
 constexpr int kGuestElectionTimeouts = 20;
 constexpr DurationNs kRefusalPauseNs = 300 * kNsPerMs;
 constexpr DurationNs kRefusalKeptNs = 30 * kNsPerSecond;
@@ -54,7 +54,7 @@ std::map<NodeId, std::string> addresses_of(const std::vector<ClusterMember>& mem
   return addresses;
 }
 
-// Connections to nodes that have no id here: numbers no member is given.
+// Returns a connection id for a rejected node, from a range that no member uses.
 NodeId slot_id(size_t slot) { return NodeId(UINT64_MAX - slot); }
 
 }  // namespace
@@ -85,7 +85,7 @@ Uuid Contacts::other_disk_of(NodeId id) const {
   return seen == swapped_.end() ? Uuid() : seen->second.incarnation;
 }
 
-// --- whose frames are taken -------------------------------------------------------------------
+// --- frame admission ----------------------------------------------------------------------------
 
 bool Contacts::admits(const wire::PeerEnvelope& e, Mono now) {
   if (e.cluster != node_.identity.cluster || e.to != node_.identity.node ||
@@ -130,16 +130,16 @@ bool Contacts::has_known_disk(const wire::PeerEnvelope& e, Mono now) {
   return false;
 }
 
-// The configurations that this node has read so far are from before it was taken in. The disks that
-// they name may all have been replaced since, also that of the leader whose log it needs, and then
-// nobody is left who could tell it so. It votes for nobody yet, so it takes what it is sent.
+// Returns whether this node has only configurations from before it was admitted. All incarnations
+// in them may have been replaced since, including the leader's, and then no member could vouch for
+// the new ones. The node does not vote yet, so it accepts frames from any incarnation.
 bool Contacts::is_being_taken_in() const {
   if (node_.raft.disk_is_named()) return false;
   const raft::Member* self = node_.self();
   return node_.identity.joined || (self != nullptr && !self->incarnation.is_zero());
 }
 
-// Told at the address the configuration has, too: the member may hear the leader well.
+// Also notifies the member at its configured address: it may still receive the leader's frames.
 void Contacts::refuse_disk(const wire::PeerEnvelope& e, Mono now) {
   SwappedDisk& seen = swapped_[e.from];
   const std::string id = to_string(e.from);
@@ -166,7 +166,7 @@ void Contacts::disk_asked(const wire::PeerEnvelope& e, const wire::PeerContact& 
   if (!admits(e, now)) return;
   const raft::NodeStatus status = node_.raft.status();
   const raft::Member* member = raft::find_member(node_.raft.membership(), c.about);
-  // Of itself it asks whether it is the disk that was there from the beginning (eligibility.cpp).
+  // A node asks about itself to learn whether it still has its original disk (eligibility.cpp).
   const bool settled = status.membership_settled || c.about == e.from;
   if (member == nullptr || member->incarnation != c.disk || !settled) return;
   node_.send_contact(e.from, e.from,
@@ -174,7 +174,8 @@ void Contacts::disk_asked(const wire::PeerEnvelope& e, const wire::PeerContact& 
                       status.membership_index, "", c.about, c.disk});
 }
 
-// The configuration in force here was so already at `known.index`, and names another disk.
+// Returns whether the local configuration was in force at the committed index `known.index`, and
+// does not list that incarnation.
 bool Contacts::contradicts_commit(const wire::PeerContact& known) const {
   if (known.index > node_.raft.commit_index() || known.index < node_.raft.status().membership_index)
     return false;
@@ -219,7 +220,7 @@ void Contacts::look_elsewhere(Mono now) {
   if (is_new) update_addresses();
 }
 
-// `about`: this node, when the configuration has an address where clients do not find it any more.
+// `about` is this node's id if the configuration has an outdated client address for it.
 void Contacts::say_hello(NodeId peer, Index silent_ms, NodeId about) {
   const Place& place = moves_.says();
   node_.send_contact(peer, peer,
@@ -235,7 +236,7 @@ void Contacts::say_hello(NodeId peer, Index silent_ms, NodeId about) {
 // Requires: frames for `peer` are about to be sent.
 void Contacts::greet(NodeId peer, Mono now) {
   const DurationNs pause = node_.options.election_timeout_ns / 2;
-  const bool has_moved = moves_.has_moved(peer);  // its connection may be too new for one message
+  const bool has_moved = moves_.has_moved(peer);  // a new connection may lose the first message
   if (is_heard(peer, now) && !moves_.is_elsewhere(peer) && !has_moved) return;
   auto [it, fresh] = greeted_.try_emplace(peer, now);
   if (!fresh && now - it->second < pause) return;
@@ -252,7 +253,7 @@ void Contacts::tell_moved(NodeId peer) {
 void Contacts::take(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mono now) {
   switch (c.reason) {
     case wire::ContactReason::hello:
-    case wire::ContactReason::heal:  // of another cluster: it is told so
+    case wire::ContactReason::heal:  // from another cluster; hello() rejects it
       return hello(e, c, now);
     case wire::ContactReason::asks_disk:
       return disk_asked(e, c, now);
@@ -270,7 +271,7 @@ void Contacts::take(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mon
 void Contacts::hello(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mono now) {
   const bool reachable = config::check_endpoint(c.address, false).is_ok();
   if (e.cluster != node_.identity.cluster) {
-    admits(e, now);  // counts it and says so
+    admits(e, now);  // counts and logs the rejection
     met_stranger(e, c, now);
     if (reachable)
       refuse(e, c.address, wire::ContactReason::other_cluster,
@@ -306,8 +307,8 @@ void Contacts::look_for_move(const raft::Member& member, const wire::PeerContact
       static_cast<DurationNs>(std::min<uint64_t>(c.index.value, UINT32_MAX)) * kNsPerMs;
   const std::string before = member.peer_address;
   const bool has_moved = moves_.said(member, {c.address, c.client_address}, silent, now);
-  update_addresses();  // it has moved, or is searched no more
-  // Who has not heard this node for a while is told where it is: both may have moved.
+  update_addresses();  // the member may have moved, or its search has ended
+  // Send this node's address to a member that has not heard from it: both may have moved.
   if (c.index) say_hello(id, Index());
   if (c.about == id && config::check_endpoint(c.client_address, false).is_ok() &&
       moves_.said_clients(member, c.client_address) && node_.leads()) {
@@ -329,7 +330,7 @@ void Contacts::was_moved(const wire::PeerEnvelope& e, Mono now) {
   if (is_news && node_.leads()) bind_at_ = std::min(bind_at_, now + kBindSoonNs);
 }
 
-// One connection per refused address; a first frame may be lost while it is being made.
+// Each rejected address has one connection. The first frame may be lost while it connects.
 void Contacts::refuse(const wire::PeerEnvelope& e, const std::string& address,
                       wire::ContactReason reason, const std::string& text, Mono now) {
   auto it = std::find_if(refusals_.begin(), refusals_.end(),
@@ -350,8 +351,8 @@ void Contacts::refuse(const wire::PeerEnvelope& e, const std::string& address,
                      {node_.own.peer_address, reason, node_.raft.status().membership_index, text});
 }
 
-// Another node says that it does not take this one's frames. An older configuration than this
-// node's own proves nothing.
+// Handles another node's report that it rejects this node's frames. A report based on an older
+// configuration than this node's proves nothing.
 void Contacts::was_refused(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mono now) {
   const bool own_cluster = e.cluster == node_.identity.cluster;
   if (c.reason == wire::ContactReason::other_cluster ? own_cluster : !own_cluster) return;
@@ -365,8 +366,8 @@ void Contacts::was_refused(const wire::PeerEnvelope& e, const wire::PeerContact&
   standing_.refused(c, std::move(text));
 }
 
-// Whoever forgets the list of the others on one host has two clusters, and both serve. One of them
-// has the address of the other, so both get to know.
+// Starting one host without the member list creates two clusters, and both serve. One has the
+// other's address, so both can detect and report this.
 void Contacts::met_stranger(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mono now) {
   if (!config::check_endpoint(c.address, false).is_ok()) return;
   if (!strangers_.contains(e.from) && strangers_.size() >= kStrangersMax) return;
@@ -409,7 +410,7 @@ void Contacts::sweep(Mono now) {
     node_.out.peer_addresses.push_back({slot_id(r.slot), ""});
     return true;
   });
-  std::erase_if(heard_, [&](const auto& p) {  // of members it is told how long they are silent
+  std::erase_if(heard_, [&](const auto& p) {  // members stay: their silence is reported
     return now - p.second > kept && raft::find_member(node_.view.members, p.first) == nullptr;
   });
   std::erase_if(greeted_, [&](const auto& p) { return now - p.second > kept; });
@@ -417,7 +418,7 @@ void Contacts::sweep(Mono now) {
                 [&](const auto& p) { return node_.has_space(p.first, now); });
 }
 
-// --- who this node is connected to ------------------------------------------------------------
+// --- peer connections ---------------------------------------------------------------------------
 
 void Contacts::update_addresses() {
   std::map<NodeId, std::string> wanted;
@@ -436,11 +437,11 @@ void Contacts::update_addresses() {
 }
 
 void Contacts::membership_changed(const raft::Membership& before, Mono now) {
-  vouched_.clear();  // it says so itself, or is asked for again
+  vouched_.clear();  // the configuration now lists them, or they are requested again
   for (const raft::Member& old : before.members) {
     const raft::Member* m = raft::find_member(node_.view.members, old.id);
     if (old.id == node_.identity.node) continue;
-    // What was heard of it belongs to the disk it had.
+    // Forget what was learned about the member's previous incarnation.
     if (m == nullptr || m->incarnation != old.incarnation) {
       if (m == nullptr || !old.incarnation.is_zero()) incarnations_.erase(old.id);
       swapped_.erase(old.id);
@@ -456,7 +457,7 @@ void Contacts::membership_changed(const raft::Membership& before, Mono now) {
   standing_.update();
 }
 
-// --- what the leader writes down -----------------------------------------------------------------
+// --- configuration updates by the leader --------------------------------------------------------
 
 void Contacts::tick(Mono now) {
   if (now >= tell_at_) tell_clients_address(now);
@@ -472,12 +473,11 @@ void Contacts::tell_clients_address(Mono now) {
     say_hello(leader, Index(), node_.identity.node);
 }
 
-// Members of a bootstrapped cluster do not know one another's incarnations. The leader writes
-// those it has heard into the configuration; from then on a node whose disk was wiped or
-// swapped is told apart (MB-08).
+// The initial members do not know each other's incarnations. The leader writes those it has seen
+// into the configuration. From then on, a wiped or swapped disk is detected (MB-08).
 void Contacts::bind_disks(Mono now) {
   const Mono again = now + kBindAgainNs;
-  bind_at_ = node_.leads() ? again : Mono::never();  // the lane stands
+  bind_at_ = node_.leads() ? again : Mono::never();  // retry if the leader is not serving
   if (!node_.serving() || node_.stopping) return;
   bind_at_ = Mono::never();
   raft::Membership m = node_.raft.membership();

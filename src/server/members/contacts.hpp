@@ -17,16 +17,16 @@ class Contacts {
  public:
   Contacts(NodeState& node, Standing& standing, Eligibility& eligibility);
 
-  // Is a frame with this envelope taken? Counts and tells it where not.
+  // Returns whether a frame with this envelope is accepted. Rejections are counted and reported.
   bool admits(const wire::PeerEnvelope& envelope, Mono now);
   bool has_known_disk(const wire::PeerEnvelope& envelope, Mono now);
-  // Frames for `peer` are about to be sent: it may not know where to answer.
+  // Call this before sending frames to `peer`, which may not know this node's address.
   void greet(NodeId peer, Mono now);
-  // There is no leader: members that are silent are tried at other addresses too.
+  // While there is no leader, tries silent members at their other addresses too.
   void look_elsewhere(Mono now);
-  // What only concerns who knows whom; the node takes the rest (Node::Impl::peer_contact).
+  // Handles contacts about identities and addresses. Node::Impl::peer_contact handles the rest.
   void take(const wire::PeerEnvelope& envelope, const wire::PeerContact& contact, Mono now);
-  // Told at the address that it came with.
+  // Sends the reason for a rejection to the address that the sender supplied.
   void refuse(const wire::PeerEnvelope& envelope, const std::string& address,
               wire::ContactReason reason, const std::string& text, Mono now);
 
@@ -43,37 +43,37 @@ class Contacts {
 
   const std::map<NodeId, std::string>& peers() const { return addresses_; }
   bool is_heard(NodeId id, Mono now) const;  // within an election timeout
-  Mono heard_at(NodeId id) const;            // the last frame taken of it
-  // A node of a cluster that was founded again, without what is committed here; 0: none is known.
+  Mono heard_at(NodeId id) const;            // time of the last accepted frame
+  // Returns a node whose cluster was recreated without entries that are committed here, or 0.
   NodeId of_another_history() const { return node_.view.leader ? NodeId() : witness_.id; }
-  // With which other disk did the member come? Zero: with none.
+  // Returns the unexpected incarnation that the member presented, or zero.
   Uuid other_disk_of(NodeId id) const;
 
-  // Members of a bootstrapped cluster do not know one another's disks: the leader binds them. So it
-  // does with the addresses of members that have moved.
+  // The initial members do not know each other's incarnations, so the leader adds them to the
+  // configuration. It also records the addresses of members that have moved.
   void bind_disks_at(Mono at) { bind_at_ = at; }
   void tick(Mono now);
   Mono next() const { return std::min(bind_at_, tell_at_); }
 
  private:
-  // A node of this cluster that the configuration does not name: it may lead already, or has not
-  // heard that it was removed.
+  // A node of this cluster that is not in the local configuration. It may already be the leader, or
+  // may not know that it was removed.
   struct Guest {
     std::string address;
     Uuid incarnation;
     Mono heard;
   };
-  struct SwappedDisk {  // a member came with another disk than the configuration's
+  struct SwappedDisk {  // a member whose incarnation is not the configured one
     Uuid incarnation;
     Mono told;
   };
-  struct Stranger {  // of another cluster
+  struct Stranger {  // a node of another cluster
     std::string text;
     Mono heard;
   };
   struct Refusal {
     std::string address;
-    size_t slot = 0;  // of the connection to it
+    size_t slot = 0;  // identifies the connection; see slot_id()
     Mono sent, asked;
   };
 
@@ -100,21 +100,21 @@ class Contacts {
   Eligibility& eligibility_;
   Moves moves_;
   const Mono began_;
-  std::map<NodeId, std::string> addresses_;  // of whom this node is connected to
-  std::map<NodeId, Uuid> incarnations_;      // the first heard of members whose disk is not bound
-  std::map<NodeId, SwappedDisk> swapped_;    // refused: of members that came with another disk
-  std::map<NodeId, Uuid> vouched_;  // and not refused: a later configuration names the other disk
+  std::map<NodeId, std::string> addresses_;  // the peers that this node connects to
+  std::map<NodeId, Uuid> incarnations_;      // first seen, if the configuration has none
+  std::map<NodeId, SwappedDisk> swapped_;    // members rejected for their incarnation
+  std::map<NodeId, Uuid> vouched_;  // incarnations accepted because of a later configuration
   std::map<NodeId, Guest> guests_;
   std::map<NodeId, Stranger> strangers_;
-  std::map<NodeId, Mono> heard_;    // last frame taken of each
-  std::map<NodeId, Mono> greeted_;  // last contact sent to each
+  std::map<NodeId, Mono> heard_;    // last frame accepted from each peer
+  std::map<NodeId, Mono> greeted_;  // last greeting sent to each peer
   std::vector<Refusal> refusals_;
   struct {
     NodeId id;
     Mono heard;
-  } witness_;  // of_another_history()
+  } witness_;  // see of_another_history()
   Mono bind_at_ = Mono::never();
-  Mono tell_at_;  // the leader, where clients find this node
+  Mono tell_at_;  // when to report this node's client address to the leader
 };
 
 }  // namespace raftcs::server

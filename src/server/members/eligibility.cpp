@@ -32,7 +32,7 @@ namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kFounderAsksNs = 100 * kNsPerMs;
-constexpr DurationNs kFounderPatienceNs = 2 * kNsPerSecond;  // then who is silent is not up
+constexpr DurationNs kFounderPatienceNs = 2 * kNsPerSecond;  // then silent members count as down
 
 bool asks_with_a_log(const raft::Message& m) {
   const auto* request = std::get_if<raft::VoteRequest>(&m.body);
@@ -66,7 +66,7 @@ void Eligibility::update() {
   node_.update_health();
 }
 
-// Another member asks for votes. Requires: its frame is taken.
+// Looks for vote requests in a member's messages. Requires: its frame was admitted.
 void Eligibility::asked(NodeId by, const std::vector<raft::Message>& messages) {
   if (std::none_of(messages.begin(), messages.end(), asks_with_a_log)) return;
   if (node_.identity.joined || vouched_for_ || node_.raft.disk_is_named() ||
@@ -100,12 +100,12 @@ void Eligibility::filter(std::vector<raft::Message>* messages) const {
   });
 }
 
-// --- founders -----------------------------------------------------------------------------------
+// --- initial members ----------------------------------------------------------------------------
 
 Eligibility::Eligibility(NodeState& node, Mono now) : node_(node) {
   const raft::Member* self = node_.self();
   if (node_.identity.joined || node_.raft.status().last != Index(1)) return;
-  if (self == nullptr || !self->incarnation.is_zero()) return;  // it is known here
+  if (self == nullptr || !self->incarnation.is_zero()) return;  // its incarnation is bound
   for (const raft::Member& m : node_.raft.membership().members)
     if (m.id != node_.identity.node) waits_for_.insert(m.id);
   if (waits_for_.empty()) return;
@@ -127,7 +127,7 @@ void Eligibility::tick(Mono now) {
                        {node_.own.peer_address, wire::ContactReason::hello, Index(), ""});
 }
 
-// Whether they have data cannot be known, and a first start must not wait for a missing machine.
+// Only warns: silent members may have data, but a first start must not wait for a missing machine.
 void Eligibility::tell_unasked() {
   std::string ids;
   for (NodeId peer : waits_for_) ids += (ids.empty() ? "" : ", ") + to_string(peer);

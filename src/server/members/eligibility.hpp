@@ -13,19 +13,19 @@ class Eligibility {
   Eligibility(NodeState& node, Mono now);
 
   bool may_vote() const;
-  // After anything that it depends on: consensus is told.
+  // Passes the current eligibility to Raft. Call this after any change that affects it.
   void update();
 
-  // Another member asks for votes. Requires: its frame is taken.
+  // Looks for vote requests in a member's messages. Requires: its frame was admitted.
   void asked(NodeId by, const std::vector<raft::Message>& messages);
-  // Leaves out what only a voter may answer, while this node is none.
+  // Removes the messages that only a voter may answer, if this node may not vote.
   void filter(std::vector<raft::Message>* messages) const;
-  // A member knows this id with another disk.
+  // A member knows this node's id with another incarnation.
   void told_of_other_disk();
-  // A member knows this disk: what it had promised is still here.
+  // A member knows this incarnation, so this node has lost no vote or acknowledged entry.
   void vouched_for();
 
-  void heard(NodeId peer, Mono now);  // a founder waits for the others
+  void heard(NodeId peer, Mono now);  // an initial member waits for the others
   void tick(Mono now);
   void stop() { asks_at_ = Mono::never(); }
   Mono next() const { return asks_at_; }
@@ -35,11 +35,11 @@ class Eligibility {
 
   NodeState& node_;
   bool other_disk_ = false;
-  bool came_late_ = false;        // had nothing when a member with a log asked for its vote ...
-  bool vouched_for_ = false;      // ... but one of these knows its disk
-  std::set<NodeId> waits_for_;    // a founder that asks: these were not heard yet
-  Mono asks_at_ = Mono::never();  // again; never: this node does not ask (any more)
-  Mono until_;                    // waits no longer
+  bool came_late_ = false;        // this node was empty when a member with a log asked for its vote
+  bool vouched_for_ = false;      // a member has confirmed this node's incarnation
+  std::set<NodeId> waits_for_;    // initial members that have not responded yet
+  Mono asks_at_ = Mono::never();  // next greeting; never, unless this node waits
+  Mono until_;                    // when this node stops waiting for the others
 };
 
 }  // namespace raftcs::server

@@ -10,7 +10,7 @@ class Healing {
   Healing(NodeState& node, Standing& standing, Contacts& contacts, MemberChanges& changes,
           Mono now);
 
-  // The leader is asked.
+  // Handles a node's request for readmission, on the leader.
   void asked(const wire::PeerEnvelope& envelope, const wire::PeerContact& contact, Mono now);
   void look_for_returning(Mono at) { return_votes_at_ = at; }
   void tick(Mono now);
@@ -26,9 +26,9 @@ class Healing {
   Standing& standing_;
   Contacts& contacts_;
   MemberChanges& changes_;
-  Mono ask_at_ = Mono::never();           // this node, to be taken in
-  Mono return_votes_at_ = Mono::never();  // leader: look at members that return
-  Mono op_again_;                         // leader: no other attempt to take a node in before
+  Mono ask_at_ = Mono::never();           // when this node next requests readmission
+  Mono return_votes_at_ = Mono::never();  // leader: when to check returning members
+  Mono op_again_;                         // leader: earliest time of the next readmission
 };
 
 }  // namespace raftcs::server

@@ -7,7 +7,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kHandOnAgainNs = 30 * kNsPerSecond;  // after one in vain
+constexpr DurationNs kHandOnAgainNs = 30 * kNsPerSecond;  // after a failed transfer
 
 }  // namespace
 
@@ -35,7 +35,7 @@ void LeaderPriority::tick(Mono now) {
                         Index(node_.service_faults.size()), ""});
 }
 
-// By then all others for whom it is the same have said so.
+// Waits kSaidForNs first, so that other members with the same fault have reported it.
 void LeaderPriority::hand_over_if_better(Mono now) {
   const Mono known_at = std::max(since_, node_.serving_since) + kSaidForNs;
   if (!node_.has(Trouble::service) || now < std::max(known_at, again_)) return;

@@ -17,7 +17,7 @@ class LeaderPriority {
   LeaderPriority(NodeState& node, LeadershipTransfer& transfer)
       : node_(node), transfer_(transfer) {}
 
-  void look(Mono now);  // something changed that it depends on
+  void look(Mono now);  // call after any change that affects the priority
   void tick(Mono now);
   Mono next() const { return tell_at_; }
 
@@ -28,9 +28,9 @@ class LeaderPriority {
   LeadershipTransfer& transfer_;
   bool is_ = false;
   size_t faults_ = 0;
-  Mono since_;  // the last new fault
+  Mono since_;  // time of the last new fault
   Mono tell_at_ = Mono::never();
-  Mono again_;  // no other attempt to hand over before
+  Mono again_;  // earliest time of the next transfer attempt
 };
 
 }  // namespace raftcs::server

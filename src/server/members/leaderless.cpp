@@ -7,7 +7,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kTellAfterNs = 10 * kNsPerSecond;  // and after twice as long, and so on
+constexpr DurationNs kTellAfterNs = 10 * kNsPerSecond;  // the delay doubles with each warning
 
 }  // namespace
 
@@ -34,7 +34,8 @@ void Leaderless::tell(Mono now) {
     silent += (silent.empty() ? "; unreachable: " : ", ") + std::string("member ") + to_string(id) +
               " at " + address;
   }
-  // Told apart from a disk that was lost by a leader only, and that one went before it could.
+  // Only a leader can confirm that this node has not lost its disk, and the last one left too
+  // early.
   const bool unnamed = !node_.identity.joined && !eligibility_.may_vote() &&
                        !node_.has(Trouble::nameless) && !node_.raft.disk_is_named();
   const std::string text =

@@ -29,9 +29,9 @@ class Leaderless {
   const Standing& standing_;
   const Eligibility& eligibility_;
   Contacts& contacts_;
-  Mono since_;  // the last leader
+  Mono since_;  // when this node last had a leader
   Mono look_at_;
-  DurationNs tell_after_ = 0;  // without a leader; 0: there was one just now
+  DurationNs tell_after_ = 0;  // leaderless time at which the next warning is due
 };
 
 }  // namespace raftcs::server

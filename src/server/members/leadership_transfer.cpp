@@ -26,7 +26,7 @@ using nlohmann::json;
 
 constexpr uint64_t kTransferTimeoutMsMax = 3'600'000;
 constexpr DurationNs kTimeoutNs = 5 * kNsPerSecond;
-constexpr DurationNs kStartedNs = kNsPerSecond;  // far more than a pause between two connections
+constexpr DurationNs kStartedNs = kNsPerSecond;  // far longer than a reconnect takes
 constexpr DurationNs kPreferNs = 5 * kNsPerSecond;
 constexpr DurationNs kHandOverAgainNs = kNsPerSecond;
 constexpr DurationNs kDrainWaitNs = 10 * kNsPerSecond;
@@ -65,14 +65,14 @@ const raft::Member* LeadershipTransfer::best_successor() const {
   return best;
 }
 
-// True while a transfer is under way.
+// Returns true while a transfer is in progress.
 bool LeadershipTransfer::hand_over(Mono now) {
   if (!node_.can_take_part() || !node_.leads()) return false;
   if (node_.raft.status().transfer_target) return true;
   const raft::Member* best = best_successor();
   if (best == nullptr) return false;
   const NodeId to = best->id;
-  if (!handed_to_.insert(to).second) handed_to_ = {to};  // all were tried: another round
+  if (!handed_to_.insert(to).second) handed_to_ = {to};  // all were tried, so start another round
   again_ = now + 2 * node_.options.election_timeout_ns;
   return node_.raft.transfer_leadership(to, now) == raft::Refusal::none;
 }
@@ -125,7 +125,7 @@ void LeadershipTransfer::drain(const AdminOrigin& origin, bool on, Mono now) {
   decide_drain(now);
 }
 
-// Whether it can be drained depends on who leads, which a node that has just begun does not know.
+// The decision depends on which member leads, so a node that has just started waits to learn that.
 void LeadershipTransfer::decide_drain(Mono now) {
   const bool leads = node_.can_take_part() && node_.leads();
   drain_is_open_ = node_.can_take_part() && (leads ? !node_.serving() : !node_.view.leader) &&
@@ -162,7 +162,7 @@ bool LeadershipTransfer::may_stop(Mono now) {
   return false;
 }
 
-// --- with an outcome, and by priority -----------------------------------------------------------
+// --- transfers on request and by priority -------------------------------------------------------
 
 void LeadershipTransfer::asked(const AdminOrigin& origin, const json& args, Mono now) {
   auto refuse = [&](Status status) { clients_.answer(origin, std::move(status), {}); };
@@ -232,7 +232,7 @@ void LeadershipTransfer::drive_transfer(Mono now) {
                              "); node " + to_string(node_.identity.node) + " remains the leader"});
   }
   if (attempt_runs || now < again_ || now >= op.deadline) return;
-  // Another attempt that fails would end behind the deadline, when nobody waits for the outcome.
+  // Do not start an attempt that could end after the deadline, when no caller waits any more.
   if (op.tried && now + node_.options.election_timeout_ns > op.deadline) return;
   op.tried = true;
   const raft::Refusal refusal = node_.raft.transfer_leadership(op.to, now);
@@ -249,9 +249,8 @@ void LeadershipTransfer::end_transfer(const Status& status) {
       status, text_of(json{{"leader", node_.view.leader.value}, {"transferring_to", op.to.value}}));
 }
 
-// A voter of a higher priority that is up and has the log should lead. Looked at now and then
-// only, and more and more seldom: one that gives leadership back (it drains, it comes and goes)
-// costs an election each time.
+// Transfers leadership to a reachable, caught-up voter with a higher priority. Attempts back off,
+// because a voter that keeps returning leadership (it drains or flaps) costs an election each time.
 void LeadershipTransfer::prefer(Mono now) {
   prefer_at_ = now + kPreferNs;
   if (!node_.serving() || node_.stopping || node_.draining || now < preferred_until_ || op_ ||

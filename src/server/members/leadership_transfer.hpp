@@ -19,39 +19,39 @@ class LeadershipTransfer {
   LeadershipTransfer(NodeState& node, Clients& clients, Eligibility& eligibility,
                      MemberChanges& changes, const StorageLatency& pace);
 
-  // The voter to hand over to: one that was not tried in vain, that has disk space and stores
-  // no slower than others, that follows, of the highest priority, with the longest log; null:
-  // nobody.
+  // Returns the best transfer target, or null. In order, it prefers a voter that has not been
+  // tried, has disk space, has fewer faulty services, has no slow disk, is caught up, has a higher
+  // priority, and has a longer log.
   const raft::Member* best_successor() const;
-  bool hand_over(Mono now);  // true while a transfer is under way
-  // Something changed that says whether this node should lead.
+  bool hand_over(Mono now);  // returns true while a transfer is in progress
+  // Call this after a change that affects whether this node should lead.
   void look_again(Mono at) { hand_over_at_ = at; }
   bool may_try(Mono now) const { return now >= again_; }
 
-  void began(Mono now);  // this node serves
-  void lost();           // and leads no more
+  void began(Mono now);  // this node has started serving as leader
+  void lost();           // this node has lost leadership
   void tick(Mono now);
-  void drive(Mono now);  // each turn
+  void drive(Mono now);  // called in each event-loop iteration
   bool running() const { return op_.has_value(); }
   Mono next() const {
     return std::min({hand_over_at_, prefer_at_, drain_is_open_ ? drains_until_ : Mono::never()});
   }
 
-  // Verbs.
+  // Administration verbs.
   void asked(const AdminOrigin& origin, const nlohmann::json& args, Mono now);
   void drain(const AdminOrigin& origin, bool on, Mono now);
 
   void begin_stop(Mono now);
-  bool may_stop(Mono now);  // another leader is known, or there is nobody to take over in time
+  bool may_stop(Mono now);  // true once a new leader is known or none can be in time
   Mono stop_deadline() const { return stop_deadline_; }
   void answer_drains(const Status& status);
-  void end_transfer(const Status& status);  // if there is one
+  void end_transfer(const Status& status);  // ends the requested transfer, if any
 
  private:
   struct Transfer {
     NodeId to;
-    Term term;      // this node led in it when it was asked
-    Mono heard_by;  // else it is not up: one that was just started is heard soon
+    Term term;      // this node's term as leader at the request
+    Mono heard_by;  // the target counts as down if it is still silent then
     Mono deadline;
     bool tried = false;
   };
@@ -66,18 +66,18 @@ class LeadershipTransfer {
   Eligibility& eligibility_;
   MemberChanges& changes_;
   const StorageLatency& pace_;
-  Mono hand_over_at_ = Mono::never();  // leads and should not
-  std::set<NodeId> handed_to_;         // in vain, in this leadership
-  Mono again_;                         // proposals wait for an attempt: no other one before
+  Mono hand_over_at_ = Mono::never();  // next attempt, if this node should not lead
+  std::set<NodeId> handed_to_;         // targets tried without success in this leadership
+  Mono again_;                         // earliest next attempt; each one blocks proposals
   std::optional<Transfer> op_;
-  WaitingCalls<> transfers_;  // who asked for it
+  WaitingCalls<> transfers_;  // the callers that wait for op_
   Mono prefer_at_ = Mono::never();
-  Mono preferred_until_;  // no other attempt before
+  Mono preferred_until_;  // earliest time of the next transfer by priority
   DurationNs prefer_pause_ns_ = 0;
-  WaitingCalls<> drains_;  // answered when somebody else leads
+  WaitingCalls<> drains_;  // answered when another member leads
   Mono drains_until_ = Mono::never();
-  bool drain_is_open_ = false;  // who leads is not known yet
-  bool handing_over_ = false;   // to stop
+  bool drain_is_open_ = false;  // the drain waits until the leader is known
+  bool handing_over_ = false;   // a transfer was started in order to stop
   Mono stop_deadline_ = Mono::never();
 };
 

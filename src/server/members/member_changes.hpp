@@ -1,4 +1,4 @@
-// member_changes.hpp: changes of the members as operations with an outcome (member_changes.cpp).
+// member_changes.hpp: runs membership changes and reports their outcome (member_changes.cpp).
 #pragma once
 
 #include <functional>
@@ -21,22 +21,22 @@ struct MemberOp {
   std::vector<MemberStep> steps;
   size_t step = 0;
   Stage stage = Stage::preparing;
-  bool wait = false;   // for members that are not caught up yet, until the deadline
-  NodeId heals;        // begun by this node itself: the data of that member was damaged
-  bool force = false;  // also when too few voters would be up
+  bool wait = false;   // wait for lagging members until the deadline
+  NodeId heals;        // the corrupt member that this node readmits on its own, or 0
+  bool force = false;  // proceed even if too few voters would be up
   Mono deadline;
   Mono catch_up_until;  // the deadline, or one try without `wait`
 
-  // catching_up: rounds of thesis 4.2.1
-  Index round_end;  // what the log held when the round began
+  // Stage catching_up uses the rounds of thesis 4.2.1.
+  Index round_end;  // the last log index when the round began
   Mono round_began;
   std::optional<size_t> levels_awaited;  // learners that were asked for their feature level
-  // committing
+  // Stage committing.
   Index index;
   Term term;
   raft::Membership result;
 
-  std::string text;  // where it stands, for people
+  std::string text;  // human-readable progress
   bool ended() const { return stage == Stage::done || stage == Stage::failed; }
 };
 
@@ -47,9 +47,9 @@ class MemberChanges {
 
   // The verb member_change. Requires: serving.
   void change(const AdminOrigin& origin, const nlohmann::json& args, Mono now);
-  // Asked for by the node itself. Requires: !running().
+  // Starts a change that the node itself requests. Requires: !running().
   void heal(const MemberChange& change, DurationNs patience, Mono now);
-  void drive(Mono now);  // each turn
+  void drive(Mono now);  // called in each event-loop iteration
   void stop(const Status& status);
 
   bool running() const { return op_ && !op_->ended(); }

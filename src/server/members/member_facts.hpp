@@ -12,16 +12,16 @@ struct MemberFacts {
   NodeId id;
   raft::MemberRole role = raft::MemberRole::voter;
   std::string client_address;
-  uint64_t lag = 0;            // entries that it lacks; as the leader knows it, and 0 elsewhere
-  DurationNs silent_ns = 0;    // likewise; 0: it is heard
-  int64_t clock_ahead_ms = 0;  // likewise; 0: as those of the others
+  uint64_t lag = 0;            // entries that the member lacks; 0 except on the leader
+  DurationNs silent_ns = 0;    // time unreachable; 0 if reachable, and on followers
+  int64_t clock_ahead_ms = 0;  // clock skew; 0 if small, and on followers
   bool witness = false;
-  DurationNs unconnected_ns = 0;  // this node has no connection to it; 0: it has one
+  DurationNs unconnected_ns = 0;  // time without a connection to it; 0 if connected
 };
 
 struct MembersFacts {
   std::vector<MemberFacts> members;
-  int voters_to_spare = 0;  // that may still be lost, as the leader knows it; 0 elsewhere
+  int voters_to_spare = 0;  // further voter failures tolerated; 0 except on the leader
 };
 
 }  // namespace raftcs::server

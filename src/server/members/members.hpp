@@ -34,7 +34,7 @@ struct Members {
   void tick(Mono now);
   Mono next() const;  // when tick() is to be called
 
-  // Are frames of this sender taken? And which of its messages does consensus get?
+  // takes() decides whether a sender's frames are accepted, filter() which messages reach Raft.
   bool takes(const wire::PeerEnvelope& envelope, Mono now) {
     return standing.takes_frames() && contacts.admits(envelope, now);
   }
@@ -42,7 +42,7 @@ struct Members {
     eligibility.asked(from, *messages);
     eligibility.filter(messages);
   }
-  // Changes of members and transfers of leadership that are under way, each turn.
+  // Advances membership changes and leadership transfers, once per event-loop iteration.
   void drive_operations(Mono now) {
     changes.drive(now);
     transfer.drive(now);
@@ -56,10 +56,10 @@ struct Members {
     healing.look_for_returning(now);
   }
   void leader_changed(Mono now);
-  void won(Mono now) { absences.began(now); }  // elected, and does not serve yet
+  void won(Mono now) { absences.began(now); }  // elected, but not serving yet
   void began_serving(Mono now);
   void lost_leadership();
-  // This node says nothing more to the others.
+  // This node has failed, and stops contacting the other members.
   void fail() {
     eligibility.stop();
     healing.stop();

@@ -6,7 +6,7 @@
 namespace raftcs::server {
 
 Standing::Standing(NodeState& node, const raft::BootImage& image) : node_(node) {
-  // Told from a node that has only begun to get the log.
+  // Distinguish a removed node from one that has only begun to receive the log.
   const NodeId id = node.identity.node;
   was_member_ = image.snapshot && raft::find_member(image.snapshot->membership, id);
   for (const raft::Entry& e : image.entries) {
@@ -46,8 +46,8 @@ void Standing::look_at(const raft::Message& message) {
                        as_it_runs);
 }
 
-// voter, learner, leaving; waiting: never a member yet; removed; refused: the others say so;
-// healing: its data was damaged, and it is not taken in again yet.
+// Returns voter, learner, leaving, waiting (never a member yet), removed, refused (rejected by its
+// peers) or healing (its data was corrupt, and it has not been readmitted yet).
 const char* Standing::find() const {
   const raft::Member* self = node_.self();
   const bool removed = self == nullptr && was_member_;
@@ -60,7 +60,7 @@ const char* Standing::find() const {
   return was_member_ ? "removed" : "waiting";
 }
 
-// A configuration that is newer than the refusal has this node with the disk it has.
+// A rejection ends when a newer configuration lists this node with its current incarnation.
 bool Standing::refusal_is_over() const {
   if (refused_as_ == wire::ContactReason::other_cluster)
     return static_cast<bool>(node_.raft.leader());
@@ -101,7 +101,7 @@ void Standing::update() {
   node_.update_health();
 }
 
-// --- a node that begins anew ---------------------------------------------------------------------
+// --- rejoining after corruption -----------------------------------------------------------------
 
 void Standing::ask_to_be_taken_in(NodeId peer) {
   node_.send_contact(peer, peer,

@@ -16,14 +16,14 @@ class Standing {
   const std::string& name() const { return name_; }
   void update();
   bool is_refused() const { return !refused_text_.empty(); }
-  // Another node says that it does not take this one's frames, and why.
+  // Records another node's reason for rejecting this node's frames.
   void refused(const wire::PeerContact& contact, std::string text);
 
-  // The configuration may take a witness for a member with the data, or the other way round. What
-  // the leader sends tells.
+  // Detects from the leader's messages that the configuration lists a witness as a data member, or
+  // the reverse.
   void look_at(const raft::Message& message);
 
-  // A node that begins anew says and takes nothing of consensus until the leader has taken it in.
+  // A node that rejoins after corruption exchanges no Raft messages until the leader readmits it.
   bool takes_frames() const { return !node_.is_healing() || taken_in_; }
   void ask_to_be_taken_in(NodeId peer);
   void taken_in(const wire::PeerEnvelope& envelope);
@@ -37,9 +37,9 @@ class Standing {
   std::string name_;
   bool was_member_ = false;
   bool taken_in_ = false;
-  std::string refused_text_;  // empty: nobody refuses it
+  std::string refused_text_;  // empty unless a peer rejects this node
   wire::ContactReason refused_as_ = wire::ContactReason::hello;
-  Index refused_by_;  // the configuration it spoke of
+  Index refused_by_;  // index of the configuration behind the rejection
 };
 
 }  // namespace raftcs::server

@@ -9,8 +9,8 @@
 namespace raftcs::server {
 namespace {
 
-constexpr int64_t kQuickTimes = 4;        // quicker than when it was found slow ...
-constexpr uint32_t kQuickWritesMin = 50;  // ... so many times in a row
+constexpr int64_t kQuickTimes = 4;        // a fast write takes at most slow_ns_ divided by this
+constexpr uint32_t kQuickWritesMin = 50;  // consecutive fast writes that clear the fault
 constexpr DurationNs kPauseMinNs = 30 * kNsPerSecond;
 constexpr DurationNs kPauseMaxNs = 300 * kNsPerSecond;
 

@@ -1,11 +1,10 @@
-// slow_disk.hpp: a disk that fails slowly. A leader that takes many times as long as another voter
-// to store an entry hands leadership over. It leads again only if nobody else can, or when its disk
-// is much quicker again.
+// slow_disk.hpp: detects a slow disk on the leader. A leader that takes many times as long as
+// another voter to store an entry transfers leadership. It leads again only if no other member can,
+// or when its disk is much faster again.
 //
-// When all disks are slow, none is slower than the others, and the leader stays. Commands wait
-// during a handover, so attempts that fail become rarer. A disk that is slow now and then moves
-// leadership once: it comes back only for a higher priority, and that becomes rarer, too
-// (leadership_transfer.cpp).
+// If all disks are equally slow, the leader stays. Commands wait during a transfer, so failed
+// attempts back off. An intermittently slow disk moves leadership once: leadership returns only for
+// a higher priority, and that backs off too (leadership_transfer.cpp).
 //
 // Threads: none.
 #pragma once
@@ -21,9 +20,9 @@ class SlowDisk {
            StorageLatency& pace)
       : node_(node), eligibility_(eligibility), transfer_(transfer), pace_(pace) {}
 
-  void turn(Mono now);             // behind consensus: entries have left, answers have come
-  void lost() { pace_.clear(); }   // leadership
-  void wrote(DurationNs took_ns);  // to the log of this node, whoever leads
+  void turn(Mono now);             // call after Raft has sent entries and processed responses
+  void lost() { pace_.clear(); }   // this node has lost leadership
+  void wrote(DurationNs took_ns);  // a write to the local log finished, in any role
 
  private:
   void tell();
@@ -32,9 +31,9 @@ class SlowDisk {
   Eligibility& eligibility_;
   LeadershipTransfer& transfer_;
   StorageLatency& pace_;
-  DurationNs slow_ns_ = 0;     // what it took when it was found slow
-  uint32_t quick_writes_ = 0;  // since the last that was not
-  Mono again_;                 // no other attempt to hand over before
+  DurationNs slow_ns_ = 0;     // write latency when the disk was found slow
+  uint32_t quick_writes_ = 0;  // consecutive fast writes
+  Mono again_;                 // earliest time of the next transfer attempt
   DurationNs pause_ns_ = 0;
 };
 

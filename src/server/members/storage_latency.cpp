@@ -7,9 +7,9 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kPauseNs = 200 * kNsPerMs;  // between two entries that are followed
+constexpr DurationNs kPauseNs = 200 * kNsPerMs;  // between two measurements
 constexpr DurationNs kLongestNs = 2 * kNsPerSecond;
-constexpr int64_t kSlowTimes = 5;  // 20 is plainly wrong; the way there makes others look slower
+constexpr int64_t kSlowTimes = 5;  // 20 would be obvious, but network latency inflates followers
 constexpr DurationNs kSlowNs = 10 * kNsPerMs;
 
 }  // namespace
@@ -74,7 +74,7 @@ NodeId StorageLatency::quickest() const {
 bool StorageLatency::is_slow(NodeId voter) const {
   DurationNs took = typical_ns(voter);
   if (took == 0) return false;
-  // Where little is written most of the samples are old: the last one must be slow too.
+  // With few writes most samples are old, so the latest one must be slow too.
   const Times& times = voters_.at(voter);
   took = std::min(took, times.last[(times.count - 1) % kSamples]);
   return took >= kSlowNs && took >= kSlowTimes * typical_ns(quickest());

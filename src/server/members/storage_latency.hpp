@@ -18,34 +18,36 @@ namespace raftcs::server {
 
 class StorageLatency {
  public:
-  static constexpr size_t kSamples = 16;  // so many are needed, and remembered
+  static constexpr size_t kSamples = 16;  // window size; a median needs a full window
 
   void clear();
-  // Told each turn how far the log goes: has an entry just left that is to be followed, or is one?
+  // Call this in each event-loop iteration with the last log index. Returns whether a measurement
+  // is in progress or should start.
   bool wants(Index last, Mono now);
-  // Requires: wanted, and none is followed.
+  // Starts timing entry `last`. Requires: wants() returned true, and !is_followed().
   void sent(Index last, const std::vector<NodeId>& voters, Mono now);
   void stored(NodeId voter, Index up_to, Mono now);
-  // The entry that is followed has reached all, or has taken too long: true, and its times count.
+  // Ends the measurement and returns true if all voters have the entry, or if it has timed out.
   bool finish(Mono now);
 
   bool is_followed() const { return followed_ != Index(); }
-  DurationNs typical_ns(NodeId voter) const;  // 0: not known yet
-  NodeId quickest() const;                    // none: nobody is known yet
-  // Takes many times as long as the quickest one, still, and long enough to matter.
+  DurationNs typical_ns(NodeId voter) const;  // the median; 0 if not known yet
+  NodeId quickest() const;                    // 0 if no voter has enough samples yet
+  // Returns whether the voter is currently many times slower than the fastest, and slow enough to
+  // matter.
   bool is_slow(NodeId voter) const;
 
  private:
   struct Times {
     std::array<DurationNs, kSamples> last{};
-    size_t count = 0;  // ever
+    size_t count = 0;  // total number of samples
     bool awaited = false;
     void add(DurationNs took) { last[count++ % kSamples] = took; }
   };
 
   std::map<NodeId, Times> voters_;
-  Index followed_;  // 0: none is
-  Index seen_;      // the end of the log in the last turn
+  Index followed_;  // the entry being timed; 0 if none
+  Index seen_;      // the last log index in the previous iteration
   Mono began_;
 };
 

@@ -10,7 +10,7 @@ namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kLookNs = 250 * kNsPerMs;
-constexpr int kLostElectionTimeouts = 2;  // one may pass while a disk is slow
+constexpr int kLostElectionTimeouts = 2;  // a slow disk can cause a single timeout
 
 std::string seconds_text(DurationNs ns) {
   const int64_t tenths = ns / (kNsPerSecond / 10);
@@ -25,7 +25,7 @@ void UnreachableMembers::began(Mono now) {
   lost_.clear();
 }
 
-// Who steps down for want of a majority has not told yet who is missing.
+// A leader that steps down for lack of a quorum has not logged the missing members yet.
 void UnreachableMembers::lost(Mono now) {
   if (node_.can_take_part() && !node_.stopping && voters_to_spare(now) < 0) {
     std::string missing;
@@ -55,7 +55,7 @@ int UnreachableMembers::voters_to_spare(Mono now) const {
   int spare = spare_of(sets.incoming);
   const bool has_witness = raft::find_witness(node_.raft.membership()) != nullptr;
   if (has_witness && node_.leads() && !node_.raft.status().minority_may_fail)
-    spare = std::min(spare, 0);  // who is lost may have the only copy of what is new
+    spare = std::min(spare, 0);  // new entries may have only one copy
   return sets.joint ? std::min(spare, spare_of(sets.outgoing)) : spare;
 }
 
@@ -67,7 +67,7 @@ std::string UnreachableMembers::spare_text(Mono now) const {
 }
 
 void UnreachableMembers::tick(Mono now) {
-  look_at_ = node_.stopping ? Mono::never() : now + kLookNs;  // others may be stopped, too
+  look_at_ = node_.stopping ? Mono::never() : now + kLookNs;  // others may be stopping too
   if (node_.stopping) return;
   const raft::Membership& membership = node_.raft.membership();
   std::erase_if(lost_, [&](const auto& each) {

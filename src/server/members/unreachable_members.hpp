@@ -15,14 +15,14 @@ class UnreachableMembers {
   UnreachableMembers(NodeState& node, const Contacts& contacts)
       : node_(node), contacts_(contacts) {}
 
-  void began(Mono now);  // this node leads
-  void lost(Mono now);   // and leads no more
-  void tick(Mono now);   // says in the log who is lost or back
+  void began(Mono now);  // this node has become leader
+  void lost(Mono now);   // this node has lost leadership
+  void tick(Mono now);   // logs members that became unreachable or returned
   Mono next() const { return look_at_; }
 
-  // How long the member has not been heard; 0: it is.
+  // Returns how long the member has been unreachable, or 0 if it is reachable.
   DurationNs silent_ns(NodeId id, Mono now) const;
-  // How many more voters may be lost before nothing can be committed; below 0: too many are.
+  // Returns how many more voters may fail without losing the quorum; negative if it is lost.
   int voters_to_spare(Mono now) const;
 
  private:
@@ -32,7 +32,7 @@ class UnreachableMembers {
   const Contacts& contacts_;
   Mono leads_since_ = Mono::never();
   Mono look_at_ = Mono::never();
-  std::map<NodeId, Mono> lost_;  // told in the log, with the time they were last heard
+  std::map<NodeId, Mono> lost_;  // logged as unreachable, with their last contact
 };
 
 }  // namespace raftcs::server

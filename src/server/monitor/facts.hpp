@@ -16,15 +16,15 @@
 
 namespace raftcs::server {
 
-// How much is wrong, as a number for people and programs.
+// The health level, which is reported as a number.
 enum class Severity : uint8_t { good, warning, critical };
 
 struct TroubleKind {
   const char* name;
-  Severity severity;  // critical: the node does not do its part until it is over
+  Severity severity;  // critical: the node cannot do its job while this lasts
 };
 const TroubleKind& kind_of(Trouble trouble);
-Severity severity_of(const NodeState& node);  // of the worst there is
+Severity severity_of(const NodeState& node);  // the worst among the active conditions
 
 // The HTTP port is unauthenticated, and a plugin's error may quote a client's data. So Facts hold
 // these texts, which name only the kind of a condition that a plugin can cause.
@@ -32,36 +32,36 @@ std::string public_text(const NodeState& node, Trouble trouble);
 std::string public_text(const ServiceFacts& service);  // requires: a fault
 
 struct Facts : MembersFacts, SessionFacts {
-  Mono at;  // when they were made
+  Mono at;  // when this copy was made
   NodeId id;
   std::string cluster;
   raft::Role role = raft::Role::follower;
   std::string version, version_commit;  // of the library
   Term term;
   NodeId leader;
-  bool is_serving = false;   // leads and answers
-  bool has_quorum = false;   // the leader hears a majority; another node hears a leader
-  bool is_draining = false;  // or stops
-  bool has_failed = false;   // takes no part until it is restarted
+  bool is_serving = false;   // this node is the leader and serves clients
+  bool has_quorum = false;   // a leader reaches a majority; a follower has a leader
+  bool is_draining = false;  // draining or stopping
+  bool has_failed = false;   // does not participate until it is restarted
   bool is_caught_up = false;
   Index commit, applied, first, last, durable, snapshot;
 
   std::array<bool, kTroubles> troubles{};
   Severity severity = Severity::good;
-  std::string health;   // empty: good
+  std::string health;   // empty if the node is healthy
   std::string unready;  // the worst critical condition that affects more than single services
 
   uint64_t connections = 0;
-  uint64_t relayed_connections = 0;  // that this member carries to the leader
+  uint64_t relayed_connections = 0;  // connections that this member relays to the leader
   std::vector<ServiceFacts> services;
   uint64_t log_memory_bytes = 0, log_file_bytes = 0, snapshot_bytes = 0;
 
   Counters counters;
-  uint64_t permission_refused = 0;  // to keys without the right
-  rsm::NamesInfo names;             // of commands, that are known
+  uint64_t permission_refused = 0;  // requests whose key lacked the permission
+  rsm::NamesInfo names;             // retained idempotency keys
   Timings timings;
 
-  std::map<std::string, FilesFacts> service_files() const;  // of the services that have any
+  std::map<std::string, FilesFacts> service_files() const;  // only services with state files
 };
 
 }  // namespace raftcs::server

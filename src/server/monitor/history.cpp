@@ -10,7 +10,7 @@ double ms(double seconds) { return seconds * 1000; }
 
 }  // namespace
 
-// Within a bucket everything is taken to be spread evenly.
+// Samples are assumed to be spread evenly within a bucket.
 double quantile(double part, const Histogram& before, const Histogram& now) {
   const uint64_t count = now.count() - before.count();
   const double wanted = part * static_cast<double>(count);

@@ -11,12 +11,12 @@ class History {
  public:
   struct Point {
     double commands_per_s = 0, queries_per_s = 0, entries_per_s = 0;
-    // Milliseconds; 0: there was nothing.
+    // Latencies in milliseconds; 0 if there were no samples.
     double command_p50_ms = 0, command_p99_ms = 0, query_p99_ms = 0, log_write_p99_ms = 0;
   };
   static constexpr DurationNs kStepNs = kNsPerSecond;
 
-  // Often enough: a point is made when its second is over.
+  // Call this at least once a second. It adds a point when kStepNs has passed.
   void add(const Facts& facts);
   const std::deque<Point>& points() const { return points_; }  // the oldest first
 
@@ -24,11 +24,11 @@ class History {
   Mono begun_;
   bool has_begun_ = false;
   uint64_t commands_ = 0, queries_ = 0, entries_ = 0;
-  Timings timings_;  // then
+  Timings timings_;  // the timings at begun_
   std::deque<Point> points_;
 };
 
-// How many seconds this part of what came between the two took at most; 0: nothing came.
+// Returns the `part` quantile, in seconds, of the samples between the two histograms; 0 if none.
 double quantile(double part, const Histogram& before, const Histogram& now);
 
 }  // namespace raftcs::server

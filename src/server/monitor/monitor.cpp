@@ -23,7 +23,7 @@ http::Answer answer_of(const Probe& probe) {
 
 Monitor::Monitor(const Options& options, sys::FileSystem& files)
     : data_dir_(options.data_dir), files_(files) {
-  auto facts = std::make_shared<Facts>();  // until the log is read
+  auto facts = std::make_shared<Facts>();  // a placeholder until the log is read
   facts->id = options.id;
   facts->members.push_back({options.id, raft::MemberRole::voter, options.client_advertise, 0, 0});
   facts_ = std::move(facts);
@@ -44,7 +44,7 @@ void Monitor::publish(Facts&& facts) {
   auto copy = std::make_shared<const Facts>(std::move(facts));
   std::lock_guard lock(mutex_);
   history_.add(*copy);
-  facts_.swap(copy);  // what was there ends after the lock
+  facts_.swap(copy);  // the old copy is freed after unlocking
   phase_ = Phase::running;
 }
 

@@ -22,11 +22,11 @@ namespace raftcs::server {
 
 class Monitor {
  public:
-  // `files` must live longer.
+  // `files` must outlive the monitor.
   static Result<std::unique_ptr<Monitor>> listen(const Options& options, sys::FileSystem& files);
   const std::string& address() const { return http_->address(); }
 
-  // By the core.
+  // The core thread calls these.
   Mono next() const { return next_; }
   void publish(Facts&& facts);
   void stopped();
@@ -37,13 +37,13 @@ class Monitor {
 
   const std::string data_dir_;
   sys::FileSystem& files_;
-  Mono next_;  // of the core alone
+  Mono next_;  // used only by the core thread
 
   std::mutex mutex_;
   std::shared_ptr<const Facts> facts_;
   History history_;
   Phase phase_ = Phase::starting;
-  std::unique_ptr<http::GetServer> http_;  // last: its thread reads the rest
+  std::unique_ptr<http::GetServer> http_;  // declared last: its thread reads the other members
 };
 
 }  // namespace raftcs::server

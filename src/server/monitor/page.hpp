@@ -9,7 +9,7 @@
 
 namespace raftcs::server {
 
-// The same for every node; it asks for /state and needs no other file.
+// The page is the same for every node. It fetches /state and needs no other file.
 std::string page_html();
 std::string page_json(const Facts& facts, const Probe& ready, const History& history,
                       const Surroundings& around = {});

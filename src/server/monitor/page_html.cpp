@@ -1,4 +1,4 @@
-// page_html.cpp: the page itself. Whatever comes from the cluster is set as text, never as markup.
+// page_html.cpp: the status page's HTML. Data from the cluster is set as text, never as markup.
 #include "server/monitor/page.hpp"
 
 namespace raftcs::server {

@@ -4,7 +4,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kStandsAfterNs = 10 * kNsPerSecond;  // the loop turns many times a second
+constexpr DurationNs kStandsAfterNs = 10 * kNsPerSecond;  // the loop iterates many times a second
 
 }  // namespace
 

@@ -15,7 +15,7 @@ enum class Phase : uint8_t { starting, running, stopped };
 
 struct Probe {
   bool good = false;
-  std::string reason;  // a sentence without its end
+  std::string reason;  // a sentence without its final full stop
 };
 
 Probe is_live(Phase phase, const Facts& facts, Mono now);

@@ -1,4 +1,4 @@
-// prometheus.cpp: see prometheus.hpp. docs/operate/monitoring.md names the ones to look at.
+// prometheus.cpp: see prometheus.hpp. docs/operate/monitoring.md lists the metrics to watch.
 #include "server/monitor/prometheus.hpp"
 
 #include <charconv>
@@ -7,8 +7,8 @@
 namespace raftcs::server {
 namespace {
 
-std::string number_text(double value) {  // as every locale reads it
-  char digits[400];                      // the largest there is has 309
+std::string number_text(double value) {  // independent of the locale
+  char digits[400];                      // the largest double has 309 digits
   const auto end = std::to_chars(digits, digits + sizeof digits, value, std::chars_format::fixed);
   return {digits, end.ptr};
 }
@@ -206,7 +206,7 @@ void write_log(Writer& w, const Facts& f, const Surroundings& around) {
     w.sample(label("service", service), files.changed_bytes);
 }
 
-void write_files(Writer& w, const Facts& f) {  // beside their sizes
+void write_files(Writer& w, const Facts& f) {  // write_log() has their sizes
   const auto each = [&](uint64_t FilesFacts::*value) {
     for (const auto& [service, files] : f.service_files())
       w.sample(label("service", service), files.*value);
@@ -245,7 +245,7 @@ void write_files(Writer& w, const Facts& f) {  // beside their sizes
   each_copy(&FilesCopy::bytes_done);
 }
 
-// accepted, and each reason for telling a client to come again later.
+// Writes one series for accepted requests, and one for each reason to ask a client to retry.
 void write_outcomes(Writer& w, const char* name, const char* help,
                     const Admission::Counts& counts) {
   w.family(name, "counter", help);
@@ -307,7 +307,7 @@ void write_clients(Writer& w, const Facts& f) {
   for (const auto& [reason, count] : frames) w.sample(label("reason", reason), count);
 }
 
-// Named as every exporter names them.
+// These use the standard names of Prometheus client libraries.
 void write_process(Writer& w, const sys::ProcessStats& p) {
   w.family("process_cpu_seconds_total", "counter", "CPU time of this process.");
   w.sample("", p.cpu_seconds);

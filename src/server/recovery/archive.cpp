@@ -15,7 +15,7 @@ namespace {
 
 using config::Moment;
 
-// Those that are being written end with .part.
+// Parses the index in a file name. Files that are being written end with .part and do not match.
 std::optional<Index> index_of(const std::string& name, std::string_view prefix) {
   if (!name.starts_with(prefix) || name.size() != prefix.size() + 16) return std::nullopt;
   uint64_t index = 0;
@@ -63,7 +63,7 @@ class EntryClock {
 
   int64_t latest_ms_;
   int64_t epoch_ns_ = 0;
-  Term term_;  // in which epoch_ns_ holds
+  Term term_;  // the term in which epoch_ns_ is valid
 };
 
 }  // namespace
@@ -190,8 +190,7 @@ Status Archive::check_reached(const Walk& walk, const Moment& until) const {
   return {RAFTCS_ERR_NOT_FOUND, directory_ + " ends with " + there};
 }
 
-// The newest backup before the moment; an older one if that is damaged, for the log leads there
-// too.
+// Uses the newest backup before `until`. If that is corrupt, an older one and more log are used.
 Result<Archive::Plan> Archive::plan(const Moment& until, std::vector<std::string>* notes) const {
   Status damage;
   for (auto it = backups_.rbegin(); it != backups_.rend(); ++it) {
@@ -207,7 +206,7 @@ Result<Archive::Plan> Archive::plan(const Moment& until, std::vector<std::string
     }
     RCS_ASSIGN(walk, this->walk(*backup, until, nullptr));
     RCS_TRY(check_reached(walk, until));
-    // Perhaps nothing happened until then; perhaps the archive is old, or the year is wrong.
+    // The cluster may have been idle, but the archive may also be stale or the target time wrong.
     if (until.wall_ms != 0 && walk.is_all)
       notes->push_back(directory_ + " ends with " + moment_text(walk.last, walk.wall_ms) +
                        ": nothing that came between that and " + config::time_text(until.wall_ms) +
@@ -253,7 +252,7 @@ Result<std::string> Archive::verify() const {
   }
   Index last = backups_.back().index;
   int64_t wall_ms = backups.back()["wall_time_ms"];
-  Index before = backups_.front().index;  // up to here each moment is there, or in a gap
+  Index before = backups_.front().index;  // entries up to here are archived or in a known gap
   for (const File& each : logs_) {
     RCS_ASSIGN(file, storage::ArchiveFile::open(fs_, each.path));
     for (;;) {

@@ -21,27 +21,27 @@ namespace raftcs::server {
 
 class Archive {
  public:
-  // NOT_FOUND: no backup is in there.
+  // Returns NOT_FOUND if the directory holds no backup.
   static Result<Archive> open(sys::FileSystem& fs, const std::string& directory);
 
-  // Of the first backup.
+  // Returns the cluster id of the first backup.
   Result<Uuid> cluster() const;
 
-  // What a new cluster is to begin with: a backup and the entries behind it.
+  // The initial state of a restored cluster: a backup and the entries after it.
   struct Plan {
     CheckedBackup backup;
     config::Moment until;
     Index last;           // the last entry
-    int64_t wall_ms = 0;  // its time
+    int64_t wall_ms = 0;  // the wall time of that entry
   };
-  // All of it is read and checked. Without a moment: the last one there is. NOT_FOUND: it is not
-  // in the archive; the text names those around it.
+  // Reads and verifies everything that the restore needs. An empty `until` means the latest point.
+  // Returns NOT_FOUND, naming the nearest points, if the archive does not cover `until`.
   Result<Plan> plan(const config::Moment& until, std::vector<std::string>* notes) const;
   using TakeFn = std::function<Status(std::vector<raft::Entry>)>;
   Status entries_of(const Plan& plan, const TakeFn& take) const;
 
-  // Every byte is checked; what there is, as one JSON object. NOT_FOUND: the end of the archive
-  // cannot be restored.
+  // Verifies every byte, and describes the archive as a JSON object. Returns NOT_FOUND if the end
+  // of the archive cannot be restored.
   Result<std::string> verify() const;
 
  private:
@@ -49,13 +49,13 @@ class Archive {
     std::string path;
     Index index;
   };
-  struct Walk {  // over the entries behind a backup
+  struct Walk {  // the result of scanning the entries after a backup
     Index last;
     int64_t wall_ms = 0;
-    Index gap_end;  // not 0: the entries between `last` and this one are missing ...
+    Index gap_end;  // if not 0, the entries between `last` and this one are missing
     int64_t gap_wall_ms = 0;
-    bool is_all = false;     // nothing follows in the archive
-    int64_t undated_ms = 0;  // not 0: no timestamp dates the next entry, which was archived then
+    bool is_all = false;     // the scan reached the end of the archive
+    int64_t undated_ms = 0;  // archive time of the next entry, if no timestamp dates it
   };
   explicit Archive(sys::FileSystem& fs) : fs_(fs) {}
   Index last_dated(const CheckedBackup& from, int64_t until_ms) const;
@@ -65,10 +65,10 @@ class Archive {
 
   sys::FileSystem& fs_;
   std::string directory_;
-  std::vector<File> backups_, logs_;  // by index
+  std::vector<File> backups_, logs_;  // sorted by index
 };
 
-// Of one file of archived log, as one JSON object: where whoever continues it has to go on.
+// Describes one archived log file as a JSON object, with the position where archiving resumes.
 Result<std::string> archived_log_json(sys::FileSystem& fs, const std::string& path);
 
 }  // namespace raftcs::server

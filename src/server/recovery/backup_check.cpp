@@ -32,7 +32,7 @@ Status check_files(CheckedBackup& backup) {
 Result<CheckedBackup> check_backup(sys::FileSystem& fs, const std::string& path) {
   RCS_ASSIGN(file, storage::open_backup(fs, path));
   storage::SnapshotFile& snapshot = file.snapshot;
-  // `last` and `from` are where the last two reads began: a chunk and its head.
+  // `last` and `from` are the offsets of the last two reads: a chunk and its header.
   uint64_t at = 0, last = 0, from = 0;
   uint32_t crc = 0;
   auto contents = rsm::contents_of_snapshot([&](void* out, size_t size) -> Result<size_t> {
@@ -47,7 +47,7 @@ Result<CheckedBackup> check_backup(sys::FileSystem& fs, const std::string& path)
     return {RAFTCS_ERR_CORRUPT,
             path + " between bytes " + std::to_string(snapshot.body_offset + from) + " and " +
                 std::to_string(snapshot.body_offset + at) + ": " + contents.status().text()};
-  if (!contents) {  // a number of a later version, or damage that looks like one
+  if (!contents) {  // a later format version, or corruption that looks like one
     RCS_TRY(storage::verify_snapshot_body(snapshot));
     return contents.status().with_context(path);
   }

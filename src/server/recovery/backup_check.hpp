@@ -18,13 +18,13 @@ struct CheckedBackup {
   std::vector<ServiceFiles> files;
 };
 
-// CORRUPT: what is cut or changed, and where.
+// Returns CORRUPT, with the cause and position, if the backup is truncated or modified.
 Result<CheckedBackup> check_backup(sys::FileSystem& fs, const std::string& path);
 
-// Of the files of a service in it.
+// Returns a reader of one service's state files in the backup.
 files::ReadAt reader_of(CheckedBackup& backup, const ServiceFiles& files);
 
-// What it holds, as one JSON object.
+// Describes the backup as a JSON object.
 std::string backup_json(const CheckedBackup& backup);
 
 }  // namespace raftcs::server

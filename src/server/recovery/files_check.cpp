@@ -11,7 +11,7 @@
 namespace raftcs::server {
 namespace {
 
-// Of the newest snapshot that is whole: damage to snapshots is told by others.
+// Lists the state files of the newest intact snapshot. Other checks report corrupt snapshots.
 std::vector<ServiceFiles> named_files(sys::FileSystem& fs, const std::string& directory,
                                       const std::vector<std::string>& names) {
   std::vector<Index> snapshots;

@@ -11,7 +11,7 @@
 
 namespace raftcs::server {
 
-// All damage, page by page.
+// Returns all corruption found, page by page.
 Result<std::vector<storage::Finding>> check_state_files(sys::FileSystem& fs,
                                                         const std::string& directory);
 

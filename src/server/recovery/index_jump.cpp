@@ -20,19 +20,19 @@ constexpr char kMagic[] = "raftcs leap";  // 11 characters and the zero
 constexpr uint32_t kFormat = 1;
 constexpr size_t kMarkBytes = sizeof kMagic + 4 + 16 + 8 + 4;
 
-// No cluster writes a million entries in a second, or gives as many numbers. So the microseconds
-// since 1970 are ahead of each that was given until now, also by clusters that have leapt before.
+// No cluster issues a million indexes or other numbers per second. So the microseconds since 1970
+// exceed every number issued so far, even by clusters that have jumped before.
 constexpr uint64_t kPerMs = 1000;
-constexpr uint64_t kClockMinMs = 1'000'000'000'000;  // 2001: a clock that says less was never set
-constexpr uint64_t kClockMaxMs = uint64_t{1} << 42;  // 2109: JSON is exact up to twice that
-constexpr uint64_t kFar = 1'000'000'000'000;         // without a clock: more than years bring
+constexpr uint64_t kClockMinMs = 1'000'000'000'000;  // 2001: an earlier clock was never set
+constexpr uint64_t kClockMaxMs = uint64_t{1} << 42;  // 2109: JSON is exact up to twice the index
+constexpr uint64_t kFar = 1'000'000'000'000;         // jump without a clock: years of entries
 
 struct Mark {
   Uuid cluster;
   Index last;
 };
 
-// Nothing: it is not whole, so a crash came before anything else was done.
+// Returns nullopt if the marker is incomplete: the process crashed before doing anything else.
 Result<std::optional<Mark>> read_mark(sys::FileSystem& fs, const std::string& path) {
   RCS_ASSIGN(all, storage::read_small_file(fs, path, kMarkBytes + 1));
   ByteReader in(all);
@@ -56,7 +56,8 @@ Status unmark(sys::FileSystem& fs, const std::string& directory) {
   return fs.sync_directory(directory);
 }
 
-// A node that stood from its first start on has written that it leads, and where it is.
+// Later entries without operations keep the marker valid: a node that has been halted since its
+// first start has still logged its leadership and its address.
 bool is_due(const Mark& mark, const storage::Identity& identity, const raft::BootImage& image) {
   if (mark.cluster != identity.cluster || image.entries.empty() ||
       image.entries.back().index < mark.last)
@@ -80,7 +81,7 @@ Status bring_up(storage::DataDir& dir, const raft::BootImage& image, rsm::Machin
   return Status::ok();
 }
 
-// In the place of the log and the snapshot before it.
+// Writes a snapshot that replaces the log and the previous snapshot.
 Result<raft::SnapshotMeta> write_snapshot(storage::DataDir& dir, rsm::Machine& machine,
                                           const raft::BootImage& image) {
   raft::SnapshotMeta meta;
@@ -146,7 +147,7 @@ Result<SqlServices> sql_services(sys::FileSystem& fs, const std::string& directo
 Status mark_leap(sys::FileSystem& fs, const std::string& directory, const Uuid& cluster,
                  Index last) {
   const std::string path = storage::join_path(directory, kLeapName);
-  RCS_ASSIGN(there, fs.exists(path));  // of a run that was interrupted
+  RCS_ASSIGN(there, fs.exists(path));  // left by an interrupted run
   if (there) RCS_TRY(unmark(fs, directory));
   ByteWriter out;
   out.raw(kMagic, sizeof kMagic);
@@ -179,7 +180,7 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
               .with_context("applying the services' backlogs for the new cluster"));
   RCS_ASSIGN(sql, sql_services(fs, directory, types, machine));
   const auto unaware = machine.leap(leap_from(machine.applied(), wall_ms), sql.unchanged);
-  if (!unaware) return {RAFTCS_ERR_PLUGIN_LOAD, unaware.status().text()};  // at no entry
+  if (!unaware) return {RAFTCS_ERR_PLUGIN_LOAD, unaware.status().text()};  // not tied to an entry
   const auto snapshot = write_snapshot(dir, machine, *image);
   RCS_TRY(snapshot.status().with_context("writing the initial snapshot of the new cluster"));
   image->snapshot = *snapshot;

@@ -22,16 +22,16 @@ namespace raftcs::server {
 
 constexpr char kLeapName[] = "leap";
 
-// Requires: the directory is locked by the caller. Durable on return.
+// Writes the marker durably. Requires: the caller has locked the directory.
 Status mark_leap(sys::FileSystem& fs, const std::string& directory, const Uuid& cluster,
                  Index last);
 
-// The index at which a log goes on that had this last entry, at this time of day.
+// Returns the index to jump to, given the last log index and the wall time.
 Index leap_from(Index last, int64_t wall_ms);
 
-// Does what the mark asks for, if there is one; `image` is then what the node starts from.
-// PLUGIN_LOAD, VERSION_MISMATCH: a plugin is missing, or cannot do this. PLUGIN_FAILED: it cannot
-// get past an entry. Nothing was changed then, and a later start does it.
+// Performs the jump if there is a marker, and updates `image`, from which the node starts. Returns
+// PLUGIN_LOAD or VERSION_MISMATCH if a plugin is missing or cannot jump, and PLUGIN_FAILED if it
+// fails at an entry. In these cases nothing has changed, and a later start tries again.
 Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage::DataDir& dir,
                       rsm::TypeSource& types, int64_t wall_ms, raft::BootImage* image,
                       std::vector<std::string>* notes);

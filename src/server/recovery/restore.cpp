@@ -22,7 +22,7 @@ enum class Found { nothing, half, restored, other };
 
 struct FoundingPlace {
   Found found = Found::nothing;
-  std::string file;  // one that is there
+  std::string file;  // the name of one file in the directory
 };
 
 Result<FoundingPlace> look_at(sys::FileSystem& fs, const std::string& directory) {
@@ -40,7 +40,7 @@ Result<FoundingPlace> look_at(sys::FileSystem& fs, const std::string& directory)
   return names.empty() ? FoundingPlace{} : FoundingPlace{Found::other, names.front()};
 }
 
-// A backup's file, or an archive, which goes on past its backups.
+// A backup file, or an archive, whose log continues after its backups.
 struct Source {
   std::optional<Archive> archive;
   Archive::Plan plan;
@@ -68,8 +68,8 @@ Result<Source> open_source(sys::FileSystem& fs, const Options& options,
   return source;
 }
 
-// Is that what the directory was restored from, as far as one can see? An archive has other backups
-// by now.
+// Returns false only if the directory was evidently restored from another source. An archive's
+// backups change over time, so only its cluster id is compared.
 bool is_from(sys::FileSystem& fs, const Bytes& head, const std::string& path) {
   if (fs.list(path)) {
     const auto archive = Archive::open(fs, path);
@@ -80,7 +80,7 @@ bool is_from(sys::FileSystem& fs, const Bytes& head, const std::string& path) {
   return !backup || backup->head() == head;
 }
 
-// The directory was restored before, and the setting is still there.
+// Handles a directory that was already restored while server.restore is still set.
 Status go_on(sys::FileSystem& fs, const Options& options, std::vector<std::string>* notes) {
   RCS_ASSIGN(head, storage::read_small_file(fs, storage::join_path(options.data_dir, kRestoredName),
                                             kHeadBytesMax));
@@ -93,7 +93,7 @@ Status go_on(sys::FileSystem& fs, const Options& options, std::vector<std::strin
   return Status::ok();
 }
 
-// Requires: locked, and nothing in there but what a restore has made.
+// Requires: the directory is locked, and holds only files that a restore created.
 Status empty_directory(sys::FileSystem& fs, const std::string& directory) {
   RCS_ASSIGN(names, fs.list(directory));
   for (const std::string& name : names)
@@ -152,7 +152,7 @@ Status copy_files(sys::FileSystem& fs, const std::string& directory, CheckedBack
   return Status::ok();
 }
 
-// Gives the number of sessions that have ended.
+// Returns the number of sessions that were ended.
 Result<size_t> fill_directory(sys::FileSystem& fs, const Options& options, Source& source,
                               const storage::Identity& identity) {
   storage::Options storage_options;
@@ -181,7 +181,7 @@ Result<size_t> fill_directory(sys::FileSystem& fs, const Options& options, Sourc
     for (raft::Entry& entry : entries) {
       sessions.add(entry);
       if (entry.type != raft::EntryType::config) continue;
-      entry.type = raft::EntryType::noop;  // nobody looks for the members there were
+      entry.type = raft::EntryType::noop;  // so the former members are not contacted
       entry.payload = {};
     }
     closing.last = entries.back().index;

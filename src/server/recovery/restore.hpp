@@ -24,8 +24,8 @@ namespace raftcs::server {
 constexpr char kRestoringName[] = "restoring";
 constexpr char kRestoredName[] = "restored";
 
-// Does what Options::restore asks for, if anything. BAD_STATE: the directory is not empty, or holds
-// half of a restore that nobody asks for now; nothing was changed.
+// Restores Options::restore, if it is set. Returns BAD_STATE and changes nothing if the directory
+// is not empty, or if it holds an interrupted restore and the option is not set.
 Status restore_if_asked(sys::FileSystem& fs, const Options& options, sys::RandomSource& random,
                         std::vector<std::string>* notes);
 

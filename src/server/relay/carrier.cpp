@@ -9,10 +9,10 @@ namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kAskSilentLeaderNs = 10 * kNsPerSecond;
-constexpr DurationNs kLastWordsNs = 500 * kNsPerMs;  // of a leader that leads no more
+constexpr DurationNs kLastWordsNs = 500 * kNsPerMs;  // wait for a deposed leader's last frames
 
 bool is_for_leader(const Bytes& frame, const wire::Limits& limits) {
-  const uint32_t type = wire::peek_client_type(frame);  // 0: it does not show at once
+  const uint32_t type = wire::peek_client_type(frame);  // 0 if only decoding shows the type
   if (type != 0 && type != static_cast<uint32_t>(wire::MessageType::hello)) return false;
   wire::ClientSink messages;
   wire::DecodeError error;

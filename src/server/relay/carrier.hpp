@@ -21,34 +21,34 @@ class Carrier {
   Carrier(NodeState& node, Clients& clients, ClientGate& gate)
       : node_(node), clients_(clients), gate_(gate) {}
 
-  // True: the frame is on its way to the leader.
+  // Returns true if the relay has consumed the frame.
   bool takes(net::ConnId conn, const CurveKey& key, const Bytes& frame, Mono now);
-  void moves(net::ConnId conn);  // a part of a long frame has come
-  void gone(net::ConnId conn);   // the client is
-  void access_changed();         // connections whose key has gone end
+  void moves(net::ConnId conn);  // part of a long frame has arrived
+  void gone(net::ConnId conn);   // the client has disconnected
+  void access_changed();         // closes connections whose key was revoked
   void take(const wire::PeerEnvelope& envelope, const wire::PeerRelay& frame, Mono now);
   void peer_connection_ended(NodeId peer, Mono now);
-  void turn(Mono now);         // before frames for clients are taken
-  void take_frames(Mono now);  // at the end of a turn, into the effects
+  void turn(Mono now);         // call before client frames are collected
+  void take_frames(Mono now);  // emits peer frames at the end of an iteration
   Mono next() const;
   size_t count() const { return carried_.size(); }
 
  private:
   struct Up {
     RelayLink line;
-    Mono ends_at = Mono::never();  // that member leads no more, and its last words are on their way
+    Mono ends_at = Mono::never();  // a deposed leader's last frames may arrive until then
   };
   using Ups = std::map<NodeId, Up>;
   struct Carried {
     NodeId leader;
-    uint64_t number;  // on the line; never used again
+    uint64_t number;  // the connection's id on the link; never reused
     CurveKey key;
     RelayParts answers;
   };
 
   bool begin(net::ConnId conn, const CurveKey& key, Mono now);
   RelayLink& line_of(const Carried& carried) { return ups_.at(carried.leader).line; }
-  Carried let_go(net::ConnId conn);  // requires: it is carried
+  Carried let_go(net::ConnId conn);  // requires: the connection is relayed
   void end(net::ConnId conn, Mono now);
   Ups::iterator end_line(Ups::iterator up, Mono now);
   void greet(net::ConnId conn, const CurveKey& key, Mono now);
@@ -57,11 +57,11 @@ class Carrier {
   NodeState& node_;
   Clients& clients_;
   ClientGate& gate_;
-  Ups ups_;  // by leader: to the last one, and perhaps to those before
+  Ups ups_;  // links to the current leader, and perhaps to earlier ones
   std::unordered_map<net::ConnId, Carried> carried_;
-  std::unordered_map<uint64_t, net::ConnId> conns_;  // by their numbers
+  std::unordered_map<uint64_t, net::ConnId> conns_;  // by Carried::number
   uint64_t last_number_ = 0;
-  NodeId silent_;  // this leader did not answer; it is not asked again until then
+  NodeId silent_;  // an unresponsive leader, not tried before silent_until_
   Mono silent_until_;
 };
 

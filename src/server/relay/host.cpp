@@ -8,13 +8,13 @@
 
 namespace raftcs::server {
 
-// Only of members: the keys that they name are believed.
+// Only members may relay, because the client keys that they report are trusted.
 void Host::take(const wire::PeerEnvelope& e, const wire::PeerRelay& frame, Mono now) {
   if (raft::find_member(node_.raft.membership(), e.from) == nullptr) return;
   auto member = members_.find(e.from);
   if (member == members_.end() || member->second.line.number() != frame.line) {
     if (frame.over) return;
-    if (frame.number != 1)  // of a line that has ended here
+    if (frame.number != 1)  // the link was already closed at this end
       return send(e.from, RelayLink(frame.line, true).last_word());
     if (member != members_.end()) end_line(member, false);
     member = members_.emplace(e.from, Member{RelayLink(frame.line, true), {}}).first;
@@ -93,7 +93,7 @@ void Host::sweep() {
   for (const net::ConnId conn : forgotten) end(conn);
 }
 
-// Who leads no more tells all sessions so; then the others end the lines.
+// A deposed leader still notifies its sessions over the links. The relaying members close them.
 void Host::take_frames(Mono now) {
   if (members_.empty()) return;
   std::vector<NodeEffects::ClientFrame> own;

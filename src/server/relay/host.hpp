@@ -14,7 +14,7 @@
 
 namespace raftcs::server {
 
-constexpr net::ConnId kSocketConnMax = UINT32_MAX;  // numbers above are of carried connections
+constexpr net::ConnId kSocketConnMax = UINT32_MAX;  // higher ids are relayed connections
 
 class Host {
  public:
@@ -23,15 +23,15 @@ class Host {
 
   void take(const wire::PeerEnvelope& envelope, const wire::PeerRelay& frame, Mono now);
   void peer_connection_ended(NodeId peer);
-  void access_changed();       // connections whose key has gone end
-  void sweep();                // so do those that the node has forgotten
-  void take_frames(Mono now);  // those for carried connections, out of the effects
+  void access_changed();       // closes connections whose key was revoked
+  void sweep();                // closes connections that the node has forgotten
+  void take_frames(Mono now);  // moves relayed clients' frames from the effects to the links
   Mono next() const;
 
  private:
   struct Member {
     RelayLink line;
-    std::unordered_map<uint64_t, net::ConnId> conns;  // by their numbers on the line
+    std::unordered_map<uint64_t, net::ConnId> conns;  // by their id on the link
   };
   using Members = std::map<NodeId, Member>;
   struct Carried {
@@ -43,7 +43,7 @@ class Host {
 
   void take_part(Member& member, NodeId by, const wire::RelayPart& part, Mono now);
   void open(Member& member, NodeId by, const wire::RelayPart& part, Mono now);
-  void end(net::ConnId conn);  // and tells who carries it
+  void end(net::ConnId conn);  // also notifies the relaying member
   void forget(net::ConnId conn);
   Members::iterator end_line(Members::iterator member, bool tells);
   void send(NodeId to, const wire::PeerRelay& frame);

@@ -8,11 +8,11 @@ namespace raftcs::server {
 namespace {
 
 constexpr size_t kPartBytes = 64 << 10;
-constexpr uint64_t kFrameBytes = 256 << 10;  // a frame is ended when it has reached this
-constexpr uint64_t kWindowBytes = 1 << 20;   // under way
+constexpr uint64_t kFrameBytes = 256 << 10;  // no part is added once a frame has this size
+constexpr uint64_t kWindowBytes = 1 << 20;   // limit of bytes in flight
 constexpr uint64_t kPartFieldsBytes = 16;
 constexpr DurationNs kAcknowledgeNs = 10 * kNsPerMs;
-// A member of an older release never answers, and the client waits until that is known.
+// This is short, because a member of an older release never answers and the client has to wait.
 constexpr DurationNs kFirstAnswerNs = 500 * kNsPerMs;
 constexpr DurationNs kSilenceNs = 2 * kNsPerSecond;
 
@@ -68,7 +68,7 @@ bool RelayLink::take(const wire::PeerRelay& frame, bool* is_news, Mono now) {
     under_way_bytes_ -= under_way_.front().bytes;
     under_way_.pop_front();
   }
-  if (frame.number <= taken_) return true;  // without parts, or it came before
+  if (frame.number <= taken_) return true;  // a bare acknowledgement, or a duplicate
   if (frame.number != taken_ + 1) return false;
   ++taken_;
   for (const wire::RelayPart& part : frame.parts)

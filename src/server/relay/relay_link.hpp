@@ -19,27 +19,28 @@
 
 namespace raftcs::server {
 
-constexpr uint64_t kRelayWaitingBytesMax = 256 << 20;  // on a line; who brings more is given up
+// Limits the bytes queued on a link. A connection whose frame exceeds the limit is closed.
+constexpr uint64_t kRelayWaitingBytesMax = 256 << 20;
 
 class RelayLink {
  public:
-  // `answers`: this is the leader's end.
+  // `answers` is true at the leader's end.
   RelayLink(uint64_t number, bool answers) : number_(number), answers_(answers) {}
   uint64_t number() const { return number_; }
 
   void add(uint64_t connection, wire::RelayWhat what, const Bytes& data = {});
-  void add_frame(uint64_t connection, const Bytes& frame);  // in parts if it is long
+  void add_frame(uint64_t connection, const Bytes& frame);  // splits a long frame into parts
   uint64_t waiting_bytes() const { return waiting_bytes_; }
 
-  // The next frame that may leave now, if any.
+  // Returns the next frame that may be sent now, if any.
   std::optional<wire::PeerRelay> next(Mono now);
-  wire::PeerRelay last_word() const;  // that the line is over
+  wire::PeerRelay last_word() const;  // the frame that closes the link
 
-  // False: something is missing, and the line is over. Else the frame's parts are to be taken, if
-  // `is_news`.
+  // Returns false on a gap in the sequence, which closes the link. Otherwise `is_news` says whether
+  // the frame's parts are new and must be processed.
   bool take(const wire::PeerRelay& frame, bool* is_news, Mono now);
-  bool is_silent(Mono now) const { return now >= silent_at(); }  // it is over, too
-  bool was_answered() const { return acknowledged_ != 0; }       // ever
+  bool is_silent(Mono now) const { return now >= silent_at(); }  // the link has timed out
+  bool was_answered() const { return acknowledged_ != 0; }       // any frame was acknowledged
   Mono due() const;
 
  private:
@@ -55,15 +56,15 @@ class RelayLink {
   std::deque<Sent> under_way_;
   uint64_t under_way_bytes_ = 0;
   uint64_t last_sent_ = 0, acknowledged_ = 0, taken_ = 0;
-  uint64_t owed_bytes_ = 0;       // taken and not acknowledged
-  Mono owed_at_ = Mono::never();  // when that is to be done at the latest
-  Mono progress_;                 // the last acknowledgement, or when under_way_ left 0
+  uint64_t owed_bytes_ = 0;       // received but not yet acknowledged
+  Mono owed_at_ = Mono::never();  // deadline for the acknowledgement
+  Mono progress_;                 // the last acknowledgement, or the first send after being idle
 };
 
-// Puts the frames of one connection together again.
+// Reassembles the frames of one connection.
 class RelayParts {
  public:
-  // The whole frame, if this was its end.
+  // Returns the whole frame if `part` is its last part.
   std::optional<Bytes> add(const wire::RelayPart& part);
   uint64_t bytes() const { return bytes_; }
 

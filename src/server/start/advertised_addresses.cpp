@@ -48,7 +48,7 @@ void append(const char* whose, const Habit& habit, std::string* out) {
   for (const std::string& address : habit.told) line("told", address);
 }
 
-// None without the last line: a copy that was broken off is as if it were not there.
+// A file without the end marker is truncated, and is treated as missing.
 Habits parse(const std::string& text) {
   Habits habits;
   std::istringstream in(text);
@@ -62,7 +62,7 @@ Habits parse(const std::string& text) {
   return whose == kEnd ? habits : Habits();
 }
 
-// None: this node is new, has been started by older releases only, or the file is corrupt.
+// The result is empty if the node is new, only older releases have run it, or the file is corrupt.
 Result<Habits> read_habits(sys::FileSystem& fs, const std::string& directory) {
   RCS_ASSIGN(file, storage::read_text_file(fs, storage::join_path(directory, kName)));
   if (file.state != storage::TextFile::State::missing) return parse(file.text);
@@ -87,11 +87,11 @@ std::string choose_address(const Listening& now, const std::string& configured, 
   const std::string& given = now.setting.empty() ? now.listed : now.setting;
   const bool is_news = !given.empty() && given != habit->given;
   if (is_news) habit->given = given, habit->listens = now.listens;
-  // It may have been out of date before there was a file; the configuration is then right.
+  // The given address may have been stale before the file existed. The configuration is then right.
   const bool is_settled = configured == now.bound && (is_first || !is_news);
   const bool stands = !habit->given.empty() && habit->listens == now.listens && !is_settled;
   std::string address = !now.setting.empty() ? now.setting : stands ? habit->given : now.bound;
-  // What an older release has told is not known. On the same host it was this node's address.
+  // Older releases did not record addresses. Assume that a configured one on this host was ours.
   if (is_first && !configured.empty() && (!now.setting.empty() || is_one_host(configured, address)))
     habit->told = {configured};
   std::erase(habit->told, address);
@@ -111,7 +111,7 @@ Status settle_whereabouts(sys::FileSystem& fs, const raft::BootImage& image,
   options->peer_advertise = told.peer_address;
   options->client_advertise = told.client_address;
   options->left_clients.assign(habits.clients.told.begin() + 1, habits.clients.told.end());
-  // The members try where the configuration has it by themselves, until they are told otherwise.
+  // The members keep trying the configured address until they learn another.
   if (told.peer_address != configured.peer_address)
     options->other_place = {configured.peer_address, told.client_address};
   else if (before.peers.told.empty() && has_worked && peers.bound != told.peer_address)

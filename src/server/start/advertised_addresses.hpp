@@ -22,25 +22,25 @@
 
 namespace raftcs::server {
 
-// One of the two sockets, as this start has it.
+// The addresses of the client or peer socket at this start.
 struct Listening {
-  std::string setting;  // what others are to be told; may be empty
+  std::string setting;  // the advertise setting; may be empty
   std::string listed;   // the entry in server.cluster; may be empty
-  std::string listens;  // as it was asked to, with the port that it got
-  std::string bound;    // the same, as others may use it
+  std::string listens;  // the requested listen address, with the actual port
+  std::string bound;    // `listens` in a form that others can connect to
 };
 
-struct Habit {                    // of a socket, over all starts
-  std::string given, listens;     // by a setting or the list, and where it listened at first then
-  std::vector<std::string> told;  // the last one first
+struct Habit {                 // the address history of one socket, kept across restarts
+  std::string given, listens;  // last address from a setting or list; listen address at that time
+  std::vector<std::string> told;  // advertised addresses, the latest first
   bool operator==(const Habit&) const = default;
 };
 
-// What others are told now. `configured`: what the last configuration here has; may be empty.
+// Returns the address to advertise. `configured` is from the latest local configuration, or empty.
 std::string choose_address(const Listening& now, const std::string& configured, Habit* habit);
 
-// Settles what others are told about a node that goes on with the data of `image`, and remembers
-// it. Nothing is wrong with a node for which this fails.
+// Chooses and records the advertised addresses of a node that starts from `image`. A failure does
+// not keep the node from running.
 Status settle_whereabouts(sys::FileSystem& fs, const raft::BootImage& image,
                           const Listening& clients, const Listening& peers, Options* options);
 

@@ -21,7 +21,7 @@ namespace raftcs::server {
 
 struct TypeCode {
   std::string type;
-  std::string path;  // of the plugin file or the executable
+  std::string path;  // the plugin file or the executable
   rsm::TypeOrigin origin;
   uint32_t apply_version_max = 0;
 };
@@ -32,15 +32,15 @@ class CodeRecord {
   // `log_end`: the last entry that an earlier process may have run.
   CodeRecord(sys::FileSystem& fs, const std::string& directory, Index log_end, Warn warn);
 
-  void runs(const std::vector<TypeCode>& loaded);  // at the start, and whenever that may change
-  void stopped();                                  // the process ends without a crash
+  void runs(const std::vector<TypeCode>& loaded);  // call at startup and after loading files
+  void stopped();                                  // call on a clean shutdown
   std::vector<ChangedCode> changes() const;
 
  private:
-  struct Run {  // of consecutive processes with the same code
+  struct Run {  // consecutive processes that ran the same code
     uint64_t code = 0;
     uint64_t apply_version_max = 0;
-    Index after;  // it lasts until the next run begins
+    Index after;  // the run covers later entries, until the next run
     bool is_stopped = false;
   };
   using Runs = std::map<std::string, std::vector<Run>>;  // by type, oldest first
@@ -53,9 +53,9 @@ class CodeRecord {
   const std::string path_;
   const Index log_end_;
   const Warn warn_;
-  mutable std::mutex mutex_;  // of what follows
+  mutable std::mutex mutex_;  // guards the members below
   Runs runs_;
-  std::map<std::string, uint64_t> marks_;  // of the types that this process has loaded
+  std::map<std::string, uint64_t> marks_;  // file marks of the types that this process has loaded
 };
 
 }  // namespace raftcs::server

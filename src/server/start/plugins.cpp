@@ -140,7 +140,7 @@ void Plugins::look_again() {
   if (!options_.plugins_dir.empty() && registry_.rescan()) refresh();
 }
 
-// The types of this release are trusted, and those of the program itself have no file to run.
+// Built-in types are trusted, and embedded types have no file that another process could run.
 bool Plugins::run_apart(const std::string& type) const {
   for (const PluginFile& file : list()) {
     if (std::find(file.types.begin(), file.types.end(), type) == file.types.end()) continue;

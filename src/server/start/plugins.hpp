@@ -34,21 +34,21 @@ class Plugins {
 
   Status load(const std::vector<plugin::EmbeddedType>& types);
   plugin::Registry& registry() { return registry_; }
-  void cancel_calls() { isolated_.cancel_calls(); }  // the server stops
+  void cancel_calls() { isolated_.cancel_calls(); }  // called when the server stops
 
   // A copy, for the core loop: the registry's lock is held while files are being loaded.
   std::vector<PluginFile> list() const;
-  // The next start loads them in the order in which they ran here. Requires: the data directory is
-  // open.
+  // Records the files' load order for the next start. Requires: the data directory is open.
   void keep_order();
   // See code_record.hpp. Requires: the data directory is open, and no worker runs yet.
   std::vector<ChangedCode> open_code_record(Index log_end);
-  void record_code();  // a file may have been loaded; not on the core
+  void record_code();  // call after loading files; not on the core thread
   void record_stop();
-  // Perhaps a file has been dropped in. Not on the core: dlopen takes its time. True: it has.
+  // Loads new plugin files, and returns whether there were any. Must not run on the core thread,
+  // because dlopen can be slow.
   bool find_new();
-  void look_again();  // likewise, for a service that stands
-  // Does a new service of the type?
+  void look_again();  // rescans the directory for a halted service
+  // Returns whether a new service of this type is decoupled.
   bool run_apart(const std::string& type) const;
   // [any thread] Does the type declare that the role `read` may send the command?
   bool is_subscription(const std::string& type, std::string_view command) const;
@@ -68,13 +68,13 @@ class Plugins {
   plugin::Registry registry_;
   std::map<std::string, std::string> embedded_files_;  // by type
   std::optional<CodeRecord> code_record_;
-  std::string rescan_failed_;  // said once
-  mutable std::mutex mutex_;   // of what follows
+  std::string rescan_failed_;  // the last rescan error, which is logged only once
+  mutable std::mutex mutex_;   // guards the members below
   std::vector<PluginFile> list_;
   using Subscriptions = std::map<std::string, std::set<std::string, std::less<>>>;  // by type
   Subscriptions subscriptions_;
   bool keeps_order_ = false;
-  std::vector<std::string> order_;  // as the directory has it
+  std::vector<std::string> order_;  // the order last written to the data directory
 };
 
 }  // namespace raftcs::server

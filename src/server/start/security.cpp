@@ -8,7 +8,7 @@
 namespace raftcs::server {
 namespace {
 
-// Empty: the other members, who have the same list, let this one in.
+// Returns a warning if members that have the same list would reject this server; otherwise "".
 std::string doubt_of_own_key(const Options& o, const net::KeyPair& own,
                              const config::AllowList& list) {
   const auto found = list.find(own.public_key);

@@ -14,10 +14,11 @@
 namespace raftcs::server {
 
 struct Security {
-  std::optional<net::ServerKeys> keys;              // none: it lets everybody in
-  net::CredentialsPtr to_peers;                     // null: it has no key
-  std::shared_ptr<const config::AllowList> allows;  // null: everybody may do everything
-  // What is likely a mistake, each with what to do. A start bears it: it may have served for long.
+  std::optional<net::ServerKeys> keys;              // nullopt: connections are not authenticated
+  net::CredentialsPtr to_peers;                     // null if this server has no key
+  std::shared_ptr<const config::AllowList> allows;  // null: all requests are permitted
+  // Likely configuration mistakes, each with its remedy. They do not prevent a start, because the
+  // server may have run like this for a long time.
   std::vector<std::string> doubts;
 };
 Result<Security> read_security(const Options& options);

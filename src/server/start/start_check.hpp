@@ -11,11 +11,11 @@
 
 namespace raftcs::server {
 
-// What one message to a peer may hold must fit into a frame.
+// Checks that the largest message to a peer fits into a frame.
 Status check_sizes(const Options& options);
 
-// Sentences for people; the last one says what the start would do. What it would warn of begins
-// with "warning: ".
+// Returns human-readable lines. The last one says what a start would do. Warnings begin with
+// "warning: ".
 Result<std::vector<std::string>> check_start(sys::FileSystem& fs, const Options& options);
 
 // A warning for each file in plugins.isolated and plugins.in_node that is not there.

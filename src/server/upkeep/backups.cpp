@@ -23,7 +23,8 @@ int64_t wall_ms_arg(const json& args) {
   return static_cast<int64_t>(std::min<uint64_t>(number_arg(args, "wall_time_ms"), INT64_MAX));
 }
 
-// Its checkpoint is intact and has all commands, so an export needs no plugin.
+// Returns whether a halted replica's checkpoint is intact and covers all commands. An export then
+// needs no plugin.
 bool is_halted_at_checkpoint(const ServiceReplica& replica) {
   const auto fault = replica.fault();
   return fault && !fault->needs_files() && fault->code != FaultCode::diverged &&
@@ -65,7 +66,7 @@ void Backups::read(const AdminOrigin& origin, const json& args) {
   ask(origin, args, job);
 }
 
-// Without "after" it begins behind what is committed now.
+// Without the argument "after", reading starts after the current commit index.
 void Backups::read_log(const AdminOrigin& origin, const json& args, Mono now) {
   if (!node_.can_take_part()) return clients_.answer(origin, node_.why(Trouble::failed));
   const Index commit = node_.raft.commit_index();
@@ -98,7 +99,7 @@ void Backups::log_timestamp(const AdminOrigin& origin, Mono now) {
   clients_.answer(origin, Status::ok(), "{}");
 }
 
-// What the disk has lost is in the snapshot that mends it.
+// Unreadable entries are reported as compacted, because the repair replaces them with a snapshot.
 void Backups::log_was_read(const LogWasRead& done, Mono now) {
   const auto asked = log_reads_.take(done.asked.token);
   if (!asked) return;
@@ -129,8 +130,8 @@ void Backups::give_log(const AdminOrigin& origin, Index after, const storage::Ar
                       to_base64(storage::encode_archive_head(node_.identity.cluster)) + "\"}");
 }
 
-// Whoever asks again names the entry, or a service that goes on would never have a state that is
-// new enough.
+// A retry passes the index of the first attempt. Otherwise a busy service would never have a recent
+// enough checkpoint.
 void Backups::list_files(const AdminOrigin& origin, const json& args, Replicas& replicas) {
   const auto service = service_named(node_, text_arg(args, "name"));
   if (!service) return clients_.answer(origin, service.status());

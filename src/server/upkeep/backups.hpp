@@ -36,7 +36,7 @@ class Backups {
   void log_timestamp(const AdminOrigin& origin, Mono now);
   void list_files(const AdminOrigin& origin, const nlohmann::json& args, Replicas& replicas);
   void read_files(const AdminOrigin& origin, const nlohmann::json& args);
-  void forget_silent_reader(Mono now);  // before the log is cut
+  void forget_silent_reader(Mono now);  // call before log compaction
   void was_read(BackupPart&& part);
   void log_was_read(const LogWasRead& done, Mono now);
   void tick(Mono now);  // releases the state files of readers whose connection has closed
@@ -49,7 +49,7 @@ class Backups {
   NodeState& node_;
   Clients& clients_;
   WaitingCalls<> reads_;
-  WaitingCalls<int64_t> log_reads_;  // each with its time of day
+  WaitingCalls<int64_t> log_reads_;  // each with the caller's wall time
   struct Attached {
     net::ConnId conn = 0;
     int misses = 0;  // probes that found the connection closed

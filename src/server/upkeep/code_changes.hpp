@@ -21,7 +21,8 @@ class CodeChanges {
 
   void committed(const std::vector<raft::Entry>& entries);
   void applied(const ApplyDone& done);
-  void accept() { is_accepted_ = node_.has(Trouble::changed_code); }  // with the next snapshot
+  // Accepts the replayed state. The health condition ends with the next snapshot.
+  void accept() { is_accepted_ = node_.has(Trouble::changed_code); }
   void snapshot_written();
 
  private:

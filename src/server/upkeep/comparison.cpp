@@ -90,9 +90,9 @@ void Comparison::tick(Mono now) {
 void Comparison::take(const wire::PeerEnvelope& e, const wire::PeerCheck& c, Mono now) {
   switch (c.kind) {
     case wire::CheckKind::ask:
-      // At first it may turn out to have another history; it asks again.
+      // Ignore a new leader, which may turn out to have another history. It will ask again.
       if (now - node_.view.leader_since < node_.options.election_timeout_ns) return;
-      // Not in the place of one that waits for its entry: each would be replaced by the next.
+      // Keep a request that waits for its entry, or a lagging member would never answer any.
       if (e.from == node_.view.leader && (asked_.first != e.from || !asked_.second))
         asked_ = {e.from, c.replica.index};
       return;
@@ -105,10 +105,10 @@ void Comparison::take(const wire::PeerEnvelope& e, const wire::PeerCheck& c, Mon
   }
 }
 
-// After what is committed was handed to the apply lane: the job comes behind the entry it asks for.
+// Call this after handing over committed entries, so that the job follows the entry it asks about.
 void Comparison::ask_lane() {
   if (!asked_.second || node_.raft.commit_index() < asked_.second) return;
-  if (!node_.standstill().is_ok()) return void(asked_ = {});  // one more each second would wait
+  if (!node_.standstill().is_ok()) return void(asked_ = {});  // else requests would pile up
   node_.out.apply.push_back(ApplyHash{asked_.first, asked_.second});
   asked_ = {};
 }
@@ -139,8 +139,8 @@ void Comparison::answered(NodeId from, const wire::ReplicaHash& hash, Mono now) 
   complete_ = true;
 }
 
-// Its apply lane is more than a second behind. What differed there differs now; but what agreed
-// there says nothing new, and neither does it clear anybody.
+// Handles a reply from a member whose apply thread lags by more than a second. An old mismatch
+// still holds, but an old match proves nothing new and clears no member.
 void Comparison::answered_late(NodeId from, const wire::ReplicaHash& hash, Mono now) {
   const auto found = std::find_if(late_checks_.begin(), late_checks_.end(),
                                   [&](ReplicaCheck& check) { return check.add(from, hash); });
@@ -158,9 +158,9 @@ void Comparison::answered_late(NodeId from, const wire::ReplicaHash& hash, Mono 
   conclude(std::move(*late), now);
 }
 
-// The leader: equal states are no news, unless they were not before.
+// Runs on the leader. A verdict of agreement is broadcast only if it follows a mismatch.
 void Comparison::conclude(CheckVerdict verdict, Mono now) {
-  // Who was wrong and says nothing now is wrong still.
+  // A member that had diverged and has not replied still counts as diverged.
   for (NodeId id : verdict_.decided ? verdict_.wrong : std::vector<NodeId>()) {
     const bool silent = check_ && check_->asks(id) && !check_->answered(id);
     if (silent && verdict.decided && !verdict.condemns(id)) verdict.add(id, verdict_.service);
@@ -183,8 +183,8 @@ void Comparison::conclude(CheckVerdict verdict, Mono now) {
   take_verdict(verdict, now);
 }
 
-// Somebody wants to be compared, also where nothing happens. A copy of a service apart may come to
-// its mark at any time.
+// Returns whether a check is needed even though nothing was applied: a plugin file is on trial, or
+// a decoupled replica may reach its mark at any time.
 bool Comparison::is_awaited() const {
   const CallWatch* calls = node_.environment.calls;
   return !node_.digests.empty() || (calls != nullptr && calls->any_on_trial()) ||
@@ -193,7 +193,7 @@ bool Comparison::is_awaited() const {
              [this](const auto& each) { return node_.is_second_choice(each.first, node_.now); });
 }
 
-// Equal states are news only for who runs a plugin file that never ran before, here or there.
+// Reports agreement to this node and to the members that may have a plugin file on trial.
 void Comparison::tell_equal() {
   if (!equal_) return;
   are_equal(*equal_);
@@ -266,7 +266,7 @@ void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
   transfer_.look_again(now);  // in case it must lead again
 }
 
-// The worst that can happen to a cluster: whom a client asks decides what it hears.
+// Reports divergence without a majority. This is the worst case: replies depend on the member.
 void Comparison::tell_whole_cluster(const CheckVerdict& verdict) {
   const bool differ = !verdict.decided && !verdict.wrong.empty();
   if (differ == node_.has(Trouble::diverged)) return;

@@ -18,21 +18,21 @@ class Comparison {
   Comparison(NodeState& node, Eligibility& eligibility, LeadershipTransfer& transfer)
       : node_(node), eligibility_(eligibility), transfer_(transfer) {}
 
-  void began(Mono now);  // this node serves
+  void began(Mono now);  // this node has started serving as leader
   void lost();
-  // What was said of this node's state came from a leader with another history.
+  // Discards the verdicts on this node's state, which came from a leader with another history.
   void forget();
   void stop() { check_at_ = Mono::never(); }
   void tick(Mono now);
   Mono next() const { return check_at_; }
 
   void take(const wire::PeerEnvelope& envelope, const wire::PeerCheck& check, Mono now);
-  // After what is committed was handed to the apply lane: the job comes behind the entry it asks
-  // for.
+  // Queues the pending hash request. Call this after handing committed entries to the apply thread,
+  // so that the job follows the entry that it asks about.
   void ask_lane();
   void hash_found(const HashFound& found, Mono now);
   nlohmann::json to_json() const;
-  // Only this decoupled service differs on this member; 0: none does.
+  // Reports that only this decoupled service has diverged on this member. Service 0 clears that.
   std::function<void(ServiceNum service, Index at)> condemn_service;
 
  private:
@@ -50,15 +50,15 @@ class Comparison {
   NodeState& node_;
   Eligibility& eligibility_;
   LeadershipTransfer& transfer_;
-  std::optional<ReplicaCheck> check_;     // leader: under way
-  std::deque<ReplicaCheck> late_checks_;  // leader: not all had answered when it was over
-  bool complete_ = false;                 // leader: all members answered at checked_ ...
-  Index checked_;                         // ... the last index asked for
+  std::optional<ReplicaCheck> check_;     // leader: the check in progress
+  std::deque<ReplicaCheck> late_checks_;  // leader: expired checks with missing replies
+  bool complete_ = false;                 // leader: all members have replied for checked_
+  Index checked_;                         // leader: the index of the latest check
   Mono check_at_ = Mono::never();
-  std::pair<NodeId, Index> asked_;          // not yet handed to the apply lane
-  wire::ReplicaHash answered_;              // the last that this node answered
-  std::optional<wire::ReplicaHash> equal_;  // leader: what all said in the last check
-  CheckVerdict verdict_;                    // the leader's last
+  std::pair<NodeId, Index> asked_;          // a request not yet given to the apply thread
+  wire::ReplicaHash answered_;              // this node's latest reply
+  std::optional<wire::ReplicaHash> equal_;  // leader: the hash agreed in the last check
+  CheckVerdict verdict_;                    // the leader's latest verdict
 };
 
 }  // namespace raftcs::server

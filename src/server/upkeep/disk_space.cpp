@@ -19,7 +19,7 @@
 namespace raftcs::server {
 namespace {
 
-// While there is space and nothing is stored, which would tell.
+// Polling interval while there is space, for an idle node whose writes cannot reveal a shortage.
 constexpr DurationNs kLookNowAndThenNs = 10 * kNsPerSecond;
 
 }  // namespace
@@ -51,7 +51,7 @@ void DiskSpace::tick(Mono now) {
   look_at_ =
       node_.can_take_part() ? now + (has_space ? kLookNowAndThenNs : kSayAgainNs) : Mono::never();
   if (!node_.can_take_part()) return;
-  if (!writes_wait_) node_.out.log.push_back(LogJob());  // it says how much is left
+  if (!writes_wait_) node_.out.log.push_back(LogJob());  // an empty job reports the space
   if (has_space) return;
   if (!node_.leads()) {
     if (node_.view.leader)
@@ -73,7 +73,7 @@ void DiskSpace::tick(Mono now) {
     transfer_.hand_over(now);
 }
 
-// Who leads is told.
+// Notifies a new leader at once if space is low.
 void DiskSpace::leader_changed(Mono now) {
   if (node_.has(Trouble::no_space)) look_at_ = now;
 }

@@ -9,7 +9,7 @@ class DiskSpace {
  public:
   DiskSpace(NodeState& node, LeadershipTransfer& transfer);
 
-  // By the log lane. writes_wait: entries are refused, and tried again by the lane.
+  // Takes the log thread's report. `writes_wait` means that entries did not fit and are retried.
   void told(const Status& space, bool writes_wait, Mono now);
   bool writes_wait() const { return writes_wait_; }
   void leader_changed(Mono now);
@@ -21,7 +21,7 @@ class DiskSpace {
   LeadershipTransfer& transfer_;
   bool writes_wait_ = false;
   Mono look_at_;
-  Mono low_since_;  // of this node's disk
+  Mono low_since_;  // since when this node's disk has been low on space
 };
 
 }  // namespace raftcs::server

@@ -10,8 +10,7 @@ namespace raftcs::server {
 namespace {
 
 constexpr uint64_t kSliceBytes = 1 << 20;
-constexpr DurationNs kScrubLaterNs =
-    kNsPerSecond;  // the state has just been merged, or cannot be read
+constexpr DurationNs kScrubLaterNs = kNsPerSecond;  // delay after a merge or a read error
 
 }  // namespace
 
@@ -30,7 +29,7 @@ void FilesScrubbing::recheck(Mono now) {
       ++rechecks_;
       node_.out.snapshot.push_back(place);
     } else {
-      repaired(place.service);  // it was dropped
+      repaired(place.service);  // the service was dropped
     }
   }
 }
@@ -63,7 +62,7 @@ void FilesScrubbing::tick(Mono now) {
       if (sizes.bytes > 0) todo_.push_back(service);
     place_ = {};
   }
-  while (!todo_.empty() && !replicas_.begins_at(todo_.back())) {  // nothing of it was named yet
+  while (!todo_.empty() && !replicas_.begins_at(todo_.back())) {  // it has no checkpoint yet
     todo_.pop_back();
     place_ = {};
   }

@@ -25,7 +25,7 @@ class FilesScrubbing {
                                                      : now + node.options.scrub_period_ns) {}
   void tick(Mono now);
   Mono next() const;
-  // Gives the service whose files are damaged.
+  // Returns the service whose files are corrupt, if any.
   std::optional<ServiceNum> scrubbed(const FilesScrubbed& done, Mono now);
 
  private:
@@ -41,8 +41,8 @@ class FilesScrubbing {
   size_t rechecks_ = 0;   // in flight; never together with a slice of the pass
   FilesScrub not_found_;  // the previous slice, if its checkpoint was not found
   Mono at_, pass_begun_;
-  std::vector<ServiceNum> todo_;  // of this pass, the next one last
-  FilesScrub place_;              // in the last of them
+  std::vector<ServiceNum> todo_;  // services left in this pass; the current one is last
+  FilesScrub place_;              // position within todo_.back()
 };
 
 }  // namespace raftcs::server

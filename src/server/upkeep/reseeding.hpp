@@ -16,7 +16,7 @@ class Reseeding {
   // Verbs: reseed_plan (requires: serving) and reseed.
   void plan(const AdminOrigin& origin, const nlohmann::json& args);
   void mark(const AdminOrigin& origin, const nlohmann::json& args);
-  // Whether reseed_plan with these arguments changes nothing.
+  // Returns whether reseed_plan with these arguments is a dry run.
   static bool only_plans(const nlohmann::json& args);
   void marked(const ReseedMarked& done);
   bool is_marked() const { return marked_; }
@@ -28,7 +28,7 @@ class Reseeding {
   Clients& clients_;
   WaitingCalls<> marks_;
   bool marked_ = false;
-  std::map<NodeId, Uuid> permits_;  // to begin anew: which incarnation of each may
+  std::map<NodeId, Uuid> permits_;  // the incarnation of each member that may reseed
   Term permits_term_;
 };
 

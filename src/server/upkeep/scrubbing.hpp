@@ -17,11 +17,11 @@ class Scrubbing {
       : node_(node),
         scrub_(node.options.scrub_bytes_per_second, node.options.scrub_period_ns, now) {}
 
-  // Each of these is true when a snapshot is wanted now, to take the place of damage.
+  // Each of these returns true if a snapshot is needed now to replace corrupt data.
   bool wants_snapshot() const;
   bool tick(Mono now);
   bool scrubbed(const Scrubbed& done, Mono now);
-  bool found(const storage::ScrubFinding& finding, Mono now);  // by whoever read the file
+  bool found(const storage::ScrubFinding& finding, Mono now);  // reported by any reader
   bool log_done(const LogDone& done, Mono now);
   bool snapshot_published(Index index, bool written, Mono now);
 

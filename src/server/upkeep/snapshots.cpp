@@ -56,8 +56,7 @@ void Snapshots::take_if_due(bool mends, Mono now) {
   if (running_ || !node_.can_take_part() || node_.has(Trouble::halted)) return;
   if (node_.applied < node_.snapshot_index || (!mends && node_.applied == node_.snapshot_index))
     return;
-  if (node_.applied > node_.raft.commit_index())
-    return;  // restored from one we have yet to hear of
+  if (node_.applied > node_.raft.commit_index()) return;  // Raft has yet to see the restored one
   if (now < not_before_) return;
   if (!mends && !is_refused_ && asked_.empty() && log_bytes_since() < log_bytes_due()) {
     if (node_.applied - node_.snapshot_index < entries_due()) return;
@@ -86,8 +85,8 @@ void Snapshots::begun(ApplyDone& done, Mono now) {
 void Snapshots::written(const SnapshotWritten& done, Mono now) {
   running_ = false;
   const bool taken = done.status.is_ok();
-  // One that came from the leader meanwhile covers more: nothing failed, no reason to wait. (The
-  // apply lane cancels one that it has not begun yet then.)
+  // A snapshot from the leader that covers more is no failure, so there is no retry delay. In that
+  // case the apply thread cancels a local snapshot that it has not started yet.
   const bool overtaken = !taken && (done.status.code() == RAFTCS_ERR_CANCELLED ||
                                     done.meta.index < node_.snapshot_index);
   not_before_ = now + (taken || overtaken ? 0 : kRetryNs);

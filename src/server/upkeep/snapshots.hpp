@@ -14,16 +14,16 @@ class Snapshots {
  public:
   Snapshots(NodeState& node, Clients& clients, Mono now);
 
-  // `mends`: one is needed whatever was applied since.
+  // `mends` forces a snapshot even if nothing was applied since the last one.
   void take_if_due(bool mends, Mono now);
   bool take_now(Mono now);  // returns whether a new snapshot has begun
   bool is_running() const { return running_; }
-  void begun(ApplyDone& done, Mono now);  // by the apply lane
-  // A snapshot was written, or was not. The status says whether storage has stopped for good.
+  void begun(ApplyDone& done, Mono now);  // the apply thread may have started one
+  // Handles a finished or failed snapshot. `done.storage` says whether storage has failed for good.
   void written(const SnapshotWritten& done, Mono now);
-  // One came from the leader: it cuts the log.
+  // A snapshot from the leader has replaced the log up to its index.
   void received(const raft::SnapshotMeta& snapshot);
-  void restored(Index index);  // by the apply thread
+  void restored(Index index);  // the apply thread has restored a snapshot
   void asked(const AdminOrigin& origin, Mono now);
   Mono again_at() const { return again_at_; }
   void forget_again() { again_at_ = Mono::never(); }
@@ -31,7 +31,7 @@ class Snapshots {
   void log_begins_anew() { log_bytes_before_ = 0; }
   uint64_t log_bytes_since() const;
   void found_at_start(const raft::SnapshotMeta& snapshot) { bytes_ = snapshot.size; }
-  uint64_t bytes() const { return bytes_; }  // of the newest one
+  uint64_t bytes() const { return bytes_; }  // size of the newest snapshot
   void handed_to_lane(const std::vector<raft::Entry>& entries);
   void handed_to_lane(const raft::SnapshotMeta& snapshot) { membership_ = snapshot.membership; }
 
@@ -41,15 +41,15 @@ class Snapshots {
 
   NodeState& node_;
   Clients& clients_;
-  raft::Membership membership_;  // in force at the last entry handed to the apply lane
+  raft::Membership membership_;  // as of the last entry given to the apply thread
   bool running_ = false;
   Mono not_before_;
-  Mono again_at_ = Mono::never();  // one failed, or was postponed
-  DurationNs pause_ns_ = 0;        // that the last one held up the apply thread
-  Mono rested_at_;                 // until then, the entry count does not start another one
-  bool is_refused_ = false;        // by a service, so it is retried until it succeeds
+  Mono again_at_ = Mono::never();  // retry time of a failed or postponed snapshot
+  DurationNs pause_ns_ = 0;        // how long the last snapshot blocked the apply thread
+  Mono rested_at_;                 // the entry count triggers no snapshot before this
+  bool is_refused_ = false;        // a service failed the snapshot; retry until it succeeds
   uint64_t bytes_ = 0;
-  uint64_t log_bytes_before_ = 0;  // when the last one was taken
+  uint64_t log_bytes_before_ = 0;  // log size after the last snapshot
   WaitingCalls<> asked_;
 };
 

@@ -21,13 +21,13 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kStallNs = 10 * kNsPerSecond;    // of one entry, query or snapshot's beginning
-constexpr DurationNs kSlowCallNs = kNsPerSecond / 2;  // likewise, to be named
-constexpr uint64_t kLogsOfBacklog = 4;                // each as long as one between two snapshots
+constexpr DurationNs kStallNs = 10 * kNsPerSecond;    // for one entry, query or snapshot start
+constexpr DurationNs kSlowCallNs = kNsPerSecond / 2;  // a longer call is reported as slow
+constexpr uint64_t kLogsOfBacklog = 4;                // backlog limit, in snapshot intervals
 
 }  // namespace
 
-// Requires: all that is to be applied before was handed to the lane.
+// Requires: all entries to apply before the snapshot were handed to the apply thread.
 void StallDetector::restoring(const raft::SnapshotMeta& snapshot, Mono now) {
   node_.edit(Owner<StallDetector>()).restoring_to = std::max(node_.restoring_to, snapshot.index);
   node_.out.apply.push_back(ApplyRestore{snapshot});
@@ -45,14 +45,14 @@ DurationNs StallDetector::bound() const {
   return std::max(kStallNs, 4 * node_.options.election_timeout_ns);
 }
 
-// Where all members stand.
+// Returns advice on how to skip the call, in case it fails on all members.
 std::string StallDetector::way_past() const {
   const CallWatch* calls = node_.environment.calls;
   const std::string command = calls == nullptr ? std::string() : calls->way_past();
   return command.empty() ? "" : ". If no plugin can run it on any member: " + command;
 }
 
-// One call holds up all services of the lane. Gives when to look again.
+// Reports a slow call, which blocks all inline services. Returns the time of the next check.
 Mono StallDetector::name_slow(Mono since, Mono now) {
   if (node_.environment.calls == nullptr || !slow_.empty()) return since + bound();
   if (now < since + kSlowCallNs) return since + kSlowCallNs;
@@ -96,7 +96,7 @@ bool StallDetector::progressed(const Status& halted, Mono now) {
                                   "; replace the plugin and restart this node, or take its state "
                                   "from the others: raftcs member reseed " +
                                   to_string(node_.identity.node) + way_past()});
-  if (halted.code() == RAFTCS_ERR_CORRUPT)  // a snapshot that was whole when it came
+  if (halted.code() == RAFTCS_ERR_CORRUPT)  // a snapshot was corrupted after it arrived
     node_.set(Trouble::halted,
               {halted.code(),
                halted.text() + "; restart this node: it then takes its state from the others"});
@@ -115,7 +115,8 @@ void StallDetector::changed(Mono now) {
 }
 
 bool StallDetector::tick(Mono now) {
-  const Mono since = std::max(progressed_at_, node_.attentive_since);  // not while nobody was here
+  // Time during which this node itself was paused does not count as a stall.
+  const Mono since = std::max(progressed_at_, node_.attentive_since);
   const bool waits = handed_ > node_.applied && !node_.is_restoring();
   look_at_ = handed_ > node_.applied ? std::max(now, since) + bound() : Mono::never();
   if (!waits || node_.has(Trouble::halted) || node_.has(Trouble::stalled)) return false;

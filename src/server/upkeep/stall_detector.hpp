@@ -13,15 +13,15 @@ class StallDetector {
   StallDetector(NodeState& node, Eligibility& eligibility, LeadershipTransfer& transfer)
       : node_(node), eligibility_(eligibility), transfer_(transfer) {}
 
-  // Jobs were handed to the lane. Requires: what it is to apply ends at `last`.
+  // Jobs were handed to the apply thread. Requires: `last` is the last entry that it is to apply.
   void handed(Index last, Mono now);
   void restoring(const raft::SnapshotMeta& snapshot, Mono now);
-  // The lane has told of what it did. True: it stands at an entry now, and did not before.
+  // Handles a progress report of the apply thread. Returns true if it has newly halted at an entry.
   bool progressed(const Status& halted, Mono now);
-  // True: it has been in one call for too long now.
+  // Returns true if the apply thread has just been found stalled in a call.
   bool tick(Mono now);
   Mono next() const { return look_at_; }
-  // While nothing is applied no snapshot can be taken, and no log cut. Not OK: too much waits.
+  // While nothing is applied, the log cannot be compacted. Fails if the backlog exceeds its limit.
   Status check_backlog(uint64_t log_bytes) const;
 
  private:
@@ -34,11 +34,11 @@ class StallDetector {
   NodeState& node_;
   Eligibility& eligibility_;
   LeadershipTransfer& transfer_;
-  Status cause_of_halt_;  // as the lane tells it
-  Index handed_;          // the last entry that the lane was given
-  Mono progressed_at_;    // the lane was last heard of, or had nothing to do
+  Status cause_of_halt_;  // as the apply thread reported it
+  Index handed_;          // the last entry given to the apply thread
+  Mono progressed_at_;    // when the apply thread last reported or was idle
   Mono look_at_ = Mono::never();
-  std::string slow_;  // the call that others wait for, as it was named; empty: none
+  std::string slow_;  // describes the call that blocks the others; empty: none
   Repeats slow_calls_;
 };
 

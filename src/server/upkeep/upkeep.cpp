@@ -14,7 +14,7 @@ Upkeep::Wishes Upkeep::tick(Mono now) {
   if (now >= stalls.next()) wishes.lane_stands = stalls.tick(now);
   if (now >= disk_space.next()) disk_space.tick(now);
   if (now >= backups.next()) backups.tick(now);
-  if (now >= snapshots.again_at()) {  // nothing need be applied meanwhile
+  if (now >= snapshots.again_at()) {  // retry even if nothing was applied
     snapshots.forget_again();
     wishes.snapshot = true;
   }

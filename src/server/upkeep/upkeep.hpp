@@ -22,15 +22,15 @@ struct Upkeep {
         reseeding(node, clients),
         backups(node, clients) {}
 
-  // What the node has to do besides.
+  // Actions that the node must take after tick().
   struct Wishes {
-    bool snapshot = false;     // one may be due
-    bool lane_stands = false;  // what waits for the apply lane gets its answer
+    bool snapshot = false;     // a snapshot may be due
+    bool lane_stands = false;  // the apply thread has stalled: fail the requests that wait for it
   };
   Wishes tick(Mono now);
   Mono next() const;
 
-  // The apply lane was given this.
+  // Records what was handed to the apply thread.
   void handed_to_lane(const std::vector<raft::Entry>& entries, Mono now) {
     snapshots.handed_to_lane(entries);
     stalls.handed(entries.back().index, now);
@@ -39,7 +39,7 @@ struct Upkeep {
     snapshots.handed_to_lane(snapshot);
     stalls.restoring(snapshot, now);
   }
-  // Not OK: too much waits for it.
+  // Fails if too many entries wait for a halted or stalled apply thread.
   Status check_backlog() { return stalls.check_backlog(snapshots.log_bytes_since()); }
 
   void began_serving(Mono now) { comparison.began(now); }

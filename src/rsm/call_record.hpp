@@ -14,15 +14,15 @@ namespace raftcs::rsm {
 
 struct CallPlace {
   std::string_view function;
-  Index entry;  // 0: it belongs to none
+  Index entry;  // 0 if the call belongs to no entry
   std::string_view service, type;
   uint32_t apply_version = 0;
 };
 
-// What Service::call gives for a call that is not made: on all replicas alike, it does nothing.
+// Service::call returns this for a skipped call, which has no effect on any replica.
 constexpr raftcs_status_t kCallSkipped = INT32_MIN;
 
-// The others cannot be left out: without them there is no state.
+// Other functions cannot be skipped, because the service would have no state without them.
 inline bool can_be_skipped(std::string_view function) {
   constexpr std::string_view kSkipped[] = {"apply", "timer", "session_started", "session_ended",
                                            "session_presence"};
@@ -32,9 +32,9 @@ inline bool can_be_skipped(std::string_view function) {
 class CallRecord {
  public:
   virtual ~CallRecord() = default;
-  // Not OK: the call must not be made. kCallSkipped: and the service goes on without it.
+  // The call must not be made unless this returns OK. After kCallSkipped, the service continues.
   virtual Status begins(const CallPlace& place) = 0;
-  // Gives the status that counts, and why where it is another one.
+  // Returns the effective status. If that differs from `status`, `what` gets the reason.
   virtual raftcs_status_t ends(raftcs_status_t status, std::string* what) = 0;
 };
 

@@ -12,22 +12,23 @@
 
 namespace raftcs::rsm {
 
-// Of a type with RAFTCS_SM_CONCURRENT_QUERY, within raftcs only: a const std::shared_ptr<Beside>*,
-// or null where queries are calls like others. Asked for as any call is made.
+// An internal extension of types with RAFTCS_SM_CONCURRENT_QUERY. It returns a const
+// std::shared_ptr<Beside>*, or null if queries must run as ordinary calls. Requesting it follows
+// the same rules as any other call.
 constexpr char kBesideExtension[] = "raftcs.beside/1";
 
 struct Patience {
   DurationNs timeout_ns = 0;
-  std::function<bool()> is_over;  // nobody waits any more: the time is up, or the server ends
-  std::function<void()> pass_on = nullptr;  // what was answered: the rest takes longer
+  std::function<bool()> is_over;            // true after the timeout, or when the server stops
+  std::function<void()> pass_on = nullptr;  // flushes the replies so far if the rest is slow
 };
 
 class Beside {
  public:
   virtual ~Beside() = default;
-  // On the state after the last call that has ended, or a later one. Ends soon after the patience.
-  // Gives the plugin's status, or one of raftcs: RESOURCE_LIMIT, with words for the client; BUSY:
-  // it cannot run beside the calls, and must be one of them.
+  // Runs on the state after the last completed call, or a later one. Returns soon after `patience`
+  // is over. The result is the plugin's status; or RESOURCE_LIMIT, with a message for the client;
+  // or BUSY if the query cannot run concurrently and must be retried as an ordinary call.
   virtual Status query(const raftcs_query_t& query, const raftcs_sink_t& sink,
                        const Patience& patience) = 0;
 
@@ -35,10 +36,10 @@ class Beside {
     const raftcs_query_t* query = nullptr;
     const raftcs_sink_t* sink = nullptr;
   };
-  // Once for each that was asked, in any order. Nothing: it has not run, because another one takes
-  // long; ask again.
+  // Called once for each query, in any order. nullopt means that the query has no result because
+  // another one is slow, and must be submitted again.
   using Answered = std::function<void(size_t i, const std::optional<Status>& status)>;
-  // So many that come together cost less than one after the other.
+  // Returns the largest batch for which query_all() is cheaper than separate queries.
   virtual size_t together_max() const { return 1; }
   virtual void query_all(std::span<const Asked> all, const Patience& patience,
                          const Answered& answered) {

@@ -14,7 +14,8 @@ namespace {
 // last command gets the final state of an idle service compared.
 constexpr DurationNs kIdleTickNs = 60 * kNsPerSecond;
 
-// What numbers are unique by is enough for a machine of one: nobody continues a session there.
+// Derives a session's id or secret from its number. Uniqueness is enough in a decoupled service's
+// own machine, because no client continues a session there.
 Uuid uuid_of(SessionNum num, uint8_t what) {
   Uuid id;
   std::memcpy(id.bytes.data(), &num.value, sizeof num.value);
@@ -38,7 +39,7 @@ bool is_sql_lock_refusal(int32_t app_code, const Bytes& data) {
 
 }  // namespace
 
-// --- what it is given ---------------------------------------------------------------------------
+// --- the backlog --------------------------------------------------------------------------------
 
 // Decided by the type's id, not by the hooks in its file: files may differ between members, and
 // the backlog must not. An SQL plugin that uses hooks, timers or next_session needs a new level.
@@ -47,7 +48,7 @@ bool Applier::tracks_writers(const Service& service) const {
          service.type_id == "org.raftcs.sql";
 }
 
-// For a service that is older than the level: any open session may have written to it.
+// Starts tracking for a service created before kLevelWriters. Any open session may have written.
 void Applier::track_writers(Service& service) {
   if (!tracks_writers(service) || service.apart->writers) return;
   Writers& writers = service.apart->writers.emplace();
@@ -66,7 +67,8 @@ void Applier::begin_apart(Service& service) {
 
 void Applier::give(Service& service, const Op& op) { service.apart->next.add(op); }
 
-// Of sessions and time. One that stands would only gather them: it hears all when it goes on.
+// Queues a session event or tick. A stalled service gets none, because they would only pile up. It
+// receives the full list of sessions when it resumes.
 void Applier::tell(Service& service, const Op& news) {
   if (!service.apart->stands) give(service, news);
 }
@@ -102,7 +104,7 @@ void Applier::give_command(const CommandView& op, Session* session, Service& ser
       give(service, MeetSessions{{{op.session, session->connected, session->capabilities}}});
     apart.writers->tick_at = now_ + kIdleTickNs;
   }
-  if (apart.next.empty() && !apart.work.empty())  // batches have similar sizes, and growing copies
+  if (apart.next.empty() && !apart.work.empty())  // preallocate: batch sizes are similar
     apart.next = OpsWriter(apart.work.back().payload.size());
   const RequestId number(++apart.commands);
   apart.next.add_command(op.session, number, number, ServiceNum(1), op.payload.data(),
@@ -114,7 +116,7 @@ void Applier::give_command(const CommandView& op, Session* session, Service& ser
   if (s_.replays) add_reply(op, ReplyKind::in_doubt, 0, {}, index_);
 }
 
-// So many of each service's pushes are acknowledged.
+// Notifies each decoupled service of how many of its pushes the session has acknowledged.
 void Applier::tell_taken(const Session& session, PushId up_to) {
   for (const auto& service : s_.services) {
     if (service->apart == nullptr) continue;
@@ -159,7 +161,7 @@ void Applier::tell_in_doubt(const Apart& apart) {
   hash_replies();
 }
 
-// --- what it has answered -----------------------------------------------------------------------
+// --- logged replies -----------------------------------------------------------------------------
 
 void Applier::answer(const Service& service, const Apart::Command& command, Index entry,
                      ReplyKind kind, int32_t app_code, const Bytes& data) {
@@ -186,8 +188,8 @@ void Applier::answer_one(const Apart::Command& command, Index entry, ReplyKind k
       {command.session, command.id, kind, app_code, data, entry, {}, command.digest});
 }
 
-// Several leaders may have answered, and the first one counts. One that does not fit was made by a
-// copy that has other work: it says nothing.
+// Several leaders may log replies to an entry, and the first ones count. Replies that do not match
+// the open commands came from a replica with a different backlog, and are ignored.
 Status Applier::on(const Answers& op, uint64_t* outcome) {
   Service* service = s_.service(op.service);
   if (service == nullptr || service->apart == nullptr || s_.replays) return Status::ok();
@@ -195,7 +197,7 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
   const bool is_open = !apart.open.empty() && apart.open.front().entry <= op.entry;
   std::vector<Apart::Command> none;
   std::vector<Apart::Command>& commands = is_open ? apart.open.front().commands : none;
-  const bool goes_on = apart.at > apart.answered;  // an entry has some of its answers
+  const bool goes_on = apart.at > apart.answered;  // an entry has only some of its replies
   const bool is_next = op.entry > apart.answered &&
                        (!is_open || apart.open.front().entry == op.entry) &&
                        (goes_on ? op.entry == apart.at && op.part == apart.part : op.part == 0);
@@ -249,7 +251,7 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
   return Status::ok();
 }
 
-// A copy that begins again does not run what was refused.
+// Removes a skipped entry's commands from the backlog, so that a recovering replica omits them.
 void Applier::forget_commands(Apart& apart, Index entry) {
   if (!apart.engines.empty() && apart.engines.back().at == entry) apart.engines.pop_back();
   for (raft::Entry& work : apart.work)
@@ -303,7 +305,7 @@ uint64_t digest_of(const Answers& answers) {
   return hash64(0, bytes.data(), bytes.size());
 }
 
-// --- a machine of one ---------------------------------------------------------------------------
+// --- a decoupled service's own machine ----------------------------------------------------------
 
 Status Applier::on(const MeetSessions& op, uint64_t*) {
   std::set<SessionNum> there;

@@ -20,12 +20,12 @@
 
 namespace raftcs::rsm {
 
-// A service that has not answered for so long, by cluster time, stands: it gets no new commands
-// before it has answered all that it has.
+// A service that has not replied for this much cluster time is stalled. It gets no new commands
+// until it has replied to all pending ones.
 constexpr DurationNs kStandsAfterNs = 10 * kNsPerSecond;
 
-// A part of answers ends when it has so many bytes. Equal on all members for ever: whoever leads
-// next goes on behind the last part.
+// Replies are logged in parts, each ending when it reaches this size. The value must never change,
+// because the next leader continues after the last logged part.
 constexpr uint64_t kAnswerPartBytes = 1 << 20;
 
 // A service without session hooks or timers, which pushes only to sessions that have sent it a
@@ -42,18 +42,18 @@ struct Apart {
     SessionNum session;
     RequestId id;
     uint64_t digest = 0;
-    uint64_t name = 0;  // its number (idempotency_keys.hpp); 0: it has none
+    uint64_t name = 0;  // idempotency key number (idempotency_keys.hpp), or 0
   };
-  struct Open {  // commands of an entry, without an answer
+  struct Open {  // the commands of one entry that have no logged reply
     Index entry;
     LogTime time;
     std::vector<Command> commands;
   };
   std::deque<Open> open;
-  Index answered;         // the last entry that has all of its answers
-  Index at;               // the last one that has some ...
-  uint32_t part = 0;      // ... in so many parts
-  uint64_t commands = 0;  // that it was ever given
+  Index answered;         // the last entry whose replies are all logged
+  Index at;               // the last entry with any logged reply
+  uint32_t part = 0;      // how many parts of the replies to `at` are logged
+  uint64_t commands = 0;  // total number of commands given to the service
   bool stands = false;
   std::optional<Writers> writers;     // nullopt: it receives all session events and ticks
   std::vector<EngineChange> engines;  // oldest first
@@ -61,13 +61,13 @@ struct Apart {
   // service is older than kLevelReplyModes; see Service::early_until().
   std::optional<Index> early_until;
 
-  // Of this member alone, and no part of any hash: from where its copy can begin.
-  Bytes base;  // a snapshot of its machine; empty: it begins with its first work
+  // This member's recovery point. It differs between members, and is not part of any hash.
+  Bytes base;  // checkpoint; if empty, replay starts at the first backlog entry
   Index base_at;
-  std::deque<raft::Entry> work;     // after `base_at`
+  std::deque<raft::Entry> work;     // the backlog after `base_at`
   std::deque<AnswersTaken> logged;  // the replies to `work`, against which a replay is checked
 
-  OpsWriter next;  // of the entry at hand
+  OpsWriter next;  // backlog operations from the entry being applied
 };
 
 }  // namespace raftcs::rsm

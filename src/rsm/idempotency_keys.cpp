@@ -6,7 +6,7 @@
 namespace raftcs::rsm {
 namespace {
 
-constexpr uint64_t kNamedBytes = 256;  // of each besides its key and reply
+constexpr uint64_t kNamedBytes = 256;  // counted per record, plus its key and reply
 
 uint64_t bytes_of(const NamedReply& named) {
   return kNamedBytes + named.key->size() + named.data.size();
@@ -23,7 +23,7 @@ const NamedReply& Names::at(uint64_t num) const {
   return (*blocks_[num / kNamesBlock - first_ / kNamesBlock].names)[num % kNamesBlock];
 }
 
-// A block that a snapshot reads stays as it is.
+// Copies the block first if a snapshot may share it.
 NamesBlock& Names::to_change(Block& block) {
   if (block.views != views_) {
     auto copy = std::make_shared<NamesBlock>();

@@ -22,16 +22,16 @@ namespace raftcs::rsm {
 
 struct NamedReply {
   enum class State : uint8_t {  // stored: do not renumber
-    gone = 0,                   // refused: the name may come again
+    gone = 0,                   // the command was rejected, so the key is free again
     answered = 1,
-    running = 2,  // in the batch at hand; never stored
-    waiting = 3,  // for a service apart
+    running = 2,  // in the current batch; never stored
+    waiting = 3,  // waits for a decoupled service's reply
   };
   State state = State::gone;
   int32_t app_code = 0;
-  uint64_t same = 0;  // what must be equal when the name comes again
-  LogTime until;      // given up then, or later
-  Index index;        // of the entry that ran it
+  uint64_t same = 0;  // fingerprint that a command reusing the key must match
+  LogTime until;      // the key expires no earlier than this
+  Index index;        // the entry that ran the command
   std::shared_ptr<const std::string> key;
   Bytes data;
 };
@@ -39,7 +39,7 @@ struct NamedReply {
 constexpr size_t kNamesBlock = 1024;
 using NamesBlock = std::vector<NamedReply>;
 
-// Names by number, from `first` on. Those with places before it in their block are not there.
+// The records numbered [first, next). The first block's slots before `first` must be ignored.
 struct NamesView {
   uint64_t first = 1, next = 1;
   std::vector<std::shared_ptr<const NamesBlock>> blocks;
@@ -52,15 +52,15 @@ class Names {
   uint64_t count() const { return next_ - first_; }
   uint64_t bytes() const { return bytes_; }
 
-  // 0: it is not known.
+  // Returns the key's record number, or 0 if the key is unknown.
   uint64_t find(std::string_view key) const;
-  const NamedReply& at(uint64_t num) const;  // Requires: find() gave it
+  const NamedReply& at(uint64_t num) const;  // Requires: find() returned `num`
 
-  // A new one, which runs. Gives its number.
+  // Adds a record in state `running`, and returns its number.
   uint64_t begin(std::string&& key, uint64_t same, LogTime until);
   void answer(uint64_t num, int32_t app_code, Index index, const Bytes& data);
   void forget(uint64_t num);
-  // Given to a service apart: others that come meanwhile wait for the same answer.
+  // Marks the command as queued for a decoupled service. Duplicates wait for the same reply.
   void wait(uint64_t num, Index index);
   void add_other(uint64_t num, const Apart::Command& other) { others_[num].push_back(other); }
   const std::vector<Apart::Command>& others(uint64_t num) const;
@@ -69,23 +69,23 @@ class Names {
   void expire(LogTime now);
 
   NamesView view() const;
-  // From a snapshot: in order, the first one with its number.
+  // To restore a snapshot, set the first record's number, then add the records in order.
   void set_first(uint64_t num);
   void restore(NamedReply&& named);
 
  private:
   struct Block {
     std::shared_ptr<NamesBlock> names;
-    uint64_t views = 0;  // taken before it was made: no later one has it
+    uint64_t views = 0;  // views_ at creation; if still equal, no view shares it
   };
   NamedReply& change(uint64_t num);
   NamesBlock& to_change(Block& block);
   void add(NamedReply&& named);
 
-  uint64_t first_ = 1, next_ = 1;  // numbers
+  uint64_t first_ = 1, next_ = 1;  // the records are numbered [first_, next_)
   uint64_t bytes_ = 0;
   std::deque<Block> blocks_;
-  mutable uint64_t views_ = 0;                             // taken
+  mutable uint64_t views_ = 0;                             // number of views taken
   std::unordered_map<std::string_view, uint64_t> by_key_;  // views into NamedReply::key
   std::map<uint64_t, std::vector<Apart::Command>> others_;
 };

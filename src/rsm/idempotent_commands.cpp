@@ -9,7 +9,7 @@
 namespace raftcs::rsm {
 namespace {
 
-// The owner's length keeps one owner's names apart from those of another.
+// The owner is length-prefixed, so that the keys of different owners cannot collide.
 std::string key_of(const CommandView& op) {
   ByteWriter key(op.name->owner.size() + op.name->name.size() + 16);
   key.varint(op.service.value);
@@ -29,19 +29,20 @@ bool Applier::knows_key(const Command& op) const {
   return op.name != nullptr && s_.names.find(key_of({{}, {}, {}, op.service, {}, op.name.get()}));
 }
 
-// True: it is answered, or will be with the one that has the name. Else it runs, as number *name.
+// Returns true if the command must not run: it has been answered, or will be together with the
+// first command of its key. Otherwise sets *name to the key's new record, if one is made.
 Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* name) {
   std::string key = key_of(op);
   uint64_t num = s_.names.find(key);
   if (num != 0 && s_.names.at(num).state == NamedReply::State::running) {
-    RCS_TRY(flush());  // its answer must be known first
+    RCS_TRY(flush());  // the first command's reply is needed
     num = s_.names.find(key);
   }
   const uint64_t same =
       op.name->same != 0 ? op.name->same : hash64(0, op.payload.data(), op.payload.size());
   if (num == 0) {
     const Apart* apart = s_.service(op.service)->apart.get();
-    if (apart != nullptr && apart->stands) return false;  // it is refused, and takes no name
+    if (apart != nullptr && apart->stands) return false;  // rejected without using the key
     if (s_.names.count() >= s_.limits.names_max || s_.names.bytes() >= s_.limits.name_bytes_max) {
       refuse_for_ever(op, session, ReplyKind::too_many_names);
       return true;
@@ -61,7 +62,8 @@ Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* n
   return true;
 }
 
-// It counts as what earlier entries left, unless this one made it.
+// Caches the key's reply in the session. It counts as a reply of an earlier entry, unless the
+// current entry produced it.
 void Applier::give(const NamedReply& known, const CommandView& op, Session* session) {
   CachedReply reply{CachedReply::State::applied, known.app_code, op.digest, known.index,
                     known.data};
@@ -76,7 +78,7 @@ void Applier::give(const NamedReply& known, const CommandView& op, Session* sess
   }
 }
 
-// A copy of it may come later, when the name has been given up: it does not run then.
+// Caches the rejection, so that a retry does not run even after the key has expired.
 void Applier::refuse_for_ever(const CommandView& op, Session* session, ReplyKind kind) {
   CachedReply* place = session->replies.reserve(op.id);
   place->state = kind == ReplyKind::name_misuse ? CachedReply::State::name_misuse
@@ -95,13 +97,13 @@ void Applier::wait_for(uint64_t name, const CommandView& op, Session* session) {
   session->highest_request = std::max(session->highest_request, op.id);
   s_.names.add_other(name, {op.session, op.id, op.digest, 0});
   const Service& service = *s_.service(op.service);
-  if (s_.replays)  // nobody tells its answer there
+  if (s_.replays)  // an offline replay ignores logged replies
     add_reply(op, ReplyKind::duplicate, 0, {}, entry);
   else if (service.apart != nullptr && service.apart->stands)
     add_reply(op, ReplyKind::in_doubt, 0, {}, entry);
 }
 
-// Gives who else waits for it.
+// Stores the key's reply or frees the key. Returns the duplicates that wait for it.
 std::vector<Apart::Command> Applier::settle_name(uint64_t name, Index entry, ReplyKind kind,
                                                  int32_t app_code, const Bytes& data) {
   if (kind == ReplyKind::applied)

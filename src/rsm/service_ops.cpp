@@ -27,7 +27,7 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
   created.name = op.name;
   created.type = op.type;
   const Service* taken = named(op.name);
-  if (taken != nullptr && taken->type_id == op.type) {  // asked again
+  if (taken != nullptr && taken->type_id == op.type) {  // a repeated request
     created.num = taken->num;
     created.apply_version = taken->apply_version;
     created.tables = taken->has_tables;
@@ -62,7 +62,7 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     created.num = service->num;
     created.apply_version = op.apply_version;
     s_.services.push_back(service);
-    // Beginning and end come in pairs for every service: it hears of those already there.
+    // Session starts and ends come in pairs, so a new service gets a start for each open session.
     for (const Session* session : s_.sessions.sorted())
       RCS_TRY(session_hook(service.get(), "session_started", service->type->session_started,
                            *session, 0));
@@ -90,8 +90,8 @@ Status Applier::on(const RaiseVersion& op, uint64_t* outcome) {
   return Status::ok();
 }
 
-// Nothing is proposed before its level is in force, and then it has no effect either: replicas of
-// all releases that know it agree on that.
+// An operation is never proposed before its level is in force, and would have no effect then.
+// Replicas of all releases that know the operation agree on that.
 Status Applier::on(const RaiseLevel& op, uint64_t* outcome) {
   if (op.level > kLevelMax)
     return Status(RAFTCS_ERR_VERSION_MISMATCH,
@@ -106,7 +106,7 @@ Status Applier::on(const RaiseLevel& op, uint64_t* outcome) {
   return Status::ok();
 }
 
-// What it pushed is still delivered, and what it answered is still known.
+// The service's stored pushes are still delivered, and its cached replies are kept.
 Status Applier::on(const DropService& op, uint64_t* outcome) {
   const auto at = s_.place_of(op.service);
   if (s_.level < kLevelServices || at == s_.services.end()) return Status::ok();

@@ -31,7 +31,7 @@ raftcs_status_t get(const raftcs_reader_t* reader, void* buf, size_t cap, size_t
   return RAFTCS_OK;
 }
 
-// How many, and when that is enough.
+// Counts snapshot bytes, and cancels the snapshot at `bytes_max`.
 struct Counted {
   uint64_t bytes = 0, bytes_max = 0;
 };
@@ -82,7 +82,7 @@ Status load(const Service& service, uint32_t snapshot_version, Index index, Carr
 Result<std::shared_ptr<Service>> carry_over(TypeSource& types, const Service& service,
                                             const std::string& name, Index index) {
   Carried state;
-  RCS_TRY(save(service, index, &put, &state));  // first, as it may move on the state files
+  RCS_TRY(save(service, index, &put, &state));  // first, as it may advance the state files
   RCS_ASSIGN(moved, open_service(types, name, service.type_id, service.apply_version, index));
   const uint32_t format = service.type->snapshot_version_write;
   RCS_TRY(check_format(*moved->type, name, format));

@@ -17,7 +17,7 @@ namespace raftcs::raft {
 void Node::Impl::release_payloads() {
   if (log_.memory_bytes() <= options_.memory_bytes) return;
   Index to = std::min(applied_, durable_);
-  // Also for who still gets entries from the disk: else it would never reach those in memory.
+  // Keep entries even for a peer that is served from disk, or it would never reach those in memory.
   const auto keep_from = [&](Index next) {
     if (log_.bytes_from(next) <= options_.reader_bytes) to = std::min(to, next.prev());
   };
@@ -29,7 +29,8 @@ void Node::Impl::release_payloads() {
   log_.release(to, options_.memory_bytes);
 }
 
-// For one append. None: they are being read. Requires: the log holds peer.next.
+// Returns the entries for one append, or none while they are being read from disk. Requires: the
+// log holds peer.next.
 std::vector<Entry> Node::Impl::entries_for(Progress& peer) {
   if (peer.next > log_.released()) {
     peer.read.entries.clear();
@@ -50,8 +51,8 @@ std::vector<Entry> Node::Impl::entries_for(Progress& peer) {
   return taken;
 }
 
-// A read holds up the writes behind it, so it is short. But it takes twice of what was appended
-// since the last one, or the peer would never catch up.
+// A read delays the writes queued after it, so it is kept short. But it covers twice the bytes
+// appended since the last read, or the peer would never catch up.
 void Node::Impl::ask_for_entries(Progress& peer) {
   LogRead& read = peer.read;
   if (read.from || now_ < read.not_before) return;
@@ -66,7 +67,7 @@ void Node::Impl::ask_for_entries(Progress& peer) {
        log_.last_that_fits(peer.next, log_.released(), bytes, options_.append_entries_max)});
 }
 
-// Null: nobody waits for it any more.
+// Returns null if no peer waits for this read any more.
 LogRead* Node::Impl::end_read(const Effects::ReadEntries& asked) {
   Leader* lead = leading();
   Progress* peer = lead != nullptr ? lead->find(asked.peer) : nullptr;

@@ -16,7 +16,7 @@
 
 namespace raftcs::raft {
 
-// Who is spare stays so where there is a choice: each change costs an append.
+// A spare stays a spare where there is a choice, because each change costs an append.
 void Node::Impl::choose_spares(Leader& lead) {
   if (options_.spare_interval_ns == 0) return;
   const auto others_have_committed = [&] {
@@ -42,7 +42,7 @@ bool Node::Impl::gathers_for(const Progress& peer) const {
   return peer.spare && !peer.poke && peer.next <= log_.last() && now_ < peer.gather_until;
 }
 
-// A round of reads begins.
+// Starts a read round.
 void Node::Impl::ask_voters(Leader& lead) {
   const DurationNs interval = options_.spare_interval_ns;
   const bool asks_all = std::any_of(lead.peers.begin(), lead.peers.end(), [&](const Progress& p) {

@@ -1,8 +1,8 @@
 // timestamp.hpp: no-op entries that tie log time to the leader's wall clock.
 //
-// Log time stands still between terms and without a quorum, so it cannot date an entry by itself.
-// A timestamp dates the entries after it in the same term. Only point-in-time restore reads it;
-// consensus, state machines and earlier releases ignore the payload of a no-op.
+// Log time does not advance between terms or without a quorum, so it cannot date an entry by
+// itself. A timestamp dates the entries after it in the same term. Only point-in-time restore reads
+// it; consensus, state machines and earlier releases ignore the payload of a no-op.
 #pragma once
 
 #include <optional>

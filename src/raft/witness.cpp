@@ -24,7 +24,7 @@ namespace raftcs::raft {
 
 // --- the leader -------------------------------------------------------------------------
 
-// What a quorum would have durably if the witness had everything up to `word`.
+// Returns the highest index that would be durable on a quorum if the witness were at `word`.
 Index Node::Impl::agreed_with_witness(const Leader& lead, Index word) const {
   return quorum_value<Index>(voters_, [&](NodeId id) {
     if (id == options_.id) return RCS_MUTANT("WT-02") ? log_.last() : durable_;
@@ -34,8 +34,9 @@ Index Node::Impl::agreed_with_witness(const Leader& lead, Index word) const {
   });
 }
 
-// The members with data have `witness_patience_ns` for what was the end of the log when the wait
-// began. Once they have failed they keep pace when they reach such a goal in half of the time.
+// The data members have `witness_patience_ns` to reach the index that was last when the wait began.
+// After missing such a goal, they count as keeping pace again once they reach one in half that
+// time.
 void Node::Impl::watch_pace(Leader& lead) {
   Pace& pace = lead.pace;
   const bool reached = agreed_with_witness(lead, Index()) >= pace.goal;
@@ -46,7 +47,9 @@ void Node::Impl::watch_pace(Leader& lead) {
   pace = {log_.last(), now_, !reached || for_ever};
 }
 
-// A disk that no configuration names yet could be exchanged, and its word would be lost (MB-08).
+// Returns the position to send to the witness, or 0. It gets no uncommitted position until a
+// configuration lists its incarnation: a disk swap would lose the acknowledgement unnoticed
+// (MB-08).
 Index Node::Impl::position_to_tell(const Leader& lead, const Progress& witness) const {
   const bool is_bound = options_.incarnation.is_zero() || !witness.incarnation.is_zero();
   if (is_bound && (lead.pace.lost || RCS_MUTANT("WT-01"))) {
@@ -69,7 +72,7 @@ SnapshotMeta Node::Impl::position_at(Index index) const {
   return {index, entry.term, entry.time, there, 0, 0};
 }
 
-// One position is unanswered at a time: a slow disk gets no more than it can write.
+// At most one position is in flight, so a slow disk gets no more than it can write.
 void Node::Impl::tell_witness(Leader& lead, Progress& peer) {
   watch_pace(lead);
   if (std::exchange(peer.poke, false)) send_bare_heartbeat(lead, peer);
@@ -83,8 +86,8 @@ void Node::Impl::tell_witness(Leader& lead, Progress& peer) {
   send(peer.id, SnapshotChunk{position_at(position), 0, Bytes(), true});
 }
 
-// Requires: a witness. Nobody can know that all others are up; that each was heard of within an
-// election timeout is the best there is.
+// Requires: the cluster has a witness. A leader cannot know that all voters are up, so it settles
+// for a message from each within an election timeout.
 bool Node::Impl::minority_may_fail(const Leader& lead) const {
   if (!lead.ready || lead.pace.lost || membership().joint || membership_index() > commit_)
     return false;
@@ -93,9 +96,9 @@ bool Node::Impl::minority_may_fail(const Leader& lead) const {
     const Progress* p = lead.find(id);
     if (id == options_.id) continue;
     if (!p || !p->is_heard(now_, options_.election_timeout_ns)) return false;
-    // Who has joined votes only when a configuration names its disk.
+    // A member that has joined votes only once a configuration lists its incarnation.
     if (!options_.incarnation.is_zero() && p->incarnation.is_zero()) return false;
-    if (p->witness && p->match < membership_index()) return false;  // it may not know its vote
+    if (p->witness && p->match < membership_index()) return false;  // it may not know that it votes
   }
   if (RCS_MUTANT("WT-04") || RCS_MUTANT("WT-01")) return true;
   return agreed_with_witness(lead, Index()) >= std::max(lead.first_own, lead.told);
@@ -103,7 +106,7 @@ bool Node::Impl::minority_may_fail(const Leader& lead) const {
 
 // --- the witness ------------------------------------------------------------------------
 
-// Requires: a position behind the one that is kept.
+// Requires: the position is after the one that the witness has.
 void Node::Impl::take_position(const SnapshotMeta& meta) {
   snapshot_ = meta;
   log_.reset({meta.index, meta.term, meta.time});

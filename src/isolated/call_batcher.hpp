@@ -11,7 +11,7 @@
 
 namespace raftcs::isolated {
 
-constexpr DurationNs kQueryBatchNs = kNsPerMs;  // then the replies so far leave
+constexpr DurationNs kQueryBatchNs = kNsPerMs;  // a batch returns its replies after this time
 constexpr size_t kQueryBatchReplyBytes = 1 << 20;
 
 class CallBatcher {

@@ -10,10 +10,10 @@
 namespace raftcs::isolated {
 namespace {
 
-constexpr size_t kPartBytes = 1 << 20;  // of a snapshot that is restored
+constexpr size_t kPartBytes = 1 << 20;  // chunk size when restoring a snapshot
 constexpr int kFilesTimeouts = 10;  // all changed pages are stored before a snapshot's first part
 
-// No error status is above 0: the author of the program meant the client.
+// Error statuses are negative. A positive one was probably meant as an app_code for the client.
 std::string reason_of(const wire::ProgramDone& done) {
   if (done.status < 0 || !done.reason.empty()) return std::string(done.reason);
   return "which halts the service; to reject a command, set the app_code of its reply";
@@ -83,7 +83,7 @@ Status Instance::lose(rsm::ProcessExit exit, Status why) {
   beside_ = lines_ = nullptr;
   if (const auto saving = std::exchange(saving_, {}).lock()) {
     saving->give_up();
-    if (saving->image() == nullptr) {  // that may have been too much, so the call is not to blame
+    if (saving->image() == nullptr) {  // the snapshot may be the cause, not the call
       supervision_.has_lost_save = true;
       if (exit == rsm::ProcessExit::crashed) exit = rsm::ProcessExit::killed;
     }

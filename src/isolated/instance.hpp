@@ -29,7 +29,7 @@ struct Taken {
 
 class Instance {
  public:
-  struct About {  // its type
+  struct About {  // describes the instance's type
     std::string type;
     uint32_t snapshot_version = 1;
     bool has_streams = false;  // the program supports stream sockets for queries
@@ -41,7 +41,7 @@ class Instance {
            rsm::Supervision& supervision);
   virtual ~Instance() = default;
 
-  // Each returns the program's status, or PLUGIN_FAILED with a reason for rsm::guarded().
+  // Each call returns the program's status, or PLUGIN_FAILED with a reason for rsm::guarded().
   raftcs_status_t create();
   virtual raftcs_status_t change(const wire::ProgramMessage& call, const raftcs_sink_t* sink);
   virtual raftcs_status_t query(const wire::ProgramMessage& call, const raftcs_sink_t* sink);
@@ -52,7 +52,7 @@ class Instance {
                                   const raftcs_reader_t* reader);
   uint64_t digest();
   int64_t next_timer_ns();
-  // For concurrent queries: a const std::shared_ptr<rsm::Beside>*, or null.
+  // Returns a const std::shared_ptr<rsm::Beside>* for concurrent queries, or null.
   const void* beside();
   const raftcs_status_t* value_status() const { return &value_status_; }
   void covers(uint64_t index, uint32_t apply_version) {
@@ -67,19 +67,20 @@ class Instance {
     return std::get<wire::ProgramDone>(word.message);
   }
   static Status status_of(const Result<Word>& word, const char* when);
-  static Result<Bytes> read_part(const raftcs_reader_t* reader);  // empty: the end
+  // Returns the next chunk of a snapshot, or an empty one at its end.
+  static Result<Bytes> read_part(const raftcs_reader_t* reader);
 
   virtual bool keeps_snapshots() const { return false; }
   virtual Status start() { return start_at(apply_version_); }
   Status start_at(uint32_t apply_version);
-  // Runs one exchange with the process. Any error ends the process.
+  // Runs one exchange with the process. Any error kills the process.
   virtual Result<Word> complete(const Try& attempt);
   // Wraps an exchange that only queries, so that it is aborted if it blocks others for too long.
   Result<Word> complete_query(const Try& attempt, bool is_batch = false);
   Status lose(rsm::ProcessExit exit, Status why);
   Result<Word> talk(const Bytes& frame, const Answerer& answer, DurationNs timeout_ns = 0);
   Result<Word> load(const wire::ProgramRestore& about, const std::function<Result<Bytes>()>& next);
-  // Passes the replies on. `sets_timer`: the call may have changed the state.
+  // Passes the replies to the sink. `sets_timer` is true if the call may have changed the state.
   raftcs_status_t finish(const Result<Word>& word, const raftcs_sink_t* sink, bool sets_timer);
   void take_timer(const wire::ProgramDone& done);
   void warn(const std::string& text) const;
@@ -87,7 +88,7 @@ class Instance {
   Launch launch_;
   uint32_t apply_version_;
   uint64_t index_ = 0;
-  Status lost_;  // why there is no process any more
+  Status lost_;  // why the process is gone; OK until then
 
  private:
   Result<Word> ask(const wire::ProgramMessage& message, const raftcs_sink_t* sink,
@@ -99,17 +100,17 @@ class Instance {
   const std::string service_;
   const raftcs_host_t* const host_;
   rsm::Supervision& supervision_;
-  files::Home* const home_;  // null: it has no state files, or keeps them in memory
+  files::Home* const home_;  // null if state files are absent or in memory
   std::unique_ptr<Program> program_;
   std::shared_ptr<QueryChannels> lines_;
-  std::shared_ptr<rsm::Beside> beside_;  // the same
+  std::shared_ptr<rsm::Beside> beside_;  // the same object, as its base type
   std::weak_ptr<Saving> saving_;
   Mono query_deadline_ = Mono::never();
   bool is_query_aborted_ = false;
 
   int64_t next_timer_ns_ = INT64_MAX;
   raftcs_status_t next_timer_status_ = RAFTCS_OK;
-  raftcs_status_t value_status_ = RAFTCS_OK;  // of the last value that was asked for
+  raftcs_status_t value_status_ = RAFTCS_OK;  // status of the last digest or timer request
 };
 
 }  // namespace raftcs::isolated

@@ -14,8 +14,8 @@ namespace {
 // A process that crashes twice in one call will do so again. One that is killed may not.
 constexpr int kOwnEndsMax = 2, kForeignEndsMax = 20;
 constexpr int kPauseMaxMs = 5000;
-constexpr uint64_t kJournalsMax = 8;  // the most that is kept, in multiples of the usual weight
-constexpr int kRestPerSnapshot = 10;  // so that a large state is not encoded all the time
+constexpr uint64_t kJournalsMax = 8;  // journal limit, as a multiple of its usual weight
+constexpr int kRestPerSnapshot = 10;  // idle time between snapshots, in snapshot durations
 
 constexpr char kNotTheSame[] =
     "the plugin process exited, and its replacement gave different results on replay: the plugin "
@@ -114,7 +114,7 @@ raftcs_status_t JournaledInstance::change(const wire::ProgramMessage& message,
   const uint64_t usual = std::max(bounds_.kept_bytes, image_ == nullptr ? 0 : image_->bytes);
   const bool is_full = weight_ > kJournalsMax * usual;
   if (!has_lost_save && !is_full && sys::mono_now() < rested_at_) return RAFTCS_OK;
-  // In case the snapshot fails.
+  // Raise the threshold, so that a failed snapshot is not retried after every call.
   weight_max_ = std::min(std::max(weight_max_, 2 * weight_), kJournalsMax * usual);
   Taken taken;
   if (snapshot(&taken) == RAFTCS_OK || !is_full) return RAFTCS_OK;

@@ -60,7 +60,7 @@ class JournaledInstance final : private rsm::Supervision, public Instance {
   uint64_t weight_ = 0, weight_max_ = bounds_.kept_bytes;
   std::optional<Cut> cut_;
   Mono rested_at_;        // until then, only a very long journal starts a snapshot
-  bool has_gap_ = false;  // calls were dropped, so no process can be replaced until a snapshot
+  bool has_gap_ = false;  // calls were dropped; recovery needs a new snapshot
 };
 
 }  // namespace raftcs::isolated

@@ -17,14 +17,14 @@ namespace {
 
 constexpr DurationNs kPauseNs = kNsPerSecond, kPauseMaxNs = 60 * kNsPerSecond;
 constexpr DurationNs kInspectMinNs = 5 * kNsPerSecond;
-constexpr int kPausePerTimeSpent = 20;  // a file that hangs holds up the apply thread each time
+constexpr int kPausePerTimeSpent = 20;  // a hanging file blocks the apply thread on each try
 
 bool ends_with(const std::string& text, std::string_view end) {
   return text.size() > end.size() && text.compare(text.size() - end.size(), end.size(), end) == 0;
 }
 
-// After a failed start: is the file to blame? Not if the host program does not work here, or cannot
-// link the file, which may need symbols of an embedding program.
+// Returns whether a failed start is the plugin file's fault. It is not if the host program does not
+// work here, or cannot link the file, which may need symbols of an embedding program.
 bool reaches_plugin_code(const Launch& launch) {
   const auto probe = sys::ChildProcess::start(
       {launch.host, "--probe", launch.path, std::to_string(::getpid()), "0"}, launch.file->get());

@@ -10,18 +10,18 @@
 namespace raftcs::isolated {
 
 struct Bounds {
-  // A snapshot is taken when the calls since the last one weigh more than this and than it.
+  // A snapshot is taken when the journal's weight exceeds both this and the last snapshot's size.
   uint64_t kept_bytes = 32 << 20;
-  uint64_t call_bytes = 4096;  // what a call weighs beside its own bytes
-  int pause_ms = 50;           // before the third start in one call; doubles each time
+  uint64_t call_bytes = 4096;  // added to each call's size to give its weight
+  int pause_ms = 50;           // delay before a call's third process start; then doubles
 };
 
 struct Options {
   std::vector<std::string> files;    // names of *.so files; "*": all
-  std::vector<std::string> in_node;  // likewise: whose new services do not run apart
+  std::vector<std::string> in_node;  // files whose new services run inline; "*": all
   DurationNs timeout_ns = 60 * kNsPerSecond;
-  DurationNs blocking_query_ns = 5 * kNsPerSecond;  // of a query that other calls wait for
-  uint64_t memory_bytes = 0;                        // of each process; 0: no limit
+  DurationNs blocking_query_ns = 5 * kNsPerSecond;  // time limit of a query that blocks other calls
+  uint64_t memory_bytes = 0;                        // memory limit of each process; 0: no limit
   Bounds bounds;
 };
 

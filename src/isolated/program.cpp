@@ -77,7 +77,7 @@ Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, W
       launch, std::move(say), std::move(process), std::move(line), std::move(activity)));
   RCS_ASSIGN(word, program->receive());
   program->line_.take_away();
-  if (was_named && !launch.is_named())  // so it may be the other file that runs
+  if (was_named && !launch.is_named())  // the new file may be the one that runs
     return Status(kEndedByOthers, program->end("started while its file was being replaced").text());
   const auto* said = std::get_if<wire::ProgramHello>(&word.message);
   if (said == nullptr) return program->end("did not send hello as its first message");
@@ -106,7 +106,7 @@ Status ProcessProgram::ended() {
   return {status.code(), status.text() + output_.summary()};
 }
 
-// The line of a process that ends goes a moment before it.
+// An exiting process closes its channel just before it exits, so a failed send waits for the exit.
 Status ProcessProgram::send(const Bytes& frame) {
   if (line_.send(frame, static_cast<int>(timeout_ns_ / kNsPerMs)).is_ok()) return Status::ok();
   net::Poller poller;
@@ -131,11 +131,11 @@ Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
       }
       word.message = std::move(*message);
       if (std::holds_alternative<wire::ProgramPost>(word.message)) return word;
-      pass_on_output();  // or it would wait for the next call
+      pass_on_output();  // otherwise it would be logged only in the next call
       if (!process_->fits_in_memory()) return ended();
       return word;
     }
-    if (has_waited) {  // output, or its end, would end the first wait at once
+    if (has_waited) {  // output or EOF would end the first wait at once
       pass_on_output();
       if (process_->has_ended()) return ended();
       if (is_cancelled_ && is_cancelled_())

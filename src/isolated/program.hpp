@@ -27,24 +27,26 @@ namespace raftcs::isolated {
 class Program;
 using Say = std::function<void(int level, std::string_view text)>;  // raftcs_log_level
 
-// What is run, and how. The file stays the one that was opened, whatever takes its name.
+// Describes how to start a plugin process. The file is held open, so replacing its path does not
+// change which code runs.
 struct Launch {
   std::string path, name;  // name: the last part of the path
   std::shared_ptr<sys::Descriptor> file;
   plugin::FileMark mark;
   std::string host;                  // the program raftcs-plugin-host
-  DurationNs timeout_ns = 0;         // of everything that is asked of it
-  DurationNs call_timeout_ns = 0;    // of what services ask; 0: the same
+  DurationNs timeout_ns = 0;         // default time limit of a request to the process
+  DurationNs call_timeout_ns = 0;    // limit for commands, queries and hooks; 0: timeout_ns
   DurationNs blocking_query_ns = 0;  // see Options; 0: no limit
-  uint64_t memory_bytes = 0;         // 0: as much as there is
+  uint64_t memory_bytes = 0;         // 0: no limit
   // Optional. Polled while a call waits; once it is true, the call fails with kEndedByOthers.
   std::function<bool()> is_cancelled;
   std::function<void(bool is_stopped)> on_stopped;  // optional; see rsm::Supervision
   // If set, instances run inside this process, and there is no file.
   std::function<Result<std::unique_ptr<Program>>(const Launch&, Say)> start_embedded;
-  // Nobody has written to it since it was loaded: what is run again must be the same code.
+  // Fails if the file was modified since it was loaded: a restart must run the same code.
   Status check_file() const;
-  // The path still leads to it: then it is run by that name, and finds what lies beside it.
+  // Returns whether `path` still refers to the open file. If so, the file is run by that path, so
+  // that it finds the other files in its directory.
   bool is_named() const;
   bool is_program() const { return name.ends_with(".run"); }  // else raftcs-plugin-host loads it
 };
@@ -53,24 +55,25 @@ constexpr raftcs_status_t kEndedItself = RAFTCS_ERR_CLOSED;
 constexpr raftcs_status_t kEndedByOthers = RAFTCS_ERR_CANCELLED;
 
 struct Word {
-  Bytes frame;  // what the message points into
+  Bytes frame;  // owns the bytes that `message` points into
   wire::ProgramMessage message;
 };
 
 class Program {
  public:
-  // With the first word of it, which is a ProgramHello. An embedded program sends none.
+  // Starts the program and stores its first message, a ProgramHello, in `hello`. An embedded
+  // program sends none.
   static Result<std::unique_ptr<Program>> start(const Launch& launch, Say say, Word* hello);
 
   virtual ~Program() = default;
 
   virtual Status send(const Bytes& frame) = 0;
-  // The next one that wants something. 0: as for everything.
+  // Waits for the next message that is not a log line. A timeout of 0 means Launch::timeout_ns.
   virtual Result<Word> receive(DurationNs timeout_ns = 0) = 0;
-  // How it ended while nothing was asked of it; empty: it runs.
+  // Describes how the process exited between calls. Returns an empty string if it is running.
   virtual std::string how_it_has_ended() = 0;
   virtual int end_fd() const = 0;  // readable once it has exited; -1: not available
-  // Of its state files, if it has any.
+  // Returns the activity counters of the program's state files.
   virtual const std::shared_ptr<files::Activity>& activity() const = 0;
 
  protected:
@@ -111,11 +114,11 @@ class ProcessProgram final : public Program {
   std::shared_ptr<files::Activity> activity_;
   ProgramOutput output_{
       [this](const std::string& text) { say_(RAFTCS_LOG_INFO, name_ + " says: " + text); }};
-  bool has_output_ = true;  // it has not closed it
+  bool has_output_ = true;  // false once the process has closed its output
 };
 
-// Where raftcs-plugin-host is: beside this program, in the bin folder beside the library's, or in
-// PATH.
+// Finds raftcs-plugin-host: in this program's directory, in a bin directory in or next to the
+// library's directory, or in PATH.
 Result<std::string> find_host();
 
 }  // namespace raftcs::isolated

@@ -12,7 +12,7 @@ constexpr size_t kOutputLineBytesMax = 4096;  // longer lines are passed on in p
 constexpr size_t kKeptLineBytes = 300;
 constexpr size_t kErrorLinesMax = 4, kLinesAfterErrorMax = 2;
 constexpr size_t kLinesUntilStale = 12;  // a program that prints more has survived its error
-constexpr int kOutputReadsMax = 64;      // at once, from a program that never stops writing
+constexpr int kOutputReadsMax = 64;      // per call, in case a program never stops writing
 
 constexpr std::string_view kPythonPlace = "File \"";
 // What Node.js, Python, Java, Go and Rust print around an error.

@@ -1,5 +1,5 @@
-// program_output.hpp: splits what a plugin's process prints into lines, and keeps the few that say
-// why it ended.
+// program_output.hpp: splits a plugin process's output into lines, and keeps the few that explain
+// why it exited.
 //
 // A runtime reports an error with a stack, source excerpts and its own version around it, so the
 // very last line rarely is the reason. The class is pure logic; only read_output() does I/O.
@@ -22,7 +22,7 @@ class ProgramOutput {
   void end_line();  // at the end of the output, where a line feed may be missing
   void forget();    // the lines so far cannot explain a later failure
 
-  // "; last output: A | B", or nothing if it has printed nothing of use.
+  // Returns "; last output: A | B", or an empty string if no line was kept.
   std::string summary() const;
 
  private:
@@ -30,13 +30,13 @@ class ProgramOutput {
 
   const OnLine on_line_;
   std::string line_;
-  std::deque<std::string> errors_;  // the latest error messages and their places
+  std::deque<std::string> errors_;  // the latest error messages and source locations
   std::deque<std::string> others_;  // the latest other lines after those
   size_t others_seen_ = 0;
   bool follows_place_ = false;
 };
 
-// Reads what is there, from a descriptor that does not block. False: the process has closed it.
+// Reads the available output from a non-blocking descriptor. Returns false at end of file.
 bool read_output(int fd, ProgramOutput* output);
 
 }  // namespace raftcs::isolated

@@ -14,12 +14,13 @@ namespace raftcs::isolated {
 namespace {
 
 constexpr std::ptrdiff_t kLinesMax = 4;
-constexpr DurationNs kLookNs = 50 * kNsPerMs;  // does anybody still wait?
+constexpr DurationNs kLookNs = 50 * kNsPerMs;  // interval of checks for cancellation
 
-constexpr DurationNs kHoldUpNs = 2 * kNsPerMs;  // one may be in the way of others for so long
-constexpr size_t kTogetherBytesMax = 64 << 10;  // a line takes them while the first one runs
-// To be woken by each answer costs both sides more than a short query does. So while many are still
-// to come, the thread sleeps for as long as they are likely to take. Long ones would fill the line.
+constexpr DurationNs kHoldUpNs = 2 * kNsPerMs;  // how long a query may delay those after it
+constexpr size_t kTogetherBytesMax = 64 << 10;  // fits in the channel while one query runs
+// A wake-up for each reply costs both sides more than a short query does. So while many replies are
+// pending, the thread sleeps for their expected duration. It does not sleep after a large reply,
+// because such replies would fill the channel.
 constexpr size_t kNapsFrom = 8;
 constexpr size_t kShortAnswerBytes = 1024;
 constexpr DurationNs kShortQueryNs = 8'000;
@@ -136,7 +137,7 @@ Status QueryChannels::query(const raftcs_query_t& query, const raftcs_sink_t& si
   Status status;
   const Asked asked{&query, &sink};
   query_all({&asked, 1}, patience, [&](size_t, const std::optional<Status>& answer) {
-    status = answer.value_or(busy());  // never: there is no other one
+    status = answer.value_or(busy());  // a single query is never handed back
   });
   return status;
 }
@@ -148,17 +149,17 @@ void QueryChannels::query_all(std::span<const Asked> all, const rsm::Patience& p
   std::optional<Line> line = ended_ ? std::nullopt : take();
   if (line && line->to->send(frames_of(sent, patience)).is_ok())
     return await(std::move(*line), sent, patience, answered);
-  if (line) ended_ = true;  // nobody is at the other end
+  if (line) ended_ = true;  // the program has closed the channel
   answered(0, busy());
   give_back(1, sent.size(), answered);
 }
 
-// The program answers one after the other. When one takes long, those behind it go back, to be
-// asked on another line; what comes for them here later is ignored. Answers are passed on together,
-// because each that leaves alone wakes four threads on its way.
+// The program replies in order. If a query is slow, the later ones are handed back for a retry on
+// another channel, and their replies on this one are ignored. Replies are forwarded in batches,
+// because each one sent alone wakes four threads.
 void QueryChannels::await(Line line, std::span<const Asked> all, const rsm::Patience& patience,
                           const Answered& answered) {
-  size_t others = line.unanswered;  // answers that come first
+  size_t others = line.unanswered;  // replies to earlier queries, to be discarded
   line.unanswered += all.size();
   size_t got = 0, passed_on = 0, wanted = all.size();
   bool has_ended = false;

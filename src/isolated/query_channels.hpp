@@ -1,6 +1,6 @@
 // query_channels.hpp: separate IPC channels for queries concurrent with a program's other calls.
 //
-// Threads: query() any; the rest that of the instance.
+// Threads: any for query(); the instance's thread for the rest.
 #pragma once
 
 #include <atomic>
@@ -19,13 +19,13 @@ namespace raftcs::isolated {
 
 class QueryChannels final : public rsm::Beside {
  public:
-  // `end_fd`: of the program's process; -1: none.
+  // `end_fd` becomes readable when the program's process exits; it is -1 if there is no process.
   static Result<std::shared_ptr<QueryChannels>> listen(int end_fd, net::IpcChannel::Kind kind);
   std::vector<std::string> addresses() const;
-  bool meet(DurationNs timeout_ns);  // the program, on all of them
+  bool meet(DurationNs timeout_ns);  // waits until the program is on all channels
 
-  bool has_ended() const { return ended_; }  // the program
-  bool hangs() const;                        // no line is left that answers
+  bool has_ended() const { return ended_; }  // the program has exited
+  bool hangs() const;                        // every channel is stuck in an abandoned query
 
   Status query(const raftcs_query_t& query, const raftcs_sink_t& sink,
                const rsm::Patience& patience) override;
@@ -34,11 +34,11 @@ class QueryChannels final : public rsm::Beside {
                  const Answered& answered) override;
 
  private:
-  static constexpr size_t kTogetherMax = 128;  // on one line, answered in their order
+  static constexpr size_t kTogetherMax = 128;  // queries per batch; answered in order
   struct Line {
     std::unique_ptr<net::IpcChannel> to;
     size_t unanswered = 0;
-    bool hangs = false;  // one of them was given up
+    bool hangs = false;  // a query on this channel was abandoned
   };
   explicit QueryChannels(int end_fd);
   std::optional<Line> take();
@@ -50,7 +50,7 @@ class QueryChannels final : public rsm::Beside {
   std::atomic<bool> ended_{false};
   mutable std::mutex mutex_;
   std::vector<Line> idle_;
-  std::vector<Line> late_;  // with answers to come that nobody waits for
+  std::vector<Line> late_;  // channels with pending replies that no caller waits for
 };
 
 }  // namespace raftcs::isolated

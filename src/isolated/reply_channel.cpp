@@ -11,7 +11,7 @@
 
 namespace raftcs::isolated {
 
-// Nothing is held when it waits, so it has the line for itself.
+// No reply is buffered while this blocks, so the flush thread does not need the channel.
 Bytes ReplyChannel::wait_for_query() {
   const std::lock_guard lock(mutex_);
   if (next_) return *std::exchange(next_, std::nullopt);
@@ -46,7 +46,7 @@ bool ReplyChannel::send_held() {
   return !is_over_;
 }
 
-// Without a thread nothing is held.
+// Starts the flush thread. If that fails, replies are not buffered.
 bool ReplyChannel::start_watching() {
   if (is_watched_) return true;
   std::string ignored;

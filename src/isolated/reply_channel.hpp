@@ -3,7 +3,7 @@
 // Sending a reply takes half as long as a short query, so replies are buffered while more queries
 // wait. The next query may be slow or hang, so a second thread flushes after kHeldNs.
 //
-// Threads: one calls. The second one shares it, so it must be made by make_shared.
+// Threads: one caller. The flush thread shares ownership, so create the object with make_shared.
 #pragma once
 
 #include <condition_variable>
@@ -23,21 +23,21 @@ class ReplyChannel : public std::enable_shared_from_this<ReplyChannel> {
   explicit ReplyChannel(net::IpcChannel line) : line_(std::move(line)) {}
 
   Bytes wait_for_query();
-  // Of the query that came last. False: nobody is at the other end.
+  // Replies to the latest query. Returns false if the node has closed the channel.
   bool answer(Bytes frame);
 
  private:
-  static constexpr DurationNs kHeldNs = kNsPerMs;  // half of what the node lets a query hold up
+  static constexpr DurationNs kHeldNs = kNsPerMs;  // half of kHoldUpNs in query_channels.cpp
   static constexpr size_t kHeldBytesMax = 32 << 10;
 
   bool send_held();
   bool start_watching();
   void watch();
 
-  std::mutex mutex_;  // of all that follows
+  std::mutex mutex_;  // guards the members below
   std::condition_variable holds_;
   net::IpcChannel line_;
-  std::optional<Bytes> next_;  // query
+  std::optional<Bytes> next_;  // a query that has already been received
   std::vector<Bytes> held_;
   size_t held_bytes_ = 0;
   Mono due_;

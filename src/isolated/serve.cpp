@@ -26,16 +26,16 @@
 namespace raftcs::isolated {
 namespace {
 
-constexpr size_t kTogetherBytes = 1 << 20;     // of replies that wait, and of a snapshot's part
-constexpr uint32_t kSessionsMax = 256;         // asked for at once
-constexpr size_t kSmallReplyBytes = 64 << 10;  // every sink takes so much
+constexpr size_t kTogetherBytes = 1 << 20;     // limit of buffered replies; snapshot chunk size
+constexpr uint32_t kSessionsMax = 256;         // sessions fetched per round trip
+constexpr size_t kSmallReplyBytes = 64 << 10;  // every sink accepts a reply of this size
 
 void write_line(std::string_view text) {
   const std::string line = std::string(text) + "\n";
   (void)!::write(STDERR_FILENO, line.data(), line.size());
 }
 
-// While a plugin is loaded nobody listens yet: what it logs goes where its output goes.
+// There is no channel to the node while the plugin loads, so this host logs to stderr.
 raftcs_host_t quiet_host() {
   raftcs_host_t host{};
   host.struct_size = sizeof host;
@@ -89,11 +89,10 @@ class Serving {
  private:
   static Serving& self(void* ctx) { return *static_cast<Serving*>(ctx); }
 
-  // --- the line
-  // -----------------------------------------------------------------------------------
+  // --- the IPC channel --------------------------------------------------------------------------
 
   Status send(const wire::ProgramMessage& message) {
-    // For ever: the node ends this process if it has no more use for it.
+    // There is no timeout: the node kills this process when it no longer needs it.
     return line_.send(pushes_.before(wire::encode_program(message)), -1);
   }
   Bytes receive() {
@@ -103,7 +102,8 @@ class Serving {
     while (!line_.receive(&frame)) poller.wait(Mono::never());
     return frame;
   }
-  // The answer, as long as the next one has not come. nullptr: there is none that fits.
+  // Returns the node's answer, which is valid until the next request. Returns nullptr on failure or
+  // if the answer has another type.
   template <class Answer>
   const Answer* ask(const wire::ProgramMessage& question) {
     if (!send(question).is_ok()) return nullptr;
@@ -148,7 +148,7 @@ class Serving {
       if (rsm::function_of(*t, &raftcs_sm_type_t::session_presence) != nullptr)
         told.calls |= wire::kHasSessionPresence;
       if (rsm::function_of(*t, &raftcs_sm_type_t::timer) != nullptr) told.calls |= wire::kHasTimer;
-      if (t->extension != nullptr) told.calls |= wire::kHasLeap;  // it is asked when it has to
+      if (t->extension != nullptr) told.calls |= wire::kHasLeap;  // checked at the jump itself
       told.calls |= wire::kHasSave | wire::kHasQueries;
       if ((t->flags & RAFTCS_SM_CONCURRENT_QUERY) != 0)
         told.calls |= wire::kHasBeside | wire::kHasStreams;
@@ -172,7 +172,7 @@ class Serving {
     sessions_at_ = 0;
   }
 
-  // Calls the plugin; what it replied and when it wants its timer go with the last word.
+  // Calls the plugin, and stores its buffered replies and its next timer deadline in `done_`.
   template <class F>
   void call(F&& run) {
     done_.status =
@@ -437,14 +437,13 @@ class Serving {
   }
 
   template <class Other>
-  void on(const Other&) {  // no call
+  void on(const Other&) {  // the message is not a call
     done_.status = RAFTCS_ERR_UNSUPPORTED;
   }
 
-  // --- what the plugin asks
-  // -----------------------------------------------------------------------
+  // --- requests from the plugin -----------------------------------------------------------------
 
-  // Threads: any. The line is for one.
+  // Any thread may log. Only the main thread may use the channel, so the others write to stderr.
   void log(int32_t level, std::string_view text) {
     if (::syscall(SYS_gettid) != thread_) return write_line(text);
     if (level >= RAFTCS_LOG_ERROR) last_error_ = text;
@@ -452,7 +451,7 @@ class Serving {
   }
 
   raftcs_status_t reply(uint32_t entry, int32_t app_code, const void* data, size_t size) {
-    if (replied_.empty()) return RAFTCS_ERR_BAD_STATE;  // a hook
+    if (replied_.empty()) return RAFTCS_ERR_BAD_STATE;  // hooks cannot reply
     if (entry >= replied_.size() || app_code < 0 || (data == nullptr && size != 0))
       return RAFTCS_ERR_INVALID_ARGUMENT;
     if (replied_[entry]) return RAFTCS_ERR_BAD_STATE;
@@ -495,7 +494,7 @@ class Serving {
     Strings strings;
   };
 
-  // A walk goes from one to the next: several are fetched when it goes on.
+  // Fetches one session at first, and batches once the plugin continues an iteration.
   raftcs_status_t next_session(uint64_t after, const char* name, const char* value,
                                raftcs_live_session_t* out) {
     if (out == nullptr || out->struct_size < sizeof *out || (name == nullptr && value != nullptr))
@@ -511,7 +510,7 @@ class Serving {
       if (found == nullptr) return RAFTCS_ERR_INTERNAL;
       if (found->sessions.empty())
         return found->status == RAFTCS_OK ? RAFTCS_ERR_NOT_FOUND : found->status;
-      fetched_.push_back(std::exchange(sessions_, {}));  // its texts are valid until the call ends
+      fetched_.push_back(std::exchange(sessions_, {}));  // keeps their strings valid for the call
       for (const wire::ProgramSession& s : found->sessions) sessions_.emplace_back(s);
       sessions_at_ = 0;
       walk_name_ = wanted_name;
@@ -533,12 +532,12 @@ class Serving {
   raftcs_sink_t sink_{};
   const std::unique_ptr<sys::FileSystem> disk_ = sys::posix_file_system();
   const std::shared_ptr<files::Activity> activity_;
-  std::optional<files::Home> home_;  // of the service's files
+  std::optional<files::Home> home_;  // location of the service's state files
   rsm::Service service_;
   Bytes answer_frame_;
   wire::ProgramMessage answer_;
 
-  // Of the call that runs.
+  // State of the call in progress.
   wire::ProgramDone done_;
   PushBatch pushes_;
   std::string text_, last_error_;  // why the call failed, and what the plugin logged in it
@@ -555,9 +554,9 @@ class Serving {
   std::vector<std::vector<LiveSession>> fetched_;
   size_t sessions_at_ = 0;
   std::string walk_name_, walk_value_;
-  std::string part_;  // of the snapshot that is written
+  std::string part_;  // unsent bytes of the snapshot being written
   Bytes unread_frame_;
-  std::string_view unread_;  // of the one that is read
+  std::string_view unread_;  // unread bytes of the snapshot being restored
   bool at_end_ = false;
 };
 

@@ -9,9 +9,8 @@
 
 namespace raftcs::isolated {
 
-// Loads the file and offers its types to who listens at the address; runs the calls that come.
-// Comes back only when that is not possible: the other side ends this process when it has no more
-// use for it.
+// Loads the plugin, offers its types to the node at `address`, and runs the node's calls. Returns
+// only on an error: the node kills this process when it no longer needs it.
 Status serve(const std::string& path, const std::string& known_as, const std::string& address);
 
 }  // namespace raftcs::isolated

@@ -70,8 +70,8 @@ Bytes answer(rsm::Beside& beside, const Bytes& frame) {
 
 Status serve_queries(std::shared_ptr<rsm::Beside> beside, const std::string& address) {
   RCS_ASSIGN(line, net::IpcChannel::connect(address));
-  RCS_TRY(line.send(wire::encode_program(wire::ProgramStatus{})));  // it is there
-  // This process ends by force, and nobody waits for its threads.
+  RCS_TRY(line.send(wire::encode_program(wire::ProgramStatus{})));  // signals that it is connected
+  // The thread is detached, because this process is killed and never joins its threads.
   std::thread([beside = std::move(beside), own = std::make_shared<ReplyChannel>(std::move(line))] {
     while (own->answer(answer(*beside, own->wait_for_query()))) {
     }

@@ -8,7 +8,8 @@
 
 namespace raftcs::isolated {
 
-// For as long as the process runs. The address is one of a QueryChannels.
+// Starts a thread that serves queries until the process exits. `address` is one of
+// QueryChannels::addresses().
 Status serve_queries(std::shared_ptr<rsm::Beside> beside, const std::string& address);
 
 }  // namespace raftcs::isolated

@@ -11,7 +11,7 @@
 
 namespace raftcs::isolated {
 
-std::shared_ptr<files::Activity> create_activity(sys::Descriptor* memory);  // by the node
-std::shared_ptr<files::Activity> inherited_activity();                      // by its child
+std::shared_ptr<files::Activity> create_activity(sys::Descriptor* memory);  // called by the node
+std::shared_ptr<files::Activity> inherited_activity();  // called by the plugin process
 
 }  // namespace raftcs::isolated

@@ -43,13 +43,13 @@ Bytes sessions_after(const raftcs_sink_t* sink, const wire::ProgramNextSession& 
     wire::ProgramSession& one = found.sessions.emplace_back();
     one.session = after = live.session;
     one.connected = live.connected != 0 ? 1 : 0;
-    for (uint32_t i = 0; i < live.capability_count; ++i)  // texts that stay until the call returns
+    for (uint32_t i = 0; i < live.capability_count; ++i)  // the strings last for the call
       one.capabilities.emplace_back(live.capability_names[i], live.capability_values[i]);
   }
   return wire::encode_program(found);
 }
 
-// Why the node refuses a reply, for who wrote the program.
+// Explains to the program's author why the node rejects a reply.
 std::string refusal_of(const wire::ProgramReply& reply, raftcs_status_t status) {
   if (status == RAFTCS_ERR_BAD_STATE) return "a reply was already sent, or this call takes none";
   if (status == RAFTCS_ERR_TOO_LARGE)

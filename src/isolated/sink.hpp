@@ -6,9 +6,9 @@
 
 namespace raftcs::isolated {
 
-// The answer as a frame; not OK: nobody may ask that in this call.
+// Returns the encoded answer, or an error if the request is not allowed in this call.
 Result<Bytes> ask_sink(const raftcs_sink_t* sink, const wire::ProgramMessage& question);
-// The replies that came with the last word.
+// Passes the replies in the call's final message to the sink.
 Status pass_replies(const raftcs_sink_t* sink, const wire::ProgramDone& done);
 
 }  // namespace raftcs::isolated

@@ -19,7 +19,7 @@ Result<std::shared_ptr<Saving>> Saving::begin(net::IpcChannel::Kind kind, Image 
   RCS_ASSIGN(line, net::IpcChannel::listen(kind));
   std::shared_ptr<Saving> saving(new Saving(std::move(line), std::move(about), timeout_ns, end_fd));
   RCS_TRY(saving->waker_.status());
-  std::string what;  // there may be no more threads
+  std::string what;  // creating a thread can fail
   const raftcs_status_t status = rsm::guarded(&what, [&] {
     const sys::BlockedSignals blocked;
     saving->thread_ = std::thread([raw = saving.get()] { raw->run(); });
@@ -74,7 +74,7 @@ bool Saving::take(const Bytes& frame) {
   const auto* part = message ? std::get_if<wire::ProgramWrite>(&*message) : nullptr;
   if (part == nullptr) {
     const auto* done = message ? std::get_if<wire::ProgramDone>(&*message) : nullptr;
-    (void)line_.send(wire::encode_program(wire::ProgramStatus{}));  // it may go
+    (void)line_.send(wire::encode_program(wire::ProgramStatus{}));  // lets the sender close
     found_corruption_ = done != nullptr && done->status == RAFTCS_ERR_CORRUPT;
     if (done != nullptr && !done->reason.empty()) {
       const std::lock_guard lock(mutex_);
@@ -96,7 +96,7 @@ bool Saving::take(const Bytes& frame) {
 void Saving::end(bool complete) {
   {
     const std::lock_guard lock(mutex_);
-    if (over_) return;  // the first outcome stands: somebody may have acted on it
+    if (over_) return;  // the first outcome is final: a caller may have acted on it
     over_ = true;
     complete_ = complete;
   }

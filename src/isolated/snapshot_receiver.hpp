@@ -19,7 +19,7 @@
 
 namespace raftcs::isolated {
 
-// A snapshot, in the parts in which it came.
+// A snapshot, in the chunks in which it was received.
 struct Image {
   std::vector<Bytes> parts;
   uint64_t bytes = 0;
@@ -33,17 +33,19 @@ struct Image {
 
 class Saving {
  public:
-  // No part may take longer than `timeout_ns`. `end_fd`: of the program's process; -1: none.
+  // Each chunk must arrive within `timeout_ns`. `end_fd` becomes readable when the program's
+  // process exits; it is -1 if there is no process.
   static Result<std::shared_ptr<Saving>> begin(net::IpcChannel::Kind kind, Image about,
                                                DurationNs timeout_ns, int end_fd);
   ~Saving();
 
   const std::string& address() const { return address_; }  // where the program is to write it
-  // The program has ended. If the snapshot is not complete by now, it never will be.
+  // Call this when the program has exited. A snapshot that is still incomplete then fails.
   void give_up();
   bool is_over() const;
-  std::shared_ptr<const Image> image() const;  // null: it is not complete, or never will be
-  // Waits for all parts. `is_cancelled` may be empty. Without `keeps_parts`, image() loses them.
+  std::shared_ptr<const Image> image() const;  // null unless the snapshot is complete
+  // Writes all chunks as they arrive. `is_cancelled` may be empty. Unless `keeps_parts` is set,
+  // written chunks are dropped from image().
   raftcs_status_t write(const raftcs_writer_t* writer, const std::function<bool()>& is_cancelled,
                         bool keeps_parts) const;
   bool found_corruption() const { return found_corruption_; }
@@ -51,7 +53,7 @@ class Saving {
  private:
   Saving(net::IpcChannel line, Image about, DurationNs timeout_ns, int end_fd);
   void run();
-  bool take(const Bytes& frame);  // false: that was the last one
+  bool take(const Bytes& frame);  // returns false after the last frame
   void end(bool complete);
 
   const std::string address_;
@@ -60,11 +62,11 @@ class Saving {
   const sys::Descriptor end_;
   net::Waker waker_;
   std::atomic<bool> found_corruption_{false};
-  mutable std::mutex mutex_;  // of what follows
+  mutable std::mutex mutex_;  // guards the members below
   mutable std::condition_variable news_;
   std::shared_ptr<Image> image_;
   bool over_ = false, complete_ = false;
-  std::string reason_ = "the plugin process wrote an incomplete snapshot";  // unless it is complete
+  std::string reason_ = "the plugin process wrote an incomplete snapshot";  // used on failure
   std::thread thread_;
 };
 

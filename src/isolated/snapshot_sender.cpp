@@ -16,9 +16,9 @@ namespace raftcs::isolated {
 namespace {
 
 constexpr size_t kSavedPartBytes = 512 << 10;        // fits the buffer that the node's socket keeps
-constexpr DurationNs kAnswerNs = 60 * kNsPerSecond;  // then nobody wants it any more
+constexpr DurationNs kAnswerNs = 60 * kNsPerSecond;  // then the snapshot is abandoned
 
-// The node takes one part after the other, so that never more than one is on its way.
+// Sends a snapshot in chunks. The node acknowledges each one, so at most one is in flight.
 class Parts {
  public:
   explicit Parts(net::IpcChannel line) : line_(std::move(line)) {}
@@ -40,7 +40,7 @@ class Parts {
     done.status = status;
     done.reason = reason;
     (void)line_.send(wire::encode_program(done));
-    (void)is_answered();  // the line stays until the node has heard it
+    (void)is_answered();  // keeps the channel open until the node has the message
   }
 
  private:
@@ -83,7 +83,7 @@ struct Memory {
   }
 };
 
-// This process ends by force, and nobody waits for its threads.
+// The thread is detached, because this process is killed and never joins its threads.
 void write_in_thread(const raftcs_sm_type_t& type, void* sm, void* snapshot,
                      std::optional<Memory> copy, net::IpcChannel line) {
   std::thread([&type, sm, snapshot, copy = std::move(copy),
@@ -96,7 +96,7 @@ void write_in_thread(const raftcs_sm_type_t& type, void* sm, void* snapshot,
     });
     parts->end(status, what);
     if (copy) return;
-    (void)rsm::guarded(&what, [&] {  // which may take long, where there are files to merge
+    (void)rsm::guarded(&what, [&] {  // this can be slow if it merges state files
       type.snapshot_end(sm, snapshot);
       return RAFTCS_OK;
     });

@@ -7,8 +7,8 @@
 
 namespace raftcs::isolated {
 
-// Takes the snapshot that was begun, and ends it. A plugin that cannot write one beside other calls
-// writes it into memory first. The address is that of a Saving.
+// Takes ownership of a started snapshot, writes it to the Saving at `address`, and ends it. If the
+// plugin does not support concurrent snapshots, it is first written to memory.
 raftcs_status_t save_beside(const raftcs_sm_type_t& type, void* sm, void* snapshot,
                             const std::string& address);
 

@@ -31,7 +31,7 @@ struct Types::Type {
 
 namespace {
 
-constexpr size_t kTypesMax = 256;  // in the process, at any time
+constexpr size_t kTypesMax = 256;  // per process, at any one time
 constexpr uint32_t kPassedFlags =
     RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST | RAFTCS_SM_EARLY_REPLIES;
 
@@ -152,7 +152,7 @@ Result<const raftcs_sm_type_t*> Types::add(const Launch& launch, const Bounds& b
                                               std::to_string(kTypesMax) + " out-of-process types");
   raftcs_sm_type_t& t = made->type;
   t.struct_size = sizeof t;
-  // The bytes of a snapshot are here when it has begun, or come on a line of their own.
+  // A snapshot is either complete when snapshot_begin returns, or arrives on a separate channel.
   t.flags = (told.flags & (kPassedFlags | RAFTCS_SM_ON_DISK)) | RAFTCS_SM_CONCURRENT_SNAPSHOT;
   if ((told.calls & wire::kHasBeside) != 0) t.flags |= RAFTCS_SM_CONCURRENT_QUERY;
   t.id = made->about.type.c_str();

@@ -1,7 +1,7 @@
 // types.hpp: presents the types of a program as raftcs_sm_type_t, which the rest of raftcs uses.
 //
-// create() is not told for which type it is called. So each type gets a create function of its own,
-// from a fixed number of them.
+// create() has no parameter that identifies the type. So each type gets its own create function,
+// from a fixed pool.
 #pragma once
 
 #include <memory>
@@ -18,7 +18,7 @@ class Types {
   ~Types();
   Types(const Types&) = delete;
   Types& operator=(const Types&) = delete;
-  // Valid as long as this is, and so must its instances be.
+  // The returned type is valid as long as this object. Its instances must not outlive it.
   Result<const raftcs_sm_type_t*> add(const Launch& launch, const Bounds& bounds,
                                       const wire::ProgramType& told);
 

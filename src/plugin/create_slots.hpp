@@ -1,7 +1,7 @@
 // create_slots.hpp: create functions that know their type.
 //
-// raftcs_sm_type_t.create is not told for which type it is called. So each type that raftcs makes
-// gets a function of its own, from a fixed number of them.
+// raftcs_sm_type_t.create has no parameter that identifies the type. So each type that raftcs
+// constructs gets its own function, from a fixed pool.
 //
 // Threads: any.
 #pragma once
@@ -21,7 +21,7 @@ class CreateSlots {
  public:
   using Create = raftcs_status_t(const raftcs_host_t*, const raftcs_sm_args_t*, void**);
 
-  // Null: all are taken. The type must stay until it is given back.
+  // Returns null if all slots are in use. `type` must stay valid until give_back().
   static Create* take(const Type* type) {
     static constexpr auto kAll = all(std::make_index_sequence<kMax>());
     for (size_t slot = 0; slot < kMax; ++slot) {

@@ -26,7 +26,7 @@ namespace raftcs::plugin {
 namespace {
 
 using files::Store;
-constexpr size_t kTypesWithFilesMax = 256;     // in the process, at any time
+constexpr size_t kTypesWithFilesMax = 256;     // per process, at any one time
 constexpr uint32_t kStreamMagic = 0x31534652;  // "RFS1"
 
 raftcs_status_t give(const Status& status) {
@@ -53,10 +53,10 @@ struct TypeWithFiles {
   raftcs_status_t create(const raftcs_host_t* host, const raftcs_sm_args_t* args, void** out) const;
 };
 
-// A point in time. Written beside further calls.
+// A snapshot in progress. It is written concurrently with later calls.
 struct Frozen {
   void* of_plugin = nullptr;
-  bool is_open = false;  // the plugin's own
+  bool is_open = false;  // the plugin's snapshot has not been ended
   ByteWriter head, rest;
   files::Label durable;
 };
@@ -100,7 +100,7 @@ class Instance {
     return status;
   }
 
-  // What a call that fails or throws has written is gone afterwards, and what a query has.
+  // Runs a plugin call. Its writes are rolled back if it fails or throws, or if it is a query.
   template <class F>
   raftcs_status_t call(F&& run, bool keeps = true) {
     if (!trouble_.is_ok()) return give(trouble_);
@@ -121,7 +121,7 @@ class Instance {
     return trouble_.is_ok() ? status : give(trouble_);
   }
 
-  // Anew after each beginning: what they have in memory is of the files before.
+  // Replaces the readers after a create or restore, because they cache the previous files.
   void offer_readers() {
     if ((type_.flags & RAFTCS_SM_CONCURRENT_QUERY) == 0) return;
     if (readers_ != nullptr) readers_->end();
@@ -144,7 +144,7 @@ class Instance {
     if (std::strcmp(id, rsm::kBesideExtension) == 0) return beside_ == nullptr ? nullptr : &beside_;
     if (std::strcmp(id, RAFTCS_SM_LEAP_EXTENSION) != 0)
       return type_.extension == nullptr ? nullptr : type_.extension(sm_, id);
-    // The plugin's function wants the plugin's object, which who asks here does not have.
+    // The caller has only the wrapper's handle, but the plugin's function needs the plugin's own.
     static constexpr raftcs_leap_functions_t kLeap{
         sizeof(raftcs_leap_functions_t), 0, [](void* sm, const raftcs_leap_t* to) {
           Instance& self = *static_cast<Instance*>(sm);
@@ -183,16 +183,16 @@ class Instance {
   uint32_t apply_version_ = 0;
   StoreFiles files_;
   const raftcs_host_t* const outer_;
-  files::Home* const place_;  // null: there is none
-  files::Home* const home_;   // null: what changes is in memory
+  files::Home* const place_;  // null if the host offers no location
+  files::Home* const home_;   // null if changes stay in memory
   const LongCalls long_calls_;
   const HostWith host_;
-  const uint64_t opening_;  // a snapshot of an earlier one is not wanted any more
+  const uint64_t opening_;  // snapshots are cancelled once the files are reopened
   std::shared_ptr<Store> store_;
-  std::shared_ptr<Readers> readers_;  // null: queries are calls
+  std::shared_ptr<Readers> readers_;  // null without concurrent queries
   std::shared_ptr<rsm::Beside> beside_;
-  std::mutex saving_;  // one at a time writes or merges
-  Status trouble_;     // of the files: nothing goes on
+  std::mutex saving_;  // serialises checkpoints and merges
+  Status trouble_;     // a state file error; all later calls fail with it
   void* sm_ = nullptr;
 };
 
@@ -246,7 +246,7 @@ raftcs_status_t Instance::write(Frozen& frozen, const raftcs_writer_t* writer) {
   return frozen.is_open ? type_.snapshot_write(sm_, frozen.of_plugin, writer) : RAFTCS_OK;
 }
 
-// What cannot be merged now is merged another time. Corruption fails the next call.
+// A failed merge is retried later. Corruption fails the next call.
 void Instance::end(Frozen* frozen) {
   if (frozen->is_open) type_.snapshot_end(sm_, frozen->of_plugin);
   const files::Label durable = frozen->durable;
@@ -288,8 +288,8 @@ Status Instance::take_contents(ByteReader in) {
   return in.at_end() ? Status::ok() : Status(RAFTCS_ERR_CORRUPT, "they have trailing data");
 }
 
-// Of the time before the type had files, which is an earlier format: it makes them of what it is
-// given.
+// Restores a snapshot in an earlier format, from before the type had state files. The plugin builds
+// its files from it.
 raftcs_status_t Instance::restore_older(const raftcs_snapshot_info_t* info, const Bytes& beginning,
                                         const raftcs_reader_t* rest) {
   if (type_.restore == nullptr || info->snapshot_version >= type_.snapshot_version_write)
@@ -337,7 +337,7 @@ raftcs_status_t Instance::restore(const raftcs_snapshot_info_t* info,
       const Bytes bytes = read(contents);
       if (status != RAFTCS_OK) return status;
       if (const Status taken = take_contents(ByteReader(bytes)); !taken.is_ok()) return lose(taken);
-      // It was made when there were none, and may have looked at them.
+      // Recreate the instance: it may have cached the files while they were empty.
       type_.destroy(std::exchange(sm_, nullptr));
       if (const raftcs_status_t opened = open(); opened != RAFTCS_OK) return opened;
     }
@@ -418,7 +418,7 @@ std::optional<uint64_t> digest_of_files(const Bytes& beginning) {
 
 Result<const raftcs_sm_type_t*> with_files(const raftcs_sm_type_t* type) {
   if ((type->flags & RAFTCS_SM_ON_DISK) == 0) return type;
-  // Never destroyed: the code of a plugin stays, and so does its type.
+  // The map is never destroyed, because a plugin's code and types are never unloaded.
   static auto* const all = new std::map<const raftcs_sm_type_t*, std::unique_ptr<TypeWithFiles>>;
   static std::mutex mutex;
   const std::lock_guard lock(mutex);

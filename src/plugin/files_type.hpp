@@ -12,11 +12,11 @@
 
 namespace raftcs::plugin {
 
-// The type itself where it has no RAFTCS_SM_ON_DISK; the same answer for the same type. Requires:
-// check_type() accepts it.
+// Returns `type` itself unless it has RAFTCS_SM_ON_DISK. Repeated calls return the same wrapper.
+// Requires: check_type() accepts the type.
 Result<const raftcs_sm_type_t*> with_files(const raftcs_sm_type_t* type);
 
-// Does a snapshot that begins so name a state of the files? Then of which digest.
+// If the snapshot that starts with these bytes references state files, returns their digest.
 std::optional<uint64_t> digest_of_files(const Bytes& beginning);
 
 }  // namespace raftcs::plugin

@@ -1,11 +1,11 @@
-// library.hpp: the library that decides results of a plugin, as the plugin's version names it:
+// library.hpp: parses a plugin's version string for the library that determines its results:
 //
 //   1.1.0 (SQLite 3.40.1)
 //   1.1.0 (SQLite 3.53.2), before version 3 1.1.0 (SQLite 3.40.1)
 //   1.4.0 (SQLite 3.40.1) fingerprint 0123abcd
 //
-// A fingerprint counts from behaviour version 6 on: earlier versions were released without it.
-// Other words in a version say nothing: members whose plugins differ in them run together.
+// A fingerprint counts from behaviour version 6 on: earlier versions were released without it. The
+// rest of the string is ignored, so members whose plugins differ only there can run together.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 namespace raftcs::plugin {
 
-// A file of a plugin, as others know it.
+// Describes a plugin file to other members.
 struct Edition {
   std::string version;
   uint32_t apply_version_max = 0;
@@ -24,12 +24,13 @@ struct Edition {
 // lacks this behaviour version.
 std::string library_of(const Edition& plugin, uint32_t apply_version);
 
-// Does the version of a plugin name any? What is longer is no version.
+// Returns whether the version string names a library. An overlong string never does.
 bool names_library(std::string_view plugin_version);
 
 bool has_fingerprint(std::string_view text);
 
-// Do both name one, and not the same? Fingerprints are compared only if both have one.
+// Returns whether both name a library and these differ. Fingerprints are compared only if both have
+// one.
 bool are_unlike(std::string_view library, std::string_view other);
 
 }  // namespace raftcs::plugin

@@ -11,7 +11,7 @@
 namespace raftcs::plugin {
 
 struct ScratchDirectory {
-  sys::FileSystem* fs = nullptr;  // null: there is none
+  sys::FileSystem* fs = nullptr;  // null if there is no directory
   files::Where where;
 };
 

@@ -32,7 +32,7 @@ class Readers::Reader {
                const raftcs_query_t& query, const raftcs_sink_t& sink,
                const rsm::Patience& patience) {
     store_->begin_on(std::move(view));
-    struct End {  // a view that stays costs memory
+    struct End {  // releases the view, which retains memory
       Reader& of;
       ~End() {
         of.store_->leave_view();
@@ -60,7 +60,7 @@ class Readers::Reader {
 
  private:
   const raftcs_sm_type_t& type_;
-  Status trouble_;  // of the files: it is not used again
+  Status trouble_;  // a state file error; the reader is then discarded
   StoreFiles files_;
   const LongCalls long_calls_;
   const HostWith host_;

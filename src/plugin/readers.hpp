@@ -3,7 +3,7 @@
 // Each is used by one thread at a time, and sees the files as of the start of its query. A query's
 // writes are private to it.
 //
-// Threads: any; one instance has the calls.
+// Threads: any. All other calls go to the main instance.
 #pragma once
 
 #include <memory>
@@ -20,14 +20,14 @@ namespace raftcs::plugin {
 
 class Readers final : public rsm::Beside {
  public:
-  // The type and the host outlive it, also where somebody still has a query.
+  // `type` and `host` must outlive this object, which a running query may keep alive.
   Readers(const raftcs_sm_type_t& type, const raftcs_host_t* host, std::string service,
           std::shared_ptr<files::Store> store, ScratchDirectory scratch);
   ~Readers() override;
 
-  // For each call of the instance: no query begins in the middle of one.
+  // The main instance holds this lock during each call, so that no query starts within one.
   std::unique_lock<std::mutex> call() { return std::unique_lock(calls_); }
-  // The instance goes, or begins with other files. Queries that run end soon.
+  // Call this when the main instance is destroyed or restored. Running queries fail soon after.
   void end();
 
   Status query(const raftcs_query_t& query, const raftcs_sink_t& sink,
@@ -42,8 +42,8 @@ class Readers final : public rsm::Beside {
   const std::string service_;
   const ScratchDirectory scratch_;
   std::mutex calls_;
-  std::shared_ptr<files::Store> store_;  // null: it has ended
-  std::mutex mutex_;                     // of idle_
+  std::shared_ptr<files::Store> store_;  // null after end()
+  std::mutex mutex_;                     // guards idle_
   std::vector<std::unique_ptr<Reader>> idle_;
 };
 

@@ -11,14 +11,14 @@ namespace raftcs::plugin {
 
 class StoreFiles {
  public:
-  // `lose` is told what is no mistake of the plugin, and gives what it is to hear.
+  // `lose` receives errors that are not the plugin's fault, and returns the status for the plugin.
   using Lose = std::function<raftcs_status_t(const Status&)>;
   explicit StoreFiles(Lose lose);
   StoreFiles(const StoreFiles&) = delete;
   StoreFiles& operator=(const StoreFiles&) = delete;
 
   void use(files::Store* store) { store_ = store; }
-  // Nothing is read any more when it says so. Null: nobody is asked.
+  // Reads fail once `is_over` returns true. Null disables the check.
   void until(const std::function<bool()>* is_over) { is_over_ = is_over; }
   const raftcs_files_t* functions() const { return &functions_; }
   raftcs_status_t note(const Status& status) const;

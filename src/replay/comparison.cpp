@@ -10,7 +10,7 @@
 namespace raftcs::replay {
 namespace {
 
-constexpr uint64_t kEntryBytes = 64;  // what an entry counts for beside its payload
+constexpr uint64_t kEntryBytes = 64;  // counted for each entry, in addition to its payload
 
 Step difference_at(Index index, const std::string& service, std::string text) {
   Step step;
@@ -156,7 +156,7 @@ Status Comparison::go_back(const Point& point) {
   return later_.begin(point.index, reader_of(point.later));
 }
 
-// At `from` all was equal, at `to` it is not. Each step halves what lies between.
+// Bisects between `from`, where the sides are equal, and `to`, where they differ.
 Result<Comparison::Difference> Comparison::find_first(const Source& source, Point from, Index to,
                                                       const Step& found) {
   const Index equal = from.index;
@@ -224,7 +224,7 @@ Status Comparison::run(Source& source, Index to, const StepFn& tell, Tally* tall
       bytes = 0;
       continue;
     }
-    if (entry.index > equal.index.next()) {  // the states may have parted before
+    if (entry.index > equal.index.next()) {  // the states may have diverged earlier
       RCS_ASSIGN(first, find_first(source, std::move(equal), entry.index, *found));
       found = std::move(first);
     }
@@ -235,13 +235,13 @@ Status Comparison::run(Source& source, Index to, const StepFn& tell, Tally* tall
   return Status::ok();
 }
 
-// What a service apart has done since its own state was saved: by halving, as above.
+// Bisects the decoupled services' backlogs in the snapshot for the first diverging entry.
 Status Comparison::find_in_work(Source& source, Step* difference, const StepFn& tell) {
   std::vector<rsm::Work> work = earlier_.work_at_begin();
   std::stable_sort(work.begin(), work.end(), [](const rsm::Work& a, const rsm::Work& b) {
     return a.entry.index < b.entry.index;
   });
-  size_t equal = 0, different = work.size();  // so many entries lead there
+  size_t equal = 0, different = work.size();  // counts of backlog entries
   const auto run_some = [&](size_t count) -> Result<Difference> {
     const Index to = count == 0 ? Index() : work[count - 1].entry.index;
     RCS_TRY(earlier_.begin(source.begin(), body_of(source), to));
@@ -280,7 +280,7 @@ Status Comparison::find_in_work(Source& source, Step* difference, const StepFn& 
   return Status::ok();
 }
 
-// The commands of the entry, as the earlier file answered them: one of them made the difference.
+// Reports the entry's commands with the earlier build's replies. One of them caused the difference.
 void Comparison::tell_context(const Source& source, const Step& difference, const StepFn& tell) {
   if (difference.index <= source.begin()) return;
   const raft::Entry& entry = entry_at(source, difference.index);

@@ -9,15 +9,15 @@ namespace raftcs::replay {
 
 class Comparison {
  public:
-  // `earlier` is what ran, `later` what is to take its place.
+  // `earlier` is the build that ran; `later` is the build that is to replace it.
   Comparison(Side& earlier, Side& later, std::string service)
       : earlier_(earlier), later_(later), service_(std::move(service)) {}
 
-  // Not OK: the earlier file cannot go on, so there is nothing to compare with.
+  // Returns an error if the earlier build fails, because there is then nothing to compare with.
   Status run(Source& source, Index to, const StepFn& tell, Tally* tally);
 
  private:
-  // Both at the same entry, in memory.
+  // In-memory snapshots of both sides at the same entry.
   struct Point {
     Index index;
     std::string earlier, later;  // whole snapshots
@@ -32,7 +32,7 @@ class Comparison {
   Result<Point> remember(Index index);
   Status go_back(const Point& point);
   Result<Difference> find_first(const Source& source, Point from, Index to, const Step& found);
-  // Both from that point on, each entry compared, and the states at the end.
+  // Replays both sides from `from`. Compares the outputs of each entry, and the final states.
   Result<Difference> run_to(const Source& source, const Point& from, Index to);
   void tell_context(const Source& source, const Step& difference, const StepFn& tell);
   std::vector<std::string> shared_services() const;

@@ -46,7 +46,7 @@ const rsm::ServiceInfo* service_of(const Side& side, ServiceNum num) {
   return at == services.end() ? nullptr : &*at;
 }
 
-// Calls `each` with every command of the entry, its service (or null) and its reply's place.
+// Calls `each` with every command of the entry, its service (or null) and its reply's index.
 template <class F>
 void for_each_command(const Told& told, F&& each) {
   if (told.entry.type != raft::EntryType::ops) return;
@@ -100,7 +100,7 @@ Step event_step(const Told& told, std::string text) {
   return step;
 }
 
-// What the plugin hears of by its hooks.
+// Reports the session events that the plugin's hooks receive.
 void tell_sessions(const Told& told, const StepFn& tell) {
   const auto say = [&](SessionNum session, std::string text) {
     Step step = event_step(told, std::move(text));

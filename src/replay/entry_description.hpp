@@ -7,26 +7,26 @@
 
 namespace raftcs::replay {
 
-// What ran, by service.
+// Counts of what was replayed, by service.
 struct Tally {
   uint64_t entries = 0;
   struct Service {
     uint64_t commands = 0, refused = 0;
   };
-  std::map<std::string, Service> services;  // of those that the plugin hosts
+  std::map<std::string, Service> services;  // only services that the plugin hosts
   std::string text() const;
 };
 
 struct Told {
   const raft::Entry& entry;
   const rsm::ApplyOutput& out;
-  const Side& side;  // that applied it
+  const Side& side;  // the side that applied the entry
 };
 
-// Of the services that the plugin hosts, or of `service` only.
+// These cover the services that the plugin hosts, or only `service` if it is not empty.
 void count(const Told& told, const std::string& service, Tally* tally);
 void tell_entry(const Told& told, const std::string& service, const StepFn& tell);
-// The command that the reply in this place of `told.out` answers.
+// Describes the command that `told.out.replies[reply]` answers.
 Step command_step(const Told& told, size_t reply);
 
 }  // namespace raftcs::replay

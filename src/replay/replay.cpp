@@ -101,7 +101,8 @@ class Run {
     return check_hosts(side);
   }
 
-  // Else a replay of nothing would pass for a good one.
+  // Fails if the plugin runs none of the services, so that an empty replay does not count as a
+  // pass.
   Status check_hosts(const Side& side) const {
     std::string there;
     for (const rsm::ServiceInfo& s : side.services()) {

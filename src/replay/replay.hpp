@@ -18,9 +18,9 @@ namespace raftcs::replay {
 
 struct Options {
   std::string data;     // directory of a stopped node, or a backup
-  std::string plugin;   // file
-  std::string against;  // the file before it; empty: none
-  std::string service;  // tell of this one only; empty: of all
+  std::string plugin;   // path of the plugin file
+  std::string against;  // earlier plugin file to compare with; empty: none
+  std::string service;  // report only this service; empty: all
   Index to;             // the last entry; 0: all
 };
 
@@ -42,19 +42,19 @@ struct Step {
   std::string service;
   uint32_t apply_version = 0;
   SessionNum session;
-  uint64_t number = 0;  // of the request or push in its session
+  uint64_t number = 0;  // request or push id within the session
   int32_t app_code = 0;
   Bytes data;
   Bytes reply;
-  Bytes earlier;  // difference: the reply of the file before
+  Bytes earlier;  // for a difference: the earlier build's reply
   int32_t earlier_code = 0;
   std::string text;
-  std::string plugin;  // call: which file
+  std::string plugin;  // for a call: the plugin file
 };
 using StepFn = std::function<void(const Step&)>;
 
-// NOT_FOUND: nothing there, or no service of a type that the plugin has. PLUGIN_FAILED: the plugin
-// cannot go on. A difference is a step, and no failure.
+// Returns NOT_FOUND if there is no data, or no service of a type that the plugin offers, and
+// PLUGIN_FAILED if the plugin fails. A difference is reported as a step, not as an error.
 Status run(sys::FileSystem& fs, const Options& options, const StepFn& tell);
 
 }  // namespace raftcs::replay

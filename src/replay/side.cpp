@@ -111,7 +111,7 @@ Status Side::restore_apart(const rsm::Beginning& from, rsm::Machine* apart) {
   return restored;
 }
 
-// What it answers takes the places that its commands have in the entry.
+// Applies a backlog entry. Its replies replace the placeholders of its commands in `out`.
 Status Side::run_apart(const rsm::Work& work, rsm::ApplyOutput* out, size_t first_reply) {
   auto& apart = aparts_[work.service];
   if (apart == nullptr) apart = std::make_unique<rsm::Machine>(*this, rsm::Limits{}, true);
@@ -153,7 +153,7 @@ Status Side::begins(const rsm::CallPlace& place) {
 void Side::add(Hosted* hosted) { hosted_.push_back(hosted); }
 void Side::remove(const Hosted* hosted) { std::erase(hosted_, hosted); }
 
-// The newest: while a snapshot is restored the instance before is there, too.
+// Returns the newest instance, because the previous one still exists during a restore.
 const Side::Hosted* Side::hosted(const std::string& service) const {
   const auto it = std::find_if(hosted_.rbegin(), hosted_.rend(),
                                [&](const Hosted* h) { return h->service == service; });

@@ -25,70 +25,70 @@
 namespace raftcs::replay {
 
 struct Call {
-  const std::string& file;  // of the plugin, as it was given
+  const std::string& file;  // the plugin's path, as it was given
   const std::string& service;
-  Index index;           // of the entry being applied
-  const char* function;  // null: the plugin has come back from it
+  Index index;           // the entry being applied
+  const char* function;  // null when the plugin has returned
 };
 using CallFn = std::function<void(const Call&)>;
 
 // One service's state, as the plugin writes it.
 struct SavedState {
-  uint32_t format = 0;  // of the plugin's snapshots
+  uint32_t format = 0;  // the plugin's snapshot version
   std::string bytes;
 };
 
 class Side final : public rsm::TypeSource, private rsm::CallRecord {
  public:
-  // One instance; the handle that the machine has of it.
+  // Wraps one instance. The machine uses this as the instance's handle.
   struct Hosted {
     Side* side = nullptr;
     const raftcs_sm_type_t* type = nullptr;  // the plugin's own
     void* sm = nullptr;
     std::string service;
     std::string type_id;
-    uint32_t apply_version = 0;  // that it began with
+    uint32_t apply_version = 0;  // the version at creation
   };
 
-  // PLUGIN_LOAD, PLUGIN_ABI: why a server would refuse the file.
+  // Returns PLUGIN_LOAD or PLUGIN_ABI with the reason why a server would reject the file.
   static Result<std::unique_ptr<Side>> open(const std::string& file, CallFn on_call);
   ~Side() override;
 
   const std::string& file() const { return file_; }
   std::set<std::string> type_ids() const;
-  // No stand-in for these: a plugin that the other side has must be here, too.
+  // These types get no stub: this side must offer every type that the other side offers.
   void must_have(const std::set<std::string>& type_ids) { needed_ = type_ids; }
-  // Where state files are; empty: nowhere.
+  // Sets the directory of the state files. An empty string means that there is none.
   void read_files(sys::FileSystem& fs, const std::string& directory) {
     home_.fs = &fs;
     files_directory_ = directory;
   }
-  // These calls are not made, as in the cluster.
+  // Sets the calls to skip, because the cluster skipped them too.
   void leave_out(const storage::Skips& skips) { skips_ = skips; }
 
   rsm::Machine& machine() const { return *machine_; }
-  // Begins anew, with a snapshot at `index` or, at 0, with nothing. Services apart have a state of
-  // their own there, and the work since then, which is run up to `work_to`.
+  // Restarts from a snapshot at `index`, or from an empty state if `index` is 0. Each decoupled
+  // service restores its checkpoint from the snapshot, and replays its backlog up to `work_to`.
   Status begin(Index index, const rsm::ReadFn& snapshot, Index work_to = Index(UINT64_MAX));
   const std::vector<rsm::Work>& work_at_begin() const { return work_; }
   const rsm::ApplyOutput& last_of_work() const { return last_of_work_; }
   Status apply(const raft::Entry& entry, rsm::ApplyOutput* out);
-  // In the order of their numbers, from 1, as they are now.
+  // Returns the current services, ordered by number.
   const std::vector<rsm::ServiceInfo>& services() const { return services_; }
 
-  // By the service's name; null: it has a stand-in, or there is none.
+  // Looks up a service by name. Returns null if it does not exist or runs on a stub.
   const Hosted* hosted(const std::string& service) const;
   Result<SavedState> save(const Hosted& hosted) const;
-  // Requires: its type has one.
+  // Requires: the instance's type has a digest function.
   Result<uint64_t> digest(const Hosted& hosted) const;
-  // What this side would write had it been given that state by restore.
+  // Restores `state` into a new instance of this side, and returns the snapshot that it writes.
   Result<SavedState> convert(const Hosted& like, const SavedState& state);
 
   const raftcs_sm_type_t* find(const std::string& type_id) override;
   const raftcs_host_t* host() override { return &host_; }
   rsm::CallRecord* calls() override { return this; }
 
-  // For the functions that the machine calls.
+  // These serve the wrapper functions that the machine calls.
   class Inside;
   void add(Hosted* hosted);
   void remove(const Hosted* hosted);
@@ -96,7 +96,7 @@ class Side final : public rsm::TypeSource, private rsm::CallRecord {
   const raftcs_host_t* plugin_host() { return has_files_ ? with_files_.get() : registry_.host(); }
 
  private:
-  struct Seen {  // what the machine is shown for a type
+  struct Seen {  // the wrapper type that the machine sees
     raftcs_sm_type_t type{};
     std::string id;
   };
@@ -112,12 +112,12 @@ class Side final : public rsm::TypeSource, private rsm::CallRecord {
   raftcs_host_t host_{};
   files::Home home_;
   std::string files_directory_;
-  bool has_files_ = false;  // the instance that is made now
+  bool has_files_ = false;  // the instance being created has state files
   const plugin::HostWith with_files_{registry_.host(), files::kHomeExtension, &home_};
   std::set<std::string> needed_;
   storage::Skips skips_;
   std::map<std::string, std::unique_ptr<Seen>> seen_;
-  const raftcs_sm_type_t* opening_ = nullptr;  // create follows find, and is not told the type
+  const raftcs_sm_type_t* opening_ = nullptr;  // passes the type from find() to create()
   std::vector<Hosted*> hosted_;
   std::vector<rsm::ServiceInfo> services_;
   std::vector<rsm::Work> work_;
@@ -125,12 +125,12 @@ class Side final : public rsm::TypeSource, private rsm::CallRecord {
   Index index_;
   Status restore_apart(const rsm::Beginning& from, rsm::Machine* apart);
   Status run_apart(const rsm::Work& work, rsm::ApplyOutput* out, size_t first_reply);
-  // These go first: they hold instances.
+  // The machines hold instances, so they must be destroyed first.
   std::unique_ptr<rsm::Machine> machine_;
-  std::map<ServiceNum, std::unique_ptr<rsm::Machine>> aparts_;  // of one service each
+  std::map<ServiceNum, std::unique_ptr<rsm::Machine>> aparts_;  // one per decoupled service
 };
 
-// Says that the plugin is entered, and that it has come back.
+// Reports entry into the plugin on construction, and the return on destruction.
 class Side::Inside {
  public:
   Inside(const Hosted& hosted, const char* function) : hosted_(hosted) { tell(function); }

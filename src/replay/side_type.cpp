@@ -37,7 +37,7 @@ void close_instance(void* sm) {
   hosted->type->destroy(hosted->sm);
 }
 
-// One function of the descriptor, by its member and its name.
+// Forwards one function of the descriptor, given by member pointer and name.
 template <auto kMember, const char* kName>
 struct Forward;
 template <class R, class... Args, R (*raftcs_sm_type_t::*kMember)(void*, Args...),
@@ -50,7 +50,7 @@ struct Forward<kMember, kName> {
   }
 };
 
-// A type of an older minor version ends early: what is not there is not forwarded.
+// The descriptor of an older minor version is shorter. Functions that it lacks are not forwarded.
 template <auto kMember, const char* kName>
 void forward(raftcs_sm_type_t* type) {
   if (function_of(*type, kMember) != nullptr) type->*kMember = &Forward<kMember, kName>::call;

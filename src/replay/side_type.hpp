@@ -5,9 +5,9 @@
 
 namespace raftcs::replay {
 
-// Forwards to the type that Side::being_opened() gives when an instance is made.
+// Returns a type that forwards to the one that Side::being_opened() returns at creation.
 raftcs_sm_type_t forwarding_type(const raftcs_sm_type_t& real);
-// Takes any command, snapshot and version, and keeps nothing. `id` must outlive it.
+// Returns a stub that accepts any command, snapshot and version. `id` must outlive it.
 raftcs_sm_type_t stand_in_type(const char* id);
 
 }  // namespace raftcs::replay

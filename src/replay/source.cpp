@@ -1,4 +1,4 @@
-// source.cpp: see source.hpp. Reads with what opening a directory uses, and repairs nothing.
+// source.cpp: see source.hpp. Uses the same readers as opening a directory, but repairs nothing.
 #include "replay/source.hpp"
 
 #include <algorithm>
@@ -12,7 +12,7 @@
 namespace raftcs::replay {
 namespace {
 
-// Taken and given back at once, so that a node which is started meanwhile is not refused.
+// The lock is released at once, so that it does not keep a node from starting meanwhile.
 Status check_unused(sys::FileSystem& fs, const std::string& path) {
   auto lock = fs.lock(path);
   if (lock || lock.status().code() != RAFTCS_ERR_BAD_STATE) return lock.status();
@@ -20,7 +20,7 @@ Status check_unused(sys::FileSystem& fs, const std::string& path) {
           lock.status().text() + ": stop it, or give a copy of the directory or a backup"};
 }
 
-// The latest one that is whole. An older one does as well where the log reaches down to it.
+// Finds the latest intact snapshot. An older one is enough if the log reaches back to it.
 Status find_snapshot(sys::FileSystem& fs, const std::string& path,
                      const std::vector<std::string>& names, Source* source, Status* damage) {
   std::vector<Index> found;
@@ -42,7 +42,8 @@ Status find_snapshot(sys::FileSystem& fs, const std::string& path,
   return Status::ok();
 }
 
-// All of the log that is good. Not OK: it cannot be read at all, or does not reach the snapshot.
+// Reads the intact prefix of the log. Fails if it is unreadable or does not connect to the
+// snapshot.
 Status read_log(sys::FileSystem& fs, const std::string& path, const std::vector<std::string>& names,
                 const Uuid& incarnation, Source* source) {
   storage::LogReplay replay(path);
@@ -101,9 +102,9 @@ Result<Source> open_directory(sys::FileSystem& fs, const std::string& path,
   Status damage;
   RCS_TRY(find_snapshot(fs, path, names, &source, &damage));
   const Status log = read_log(fs, path, names, identity.incarnation, &source);
-  if (!log.is_ok()) return damage.is_ok() ? log : damage;  // without the snapshot it has a gap
-  RCS_TRY(check_unused(fs, path));  // else files may have gone while they were read
-  if (is_alone(source)) source.committed = source.end();  // what is durable there is committed
+  if (!log.is_ok()) return damage.is_ok() ? log : damage;  // a corrupt snapshot explains a gap
+  RCS_TRY(check_unused(fs, path));  // a node may have deleted files during the read
+  if (is_alone(source)) source.committed = source.end();  // on a single node, durable is committed
   return source;
 }
 

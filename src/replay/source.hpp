@@ -18,19 +18,19 @@ namespace raftcs::replay {
 
 struct Source {
   std::optional<storage::SnapshotFile> snapshot;  // none: the log begins with the first entry
-  std::vector<raft::Entry> entries;               // those behind it, without a gap
-  Index committed;                                // as far as this node knows; 0: it does not
-  storage::Skips skips;                           // calls that the cluster did not make
+  std::vector<raft::Entry> entries;               // the entries after the snapshot, without gaps
+  Index committed;                                // commit index known to this node; 0: unknown
+  storage::Skips skips;                           // calls that the cluster skipped
   std::vector<std::string> notes;                 // what is wrong with the files
 
   Index begin() const { return snapshot ? snapshot->meta.index : Index(); }
   Index end() const { return entries.empty() ? begin() : entries.back().index; }
 };
 
-// NOT_FOUND: there is neither a node nor a backup. BAD_STATE: a node runs there.
+// Returns NOT_FOUND if `path` is neither a node nor a backup, and BAD_STATE if a node runs there.
 Result<Source> open_source(sys::FileSystem& fs, const std::string& path);
 
-// The snapshot's body, from its beginning. `source` must outlive it.
+// Returns a reader of the snapshot's body. `source` must outlive it.
 rsm::ReadFn body_of(Source& source);
 
 }  // namespace raftcs::replay

@@ -18,7 +18,7 @@ struct CurveKey {
   bool is_none() const { return chars[0] == '\0'; }
   std::string text() const { return is_none() ? std::string() : std::string(chars.data(), kChars); }
 
-  // False leaves `out` alone. Each five characters are a number of 32 bits.
+  // Leaves `out` unchanged on failure. Each group of five characters encodes 32 bits.
   static bool parse(std::string_view s, CurveKey* out) {
     static constexpr std::string_view kDigits =
         "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#";

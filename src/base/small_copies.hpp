@@ -17,7 +17,7 @@ namespace raftcs {
 class SmallCopies {
  public:
   SmallCopies() = default;
-  // Two would write into the same block.
+  // A copy of this object would write into the same block.
   SmallCopies(const SmallCopies&) = delete;
   SmallCopies& operator=(const SmallCopies&) = delete;
 
@@ -30,7 +30,7 @@ class SmallCopies {
     }
     return copy_into_room(data, size);
   }
-  // For who must not throw or call: the usual case by itself.
+  // The fast path, for callers that must not throw or allocate: check this, then copy_into_room().
   bool has_room_for(size_t size) const { return size - 1 < kSmallBytesMax && size <= left_; }
   Bytes copy_into_room(const void* data, size_t size) {
     left_ -= size;
@@ -62,7 +62,7 @@ class SmallCopies {
   }
 
   std::shared_ptr<Block> block_;
-  size_t left_ = 0;  // at its beginning
+  size_t left_ = 0;  // free bytes at the start of block_, which is filled from its end
 };
 
 }  // namespace raftcs

@@ -24,8 +24,8 @@
 namespace raftcs::sys {
 namespace {
 
-constexpr int kLowestOwn = 10;  // above those that the child gets
-// The watcher looks again before the child can reach its memory limit at this rate.
+constexpr int kLowestOwn = 10;  // above the descriptor numbers that the child receives
+// The watcher measures again before the child can reach its memory limit at this rate.
 constexpr uint64_t kGrowthBytesPerMs = 2 << 20;
 constexpr uint64_t kLookMinMs = 10, kLookMaxMs = 250;
 
@@ -101,8 +101,8 @@ Result<std::unique_ptr<ChildProcess>> ChildProcess::start(const std::vector<std:
 
 ChildProcess::~ChildProcess() { end(); }
 
-// Either end may be closed first, so each signals when the other ends. The kernel remembers the
-// group itself and not its number, so a reused number is never hit.
+// Either end may be closed first, so each kills the group when the other closes. The kernel
+// remembers the group itself and not its id, so it never signals a group that reuses the id.
 Status ChildProcess::start_watching() {
   int ends[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
@@ -135,8 +135,8 @@ bool ChildProcess::has_outgrown(uint64_t bytes) {
   return is_outgrown_;
 }
 
-// The child's output closes a moment before it exits. The time that it is stopped is a sum of
-// pauses, so that stopping and continuing all processes together counts for nothing.
+// The child's output closes shortly before it exits. The time that the child spends stopped is a
+// sum of poll intervals, so stopping and continuing all processes together does not count.
 void ChildProcess::watch() {
   ::pthread_setname_np(::pthread_self(), "rcs-watch");
   pollfd ends[] = {{ended_end_.get(), POLLIN, 0}, {output_.get(), 0, 0}};
@@ -155,7 +155,7 @@ void ChildProcess::watch() {
         limits_.on_stopped(!is_reported);
         is_reported = !is_reported;
       }
-    } catch (const std::exception&) {  // out of memory; the next look may succeed
+    } catch (const std::exception&) {  // out of memory; the next check may succeed
     }
     stopped_ns = tree.is_stopped ? stopped_ns + static_cast<DurationNs>(pause_ms) * kNsPerMs : 0;
     if (stopped_ns > limits_.stopped_ns) is_stopped_too_long_ = true;
@@ -182,8 +182,8 @@ bool ChildProcess::fits_in_memory() {
   return !ended_;
 }
 
-// Until the child is reaped, its number cannot be reused. The rest of its group is ours to reap
-// only if this process is the first one of a container.
+// Until the child is reaped, its pid cannot be reused. This process reaps the rest of the group
+// only if it is PID 1, as in a container.
 void ChildProcess::end() {
   if (std::exchange(ended_, true)) return;
   if (siginfo_t found{}; ::waitid(P_PID, pid_, &found, WEXITED | WNOWAIT | WNOHANG) == 0)

@@ -4,9 +4,9 @@
 // close-on-exec, no blocked signals, and its own process group, so terminal signals reach only the
 // parent.
 //
-// The group lives as long as a socket pair. When the pair ends, as it does with this process, the
-// kernel kills the group. When the child exits, a watching thread ends the pair. The child holds
-// neither end, so this works whatever a program does with its descriptors.
+// The group lives as long as a socket pair. When the pair closes, as it does when this process
+// exits, the kernel kills the group. When the child exits, a watching thread shuts the pair down.
+// The child holds neither end, so this works whatever a program does with its descriptors.
 //
 // Threads: one at a time.
 #pragma once
@@ -36,24 +36,24 @@ class ChildProcess {
  public:
   static constexpr int kFileDescriptor = 3;
 
-  // `arguments` begin with the program's path; `file` is open there too. What it writes to stdout
-  // and stderr comes from output_fd(). It has `socket`, if any, as the descriptor after `file`.
+  // `arguments` begin with the program's path. The child inherits `file` as kFileDescriptor, and
+  // `socket`, if any, as the next descriptor. Its stdout and stderr are read from output_fd().
   static Result<std::unique_ptr<ChildProcess>> start(const std::vector<std::string>& arguments,
                                                      int file, int socket = -1,
                                                      ChildLimits limits = {});
-  ~ChildProcess();  // ends it
+  ~ChildProcess();  // calls end()
 
   int output_fd() const { return output_.get(); }  // does not block
-  int end_fd() const { return ended_end_.get(); }  // readable when it has ended
+  int end_fd() const { return ended_end_.get(); }  // readable once the child has exited
   pid_t pid() const { return pid_; }
   bool has_ended();
-  void end();  // by force, and waits
-  // Measures now, without waiting for the watcher's next look. False: the child has been ended.
+  void end();  // kills the child and waits for it
+  // Measures now, without waiting for the watcher. Returns false if the child had to be killed.
   bool fits_in_memory();
 
   // Requires: has_ended().
-  std::string how_it_ended() const;  // "was ended by signal 11 (Segmentation fault)"
-  bool was_ended_by_others() const;  // as an administrator or a lack of memory does it
+  std::string how_it_ended() const;  // "was killed by signal 11 (Segmentation fault)"
+  bool was_ended_by_others() const;  // for example by an operator or the OOM killer
 
  private:
   ChildProcess(int output, ChildLimits limits) : limits_(std::move(limits)), output_(output) {}
@@ -70,7 +70,7 @@ class ChildProcess {
   std::atomic<bool> is_outgrown_{false}, is_stopped_too_long_{false};
   Mono measure_at_;
   bool ended_ = true;
-  int state_ = 0;  // as waitpid() tells it
+  int state_ = 0;  // the status from waitpid()
 };
 
 }  // namespace raftcs::sys

@@ -22,8 +22,8 @@ constexpr uint64_t whole_blocks(uint64_t bytes) {
   return (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
 }
 
-// The kernel's own page of zeros, which takes no memory. The huge one where it can be had: a
-// virtual disk takes twice as long for a write that has hundreds of pieces.
+// Maps the kernel's shared zero page, which takes no memory. The huge page is preferred: a virtual
+// disk takes twice as long for a write that has hundreds of segments.
 class Zeros {
  public:
   static constexpr size_t kHugePageBytes = 2 << 20;
@@ -48,7 +48,7 @@ class Zeros {
       ::mmap(nullptr, 2 * kHugePageBytes, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 };
 
-// These two write in place, and keep the cache in step for who reads the file meanwhile.
+// These two file systems write in place, and keep the page cache coherent for concurrent readers.
 bool is_on_ext4_or_xfs(int fd) {
   struct statfs info {};
   return ::fstatfs(fd, &info) == 0 &&
@@ -61,7 +61,7 @@ int DirectWriter::write(uint64_t offset, std::span<const File::Piece> pieces) {
   if (!begin()) return EINVAL;
   uint64_t end = offset;
   for (const File::Piece& piece : pieces) end += piece.size;
-  // Zeros must not make the file longer.
+  // Padding the last block with zeros must not extend the file.
   if (end % kBlockBytes != 0 && whole_blocks(end) > file_bytes_) return EINVAL;
   return finish(write_copied(offset, pieces, end - offset), end);
 }
@@ -110,7 +110,7 @@ int DirectWriter::write_copied(uint64_t offset, std::span<const File::Piece> pie
   if (const int error = reserve(filled + bytes); error != 0) return error;
   uint8_t* const buffer = buffer_.get();
   if (filled > 0 && kept_at_ != at) {
-    std::memset(buffer, 0, kBlockBytes);  // the file may end in it
+    std::memset(buffer, 0, kBlockBytes);  // the file may end within this block
     while (::pread(fd_, buffer, kBlockBytes, static_cast<off_t>(at)) < 0)
       if (errno != EINTR) return errno;
   }
@@ -147,7 +147,8 @@ int DirectWriter::write_blocks(uint64_t offset, const void* data, size_t size) c
   return 0;
 }
 
-// As large as the largest write, so that an idle node has little. Without memory the cache must do.
+// The buffer grows only to the largest write, so an idle node uses little memory. If no buffer can
+// be allocated, returns EINVAL, and the caller writes through the page cache.
 int DirectWriter::reserve(size_t bytes) {
   const size_t wanted = std::bit_ceil(std::clamp<size_t>(bytes, kBlockBytes, kBufferBytesMax));
   if (wanted <= buffer_bytes_) return 0;

@@ -1,10 +1,10 @@
-// direct_writer.hpp: writes a file past the kernel's cache (O_DIRECT).
+// direct_writer.hpp: writes a file with O_DIRECT, bypassing the page cache.
 //
-// A file that is synced after each write and seldom read gains nothing from the cache. There it
-// takes as much memory as it is long, and a new page for each block.
+// A file that is synced after each write and seldom read gains nothing from the cache. It would
+// occupy as much memory as it is long, and need a new page for each block.
 //
-// The disk gets what the cache would send it: whole blocks of 4 KiB. Less would make many disks
-// read the block first. So the last block of a write is kept, and the next write sends it again.
+// The disk gets what the cache would send it: whole blocks of 4 KiB. Smaller writes would make many
+// disks read the block first. So the last block of a write is kept, and the next write repeats it.
 //
 // Threads: none.
 #pragma once
@@ -23,10 +23,10 @@ class DirectWriter {
  public:
   explicit DirectWriter(int fd) : fd_(fd) {}
 
-  // Each gives errno, or 0. EINVAL: it must be written through the cache.
+  // Both return errno, or 0. After EINVAL, the caller must write through the page cache.
   int write(uint64_t offset, std::span<const File::Piece> pieces);
   int write_zeros(uint64_t offset, uint64_t size);
-  // Before anything else reads or changes the file by this descriptor.
+  // Turns O_DIRECT off. Call this before any other read or write through the descriptor.
   void pause();
 
  private:
@@ -39,10 +39,10 @@ class DirectWriter {
   const int fd_;
   std::optional<bool> is_possible_;
   bool is_on_ = false;
-  uint64_t file_bytes_ = 0;  // while it is on
+  uint64_t file_bytes_ = 0;  // valid while is_on_
   std::unique_ptr<uint8_t, decltype(&std::free)> buffer_{nullptr, &std::free};
   size_t buffer_bytes_ = 0;
-  std::optional<uint64_t> kept_at_;  // of the block that the buffer begins with
+  std::optional<uint64_t> kept_at_;  // file offset of the block at the start of buffer_
 };
 
 }  // namespace raftcs::sys

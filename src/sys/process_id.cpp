@@ -14,7 +14,7 @@ namespace {
 
 using KnownId = std::atomic<pid_t>;
 
-// On a page that is zero in a child; null where the kernel does not do that.
+// Allocates the id on a page that fork() zeroes. Returns null if the kernel cannot do that.
 KnownId* make_known_id() {
   const auto size = static_cast<size_t>(sysconf(_SC_PAGESIZE));
   void* page = mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -37,8 +37,8 @@ pid_t process_id() {
 
 }  // namespace raftcs::sys
 
-// In programs of this project only, never in the library: libzmq asks each time that one of its
-// threads wakes another or looks whether it was woken, sixty times for a durable write.
+// Replaces getpid() in this project's executables, never in the library. libzmq calls it whenever
+// one of its threads wakes another or checks for a wake-up: sixty times for a durable write.
 #ifdef RAFTCS_REPLACES_GETPID
 constexpr bool kGetpidIsNoexcept = noexcept(getpid());  // in glibc, but not in musl
 extern "C" __attribute__((visibility("default"))) pid_t getpid() noexcept(kGetpidIsNoexcept) {

@@ -6,6 +6,6 @@
 
 namespace raftcs::sys {
 
-pid_t process_id();  // getpid(), in a forked child too, however that was made
+pid_t process_id();  // getpid(); correct in a forked child too, however it was forked
 
 }  // namespace raftcs::sys

@@ -22,15 +22,15 @@ uint64_t count_descriptors() {
   while (const dirent* entry = ::readdir(directory))
     if (entry->d_name[0] != '.') ++count;
   ::closedir(directory);
-  return count - 1;  // this one was among them
+  return count - 1;  // excludes the descriptor of `directory`
 }
 
 double seconds_of(const timeval& t) {
   return static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_usec) / 1e6;
 }
 
-// proc(5): starttime is the 22nd field, in clock ticks since the machine started. Before them is
-// the program's name, which may have blanks and brackets.
+// proc(5): starttime is the 22nd field, in clock ticks since boot. It follows the program's name,
+// which may contain spaces and parentheses.
 double start_time() {
   std::string stat, word, uptime;
   std::ifstream stat_file("/proc/self/stat");
@@ -50,7 +50,7 @@ double start_time() {
 }  // namespace
 
 ProcessStats process_stats() {
-  static const double started = start_time();  // once: the wall clock may be set
+  static const double started = start_time();  // computed once: the wall clock may be set
   ProcessStats stats;
   stats.start_time_seconds = started;
   rusage usage{};

@@ -22,7 +22,7 @@
 namespace raftcs::sys {
 namespace {
 
-constexpr size_t kThreadsMax = 32;  // more names wait for one that ends
+constexpr size_t kThreadsMax = 32;  // further names wait for a free thread
 
 std::string text_of(int error) {
   return error == EAI_SYSTEM ? std::generic_category().message(errno) : ::gai_strerror(error);
@@ -91,13 +91,13 @@ bool is_loopback(const std::string& address) {
 
 struct Resolver::Shared {
   std::mutex mutex;
-  std::function<void()> wake;  // empty when nobody is there any more
+  std::function<void()> wake;  // empty once the Resolver is destroyed
   Find find;
   std::deque<std::string> waiting;
   size_t threads = 0;
   std::vector<Found> found;
 
-  // Looks up what waits, until nothing does.
+  // Resolves the queued names until the queue is empty.
   static void run(const std::shared_ptr<Shared>& self) {
     std::unique_lock hold(self->mutex);
     while (!self->waiting.empty() && self->wake) {

@@ -15,19 +15,19 @@ namespace raftcs::sys {
 
 using Addresses = std::vector<std::string>;
 
-// The best first (RFC 6724). Waits. An error says what is wrong, not with which name.
+// Blocks. Returns the preferred address first (RFC 6724). An error does not include the name.
 Result<Addresses> find_addresses(const std::string& host);
 
-// Those that other machines may reach, IPv4 first.
+// This machine's addresses that other machines may reach, IPv4 first.
 Addresses own_addresses();
 bool is_own_address(const std::string& address);
 bool is_loopback(const std::string& address);
 
-// Threads: ask() and take() by one at a time.
+// Threads: one at a time calls ask() and take().
 class Resolver {
  public:
   using Find = Result<Addresses> (*)(const std::string& host);
-  // `wake` is called, by another thread, when there is something to take.
+  // Another thread calls `wake` when take() has a result.
   explicit Resolver(std::function<void()> wake, Find find = find_addresses);
   ~Resolver();  // `wake` is not called any more
 

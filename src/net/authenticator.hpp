@@ -23,11 +23,11 @@
 
 namespace raftcs::net {
 
-// Whose keys were turned away.
+// A key whose connections were rejected.
 struct RefusedKey {
   CurveKey key;
   uint64_t times = 0;
-  bool is_peer = false;  // it came to the members' socket
+  bool is_peer = false;  // it was presented to the peer socket
 };
 
 class AllowedKeys {
@@ -36,16 +36,16 @@ class AllowedKeys {
     std::lock_guard lock(mutex_);
     keys_ = std::move(keys);
   }
-  // Who is not let in is told by take_refused().
+  // Records a rejected key for take_refused().
   bool admits(const CurveKey& key);
-  // Since the last call; further ones than kRefusedKeysMax count for the last of them.
+  // The keys rejected since the last call. Keys beyond kRefusedKeysMax count towards the last one.
   std::vector<RefusedKey> take_refused();
 
  private:
   std::mutex mutex_;
   std::set<CurveKey> keys_;
   std::vector<RefusedKey> refused_;
-  std::atomic<bool> has_refused_{false};  // asked in each turn of a node
+  std::atomic<bool> has_refused_{false};  // checked in each event-loop iteration
 };
 
 class Authenticator {
@@ -55,7 +55,7 @@ class Authenticator {
   Authenticator(const Authenticator&) = delete;
   Authenticator& operator=(const Authenticator&) = delete;
 
-  // For ZMQ_ZAP_DOMAIN. It ends when nobody else holds the keys.
+  // Returns a name for ZMQ_ZAP_DOMAIN. The domain expires when the last owner releases `keys`.
   std::string add_domain(const std::shared_ptr<AllowedKeys>& keys);
 
  private:

@@ -6,7 +6,7 @@
 namespace raftcs::net {
 namespace {
 
-constexpr size_t kKnownMax = 1024;  // addresses; then all are learnt again
+constexpr size_t kKnownMax = 1024;  // size of known_, above which it is cleared
 
 }  // namespace
 
@@ -38,7 +38,7 @@ void Connector::end(uint32_t search) {
   --searches_;
   credentials_.erase(search);
   dialer_.end(search);
-  std::vector<News> none;  // of a search that is ended
+  std::vector<News> none;  // a cancelled search produces no news
   carry_out({}, &none);
 }
 
@@ -62,7 +62,7 @@ void Connector::hear(Mono now) {
         attempt.is_connected = true;
       } else if (event.what == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
         dialer_.answered(id);
-        break;  // until it is handed out
+        break;  // later events are for the socket's new owner
       } else if (!try_other_key(attempt, event)) {
         const bool is_unexplained =
             event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL && attempt.credentials == nullptr;
@@ -75,7 +75,7 @@ void Connector::hear(Mono now) {
   }
 }
 
-// A server that has another key ends the connection without a word.
+// A server with a different key closes the connection without giving a reason.
 bool Connector::try_other_key(Attempt& attempt, const Socket::Event& event) {
   if (!attempt.is_connected || event.what == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH) return false;
   if (event.what == ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL && !attempt.server.is_none())
@@ -83,7 +83,7 @@ bool Connector::try_other_key(Attempt& attempt, const Socket::Event& event) {
   return !attempt.untried.empty() && open_next(attempt).is_ok();
 }
 
-// A socket that cannot be made is an address that fails, which brings further steps.
+// If a socket cannot be created, its address counts as failed, which produces further steps.
 void Connector::carry_out(Mono now, std::vector<News>* out) {
   for (auto steps = dialer_.take_steps(); !steps.empty(); steps = dialer_.take_steps()) {
     for (Dialer::Step& step : steps) {
@@ -139,7 +139,7 @@ Status Connector::open(Dialer::AttemptId id, uint32_t search, const std::string&
   return Status::ok();
 }
 
-// Requires: some are untried.
+// Requires: attempt.untried is not empty.
 Status Connector::open_next(Attempt& attempt) {
   attempt.server = attempt.untried.back();
   attempt.untried.pop_back();

@@ -21,22 +21,22 @@
 
 namespace raftcs::net {
 
-// Why a connection was not greeted, by its last event. Empty: it ended without a word, as by a
-// server that stops or a proxy with nothing behind it, or there was none.
+// Explains a failed handshake from its last event. Returns "" if there was no connection, or if it
+// closed without a reason, as when a server stops or a proxy has no backend.
 std::string why_refused(const Socket::Event& event, const CredentialsPtr& credentials);
 
 class Connector {
  public:
-  using MakeSocket = std::function<Result<Socket>()>;  // ready to be connected, once
-  // `greeting_ended`: why a connection without keys ended while it was greeted, where nothing
-  // better is known. Empty: it counts as silence.
+  using MakeSocket = std::function<Result<Socket>()>;  // returns a socket for a single connect
+  // `greeting_ended` is the reason to report when a connection without keys closes during the
+  // handshake and nothing more is known. If it is empty, that counts as no response.
   explicit Connector(MakeSocket make, std::string greeting_ended = {})
       : make_(std::move(make)),
         greeting_ended_(std::move(greeting_ended)),
         finder_([this] { names_found_.wake(); }) {}
-  Status status() const { return names_found_.status(); }  // not OK: it must not be used
+  Status status() const { return names_found_.status(); }  // if not OK, do not use this object
 
-  // The id must not be in use. Nothing is done before `at`. For `current`, see Dialer.
+  // `search` must not be in use. The search starts at `at`. For `current`, see Dialer.
   void begin(uint32_t search, const std::string& endpoint, Mono at,
              const CredentialsPtr& credentials = nullptr, const std::string& current = {});
   void end(uint32_t search);
@@ -45,15 +45,15 @@ class Connector {
     enum class What : uint8_t { connected, slow, failed };
     What what;
     uint32_t search;
-    Socket socket;            // connected: its events are told from now on
-    std::string text;         // why; see Dialer::Step
-    bool is_silence = false;  // likewise
-    CurveKey server;          // connected: the key that it has
+    Socket socket;            // if connected; the receiver reads its events from now on
+    std::string text;         // see Dialer::Step
+    bool is_silence = false;  // see Dialer::Step
+    CurveKey server;          // if connected: the server's key
   };
-  // Appends what became of the searches. Never waits.
+  // Appends the outcomes of the searches. Never blocks.
   void turn(Mono now, std::vector<News>* out);
   bool idle() const { return searches_ == 0; }
-  // When turn() is to be called though no descriptor of watch() is readable.
+  // When to call turn() even if no descriptor of watch() is readable.
   Mono due() const;
   void watch(Poller* poller) const;
 
@@ -61,9 +61,10 @@ class Connector {
   struct Attempt {
     std::string address;
     CredentialsPtr credentials;
-    std::vector<CurveKey> untried;  // keys that the server may have, the next one last; none: plain
-    CurveKey server;                // the one that is tried
-    bool is_connected = false;      // somebody listens there
+    // Server keys to try, from the back; a none key means plain text.
+    std::vector<CurveKey> untried;
+    CurveKey server;            // the key being tried
+    bool is_connected = false;  // the TCP connection is established
     Socket socket;
     int fd = -1;
   };
@@ -78,10 +79,10 @@ class Connector {
   const std::string greeting_ended_;
   Dialer dialer_;
   std::map<Dialer::AttemptId, Attempt> attempts_;
-  std::map<uint32_t, CredentialsPtr> credentials_;  // of the searches that have some
-  std::map<std::string, CurveKey> known_;           // by address: the key that was right
+  std::map<uint32_t, CredentialsPtr> credentials_;  // by search, if it has any
+  std::map<std::string, CurveKey> known_;           // by address: the key that last worked
   size_t searches_ = 0;
-  bool opened_ = false;  // sockets that were not listened to yet
+  bool opened_ = false;  // new sockets exist whose events were not read yet
   Waker names_found_;
   sys::Resolver finder_;
 };

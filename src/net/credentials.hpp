@@ -19,8 +19,8 @@ Result<KeyPair> key_pair_of(const CurveKey& secret_key);
 
 struct Credentials {
   KeyPair own;
-  std::vector<CurveKey> servers;  // public keys, each of which a server may have
-  bool without_too = false;       // servers that ask for no key are believed as well
+  std::vector<CurveKey> servers;  // the trusted public keys of servers
+  bool without_too = false;       // also trust servers that have no key
   bool operator==(const Credentials&) const = default;
 };
 using CredentialsPtr = std::shared_ptr<const Credentials>;  // null: it connects without keys

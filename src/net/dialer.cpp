@@ -9,7 +9,7 @@
 namespace raftcs::net {
 namespace {
 
-constexpr size_t kNamesMax = 1024;  // remembered; then those that nobody waits for go
+constexpr size_t kNamesMax = 1024;  // above this, names without a lookup in flight are forgotten
 
 bool is_v6(const std::string& address) { return address.find(':') != std::string::npos; }
 
@@ -17,7 +17,7 @@ bool has(const Dialer::Addresses& list, const std::string& item) {
   return std::find(list.begin(), list.end(), item) != list.end();
 }
 
-// The families take turns, so that one that leads nowhere costs one pause and not many.
+// Alternates IPv4 and IPv6, so that an unreachable family costs one delay and not many.
 Dialer::Addresses in_turns(const Dialer::Addresses& found, const std::string& first) {
   Dialer::Addresses out;
   if (has(found, first)) out.push_back(first);
@@ -93,7 +93,7 @@ void Dialer::found(const std::string& host, const Result<Addresses>& addresses, 
   name.error = addresses ? std::string() : addresses.status().text();
   if (addresses) name.addresses = *addresses;
   for (auto it = searches_.begin(); it != searches_.end();) {
-    auto& [id, s] = *it++;  // it may end
+    auto& [id, s] = *it++;  // the search may be erased
     if (!s.awaits_name || s.host != host) continue;
     s.awaits_name = false;
     offer(s);
@@ -115,7 +115,7 @@ void Dialer::tick(Mono now) {
     failed(id, {}, now);
   }
   for (auto it = searches_.begin(); it != searches_.end();) {
-    auto& [id, s] = *it++;  // it may end
+    auto& [id, s] = *it++;  // the search may be erased
     if (s.next_at <= now) advance(id, s, now);
   }
 }
@@ -126,7 +126,7 @@ void Dialer::advance(SearchId id, Search& s, Mono now) {
     start(s, now);
     if (s.awaits_name && s.next_at > now) return;
   }
-  // The name server is late: what it said before may still be true.
+  // The name server is slow, so try its previous result, which may still be valid.
   if (s.awaits_name && s.tried.empty() && s.untried.empty()) {
     offer(s);
     if (s.untried.empty() && !std::exchange(s.told_slow, true))
@@ -179,8 +179,8 @@ void Dialer::failed(AttemptId id, const std::string& why, Mono now) {
   open_next(attempt.search, s, now);
 }
 
-// A lookup that still runs is not waited for when there were addresses: what it brings is for the
-// next search.
+// If addresses were tried, the search does not wait for a lookup in flight. The next search uses
+// that result.
 bool Dialer::fail_if_out(SearchId id, Search& s) {
   if (s.running > 0 || !s.untried.empty() || (s.awaits_name && s.tried.empty())) return false;
   const bool is_silence = s.trouble.empty() && !s.tried.empty();

@@ -24,33 +24,34 @@
 namespace raftcs::net {
 
 constexpr DurationNs kNextAddressNs = 250 * kNsPerMs;
-constexpr DurationNs kAnswerNs = 5 * kNsPerSecond;  // an address is given up after that
+constexpr DurationNs kAnswerNs = 5 * kNsPerSecond;  // timeout of one attempt
 constexpr DurationNs kFreshNs = 1 * kNsPerSecond;
 constexpr DurationNs kNamePatienceNs = 300 * kNsPerMs;
-constexpr size_t kAddressesMax = 16;  // of a name; more are not tried
+constexpr size_t kAddressesMax = 16;  // per name; further ones are not tried
 
 class Dialer {
  public:
   using SearchId = uint32_t;
   using AttemptId = uint64_t;
   enum class Do : uint8_t {
-    look_up,    // `text` is the name
-    open,       // `attempt` at `text`, an endpoint in numbers
-    close,      // `attempt`
-    connected,  // `search` has `attempt`, at `text`
-    slow,       // `search` waits for a name, as `text` says; told once
-    failed,     // `search`; `text` says why, or is empty when nothing answers at the one address
+    look_up,    // resolve the name in `text`
+    open,       // start `attempt` at the numeric endpoint in `text`
+    close,      // close `attempt`
+    connected,  // `search` succeeded with `attempt`, at the endpoint in `text`
+    slow,       // `search` is waiting for DNS, as `text` explains; reported once
+    failed,     // `search` failed; `text` is the reason, or empty if its only address is silent
   };
   struct Step {
     Do what;
     SearchId search = 0;
     AttemptId attempt = 0;
     std::string text;
-    bool is_silence = false;  // failed: for no other reason than that nothing answers
+    bool is_silence = false;  // for `failed`: the only cause is that no address responded
   };
 
-  // The id must not be in use. Nothing is done before `at`. `current` is the numeric endpoint of an
-  // existing connection: while the name still has that address, the search fails without a try.
+  // `search` must not be in use. The search starts at `at`. `current` is the numeric endpoint of an
+  // existing connection: while the name still has that address, the search fails without an
+  // attempt.
   void begin(SearchId search, const std::string& endpoint, Mono at,
              const std::string& current = {});
   void end(SearchId search);
@@ -66,15 +67,15 @@ class Dialer {
 
  private:
   struct Name {
-    Addresses addresses;                // the last that were found, in the order to try them
-    std::string answered;               // of them, the last that did
+    Addresses addresses;                // from the last successful lookup, in resolver order
+    std::string answered;               // the address that last responded
     std::string error;                  // of the last lookup
-    Mono told_at = Mono() + -kFreshNs;  // by the name server, whatever it said
-    Mono sought_since = Mono::never();  // never: it is not being looked up
+    Mono told_at = Mono() + -kFreshNs;  // when the last lookup succeeded or failed
+    Mono sought_since = Mono::never();  // start of the lookup in flight; never: none
   };
   struct Attempt {
     SearchId search;
-    std::string address;  // or host as it was given
+    std::string address;  // or the host as given, if it is not a name
     Mono until;
   };
   struct Search {
@@ -85,7 +86,7 @@ class Dialer {
     bool told_slow = false;
     Addresses untried, tried;
     size_t running = 0;
-    Mono next_at;  // of the next address, or of the beginning
+    Mono next_at;  // when to start, or to try the next address
     std::string trouble;
   };
 

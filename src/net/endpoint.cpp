@@ -45,13 +45,13 @@ bool is_wildcard(const std::string& host) {
   if (host == "*" || host == "0") return true;
   if (::inet_pton(AF_INET, host.c_str(), &v4) == 1) return v4.s_addr == INADDR_ANY;
   if (::inet_pton(AF_INET6, host.c_str(), &v6) != 1) return false;
-  // ::ffff:0.0.0.0 is the one of IPv4.
+  // ::ffff:0.0.0.0 is the IPv4 wildcard.
   const uint8_t* end = v6.s6_addr + sizeof v6.s6_addr;
   const bool is_mapped = IN6_IS_ADDR_V4MAPPED(&v6);
   return std::all_of(is_mapped ? end - 4 : v6.s6_addr, end, [](uint8_t b) { return b == 0; });
 }
 
-// A semicolon stands between the two addresses of a connection that names its own end.
+// In libzmq's syntax, a semicolon separates an explicit source address from the destination.
 bool is_name(const std::string& host) {
   return !host.empty() && !is_address(host) && !is_wildcard(host) &&
          host.find(';') == std::string::npos;

@@ -14,12 +14,12 @@ struct HostPort {
   std::string port;
 };
 
-// Empty when it is no tcp://HOST:PORT.
+// Returns empty parts unless `endpoint` has the form tcp://HOST:PORT.
 HostPort split_endpoint(std::string_view endpoint);
 std::string endpoint_of(std::string_view host, std::string_view port);
 
-bool is_address(const std::string& host);  // in numbers, of either family
-// What is bound to it listens at every address; nobody can be told to connect there.
+bool is_address(const std::string& host);  // numeric IPv4 or IPv6
+// A socket bound to a wildcard listens on all addresses. A wildcard cannot be advertised.
 bool is_wildcard(const std::string& host);
 bool is_name(const std::string& host);
 

@@ -16,7 +16,7 @@ namespace {
 
 const std::string kStreamScheme = "unix://";
 const std::string kPairScheme = "ipc://", kStreamSuffix = "-stream";
-constexpr size_t kFolderBytesMax = 64;  // with what follows it is a path that a socket can have
+constexpr size_t kFolderBytesMax = 64;  // so that the whole socket path fits in sun_path
 constexpr size_t kFreeBlocksMin = 64;   // and as many inodes
 
 // Empty: there is no writable directory with free space.
@@ -118,7 +118,7 @@ bool IpcChannel::receive(Bytes* frame) {
   bool more = false;
   if (receive_part(socket_->handle(), frame, &more) != Received::frame) return false;
   stream_.reset();
-  while (more) {  // nobody sends such; the last part would be refused for what it is
+  while (more) {  // no peer sends multipart messages; keep only the last part
     if (receive_part(socket_->handle(), frame, &more) != Received::frame) return false;
   }
   return true;

@@ -23,9 +23,9 @@ namespace raftcs::net {
 
 class IpcChannel {
  public:
-  static constexpr int64_t kFrameBytesMax = 256 << 20;  // longer ones are not taken from the line
+  static constexpr int64_t kFrameBytesMax = 256 << 20;  // longer frames are rejected
 
-  // As a ZeroMQ socket, ipc://PATH, which programs in all languages have; or as a StreamSocket,
+  // kPair is a ZeroMQ socket, ipc://PATH, which every language supports. kStream is a StreamSocket,
   // unix://PATH, for many short messages. kEither has the first address, but also listens at
   // unix://PATH-stream until a message arrives; connect_either() prefers that.
   enum class Kind { kPair, kStream, kEither };
@@ -40,21 +40,21 @@ class IpcChannel {
   IpcChannel& operator=(IpcChannel&&) = delete;
   ~IpcChannel() { take_away(); }
 
-  const std::string& address() const { return address_; }  // of who listens
-  void take_away();                                        // the address: whoever should has come
+  const std::string& address() const { return address_; }  // set only on the listener
+  void take_away();  // removes the socket files; call once the peer has connected
 
-  // A stream waits for room, so long at most (-1: for ever): then it is of no more use.
+  // A stream waits up to `timeout_ms` for buffer space (-1: no limit). A timeout makes it unusable.
   Status send(std::span<const Bytes> frames, int timeout_ms = 10'000);
   Status send(const Bytes& frame, int timeout_ms = 10'000) { return send({&frame, 1}, timeout_ms); }
   bool receive(Bytes* frame);  // does not wait
-  // See Poller: receive until there is nothing.
+  // See Poller: call receive() until it returns false.
   int event_fd() const { return stream_ ? stream_->event_fd() : socket_->event_fd(); }
   void watch(Poller* poller) const;  // instead of event_fd(), also for kEither
 
  private:
   IpcChannel() = default;
   std::optional<Socket> socket_;
-  std::unique_ptr<StreamSocket> stream_;  // one of the two, after the first message
+  std::unique_ptr<StreamSocket> stream_;  // after the first message, only this or socket_ is set
   std::string directory_, address_;
 };
 

@@ -27,8 +27,8 @@ constexpr DurationNs kLookForRoomNs = 500 * kNsPerMs;
 constexpr DurationNs kTryAnewNs = kNsPerMs;
 constexpr DurationNs kReleasePortsNs = 5 * kNsPerSecond;
 
-// The sockets are dual-stack, so a bound IPv4 address is told as an IPv4-mapped one, in
-// brackets; people and other programs expect the plain form.
+// The sockets are dual-stack, so libzmq reports a bound IPv4 address as an IPv4-mapped one, in
+// brackets. Users and other programs expect the plain form.
 std::string plain(const std::string& endpoint) {
   const std::string mapped = "tcp://[::ffff:";
   size_t end = endpoint.find(']');
@@ -44,7 +44,7 @@ std::string joined(const sys::Addresses& list) {
   return text;
 }
 
-// A connection that has waited for these is offered again and again.
+// After these errors the connection stays in the backlog, and accept() fails again and again.
 bool is_want(int error) {
   return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
 }
@@ -58,7 +58,7 @@ rlim_t at_most_an_eighth(int spare) {
   return std::min(static_cast<rlim_t>(spare), limit_of_descriptors() / 8);
 }
 
-// The lowest free number is given to each, so there are no more free ones than above it.
+// The kernel assigns the lowest free descriptor, so only the numbers above `fd` can be free.
 bool is_near_the_limit(int fd, int spare) {
   return static_cast<rlim_t>(fd) + at_most_an_eighth(spare) >= limit_of_descriptors();
 }
@@ -188,8 +188,8 @@ void Listener::take(const Socket::Event& event, Mono now) {
   track(event);
   if (event.what == ZMQ_EVENT_ACCEPTED) {
     if (has_reserve() && !is_near_the_limit(event.value, spare_)) return;
-    // Its owner closes it when it reads the end. (The number may be another socket's by now; then
-    // that is a newcomer too, or ends as by a fault of the network.)
+    // libzmq closes the descriptor when it reads EOF. If another socket has reused the number by
+    // now, that one is new too, or its owner sees an ordinary network failure.
     ::shutdown(event.value, SHUT_RDWR);
   } else if (event.what == ZMQ_EVENT_ACCEPT_FAILED && is_want(event.value)) {
     reserve_.reset();
@@ -217,7 +217,7 @@ void Listener::look_for_room(Mono now) {
   look_at_ = Mono::never();
 }
 
-// --- other keys ---------------------------------------------------------------------------------
+// --- key change ---------------------------------------------------------------------------------
 
 void Listener::renew_key(const KeyPair& own, Mono now) {
   if (!socket_.set_text(ZMQ_CURVE_SECRETKEY, own.secret_key.text()).is_ok()) return;
@@ -229,7 +229,7 @@ void Listener::unbind() {
   for (const std::string& each : bound_) zmq_unbind(socket_.handle(), each.c_str());
 }
 
-// libzmq gives the address back in its own time.
+// libzmq releases the address asynchronously, so binding may have to be retried.
 void Listener::bind_anew(Mono now) {
   anew_at_ = Mono::never();
   for (const std::string& each : bound_) {

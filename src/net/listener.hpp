@@ -5,8 +5,8 @@
 //
 // When the process has no file descriptor left, libzmq tries to accept without a pause and keeps
 // its only thread busy. So one descriptor is held in reserve, which lets libzmq accept the
-// connection that waits, and newcomers are refused at once while descriptors are few. Existing
-// connections stay. (To stop listening would end all connections that were ever accepted.)
+// connection that waits, and new connections are refused at once while descriptors are few.
+// Existing connections stay. (Unbinding would close all connections that were ever accepted.)
 //
 // Threads: one.
 #pragma once
@@ -27,21 +27,22 @@ namespace raftcs::net {
 
 class Listener {
  public:
-  // `spare`: so many descriptors of the process are left to others, an eighth at most. Waits for
-  // the name server.
+  // `spare` descriptors, at most an eighth of the process's limit, are left for other uses. Blocks
+  // while a host name is resolved.
   Status open(Socket socket, const std::string& endpoint, int spare);
   ~Listener() { close(); }
   void close();  // returns when the port is free
-  // Newcomers are asked with this key from now on; who is connected must come again.
+  // Uses this key for new connections. Existing connections are closed and must reconnect.
   void renew_key(const KeyPair& own, Mono now);
 
   void* handle() const { return socket_.handle(); }
-  const std::string& told() const { return told_; }      // with the real port
-  bool is_local() const;                                 // only this machine reaches it
-  const std::string& remark() const { return remark_; }  // on what is told; may be empty
-  const Status& status() const { return status_; }       // why it takes nobody else
+  const std::string& told() const { return told_; }  // the advertised endpoint, with the real port
+  bool is_local() const;                             // only this machine reaches it
+  const std::string& remark() const { return remark_; }  // a note on told(); may be empty
+  const Status& status() const { return status_; }       // why new connections are refused
 
-  // Never waits. True: it has begun to listen anew, which may take the edge away (Poller).
+  // Never blocks. Returns true if it has bound again, which may consume the socket's edge-triggered
+  // event (see Poller).
   bool turn(Mono now);
   int frames_fd() const { return socket_.event_fd(); }
   int events_fd() const { return socket_.monitor_fd(); }
@@ -66,8 +67,8 @@ class Listener {
   int spare_ = 0;
   Status status_;
   std::unique_ptr<Waker> reserve_;
-  Mono look_at_ = Mono::never();  // for room; never: there is some
-  Mono anew_at_ = Mono::never();  // to listen anew; never: it does
+  Mono look_at_ = Mono::never();  // next check for free descriptors; never: enough are free
+  Mono anew_at_ = Mono::never();  // next attempt to bind again; never: it is bound
 };
 
 }  // namespace raftcs::net

@@ -16,7 +16,7 @@ namespace raftcs::net {
 
 class LocalRoutes {
  public:
-  // The inproc address. libzmq reports no end of such connections, so a route expires instead.
+  // The inproc address. libzmq reports no disconnect on inproc, so the route expires instead.
   using Route = std::weak_ptr<const std::string>;
 
   void add(const std::string& endpoint, const std::string& inproc) {

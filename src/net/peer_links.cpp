@@ -104,7 +104,7 @@ bool PeerLinks::send(NodeId id, const Bytes& frame) {
 
 void PeerLinks::turn(Mono now) {
   take_news(now);
-  hear_of_ends(now);  // also of connections that are news: Poller tells of them once
+  hear_of_ends(now);  // includes new connections, which Poller reports only once
 }
 
 void PeerLinks::hear_of_ends(Mono now) {

@@ -30,39 +30,40 @@ namespace raftcs::net {
 class PeerLinks {
  public:
   explicit PeerLinks(uint64_t frame_bytes_max);
-  Status status() const { return connector_.status(); }  // not OK: it must not be used
+  Status status() const { return connector_.status(); }  // if not OK, do not use this object
 
-  // Connects (anew when the address changed); an empty address disconnects.
+  // Connects, or reconnects if the address changed. An empty address disconnects.
   void set(NodeId peer, const std::string& address);
-  // For connections from now on. Those made with another own key are made anew, and those to a
-  // server whose key is not among them any more.
+  // Applies to new connections. Existing ones are reopened if they use another key of this node, or
+  // lead to a server whose key is no longer trusted.
   void set_credentials(CredentialsPtr credentials);
-  bool send(NodeId peer, const Bytes& frame);  // false: away or its pipe is full
+  bool send(NodeId peer, const Bytes& frame);  // false: not connected, or the pipe is full
   void clear();
-  std::vector<NodeId> take_ended() { return std::exchange(ended_, {}); }  // connections
-  // Why a peer cannot be connected, where that is more than silence; empty while there is none.
+  // Peers that were disconnected.
+  std::vector<NodeId> take_ended() { return std::exchange(ended_, {}); }
+  // Why a peer cannot be connected, if more is known than that it is silent. Otherwise empty.
   const std::string& trouble() const { return trouble_; }
   std::vector<UnconnectedPeer> unconnected() const;
 
-  // Sees what became of connections and begins those that are due. Never waits.
+  // Handles connection events and starts the attempts that are due. Never blocks.
   void turn(Mono now);
   void watch(Poller* poller) const;
-  Mono due() const;  // of the next turn, though nothing that is watched is readable
+  Mono due() const;  // when to call turn() even if no watched descriptor is readable
 
  private:
   struct Peer {
     NodeId id;
     std::string address;
-    Socket socket;  // closed: it is sought
+    Socket socket;  // closed while the peer is not connected
     int events_fd = -1;
     DurationNs pause;  // before the next search
     std::string trouble;
-    CurveKey server;  // the key that it has
+    CurveKey server;  // the peer's public key
     Mono sought_since;
     std::string resolved{};  // the numeric endpoint of a connection to a name
     bool is_sought() const { return socket.handle() == nullptr || !resolved.empty(); }
   };
-  using Peers = std::map<uint32_t, Peer>;  // by the number of their searches
+  using Peers = std::map<uint32_t, Peer>;  // by search id
 
   Peers::iterator find(NodeId peer);
   void seek(uint32_t number, Peer& peer, Mono now);

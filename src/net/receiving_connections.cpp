@@ -12,10 +12,10 @@
 namespace raftcs::net {
 namespace {
 
-constexpr DurationNs kQuietNs = 300 * kNsPerMs;  // without a whole frame; most take less
+constexpr DurationNs kQuietNs = 300 * kNsPerMs;  // time without a whole frame; most take less
 constexpr DurationNs kLookAgainNs = 100 * kNsPerMs;
 constexpr size_t kLinesAtOnceMax = 1'000;
-constexpr uint64_t kPartBytes = 256;  // more than heartbeats
+constexpr uint64_t kPartBytes = 256;  // more than heartbeats account for
 
 uint64_t inode_of(int fd) {
   struct stat about {};
@@ -56,7 +56,7 @@ void IncomingLines::look(Mono now, std::vector<uint32_t>* moving) {
       ++next_;
       continue;
     }
-    if (inode_of(line.fd) != line.socket) {  // it has ended
+    if (inode_of(line.fd) != line.socket) {  // the connection has closed
       places_.erase(line.conn);
       if (next_ + 1 != lines_.size()) {
         line = lines_.back();

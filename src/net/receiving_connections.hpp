@@ -1,11 +1,11 @@
 // receiving_connections.hpp: finds connections that are in the middle of receiving a large frame.
 //
-// A ROUTER reports only whole frames. So a client that sends a large one over a slow line seems
+// A ROUTER reports only whole frames. So a client that sends a large one over a slow link seems
 // silent until the frame is complete. The kernel counts the bytes that arrive, and these are a sign
 // of life.
 //
-// To read that count costs a system call for each connection. So only connections that have brought
-// no frame for a while are checked, and only so many at a time.
+// To read that count costs a system call for each connection. So only connections that have
+// delivered no frame for a while are checked, and only so many at a time.
 //
 // Threads: one.
 #pragma once
@@ -21,17 +21,17 @@ namespace raftcs::net {
 
 class IncomingLines {
  public:
-  // A whole frame came. True: which descriptor this connection has is not known yet.
+  // Records a whole frame. Returns true if the connection's descriptor is not known yet.
   bool frame_came(uint32_t conn, Mono now);
   void has_descriptor(uint32_t conn, int fd, Mono now);
-  // Those that have brought a part of a frame since they were looked at last.
+  // Appends the connections that have received part of a frame since they were last checked.
   void look(Mono now, std::vector<uint32_t>* moving);
 
  private:
   struct Line {
     uint32_t conn = 0;
     int fd = -1;
-    uint64_t socket = 0;  // its inode: the number may be another one's by now
+    uint64_t socket = 0;  // the inode, which reveals whether `fd` was reused
     uint64_t received = 0;
     Mono quiet_since;
   };

@@ -18,7 +18,7 @@ in_port_t& port_of(sockaddr* address) {
                                         : reinterpret_cast<sockaddr_in*>(address)->sin_port;
 }
 
-// A free port at an address of this machine, which no other connection is given while this lives.
+// Reserves a free local port. No other connection is assigned it while this object exists.
 class FreePort {
  public:
   explicit FreePort(const addrinfo& at)
@@ -28,12 +28,12 @@ class FreePort {
     auto* own = reinterpret_cast<sockaddr*>(&room);
     port_of(own) = 0;
     socklen_t size = at.ai_addrlen;
-    const int is_shared = 1;  // a server may listen there all the same
+    const int is_shared = 1;  // a server may still listen on the port
     if (::setsockopt(fd_.get(), SOL_SOCKET, SO_REUSEADDR, &is_shared, sizeof is_shared) == 0 &&
         ::bind(fd_.get(), own, size) == 0 && ::getsockname(fd_.get(), own, &size) == 0)
       number_ = port_of(own);
   }
-  in_port_t number() const { return number_; }  // as the network has it; 0: there is none
+  in_port_t number() const { return number_; }  // in network byte order; 0: none
 
  private:
   const sys::Descriptor fd_;
@@ -57,7 +57,7 @@ Result<std::string> with_source_port(const std::string& endpoint) {
   if (port != 0)
     return endpoint_of(to.host, std::to_string(ntohs(port))) + ";" +
            endpoint.substr(endpoint.find("//") + 2);
-  if (!leads_back) return endpoint;  // to another machine, as a rule
+  if (!leads_back) return endpoint;  // usually a remote destination
   return Status(RAFTCS_ERR_RESOURCE_LIMIT, "no port is free for a connection to " + endpoint);
 }
 

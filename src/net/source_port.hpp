@@ -14,8 +14,8 @@
 
 namespace raftcs::net {
 
-// What libzmq is to connect to: `endpoint`, behind the own end where that has to be named. An error
-// when the only port that is free is that of the endpoint.
+// Returns the endpoint for libzmq: `endpoint`, preceded by a source address if one is needed. Fails
+// if the only free port is that of `endpoint`.
 Result<std::string> with_source_port(const std::string& endpoint);
 
 }  // namespace raftcs::net

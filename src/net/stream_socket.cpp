@@ -23,7 +23,7 @@ namespace {
 
 constexpr size_t kLengthBytes = 4;
 constexpr size_t kReadBytes = 64 << 10;
-constexpr size_t kKeptBytes = 1 << 20;  // of a buffer that was needed for a large message
+constexpr size_t kKeptBytes = 1 << 20;  // a larger buffer is freed once it is empty
 
 Status failed(const char* what, const std::string& path) {
   return {RAFTCS_ERR_IO,
@@ -56,7 +56,7 @@ bool is_of_this_user(int fd) {
 
 void do_not_wait(int fd) { ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK); }
 
-// What is left of the parts when so many bytes are sent.
+// Returns what remains of `parts` after `sent` bytes.
 std::span<iovec> behind(std::span<iovec> parts, size_t sent) {
   for (; !parts.empty() && sent >= parts[0].iov_len; parts = parts.subspan(1))
     sent -= parts[0].iov_len;
@@ -118,7 +118,7 @@ Status StreamSocket::send(std::span<const Bytes> frames, int timeout_ms) {
   return Status::ok();
 }
 
-// The other end may read nothing before it has sent something itself, so that is taken meanwhile.
+// The peer may read nothing until its own send completes, so keep receiving while waiting.
 bool StreamSocket::wait_for_room(int timeout_ms) {
   const bool reads = !is_over_ && end_ - begin_ < static_cast<size_t>(IpcChannel::kFrameBytesMax);
   pollfd line{connected_.get(), static_cast<short>(reads ? POLLOUT | POLLIN : POLLOUT), 0};
@@ -163,7 +163,7 @@ bool StreamSocket::receive(Bytes* frame) {
   return true;
 }
 
-// False: nothing is there.
+// Returns false if no data is available.
 bool StreamSocket::read_more() {
   if (begin_ > 0) {
     std::memmove(in_.data(), in_.data() + begin_, end_ - begin_);

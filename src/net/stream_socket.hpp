@@ -19,12 +19,12 @@ namespace raftcs::net {
 
 class StreamSocket {
  public:
-  static Result<std::unique_ptr<StreamSocket>> listen(const std::string& path);  // for one
+  static Result<std::unique_ptr<StreamSocket>> listen(const std::string& path);  // accepts one peer
   static Result<std::unique_ptr<StreamSocket>> connect(const std::string& path);
 
   Status send(std::span<const Bytes> frames, int timeout_ms);  // waits for room (ipc_channel.hpp)
   bool receive(Bytes* frame);                                  // does not wait
-  int event_fd() const;  // readable when receive() may give something; -1: the other end is gone
+  int event_fd() const;  // readable when receive() may succeed; -1: the peer is gone
 
  private:
   StreamSocket(int listening, int connected) : listening_(listening), connected_(connected) {}
@@ -32,9 +32,9 @@ class StreamSocket {
   bool read_more();
   bool take_frame(Bytes* frame);
 
-  sys::Descriptor listening_;  // until the other one is there
+  sys::Descriptor listening_;  // open until the peer connects
   sys::Descriptor connected_;
-  std::vector<uint8_t> in_;  // what has come and was not given out
+  std::vector<uint8_t> in_;  // [begin_, end_) was received but not yet returned
   size_t begin_ = 0, end_ = 0;
   bool is_over_ = false;
 };

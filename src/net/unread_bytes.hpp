@@ -19,7 +19,8 @@ namespace raftcs::net {
 
 class UnreadBytes {
  public:
-  // The frame, counted until it has left; nothing: the connection has to take others first.
+  // Returns the frame, which is counted until libzmq frees it. Returns nullopt if the connection
+  // has too many bytes queued.
   std::optional<Bytes> count(uint32_t conn, const Bytes& frame) {
     std::weak_ptr<Total>& place = totals_[conn];
     std::shared_ptr<Total> total = place.lock();
@@ -32,7 +33,7 @@ class UnreadBytes {
   }
 
  private:
-  // More than the largest answers that a client asks for at once.
+  // More than the largest replies that a client requests at once.
   static constexpr uint64_t kUnreadBytesMax = 256 << 20;
   static constexpr size_t kLinesMin = 1000;
 
@@ -50,7 +51,8 @@ class UnreadBytes {
     lines_ = std::max(kLinesMin, totals_.size());
   }
 
-  std::unordered_map<uint32_t, std::weak_ptr<Total>> totals_;  // none: nothing waits
+  // Absent or expired: nothing is queued.
+  std::unordered_map<uint32_t, std::weak_ptr<Total>> totals_;
   size_t lines_ = kLinesMin;
 };
 

@@ -17,10 +17,10 @@ constexpr char kNameMark = '\x1f';
 constexpr size_t kCommandNameBytesMax = 128;
 
 struct NamedService {
-  size_t service_bytes = 0;  // of the whole text
+  size_t service_bytes = 0;  // length of the service name within the string
   bool has_name = false;
-  std::string_view name;  // empty: it is malformed
-  uint64_t same = 0;      // a hash of what must be equal when the name comes again; 0: the payload
+  std::string_view name;  // empty if the key is malformed
+  uint64_t same = 0;  // a hash of what must match when the key is reused; 0: the payload must match
 };
 
 inline NamedService split_name(std::string_view text) {

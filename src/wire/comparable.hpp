@@ -8,9 +8,10 @@
 
 namespace raftcs::wire {
 
-// A command that is a MessagePack array, in its canonical form: its first value, the name, as
-// text, all other texts as bytes, and of numbers and lengths one form each. Programs of all
-// releases come to the same. Nothing: it is no such array, and is compared byte by byte.
+// Returns the canonical form of a command that is a MessagePack array: its first value, the name,
+// as a string, all other strings as binary, and each number and length in one fixed form. All
+// releases produce the same bytes. Returns nullopt for other commands, which are compared byte by
+// byte.
 std::optional<std::string> comparable(const Bytes& command);
 
 }  // namespace raftcs::wire

@@ -12,20 +12,20 @@ namespace raftcs::wire {
 constexpr uint32_t kPeerFilesType = 5;
 
 enum class FilesPart : uint8_t {
-  begin = 0,  // asks for a state of `index` or later; told are its index, the size of what the
-              // state machine has beside the files, and the list of files (files/copy.hpp)
-  rest = 1,   // of what it has beside them, from `offset` on
-  pages = 2,  // asked and told as files/copy.hpp has it
-  state = 3,  // asks for the state of `index`, which a snapshot names; told is the list of files
+  begin = 0,  // requests a checkpoint at `index` or later. The reply has its index, the size
+              // of the state outside the files, and the list of files (files/copy.hpp)
+  rest = 1,   // the state outside the files, from `offset` on
+  pages = 2,  // request and reply are defined in files/copy.hpp
+  state = 3,  // requests the file list of the checkpoint at `index`, which a snapshot references
 };
 struct PeerFiles {
-  bool answers = false;  // else it asks
-  uint64_t round = 0;    // of who asks
+  bool answers = false;  // true in a reply, false in a request
+  uint64_t round = 0;    // chosen by the requester
   ServiceNum service;
   FilesPart what = FilesPart::begin;
   Index index;
   uint64_t offset = 0;
-  int32_t status = 0;  // BUSY: later; NOT_FOUND: that state is gone, begin again
+  int32_t status = 0;  // BUSY: retry later; NOT_FOUND: the checkpoint is gone, so start over
   Bytes data;
   uint64_t bytes_max = 0;  // of the reply's data; 0: 1 MiB. Earlier releases ignore it
 };

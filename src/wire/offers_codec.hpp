@@ -19,13 +19,13 @@ constexpr size_t kOffersMax = 4096;  // types in a frame
 struct TypeOffer {
   std::string type;
   uint32_t min = 0, max = 0;
-  bool replaced = false;  // by a file that the node has not loaded
-  std::string plugin{};   // its version, where that names a library (plugin/library.hpp)
+  bool replaced = false;  // the plugin file was replaced by one that is not loaded
+  std::string plugin{};   // the plugin's version, if it names a library (plugin/library.hpp)
   bool operator==(const TypeOffer&) const = default;
 };
 struct PeerOffers {
-  bool answers = false;  // else it asks
-  uint64_t round = 0;    // of who asks
+  bool answers = false;  // true in a reply, false in a request
+  uint64_t round = 0;    // chosen by the requester
   std::vector<TypeOffer> types;
   bool operator==(const PeerOffers&) const = default;
 };

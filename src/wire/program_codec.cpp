@@ -92,7 +92,7 @@ class ProgramWriter {
   Packer out_;
 };
 
-// A whole number of 64 bits, in whichever form it came.
+// A 64-bit integer, decoded from any numeric encoding.
 struct Whole {
   uint64_t bits = 0;
   bool is_negative = false;
@@ -101,7 +101,7 @@ struct Whole {
 class ProgramReader {
  public:
   explicit ProgramReader(MsgpackIn& in) : in_(in) {}
-  // Those of an array that begins, or whose name was read.
+  // Reads the `count` remaining fields of an array, and skips those that are not known.
   template <class V>
   void fields_of(V& v, uint32_t count) {
     const uint32_t before = std::exchange(left_, count);
@@ -123,7 +123,7 @@ class ProgramReader {
     if (!fits) return in_.fail(what, "is out of range");
     v = static_cast<N>(n.bits);
   }
-  // The first nanosecond that is not before it; what is too late for the clock is never.
+  // Rounds up to whole nanoseconds. A time beyond the clock's range means never.
   void timer(const char* what, int64_t& v) {
     if (!take() || in_.take_nil()) return;
     const Whole at =

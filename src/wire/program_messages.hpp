@@ -3,9 +3,9 @@
 //
 // Each message is a msgpack array that begins with its name. The rest are its fields, listed once
 // in fields(), which writes and reads them. Fields are only ever added at the end: a reader skips
-// those that it does not know, and those that are not there keep the values below.
+// those that it does not know, and missing ones keep the defaults below.
 //
-// Texts and payloads are views: of the caller's memory when written, of the frame when read.
+// Strings and payloads are views: of the caller's memory when written, of the frame when read.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ constexpr uint32_t kProgramProtocol = 1;
 
 using Texts = std::vector<std::pair<std::string_view, std::string_view>>;
 
-// --- of the program, first of all ---------------------------------------------------------------
+// --- the program's first message  ---------------------------------------------------------------
 
 enum ProgramCalls : uint32_t {  // optional functions that a type has
   kHasSessionStarted = 1,
@@ -45,7 +45,7 @@ struct ProgramType {
   uint32_t apply_version_min = 1, apply_version_max = 1;
   uint32_t snapshot_version_read_min = 1, snapshot_version_write = 1;
   uint64_t digest_kind = 0;
-  uint32_t call_timeout_ms = 0;      // 0: as for everything else
+  uint32_t call_timeout_ms = 0;      // 0: the node's default
   std::string_view subscriptions{};  // as in raftcs_sm_type_t
   template <class V, class Io>
   static void fields(V& v, Io& io) {
@@ -79,11 +79,11 @@ struct ProgramHello {
   }
 };
 
-// --- calls of the node: each is answered by ProgramDone ------------------------------------------
+// --- calls by the node: each is answered by ProgramDone ------------------------------------------
 
-// State files, for types that ask for them: where they are, and as of which state.
+// The location of the state files and the checkpoint to open, for types that use them.
 struct ProgramFiles {
-  std::string_view directory, prefix;  // empty: there is no place for them
+  std::string_view directory, prefix;  // empty: the host has no directory for them
   uint64_t index = 0, part = 0;
   uint64_t pages_in_memory = 0;
   template <class V, class Io>
@@ -156,7 +156,7 @@ struct ProgramQuery {
   int64_t time_ns = 0;
   uint64_t session = 0;
   std::string_view data;
-  uint64_t timeout_ms = 0;  // on a line of its own: then nobody waits any more
+  uint64_t timeout_ms = 0;  // on a query channel: the node stops waiting after this time
   template <class V, class Io>
   static void fields(V& v, Io& io) {
     io.number("apply_version", v.apply_version);
@@ -167,7 +167,7 @@ struct ProgramQuery {
   }
 };
 
-// Queries come on further lines, too, to these addresses, and are answered beside all calls.
+// Announces further channels at these addresses, whose queries run concurrently with all calls.
 struct ProgramBeside {
   static constexpr char kName[] = "beside";
   std::vector<std::string_view> addresses;
@@ -217,7 +217,7 @@ struct ProgramTimer {
   }
 };
 
-struct ProgramLeap {  // done with UNSUPPORTED: it gives no numbers
+struct ProgramLeap {  // done with UNSUPPORTED: the type has no monotonic counters
   static constexpr char kName[] = "leap";
   uint32_t apply_version = 1;
   uint64_t index = 0;
@@ -228,7 +228,7 @@ struct ProgramLeap {  // done with UNSUPPORTED: it gives no numbers
   }
 };
 
-// The state of the files that a snapshot names, and the last one that the node has named durably.
+// The checkpoint that this snapshot references, and the latest that the node references durably.
 struct ProgramState {
   uint64_t index = 0, part = 0, durable_index = 0, durable_part = 0;
   template <class V, class Io>
@@ -249,7 +249,8 @@ struct ProgramSnapshot {
   }
 };
 
-// A snapshot of this moment: the program writes it to the address, beside further calls.
+// Requests a snapshot of the current state, which the program writes to `address` concurrently with
+// further calls.
 struct ProgramSave {
   static constexpr char kName[] = "save";
   std::string_view address;
@@ -267,8 +268,7 @@ struct ProgramDigest {
   static void fields(V&, Io&) {}
 };
 
-// --- of the program, while a call runs
-// ------------------------------------------------------------
+// --- messages from the program during a call -----------------------------------------------------
 
 struct ProgramReply {
   static constexpr char kName[] = "reply";  // answered by ProgramStatus
@@ -314,13 +314,13 @@ struct ProgramNextSession {
   }
 };
 
-struct ProgramRead {                       // of the snapshot that is restored
+struct ProgramRead {                       // reads from the snapshot being restored
   static constexpr char kName[] = "read";  // answered by ProgramData
   template <class V, class Io>
   static void fields(V&, Io&) {}
 };
 
-struct ProgramWrite {                       // of the snapshot that is taken
+struct ProgramWrite {                       // writes to the snapshot being taken
   static constexpr char kName[] = "write";  // answered by ProgramStatus
   std::string_view data;
   template <class V, class Io>
@@ -343,12 +343,12 @@ struct ProgramLog {
 struct ProgramDone {
   static constexpr char kName[] = "done";
   int32_t status = RAFTCS_OK;
-  std::vector<ProgramReply> replies;  // those that were not sent by themselves
+  std::vector<ProgramReply> replies;  // those not already sent as separate messages
   int64_t next_timer_ns = INT64_MAX;
   uint64_t digest = 0;
-  std::string_view reason;   // why it failed, for people
+  std::string_view reason;   // a human-readable reason for a failure
   int32_t value_status = 0;  // whether next_timer_ns, or the digest asked for, is known
-  uint32_t files_lost = 0;   // 1: they are not there as of that state; 2: damaged
+  uint32_t files_lost = 0;   // 1: the checkpoint's files are missing; 2: they are corrupt
   uint64_t files_bytes = 0, files_changed_bytes = 0;  // files::Sizes
   template <class V, class Io>
   static void fields(V& v, Io& io) {
@@ -364,8 +364,7 @@ struct ProgramDone {
   }
 };
 
-// --- answers of the node
-// --------------------------------------------------------------------------
+// --- replies from the node -----------------------------------------------------------------------
 
 struct ProgramStatus {
   static constexpr char kName[] = "status";
@@ -379,7 +378,7 @@ struct ProgramStatus {
 struct ProgramCredit {
   static constexpr char kName[] = "credit";
   int32_t status = RAFTCS_OK;
-  uint64_t pushes = 0, bytes = 0;  // that will succeed in this call, to any sessions
+  uint64_t pushes = 0, bytes = 0;  // this much can still be pushed in this call, to any sessions
   template <class V, class Io>
   static void fields(V& v, Io& io) {
     io.number("status", v.status);
@@ -429,7 +428,7 @@ using ProgramMessage =
                  ProgramQueries, ProgramPost, ProgramCredit>;
 
 Bytes encode_program(const ProgramMessage& message);
-// What is in it points into the frame.
+// The message's views point into `frame`.
 Result<ProgramMessage> decode_program(const Bytes& frame);
 
 }  // namespace raftcs::wire

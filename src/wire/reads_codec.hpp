@@ -1,8 +1,8 @@
 // reads_codec.hpp: frames by which a member asks the leader for a read index.
 //
 // A frame of its own, of type kPeerReadsType: the envelope of all peer frames (codec.hpp), then
-// [answers, number, index]. A node that does not know this frame drops it, so only who offers
-// kReadsOffer (offers_codec.hpp) is asked.
+// [answers, number, index]. A node that does not know this frame drops it, so only a leader that
+// offers kReadsOffer (offers_codec.hpp) is asked.
 #pragma once
 
 #include "wire/codec.hpp"
@@ -13,10 +13,10 @@ constexpr uint32_t kPeerReadsType = 6;
 constexpr const char* kReadsOffer = "raftcs.reads";
 
 struct PeerRead {
-  bool answers = false;   // else it asks
-  uint64_t number = 0;    // of the question; an answer is one to all lower numbers too
-  Index index;            // of an answer: up to here is all that was committed at the question
-  bool may_wait = false;  // of a question: no query waits, so the next heartbeat is soon enough
+  bool answers = false;  // true in a reply, false in a request
+  uint64_t number = 0;   // the request number; a reply also covers all lower numbers
+  Index index;  // in a reply: covers all entries that were committed at the time of the request
+  bool may_wait = false;  // in a request: no query is waiting, so the next heartbeat suffices
   bool operator==(const PeerRead&) const = default;
 };
 Bytes encode_peer_read(const PeerEnvelope& envelope, const PeerRead& read);

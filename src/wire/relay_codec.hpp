@@ -15,10 +15,10 @@ constexpr uint32_t kPeerRelayType = 7;
 constexpr size_t kRelayPartsMax = 4096;  // in a frame
 
 enum class RelayWhat : uint8_t {
-  opens = 0,  // the connection begins; data: the key that it came with, as text, may be empty
-  part = 1,   // of a frame, and more of it follows; may be empty: something moves
-  end = 2,    // of a frame
-  over = 3,   // the connection has ended
+  opens = 0,  // a new connection; `data` is the client's key as a string, or empty
+  part = 1,   // part of a frame, with more to follow; if empty, it only signals progress
+  end = 2,    // the last part of a frame
+  over = 3,   // the connection has closed
 };
 struct RelayPart {
   uint64_t connection = 0;
@@ -27,11 +27,11 @@ struct RelayPart {
   bool operator==(const RelayPart&) const = default;
 };
 struct PeerRelay {
-  bool answers = false;  // from the leader's side
-  uint64_t line = 0;     // chosen by the member that has the clients
-  bool over = false;     // the line has ended, with all its connections
-  uint64_t number = 0;   // of this frame among those with parts, from 1; 0: it has none
-  uint64_t taken = 0;    // the last such frame that the sender has
+  bool answers = false;  // true if the leader sent this frame
+  uint64_t line = 0;     // the relay link's id, chosen by the relaying member
+  bool over = false;     // the link has closed, with all its connections
+  uint64_t number = 0;   // sequence number among frames with parts, from 1; 0: no parts
+  uint64_t taken = 0;    // the last sequence number that the sender has received
   std::vector<RelayPart> parts;
   bool operator==(const PeerRelay&) const = default;
 };

@@ -29,8 +29,9 @@ constexpr size_t kOverruledMax = 64;  // per service
 // See server/services/reply_audit.hpp.
 struct PeerDissent {
   ServiceNum service;
-  std::optional<ReplyDigest> vote;     // the sender's replies, where they differ from the log's
-  std::vector<ReplyDigest> overruled;  // the replies of a majority, likewise
+  std::optional<ReplyDigest> vote;  // the sender's replies, where they differ from the log's
+  // The replies of a majority, where they differ from the log's.
+  std::vector<ReplyDigest> overruled;
   bool operator==(const PeerDissent&) const = default;
 };
 Bytes encode_peer_dissent(const PeerEnvelope& envelope, const PeerDissent& dissent);

@@ -18,7 +18,8 @@ void Core::on_push(Session& s, wire::Push& m) {
   if (s.pushes.is_due()) out_.mark(s);
 }
 
-// Another holder of the session acknowledged what this one never had: said, not skipped.
+// Another holder of the session acknowledged pushes that this client never received. The gap is
+// reported to the application.
 void Core::on_push_reset(Session& s, const wire::PushReset& m) {
   const uint64_t first = s.pushes.received() + 1;
   if (!s.bound() || s.closing || m.last.value < first) return;
@@ -35,7 +36,7 @@ void Core::ack(Session& s, uint32_t life, PushId up_to) {
   if (life == s.who.life && s.pushes.acknowledge(up_to.value)) out_.mark(s);
 }
 
-// Requires: bound. The server begins again after what was received.
+// Requires: bound. Rebinds, so that the server resends the pushes after the last one received.
 void Core::fetch_dropped(Session& s, Mono now) {
   const Way here = s.link->way();
   leave(s, here, Fate::abandoned, now);

@@ -4,8 +4,8 @@
 namespace raftcs::client {
 namespace {
 
-constexpr DurationNs kClaimPauseNs = kNsPerSecond;  // between two commands that a program claims
-constexpr uint64_t kFreshGapMin = 16'384;           // behind ids that a stale token does not know
+constexpr DurationNs kClaimPauseNs = kNsPerSecond;  // allowed between two claims of reserved ids
+constexpr uint64_t kFreshGapMin = 16'384;  // skips ids that were used after the token was written
 
 }  // namespace
 
@@ -25,7 +25,7 @@ void Commands::bound() {
   cursor_ = pending_.unanswered();
 }
 
-// --- answers --------------------------------------------------------------------------------
+// --- replies --------------------------------------------------------------------------------
 
 void Commands::send_again(uint64_t id, bool is_settled) {
   Command& c = *pending_.find(id);
@@ -37,7 +37,7 @@ void Commands::send_again(uint64_t id, bool is_settled) {
 
 int32_t Commands::refused(uint64_t id, bool is_gone, Mono now) {
   Command& c = *pending_.find(id);
-  // An earlier sending of it may still be applied.
+  // An earlier attempt may still be applied.
   if (!is_gone && c.unsettled > 0) --c.unsettled;
   const int32_t outcome = is_gone ? static_cast<int32_t>(kUnknown) : outcome_of(c);
   if (is_claimed(id)) note_claim(now);
@@ -45,9 +45,9 @@ int32_t Commands::refused(uint64_t id, bool is_gone, Mono now) {
   return outcome;
 }
 
-// The servers keep the replies from the lowest id on that is not given up. What somebody may still
-// ask for must not hold up new commands; but a program that has just resumed is given a moment to
-// ask for it.
+// The servers cache replies from the lowest id that the client has not released. Replies that only
+// a resumed client might request must not block new commands, but an application that has just
+// resumed gets kClaimPauseNs to request them.
 void Commands::make_room(Mono now) {
   const Mono until = claimed_at_ == Mono::never() ? now : claimed_at_ + kClaimPauseNs;
   if (reserved_ == 0 || until <= now) {
@@ -57,7 +57,7 @@ void Commands::make_room(Mono now) {
   }
 }
 
-// The session is over. Commands that still have no end wait again, in order.
+// The session has ended. Commands that are not complete return to the queue, in order.
 void Commands::give_up_ids() {
   for (CommandRing* ring : {&pending_.sent, &pending_.old}) {
     for (uint64_t id = ring->end(); id-- > ring->base();) {
@@ -86,15 +86,15 @@ void Commands::resume(const Token& token) {
     old.push(std::move(c));
   }
   claim_from_ = old.base();
-  pending_.old = std::move(old);  // only now: without memory nothing has changed
+  pending_.old = std::move(old);  // assigned last, so that an allocation failure changes nothing
   pending_.begin(token.next_id, 0);
   awaits_first_id_ = true;
   reserved_ = static_cast<uint32_t>(token.unanswered.size());
 }
 
-// The process that wrote the token may have sent more after it: its ids are never ours. The gap
-// covers what it may have in flight, of which `highest_request` knows nothing: as many ids as it
-// had open if its window was as wide as this one's.
+// The process that wrote the token may have sent more commands afterwards, and their ids must not
+// be reused. The gap covers those in flight, which `highest_request` does not include, assuming
+// that its window was as wide as this client's.
 void Commands::begin_behind(uint64_t highest_request) {
   awaits_first_id_ = false;
   const uint64_t applied = std::min(highest_request, UINT64_MAX / 2);
@@ -120,7 +120,7 @@ Status Commands::tell(Token* token) {
   token->next_id = pending_.sent.end();
   const uint64_t first = token->next_id > kTokenSpanMax ? token->next_id - kTokenSpanMax : 1;
   for (const CommandRing* ring : {&pending_.old, &pending_.sent}) {
-    // An id left out would be run again under a new one by whoever resumes.
+    // A client that resumes would run an omitted command again under a new id.
     if (!ring->empty() && ring->base() < first)
       return Status(RAFTCS_ERR_RESOURCE_LIMIT,
                     "unanswered commands of several resumed processes span more request ids than a "
@@ -136,8 +136,8 @@ Status Commands::tell(Token* token) {
   return Status::ok();
 }
 
-// A command that the token lists as unanswered goes under its old id. Equal contents match
-// in id order; the program may submit in another order, or new commands in between.
+// A command that the token lists as unanswered gets its old id. Equal contents match in id order;
+// the program may submit in another order, or new commands in between.
 bool Commands::claim(Command& command) {
   CommandRing& old = pending_.old;
   const uint64_t digest = command_digest(command.service, command.payload);
@@ -148,7 +148,7 @@ bool Commands::claim(Command& command) {
     for (uint64_t i = from; i < to; ++i) {
       const Command& c = old.slot(begin + i);
       if (c.slot != Command::Slot::reserved || c.tag != digest) continue;
-      command.unsettled = 1;  // the process before may have sent it
+      command.unsettled = 1;  // the previous process may have sent it
       command.resend = true;
       old.claim(begin + i, std::move(command));
       --reserved_;
@@ -160,10 +160,10 @@ bool Commands::claim(Command& command) {
   return false;
 }
 
-// Whoever resumes may be long in coming to what was asked before: it begins when it likes, and may
-// wait for one answer before it submits the next. From its first command on, ids are given up when
-// for a session timeout none was claimed and none that was claimed waits or got its answer
-// (decision 0048).
+// A resuming application may be slow to resubmit: it starts when it likes, and may wait for each
+// reply before the next command. So reserved ids expire only after its first command, once a
+// session timeout has passed in which no id was claimed and no claimed command was pending or
+// answered (decision 0048).
 void Commands::look_at_claims(Mono now) {
   const bool waits = pending_.old.unanswered() < pending_.old.end();
   claim_until_ = (waits ? now : claimed_at_) + patience_ns_;

@@ -41,40 +41,41 @@ class Commands {
       : window_(options.window_max),
         pending_(options.outstanding_max + kSpanFactor * options.window_max) {}
 
-  // Whoever resumes has so long to ask for what the token names.
+  // Sets how long a resuming application has to resubmit the commands in the token.
   void set_patience(DurationNs session_timeout_ns) {
     patience_ns_ = std::max(session_timeout_ns, kNsPerSecond);
   }
 
   // --- from the program
   void add(Command&& command, Mono now);
-  // The event of this one was taken.
+  // The application has taken the event of this command.
   void taken(uint64_t id) { pending_.ring_of(id).forget(id); }
 
   // --- bindings
   void bound();
-  // Gives how many were on the wire.
+  // Returns the number of commands that were in flight.
   uint32_t unbound() {
     is_bound_ = false;
     timed_id_ = 0;
     return std::exchange(inflight_, 0);
   }
 
-  // --- out. `Out` has: bool takes(const Bytes& payload), send(uint64_t id, RequestId lowest,
-  // const Command&), and refuse(const Command&) of one that it does not take. `on_link`: answers
-  // that the link waits for, those of this session too.
+  // --- sending
+  // `Out` has: bool takes(const Bytes& payload), send(uint64_t id, RequestId lowest,
+  // const Command&), and refuse(const Command&) for a command that it does not take. `on_link` is
+  // the number of replies that the link awaits, including this session's.
   template <class Out>
   void flush(uint64_t server_window, uint32_t on_link, Mono now, Out&& out);
   bool has_more() const { return !pending_.queue.empty() || cursor_ < pending_.sent.end(); }
 
-  // --- answers
-  // The command that this binding has sent under the id and that waits for its answer, or null.
+  // --- replies
+  // Returns the command that is in flight under `id` on this binding, or null.
   const Command* on_wire(uint64_t id) {
     const Command* c = pending_.find(id);
     return c != nullptr && c->epoch == epoch_ ? c : nullptr;
   }
-  // Requires of all that follow: on_wire(id).
-  // Microseconds since it was sent, if this is the one that is timed; else below 0.
+  // This and the following functions require on_wire(id).
+  // Returns the microseconds since the command was sent, or -1 unless it is the one being timed.
   int64_t latency_us(uint64_t id, Mono now) const {
     return timed_id_ == id ? (now - timed_at_) / 1'000 : -1;
   }
@@ -84,23 +85,24 @@ class Commands {
     answered_at_ = now;
     window_.answered();
   }
-  // It was refused and is sent again. `is_settled`: that sending has surely had no effect.
+  // Resends a rejected command. `is_settled`: that attempt certainly had no effect.
   void send_again(uint64_t id, bool is_settled);
-  // It was refused for good; gives its outcome. `is_gone`: it was applied long ago, and the reply
-  // is not kept any more.
+  // Completes a permanently rejected command, and returns its outcome. `is_gone`: the server has
+  // evicted its reply, so the outcome is unknown.
   int32_t refused(uint64_t id, bool is_gone, Mono now);
   void settle(uint64_t id) { pending_.find(id)->unsettled = 0; }  // no attempt can be applied
   void narrow() { window_.narrow(inflight_); }
-  // The servers have no room for further replies: those that only somebody who resumes would ask
-  // for are given up, after a moment.
+  // The servers have no room for further replies. After a short delay, this releases those that
+  // only a resumed client would request.
   void make_room(Mono now);
 
-  // --- ends without an answer. Of each command for which is_it(const Command&) is true it calls
-  // end(op_id, tag, outcome, id); the id is 0 when it needs no taken().
+  // --- completion without a reply
+  // Calls end(op_id, tag, outcome, id) for each command for which is_it(const Command&) is true.
+  // The id is 0 if the command needs no taken().
   template <class IsIt, class End>
   void end_those(IsIt&& is_it, End&& end);
-  // All of them, for the session is over: end(op_id, tag, outcome). With `keep_unapplied` what was
-  // surely not applied waits for the next session, in order.
+  // Calls end(op_id, tag, outcome) for all commands, because the session has ended. With
+  // `keep_unapplied`, those that were certainly not applied wait for the next session, in order.
   template <class End>
   void end_all(bool keep_unapplied, End&& end);
   void begin_anew() {
@@ -114,20 +116,20 @@ class Commands {
 
   // --- tokens
   void resume(const Token& token);
-  // A resumed session has found its server and not been told yet where new ids begin.
+  // True until a resumed session has learned from its server where new ids may begin.
   bool awaits_first_id() const { return awaits_first_id_; }
   void begin_behind(uint64_t highest_request);
-  // A token names every command that may reach the cluster later: one that leaves without having
-  // been named would be run again by whoever resumes. So those that wait get their ids now.
+  // Assigns ids to the queued commands. A token must list every command that may reach the cluster
+  // later, or a client that resumes would run it a second time.
   Status number_waiting();
   Status tell(Token* token);
 
   // --- time
   uint32_t inflight() const { return inflight_; }
-  // When an answer came last, or when something was sent after all had one; never(): none is
-  // awaited.
+  // The time of the last reply, or of the first send after all commands were answered. never(): no
+  // reply is awaited.
   Mono answered_at() const { return inflight_ > 0 ? answered_at_ : Mono::never(); }
-  void line_moves(Mono now) { answered_at_ = now; }  // an answer may be on its way
+  void line_moves(Mono now) { answered_at_ = now; }  // a reply may be arriving
   Mono claim_until() const { return claim_until_; }
   void look_at_claims(Mono now);
   Mono widen_at() const { return window_.widen_at(); }
@@ -151,8 +153,8 @@ class Commands {
     const Command& c = ring.slot(id);
     if (is_bound_ && c.epoch != 0 && c.epoch == epoch_) --inflight_;
   }
-  // Requires: live. What may have been applied is named in tokens until its event is taken: a
-  // program that ends before asks for it again.
+  // Requires: the command is live. If it may have been applied, tokens list it until its event is
+  // taken, so that an application that exits earlier can request the reply again.
   void end(CommandRing& ring, uint64_t id, bool may_be_applied) {
     waits_no_more(ring, id);
     if (may_be_applied)
@@ -173,7 +175,7 @@ class Commands {
   Pending pending_;
   uint32_t epoch_ = 0;  // rises with every binding
   bool is_bound_ = false;
-  uint64_t cursor_ = 0;  // every id below is on the wire
+  uint64_t cursor_ = 0;  // no command with a lower id needs to be sent
   uint32_t inflight_ = 0;
   Mono answered_at_;
   uint64_t timed_id_ = 0;  // command whose answer is timed; 0: none
@@ -182,7 +184,7 @@ class Commands {
   bool awaits_first_id_ = false;
   uint32_t reserved_ = 0;            // ids of a token that are not claimed yet
   uint64_t claim_from_ = 0;          // claims are in order: the next is searched from here
-  Mono claimed_at_ = Mono::never();  // the last claim or answer to one; at first: any command
+  Mono claimed_at_ = Mono::never();  // last claim or reply to one; initially the first command
   Mono claim_until_ = Mono::never();
   DurationNs patience_ns_ = kNsPerSecond;
 };
@@ -216,7 +218,7 @@ void Commands::flush_all(uint32_t window, uint64_t span, Mono now, Out& out) {
   }
 }
 
-// Sends the commands of the ring that are not on the wire, in id order. False: the window is full.
+// Sends the ring's commands that are not in flight, in id order. False: the window is full.
 template <class Out>
 bool Commands::flush_ring(CommandRing& ring, uint32_t window, uint64_t span, Mono now, Out& out) {
   uint64_t id = std::max(cursor_, ring.unanswered());
@@ -244,7 +246,8 @@ template <class Out>
 void Commands::send(uint64_t id, Command& c, Mono now, Out& out) {
   out.send(id, pending_.lowest(), c);
   c.epoch = epoch_;
-  // At its most it stays there, or one below: each refusal is of one sending, and the next counts.
+  // The count saturates. It then stays at the maximum or one below, because each rejection
+  // subtracts one and the next attempt adds one.
   if (c.unsettled < UINT8_MAX) ++c.unsettled;
   c.resend = true;
   if (inflight_++ == 0) answered_at_ = now;
@@ -268,7 +271,7 @@ void Commands::end_those(IsIt&& is_it, End&& end_one) {
   end_waiting(is_it, [&](const Command& c) { end_one(c.op_id, c.tag, kNotApplied, 0); });
 }
 
-// Also when memory runs out in the middle, none that has ended stays.
+// Completed commands leave the queue even if memory runs out partway.
 template <class IsIt, class End>
 void Commands::end_waiting(IsIt&& is_it, End&& end_one) {
   struct Sweep {
@@ -276,7 +279,8 @@ void Commands::end_waiting(IsIt&& is_it, End&& end_one) {
     size_t ended = 0;
     static bool has_ended(const Command& c) { return c.slot == Command::Slot::empty; }
     ~Sweep() {
-      for (; ended > 0 && has_ended(queue.front()); --ended) queue.pop_front();  // as deadlines go
+      // Deadlines usually expire in queue order, so try the front first.
+      for (; ended > 0 && has_ended(queue.front()); --ended) queue.pop_front();
       if (ended > 0) std::erase_if(queue, has_ended);
     }
   } sweep{pending_.queue};

@@ -7,11 +7,11 @@
 namespace raftcs::client {
 namespace {
 
-constexpr size_t kNearbyMax = 16;                         // members of a cluster that are measured
-constexpr DurationNs kMeasureAgainNs = 5 * kNsPerSecond;  // the way to each
-constexpr DurationNs kLeftAloneNs = kNsPerSecond;         // who did not answer
-constexpr DurationNs kLookAgainNs = kNsPerSecond;         // for who could not be reached
-constexpr DurationNs kStillMeasuringNs = kNsPerSecond;    // then it takes too long to be near
+constexpr size_t kNearbyMax = 16;  // maximum number of members measured per cluster
+constexpr DurationNs kMeasureAgainNs = 5 * kNsPerSecond;  // round-trip measurement interval
+constexpr DurationNs kLeftAloneNs = kNsPerSecond;         // time to avoid a member that refused
+constexpr DurationNs kLookAgainNs = kNsPerSecond;         // delay before reconnecting to a member
+constexpr DurationNs kStillMeasuringNs = kNsPerSecond;    // a slower member is not near
 
 }  // namespace
 
@@ -22,7 +22,7 @@ void NearestReads::let_go(const Nearby::Member& member, Mono now) {
   out_.unuse(*link, now);
 }
 
-// --- who is near ----------------------------------------------------------------------------
+// --- choosing a member ----------------------------------------------------------------------
 
 Nearby* NearestReads::nearby_of(Session& s) {
   Nearby*& group = s.nearby.group;
@@ -76,8 +76,8 @@ void NearestReads::connect_nearby(Session& s, Mono now) {
   nearby.look_at = Mono::never();
 }
 
-// Null: queries go to whoever serves the session. Another member is chosen only when it is clearly
-// nearer, so that queries of one program mostly see one member.
+// Returns null if queries should go to the session's server. The choice changes only when another
+// member is clearly nearer, so that an application's queries mostly see one member.
 Link* NearestReads::nearest(Session& s, Mono now) {
   Nearby* const nearby = nearby_of(s);
   if (nearby == nullptr) return nullptr;
@@ -99,7 +99,7 @@ Link* NearestReads::nearest(Session& s, Mono now) {
   return best;
 }
 
-// --- how near ---------------------------------------------------------------------------------
+// --- measuring round trips --------------------------------------------------------------------
 
 void NearestReads::measure(Link& link, Mono now) {
   if (!link.ready || link.trip.next_at > now) return;
@@ -108,8 +108,8 @@ void NearestReads::measure(Link& link, Mono now) {
   out_.send(link, wire::TopologyRequest{});
 }
 
-// A topology that brings news was hardly asked for. One that took so long says that the server
-// stood still, not how far away it is.
+// A topology with changes is probably unsolicited, so it is no sample. Neither is a very slow
+// reply, which shows that the server was stalled, not how far away it is.
 void NearestReads::measured(Link& link, bool is_news, Mono now) {
   if (!link.trip.is_open()) return;
   const DurationNs took = now - link.trip.asked;
@@ -117,7 +117,7 @@ void NearestReads::measured(Link& link, bool is_news, Mono now) {
   link.trip.asked = Mono::never();
 }
 
-// --- who does not answer ----------------------------------------------------------------------
+// --- unavailable members ----------------------------------------------------------------------
 
 void NearestReads::leave_alone(const Link& link, Mono now) {
   for (auto& nearby : nearby_)

@@ -2,8 +2,8 @@
 //
 // Nearest is the member with the shortest measured round trip, learners included. Sessions of one
 // cluster with the same credentials share what was measured. A member that refuses a query is
-// avoided for a second, and one that is late with an answer until that arrives. The next member is
-// asked, at last whoever serves the session. Queries go outside of the session, on channel 0.
+// avoided for a second, and one with an overdue reply until that arrives. The next member is
+// asked, and finally the session's server. Queries go outside of the session, on channel 0.
 #pragma once
 
 #include <memory>
@@ -21,16 +21,16 @@ struct Nearby {
   struct Member {
     std::string address;
     LinkId link = 0;  // 0: none
-    Mono asked_from;  // not before
+    Mono asked_from;  // the member gets no queries before this time
   };
   Cluster* cluster = nullptr;
   net::CredentialsPtr credentials;
-  std::string pinned;  // SessionOptions::reads_from: then the only one of `members`
+  std::string pinned;  // SessionOptions::reads_from; if set, it is the only member
   uint32_t sessions = 0;
   std::vector<Member> members;
-  uint64_t version = 0;  // of the topology that these are from
-  Mono look_at;          // for connections that are missing
-  LinkId nearest = 0;    // that was chosen last
+  uint64_t version = 0;  // the topology version that `members` reflects
+  Mono look_at;          // when to reopen missing connections
+  LinkId nearest = 0;    // the link that was chosen last
 
   Member* find(LinkId link) {
     for (Member& m : members)
@@ -58,7 +58,7 @@ class NearestReads {
 
   Links& links_;
   Outputs& out_;
-  std::vector<std::unique_ptr<Nearby>> nearby_;  // as many as clusters
+  std::vector<std::unique_ptr<Nearby>> nearby_;  // one per cluster, credentials and pinned address
 };
 
 }  // namespace raftcs::client

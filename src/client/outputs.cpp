@@ -78,7 +78,7 @@ Effects Outputs::take() {
     send_frames(*link);
   }
   dirty_links_.clear();
-  return std::move(effects_);  // which leaves its lists empty
+  return std::move(effects_);  // the move leaves its lists empty
 }
 
 }  // namespace raftcs::client

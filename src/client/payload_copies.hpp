@@ -18,7 +18,7 @@ namespace raftcs::client {
 
 class PayloadCopies {
  public:
-  // `outstanding`: operations of the client.
+  // `outstanding` is the number of the client's incomplete operations.
   static bool are_worth_it(size_t size, uint64_t outstanding) {
     return size > 0 && size <= kSharingBytesMax && outstanding >= kBlockPayloads;
   }
@@ -27,7 +27,7 @@ class PayloadCopies {
   Bytes copy(const void* data, size_t size) {
     std::shared_ptr<uint8_t[]> block = block_.lock();
     if (block == nullptr || size > capacity_ - used_) {
-      // Not by make_shared, whose memory would stay for as long as block_ does.
+      // make_shared would keep the memory allocated for as long as the weak pointer block_ exists.
       block.reset(new uint8_t[kBlockPayloads * size]);
       block_ = block;
       capacity_ = kBlockPayloads * size;
@@ -41,7 +41,7 @@ class PayloadCopies {
 
  private:
   static constexpr size_t kSharingBytesMax = 1'024;
-  static constexpr size_t kBlockPayloads = 32;  // of the size of its first one
+  static constexpr size_t kBlockPayloads = 32;  // a block holds this many of its first payload
 
   std::weak_ptr<uint8_t[]> block_;  // an idle client has none
   size_t capacity_ = 0, used_ = 0;

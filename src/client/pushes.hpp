@@ -24,7 +24,8 @@ class Pushes {
     received_ = acked_ = received;
     is_due_ = false;
   }
-  // True: it is the next one. An old one is acknowledged again; one that finds no room is dropped.
+  // Returns true if `id` is the next push. A duplicate is acknowledged again, and a push that
+  // exceeds the window is dropped.
   bool take(uint64_t id) {
     if (id <= received_) is_due_ = acked_ > 0;
     if (id != received_ + 1) return false;
@@ -36,9 +37,9 @@ class Pushes {
     if (!is_manual_) acknowledge(id);
     return true;
   }
-  // Another holder of the session acknowledged them: they come no more.
+  // Skips pushes that another holder of the session has acknowledged, and that will not be resent.
   void skip_to(uint64_t last) { received_ = acked_ = last; }
-  // False: it is no news.
+  // Returns false if these pushes were already acknowledged.
   bool acknowledge(uint64_t up_to) {
     up_to = std::min(up_to, received_);
     if (up_to <= acked_) return false;
@@ -48,7 +49,7 @@ class Pushes {
   }
 
   void bound() { was_dropped_ = false; }
-  // The server before may have dropped the acknowledgement unlogged, or never had it.
+  // Repeats the acknowledgement: the previous server may not have received or logged it.
   void say_again() { is_due_ = is_due_ || acked_ > 0; }
   bool is_due() const { return is_due_; }
   std::optional<PushId> take_due() {
@@ -57,10 +58,10 @@ class Pushes {
   }
 
   uint64_t received() const { return received_; }
-  // What was delivered but not acknowledged by a manual program is asked for again (W-C8).
+  // In manual mode, pushes that were delivered but not acknowledged are requested again (W-C8).
   uint64_t to_resume_from() const { return is_manual_ ? acked_ : received_; }
-  // What a binding has brought once does not come again on it: so when there is room again the
-  // session is continued where it is. Soon if half of the room is free, so that it is worth while.
+  // A server sends each push once per binding. So to get dropped pushes, the session rebinds to the
+  // same server when there is room again, and sooner if half of the window is free.
   bool wants_dropped() const { return was_dropped_ && has_room(); }
   bool is_half_free() const { return unacked() <= unacked_max_ / 2; }
 
@@ -73,7 +74,7 @@ class Pushes {
   uint64_t received_ = 0;
   uint64_t acked_ = 0;
   bool is_due_ = false;       // an acknowledgement is to be sent
-  bool was_dropped_ = false;  // during this binding, for want of room
+  bool was_dropped_ = false;  // the window was full at some time during this binding
 };
 
 }  // namespace raftcs::client

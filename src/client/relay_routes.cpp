@@ -7,7 +7,7 @@
 namespace raftcs::client {
 namespace {
 
-constexpr DurationNs kStraightNs = 1 * kNsPerSecond;  // to connect, where there is a detour
+constexpr DurationNs kStraightNs = 1 * kNsPerSecond;  // direct connect timeout if a relay exists
 constexpr DurationNs kTryStraightMinNs = 1 * kNsPerSecond;
 constexpr DurationNs kTryStraightMaxNs = 30 * kNsPerSecond;
 constexpr DurationNs kClosedNs = 10 * kNsPerSecond;
@@ -30,7 +30,7 @@ bool Detours::is_closed(const Cluster& cluster, const Way& way, NodeId to, Mono 
   });
 }
 
-// Through a member that is connected; the one that others go through first. Empty: there is none.
+// Returns a route through a connected member, preferably one that already relays. Empty: none.
 Way Detours::way_through_member(const Cluster& cluster, NodeId leader,
                                 const net::CredentialsPtr& credentials, Mono now) const {
   Way found;
@@ -56,8 +56,8 @@ Way Detours::way_to(const Cluster& cluster, const wire::LeaderHint& leader,
   return detour.empty() ? straight : detour;
 }
 
-// While the session is bound (then it is an admin call that asks), whoever serves it is the leader,
-// at the address that it was reached at: the one its servers tell need not be reachable from here.
+// For a bound session (the caller is then an admin call), its server is the leader. Use the address
+// that reached it: the advertised one may be unreachable from here.
 Way Detours::leader_for(const Session& s, Mono now) const {
   if (s.bound()) return s.link->way();
   if (s.cluster == nullptr) return {};
@@ -71,7 +71,7 @@ Way Detours::redirect_of(const Link& link, Mono now) const {
   return way == link.way() ? Way() : way;
 }
 
-// Nobody has answered on a way. If it led to the leader, gives another one; empty: there is none.
+// `tried` got no response. If it was a route to the leader, returns another one, or an empty way.
 Way Detours::find_detour(const Cluster* cluster, const Way& tried,
                          const net::CredentialsPtr& credentials, Mono now) {
   if (cluster == nullptr || !cluster->leader.id) return {};
@@ -82,7 +82,7 @@ Way Detours::find_detour(const Cluster* cluster, const Way& tried,
   return other == tried ? Way() : other;
 }
 
-// For connecting, of `full` for the whole attempt.
+// Returns the connect timeout. `full` is the timeout of the whole attempt.
 DurationNs Detours::connect_ns(const Session& s, const Way& way, DurationNs full, Mono now) const {
   if (s.cluster == nullptr || way.is_relayed || !s.cluster->leader.id ||
       s.cluster->address_of(s.cluster->leader) != way.address)
@@ -108,13 +108,13 @@ bool Detours::welcomed(Link& link, Mono now) {
   link.for_leader = false;
   if (leads || !leader.id)
     open(cluster, link.way());
-  else if (cluster.address_of(leader) == link.endpoint)  // from here it leads to another server
+  else if (cluster.address_of(leader) == link.endpoint)  // from here, it reaches another server
     close(cluster, link.way(), leader.id, now);
   return true;
 }
 
-// At the leader's address, and in turn at all others that are known: it may have one that it does
-// not tell.
+// Alternates between the leader's advertised address and each other known address, because the
+// leader may have one that it does not advertise.
 const Link* Detours::try_straight(Link& link, const Session* user, Mono now) {
   link.direct.at = now + link.direct.pause_ns;
   link.direct.pause_ns = std::min(2 * link.direct.pause_ns, kTryStraightMaxNs);

@@ -12,11 +12,11 @@
 namespace raftcs::client {
 namespace {
 
-// Refusals after which the command is sent again.
+// Returns true for rejections after which the command is sent again.
 bool is_retriable(const wire::RequestError& m) {
   return m.status == RAFTCS_ERR_BUSY || m.status == RAFTCS_ERR_NO_LEADER ||
          m.status == RAFTCS_ERR_NOT_LEADER || m.status == RAFTCS_ERR_DROPPED ||
-         // Once older replies are collected there is room.
+         // There is room again once older replies are released.
          (m.status == RAFTCS_ERR_RESOURCE_LIMIT && m.retry_after_ms != wire::kNeverAgain);
 }
 
@@ -24,8 +24,8 @@ constexpr const char* kNoNamesText =
     "the server's release does not support idempotency keys; upgrade the servers, then: raftcs "
     "level raise";
 
-// It takes the name for a part of the service's, which it then finds too odd to repeat. Those that
-// know names say which service they mean.
+// A server without idempotency keys takes the key for part of the service name, and then does not
+// quote that invalid name. Newer servers quote the name of the service.
 bool is_of_old_server(const wire::RequestError& m, const Command& c) {
   return c.service.find(wire::kNameMark) != std::string::npos &&
          m.text.find("has this name") != std::string::npos;
@@ -33,9 +33,9 @@ bool is_of_old_server(const wire::RequestError& m, const Command& c) {
 
 }  // namespace
 
-// --- in -----------------------------------------------------------------------------------
+// --- admission ----------------------------------------------------------------------------
 
-// True: the call is let in. Else it has ended, with an event of this kind.
+// Returns true if the call is admitted. Otherwise completes it with an event of this kind.
 bool Core::admit(Session& s, EventKind kind, const Engine::Call& call) {
   raftcs_status_t status = RAFTCS_OK;
   const char* text = "";
@@ -82,7 +82,7 @@ void Core::admin(Session& s, Engine::Call&& call, Mono now) {
   if (admit(s, EventKind::admin_reply, call)) admins_.add(s, std::move(call), now);
 }
 
-// --- out ----------------------------------------------------------------------------------
+// --- sending ------------------------------------------------------------------------------
 
 struct Core::CommandsOut {
   Core& core;
@@ -109,13 +109,13 @@ void Core::flush_commands(Session& s, Mono now) {
   s.commands.flush(s.link->welcome.requests_max, s.link->expected, now, CommandsOut{*this, s, now});
 }
 
-// --- answers ------------------------------------------------------------------------------
+// --- replies ------------------------------------------------------------------------------
 
 void Core::on_response(Session& s, wire::Response& m, Mono now) {
   if (!s.bound()) return;
   s.contact.heard(now);
   const Command* c = s.commands.on_wire(m.id.value);
-  if (c == nullptr) {  // given up, answered, or not sent here
+  if (c == nullptr) {  // abandoned, already answered, or not sent on this binding
     ++s.counters.late_replies;
     return;
   }
@@ -142,8 +142,8 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
     return;
   }
   if (m.status == RAFTCS_ERR_SESSION_EXPIRED) return expired(s, Fate::abandoned, now);
-  // Waiting for somebody to free a disk is the caller's choice. Only an earlier sending that may
-  // have been applied is worth asking for.
+  // The caller decides whether to wait for disk space. Retry only to learn the outcome of an
+  // earlier attempt that may have been applied.
   const bool ask_again = m.status == RAFTCS_ERR_NO_SPACE && c->unsettled > 1;
   if (ask_again || is_retriable(m)) {
     s.commands.send_again(id, m.status != RAFTCS_ERR_DROPPED);
@@ -158,7 +158,7 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
   Event& e =
       fail_command(s, c->op_id, c->tag, kNone, id, is_unaware ? RAFTCS_ERR_UNSUPPORTED : m.status,
                    is_unaware ? kNoNamesText : m.text);
-  const bool is_gone = m.status == RAFTCS_ERR_EVICTED;  // the reply to it (CMD-10)
+  const bool is_gone = m.status == RAFTCS_ERR_EVICTED;  // its reply was evicted (CMD-10)
   // The log has recorded this failure under the request id, so no earlier attempt can be applied.
   if (m.status == RAFTCS_ERR_PLUGIN_FAILED && m.retry_after_ms == wire::kNeverAgain)
     s.commands.settle(id);
@@ -168,9 +168,9 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
   if (s.commands.has_more()) out_.mark(s);
 }
 
-// --- ends ---------------------------------------------------------------------------------
+// --- completion ---------------------------------------------------------------------------
 
-// `request`: not 0 when the command is named in tokens until the program has this event.
+// `request` is nonzero if tokens list the command until the application takes this event.
 Event& Core::end_command(Session& s, uint64_t op_id, uint64_t tag, int32_t outcome,
                          uint64_t request) {
   Event& e = out_.emit(s, EventKind::reply);
@@ -194,7 +194,7 @@ Event& Core::fail_command(Session& s, uint64_t op_id, uint64_t tag, int32_t outc
   return e;
 }
 
-// Ends those for which is_it(command) is true, and gives how many that were.
+// Fails the commands for which is_it(command) is true, and returns their number.
 template <class IsIt>
 size_t Core::end_commands(Session& s, IsIt&& is_it, raftcs_status_t status,
                           const std::string& text) {

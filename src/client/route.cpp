@@ -7,7 +7,7 @@
 namespace raftcs::client {
 namespace {
 
-constexpr size_t kTriedMax = 256;  // then a round ends, whatever it has left out
+constexpr size_t kTriedMax = 256;  // a round restarts after this many addresses
 
 }  // namespace
 
@@ -23,8 +23,8 @@ Way Route::choose(const Addresses& all, const Way& leader) {
   leader_next_ = !leader_next_;
   if (!leader_next_ && !detour_.empty()) return go(detour_);
   if (!leader_next_ && !leader.empty() && leader != before) return go(leader);
-  // Each gets its turn before one gets a second: what one server says may change the list, and
-  // between two lists a turn alone can pass over an address for ever (simulator seed 434221).
+  // Try every address once before any is tried twice. A reply may change the list, and with
+  // alternating lists a plain counter can skip an address forever (simulator seed 434221).
   const auto at = [&](size_t turn) -> const std::string& { return *all[turn % all.size()]; };
   const auto was_tried = [&](const std::string& address) {
     return std::find(tried_.begin(), tried_.end(), address) != tried_.end();

@@ -1,10 +1,10 @@
-// route.hpp: which address of a cluster is tried next.
+// route.hpp: chooses which address of a cluster to try next.
 //
-// In this order: a hint of the last answer; every other time, the member through which the session
-// was served last, or else the leader that other sessions of the cluster have found; all known
-// addresses in turn (CLI-12, D3). A session has a route for its attempts and each admin call one of
-// its own: what a call tries says nothing about where the session goes next, and calls that take
-// turns would starve one another.
+// In this order: the hint in the last reply; on every second attempt, the member that last relayed
+// the session, or else the leader that other sessions of the cluster have found; all known
+// addresses in turn (CLI-12, D3). The session and each admin call have separate routes: a call's
+// attempts say nothing about where the session should go, and calls that shared a rotation would
+// starve one another.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ class Route {
  public:
   explicit Route(uint64_t turn = 0) : turn_(turn) {}
 
-  // Requires: `all` is not empty. `leader`: the way to who is said to lead; empty: nobody.
+  // Requires: `all` is not empty. `leader` is the way to the presumed leader, or empty.
   Way choose(const Addresses& all, const Way& leader);
   // The last way has led to the leader; `is_detour`: through another member.
   void arrived(bool is_detour) {
@@ -38,17 +38,17 @@ class Route {
     return last + (trouble.empty() ? " does not answer" : " cannot be reached: " + trouble);
   }
 
-  Way target;               // where to go next; empty: choose
-  std::string last;         // where it went last
-  bool is_relayed = false;  // and whether that was on to the leader
+  Way target;               // the next way to try; empty: choose() decides
+  std::string last;         // the address that was tried last
+  bool is_relayed = false;  // whether that attempt was relayed to the leader
   Way last_way() const { return {last, is_relayed}; }
-  std::string trouble;  // why there is no connection to it, where that is known
+  std::string trouble;  // why `last` cannot be reached, if known
 
  private:
   uint64_t turn_;                   // round robin
-  std::vector<std::string> tried_;  // addresses that had their turn in this round
-  bool leader_next_ = true;         // the next choice prefers who is said to lead
-  Way detour_;                      // it may be the only member that is reached from here
+  std::vector<std::string> tried_;  // addresses already tried in this round
+  bool leader_next_ = true;         // the next choice prefers the presumed leader
+  Way detour_;  // the last relay that worked; it may be the only reachable member
 };
 
 }  // namespace raftcs::client

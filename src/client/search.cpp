@@ -9,7 +9,7 @@ namespace raftcs::client {
 Way Search::begin(const Addresses& all, const Way& leader) {
   wake_at_ = Mono::never();
   Way way = route.choose(all, leader);
-  std::erase(refused_, way.address);  // its last word is what counts
+  std::erase(refused_, way.address);  // only the server's latest reply counts
   ++attempt_;
   return way;
 }
@@ -39,7 +39,7 @@ bool Search::is_refused_by_all(const Addresses& all, DurationNs patience, Mono n
   unanswered_ = 0;
   foreign_since_ = std::min(foreign_since_, now);
   refused_.push_back(route.last);
-  std::erase_if(refused_, [&](const std::string& refused) {  // not known any more
+  std::erase_if(refused_, [&](const std::string& refused) {  // no longer in `all`
     return std::none_of(all.begin(), all.end(), [&](auto* known) { return *known == refused; });
   });
   const auto has_refused = [&](auto* known) {

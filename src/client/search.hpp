@@ -1,4 +1,4 @@
-// search.hpp: a session's search for the server that serves it: where it goes, and when.
+// search.hpp: decides where and when a session next tries to reach its server.
 //
 // Attempts are spaced by the backoff. A hint from a server is followed at once, but only if the
 // search has credit for that. It earns the credit back by waiting, or by a binding that lasted. So
@@ -20,38 +20,40 @@ class Search {
     backoff_.configure(options.backoff_min_ns, options.backoff_max_ns);
   }
 
-  // The next attempt begins; gives its way.
+  // Starts the next attempt, and returns its way.
   Way begin(const Addresses& all, const Way& leader);
   uint32_t attempt() const { return attempt_; }
-  // Attempts 2, 4, 8, ...: enough to follow, and bounded (CLI-13).
+  // True for attempts 2, 4, 8, ..., which keeps reports useful and bounded (CLI-13).
   bool is_worth_telling() const { return attempt_ > 1 && (attempt_ & (attempt_ - 1)) == 0; }
 
-  // The attempt has led nowhere. True: the next one begins at once, at the hint. Else wait().
+  // Call after a failed attempt. True: try `hint` at once. False: the caller must wait().
   bool follows(const Way& hint);
-  // Until the pause is over, which is `pause_max` long at most, and `not_before` has passed.
+  // Schedules the next attempt after the backoff, capped at `pause_max`, or after `not_before`,
+  // whichever is longer.
   void wait(Random& random, DurationNs pause_max, DurationNs not_before, Mono now);
-  // The leader is there. Once in a search, and not against a server's wish. False: it waits on.
+  // Cuts the backoff short because a leader was found. This happens once per search, and never if a
+  // server asked for the delay. Returns false if the wait continues.
   bool end_pause(const Way& leader, Mono now);
   void wait_no_more() { wake_at_ = Mono::never(); }
   Mono wake_at() const { return wake_at_; }
 
-  // This server can never serve the session. True: so say all that are known, or nobody else has
-  // answered for `patience`, and the search is over. One without a leader may keep the session, and
-  // the silent are waited for as long as a session would last.
+  // Records that this server can never serve the session. Returns true, which ends the search, if
+  // all known servers said so or no other has replied for `patience`. A server without a leader may
+  // still have the session, and silent ones are awaited for as long as a session would last.
   bool is_refused_by_all(const Addresses& all, DurationNs patience, Mono now);
   void met_own_cluster() { foreign_since_ = Mono::never(); }
-  // Not answered; gives how many attempts in a row were not.
+  // Records an attempt without a reply, and returns the number of consecutive ones.
   uint32_t unanswered() { return ++unanswered_; }
   void answered() { unanswered_ = 0; }
 
   void found(bool is_relayed);  // the session is bound
-  // The binding ended after `lasted`; `was_useful`: something came during it.
+  // The binding ended after `lasted`. `was_useful`: it delivered a reply or a push.
   void left(DurationNs lasted, bool was_useful);
   void over();                                  // the session is lost
-  void spend_credit() { has_credit_ = false; }  // whatever the next hint is
+  void spend_credit() { has_credit_ = false; }  // the next hint has to wait
   bool has_credit() const { return has_credit_; }
 
-  // Why the search goes on.
+  // Records why the search has not succeeded yet.
   void note(raftcs_status_t status, std::string text) {
     trouble_ = status;
     trouble_text_ = std::move(text);
@@ -68,8 +70,8 @@ class Search {
   Backoff backoff_;
   bool has_credit_ = true;  // a hint may be followed at once
   bool may_end_pause_ = true;
-  std::vector<std::string> refused_;    // addresses whose last word was: never this session
-  Mono foreign_since_ = Mono::never();  // only such words have been heard since
+  std::vector<std::string> refused_;    // addresses whose last reply rejected the session for good
+  Mono foreign_since_ = Mono::never();  // since then, all replies were such rejections
   uint32_t attempt_ = 0;                // of the present search, from 1
   uint32_t unanswered_ = 0;             // attempts in a row without any answer
   Mono wake_at_ = Mono::never();        // of the next attempt

@@ -5,7 +5,7 @@
 // The leader waits for the others anyway (decision 0055), so they wait here and share a frame.
 // If they do not all come in time, nothing waits for a while.
 //
-// What must hold: no call waits longer than kReturnNs, and only commands wait.
+// Invariant: no call waits longer than kReturnNs, and only commands wait.
 #pragma once
 
 #include <algorithm>
@@ -17,7 +17,7 @@ namespace raftcs::client {
 
 class Returns {
  public:
-  // So many commands have got their replies in one turn.
+  // Records that `commands` commands got their replies in one event-loop iteration.
   void answered(size_t commands, Mono now) {
     if (commands < kReturnsMin || commands > kReturnsMax || expected_ > 0) return;
     if (pause_ > 0) {
@@ -27,27 +27,27 @@ class Returns {
     expected_ = commands;
     until_ = now + kReturnNs;
   }
-  // The thread has taken so many calls, in a turn that it had for any reason.
+  // Records that the thread took `calls` calls, whatever caused the iteration.
   void taken(size_t calls, Mono now) {
     expected_ -= std::min(expected_, calls);
     if (expected_ == 0 || now < until_) return;
     expected_ = 0;
     pause_ = kPausedTurns;
   }
-  // A call that is no command has come.
+  // Ends the wait, because a call other than a command has arrived.
   void hurry() { expected_ = 0; }
 
   bool are_enough(size_t calls) const { return calls > 0 && calls >= expected_; }
-  Mono due() const { return expected_ > 0 ? until_ : Mono::never(); }  // of a turn without them
+  Mono due() const { return expected_ > 0 ? until_ : Mono::never(); }  // when the wait times out
 
  private:
   static constexpr size_t kReturnsMin = 8;
-  static constexpr size_t kReturnsMax = 256;  // more cost more than their frames
+  static constexpr size_t kReturnsMax = 256;  // for more, waiting costs more than the frames
   static constexpr DurationNs kReturnNs = kNsPerMs;
   static constexpr size_t kPausedTurns = 32;
 
   size_t expected_ = 0;
-  size_t pause_ = 0;  // turns with replies, after which nothing waits
+  size_t pause_ = 0;  // iterations with replies that remain before batching resumes
   Mono until_;
 };
 

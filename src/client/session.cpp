@@ -35,7 +35,7 @@ void Session::hold(Mono* until, uint64_t retry_after_ms, Random& random, Mono no
   if (*until == Mono::never()) {
     *until = now + std::max(pause.next(random), random.at_least(told));
   } else {
-    *until = std::max(*until, now + told);  // one of a batch of refusals
+    *until = std::max(*until, now + told);  // a further rejection of the same batch
   }
 }
 

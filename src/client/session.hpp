@@ -46,14 +46,14 @@ class SessionQueries {
 
  private:
   friend class Queries;
-  std::vector<uint64_t> ready;      // correlations to send; may be stale
+  std::vector<uint64_t> ready;      // correlation ids to send; may be stale
   uint32_t inflight = 0;            // sent and not answered
-  Mono answered_at;                 // last answer, or when inflight left 0
+  Mono answered_at;                 // the last reply, or when `inflight` rose from 0
   Mono held_until = Mono::never();  // after BUSY
   uint32_t outside = 0;             // sent outside of the session and not answered
   Mono overdue_at = Mono::never();  // no query is overdue earlier
-  Mono look_at = Mono::never();     // for a member that takes those that wait
-  Mono dial_at = Mono::never();     // all members, while the session has no server
+  Mono look_at = Mono::never();     // when to look for a member for the waiting queries
+  Mono dial_at = Mono::never();     // when to dial all members, while the session is unbound
 };
 
 class SessionAdmins {
@@ -63,14 +63,14 @@ class SessionAdmins {
 
  private:
   friend class Admins;
-  uint64_t turn;                 // where the next admin call begins its round
+  uint64_t turn;                 // the round-robin position of the next admin call
   Mono look_at = Mono::never();  // no admin call needs attention earlier
 };
 
 struct Nearby;
 class SessionNearby {
  public:
-  bool is_used() const { return group != nullptr; }  // else queries go where the session is served
+  bool is_used() const { return group != nullptr; }  // if false, queries go to the session's server
 
  private:
   friend class NearestReads;
@@ -105,7 +105,7 @@ struct Session {
   Cluster* cluster = nullptr;
   uint64_t topology_told = 0;
 
-  // the server that is asked, or that serves it
+  // The link to the server that is being tried, or that serves the session.
   Link* link = nullptr;
   wire::Channel channel = 0;
   Mono opened_at;
@@ -115,8 +115,8 @@ struct Session {
 
   Backoff pause;                             // after BUSY and NO_LEADER
   Mono commands_held_until = Mono::never();  // after BUSY
-  Mono attempt_until = Mono::never();        // linking, asking
-  DurationNs attempt_rest_ns = 0;            // more for asking
+  Mono attempt_until = Mono::never();        // deadline of the phases linking and asking
+  DurationNs attempt_rest_ns = 0;            // extra time for the phase asking
   Mono deadline_at = Mono::never();          // no operation's deadline is earlier
   Mono close_until = Mono::never();
   Mono armed = Mono::never();
@@ -126,39 +126,37 @@ struct Session {
   // All known addresses of the cluster, each once unless configured twice.
   Addresses addresses() const;
   bool is_own_address(const std::string& address) const;
-  // Call once the operation is stored: if storing failed later, it would stay outstanding for ever.
+  // Call once the operation is stored. If storing failed later, it would stay outstanding forever.
   void count_in(Mono deadline) {
     ++counters.submitted;
     ++counters.outstanding;
     deadline_at = std::min(deadline_at, deadline);
   }
-  // Pauses until the server's time or the backoff's, whichever is later.
+  // Pauses for the server's retry delay or the backoff, whichever is longer.
   void hold(Mono* until, uint64_t retry_after_ms, Random& random, Mono now);
   void set_timeout(uint64_t ms) {
     contact.timeout_ms = ms;
     commands.set_patience(contact.timeout_ns());
   }
-  // Nobody but servers that can never serve it has answered for so long: its own are gone.
+  // If only servers that can never serve the session reply for this long, its cluster is gone.
   DurationNs foreign_only_ns() const { return std::max(contact.timeout_ns(), kForeignOnlyMinNs); }
-  // For one server, hello to bound. Short while a session runs out of time; longer from attempt to
-  // attempt, so that a slow network is no obstacle.
+  // The timeout of one attempt, from hello to bound. It is short while an existing session may
+  // expire, and grows with each attempt, so that a slow network still works.
   DurationNs attempt_ns() const {
     const DurationNs full = std::max(options.connect_timeout_ns, kNsPerMs);
     if (!who.is_created()) return full;
     const DurationNs share = std::max(contact.timeout_ns() / 4, kAttemptMinNs);
     return std::min(full, share * std::max(search.attempt(), 1u));
   }
-  // A command or query unanswered for this long on a link that lives was lost on the way: the
-  // session is continued anew, which sends it again (CLI-09). Long, so that slow ones are left
-  // alone (CMD-21).
+  // A command or query that is unanswered for this long on a live link counts as lost. The session
+  // then rebinds, which resends it (CLI-09). The limit is long, to spare slow operations (CMD-21).
   Mono stalled_at() const {
     const DurationNs patience = std::max(6 * contact.interval_ns(), kStallMinNs);
     const Mono at = std::min(commands.answered_at(), queries.unanswered_since());
     return at == Mono::never() ? at : at + patience;
   }
-  // When pushes that were dropped are asked for again; more slowly for a caller that always keeps
-  // more unacknowledged. Never before the binding counts as settled, so the server is not left for
-  // a time (Core::leave).
+  // When to request dropped pushes again; later if the application keeps many unacknowledged. This
+  // is never before the binding counts as settled, so the rebind needs no backoff (Core::leave).
   Mono fetch_dropped_at() const {
     if (!pushes.wants_dropped() || closing) return Mono::never();
     const bool soon = progressed && pushes.is_half_free();

@@ -4,7 +4,7 @@
 // sockets itself and refills the set afterwards. A thread that wakes up always takes the sockets
 // back, so sessions stay alive while a caller is stuck, for example in a signal handler.
 //
-// Threads: the holder of the loop's turn lock.
+// Threads: the holder of the lock for event-loop iterations.
 #pragma once
 
 #include <vector>
@@ -19,13 +19,13 @@ class Standby {
  public:
   Standby();
 
-  // [the thread] Sets what it sleeps on. False: it must sleep on `watched`, and keep the lock.
+  // [client thread] Fills `sleeper`. False: the thread must sleep on `watched` and keep the lock.
   bool begin(const net::Poller& watched, Mono until, net::Poller* sleeper);
   void end();
 
   // [a caller] False: the thread is not standing by.
   bool take_over();
-  // Each turn ends with one of these. False: the thread must be woken.
+  // Each iteration ends with one of these. False: the thread must be woken.
   bool watch(const net::Poller& watched, net::Poller* sleeper) const;
   bool give_back(const net::Poller& watched, Mono deadline);
 
@@ -39,7 +39,7 @@ class Standby {
   net::Waker caller_;
   Watcher watcher_ = Watcher::thread;
   std::vector<int> in_set_;
-  Mono until_;  // the thread wakes up by itself
+  Mono until_;  // when the thread wakes up by itself
 };
 
 }  // namespace raftcs::client

@@ -1,7 +1,7 @@
 // window.hpp: how many commands a session has in flight.
 //
 // A refused command costs the cluster almost as much as an applied one. So a session halves its
-// window when it is told BUSY, and widens it again as answers arrive (as TCP does, RFC 5681).
+// window after a BUSY reply, and widens it again as answers arrive (as TCP does, RFC 5681).
 //
 // Until its first refusal a session sends all that it may, so a burst takes one round trip. But if
 // a thousand sessions did so at once, the leader would do nothing but refuse for a second. So on a
@@ -23,12 +23,12 @@ class Window {
   explicit Window(uint32_t most) : most_(most) {}
 
   uint64_t most() const { return most_; }
-  // `others`: answers that the other users of the link wait for.
+  // `others` is the number of replies that the link's other users await.
   uint32_t allowed(uint32_t others) const {
     return is_refused_ || others >= kCrowdedFrom ? allowed_ : UINT32_MAX;
   }
 
-  // All has gone that may. `is_full`: more would, but for allowed().
+  // Call after a flush. `is_full`: only allowed() kept more commands from being sent.
   void flushed(uint32_t inflight, bool is_full, Mono now) {
     used_ = std::max(used_, inflight);
     widen_at_ = is_full && !is_refused_ ? std::min(widen_at_, now + kWidenAfterNs) : Mono::never();
@@ -42,7 +42,7 @@ class Window {
     else if (allowed_ < most_)
       ++allowed_;
   }
-  // `inflight`: besides the one that was refused.
+  // Halves the window. `inflight` excludes the rejected command.
   void narrow(uint32_t inflight) {
     const uint32_t sent = is_refused_ ? std::min(allowed_, inflight + 1) : inflight + 1;
     allowed_ = std::max(kAllowedMin, sent / 2);
@@ -52,8 +52,8 @@ class Window {
     widen_at_ = Mono::never();
   }
 
-  // Commands of a service that stands must not hold up those of others: a slow start goes on
-  // without answers, too.
+  // Commands for a stalled service must not block those for others, so slow start also advances
+  // without replies.
   Mono widen_at() const { return widen_at_; }
   void widen() {
     allowed_ += std::min(allowed_, most_);
@@ -61,15 +61,16 @@ class Window {
   }
 
  private:
-  static constexpr uint32_t kAllowedMin = 4;  // after any number of BUSY
+  static constexpr uint32_t kAllowedMin = 4;  // the floor after any number of BUSY replies
   static constexpr uint32_t kAllowedAtFirst = 16;
-  static constexpr uint32_t kCrowdedFrom = 4'096;  // small commands: a quarter of a first budget
+  // For small commands, a quarter of the initial budget.
+  static constexpr uint32_t kCrowdedFrom = 4'096;
   static constexpr DurationNs kWidenAfterNs = kNsPerSecond;
 
   uint32_t most_;
   uint32_t allowed_ = kAllowedAtFirst;
   uint32_t used_ = 0;     // the most in flight since the last refusal
-  uint32_t answers_ = 0;  // counted towards the next place
+  uint32_t answers_ = 0;  // replies counted towards the next increase
   bool is_refused_ = false;
   Mono widen_at_ = Mono::never();
 };

@@ -58,7 +58,8 @@ class Mailbox {
 
  private:
   static constexpr size_t kItemsMax = 64;
-  static constexpr DurationNs kWaitMaxNs = 3600 * kNsPerSecond;  // wait_for must not overflow
+  // Waits are capped so that wait_for does not overflow.
+  static constexpr DurationNs kWaitMaxNs = 3600 * kNsPerSecond;
 
   bool wait(std::unique_lock<std::mutex>& hold, Mono deadline) {
     const Mono now = sys::mono_now();

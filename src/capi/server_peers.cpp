@@ -17,7 +17,7 @@
 namespace raftcs::capi {
 namespace {
 
-constexpr size_t kForwardedMax = 16;  // each has a thread
+constexpr size_t kForwardedMax = 16;  // calls in flight; each has a thread
 constexpr int64_t kStopPollMs = 50;
 constexpr int64_t kJoinCallTimeoutMs = 10'000;
 constexpr std::chrono::milliseconds kJoinPause{100};

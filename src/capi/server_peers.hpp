@@ -40,7 +40,7 @@ class LeaderCalls {
 
   // Makes the calls in flight fail with CLOSED.
   void cancel() { stopped_ = true; }
-  // Also waits until the forwarded ones have reported.
+  // Also waits until all forwarded calls have completed.
   void stop();
 
  private:

@@ -107,7 +107,7 @@ Result<EmbeddedProgram> make_embedded_program(const Bytes& hello,
       return {RAFTCS_ERR_PLUGIN_ABI, "type '" + std::string(offered.id) +
                                          "' wants state files, which need a type in C or C++"};
     offered.calls &= ~uint32_t{wire::kHasSave | wire::kHasBeside};  // these need further sockets
-    offered.calls |= wire::kHasQueries;                             // by the channel
+    offered.calls |= wire::kHasQueries;                             // the channel implements this
     RCS_ASSIGN(type, types->add(launch, options.bounds, offered));
     RCS_TRY(plugin::check_type(type));
     program.types.push_back({type, nullptr, std::string(parsed.version), launch.name});

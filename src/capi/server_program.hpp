@@ -32,7 +32,7 @@ void close_backlog(PipeBacklog& backlog);
 struct EmbeddedProgram {
   std::shared_ptr<PipeBacklog> backlog;
   std::vector<plugin::EmbeddedType> types;
-  std::shared_ptr<const void> owner;  // of the types
+  std::shared_ptr<const void> owner;  // keeps the types alive
 };
 Result<EmbeddedProgram> make_embedded_program(const Bytes& hello, const isolated::Options& options);
 

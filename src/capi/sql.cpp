@@ -12,8 +12,8 @@
 namespace raftcs::capi {
 namespace {
 
-constexpr int kAttempts = 30;        // of a transaction that meets conflicts
-constexpr int64_t kPauseUs = 2'000;  // at most, after the first of them
+constexpr int kAttempts = 30;        // for a transaction that conflicts
+constexpr int64_t kPauseUs = 2'000;  // maximum backoff after the first conflict
 constexpr int64_t kPauseMaxUs = 500'000;
 
 void pause_us(int64_t us) { std::this_thread::sleep_for(std::chrono::microseconds(us)); }
@@ -24,7 +24,7 @@ char* copy_text(const std::string& text) {
   return copy;
 }
 
-// While there is no database that could remember why.
+// Like sql_guard(), for use before a database exists that could store the error.
 template <class F>
 int open_guard(F&& body) noexcept {
   try {
@@ -89,7 +89,7 @@ int raftcs_sql::connect(capi::OwnConfig config, raftcs_queue_t* queue,
                         capi::OwnClient* out_client) {
   raftcs_error_t* error = nullptr;
   raftcs_client_t* made = nullptr;
-  // A session holds nothing that a program would miss.
+  // A SQL session holds no state that the application would miss, so renew it when it expires.
   raftcs_status_t status = raftcs_config_set(config.get(), "client.expiry", "renew", &error);
   if (status == RAFTCS_OK) status = raftcs_client_create(config.get(), queue, 0, &made, &error);
   out_client->reset(made);
@@ -247,10 +247,10 @@ int raftcs_sql_transaction(raftcs_sql_t* db, int (*function)(raftcs_sql_t*, void
   if (!capi::is_handle(db) || !function) return RAFTCS_SQL_MISUSE;
   for (int attempt = 0;; ++attempt) {
     if (const int code = raftcs_sql_exec(db, "BEGIN", nullptr, nullptr, nullptr)) return code;
-    // A conflict of before is no reason to repeat this one.
+    // An earlier conflict must not cause this attempt to be retried.
     db->fail(RAFTCS_SQL_OK, "not an error", RAFTCS_OUTCOME_NONE);
     int code = function(db, arg);
-    if (raftcs_sql_get_autocommit(db)) return code;  // it has ended the transaction by itself
+    if (raftcs_sql_get_autocommit(db)) return code;  // the function ended the transaction itself
     const bool has_failed = code != 0;
     if (has_failed) {
       const int32_t why = db->code;

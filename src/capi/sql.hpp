@@ -15,29 +15,29 @@
 
 struct raftcs_sql : raftcs::capi::Handle<0x657361626c7173> {  // "sqlbase"
   raftcs_sql();
-  // Sends what is to be sent until it is done, and remembers how it went.
+  // Exchanges messages until the statements complete, and records any error.
   raftcs::sql::Turn run(const raftcs::Bytes& statements);
   raftcs::sql::Turn more(uint64_t result);
-  // Gives the code as sqlite3 does: a conflict is the only extended one.
+  // Records an error and returns its primary code, as sqlite3 does. Only a conflict stays extended.
   int fail(int32_t code, std::string text, int32_t outcome = RAFTCS_OUTCOME_NOT_APPLIED);
 
   int connect(raftcs::capi::OwnConfig config, raftcs_queue_t* queue,
               raftcs::capi::OwnClient* out_client);
-  int fail_with(raftcs_status_t status, raftcs_error_t* error);  // destroys it
+  int fail_with(raftcs_status_t status, raftcs_error_t* error);  // destroys `error`
 
   raftcs::capi::OwnClient own_client;
   raftcs_client_t* client = nullptr;
   std::string service;
-  std::string name;  // of the next command outside a transaction; empty: it has none
+  std::string name;  // idempotency key of the next command outside a transaction, or empty
   std::optional<raftcs::sql::Protocol> protocol;
   int64_t timeout_ms = 0;
   bool is_stale = false;
-  int statements = 0;  // not finalized
+  int statements = 0;  // statements not yet finalized
 
   int32_t code = RAFTCS_SQL_OK;
   int32_t outcome = RAFTCS_OUTCOME_NONE;
   std::string text = "not an error";
-  uint64_t changed_by = 0;  // the result that says how many rows have changed
+  uint64_t changed_by = 0;  // the result that `changes` comes from
   int64_t changes = 0;
   uint64_t id_by = 0;
   int64_t last_id = 0;
@@ -52,7 +52,7 @@ struct raftcs_sql : raftcs::capi::Handle<0x657361626c7173> {  // "sqlbase"
 
 namespace raftcs::capi {
 
-// As functions of sqlite3.h answer: no exception, and a code of SQLite.
+// Converts an exception to a SQLite error code, because the functions of sqlite3.h never throw.
 template <class F>
 int sql_guard(raftcs_sql_t& db, F&& body) noexcept {
   try {
@@ -81,7 +81,7 @@ struct raftcs_sql_stmt : raftcs::capi::Handle<0x746d7473716c> {  // "lqstmt"
     int64_t integer = 0;
     double real = 0;
     std::string_view bytes{};
-    std::string text{};  // as given to the program
+    std::string text{};  // the string form returned to the application
     bool has_text = false;
   };
 
@@ -92,7 +92,7 @@ struct raftcs_sql_stmt : raftcs::capi::Handle<0x746d7473716c> {  // "lqstmt"
   std::vector<std::string> values;      // packed
   std::vector<Column> columns;
   std::vector<Value> row;
-  std::unique_ptr<raftcs::capi::SqlFollow> follow;  // then it is no statement of SQL
+  std::unique_ptr<raftcs::capi::SqlFollow> follow;  // set for a change feed, which has no SQL
 
  private:
   int read(const raftcs::sql::Turn& turn);
@@ -102,11 +102,11 @@ struct raftcs_sql_stmt : raftcs::capi::Handle<0x746d7473716c> {  // "lqstmt"
 
   raftcs::Bytes data_;
   std::optional<raftcs::wire::MsgpackIn> in_;  // at the next row of data_
-  uint32_t left_ = 0;                          // rows there
-  uint64_t seen_ = 0;                          // rows before them
+  uint32_t left_ = 0;                          // unread rows in data_
+  uint64_t seen_ = 0;                          // rows returned so far
   uint64_t result_ = 0;
   bool has_more_ = false;
   bool is_running_ = false;
   raftcs_sql_change_t change_ = {};
-  std::string table_;  // of change_
+  std::string table_;  // owns change_.table
 };

@@ -82,7 +82,7 @@ const SqlFollow::Step& SqlFollow::step() {
   return *step_;
 }
 
-// False: the time is over.
+// Returns false once `until_ms` is reached.
 bool SqlFollow::work(int64_t until_ms) {
   const bool is_wait = step_->next == RAFTCS_SQL_FOLLOWER_NEWS;
   if (!is_wait && !is_sent_ && now_ms() >= step_until_ms_) send();
@@ -118,7 +118,7 @@ void SqlFollow::take(OwnEvent event) {
   raftcs_event_info(event.get(), &info);
   const bool is_reply = info.kind == RAFTCS_EVENT_REPLY || info.kind == RAFTCS_EVENT_QUERY_REPLY;
   if (is_reply && is_sent_ && info.tag == tag_) {
-    step_.reset();  // also without memory for the answer: then the follower asks again
+    step_.reset();  // first, so that the subscriber asks again if memory runs out
     is_sent_ = false;
     take_answer(info, std::move(event));
   } else if (info.kind == RAFTCS_EVENT_SERVER_REQUEST) {
@@ -127,7 +127,7 @@ void SqlFollow::take(OwnEvent event) {
   } else if (info.kind == RAFTCS_EVENT_SESSION_LOST) {
     follower_.lost();
     stop_waiting();
-    if (info.status == RAFTCS_ERR_SESSION_EXPIRED) return;  // a new one follows by itself
+    if (info.status == RAFTCS_ERR_SESSION_EXPIRED) return;  // the client renews it
     raftcs_client_open(client_.get());
     is_sent_ = false;
     step_ = failure(info.status, info.text);

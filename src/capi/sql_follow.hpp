@@ -35,13 +35,13 @@ class SqlFollow {
  public:
   using Step = sql::Follower::Step;
 
-  // `queue` has the events of `client`. `timeout_ms`: of each message, as for raftcs_call_options.
+  // `queue` receives the events of `client`. `timeout_ms` is per message (raftcs_call_options).
   SqlFollow(OwnQueue queue, OwnClient client, std::string service, std::vector<std::string> tables,
             int64_t since, int64_t timeout_ms);
 
-  // Until no change is missed any more, or one of the messages has failed: then why.
+  // Blocks until the subscription is established. Returns the failure if a message fails.
   std::optional<Step> begin();
-  // The next changes, or why there are none. Nothing: none have come in time.
+  // Returns the next changes or a failure, or nullopt on timeout.
   std::optional<Step> next(int64_t timeout_ms);
 
  private:
@@ -53,14 +53,14 @@ class SqlFollow {
   void stop_waiting();
 
   OwnQueue queue_;
-  OwnClient client_;  // ends before its queue
+  OwnClient client_;  // destroyed before its queue
   const std::string service_;
   const int64_t timeout_ms_;
   sql::Follower follower_;
-  std::optional<Step> step_;  // what is done now
+  std::optional<Step> step_;  // the step in progress
   int64_t step_until_ms_ = 0;
   bool is_sent_ = false;
-  uint64_t tag_ = 0;  // of the last message: one that was given up may still be answered
+  uint64_t tag_ = 0;  // identifies the last message; an abandoned one may still get a reply
 };
 
 }  // namespace raftcs::capi

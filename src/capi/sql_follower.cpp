@@ -11,7 +11,7 @@ struct raftcs_sql_follower : raftcs::capi::Handle<0x6c6f666c7173> {  // "sqlfol"
   raftcs_sql_follower(std::string service, std::vector<std::string> tables, int64_t since)
       : follower(std::move(service), std::move(tables), since) {}
   raftcs::sql::Follower follower;
-  raftcs::sql::Follower::Step step;  // owns what the last call gave out
+  raftcs::sql::Follower::Step step;  // owns what the last call returned
 };
 
 namespace raftcs::capi {
@@ -53,7 +53,7 @@ raftcs_status_t raftcs_sql_follower_next(raftcs_sql_follower_t* follower,
                                          raftcs_sql_follower_step_t* out_step) {
   return capi::guard([&]() -> raftcs_status_t {
     if (const auto bad = capi::check_handle(follower)) return bad;
-    // Before there is something that could get lost.
+    // Validate `out_step` first, so that a bad argument loses no change.
     if (const auto bad = capi::write_struct({}, capi::kFollowerStepFirst, out_step)) return bad;
     follower->step = follower->follower.next(sys::mono_now().ns / kNsPerMs);
     const sql::Follower::Step& step = follower->step;

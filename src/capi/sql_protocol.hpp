@@ -7,8 +7,8 @@
 
 namespace raftcs::capi {
 
-sql::Moment sql_moment();  // now
-std::string sql_name();    // of a connection
+sql::Moment sql_moment();  // the current time and a random seed
+std::string sql_name();    // a random connection id
 sql::Protocol::Waits sql_waits(const raftcs_sql_protocol_options_t& options);
 
 }  // namespace raftcs::capi
@@ -18,5 +18,5 @@ struct raftcs_sql_protocol : raftcs::capi::Handle<0x6f746f72706c7173> {  // "sql
       : protocol(raftcs::capi::sql_name(), waits) {}
   raftcs::sql::Protocol protocol;
   raftcs::sql::Connection connection{protocol};
-  raftcs::sql::Turn turn;  // owns what the last call gave out
+  raftcs::sql::Turn turn;  // owns what the last call returned
 };

@@ -12,7 +12,7 @@ constexpr uint8_t kBin8 = 0xc4, kBin32 = 0xc6;
 constexpr size_t kChangeFirst = 32;
 static_assert(sizeof(raftcs_sql_change_t) >= kChangeFirst);
 
-// As SQLite reads a number at the beginning of a text.
+// Parses the number at the start of a string, as SQLite does.
 template <class T>
 T number_in(std::string_view text) {
   while (!text.empty() && (text[0] == ' ' || (text[0] >= '\t' && text[0] <= '\r')))
@@ -32,7 +32,7 @@ int64_t whole(double real) {
   return real >= 9223372036854775808.0 ? INT64_MAX : static_cast<int64_t>(real);
 }
 
-// As SQLite writes it: always with a point.
+// Formats as SQLite does, always with a decimal point.
 std::string text_of(double real) {
   if (std::isinf(real)) return real < 0 ? "-Inf" : "Inf";
   char digits[32];
@@ -109,7 +109,7 @@ int raftcs_sql_stmt::step_follow() {
   const wire::MsgpackIn at = *in_;
   try {
     read_change();
-  } catch (...) {  // out of memory: the next step gives it
+  } catch (...) {  // out of memory: the next step returns this change
     in_.emplace(at);
     throw;
   }
@@ -138,7 +138,7 @@ int raftcs_sql_stmt::tell_change(raftcs_sql_change_t* out_change) const {
 }
 
 void raftcs_sql_stmt::reset() {
-  if (follow) return row.clear();  // it goes on behind what it has given
+  if (follow) return row.clear();  // a feed resumes after the last change returned
   if (is_running_) db.protocol->saw(result_, seen_, RAFTCS_SQL_SAW_ENOUGH);
   is_running_ = false;
   has_more_ = false;

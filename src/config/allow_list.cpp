@@ -8,7 +8,7 @@ namespace raftcs::config {
 namespace {
 
 constexpr Role kRoles[] = {Role::read, Role::write, Role::admin, Role::peer};
-constexpr size_t kNameBytesMax = 255;  // as that of a capability's value
+constexpr size_t kNameBytesMax = 255;  // the limit of a capability's value
 
 bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\r'; }
 
@@ -18,7 +18,7 @@ std::string_view trim_line(std::string_view s) {
   return s;
 }
 
-// What comes before the first of `ends`, which is skipped with all that follow it.
+// Removes and returns the prefix up to the first character in `ends`, and skips those separators.
 std::string_view take_word(std::string_view* rest, std::string_view ends) {
   const size_t end = std::min(rest->find_first_of(ends), rest->size());
   const std::string_view word = rest->substr(0, end);
@@ -118,7 +118,7 @@ Result<std::vector<std::string>> lines_of(std::string_view text) {
   while (!text.empty()) {
     const size_t end = std::min(text.find('\n'), text.size());
     const std::string_view line = trim_line(text.substr(0, end));
-    lines.emplace_back(line.starts_with('#') ? std::string_view() : line);  // no key begins so
+    lines.emplace_back(line.starts_with('#') ? std::string_view() : line);  // no key starts with #
     text.remove_prefix(std::min(end + 1, text.size()));
   }
   return lines;

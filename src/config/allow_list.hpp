@@ -23,7 +23,7 @@
 namespace raftcs::config {
 
 enum class Role : uint8_t {
-  read = 1,   // queries, and administration that only looks
+  read = 1,   // queries and read-only administration
   write = 2,  // commands
   admin = 4,  // administration
   peer = 8,   // the other members
@@ -37,7 +37,7 @@ struct Grant {
 
   bool has(Role role) const { return (roles & static_cast<uint8_t>(role)) != 0; }
   bool has(Role role, std::string_view service) const;
-  std::string text() const;  // the roles as they are written
+  std::string text() const;  // the roles in the file's syntax
 };
 
 using AllowList = std::map<CurveKey, Grant>;
@@ -47,8 +47,8 @@ Result<AllowList> parse_allow_list(std::string_view text);
 std::set<CurveKey> keys_of(const AllowList& list);
 std::set<CurveKey> peers_of(const AllowList& list);
 
-// The lines of a file that people wrote, without blanks around them, comments and what editors add:
-// marks, carriage returns. An empty line stays, so that lines can be counted.
+// Splits a user-written file into lines, without surrounding blanks, comments, a byte order mark or
+// carriage returns. Empty lines stay, so that line numbers are right.
 Result<std::vector<std::string>> lines_of(std::string_view text);
 
 }  // namespace raftcs::config

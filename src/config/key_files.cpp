@@ -18,7 +18,7 @@ namespace raftcs::config {
 namespace {
 
 constexpr mode_t kSecretMode = 0600, kPublicMode = 0644;
-constexpr size_t kAccountBytesMax = 16 << 10;  // of a user or a group, with its members
+constexpr size_t kAccountBytesMax = 16 << 10;  // for a passwd or group entry, with members
 
 std::string user_name() {
   std::array<char, kAccountBytesMax> room{};
@@ -34,7 +34,7 @@ std::string group_name() {
   return found == nullptr ? std::to_string(::getegid()) : found->gr_name;
 }
 
-// Mostly root made the file, and a service of its own user is to read it.
+// Explains a permission error. Typically root created the file, and the service has its own user.
 Result<std::string> read_permitted_file(const std::string& path) {
   if (::faccessat(AT_FDCWD, path.c_str(), R_OK, AT_EACCESS) == 0 || errno != EACCES)
     return read_file(path);
@@ -120,7 +120,7 @@ Status write_keys(const std::string& path, const CurveKey& public_key, const Cur
     return {RAFTCS_ERR_ALREADY_EXISTS, path + ".pub already exists and was not overwritten"};
   RCS_TRY(write_file(path + ".key", secret_key.text() + "\n", kSecretMode));
   Status done = write_file(path + ".pub", public_key.text() + "\n", kPublicMode);
-  if (!done.is_ok()) ::unlink((path + ".key").c_str());  // half a pair is none
+  if (!done.is_ok()) ::unlink((path + ".key").c_str());  // do not leave half a pair
   return done;
 }
 

@@ -13,16 +13,17 @@
 
 namespace raftcs::config {
 
-// The only key in a file.
+// Reads a file that must contain exactly one key.
 Result<CurveKey> read_key(const std::string& path);
-// KEY_OR_PATH[,KEY_OR_PATH...]; a file may have several, one a line.
+// `list` is KEY_OR_PATH[,KEY_OR_PATH...]. A file may contain several keys, one per line.
 Result<std::vector<CurveKey>> read_keys(std::string_view list);
 Result<AllowList> read_allow_list(const std::string& path);
 
-// `what`: S_IROTH, S_IWOTH. A group is asked by nobody: it is how a service gets a key of root's.
+// `what` is S_IROTH or S_IWOTH. Group access is never checked, because that is how a service reads
+// a key that root owns.
 bool everybody_may(mode_t what, const std::string& path);
 
-// Makes PATH.key, which only its owner can read, and PATH.pub. Neither may be there.
+// Creates PATH.key, which only its owner can read, and PATH.pub. Fails if either exists.
 Status write_keys(const std::string& path, const CurveKey& public_key, const CurveKey& secret_key);
 
 }  // namespace raftcs::config

@@ -21,7 +21,7 @@ class Cursor {
     text_.remove_prefix(1);
     return true;
   }
-  // Exactly so many digits; -1: they are not there.
+  // Reads exactly `digits` digits. Returns -1 if they are missing.
   int number(size_t digits) {
     int value = -1;
     if (text_.size() < digits || text_.front() < '0' || text_.front() > '9') return -1;
@@ -30,7 +30,7 @@ class Cursor {
     text_.remove_prefix(digits);
     return value;
   }
-  // As far as milliseconds go.
+  // Reads a fraction of a second, truncated to milliseconds.
   int fraction_ms() {
     int ms = 0, unit = 100;
     while (!text_.empty() && text_.front() >= '0' && text_.front() <= '9') {
@@ -64,7 +64,7 @@ bool parse_time(std::string_view text, int64_t* wall_ms) {
   if (!in(year, 1970, 9999) || !in(month, 1, 12) || !in(day, 1, 31) || !in(hour, 0, 23) ||
       !in(minute, 0, 59) || !in(second, 0, 59))
     return false;
-  int ahead_min = 0;  // of UTC
+  int ahead_min = 0;  // offset from UTC
   if (!in_text.take('Z')) {
     const bool east = in_text.take('+');
     if (east || in_text.take('-')) {

@@ -9,15 +9,15 @@
 
 namespace raftcs::config {
 
-struct Moment {         // one of them, or none
-  uint64_t index = 0;   // the last entry that belongs to it
+struct Moment {         // at most one field is set
+  uint64_t index = 0;   // the last entry to include
   int64_t wall_ms = 0;  // since 1970
   bool is_none() const { return index == 0 && wall_ms == 0; }
   bool operator==(const Moment&) const = default;
 };
 
-// "48211", or "2026-12-20 14:03:10", also with T, without seconds, with their fraction, and with Z
-// or +01:00 behind: without one of these it is UTC. "" is none.
+// Parses a log index, "48211", or a time, "2026-12-20 14:03:10". A time may use T, omit the
+// seconds, have a fraction, and end in Z or +01:00; the default is UTC. "" gives no moment.
 Result<Moment> parse_moment(std::string_view text);
 // "2026-12-20 14:03:10 UTC"
 std::string time_text(int64_t wall_ms);

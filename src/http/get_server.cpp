@@ -33,7 +33,7 @@ using Error = boost::system::error_code;
 constexpr size_t kConnectionsMax = 32;
 constexpr uint32_t kHeaderBytesMax = 16 << 10;
 constexpr std::chrono::seconds kRequestTime{5};
-constexpr std::chrono::milliseconds kAcceptAgain{200};  // no descriptor is left, as a rule
+constexpr std::chrono::milliseconds kAcceptAgain{200};  // after an error, usually EMFILE
 
 Status cannot_listen(const std::string& address, const std::string& why) {
   return {RAFTCS_ERR_IO, "cannot listen on " + address + ": " + why};
@@ -45,7 +45,7 @@ Result<tcp::endpoint> endpoint_at(const std::string& address) {
   std::string host = address.substr(0, colon);
   if (host.size() > 2 && host.front() == '[' && host.back() == ']')
     host = host.substr(1, host.size() - 2);
-  if (host.empty() || host == "*") host = "::";  // with those of IPv4: see open()
+  if (host.empty() || host == "*") host = "::";  // includes IPv4: see open()
   const std::string digits = address.substr(colon + 1);
   uint16_t port = 0;
   const auto [end, bad] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
@@ -59,7 +59,7 @@ Result<tcp::endpoint> endpoint_at(const std::string& address) {
   return tcp::endpoint(ip, port);
 }
 
-// One request and its answer. Ends when nothing is under way on it any more.
+// One request and its response. It is destroyed when no operation on it is in flight.
 class Exchange : public std::enable_shared_from_this<Exchange> {
  public:
   Exchange(tcp::socket socket, const Handler& handler, std::shared_ptr<void> place)
@@ -91,7 +91,7 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
     response_.set(beast::http::field::content_type, answer.type);
     response_.set(beast::http::field::cache_control, "no-store");
     response_.set("X-Content-Type-Options", "nosniff");
-    // What a page shows is of this server, whatever text has come into it.
+    // A page may load data only from this server, whatever text was injected into it.
     response_.set("Content-Security-Policy",
                   "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; "
                   "connect-src 'self'; img-src data:");
@@ -121,7 +121,8 @@ class GetServer::Impl {
     io_.stop();
     if (thread_.joinable()) thread_.join();
     is_ending_ = true;
-    if (acceptor_.is_open()) ::shutdown(acceptor_.native_handle(), SHUT_RDWR);  // in children too
+    // shutdown() also stops the copies of the socket that children have inherited.
+    if (acceptor_.is_open()) ::shutdown(acceptor_.native_handle(), SHUT_RDWR);
   }
 
   Status listen(const std::string& address) {
@@ -146,7 +147,7 @@ class GetServer::Impl {
   const std::string& address() const { return address_; }
 
  private:
-  // Every address is those of both families, where the machine has both.
+  // The wildcard address covers both IPv4 and IPv6, if the machine has both.
   void open(tcp::endpoint* endpoint, Error& error) {
     acceptor_.open(endpoint->protocol(), error);
     if (endpoint->address() != asio::ip::address_v6::any()) return;
@@ -163,13 +164,13 @@ class GetServer::Impl {
       try {
         io_.run();
         return;
-      } catch (const std::exception&) {  // out of memory: that one exchange is over
+      } catch (const std::exception&) {  // out of memory: only that exchange is lost
       }
     }
   }
 
   void accept() {
-    if (open_ == kConnectionsMax) {  // who ends goes on with it
+    if (open_ == kConnectionsMax) {  // left() resumes accepting
       waits_ = true;
       return;
     }
@@ -195,7 +196,7 @@ class GetServer::Impl {
   std::string address_;
   size_t open_ = 0;
   bool waits_ = false, is_ending_ = false;
-  // Destroyed first: what is still under way lets go of its place then.
+  // Destroyed before the members above, which pending exchanges use when they release their slot.
   asio::io_context io_{1};
   tcp::acceptor acceptor_{io_};
   asio::steady_timer again_{io_};

@@ -21,16 +21,16 @@ struct Answer {
   std::string type = "text/plain; charset=utf-8";
   std::string body;
 };
-// `path`: what is before the question mark.
+// `path` excludes the query string.
 using Handler = std::function<Answer(std::string_view path)>;
 
 class GetServer {
  public:
-  // HOST:PORT; without a host, or with *, at all addresses of the machine. Port 0: a free one.
+  // `address` is HOST:PORT. An empty host or * means all addresses, and port 0 picks a free port.
   static Result<std::unique_ptr<GetServer>> listen(const std::string& address, Handler handler);
-  ~GetServer();  // ends all connections
+  ~GetServer();  // closes all connections
 
-  const std::string& address() const;  // bound, with the real port
+  const std::string& address() const;  // the bound address, with the real port
 
  private:
   class Impl;

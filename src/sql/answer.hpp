@@ -34,11 +34,11 @@ enum Reply : int32_t {
 struct Refusal {
   int32_t code = 0;  // RAFTCS_SQL_*, an extended code of SQLite, or a raftcs_status_t
   std::string text;
-  uint32_t statement = 0;  // of those that were sent
+  uint32_t statement = 0;  // the index among the statements that were sent
   bool is_readable = true;
 };
 Refusal unreadable_answer();
-// Why the service has not done it; nothing if it has.
+// Returns why the request failed, or nullopt if it succeeded.
 std::optional<Refusal> refusal_of(const Answer& answer);
 
 }  // namespace raftcs::sql

@@ -31,7 +31,8 @@ bool Changes::read(const Bytes& answer) {
 }
 
 std::optional<Bytes> Changes::next(int64_t* version) {
-  if (is_reading_) drop();  // it ran out of memory halfway: the follower asks for the rest again
+  // The last call ran out of memory; the subscriber asks for the rest again.
+  if (is_reading_) drop();
   if (!in_) return Bytes();
   is_reading_ = true;
   Message changes;

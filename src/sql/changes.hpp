@@ -21,16 +21,17 @@ class Changes {
   Changes(const Changes&) = delete;  // in_ reads answer_
   Changes& operator=(const Changes&) = delete;
 
-  // [version, more, [group, ...]] as plugins/sql/README.md has it. Gives `more`.
+  // Starts reading a reply, [version, more, [group, ...]] (plugins/sql/README.md). Returns `more`.
   bool read(const Bytes& answer);
-  // The next ones, [[kind, table, version, last, [names], [values]], ...], and the version up to
-  // which that is all. Empty: there are none. Nothing: the answer cannot be read, and is dropped.
+  // Returns the next batch, [[kind, table, version, last, [names], [values]], ...], and sets the
+  // version up to which the feed is complete. The batch is empty if no changes are left. Returns
+  // nullopt, and drops the reply, if it is malformed.
   std::optional<Bytes> next(int64_t* version);
 
  private:
   void drop();
   bool is_at_change();
-  int64_t add_change(Message& out);  // gives its version
+  int64_t add_change(Message& out);  // returns the change's version
   std::string_view packed(const char* what);
 
   Bytes answer_;
@@ -38,11 +39,11 @@ class Changes {
   bool is_reading_ = false;
   int64_t end_version_ = -1;
   uint32_t groups_left_ = 0;
-  uint32_t left_ = 0;  // of the group that is read
+  uint32_t left_ = 0;  // changes left in the current group
   std::string_view table_, columns_, keys_;
 };
 
-// One that says that there are changes which are not told.
+// Returns a batch with one change, which reports a gap in the feed.
 Bytes lost_change(int64_t version);
 
 }  // namespace raftcs::sql

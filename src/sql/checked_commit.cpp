@@ -146,7 +146,7 @@ Bytes CheckedCommit::corrections(const Answer& answer) {
   Steps& steps = transaction_.steps;
   int64_t tried_total = 0;
   for (size_t i = 0; i < steps.size(); ++i) tried_total += steps[i].head.changes;
-  // A bulk load has no room for expectations, so its total has to do.
+  // A bulk load has no room for expectations, so only its total is checked.
   const bool trusts_counts = state_ == State::kTooLarge && total == tried_total;
   Message rows;
   size_t count = 0;

@@ -15,7 +15,7 @@ Turn Connection::run(const Bytes& statements, const Moment& now, raftcs_sql_mode
   if (in.next_is_str()) {
     const std::string_view text = in.read_str("script", UINT32_MAX);
     if (!in.at_end()) return protocol_.refuse(RAFTCS_SQL_MISUSE, "a script must be one string");
-    // One text needs no result for each statement, so it may have more of them.
+    // A single string needs no result per statement, so it may contain more statements.
     if (mode == RAFTCS_SQL_MODE_ATOMIC && !mentions(text, "foreign_keys") &&
         whole_text(text, protocol_.in_transaction()))
       return run(Message().array(1).array(2).text(text).array(0).take(), now);
@@ -109,7 +109,8 @@ void Connection::saw(uint64_t result, uint64_t rows, uint32_t flags) {
   }
 }
 
-// The only statement, or else an ordinary one. A RELEASE that ends the transaction is a COMMIT.
+// Classifies a lone statement; several count as ordinary. A RELEASE that ends the transaction is a
+// COMMIT.
 Statement Connection::control_of(const Bytes& statements) const {
   wire::MsgpackIn in(statements);
   if (in.read_array("statements") != 1 || in.read_array("statement") != 2) return {};
@@ -158,7 +159,7 @@ Turn Connection::continue_script(Turn turn, const Moment& now) {
       turn = std::move(*running.failure);
     } else if (turn.code != RAFTCS_SQL_OK) {
       turn.statement += running.count;
-      // As for a block that is one command: nothing of it remains.
+      // Roll back, so that the block is atomic like one that is sent as a single command.
       if (running.script.is_in_block() && protocol_.in_transaction()) {
         running.failure = std::exchange(turn, protocol_.rollback());
         continue;

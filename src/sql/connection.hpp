@@ -33,9 +33,9 @@ class Connection {
 
     Script script;
     raftcs_sql_mode mode;
-    uint32_t count = 0;  // of the statements that have run
+    uint32_t count = 0;  // statements that have run
     int64_t changes = 0, last_id = 0;
-    bool had_set_keys = false;    // before the last batch
+    bool had_set_keys = false;    // foreign_keys was set before the last batch
     std::optional<Turn> failure;  // reported when the rollback is done
   };
 

@@ -20,7 +20,8 @@ class FailedCommit {
 
   // The transaction, if it can be sent again.
   std::optional<Transaction> take_transaction() { return std::exchange(transaction_, {}); }
-  // The program runs another statement. Returns whether it may take the transaction for open.
+  // Call when the program runs another statement. Returns whether the program may still believe
+  // that the transaction is open.
   bool outlasts_statement();
   // Whether the program has begun the failed transaction again, so that nothing is missing.
   bool is_repeated_by(const Steps& steps) const;

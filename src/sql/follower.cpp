@@ -9,11 +9,11 @@
 namespace raftcs::sql {
 namespace {
 
-constexpr int64_t kAskAgainMs = 60'000;  // without news, so that the service knows who follows
-constexpr int64_t kPauseMs = 50;  // between commands: while much changes, many changes go with one
-constexpr size_t kTablesMax = 100;  // the service's
+constexpr int64_t kAskAgainMs = 60'000;  // an idle subscriber renews its registration this often
+constexpr int64_t kPauseMs = 50;    // between commands, so that one covers many changes under load
+constexpr size_t kTablesMax = 100;  // the service's limit
 
-// The next attempt may get further, so the program need not hear of it.
+// Returns true for transient errors, which are retried and not reported to the application.
 bool may_pass(raftcs_status_t status) {
   switch (status) {
     case RAFTCS_ERR_BUSY:
@@ -55,7 +55,7 @@ Follower::Step Follower::next(int64_t now_ms) {
 Follower::Step Follower::ask(int64_t now_ms) {
   const bool is_command = next_ == Next::kFollow;
   int64_t from_ms = is_command ? command_from_ms_ : now_ms;
-  if (std::exchange(is_asked_, true)) from_ms = now_ms + kPauseMs;  // it has failed
+  if (std::exchange(is_asked_, true)) from_ms = now_ms + kPauseMs;  // the last request failed
   has_news_ = is_session_lost_ = false;
   return {is_command ? RAFTCS_SQL_FOLLOWER_COMMAND : RAFTCS_SQL_FOLLOWER_QUERY, message(),
           std::max<int64_t>(from_ms - now_ms, 0)};
@@ -75,7 +75,7 @@ void Follower::answer(const Answer& answer, int64_t now_ms) {
   if (!is_asked_ || may_pass(answer.status)) return;
   if (answer.status == RAFTCS_OK && answer.app_code == kLost) {
     is_asked_ = false;
-    version_ = -1;  // it begins anew, and what is read from there on has all changes
+    version_ = -1;  // resubscribe; the feed is complete again from the new version on
     has_lost_ = true;
     next_ = Next::kFollow;
     return;
@@ -108,7 +108,7 @@ void Follower::begin(const Answer& answer, int64_t now_ms) {
   ask_again_ms_ = now_ms + kAskAgainMs;
 }
 
-// What only asks changes nothing.
+// A subscriber's requests change no data, so the outcome is always NOT_APPLIED.
 Follower::Step Follower::failure(const Refusal& refusal) {
   return {RAFTCS_SQL_FOLLOWER_FAILED, {},          0, refusal.code,
           RAFTCS_OUTCOME_NOT_APPLIED, refusal.text};

@@ -30,16 +30,16 @@ class Follower {
     std::string text{};
   };
 
-  // Without tables: all. `since`: the version behind which it begins, -1: from now on.
+  // Empty `tables` means all. The feed starts after version `since`, or now if that is -1.
   Follower(std::string service, std::vector<std::string> tables, int64_t since)
       : service_(std::move(service)), tables_(std::move(tables)), version_(since) {}
 
   Step next(int64_t now_ms);
-  void answer(const Answer& answer, int64_t now_ms);  // to the message of the last step
-  void heard() { has_news_ = true; }                  // the service says that something has changed
+  void answer(const Answer& answer, int64_t now_ms);  // the reply to the last step's message
+  void heard() { has_news_ = true; }  // the service has pushed a change notification
   void lost() { is_session_lost_ = true; }
 
-  // Of all up to the end of what was given; -1: not known yet.
+  // The version up to which all changes were returned; -1: not known yet.
   int64_t version() const { return version_; }
   bool has_begun() const { return has_begun_; }  // from now on no change is missed
 
@@ -56,10 +56,10 @@ class Follower {
   const std::vector<std::string> tables_;
   int64_t version_;
   bool has_begun_ = false;
-  bool has_lost_ = false;  // changes, which the program has not heard of yet
+  bool has_lost_ = false;  // a gap is not yet reported to the application
   Next next_ = Next::kFollow;
-  bool is_asked_ = false;                            // what was asked last has not been done
-  bool has_news_ = false, is_session_lost_ = false;  // since then
+  bool is_asked_ = false;                            // the last request has not succeeded yet
+  bool has_news_ = false, is_session_lost_ = false;  // since the last request
   int64_t command_from_ms_ = 0;
   int64_t ask_again_ms_ = 0;
   Changes changes_;

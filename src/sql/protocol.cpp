@@ -13,7 +13,7 @@ constexpr uint64_t kRepeatedMax = 10'000;
 constexpr char kLastId[] = "last_insert_rowid";
 constexpr char kMixedText[] =
     "BEGIN, COMMIT, ROLLBACK and savepoints go by themselves, or around all other statements";
-constexpr size_t kOpenMax = 64;  // results of which there is more
+constexpr size_t kOpenMax = 64;  // maximum size of open_
 
 template <class F>
 void for_each_part(const Statement& statement, F&& use) {
@@ -91,7 +91,7 @@ std::optional<Turn> Protocol::refusal(const Answer& answer, size_t own) const {
   return turn;
 }
 
-// ---- what is asked for
+// ---- entry points
 
 Turn Protocol::run(const Bytes& statements, const Moment& now, raftcs_sql_mode mode) {
   if (then_ != nullptr) return refuse(RAFTCS_SQL_MISUSE, "the last message has no answer yet");
@@ -146,7 +146,7 @@ Turn Protocol::run_one(const Asked& asked) {
     case Kind::kRollbackTo:
       return savepoint(asked);
     case Kind::kSetting:
-      if (transaction_) break;  // then it is a step
+      if (transaction_) break;  // in a transaction, it is a step
       settings_[folded(statement.name)] = statement.text;
       return done();
     case Kind::kCommand:
@@ -199,7 +199,7 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
   Message out;
   run_ = {};
   run_.at = now_;
-  // The service has no connections that would keep this.
+  // The service keeps no connection state, so each message repeats it.
   const auto add_own = [&](const std::string& sql) {
     out.array(1).text(sql);
     ++run_.own;
@@ -210,7 +210,7 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
   bool only_reads = true;
   std::string_view before;  // nil stands for the same text again
   for (const Asked& one : asked) {
-    // Several statements have no parameters, not even an empty list.
+    // A string of several statements takes no parameters, not even an empty list.
     const bool is_bare = one.statement.is_several && !one.has_parameters;
     out.array(is_bare ? 1 : 2);
     one.statement.text == before ? out.nil() : out.text(one.statement.text);
@@ -230,7 +230,7 @@ Turn Protocol::run_plain(const std::vector<Asked>& asked) {
   run_.count = run_.own + static_cast<uint32_t>(asked.size());
   run_.statements = out.take();
   if (only_reads) return send(RAFTCS_SQL_NEXT_QUERY, payload(run_), &Protocol::ran);
-  run_.at.seed &= UINT32_MAX;  // the log index makes the numbers of a command unique
+  run_.at.seed &= UINT32_MAX;  // the log index already makes a command's random numbers unique
   return write({payload(run_), run_.statements.slice(own_bytes, run_.statements.size() - own_bytes),
                 &Protocol::ran, &Protocol::finish});
 }
@@ -279,7 +279,7 @@ Turn Protocol::ran(const Answer& answer) {
   next_result_ += turn.count;
   run_.from = more;
   if (!more.empty()) open_[next_result_ - 1] = std::move(run_);
-  if (open_.size() > kOpenMax) open_.erase(open_.begin());  // nobody has said SAW_ENOUGH
+  if (open_.size() > kOpenMax) open_.erase(open_.begin());  // the caller never reported SAW_ENOUGH
   run_ = {};
   return turn;
 }
@@ -304,7 +304,7 @@ Turn Protocol::more_came(const Answer& answer) {
   if (found == open_.end()) return refuse(RAFTCS_SQL_MISUSE, "this result was given up");
   if (auto refused = refusal(answer, found->second.own)) return *refused;
   Turn turn;
-  // The statements before the last one were asked again, too.
+  // The statements before the last one ran again too; skip their results.
   if (!read_results(answer, 1, turn, found->second.from)) return unreadable(answer);
   turn.result = more_of_;
   if (found->second.from.empty()) open_.erase(found);
@@ -323,7 +323,7 @@ Moment Protocol::step_moment() {
 void Protocol::add_step(const Statement& statement, std::string_view parameters, uint64_t result) {
   std::string_view sql = statement.text;
   if (statement.kind == Kind::kSetting) {
-    // SQLite ignores foreign_keys in a transaction. But there they are off until a program sets
+    // SQLite ignores foreign_keys in a transaction. But in SQLite they are off until a program sets
     // them, so a program that never has may rely on OFF.
     const std::string name = folded(statement.name);
     if (name != "foreign_keys") settings_[name] = sql;
@@ -409,7 +409,8 @@ Turn Protocol::send_attempt(size_t kept, Then then) {
   return send(RAFTCS_SQL_NEXT_QUERY, out.take(), then);
 }
 
-// With so many steps, from the first one on: all that the program has read is to be of one state.
+// Requests the next part of a result. The first `steps` steps run again, so that everything the
+// program has read comes from one database state.
 Turn Protocol::ask_part(const Step& step, size_t steps, Then then) {
   Message out;
   out.array(4).text(transaction_->lock == Lock::kLarge ? "try_large" : "try");
@@ -437,7 +438,7 @@ Turn Protocol::tried(const Answer& answer) {
   return ask_part(now.steps[steps - 1], steps, &Protocol::tried_in_parts);
 }
 
-// An earlier plugin knows no parts.
+// An older plugin does not support partial results.
 Turn Protocol::tried_in_parts(const Answer& answer) {
   const bool is_unknown = answer.status == RAFTCS_OK && answer.app_code == kMalformed;
   return take_results(is_unknown ? postponed_ : answer);
@@ -505,13 +506,13 @@ Turn Protocol::take_results(const Answer& answer) {
 
 Turn Protocol::refused_in_transaction(Turn turn, const Answer& answer) {
   Transaction& now = *transaction_;
-  turn.outcome = RAFTCS_OUTCOME_NOT_APPLIED;  // nothing has, before COMMIT
+  turn.outcome = RAFTCS_OUTCOME_NOT_APPLIED;  // nothing is applied before COMMIT
   if (turn.code == RAFTCS_SQL_CONFLICT) {
     now.failed = turn;
     return turn;
   }
   if (answer.status != RAFTCS_OK || answer.app_code != kRefused)
-    return fail_steps(std::move(turn));  // it can be asked again
+    return fail_steps(std::move(turn));  // the statement can be retried
   wire::MsgpackIn in(answer.data);
   const bool is_over = in.read_array("refusal") > 3;
   const size_t step = in.read_uint("statement", UINT32_MAX);
@@ -519,7 +520,7 @@ Turn Protocol::refused_in_transaction(Turn turn, const Answer& answer) {
   for (size_t i = asked_; i < std::min(step, now.steps.size()); ++i)
     turn.statement += now.steps[i].result != 0 ? 1 : 0;
   const bool was_deferred = step < asked_ && now.steps[step].result != 0;
-  if (step < now.steps.known() || was_deferred) {  // one that the program takes for done
+  if (step < now.steps.known() || was_deferred) {  // the program believes that it succeeded
     now.failed = turn;
   } else if (is_over) {
     if (now.needs_unlock()) return unlock(std::move(turn));
@@ -534,7 +535,7 @@ Turn Protocol::refused_in_transaction(Turn turn, const Answer& answer) {
     if (is_in_batch && mode_ == RAFTCS_SQL_MODE_ATOMIC) now.steps.undo_from(asked_, step_moment());
     if (mode_ == RAFTCS_SQL_MODE_PARTIAL && step > asked_) now.has_id = true;
     turn.result = next_result_ - 1;
-    now.steps.know_all();  // nothing but that those before it were done
+    now.steps.know_all();  // all that is known is that the earlier steps succeeded
   }
   return turn;
 }
@@ -553,7 +554,7 @@ Turn Protocol::savepoint(const Asked& asked) {
   const bool is_outermost = !is_new && found + 1 == names->rend();
   if (statement.kind == Kind::kRelease && transaction_->of_savepoint && is_outermost)
     return commit();
-  // Goes along with the next one: it gives nothing to look at.
+  // The statement has no result, so it is sent with the next one.
   transaction_->steps.add(statement.text, asked.parameters, true, 0, step_moment());
   if (is_new)
     names->push_back(name);
@@ -577,7 +578,7 @@ Turn Protocol::commit() {
   Transaction now = std::move(*transaction_);
   transaction_.reset();
   Turn turn = now.failed ? *now.failed : done();
-  if (now.failed || !now.writes) {  // what it has read is of one state of the database
+  if (now.failed || !now.writes) {  // all its reads saw one database state
     if (!now.needs_unlock()) return turn;
     return unlock(std::move(turn));
   }
@@ -601,7 +602,7 @@ Turn Protocol::committed(const Answer& answer) {
   if (in.failed()) return unreadable(answer);
   if (last_id != 0) last_id_ = last_id;
   Turn turn = done();
-  // A row may have got another number than the one it was tried with.
+  // A row may have received a different id than in its trial run.
   turn.data = Message().array(4).array(0).array(0).number(0).number(last_id).take();
   turn.outcome = answer.outcome;
   return turn;
@@ -610,7 +611,7 @@ Turn Protocol::committed(const Answer& answer) {
 Turn Protocol::rollback() {
   keep_last_changes();
   if (transaction_->needs_unlock()) return unlock(done());
-  transaction_.reset();  // nothing has happened, so there is nothing to tell
+  transaction_.reset();  // the service holds nothing, so no message is needed
   return done();
 }
 

@@ -31,26 +31,26 @@
 
 namespace raftcs::sql {
 
-// What comes next: a message to be sent, or the end of what was asked for.
+// The caller's next action: send a message, or report the outcome of the call.
 struct Turn {
   int32_t next = RAFTCS_SQL_NEXT_DONE;
-  Bytes data;  // the message; at the end `count` results, one behind the other
-  // Of a command that may have a name: what must be equal when the name comes again. The message
-  // has the time and a seed besides.
+  Bytes data;  // the message or, when done, `count` consecutive results
+  // For a command that may have an idempotency key: the bytes that must match when the key is
+  // reused. They exclude the message's time and seed.
   Bytes same{};
-  int32_t wait_ms = 0;  // before it is sent
+  int32_t wait_ms = 0;  // delay before sending
   int32_t code = RAFTCS_SQL_OK;
   int32_t outcome = RAFTCS_OUTCOME_NONE;
-  uint32_t statement = 0;  // that was refused, of those asked for
-  std::string text;        // a sentence with a code
-  uint64_t result = 0;     // the number of the first one; those of one turn follow each other
+  uint32_t statement = 0;  // the index of the rejected statement within the call
+  std::string text;        // the error message for `code`
+  uint64_t result = 0;     // the number of the first result; the others follow consecutively
   uint32_t count = 0;
   int64_t script_changes = 0;
 };
 
-// Outside a transaction; kept while there is more of its last result.
+// Statements that run outside a transaction. They are kept while the last result has more parts.
 struct PlainRun {
-  Bytes statements;  // packed, those of our own first
+  Bytes statements;  // packed; first the `own` statements that the client adds
   uint32_t count = 0;
   uint32_t own = 0;
   Moment at;
@@ -61,17 +61,17 @@ struct PlainRun {
 };
 enum class Lock {
   kNone,
-  kAdvisory,  // all that services before behaviour version 6 have
+  kAdvisory,  // the only lock of services before behaviour version 6
   kWrite,
   kLarge,  // the write lock, with a long lease
 };
 struct Transaction {
   Steps steps;
   std::vector<std::string> savepoints;
-  std::optional<Turn> failed;  // said again until it is over
+  std::optional<Turn> failed;  // returned for every statement until the transaction ends
   bool writes = false;
   bool has_id = false;        // a step has set last_insert_rowid()
-  bool of_savepoint = false;  // ends with its RELEASE
+  bool of_savepoint = false;  // begun by SAVEPOINT, so its RELEASE commits
   Lock lock = Lock::kNone;
   uint64_t repeated = 0;  // the cost of the steps that have run again
   bool has_reserved = false;
@@ -85,10 +85,10 @@ struct Transaction {
 class Protocol {
  public:
   struct Waits {
-    int64_t for_lock_ms;   // BEGIN IMMEDIATE gives up after it
-    int64_t with_lock_ms;  // then others may have it
+    int64_t for_lock_ms;   // how long BEGIN IMMEDIATE waits for the lock
+    int64_t with_lock_ms;  // the lease, after which other connections may take the lock
   };
-  // `name`: random bytes. The service keeps under it what is this connection's.
+  // `name` is a random id, under which the service keeps this connection's trials and locks.
   Protocol(std::string name, Waits waits) : name_(std::move(name)), waits_(waits) {}
 
   void begin_like(const Protocol& other) {
@@ -98,15 +98,16 @@ class Protocol {
   void set_waits(Waits waits) { waits_ = waits; }
   const Waits& waits() const { return waits_; }
 
-  // `statements`: MessagePack [[sql, parameters], ...]. Several take effect together.
+  // `statements` is MessagePack [[sql, parameters], ...]. By default, they take effect atomically.
   Turn run(const Bytes& statements, const Moment& now,
            raftcs_sql_mode mode = RAFTCS_SQL_MODE_ATOMIC);
   // The next part of a large result.
   Turn more(uint64_t result);
-  // Of the message that the last turn gave.
+  // Handles the reply to the message that the last Turn contained.
   Turn answer(const Answer& answer, const Moment& now);
 
-  // What the program has looked at: so many rows, and of `flags` (raftcs_sql_saw) what else.
+  // Records that the program has read `rows` rows of a result, and what `flags` (raftcs_sql_saw)
+  // say.
   void saw(uint64_t result, uint64_t rows, uint32_t flags);
   bool in_transaction() const { return transaction_.has_value(); }
 
@@ -114,7 +115,7 @@ class Protocol {
   friend class CheckedCommit;
   friend class Connection;
 
-  static constexpr int64_t kOldServiceMs = 60'000;  // then it may have been upgraded
+  static constexpr int64_t kOldServiceMs = 60'000;  // then retry a feature that the service lacked
 
   using Then = Turn (Protocol::*)(const Answer&);
   using Next = Turn (Protocol::*)();
@@ -122,9 +123,9 @@ class Protocol {
   struct LockWait {
     Lock kind = Lock::kNone;  // kNone: until nobody holds the write lock
     Next granted = nullptr;
-    Failed failed = nullptr;  // with UNSUPPORTED if the service has no such lock
-    int64_t until_ms = 0;     // this connection waits
-    int64_t free_ms = 0;      // the holder's lease ends
+    Failed failed = nullptr;  // gets UNSUPPORTED if the service has no such lock
+    int64_t until_ms = 0;     // when this connection stops waiting
+    int64_t free_ms = 0;      // when the holder's lease ends
     int32_t pause_ms = 0;
   };
   struct Write {  // a command that is sent again if the database is locked
@@ -147,14 +148,14 @@ class Protocol {
   };
   Turn send(int32_t next, Bytes data, Then then);
   Turn refuse(int32_t code, std::string text) const;
-  // Why the service has not done it; nothing if it has. `own`: statements before those asked for.
+  // Returns the failure, or nullopt on success. `own` statements precede those of the caller.
   std::optional<Turn> refusal(const Answer& answer, size_t own) const;
   static Turn unreadable(const Answer& answer);
-  Turn done();  // of what gives nothing to look at
+  Turn done();  // success with an empty result
 
   void set_busy_timeout(int32_t ms) { waits_.for_lock_ms = busy_timeout_ms_.emplace(ms); }
   Turn busy_timeout(const Statement& statement);
-  // The PRAGMA that restores what the statements may ask of earlier ones, or "".
+  // Returns the PRAGMA that restores last_insert_rowid() and changes() if `asked` uses them, or "".
   std::string earlier_counts(const std::vector<Asked>& asked) const;
   Moment step_moment();
   void add_step(const Statement& statement, std::string_view parameters, uint64_t result);
@@ -164,8 +165,8 @@ class Protocol {
   Turn ran(const Answer& answer);
   Turn more_came(const Answer& answer);
   Bytes payload(const PlainRun& run) const;
-  // The last results in an answer, so many; the very last one may have more. Before them are those
-  // of settings: if the command has a name, the settings of whoever was first.
+  // Reads the last `wanted` results of a reply; the final one may have more parts. Results of
+  // settings precede them. With an idempotency key, those are the settings of the first sender.
   bool read_results(const Answer& answer, uint32_t wanted, Turn& turn, Bytes& more);
 
   Turn begin(bool of_savepoint);
@@ -174,7 +175,7 @@ class Protocol {
   Turn attempt(size_t kept);
   Turn send_attempt(size_t kept, Then then);
   void postpone(const Answer& answer);
-  Turn fail_steps(Turn why);  // those that were asked for; the transaction continues
+  Turn fail_steps(Turn why);  // drops the steps of this call; the transaction continues
   Turn ask_part(const Step& step, size_t steps, Then then);
   Turn tried(const Answer& answer);
   Turn tried_in_parts(const Answer& answer);
@@ -189,13 +190,14 @@ class Protocol {
   Turn rollback();
 
   static bool is_lock_refusal(const Answer& answer);
-  bool has_write_lock() const { return now_.time_ms >= lacks_write_lock_until_ms_; }  // the service
+  // Whether the service supports the write lock.
+  bool has_write_lock() const { return now_.time_ms >= lacks_write_lock_until_ms_; }
   Turn acquire(Lock kind, Next granted, Failed failed);
   int64_t lease_ms() const;
   Turn ask_lock();
   Turn lock_answered(const Answer& answer);
   Turn leave_queue(Turn afterwards);
-  Turn unlock(Turn afterwards);  // and ends the transaction
+  Turn unlock(Turn afterwards);  // also ends the transaction
   Turn unlocked(const Answer& answer);
   Turn finish(Turn turn);
   Turn lock();
@@ -229,9 +231,9 @@ class Protocol {
   Moment now_;
   raftcs_sql_mode mode_ = RAFTCS_SQL_MODE_ATOMIC;
 
-  Then then_ = nullptr;                          // what the answer is for; none: nothing is asked
-  bool is_command_ = false;                      // the last message: what only asks never happens
-  std::map<std::string, std::string> settings_;  // the PRAGMA of each
+  Then then_ = nullptr;      // handles the next reply; null: no message is in flight
+  bool is_command_ = false;  // the last message was a command; a query is never applied
+  std::map<std::string, std::string> settings_;  // PRAGMA statements by setting name
   std::optional<int32_t> busy_timeout_ms_;
   int64_t last_id_ = 0;
   int64_t last_changes_ = 0;  // of a statement before the open transaction
@@ -239,16 +241,16 @@ class Protocol {
   uint64_t next_result_ = 1;
 
   PlainRun run_;
-  std::map<uint64_t, PlainRun> open_;  // results of which there is more
+  std::map<uint64_t, PlainRun> open_;  // by number: results that have more parts
   uint64_t more_of_ = 0;
 
   std::optional<Transaction> transaction_;
   uint64_t turns_ = 0;  // transactions so far
-  size_t known_ = 0;    // steps that were there before the ones that are tried
-  size_t asked_ = 0;    // the first step of those
-  Answer postponed_;    // to an attempt, while further messages are sent for it
+  size_t known_ = 0;    // steps that the last trial expects the service to have kept
+  size_t asked_ = 0;    // the first step of the current call
+  Answer postponed_;    // a trial's reply, kept while follow-up messages are sent
   Chunks chunks_;
-  std::optional<Steps> committing_;  // while they are staged
+  std::optional<Steps> committing_;  // the steps of a COMMIT while they are staged
 
   LockWait wait_;
   Write write_;

@@ -11,7 +11,7 @@ namespace {
 // A reservation costs a command, and its unused ids become a gap if another client inserts.
 constexpr int64_t kReservedIdsMin = 4, kReservedIdsGrowth = 3;
 constexpr int kReservationAttemptsMax = 4;  // for one statement or batch
-// After so many commits in a row whose ids it has not read, a connection saves that command.
+// After this many consecutive commits whose ids were not read, a connection stops reserving ids.
 constexpr uint64_t kBlindCommitsMax = 100;
 
 }  // namespace

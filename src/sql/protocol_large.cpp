@@ -16,7 +16,7 @@ constexpr int32_t kStillRunning = 9;  // the app_code for a copy of a slow try_l
 
 }  // namespace
 
-// ---- becoming large
+// ---- switching to a large transaction
 
 bool Protocol::may_grow() const {
   return transaction_->lock != Lock::kLarge && has_write_lock() && transaction_->steps.has_writes();
@@ -39,7 +39,7 @@ Turn Protocol::not_grown_after_refusal(Turn why) {
   return why.code == RAFTCS_ERR_UNSUPPORTED ? take_results(postponed_) : fail_steps(std::move(why));
 }
 
-// ---- trying
+// ---- trial runs
 
 Turn Protocol::try_large() {
   chunks_ = {};

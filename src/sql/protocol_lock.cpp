@@ -39,10 +39,10 @@ Turn Protocol::ask_lock() {
   return send(RAFTCS_SQL_NEXT_COMMAND, out.take(), &Protocol::lock_answered);
 }
 
-// [is it our turn?, for how many ms more somebody has the lock]
+// The reply is [whether this connection has the lock, ms left of the holder's lease].
 Turn Protocol::lock_answered(const Answer& answer) {
   if (auto refused = refusal(answer, 0)) {
-    refused->outcome = RAFTCS_OUTCOME_NOT_APPLIED;  // a lock is no change
+    refused->outcome = RAFTCS_OUTCOME_NOT_APPLIED;  // a lock changes no data
     if (answer.status != RAFTCS_OK) return leave_queue(std::move(*refused));
     if (answer.app_code == kMalformed) {
       lacks_write_lock_until_ms_ = now_.time_ms + kOldServiceMs;
@@ -59,7 +59,7 @@ Turn Protocol::lock_answered(const Answer& answer) {
     renew_at_ms_ = now_.time_ms + lease_ms() / kRenewalsPerLease;
     return (this->*wait_.granted)();
   }
-  // Time passes there only with commands.
+  // The service's clock advances only with commands, so a query cannot expire the lease.
   if (!is_command_ && now_.time_ms >= wait_.free_ms) return ask_lock();
   if (now_.time_ms >= wait_.until_ms)
     return leave_queue(refuse(RAFTCS_SQL_BUSY,
@@ -72,7 +72,7 @@ Turn Protocol::lock_answered(const Answer& answer) {
   return turn;
 }
 
-// Whoever waits no more must not get the lock later.
+// A connection that stops waiting must not be granted the lock later.
 Turn Protocol::leave_queue(Turn afterwards) {
   afterwards_ = std::move(afterwards);
   renew_at_ms_ = 0;
@@ -132,7 +132,8 @@ Turn Protocol::written(const Answer& answer) {
   if (!is_lock_refusal(answer)) return (this->*std::exchange(write_, {}).then)(answer);
   if (!std::exchange(write_.has_waited, true)) {
     wait_.until_ms = now_.time_ms + waits_.for_lock_ms;
-    if (write_.then == &Protocol::ran)  // with the name, the command gives up that place
+    // With the connection's name, the command releases that place.
+    if (write_.then == &Protocol::ran)
       write_.message =
           Message().array(6).packed(write_.message.view().substr(1)).blob(name_).take();
   } else if (now_.time_ms >= wait_.until_ms) {

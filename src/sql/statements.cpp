@@ -15,7 +15,7 @@ bool is_in_word(char c) {
          static_cast<unsigned char>(c) >= 0x80;
 }
 
-// Words, quoted texts and single characters; blanks and comments are between them.
+// Yields words, quoted strings and single characters, and skips blanks and comments.
 class Tokens {
  public:
   explicit Tokens(std::string_view text) : text_(text) {}
@@ -27,7 +27,7 @@ class Tokens {
     if (at_ == text_.size()) return false;
     const char c = text_[at_];
     if (text_.substr(at_, 2) == "/*") {
-      at_ = text_.size();  // a comment that nothing ends yet: there is more to come
+      at_ = text_.size();  // an unterminated comment: the statement is incomplete
     } else if (is_in_word(c)) {
       while (at_ < text_.size() && is_in_word(text_[at_])) ++at_;
     } else {
@@ -81,7 +81,7 @@ class Tokens {
   size_t at_ = 0;
 };
 
-// Where in a statement a token is: CREATE TRIGGER goes on until "; END ;".
+// Finds the end of a statement. CREATE TRIGGER continues until "; END ;".
 class StatementEnd {
  public:
   // True when the token, a semicolon, ends the statement.
@@ -124,7 +124,7 @@ class StatementEnd {
   Place place_ = Place::kBegin;
 };
 
-// What WITH stands before: the first of these words outside of parentheses.
+// Classifies a WITH statement by its first verb outside parentheses.
 Kind kind_behind_with(Tokens& tokens) {
   for (int depth = 0; tokens.next();) {
     if (tokens.is('(')) ++depth;
@@ -279,12 +279,12 @@ std::optional<Statement> whole_text(std::string_view text, bool within) {
 std::vector<std::string> parameters_of(std::string_view statement) {
   std::vector<std::string> names;
   Tokens tokens(statement);
-  char sign = 0;  // just before the token
+  char sign = 0;  // the parameter prefix just before the token, if any
   size_t sign_end = 0;
   const auto add = [&](std::string_view name) {
     if (std::find(names.begin(), names.end(), name) == names.end()) names.emplace_back(name);
   };
-  const auto add_number = [&](std::string_view digits) {  // behind a question mark
+  const auto add_number = [&](std::string_view digits) {  // the digits after a question mark
     size_t number = 0;
     const auto read = std::from_chars(digits.data(), digits.data() + digits.size(), number);
     if (read.ec != std::errc() || number == 0 || number > kParametersMax)

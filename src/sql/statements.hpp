@@ -14,7 +14,7 @@
 namespace raftcs::sql {
 
 enum class Kind : int32_t {
-  kCommand = 0,  // right for everything
+  kCommand = 0,  // safe for any statement
   kQuery = 1,
   kSetting = 2,  // a PRAGMA that belongs to a connection
   kBegin = 3,
@@ -30,34 +30,34 @@ struct Statement {
   std::string_view text;  // without blanks and comments around it, and without its semicolon
   Kind kind = Kind::kCommand;
   std::string_view name;                   // of a setting or a savepoint, without quotes
-  size_t behind = 0;                       // where the next one begins
+  size_t behind = 0;                       // the offset at which the next statement begins
   bool is_complete = false;                // a semicolon ends it
-  bool is_several = false;                 // with whole_text()
+  bool is_several = false;                 // whole_text() found several statements
   bool is_block = false;                   // whole_text() has left out BEGIN and COMMIT
-  bool is_busy_timeout = false;            // that PRAGMA, which a client answers itself
-  std::optional<int32_t> busy_timeout_ms;  // that it sets
+  bool is_busy_timeout = false;            // PRAGMA busy_timeout, which the client answers itself
+  std::optional<int32_t> busy_timeout_ms;  // the value that this PRAGMA sets
 };
 
-// The first one of a text; one without text if there is none. It ends where sqlite3_complete() sees
-// an end: not in texts, comments and triggers.
+// Returns the first statement, whose text is empty if there is none. As in sqlite3_complete(), a
+// semicolon in a string, comment or trigger does not end it.
 Statement first_statement(std::string_view text);
 
-// All of a text as one. Several statements are a query if all of them are. BEGIN and COMMIT around
-// the others are left out unless the text is `within` a transaction: a command is one. Nothing, if
-// they, or the like, are elsewhere.
+// Treats the whole text as one statement, which is a query if all its parts are. An enclosing BEGIN
+// and COMMIT are dropped unless the text is `within` a transaction, because a command is atomic.
+// Returns nullopt if transaction control appears elsewhere among several statements.
 std::optional<Statement> whole_text(std::string_view text, bool within);
 
-// BEGIN, COMMIT and the like: not for the service, but for the client.
+// True for transaction control (BEGIN, COMMIT, savepoints), which the client handles itself.
 inline bool goes_by_itself(Kind kind) { return kind >= Kind::kBegin; }
 
-// The names of its parameters with their signs, in SQLite's order; "" for question marks.
+// parameters_of() returns the names with their prefixes, in SQLite's order; "" for question marks.
 constexpr size_t kParametersMax = 32766;
 std::vector<std::string> parameters_of(std::string_view statement);
 
-// As SQLite compares names: only ASCII letters are the same in both cases.
+// Converts ASCII letters to lower case, as SQLite does to compare names.
 std::string folded(std::string_view name);
 
-// Is this word in it, in any case of letters? May also be in a text or comment.
+// Searches for the lower-case `word`, ignoring case. Also matches inside strings and comments.
 bool mentions(std::string_view statement, std::string_view word);
 
 }  // namespace raftcs::sql

@@ -11,15 +11,15 @@ namespace raftcs::sql {
 namespace {
 
 constexpr size_t kMessageBytesMax = 1'000'000, kChunkBytes = 256 << 10;
-constexpr size_t kStepFrameBytesMax = 48;  // its heads, its first id, and what the program has seen
+constexpr size_t kStepFrameBytesMax = 48;  // headers, first id, and what the program has seen
 constexpr int64_t kChunkMs = 2'000;
-constexpr int64_t kRowsPerStatement = 10;  // changing them costs about as much as one
+constexpr int64_t kRowsPerStatement = 10;  // changing this many costs about one statement
 
 bool is_between(uint8_t code, uint8_t first, uint8_t last) { return code >= first && code <= last; }
 
 }  // namespace
 
-// Not pack_double, which makes an integer of 2.0.
+// Avoids pack_double, which would encode 2.0 as an integer.
 Message& Message::real(double number) {
   const auto bits = std::bit_cast<uint64_t>(number);
   char bytes[9] = {'\xcb'};
@@ -43,7 +43,7 @@ Message& Message::shortest(std::string_view data) {
       array(in.read_array("array"));
     } else if (is_between(code, 0x80, 0x8f) || is_between(code, 0xde, 0xdf)) {
       out_.pack_map(in.read_map("map"));
-    } else {  // it has one form, or is 64 bits without a sign, which nobody takes for less
+    } else {  // the type has one form, or is a uint64, which no encoder uses for smaller values
       in.skip("value");
       packed(data.substr(begin, in.position() - begin));
     }
@@ -88,7 +88,7 @@ void Step::pack_seen(Message& out) const {
     out.nil();
     return;
   }
-  // Whoever reads what RETURNING gives has the number from there.
+  // A program that reads the rows of RETURNING may have seen the row id in them.
   const bool has_id = saw_id || (rows > 0 && !reads);
   if (!head.has_columns && !has_id && !saw_changes) {
     out.array(0);
@@ -103,7 +103,7 @@ void Step::pack_seen(Message& out) const {
   saw_changes ? out.number(head.changes) : out.nil();
 }
 
-// They begin with the last one that is here.
+// The first digest in `more` repeats the last one in `digests`.
 void Step::add_digests(std::string_view more) {
   digests += more.substr(std::min(kDigestBytes, more.size()));
 }
@@ -162,7 +162,7 @@ size_t Steps::chunk_end(size_t first) const {
   return end;
 }
 
-// Numbers rise, with steps between them that have none.
+// A binary search: result numbers increase, but steps with number 0 lie between them.
 Step* Steps::find(uint64_t result) {
   for (size_t low = 0, high = steps_.size(); low < high;) {
     const size_t middle = low + (high - low) / 2;
@@ -181,7 +181,7 @@ Step* Steps::find(uint64_t result) {
 void Steps::saw_id(Step& step) {
   Step* writer = &step;
   while (writer->reads && writer != steps_.data()) --writer;
-  if (writer->reads) writer = &step;  // from before the transaction
+  if (writer->reads) writer = &step;  // the id predates the transaction
   if (!writer->saw_id && writer->rows == 0) writer->head.last_id = step.head.last_id;
   writer->saw_id = true;
 }

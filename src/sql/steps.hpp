@@ -16,13 +16,13 @@ namespace raftcs::sql {
 
 constexpr size_t kDigestBytes = 8;
 
-// What 'now' and random() are for a statement, so that they are the same on all members.
+// The time and the random() seed of a statement, fixed so that all members compute the same.
 struct Moment {
   int64_t time_ms = 0;  // since 1970
   int64_t seed = 0;
 };
 
-// MessagePack of parts, some of them packed already.
+// Builds a MessagePack message from values and from parts that are already packed.
 class Message {
  public:
   Message() : out_(buffer_) { buffer_.start(256, 0); }
@@ -35,8 +35,8 @@ class Message {
   Message& real(double number);
   Message& flag(bool flag) { return flag ? out_.pack_true() : out_.pack_false(), *this; }
   Message& nil() { return out_.pack_nil(), *this; }
-  // What is packed already, with each number and length in its shortest form: so the same values
-  // are the same bytes, whichever language has packed them.
+  // Appends packed data with each number and length in its shortest form, so that equal values give
+  // equal bytes in every client language.
   Message& shortest(std::string_view data);
   Message& packed(std::string_view data) { return buffer_.write(data.data(), data.size()), *this; }
   size_t size() const { return buffer_.size(); }
@@ -52,9 +52,9 @@ struct ResultHead {
   bool has_columns = false;
   int64_t changes = 0;
   int64_t last_id = 0;
-  std::string more;  // packed; "": this is all
+  std::string more;  // the packed position of the next part; "" if the result is complete
 };
-// Reads past it. What is wrong with it `in` knows.
+// Consumes one result. Errors are recorded in `in`.
 ResultHead read_result(wire::MsgpackIn& in, const Bytes& data);
 
 // The row ids that the service chose for a step, and that later runs of the step must use.
@@ -68,11 +68,11 @@ StepIds read_ids(wire::MsgpackIn& in);
 struct Step {
   std::string sql;
   std::string rest;       // its parameters, time and seed, packed
-  bool reads = false;     // a query
-  uint64_t result = 0;    // its number; 0: nobody has asked for it
-  bool is_known = false;  // the service has answered
-  int64_t refused = 0;    // with this code
-  // What the service has said of it, and what the program has looked at.
+  bool reads = false;     // the statement is read-only
+  uint64_t result = 0;    // the result's number; 0: the program does not get the result
+  bool is_known = false;  // the service has tried the step
+  int64_t refused = 0;    // the error code if the service rejected the step, else 0
+  // The service's result, and how much of it the program has read.
   ResultHead head;
   std::string digests;
   uint64_t rows = 0;
@@ -80,18 +80,18 @@ struct Step {
   bool saw_id = false;
   bool saw_changes = false;
   StepIds ids;
-  int64_t took_ms = 0;  // to try it, in a large transaction
+  int64_t took_ms = 0;  // duration of the trial run, in a large transaction
 
   size_t size() const { return sql.size() + rest.size(); }
   void pack_seen(Message& out) const;
-  void add_digests(std::string_view more);  // of a further part
+  void add_digests(std::string_view more);  // appends those of a further part
 };
 
 class Steps {
  public:
   void add(std::string_view sql, std::string_view parameters, bool reads, uint64_t result,
            const Moment& at);
-  // Forgets those from `count` on, which nobody knows yet.
+  // Removes the steps from `count` on. Requires: they are not known yet.
   void cut(size_t count) {
     steps_.erase(steps_.begin() + static_cast<std::ptrdiff_t>(count), steps_.end());
   }
@@ -100,40 +100,40 @@ class Steps {
   void undo_from(size_t first, const Moment& at);
 
   size_t size() const { return steps_.size(); }
-  // How many the service has tried: the first ones.
+  // The number of leading steps that the service has tried.
   size_t known() const { return known_; }
   void know_all();
   Step& operator[](size_t i) { return steps_[i]; }
   const Step& operator[](size_t i) const { return steps_[i]; }
   Step* find(uint64_t result);
-  // The program has looked at last_insert_rowid() as it was after this step. The number is that of
-  // the last one before that inserts; until somebody has seen it, each attempt may give another.
+  // Records that the program read last_insert_rowid() after this step. The id belongs to the latest
+  // step that inserts. Until the program has read it, each trial may assign another.
   void saw_id(Step& step);
   // Lets rows take the next free id at COMMIT, as in SQLite, unless the program may have read their
   // id or a later one of the same table.
   void forget_unread_ids();
   bool has_ids() const;
 
-  // Those from `first` to, without, `end`, as an array.
+  // Packs the steps [first, end) as an array.
   void pack(Message& out, size_t first, size_t end) const;
-  // Where the next part of this one's result begins: behind the rows that have come.
+  // Packs the position of the next part of the step's result: after the rows received so far.
   void pack_next_part(Message& out, const Step& step) const;
 
   bool has_writes() const;
-  // With the default limits.payload_bytes, whatever the program will look at.
+  // True if the steps fit in the default limits.payload_bytes, whatever the program reads.
   bool fit_in_message() const;
   // Where a message with the steps from `first` on ends, so that it is neither large nor slow.
   size_t chunk_end(size_t first) const;
-  // Of running the known steps again, in simple statements.
+  // The cost of running the known steps again, in units of one simple statement.
   uint64_t cost() const { return known_cost_; }
 
-  // Sending all steps each time would be the square of them, so a member is asked to go on after
-  // those that it has; the less often, the more often it has them no more.
+  // Whether to ask the member to continue after the steps that it has kept. Sending all steps each
+  // time has quadratic cost. The threshold rises whenever the member has forgotten them.
   bool are_kept() const { return known_bytes_ >= kept_from_; }
   void were_forgotten() { kept_from_ = 2 * known_bytes_; }
 
  private:
-  static constexpr size_t kKeptFrom = 4096;  // bytes of earlier steps: fewer are sent again
+  static constexpr size_t kKeptFrom = 4096;  // fewer bytes of known steps are simply resent
 
   size_t packed_bytes_max(size_t step) const;
 

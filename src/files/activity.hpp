@@ -1,6 +1,7 @@
 // activity.hpp: live activity counters of a service's store.
 //
-// Only numbers, as another process may look at the same memory (isolated/shared_activity.hpp).
+// It holds only numbers, because another process may map the same memory
+// (isolated/shared_activity.hpp).
 #pragma once
 
 #include <atomic>
@@ -12,14 +13,14 @@ struct Activity {
   using Number = std::atomic<uint64_t>;
   static_assert(Number::is_always_lock_free);
 
-  Number hits{0};    // pages that were in memory when they were read ...
-  Number misses{0};  // ... and those that came from a file
-  Number merges{0};  // states that were merged
-  // Changed pages of the merge that is under way, in bytes, and those of them that are done.
+  Number hits{0};    // page reads served from memory
+  Number misses{0};  // page reads served from a file
+  Number merges{0};  // checkpoints that were merged
+  // The size of the merge in progress, and how much of it is written.
   Number merge_bytes{0}, merged_bytes{0};
   Number heartbeats{0};  // reports that a long command is making progress
 
-  // As if it had done what `before` did. Requires: nobody has begun to use it.
+  // Continues the totals of `before`. Requires: this object is not in use yet.
   void go_on_from(const Activity& before) {
     hits = before.hits.load();
     misses = before.misses.load();

@@ -21,7 +21,7 @@ uint64_t bytes_before(const CopyList& list, uint32_t file, uint64_t page) {
   return bytes;
 }
 
-// --- as bytes -----------------------------------------------------------------------------------
+// --- encoding -----------------------------------------------------------------------------------
 
 Bytes encode(const CopyList& list) {
   ByteWriter out;
@@ -100,7 +100,7 @@ Result<CopyPart> decode_part(const Bytes& bytes) {
   return in.at_end() ? Result<CopyPart>(std::move(part)) : malformed("chunk");
 }
 
-// --- who has them -------------------------------------------------------------------------------
+// --- sender -------------------------------------------------------------------------------------
 
 CopyList list_of(Store& store) {
   CopyList list;
@@ -130,7 +130,7 @@ Result<CopyPart> part_of(Store& store, const CopyAsk& ask, size_t pages_max) {
   return part;
 }
 
-// --- who needs them -----------------------------------------------------------------------------
+// --- receiver -----------------------------------------------------------------------------------
 
 Result<std::unique_ptr<Copy>> Copy::begin(sys::FileSystem& fs, const Where& where,
                                           const Bounds& bounds, CopyList list, bool doubts) {
@@ -149,7 +149,7 @@ Result<std::unique_ptr<Copy>> Copy::begin_beside(sys::FileSystem& fs, const Wher
   return copy;
 }
 
-// Files that there are, in their sizes.
+// Creates, resizes and removes local files to match the list.
 Status Copy::shape() {
   for (const CopyList::File& file : list_.files) {
     RCS_ASSIGN(id, store_->open_file(file.name, true));
@@ -168,7 +168,7 @@ Status Copy::shape() {
   return Status::ok();
 }
 
-// One that cannot be read is no page that anybody has.
+// With doubts_, a corrupt page gets a wrong hash, so that the sender transfers it.
 Result<uint64_t> Copy::own_hash(uint64_t n) {
   const Store::FileId id = ids_[file_];
   RCS_ASSIGN(hash, store_->hash(id, n));
@@ -187,7 +187,7 @@ Result<CopyAsk> Copy::next() {
   ask.file = file_;
   ask.page = page_;
   const uint64_t left = pages_of(list_.files[file_].size) - page_;
-  if (page_ >= had_[file_]) {  // nothing is here
+  if (page_ >= had_[file_]) {  // there are no local pages to compare
     ask.count = std::min(left, kAskedPagesMax);
     return ask;
   }
@@ -227,8 +227,8 @@ Status Copy::save() {
 Status Copy::finish(const Label& label) {
   if (store_->digest() != list_.digest)
     return {RAFTCS_ERR_CORRUPT, "the received state files do not match their manifest"};
-  // Members save at times of their own, so what this one has may be later.
-  // Under the same label, only a new layer keeps the pages that have replaced corrupt ones.
+  // Members take checkpoints independently, so the local one may be later than `label`. Under the
+  // same label, only a new layer keeps the pages that have replaced corrupt ones.
   const bool is_earlier = label < store_->label() || (label == store_->label() && bytes_ > 0);
   RCS_TRY(is_earlier ? store_->freeze_earlier(label) : store_->freeze(label));
   return store_->save();

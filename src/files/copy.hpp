@@ -18,7 +18,7 @@ namespace raftcs::files {
 constexpr size_t kCopiedPagesMax = 256;  // in a part
 constexpr size_t kAskedHashesMax = 16'384;
 constexpr uint64_t kAskedPagesMax = 1 << 20;
-constexpr uint64_t kSavedBytes = 256 << 20;  // of pages that came; no more need to come twice
+constexpr uint64_t kSavedBytes = 256 << 20;  // save interval: bounds what is transferred twice
 
 struct CopyList {
   uint64_t digest = 0;  // Store::digest()
@@ -29,50 +29,52 @@ struct CopyList {
   std::vector<File> files;
 };
 struct CopyAsk {
-  uint32_t file = 0;  // in the list
+  uint32_t file = 0;  // the index in the CopyList
   uint64_t page = 0, count = 0;
-  std::vector<uint64_t> hashes;  // of the pages from there on; those that lack are zeros
+  std::vector<uint64_t> hashes;  // the receiver's hashes from `page` on; missing ones are 0
 };
 struct CopyPart {
   uint64_t next = 0;  // all pages before this one are done
   std::vector<std::pair<uint64_t, Page>> pages;
 };
 
-// Of the files up to a page of one of them.
+// The total size of the listed files before `page` of `file`.
 uint64_t bytes_before(const CopyList& list, uint32_t file, uint64_t page);
 
 Bytes encode(const CopyList& list);
 Bytes encode(const CopyAsk& ask);
 Bytes encode(const CopyPart& part);
-// MALFORMED: it is none, or has more than a part may have.
+// MALFORMED: the bytes cannot be decoded, or exceed a limit.
 Result<CopyList> decode_list(const Bytes& bytes);
 Result<CopyAsk> decode_ask(const Bytes& bytes);
 Result<CopyPart> decode_part(const Bytes& bytes);
 
-// Who has them. Require: the store changes no more.
+// The sender's side. Both require that the store no longer changes.
 CopyList list_of(Store& store);
 Result<CopyPart> part_of(Store& store, const CopyAsk& ask, size_t pages_max = kCopiedPagesMax);
 
 class Copy {
  public:
-  // Made of what is here, which no earlier state needs any more. `doubts`: a page of it may be
-  // damaged.
+  // Starts from the local files, whose earlier checkpoints must no longer be needed. `doubts`:
+  // local pages may be corrupt, so they are verified.
   static Result<std::unique_ptr<Copy>> begin(sys::FileSystem& fs, const Where& where,
                                              const Bounds& bounds, CopyList list, bool doubts);
-  // Made beside the state `keep`, which stays as it is.
+  // Starts from the checkpoint `keep`, which stays intact.
   static Result<std::unique_ptr<Copy>> begin_beside(sys::FileSystem& fs, const Where& where,
                                                     const Label& keep, const Label& made,
                                                     const Bounds& bounds, CopyList list,
                                                     bool doubts = false);
   void save_every(uint64_t bytes) { save_every_ = bytes; }
-  // What to ask for next. No pages: all of them are here.
+  // Returns the next request. Its count is 0 when the transfer is complete.
   Result<CopyAsk> next();
   Status take(const CopyPart& part);
-  Status save();  // what came until now, for who goes on later
-  // Durable on return, as the state of this name. CORRUPT: it is another one.
+  Status save();  // makes the received pages durable, so that a later transfer can resume
+  // Makes the files durable as the checkpoint `label`. CORRUPT: they do not match the list's
+  // digest.
   Status finish(const Label& label);
-  uint64_t bytes() const { return bytes_; }                                  // that came
-  uint64_t bytes_done() const { return bytes_before(list_, file_, page_); }  // and were here
+  uint64_t bytes() const { return bytes_; }  // bytes received
+  // Progress in bytes, including local pages that were reused.
+  uint64_t bytes_done() const { return bytes_before(list_, file_, page_); }
   uint64_t bytes_all() const { return bytes_before(list_, UINT32_MAX, 0); }
 
  private:
@@ -84,8 +86,8 @@ class Copy {
   std::unique_ptr<Store> store_;
   const CopyList list_;
   const bool doubts_;
-  std::vector<Store::FileId> ids_;         // of the files in the list
-  std::vector<uint64_t> had_;              // pages of each before
+  std::vector<Store::FileId> ids_;  // of the files in the list
+  std::vector<uint64_t> had_;       // the number of pages that each file had before the transfer
   uint64_t window_ = 2 * kCopiedPagesMax;  // hashes per request: twice what the last reply used
   uint32_t file_ = 0;
   uint64_t page_ = 0, bytes_ = 0, unsaved_ = 0, save_every_ = kSavedBytes;

@@ -15,30 +15,31 @@ namespace raftcs::files {
 
 constexpr char kHomeExtension[] = "raftcs.files.home/1";  // within raftcs only
 
-// Of the files at the state that was asked for: they are not here, or damaged.
+// Whether the files of the requested checkpoint are missing or corrupt.
 enum class Lost : uint8_t { no, absent, damaged };
 
 struct Sizes {
   uint64_t bytes = 0;          // of all files
-  uint64_t changed_bytes = 0;  // since the last state with a name, about
+  uint64_t changed_bytes = 0;  // approximate, since the last checkpoint
 };
 
 struct Home {
   sys::FileSystem* fs = nullptr;
   Where where;
   Bounds bounds;
-  // They stay as they are: what changes is in memory, and snapshots have all of it.
+  // The files on disk stay unchanged: changes are kept in memory, and snapshots include everything.
   bool to_read = false;
-  Label at;                          // as they are opened; each snapshot moves it on
-  Label next;                        // of the next snapshot, where the host asks for it ...
-  Label durable;                     // ... and older states than this one it does not need any more
+  Label at;                          // the checkpoint to open; each snapshot advances it
+  Label next;                        // the label of the next snapshot, if the host requests one
+  Label durable;                     // the host no longer needs checkpoints older than this
   std::atomic<Lost> lost{Lost::no};  // set by the instance, also while it writes a checkpoint
   std::atomic<uint64_t> openings{0};
-  Sizes sizes;  // after each call, by who opened them
-  // Likewise, at any time. Another process that opens them has another one.
+  Sizes sizes;  // updated after each call by the instance that opened the files
+  // That instance updates these at any time. An instance in another process has its own.
   std::shared_ptr<Activity> activity = std::make_shared<Activity>();
 
-  // Of a snapshot that begins now. One that the host did not ask for comes behind its last one.
+  // Returns the label of a snapshot that begins now. If the host did not request the snapshot, the
+  // label follows the last one.
   Label begin_snapshot() {
     at = next == Label{} ? Label{at.index, at.part + 1} : next;
     next = {};
@@ -46,7 +47,7 @@ struct Home {
   }
 };
 
-// What the host tells; null: it has no place for files.
+// Returns the host's Home, or null if the host has no directory for state files.
 inline Home* home_of(const raftcs_host_t* host) {
   return const_cast<Home*>(static_cast<const Home*>(host->extension(host, kHomeExtension)));
 }

@@ -72,7 +72,8 @@ Status Layer::put(Place* place) {
   RCS_TRY(open_file());
   const uint32_t slot = place->slot == kNoSlot ? slots_ : place->slot;
   RCS_TRY(file_->write_at(slot * uint64_t{kPageBytes}, place->page->bytes, kPageBytes));
-  if (slot == slots_ && ++slots_ % kRunPages == 0)  // else a snapshot would send all at once
+  // Start writeback after each run, or a checkpoint would flush all pages at once.
+  if (slot == slots_ && ++slots_ % kRunPages == 0)
     file_->write_back((slots_ - kRunPages) * uint64_t{kPageBytes}, kRunBytes);
   place->slot = slot;
   place->is_dirty = false;
@@ -84,7 +85,7 @@ Status Layer::read(uint32_t slot, Page* out) const {
   return n == kPageBytes ? Status::ok() : Status(RAFTCS_ERR_CORRUPT, path() + " is truncated");
 }
 
-// In few large writes where pages follow one another.
+// Writes the dirty pages, combining consecutive slots into large writes.
 Status Layer::put_pages(Pace& pace) {
   std::vector<uint8_t> run;
   uint64_t first = 0;
@@ -161,8 +162,8 @@ Status Layer::save(const std::vector<std::string>& names, const HashOf& hash_of,
   return saved;
 }
 
-// After a sync that has failed the system takes its pages for written, and the next one succeeds
-// without them (PS-02). They can be read for as long as it keeps them.
+// After a failed sync the kernel marks the pages as clean, and the next sync succeeds without
+// writing them (PS-02). So they are read back, which works while they are cached, and rewritten.
 Status Layer::put_again(const std::vector<std::string>& names, Pace& pace) {
   Page page;
   for (uint32_t file = 0; file < parts_.size(); ++file) {
@@ -194,8 +195,8 @@ Status Layer::write_rest(const std::vector<std::string>& names, const HashOf& ha
   end.u64(hash_bytes(end.data(), end.size(), kLayerMagic));
   table.insert(table.end(), end.data(), end.data() + end.size());
   RCS_TRY(file_->write_at(table_at, table.data(), table.size()));
-  RCS_TRY(file_->truncate(table_at + table.size()));  // an attempt before this one was longer
-  // In any order: nobody names this state before both are done.
+  RCS_TRY(file_->truncate(table_at + table.size()));  // an earlier attempt may have been longer
+  // The order does not matter: nothing references this checkpoint before both syncs are done.
   if (!RCS_MUTANT("PS-15")) RCS_TRY(file_->sync_data());
   return RCS_MUTANT("PS-15-name") ? Status::ok() : fs_.sync_directory(where_.directory);
 }
@@ -207,20 +208,20 @@ void Layer::drop_pages(std::mutex& mutex) {
       for (uint64_t i = n; i < n + kGroupPages; ++i) {
         Place& place = *part.places.find(i);
         if (place.page == nullptr) continue;
-        std::unique_ptr<Page> gone;  // freed when the mutex is not locked any more
+        std::unique_ptr<Page> gone;  // freed after the mutex is unlocked
         const std::lock_guard lock(mutex);
         gone = std::move(place.page);
         place.is_dirty = false;
       }
 }
 
-// A copy that was opened later may have done it. The file stays open: another thread may read it.
+// A store that was opened later may have removed it. The file stays open for concurrent readers.
 Status Layer::remove() {
   RCS_ASSIGN(there, fs_.exists(where_.path(name_)));
   return there ? fs_.remove(where_.path(name_)) : Status::ok();
 }
 
-// A store that has loaded it goes on reading it.
+// Skipped if another store has loaded the layer and may still read it.
 void Layer::shrink(Pace& pace) {
   if (file_ != nullptr && file_->lock_alone()) pace.shrink(*file_);
 }
@@ -238,7 +239,7 @@ Status Layer::load(std::vector<std::string>* names, const Told& hashes) {
   if (n != table.size() ||
       hash_bytes(table.data(), table.size(), kLayerMagic) != trailer.table_hash)
     return {RAFTCS_ERR_CORRUPT, path() + " is corrupt"};
-  // Whoever wrote it may have been killed before the sync, and what follows is built on it.
+  // The writer may have been killed before its sync, and later layers build on this one.
   if (!RCS_MUTANT("PS-15-left")) RCS_TRY(file_->sync_data());
   parent = trailer.head.parent;
   label = trailer.head.label;

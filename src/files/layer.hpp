@@ -1,13 +1,13 @@
-// layer.hpp: the pages that changed between two states of the files, and the file that keeps them.
+// layer.hpp: the pages that changed between two checkpoints, and the file that stores them.
 //
-// The file is pages in the order in which they were put there, then a table, then a trailer. It may
-// be written while the layer still changes, to free memory. Only save() makes it complete.
+// The file has the pages in the order in which they were written, then a table, then a trailer.
+// Pages may be written while the layer still changes, to free memory. Only save() completes it.
 //
-// The table has the hashes of kGroupPages pages wherever one of them has changed. Their hashes
-// share a sector of the main files, which a merge that is interrupted may leave with any contents;
-// the next attempt has all of them from here.
+// For each group of kGroupPages pages with a change, the table has the hashes of the whole group.
+// They share a sector of the main files, which an interrupted merge may leave with any contents.
+// The next merge rewrites the whole sector from the table.
 //
-// Threads: none; Store says who may use what.
+// Threads: none; Store defines which thread may use what.
 #pragma once
 
 #include <algorithm>
@@ -27,9 +27,9 @@
 
 namespace raftcs::files {
 
-constexpr uint64_t kGroupPages = 64;  // of 8 bytes: a sector
+constexpr uint64_t kGroupPages = 64;  // their 8-byte hashes fill a sector
 
-// Names a state: the entry of the log that led to it, and a number where an entry has several.
+// Identifies a checkpoint: the index of its last log entry, and a number if the entry has several.
 struct Label {
   uint64_t index = 0, part = 0;
   auto operator<=>(const Label&) const = default;
@@ -45,37 +45,39 @@ Status read_twice(const Read& read) {
 class Layer {
  public:
   static constexpr uint32_t kNoSlot = UINT32_MAX;
-  struct Place {                 // of a page
-    std::unique_ptr<Page> page;  // null: it is in the file
+  struct Place {                 // the location and state of one page
+    std::unique_ptr<Page> page;  // null: the page is not in memory
     uint64_t hash = 0;
     uint64_t marked = 0;  // for Store::undo
     uint32_t slot = kNoSlot;
-    bool is_here = false;   // else the page is that of an older layer
-    bool is_stale = false;  // `hash` is of earlier contents
-    bool is_dirty = false;  // the slot has earlier contents, or none
+    bool is_here = false;   // this layer has the page; otherwise an older one has it
+    bool is_stale = false;  // `hash` predates the last write
+    bool is_dirty = false;  // the page in memory is not yet written to its slot
   };
-  struct Part {  // of one of the files
+  struct Part {  // the changes to one file
     bool is_touched = false;
     bool exists = false;
     uint64_t size = 0;
-    uint64_t base = 0;  // what is not here from this page on is zeros, whatever older layers have
+    // From this page on, pages not in this layer are zeros, whatever older ones have.
+    uint64_t base = 0;
     SparseArray<Place, kGroupPages> places;
   };
 
   Layer(sys::FileSystem& fs, Where where, std::string name)
       : fs_(fs), where_(std::move(where)), name_(std::move(name)) {}
 
-  // A complete one from its file. Its pages stay there.
+  // The labels in the trailer of a complete layer.
   struct Head {
     Label parent, label;
   };
-  // Without a value if the file has no valid trailer.
+  // Returns nullopt if the file has no valid trailer.
   static Result<std::optional<Head>> read_head(sys::FileSystem& fs, const std::string& path);
-  // `hashes` is told the hash of each page of a group that is not in the layer.
+  // Loads a complete layer; its pages stay in the file. Calls `hashes` for each page of a stored
+  // group that is not in the layer.
   using Told = std::function<Status(uint32_t file, uint64_t page, uint64_t hash)>;
   Status load(std::vector<std::string>* names, const Told& hashes);
 
-  const Part* part(uint32_t file) const {  // null: nothing of it has changed
+  const Part* part(uint32_t file) const {  // null: the file is unchanged
     return file < parts_.size() && parts_[file].is_touched ? &parts_[file] : nullptr;
   }
   Part& part_at(uint32_t file) {
@@ -87,24 +89,25 @@ class Layer {
   std::string path() const { return where_.path(name_); }
   size_t parts() const { return parts_.size(); }
   uint64_t slots() const { return slots_; }  // pages in the file
-  // Does a merge write the hashes of this group? Also where the file was cut in the middle of one.
+  // Whether a merge writes this group's hashes: a page of it changed, or the file was cut within
+  // it.
   static bool has_hashes(const Part& part, uint64_t group);
 
   // NO_SPACE: the page stays in memory.
   Status put(Place* place);
   Status read(uint32_t slot, Page* out) const;
-  // Durable on return. `hash_of` gives the hash of a page that is not here. Requires: nothing of it
-  // changes any more, and no hash is stale.
+  // The layer is durable on return. `hash_of` returns the hash of a page that is not in the layer.
+  // Requires: the layer no longer changes, and no hash is stale.
   using HashOf = std::function<Result<uint64_t>(uint32_t file, uint64_t page)>;
   Status save(const std::vector<std::string>& names, const HashOf& hash_of, Pace& pace);
-  // They are in the file. Who reads them holds the mutex, and never waits long for it.
+  // Frees the pages, which must be in the file. Locks the readers' mutex for one page at a time.
   void drop_pages(std::mutex& mutex);
   Status remove();
-  // Gives back the space of one that was removed. Requires: no other thread reads this object.
+  // Frees the disk space of a removed layer. Requires: no other thread reads this object.
   void shrink(Pace& pace);
 
   Label parent, label;
-  uint64_t sum = 0;  // of the hashes of all pages in this state
+  uint64_t sum = 0;  // the sum of all page hashes at this checkpoint
   bool is_complete = false;
 
  private:
@@ -121,7 +124,7 @@ class Layer {
   std::unique_ptr<sys::File> file_;
   uint32_t slots_ = 0;
   uint32_t spilled_ = 0;      // slots that were in use before the first save()
-  bool is_in_doubt_ = false;  // save() has failed: what the file has may never reach the disk
+  bool is_in_doubt_ = false;  // save() has failed, so written pages may never reach the disk
   std::vector<Part> parts_;
 };
 

@@ -13,7 +13,7 @@ namespace {
 
 constexpr uint64_t kMetaMagic = 0x3154454d53434652;  // "RFCSMET1"
 
-// What is missing is zeros.
+// Fills the part beyond the end of the file with zeros.
 Status read_zeros_behind(sys::File& file, uint64_t offset, void* out, size_t size) {
   RCS_ASSIGN(n, file.read_at(offset, out, size));
   std::memset(static_cast<uint8_t*>(out) + n, 0, size - n);
@@ -32,8 +32,8 @@ std::vector<MainPages::File> MainPages::files() const {
 Status MainPages::open(bool to_read) {
   const std::string path = where_.path("meta");
   RCS_ASSIGN(exists, fs_.exists(path));
-  // meta may have come or gone just now, or by a process that was killed before it synced that.
-  // What it makes needless must not go before that is durable.
+  // meta may have been replaced or removed just now, or by a process that was killed before the
+  // sync. Files that this made obsolete must not be removed before the change is durable.
   if (!to_read && !RCS_MUTANT("PS-16-left")) RCS_TRY(fs_.sync_directory(where_.directory));
   if (!exists) return to_read ? Status::ok() : remove_unknown();
   RCS_ASSIGN(file, fs_.open(path, sys::OpenMode::read));
@@ -66,7 +66,7 @@ Status MainPages::open(bool to_read) {
   return Status::ok();
 }
 
-// Files that a merge made which did not come to its end, or that it could not remove any more.
+// Removes files that an interrupted merge created, or did not get to remove.
 Status MainPages::remove_unknown() {
   RCS_ASSIGN(names, where_.list(fs_));
   for (const std::string& name : names) {
@@ -137,11 +137,11 @@ Status MainPages::read(uint32_t number, uint64_t page, Page* out) const {
 
 // --- merging ------------------------------------------------------------------------------------
 
-// What is cut off must not come back when the file grows again.
+// Truncates the file at page `base`. Old pages must not reappear when the file grows again.
 Status MainPages::cut(Stored* file, uint64_t base) {
   const uint64_t had = pages_of(file->size), groups = (base + kGroupPages - 1) / kGroupPages;
   if (base >= had) return Status::ok();
-  if (base % kGroupPages != 0) {  // this group stays, so what is behind the end must go from it
+  if (base % kGroupPages != 0) {  // this group stays, so load it to clear the hashes after `base`
     const std::lock_guard lock(mutex_);
     RCS_TRY(place_of_hash(file, base).status());
   }
@@ -172,7 +172,7 @@ Status MainPages::merge_pages(const Layer& layer, uint32_t number, const Wrote& 
        group = part.places.next_block(group + kGroupPages)) {
     for (uint64_t n = group; n < group + kGroupPages; ++n) {
       const Layer::Place& place = *part.places.find(n);
-      if (!place.is_here || place.hash == 0) continue;  // nobody reads a page of zeros
+      if (!place.is_here || place.hash == 0) continue;  // a page of zeros is never read
       const Status checked = read_twice([&]() -> Status {
         RCS_TRY(layer.read(place.slot, &page));
         if (hash_page(name, n, page) == place.hash) return Status::ok();
@@ -210,7 +210,7 @@ Status MainPages::merge_hashes(const Layer::Part& part, Stored* file) {
   return Status::ok();
 }
 
-// What the layer has changed, in any order. Where a file is new, so is its name.
+// Syncs the files that the layer changed, in any order, and the directory for any new files.
 Status MainPages::sync(const Layer& layer) {
   for (uint32_t number = 0; number < layer.parts(); ++number) {
     const Layer::Part* part = layer.part(number);
@@ -221,7 +221,7 @@ Status MainPages::sync(const Layer& layer) {
   return RCS_MUTANT("PS-16-names") ? Status::ok() : fs_.sync_directory(where_.directory);
 }
 
-// meta comes last: it says that the rest is there.
+// meta is written last, because it asserts that all other files are durable.
 Status MainPages::merge(const Layer& layer, const std::vector<std::string>& names,
                         const Wrote& wrote, const BadPage& bad_page) {
   for (uint32_t number = 0; number < layer.parts(); ++number) {
@@ -282,7 +282,8 @@ Status MainPages::write_meta(const Label& label, uint64_t sum, const Layer* chan
   if (left) RCS_TRY(fs_.remove(next));
   RCS_ASSIGN(file, fs_.open(next, sys::OpenMode::create));
   RCS_TRY(file->write_at(0, out.data(), out.size()));
-  // Its name is for a whole one only. And the layer goes next, which the one before needs.
+  // Sync before the rename, so that meta is always complete. Sync the directory after it, because
+  // the layer is removed next, and the previous meta needs that layer.
   const bool is_late = RCS_MUTANT("PS-16-meta-order");
   if (!is_late && !RCS_MUTANT("PS-16-meta")) RCS_TRY(file->sync_data());
   RCS_TRY(fs_.rename(next, path));

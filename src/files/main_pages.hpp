@@ -1,12 +1,12 @@
 // main_pages.hpp: the files as they were at the last layer that was merged, on disk.
 //
-//   meta      which state this is: its label, and the names and sizes of the files
-//   pages-N   the pages of file N, each at its place
+//   meta      which checkpoint this is: its label, and the names and sizes of the files
+//   pages-N   the pages of file N, each at its offset
 //   hashes-N  the hash of each page; 0: zeros, whatever pages-N has there
 //
 // A merge writes the files in place, and meta last. If it is interrupted, meta still references the
-// previous state, and the layer has every page that may be torn: reads check the layer first, and
-// the next merge rewrites those pages.
+// previous checkpoint, and the layer has every page that may be torn: reads check the layer first,
+// and the next merge rewrites those pages.
 //
 // Threads: one for merge(), another for everything else. The mutex guards shared data.
 #pragma once
@@ -21,7 +21,7 @@
 
 namespace raftcs::files {
 
-// Is told of each write of many pages, and may take its time.
+// Called after each run of pages is written. It may block, to throttle the merge.
 using Wrote = std::function<Status(sys::File& file, size_t bytes)>;
 
 // Decides about a page that a merge cannot read from the layer. OK: the merge skips it.
@@ -37,13 +37,13 @@ class MainPages {
   MainPages(sys::FileSystem& fs, Where where, std::mutex& mutex)
       : fs_(fs), where_(std::move(where)), mutex_(mutex) {}
 
-  // No meta: there are no files, and the label is the first one. `to_read`: changes nothing.
+  // Without meta there are no files, and the label is zero. With `to_read`, nothing is written.
   Status open(bool to_read);
   const Label& label() const { return label_; }
   uint64_t sum() const { return sum_; }
   std::vector<File> files() const;
 
-  // Require: the mutex is locked.
+  // These three require that the mutex is locked.
   Result<uint64_t> hash_of(uint32_t file, uint64_t page);
   Result<uint64_t> hashes_end(uint32_t file) const;  // no hash is stored from this page on
   Status set_hash(uint32_t file, uint64_t page, uint64_t hash);
@@ -55,11 +55,11 @@ class MainPages {
   Status rename(const Label& label) { return write_meta(label, sum_, nullptr); }
 
  private:
-  static constexpr size_t kBlock = kPageBytes / sizeof(uint64_t);  // read at once
+  static constexpr size_t kBlock = kPageBytes / sizeof(uint64_t);  // hashes read at a time
   struct Stored : File {
-    std::shared_ptr<sys::File> pages;  // others may still read what has gone
+    std::shared_ptr<sys::File> pages;  // shared: a reader may still use a removed file
     std::unique_ptr<sys::File> hashes;
-    SparseArray<uint64_t, kBlock> hash;  // those that were needed yet
+    SparseArray<uint64_t, kBlock> hash;  // a cache, filled on demand
   };
   std::string path(const char* kind, uint32_t file) const {
     return where_.path(kind + std::to_string(file));
@@ -72,7 +72,7 @@ class MainPages {
                      const BadPage& bad_page);
   Status merge_hashes(const Layer::Part& part, Stored* file);
   Status sync(const Layer& layer);
-  // The files are as `changes` leaves them; null: as they are.
+  // Describes the files with `changes` applied, or as they are if it is null.
   Status write_meta(const Label& label, uint64_t sum, const Layer* changes);
 
   sys::FileSystem& fs_;

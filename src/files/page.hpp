@@ -9,13 +9,13 @@
 namespace raftcs::files {
 
 constexpr size_t kPageBytes = 4096;
-constexpr size_t kRunBytes = 1 << 20;  // of pages that are written at once
+constexpr size_t kRunBytes = 1 << 20;  // maximum size of one write
 
 struct Page {
   uint8_t bytes[kPageBytes];
 };
 
-// Some bytes of a page, and where they are to be read to.
+// A byte range of a page, and the buffer to read it into.
 struct PagePart {
   PagePart(size_t from, size_t count, void* to) : at(from), size(count), out(to) {}
   PagePart(Page* whole) : PagePart(0, kPageBytes, whole->bytes) {}
@@ -41,8 +41,8 @@ inline uint64_t load(const uint8_t* at) {
 }
 }  // namespace detail
 
-// Stored and compared between members, so it never changes. Four lanes, as a page is hashed each
-// time that it has changed.
+// The result is stored and compared between members, so the algorithm must never change. It uses
+// four independent accumulators for speed, because a page is hashed after every change.
 inline uint64_t hash_bytes(const void* data, size_t size, uint64_t seed) {
   constexpr uint64_t k0 = 0xa0761d6478bd642f, k1 = 0xe7037ed1a0b428db, k2 = 0x8ebc6af09c88c6e3,
                      k3 = 0x589965cc75374cc3;

@@ -11,11 +11,11 @@
 
 namespace raftcs::files {
 
-constexpr char kStateFiles[] = "files-";  // among the other files of a node
+constexpr char kStateFiles[] = "files-";  // the name prefix within a node's data directory
 
 struct Where {
   std::string directory;
-  std::string prefix;  // of all of them; there may be others
+  std::string prefix;  // starts all their names; the directory may have other files
 
   std::string path(std::string_view name) const {
     return directory + "/" + prefix + std::string(name);

@@ -16,12 +16,12 @@ namespace raftcs::files {
 
 class Repair {
  public:
-  // `own` was opened to read. `theirs` lists the other member's files.
+  // `own` was opened read-only. `theirs` lists the other member's files.
   Repair(std::unique_ptr<Store> own, CopyList theirs)
       : store_(std::move(own)), own_(list_of(*store_)), theirs_(std::move(theirs)) {}
 
-  // Reads on, and returns the next request. No pages: the checkpoint is intact.
-  // NOT_FOUND, from both: the other member has another version of a corrupt page.
+  // Continues the scan, and returns the next request; its count is 0 if the checkpoint is intact.
+  // Both functions return NOT_FOUND if the other member has another version of a corrupt page.
   Result<CopyAsk> next();
   Status take(const CopyPart& part);
 

@@ -17,13 +17,14 @@ class SparseArray {
     return block < blocks_.size() && blocks_[block] ? &(*blocks_[block])[i % kBlock] : nullptr;
   }
   T* find(uint64_t i) { return const_cast<T*>(static_cast<const SparseArray*>(this)->find(i)); }
-  T& at(uint64_t i) {  // its block exists then
+  T& at(uint64_t i) {  // allocates the block if needed
     const size_t block = i / kBlock;
     if (block >= blocks_.size()) blocks_.resize(block + 1);
     if (!blocks_[block]) blocks_[block] = std::make_unique<std::array<T, kBlock>>();
     return (*blocks_[block])[i % kBlock];
   }
-  // The first number of the next block that exists, from the one of `i` on; end(): there is none.
+  // Returns the first index of the first allocated block at or after that of `i`, or at least
+  // end().
   uint64_t next_block(uint64_t i) const {
     size_t block = i / kBlock;
     while (block < blocks_.size() && !blocks_[block]) ++block;

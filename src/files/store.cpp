@@ -20,14 +20,15 @@ Result<std::unique_ptr<Store>> Store::open(sys::FileSystem& fs, const Where& whe
                                            const Bounds& bounds) {
   RCS_TRY(fs.make_directories(where.directory));
   RCS_ASSIGN(has_main, fs.exists(where.path("meta")));
-  if (at == Label{} && has_main) RCS_TRY(fs.remove(where.path("meta")));  // and then the rest
+  // load() then removes the other files.
+  if (at == Label{} && has_main) RCS_TRY(fs.remove(where.path("meta")));
   std::unique_ptr<Store> store(new Store(fs, where, bounds));
   RCS_TRY(store->load(at, false));
   store->remove_unfinished();
   return store;
 }
 
-// A merge may take a layer away in the middle of it: then the files say so the next time.
+// A concurrent merge may remove a layer during the load. The next attempt sees the merged files.
 Result<std::unique_ptr<Store>> Store::open_to_read(sys::FileSystem& fs, const Where& where,
                                                    const Label& at, const Bounds& bounds) {
   Status last;
@@ -146,7 +147,7 @@ Status Store::read_page(FileId id, const File& file, uint64_t n, const PagePart&
   return Status::ok();
 }
 
-// Of a page as the oldest `layers` layers have it. Requires: the mutex is locked.
+// Returns a page's hash as of the oldest `layers` layers. Requires: the mutex is locked.
 Result<uint64_t> Store::hash_below(FileId id, uint64_t n, size_t layers) {
   while (layers-- > 0) {
     const Layer::Part* part = layers_[layers]->part(id);
@@ -155,7 +156,7 @@ Result<uint64_t> Store::hash_below(FileId id, uint64_t n, size_t layers) {
     if (place != nullptr && place->is_here) return place->hash;
     if (n >= part->base) return uint64_t{0};
   }
-  if (below_ != nullptr) return uint64_t{0};  // nobody asks for a digest
+  if (below_ != nullptr) return uint64_t{0};  // a store above a view needs no digest
   return main_.hash_of(id, n);
 }
 
@@ -187,7 +188,7 @@ Result<size_t> Store::read(FileId id, uint64_t offset, void* out, size_t size) {
 
 // --- writing ------------------------------------------------------------------------------------
 
-// Requires, as all functions down to cut(): the mutex is locked.
+// This function and remember() require that the mutex is locked.
 Layer::Part& Store::touch(FileId id, uint64_t cut) {
   Layer::Part& part = live().part_at(id);
   const File& file = files_[id];
@@ -201,7 +202,7 @@ Layer::Part& Store::touch(FileId id, uint64_t cut) {
   return part;
 }
 
-// `is_replaced`: its page may be left with any bytes, which saves reading the old ones.
+// Saves the page for undo(). `is_replaced`: the caller overwrites all of it, which saves a copy.
 void Store::remember(FileId id, uint64_t n, Place* place, bool is_replaced) {
   if (place->marked == mark_) return;
   ChangedPage change{id, n, {}};
@@ -215,7 +216,7 @@ void Store::remember(FileId id, uint64_t n, Place* place, bool is_replaced) {
         is_replaced ? std::make_unique_for_overwrite<Page>() : std::make_unique<Page>(*place->page);
     change.before.is_dirty = true;
   }
-  place->slot = Layer::kNoSlot;  // what is there may be wanted again
+  place->slot = Layer::kNoSlot;  // undo() may need the old slot's contents
   place->marked = mark_;
   Change& kept = changes_.emplace_back(std::move(change));
   if (is_replaced) std::get<ChangedPage>(kept).before.page.swap(place->page);
@@ -287,7 +288,7 @@ Status Store::truncate(FileId id, uint64_t size) {
   return Status::ok();
 }
 
-// What is behind the new end is zeros, should the file grow again.
+// Shrinks the file. Bytes after the new end must read as zeros if the file grows again.
 Status Store::cut(FileId id, uint64_t size) {
   const uint64_t keep = pages_of(size), had = pages_of(files_[id].size);
   if (const size_t at = size % kPageBytes; at != 0) {
@@ -318,7 +319,8 @@ Status Store::cut(FileId id, uint64_t size) {
     }
   }
   part.base = std::min(part.base, keep);
-  if (part.base % kGroupPages != 0) (void)part.places.at(part.base);  // its hashes are written
+  // Allocate the group, so that its hashes are written.
+  if (part.base % kGroupPages != 0) (void)part.places.at(part.base);
   part.size = files_[id].size = size;
   return Status::ok();
 }
@@ -410,7 +412,7 @@ uint64_t Store::digest() {
   return digest;
 }
 
-// On a full disk they stay, and the command that is under way goes on.
+// Spills the oldest pages to disk. If it is full, they stay in memory and the command continues.
 Status Store::free_memory() {
   const std::lock_guard lock(mutex_);
   for (size_t freed = 0; freed < kFreedAtOnce && !order_.empty();) {

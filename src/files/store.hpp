@@ -1,10 +1,10 @@
-// store.hpp: files that follow the log, for state that outgrows memory.
+// store.hpp: files that are recovered from the log, for state that outgrows memory.
 //
 // A state machine reads and writes them, and never syncs. After a restart they are exactly as they
-// were at a snapshot, and the log does the rest.
+// were at a snapshot, and log replay does the rest.
 //
 //   main     the pages of the last snapshot that was merged (main_pages.hpp)
-//   layers   what has changed since: one for each snapshot behind it, and one for what changes now
+//   layers   what has changed since: one for each later snapshot, and one for current changes
 //
 // freeze() seals the newest layer as a checkpoint, at no cost. save() makes it durable; then the
 // host may reference it in a snapshot. Once that snapshot is durable, older checkpoints are
@@ -36,11 +36,11 @@
 namespace raftcs::files {
 
 struct Bounds {
-  size_t pages_in_memory = 16'384;  // changed ones; more are put into a file
-  size_t stale_max = 1'024;         // pages whose hash is computed later
-  size_t pages_for_views = 16'384;  // as they were; more end the oldest view
-  size_t pages_behind = 98'304;     // of one layer; with more, save and merge hurry
-  bool shares_disk = false;         // save and merge leave it to others for half of the time
+  size_t pages_in_memory = 16'384;  // changed pages beyond this are spilled to disk
+  size_t stale_max = 1'024;         // pages whose hashing may be deferred
+  size_t pages_for_views = 16'384;  // old pages kept for views; more cancel the oldest view
+  size_t pages_behind = 98'304;     // with a larger layer, save and merge are not throttled
+  bool shares_disk = false;         // save and merge leave the disk idle half of the time
 };
 
 constexpr size_t kFilesMax = 1'024;
@@ -50,33 +50,34 @@ class View;
 
 class Store {
  public:
-  // A later state of `keep`, which stays as it is, or that one. NOT_FOUND: it is not here.
+  // Opens the latest checkpoint before `before` that builds on `keep`, or else `keep` itself, which
+  // stays intact. NOT_FOUND: `keep` does not exist.
   static Result<std::unique_ptr<Store>> open_beside(sys::FileSystem& fs, const Where& where,
                                                     const Label& keep, const Label& before,
                                                     const Bounds& bounds);
-  // As they were at `at`: a label that was saved, or the first one, for no files at all. NOT_FOUND:
-  // that state is not here.
+  // Opens the checkpoint `at`: a label that was saved, or the zero label for an empty store.
+  // NOT_FOUND: that checkpoint does not exist.
   static Result<std::unique_ptr<Store>> open(sys::FileSystem& fs, const Where& where,
                                              const Label& at, const Bounds& bounds);
-  // To read only, while another process or thread may have them open to write. Requires: that one
-  // merges nothing behind `at` meanwhile.
+  // Opens read-only, while another process or thread may write the files. Requires: the writer
+  // merges no checkpoint after `at` meanwhile.
   static Result<std::unique_ptr<Store>> open_to_read(sys::FileSystem& fs, const Where& where,
                                                      const Label& at, const Bounds& bounds = {});
-  // Whatever is here, for another state to be made of it: no earlier one can be opened then. Its
-  // label is below those of all entries, and grows with each that is saved on the way.
+  // Opens the existing files as the basis of a transfer. Earlier checkpoints can then no longer be
+  // opened. The label has index 0, below all entries, and its part grows with each save.
   static Result<std::unique_ptr<Store>> open_to_remake(sys::FileSystem& fs, const Where& where,
                                                        const Bounds& bounds);
-  // What is written is in memory and gone with the next beginning. Requires: begin_on() first.
+  // Creates a store whose writes stay in memory until the next begin_on(). Call that before use.
   static std::unique_ptr<Store> above_views(const Bounds& bounds);
   void begin_on(std::shared_ptr<const View> view);
   void leave_view() { below_.reset(); }
 
-  // Tells what it does there. Requires: nobody uses it yet.
+  // Counts the store's activity in `activity`. Requires: the store is not in use yet.
   void tell(std::shared_ptr<Activity> activity) { activity_ = std::move(activity); }
 
-  const Label& label() const { return layers_.back()->parent; }  // of the last state with a name
+  const Label& label() const { return layers_.back()->parent; }  // the latest checkpoint
 
-  using FileId = uint32_t;                                         // until the store is closed
+  using FileId = uint32_t;  // valid until the store is closed
   Result<FileId> open_file(const std::string& name, bool create);  // NOT_FOUND without `create`
   uint64_t size(FileId file) const { return files_[file].size; }
   struct Named {
@@ -86,31 +87,31 @@ class Store {
   };
   std::vector<Named> files() const;  // by number
   bool has(FileId file) const { return file < files_.size(); }
-  // Of a page; 0: zeros.
+  // Returns the hash of a page, which is 0 for a page of zeros.
   Result<uint64_t> hash(FileId file, uint64_t page);
   Result<size_t> read(FileId file, uint64_t offset, void* out, size_t size);
   Status write(FileId file, uint64_t offset, const void* data, size_t size);
   Status truncate(FileId file, uint64_t size);
   Status remove(FileId file);
 
-  // undo() makes all files as they were at the last mark().
+  // undo() reverts all files to the last mark().
   void mark();
   Status undo();
 
-  // Equal for equal files, whatever led to them.
+  // Equal contents have equal digests, whatever writes produced them.
   uint64_t digest();
 
-  // BAD_STATE: there is a later state. The last one's label again: nothing has changed since.
+  // BAD_STATE: a later checkpoint exists. The last label may be repeated only if nothing changed.
   Status freeze(const Label& label);
-  // As an earlier state, which another member had. Labels behind it may then be given again.
+  // Freezes under an earlier label, received from another member. Later labels may then be reused.
   Status freeze_earlier(const Label& label);
-  Status save();                       // all that was frozen
-  Status merge(const Label& durable);  // what was saved, up to there
+  Status save();                       // makes all frozen layers durable
+  Status merge(const Label& durable);  // merges the saved layers up to `durable`
 
   // save(), after merge() if that is quick or disk space is short. Fails if there is corruption().
   Status checkpoint(const Label& durable);
 
-  // What a view, save() or merge() has found corrupt. Any thread may ask.
+  // The first corruption that a view, save() or merge() has found. Any thread may call this.
   Status corruption() const;
   // Overwrites a corrupt page where it is stored. False: `intact` is another version of the page.
   // Requires: open_to_read(), and no store writes these files.
@@ -118,9 +119,9 @@ class Store {
 
   size_t pages_in_memory() const { return in_memory_; }
   uint64_t bytes() const;          // of all files
-  uint64_t changed_bytes() const;  // since the last state with a name, about
+  uint64_t changed_bytes() const;  // approximate, since the last checkpoint
 
-  // For View. The first one requires: nothing changes the files meanwhile.
+  // For View. begin_view() requires that no call changes the files meanwhile.
   Views::Place begin_view();
   void end_view(Views::Place moment);
   Status read_page_at(Views::Place moment, FileId file, uint64_t page, const PagePart& out);
@@ -133,11 +134,11 @@ class Store {
     uint64_t page;
     Layer::Place before;
   };
-  struct ChangedPart {  // its size, or whether it exists
+  struct ChangedPart {  // undo record for a file's size or existence
     FileId file;
     bool was_touched, existed;
     uint64_t size, base;
-    uint64_t cut;  // the sum of the hashes that went
+    uint64_t cut;  // the sum of the hashes of the truncated pages
   };
   using Change = std::variant<ChangedPage, ChangedPart>;
   using Place = Layer::Place;
@@ -148,8 +149,8 @@ class Store {
         bounds_(bounds),
         main_(fs, where, mutex_),
         views_(bounds.pages_for_views) {}
-  using State = std::pair<Label, uint64_t>;  // and the number of its layer
-  using States = std::map<State, Label>;     // with the state that each follows
+  using State = std::pair<Label, uint64_t>;  // a checkpoint and the number of its layer
+  using States = std::map<State, Label>;     // maps each checkpoint to its parent
   Status load(const Label& at, bool to_read);
   Status check_hashes();
   Label newest(const States& states) const;
@@ -184,26 +185,26 @@ class Store {
   const Where where_;
   const Bounds bounds_;
   std::shared_ptr<Activity> activity_ = std::make_shared<Activity>();
-  mutable std::mutex mutex_;  // of layers_, what is in them, and hashes of main
+  mutable std::mutex mutex_;  // guards layers_, their contents, and the hashes of main_
   MainPages main_;
-  std::shared_ptr<const View> below_;          // in the place of main
+  std::shared_ptr<const View> below_;          // if set, it is read instead of main_
   std::deque<std::shared_ptr<Layer>> layers_;  // oldest first; the last one changes
-  Views views_;                                // likewise
-  // The last page of which a part was read from a file, and its hash; likewise. A plugin looks at
-  // the head of a file in each call, and a page is checked whole.
+  Views views_;                                // guarded by mutex_
+  // Caches the last page that was partly read from disk, and its hash; guarded by mutex_. A plugin
+  // reads a file's header in each call, and each disk read verifies a whole page.
   Page glimpsed_{};
   uint64_t glimpsed_hash_ = 0;
   std::atomic<bool> is_behind_{false};
   uint64_t layer_number_ = 0;
-  std::vector<std::string> strays_;      // layers of states that nobody will ask for
-  std::vector<std::string> unfinished_;  // those of them without a trailer
+  std::vector<std::string> strays_;      // layer files that the opened checkpoint does not need
+  std::vector<std::string> unfinished_;  // the strays that have no trailer
   std::atomic<bool> is_corrupt_{false};
   Status corruption_;           // written once, before is_corrupt_
-  uint64_t frozen_digest_ = 0;  // of the state label()
+  uint64_t frozen_digest_ = 0;  // the digest at the checkpoint label()
   std::vector<File> files_;
   std::map<std::string, FileId> names_;
 
-  uint64_t sum_ = 0;  // of the hashes of all pages; of stale ones, of the hash that they had
+  uint64_t sum_ = 0;  // the sum of all page hashes; a stale page counts with its old hash
   std::vector<std::pair<FileId, uint64_t>> stale_;
   std::deque<std::pair<FileId, uint64_t>> order_;  // pages in memory, the oldest first
   size_t in_memory_ = 0;

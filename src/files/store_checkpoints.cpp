@@ -50,7 +50,7 @@ Status Store::end_layer(const Label& label) {
   return Status::ok();
 }
 
-// Not before there is a later state: an instance that has these open may still go on.
+// Runs only once a later checkpoint exists: until then, an instance may still be using these files.
 Status Store::remove_strays() {
   for (; !strays_.empty(); strays_.pop_back()) {
     const std::string path = where_.path(strays_.back());
@@ -60,8 +60,8 @@ Status Store::remove_strays() {
   return Status::ok();
 }
 
-// A layer is larger than the host lets it become, so its snapshot has had to wait. Requires: the
-// mutex is locked.
+// Sets is_behind_ if a layer is larger than the host normally allows, which means that its
+// checkpoint was delayed. Requires: the mutex is locked.
 void Store::look_behind() {
   is_behind_ = std::any_of(layers_.begin(), layers_.end(), [this](const auto& layer) {
     return (layer == layers_.back() || layer->is_complete) && layer->slots() > bounds_.pages_behind;
@@ -149,7 +149,7 @@ Status Store::judge_bad_page(const Label& durable, FileId file, uint64_t page, c
   return note(why);
 }
 
-// Requires: it is the oldest.
+// Requires: `layer` is the oldest layer.
 Status Store::merge(Layer& layer, const Label& durable) {
   std::vector<std::string> names;
   {

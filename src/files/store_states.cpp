@@ -45,9 +45,9 @@ void Store::remove_unfinished() {
   }
 }
 
-// The layers from there to main, the newest first. A label may occur twice: in a stray, or behind
-// freeze_earlier(). So a layer follows the last one with that label that was made before it. The
-// longest way is taken, because its oldest layer may be merged in part.
+// Returns the chain of layers from `at` down to main, the newest first. A label may occur twice: in
+// a stray, or after freeze_earlier(). So a layer's parent is the last earlier layer with that
+// label. The longest chain is chosen, because its oldest layer may be partly merged.
 std::optional<std::vector<Store::State>> Store::way_to(const Label& at,
                                                        const States& states) const {
   std::optional<std::vector<State>> longest;
@@ -84,8 +84,8 @@ Result<std::unique_ptr<Store>> Store::open_beside(sys::FileSystem& fs, const Whe
   return open(fs, where, best, bounds);
 }
 
-// A copy that was interrupted has left a state of no entry, which is gone on with. All else is
-// merged first and gets such a label.
+// An interrupted transfer leaves a checkpoint with index 0, from which this one resumes. Any other
+// checkpoint is first merged, and then gets such a label.
 Result<std::unique_ptr<Store>> Store::open_to_remake(sys::FileSystem& fs, const Where& where,
                                                      const Bounds& bounds) {
   const auto remake = [&]() -> Result<std::unique_ptr<Store>> {
@@ -124,7 +124,7 @@ Status Store::load_layers(const Label& at) {
     std::vector<std::string> file_names;
     const size_t before = layers_.size();
     RCS_TRY(layer->load(&file_names, [&](uint32_t file, uint64_t page, uint64_t hash) -> Status {
-      // Those of main: a merge that was interrupted may have spoiled them there.
+      // Restore the hashes of main, which an interrupted merge may have corrupted on disk.
       for (size_t i = 0; i < before; ++i)
         if (layers_[i]->replaces(file, page)) return Status::ok();
       return main_.set_hash(file, page, hash);

@@ -8,7 +8,7 @@ namespace {
 
 struct Place {
   size_t file = 0;
-  uint64_t at = 0;  // in it
+  uint64_t at = 0;  // the offset within that file
 };
 
 Place place_of(const CopyList& list, uint64_t offset) {

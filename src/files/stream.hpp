@@ -11,14 +11,14 @@
 namespace raftcs::files {
 
 uint64_t bytes_of(const CopyList& list);
-// At most up to the end of a file. Requires: `offset` is before the end of the stream.
+// Reads at most to the end of one file. Requires: `offset` is before the end of the stream.
 Result<size_t> read_stream(Store& store, const CopyList& list, uint64_t offset, void* out,
                            size_t size);
 
-// Of a stream that is stored: all that is asked for, or an error.
+// Reads exactly `size` bytes of a stored stream, or fails.
 using ReadAt = std::function<Status(uint64_t offset, void* out, size_t size)>;
 Result<CopyPart> part_of(const CopyList& list, const ReadAt& read, const CopyAsk& ask);
-// That of the list, if the stream is as it was.
+// Computes the stream's digest, which equals the list's if the stream is intact.
 Result<uint64_t> digest_of(const CopyList& list, const ReadAt& read);
 
 }  // namespace raftcs::files

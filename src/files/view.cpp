@@ -22,8 +22,8 @@ void Store::end_views(const Status& why) {
   views_.end_all(why);
 }
 
-// The page as it is now, unless it has changed. That is looked at after it was read: a change while
-// it was being read counts too.
+// Reads the current page, unless an older version was kept for this view. That is checked after the
+// read, so that a concurrent change is noticed too.
 Status Store::read_page_at(Views::Place moment, FileId id, uint64_t n, const PagePart& out) {
   const std::vector<File>& files = moment->files;
   if (id >= files.size() || n >= pages_of(files[id].size)) return out.clear(), Status::ok();

@@ -5,7 +5,7 @@
 
 namespace raftcs::files {
 
-// The one before it may need what it has kept.
+// The previous view may need this view's pages, so it inherits them.
 void Views::end(Place moment) {
   pages_ -= moment->kept.size();
   if (moment != moments_.begin() && std::prev(moment)->ended.is_ok()) {

@@ -30,7 +30,7 @@ class Views {
   struct Moment {
     std::vector<FileState> files;  // by number
     std::unordered_map<uint64_t, std::unique_ptr<Page>> kept;
-    Status ended;  // not OK: nobody may read it any more, and why
+    Status ended;  // if not OK, why the view can no longer be read
   };
   using Place = std::list<Moment>::iterator;
 
@@ -50,7 +50,7 @@ class Views {
  private:
   static uint64_t key(uint32_t file, uint64_t page) { return uint64_t{file} << 52 | page; }
 
-  const size_t pages_max_;  // more end the oldest moment
+  const size_t pages_max_;  // keeping more pages cancels the oldest view
   size_t pages_ = 0;
   std::list<Moment> moments_;  // oldest first
 };

@@ -10,7 +10,7 @@
 namespace raftcs::files {
 namespace {
 
-constexpr size_t kHurriedRuns = 16;  // for one sync
+constexpr size_t kHurriedRuns = 16;  // runs per sync while is_behind_
 
 }  // namespace
 
@@ -28,7 +28,7 @@ Status Pace::wrote(sys::File& file, size_t bytes) {
   return Status::ok();
 }
 
-// What is left after an error goes when the file is closed.
+// After an error, the remaining space is freed when the file is closed.
 void Pace::shrink(sys::File& file) {
   const Result<uint64_t> size = shares_disk_ ? file.size() : Result<uint64_t>(0);
   for (uint64_t left = size ? *size : 0; left > kRunBytes; rest()) {

@@ -19,11 +19,11 @@ namespace raftcs::files {
 
 class Pace {
  public:
-  // Without `shares_disk` it does nothing. `is_behind` may change meanwhile.
+  // Throttles only with `shares_disk`. `is_behind` may change at any time.
   Pace(bool shares_disk, const std::atomic<bool>& is_behind);
 
   Status wrote(sys::File& file, size_t bytes);
-  // Makes it empty from its end on. To free all its blocks at once keeps the disk as busy.
+  // Truncates the file in steps. Freeing all its blocks at once would stall the disk too.
   void shrink(sys::File& file);
 
  private:

@@ -14,10 +14,10 @@ constexpr char kArchiveMagic[] = "raftcs arch";  // 11 characters and the zero
 constexpr uint32_t kArchiveFormat = 1;
 constexpr size_t kArchiveHeadBytes = sizeof kArchiveMagic + 4 + 16 + 4;
 
-// Before each part. Its own checksum tells a part that was cut from one whose length is damaged.
+// Precedes each part. Its own checksum distinguishes a truncated part from a corrupt length.
 struct PartHeader {
   uint32_t bytes = 0;
-  uint32_t checksum = 0;  // of these bytes
+  uint32_t checksum = 0;  // of the part's payload
   uint32_t header_checksum = 0;
 };
 static_assert(sizeof(PartHeader) == 12);
@@ -92,7 +92,7 @@ Result<ArchiveFile> ArchiveFile::open(sys::FileSystem& fs, const std::string& pa
   return out;
 }
 
-// What a machine without power leaves of a part that was being written.
+// A power failure may leave zeros in place of a part that was being written.
 Result<bool> ArchiveFile::is_zero_from(uint64_t offset) {
   std::vector<uint8_t> buffer(64 << 10);
   for (uint64_t at = offset; at < size_;) {

@@ -3,7 +3,7 @@
 // One file: a head (magic, format, cluster, checksum), then parts, each with entries and the wall
 // time at which they were known to be committed. docs/internals/storage-format.md has the
 // table. Each run of the archiver writes files of its own and only appends, so the last part of any
-// file may be cut.
+// file may be truncated.
 //
 // Threads: none.
 #pragma once
@@ -21,25 +21,25 @@
 namespace raftcs::storage {
 
 struct ArchivePart {
-  int64_t wall_ms = 0;  // since 1970, by the clock of who asked for them
+  int64_t wall_ms = 0;  // since 1970, by the archiver's clock
   std::vector<raft::Entry> entries;
 };
 
 Bytes encode_archive_head(const Uuid& cluster);
-// Requires: entries without a gap, at least one.
+// Requires: at least one entry, and consecutive indexes.
 Bytes encode_archive_part(const ArchivePart& part);
 
 class ArchiveFile {
  public:
-  // Does the file begin as one of these?
+  // Returns true if the file starts with the archive magic.
   static bool is_one(sys::FileSystem& fs, const std::string& path);
-  // VERSION_MISMATCH: of a later format. CORRUPT: its head is damaged.
+  // VERSION_MISMATCH: the format is newer. CORRUPT: the header is corrupt.
   static Result<ArchiveFile> open(sys::FileSystem& fs, const std::string& path);
 
   const Uuid& cluster() const { return cluster_; }
-  // In order; nothing at the end of what is whole. CORRUPT: damage, and where.
+  // Returns the next part, or nullopt after the last complete one. CORRUPT includes the offset.
   Result<std::optional<ArchivePart>> next();
-  // Known at the end: the last part was not finished.
+  // True if the last part is incomplete. Valid once next() has returned nullopt.
   bool is_cut() const { return is_cut_; }
 
  private:

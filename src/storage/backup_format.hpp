@@ -12,7 +12,7 @@ namespace raftcs::storage {
 
 struct BackupOrigin {
   Uuid cluster;
-  int64_t wall_ms = 0;  // since 1970, by the clock of who asked for it; 0: not told
+  int64_t wall_ms = 0;  // since 1970, by the requester's clock; 0: unknown
   bool operator==(const BackupOrigin&) const = default;
 };
 
@@ -23,7 +23,7 @@ struct BackedUpLibrary {  // server/core/library_record.hpp
   std::string plugin_version;
 };
 struct BackedUpFiles {
-  Bytes list;  // of whose they are (server/recovery/backup_files.hpp); empty: there are none
+  Bytes list;  // the files of each service (server/recovery/backup_files.hpp); empty: none
   uint64_t bytes = 0;
   std::vector<BackedUpLibrary> libraries{};
 };
@@ -31,12 +31,12 @@ struct BackedUpFiles {
 Bytes encode_backup_head(const BackupOrigin& origin, const raft::SnapshotMeta& meta,
                          const BackedUpFiles& files = {});
 
-// Of a head that was kept. Requires: encode_backup_head made it.
+// Returns the cluster id in a header. Requires: encode_backup_head() produced the header.
 Uuid cluster_of_backup_head(const Bytes& head);
 
 struct BackupFile {
   BackupOrigin origin;
-  SnapshotFile snapshot;  // of the same file: its body can be read as any other
+  SnapshotFile snapshot;  // refers to the backup file; its body reads like any snapshot's
   BackedUpFiles files;
 
   Bytes head() const { return encode_backup_head(origin, snapshot.meta, files); }

@@ -61,7 +61,7 @@ CallNote::CallNote(sys::FileSystem& fs, const std::string& directory) : boot_(fs
   if (in.failed()) return;
   ended_in_ = std::move(ended);
   ends_ = ends_before;
-  if (!under_way || boot != boot_) return;  // it is not known what the machine's end has undone
+  if (!under_way || boot != boot_) return;  // after a reboot, the unsynced note may be out of date
   ends_ = ends_before != 0 && now.same_place(ended_in_) && now.plugin_mark == ended_in_.plugin_mark
               ? ends_before + 1
               : 1;
@@ -69,7 +69,8 @@ CallNote::CallNote(sys::FileSystem& fs, const std::string& directory) : boot_(fs
 }
 
 void CallNote::begins(const NotedCall& call) {
-  if (ended_in_.entry && call.entry > ended_in_.entry) ends_ = 0;  // it got past that one
+  // Applying has got past the entry that crashed.
+  if (ended_in_.entry && call.entry > ended_in_.entry) ends_ = 0;
   if (under_way_ && call.same_place(now_)) return;
   now_ = call;
   under_way_ = true;

@@ -22,9 +22,9 @@ constexpr char kCallNoteName[] = "running";
 
 struct NotedCall {
   std::string function;
-  Index entry;  // 0: it belonged to none
+  Index entry;  // 0: the call belongs to no entry
   std::string service, type, file, version;
-  uint64_t plugin_mark = 0;  // of the plugin's file
+  uint64_t plugin_mark = 0;  // identifies the plugin file
 
   bool same_place(const NotedCall& other) const {
     return function == other.function && entry == other.entry && service == other.service;
@@ -36,19 +36,19 @@ class CallNote {
   // Reads what the last process left. Requires: the directory is locked by the caller.
   CallNote(sys::FileSystem& fs, const std::string& directory);
 
-  // In which call that process ended, and how many in a row did so there; ends() == 0: in none.
+  // The call in which that process died, and how many consecutive processes died there (0: none).
   const NotedCall& ended_in() const { return ended_in_; }
   uint32_t ends() const { return ends_; }
 
   void begins(const NotedCall& call);
-  // No call is under way. Cheap when that is known already.
+  // Records that no call is in progress. Cheap if that is already recorded.
   void idle();
 
  private:
   void write(bool under_way);
 
   const uint64_t boot_;
-  std::unique_ptr<sys::File> file_;  // null: it cannot be opened
+  std::unique_ptr<sys::File> file_;  // null if the file could not be opened
   NotedCall ended_in_;
   uint32_t ends_ = 0;
   NotedCall now_;

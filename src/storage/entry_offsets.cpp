@@ -9,11 +9,11 @@
 namespace raftcs::storage {
 namespace {
 
-// Between the entries of two writes lie padding and a few short records. More is what was
-// truncated.
+// Padding and a few short records separate the entries of two writes. A larger gap holds truncated
+// entries.
 constexpr uint64_t kGapBytesMax = 2 * kSectorBytes;
 
-// Shorter where the file ends.
+// Returns fewer bytes if the file ends earlier.
 Result<Bytes> read_range(sys::FileSystem& fs, const std::string& path, uint64_t from, uint64_t to) {
   RCS_ASSIGN(file, fs.open(path, sys::OpenMode::read));
   auto memory = std::make_shared_for_overwrite<uint8_t[]>(to - from);
@@ -32,7 +32,7 @@ std::optional<raft::Entry> entry_in(const Bytes& record, const RecordSeed& seed,
                      LogTime{static_cast<int64_t>(h.c)}, record.slice(sizeof h, h.length)};
 }
 
-// The words are those of scrubbing.
+// Uses the same wording as the scrubber.
 EntriesRead damaged(const std::string& path, const EntryPlaces::Place& place, Index index,
                     const std::string& what) {
   const std::string text = path + " at offset " + std::to_string(place.offset) + ": " + what +
@@ -77,7 +77,8 @@ EntriesRead EntryPlaces::read(sys::FileSystem& fs, const std::string& directory,
     const Place& begin = at(index);
     const std::string path = join_path(directory, segment_name(begin.segment));
     const Result<Bytes> bytes = read_range(fs, path, begin.offset, at(last).end);
-    if (bytes.status().code() == RAFTCS_ERR_NO_SPACE) return {bytes.status()};  // no descriptor
+    // NO_SPACE here means that no file descriptor is left, which is not corruption.
+    if (bytes.status().code() == RAFTCS_ERR_NO_SPACE) return {bytes.status()};
     if (!bytes) return damaged(path, begin, index, bytes.status().text());
     const RecordSeed seed(incarnation, begin.segment);
     for (; index <= last; ++index) {

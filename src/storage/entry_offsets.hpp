@@ -14,17 +14,17 @@ class EntryPlaces {
  public:
   struct Place {
     uint64_t segment = 0;
-    uint64_t offset = 0;  // of its record
+    uint64_t offset = 0;  // the start of the entry's record
     uint64_t end = 0;
   };
 
-  // One that does not follow the last begins a new log.
+  // If `index` does not follow the last entry, all earlier offsets are discarded.
   void add(Index index, const Place& place);
   void forget_from(Index index);
   void forget_before(uint64_t segment);
   void clear() { places_.clear(); }
 
-  // All of [from, to], verified, or none.
+  // Returns all entries of [from, to], verified, or none.
   EntriesRead read(sys::FileSystem& fs, const std::string& directory, const Uuid& incarnation,
                    Index from, Index to) const;
 

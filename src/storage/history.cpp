@@ -24,7 +24,7 @@ void put_moment(const Moment& m, ByteWriter* out) {
   out->u32(crc32c(0, out->data() + from, kMomentBytes - 4));
 }
 
-Moment get_moment(const Bytes& bytes) {  // index 0: nothing was written there, or not all of it
+Moment get_moment(const Bytes& bytes) {  // index 0: the slot is empty or torn
   ByteReader in(bytes);
   Moment m;
   m.index = Index(in.u64());
@@ -71,7 +71,7 @@ History::Past History::compare(const Moment& now) {
                                then.digest->value != now.digest->value;
       return then.hash != now.hash || other_state ? Past::changed : Past::same;
     }
-    // Another entry in its place: what came behind the old one is gone too.
+    // The entry was replaced by one of another term, so the records after it are invalid too.
     if (then.index == now.index) known_ = {};
   }
   if (file_) fresh_.push_back(now);

@@ -20,14 +20,14 @@ namespace raftcs::storage {
 
 constexpr char kHistoryName[] = "history";
 
-struct Moment {  // behind an entry
+struct Moment {  // the state after an entry
   Index index;
   Term term;
   uint64_t hash = 0;  // of all operations and results since the first entry
   struct Digest {
     uint64_t value = 0, kind = 0;
   };
-  std::optional<Digest> digest;  // of the services' states; only those of equal kind compare
+  std::optional<Digest> digest;  // of the services' states; comparable only if `kind` is equal
 };
 
 class History {
@@ -36,9 +36,10 @@ class History {
   History(sys::FileSystem& fs, const std::string& directory, uint64_t entries_max);
 
   enum class Past { unknown, same, changed };
-  // How the entry went in the last process, against now. What is unknown is kept from now on.
+  // Compares the entry's result with that in the last process. An unknown entry is queued for
+  // save().
   Past compare(const Moment& now);
-  // Writes what is to be kept. Before that nobody may learn of the results.
+  // Writes the queued records. Results must not be sent before this call.
   void save();
 
  private:
@@ -46,8 +47,9 @@ class History {
   void write(size_t from, size_t count);
 
   const uint64_t entries_max_;
-  std::unique_ptr<sys::File> file_;  // null: it cannot be opened
-  std::vector<Moment> known_;        // of the last process, by place; empty: all were passed
+  std::unique_ptr<sys::File> file_;  // null if the file could not be opened
+  // The last process's records, by slot; cleared once replay passes them.
+  std::vector<Moment> known_;
   Index last_known_;
   std::vector<Moment> fresh_;
 };

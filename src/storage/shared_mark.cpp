@@ -37,7 +37,7 @@ Status SharedMark::open(const raft::BootImage& image) {
   const bool others =
       (image.snapshot && names_others(image.snapshot->membership)) || names_others(image.entries);
   const Status made = others ? make() : Status::ok();
-  // An opening needs no room that it did not need before: then it is as it was.
+  // Opening must not need new disk space. On a full disk, the directory stays without the marker.
   return made.code() == RAFTCS_ERR_NO_SPACE ? Status::ok() : made;
 }
 
@@ -50,7 +50,7 @@ Status SharedMark::before(const WriteBatch& batch) {
 Status SharedMark::make() {
   if (made_) return Status::ok();
   const std::string path = join_path(directory_, kSharedName);
-  RCS_ASSIGN(there, fs_.exists(path));  // without being durable, perhaps
+  RCS_ASSIGN(there, fs_.exists(path));  // it may exist without being durable
   if (!there) RCS_TRY(write_new_file(fs_, path, Bytes::copy(kSharedText)));
   RCS_TRY(fs_.sync_directory(directory_));
   made_ = true;

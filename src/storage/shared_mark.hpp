@@ -20,9 +20,9 @@ class SharedMark {
   SharedMark(sys::FileSystem& fs, std::string directory, NodeId self)
       : fs_(fs), directory_(std::move(directory)), self_(self) {}
 
-  // For a directory of an earlier release, which made no mark.
+  // Creates the marker if it is needed in a directory of an earlier release, which wrote none.
   Status open(const raft::BootImage& image);
-  // NO_SPACE: nothing was done.
+  // Creates the marker if `batch` lists other members. NO_SPACE: nothing was written.
   Status before(const WriteBatch& batch);
 
  private:

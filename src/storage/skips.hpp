@@ -21,9 +21,9 @@ constexpr char kSkipsName[] = "skips";
 
 using Skips = std::set<std::pair<Index, std::string>>;
 
-// CORRUPT: a line that is none. Without the file there are none.
+// CORRUPT: a line is malformed or the checksum is wrong. A missing file means no skips.
 Result<Skips> read_skips(sys::FileSystem& fs, const std::string& directory);
-// Durable when it comes back. Requires: the directory is locked by the caller.
+// The file is durable on return. Requires: the directory is locked by the caller.
 Status write_skips(sys::FileSystem& fs, const std::string& directory, const Skips& skips);
 
 }  // namespace raftcs::storage

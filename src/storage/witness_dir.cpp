@@ -19,7 +19,7 @@ constexpr char kPositionMagic[] = "raftcs pos\n";  // 11 characters and the zero
 constexpr size_t kCopies = 2;
 
 struct Kept {
-  uint64_t number = 0;  // of the write
+  uint64_t number = 0;  // increases with each write
   raft::HardState hard_state;
   std::optional<raft::SnapshotMeta> position;
 };
@@ -65,7 +65,7 @@ std::optional<Kept> decode_kept(const Bytes& copy, const Uuid& incarnation) {
 
 using Copies = std::array<std::optional<Kept>, kCopies>;
 
-// Requires: one of them is good.
+// Requires: at least one copy is intact.
 size_t newest_of(const Copies& copies) {
   return !copies[0] || (copies[1] && copies[1]->number > copies[0]->number) ? 1 : 0;
 }
@@ -143,7 +143,7 @@ class WitnessDir final : public DataDir {
   Kept kept_;
 };
 
-// Both copies are equal afterwards, or a promise would depend on one.
+// Makes both copies equal. Otherwise a vote or an acknowledgement would depend on a single copy.
 Status WitnessDir::open(const std::string& path, std::vector<std::string>* notes) {
   RCS_TRY(file_->sync_data());
   RCS_TRY(file_->drop_cache());

@@ -21,14 +21,14 @@ namespace raftcs::storage {
 constexpr char kPositionName[] = "position";
 constexpr size_t kPositionCopyBytes = 512 << 10;  // more than the largest configuration takes
 
-// The bytes of a new file: nothing was promised yet.
+// Returns the contents of a new file, with no term, vote or position.
 Bytes first_position(const Uuid& incarnation);
 
-// Changes nothing. `damage` gets a sentence of each copy that is damaged, with its offset; an error
-// if both are.
+// read_position() changes nothing. It appends the offset and a description of each corrupt copy to
+// `damage`, and fails if both are corrupt.
 struct WitnessPosition {
   raft::HardState hard_state;
-  std::optional<raft::SnapshotMeta> position;  // none: nothing was told yet
+  std::optional<raft::SnapshotMeta> position;  // nullopt until a leader has sent one
 };
 Result<WitnessPosition> read_position(sys::FileSystem& fs, const std::string& path,
                                       const Uuid& incarnation,

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""backup.py: the slowest write while 1 GiB is backed up, beside the slowest without.
+"""backup.py: the slowest write during a backup of 1 GiB, compared with the slowest without one.
 
   backup.py [--rounds N] [--set KEY=VALUE ...]
 
@@ -37,7 +37,7 @@ def slowest(endpoints: str) -> float:
 
 
 def main() -> None:
-    """Rounds, by turns."""
+    """Alternates rounds with and without a backup."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument('--rounds', type=int, default=3)
     parser.add_argument('--set', action='append', default=[], help='a setting of the servers')

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""bench.py: raftcs and its peers by turns on this machine: a table with ratios, and plots.
+"""bench.py: runs raftcs and its peers in turn on this machine; makes a table of ratios and plots.
 
     scripts/bench.sh DIR [--rounds N] [--seconds S] [--plots FOLDER] [--without etcd,zookeeper]
 
-DIR is on a real disk, with 10 GiB free. In each round every system runs the same list, on a fresh
-cluster of three servers with its default durability; the medians of the rounds are compared, since
-the machine wanders by more than 20 % within minutes. Nothing else should run beside it.
+DIR must be on a real disk, with 10 GiB free. In each round every system runs the same workloads on
+a fresh cluster of three servers with its default durability. The medians of the rounds are
+compared, since the machine's speed varies by over 20 % within minutes. Nothing else should run.
 
 Every system gets the same number of client processes, connections and requests in flight. All
 sessions of a raftcs process share one connection, so the peers use one connection per process too.
@@ -44,7 +44,7 @@ SYSTEMS = (*OURS, 'etcd', 'zookeeper')
 
 
 class Memory(threading.Thread):
-    """What all servers that we started have in memory, twice a second."""
+    """Samples the total memory of the servers that we started, twice a second."""
 
     def __init__(self):
         super().__init__(daemon=True)

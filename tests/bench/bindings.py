@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""bindings.py: how many commands a second a program gets through each binding, beside raftcs-bench.
+"""bindings.py: commands per second through each binding, compared with raftcs-bench.
 
     scripts/bench-bindings.sh DIR [--rounds N] [--seconds S] [--only python,go,...]
 
-DIR is on a real disk. Three servers run on this machine. In each round every program of bindings/
-writes the same keys by turns, with 1, 64 and 1,000 commands under way in one session; the table has
-the medians, and their ratios to raftcs-bench. Languages whose tools are missing are named.
+DIR must be on a real disk. Three servers run on this machine. In each round the programs of
+bindings/ write the same keys in turn, with 1, 64 and 1,000 commands in flight in one session. The
+table has the medians and their ratios to raftcs-bench. Languages without tools are listed.
 """
 import argparse
 import json
@@ -49,7 +49,7 @@ PROGRAMS = {
 
 
 def environment(out: str) -> dict[str, str]:
-    """With the library of the build folder, for compilers and for programs."""
+    """Returns an environment in which compilers and programs find the build's library."""
     with open(os.path.join(out, 'raftcs.pc'), 'w', encoding='utf-8') as file:
         file.write('Name: raftcs\nDescription: of the build folder\nVersion: 0\n'
                    f'Libs: -L{BUILD} -lraftcs\nCflags: -I{ROOT}/include\n')

@@ -27,14 +27,14 @@ Times = dict[str, tuple[float, float]]
 
 
 def threads(process: int) -> Times:
-    """By name: microseconds in all, and those in the kernel."""
+    """Returns the total and the kernel CPU time in microseconds, by thread name."""
     found: dict[str, list[float]] = collections.defaultdict(lambda: [0.0, 0.0])
     for path in glob.glob(f'/proc/{process}/task/*/stat'):
         try:
             with open(path, encoding='utf-8') as file:
                 before, after = file.read().rsplit(')', 1)
         except OSError:
-            continue  # it has ended
+            continue  # the thread has exited
         user, kernel = (int(x) * TICK_US for x in after.split()[11:13])
         name = before.split('(', 1)[1]
         found[name][0] += user + kernel
@@ -43,13 +43,13 @@ def threads(process: int) -> Times:
 
 
 def spent(before: Times, after: Times) -> Times:
-    """Between two moments."""
+    """Returns the CPU time used between two samples."""
     return {name: (total - before.get(name, (0, 0))[0], kernel - before.get(name, (0, 0))[1])
             for name, (total, kernel) in after.items()}
 
 
 def system_calls(processes: list[int], seconds: float) -> int:
-    """Of all their threads, in the time that follows."""
+    """Counts the system calls of all the servers' threads during the next interval."""
     said = subprocess.run(['perf', 'stat', '-x,', '-e', 'raw_syscalls:sys_enter', '-p',
                            ','.join(map(str, processes)), '--', 'sleep', str(seconds)],
                           stderr=subprocess.PIPE, text=True, check=True).stderr
@@ -57,7 +57,7 @@ def system_calls(processes: list[int], seconds: float) -> int:
 
 
 def measure(cluster: support.Cluster, workload: str, seconds: float, counts_calls: bool) -> None:
-    """One table."""
+    """Measures one workload and prints its table."""
     leader = cluster.leader()
     one, other = (i for i in cluster.servers if i != leader)
     nodes = {'leader': leader, 'follower': one, 'other follower': other}
@@ -66,7 +66,7 @@ def measure(cluster: support.Cluster, workload: str, seconds: float, counts_call
                            cluster.endpoints, '--repeat', '1', '-o', 'json', '--seconds',
                            str(seconds + 3), '--warmup', '1', workload],
                           stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as load:
-        time.sleep(3)  # its keys are there, and it is warm
+        time.sleep(3)  # let the load create its keys and warm up
         with open(f'/proc/{load.pid}/task/{load.pid}/children', encoding='ascii') as file:
             processes['client'] = int((file.read().split() or [load.pid])[0])
         begin = {who: threads(pid) for who, pid in processes.items()}

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""gateway.py: writes a second through raftcs-gateway, beside a program with the library.
+"""gateway.py: writes per second through raftcs-gateway, compared with the client library.
 
     tests/bench/gateway.py DIR [--rounds N] [--seconds S]
 
-DIR is on a real disk. In each round 64 HTTP connections write to one server and to three, without
-and with an Idempotency-Key, by turns with one session of raftcs-bench that has 64 writes under way.
-Prints the medians as a table.
+DIR must be on a real disk. In each round 64 HTTP connections write to one server and to three,
+without and with an Idempotency-Key, alternating with one session of raftcs-bench that has 64 writes
+in flight. Prints the medians as a table.
 """
 import argparse
 import json

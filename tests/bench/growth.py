@@ -34,7 +34,7 @@ def bench(*arguments: object) -> list[dict]:
 
 
 def table(head: str, rows: list[list[str]]) -> None:
-    """As markdown."""
+    """Prints a Markdown table."""
     columns = head.split('|')
     print('| ' + ' | '.join(columns) + ' |\n' + '|---' * len(columns) + '|')
     for row in rows:
@@ -43,7 +43,7 @@ def table(head: str, rows: list[list[str]]) -> None:
 
 
 class Growth:
-    """One folder, one measure after the other."""
+    """Runs the measurements one after another in one folder."""
 
     def __init__(self, folder: str, seconds: float) -> None:
         self.folder = folder
@@ -88,7 +88,7 @@ class Growth:
         table('sessions|1 outstanding each|p50|CPU seconds of all servers for 100,000', rows)
 
     def start(self, folder: str, *settings: str) -> tuple[subprocess.Popen, float]:
-        """One node that serves, and how long that took."""
+        """Starts one node, and measures the time until it serves."""
         command = [os.path.join(BIN, 'raftcs-server'), '--id', '1', '--data', folder, '--plugins',
                    PLUGINS, '--client-listen', CLIENT, '--peer-listen', PEER]
         for setting in settings:
@@ -104,7 +104,7 @@ class Growth:
         return server, time.monotonic() - begun
 
     def restarted(self, name: str, keys: int, size: int, *settings: str) -> tuple[dict, int, float]:
-        """A run on one node; what it then takes in memory; how long its next start takes."""
+        """Runs a load on one node, then measures its memory and the time of its next start."""
         folder = os.path.join(self.folder, name)
         shutil.rmtree(folder, ignore_errors=True)
         server, _ = self.start(folder, *settings)
@@ -133,7 +133,7 @@ class Growth:
         table('values of 4 KiB|one node, 16 x 16|p99|memory|start after a kill', rows)
 
     def log(self) -> None:
-        """What is applied again at a start."""
+        """Measures the replay of the log at a start."""
         rows = []
         for mib in (16, 64, 256, 1024):
             _, _, took = self.restarted('log', mib * 256, 4096, f'snapshot.log_bytes={1 << 39}',

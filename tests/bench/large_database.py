@@ -34,7 +34,7 @@ GROW = f"""insert into big(v) with recursive c(i) as
 
 
 def ask(client: Any, what: str, sql: str, *values: Any) -> Any:
-    """One statement; its rows."""
+    """Runs one statement and returns its rows."""
     payload = suite.msgpack.pack(['run', [[sql, list(values)]], None, 1, time.time_ns() >> 10])
     reply = getattr(client, what)('big', payload, timeout=600)
     if reply.app_code != 0:
@@ -52,14 +52,14 @@ def memory_mib(server: int) -> int:
 
 
 def files_of(client: Any) -> Any:
-    """What the status tells of the service's files."""
+    """Returns the status of the service's state files."""
     return next(each['files'] for each in client.admin('status')['services']
                 if each['name'] == 'big')
 
 
 def rewrite(client: Any, rows: int) -> list[float]:
-    """Writes rows anew, one after the other, until a snapshot has begun. The milliseconds of each;
-    it began during the last LOOK_EVERY."""
+    """Rewrites rows one at a time until a snapshot starts, and returns each write's milliseconds.
+    The snapshot started during the last LOOK_EVERY writes."""
     found = []
     before = changed = 0
     while changed >= before:
@@ -73,7 +73,7 @@ def rewrite(client: Any, rows: int) -> list[float]:
 
 
 def wait_until_quiet(client: Any) -> None:
-    """Nothing is saved or merged, and the disk has all."""
+    """Waits until no checkpoint or merge is in progress and all data is on disk."""
     time.sleep(QUIET_S)
     while files_of(client).get('merge'):
         time.sleep(QUIET_S)
@@ -81,14 +81,14 @@ def wait_until_quiet(client: Any) -> None:
 
 
 def show(name: str, found: list[float]) -> None:
-    """The middle and the end of them."""
+    """Prints the median, the 99th percentile and the maximum."""
     found = sorted(found)
     print(f'{name:32} median {found[len(found) // 2]:.1f} ms, 99 % '
           f'{found[len(found) * 99 // 100]:.1f} ms, longest {found[-1]:.1f} ms', flush=True)
 
 
 def main() -> None:
-    """Grows it, and measures."""
+    """Grows the database and runs the measurements."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument('--gib', type=float, default=5)
     parser.add_argument('--snapshots', type=int, default=5)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""sql.py: SQL on three nodes, raftcs beside PostgreSQL and dqlite, by turns; prints a table.
+"""sql.py: compares SQL on three nodes of raftcs, PostgreSQL and dqlite; prints a table.
 
     scripts/bench.sh sql DIR [--rounds N] [--seconds S] [--sessions N,N,...] [--kinds K,K,...]
 
@@ -27,11 +27,11 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 BUILD = os.path.join(ROOT, 'build', 'release')
 KINDS = {'sqlinsert': 'insert', 'sqlselect': 'read', 'sqlupdate': 'update, read, insert'}
 SYSTEMS = ('raftcs', 'raftcs in the node', 'PostgreSQL', 'PostgreSQL, Unix sockets', 'dqlite')
-Result = tuple[float, float]  # a second, and the median in ms
+Result = tuple[float, float]  # operations per second, and the median latency in ms
 
 
 def raftcs(folder: str, seconds: float, loads: list[str], settings: list[str]) -> list[Result]:
-    """By raftcs-bench, which starts the servers."""
+    """Measures raftcs with raftcs-bench, which starts the servers."""
     shutil.rmtree(folder, ignore_errors=True)
     shapes = [f"{load}:1:procs={load.split(':')[1]}" for load in loads]
     said = subprocess.run(
@@ -43,7 +43,7 @@ def raftcs(folder: str, seconds: float, loads: list[str], settings: list[str]) -
 
 
 def peer(name: str, folder: str, seconds: float, arguments: list[str]) -> list[Result]:
-    """By the script of this name."""
+    """Measures another system with the script of this name."""
     said = subprocess.run(
         [os.path.join(HERE, 'peers', f'{name}.sh'), '-d', folder, '-s', str(round(seconds)),
          *arguments],

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""state_files.py: an SQL service with 1 and 20 times the memory that it is given, beside kv.
+"""state_files.py: an SQL service of 1 and 20 times its memory budget, compared with kv.
 
   state_files.py [--memory-mib N] [--seconds N]
 
@@ -58,7 +58,7 @@ def get_kv(client: Any, key: int) -> Any:
 
 
 class Reader:
-    """A query in a thread, as one that has begun."""
+    """Runs a query in a thread, with the interface of a pending call."""
     pool = concurrent.futures.ThreadPoolExecutor(IN_FLIGHT)
 
     def __init__(self, client: Any, service: str, payload: bytes) -> None:
@@ -70,7 +70,7 @@ class Reader:
 
 
 def run(client: Any, begin: Begin, keys: Any, seconds: float = 1e9) -> tuple[float, float]:
-    """How many in a second, and the longest in milliseconds."""
+    """Returns the operations per second and the highest latency in milliseconds."""
     pending: collections.deque[tuple[float, Any]] = collections.deque()
     start, count, longest = time.monotonic(), 0, 0.0
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Table services beside the built-in kv and a deterministic service, and at two sizes.
+"""Compares table services, at two sizes, with the built-in kv and a deterministic service.
 
     scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N]
 

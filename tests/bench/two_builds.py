@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""two_builds.py: budget.py with this build and another one, by turns; prints medians and ratios.
+"""two_builds.py: runs budget.py with this build and another in turn; prints medians and ratios.
 
     tests/bench/two_builds.py OTHER_BUILD [--rounds N] [OPTION OF budget.py ...]
 

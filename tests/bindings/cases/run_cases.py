@@ -52,7 +52,7 @@ def read_cases(path):
 
 
 def unused(cases):
-    """Commands of kv that no case is for."""
+    """Returns the commands of kv that no case covers."""
     used = {re.match(r"(?:\w+: |> )?(\w*)", line).group(1) for _, _, steps in cases
             for _, line in steps}
     return [each.name for each in COMMANDS if (each.verb or each.name) not in used]
@@ -79,7 +79,7 @@ class Runner:
         return line.split()
 
     def end(self):
-        """It must end by itself when there are no more requests."""
+        """The runner must exit by itself when there are no more requests."""
         self.process.stdin.close()
         try:
             code = self.process.wait(30)
@@ -99,12 +99,12 @@ class Run:
         self.cluster = cluster
         self.runners = {}
         self.words = {}
-        # It takes connections and never says a word.
+        # This socket accepts connections and never replies.
         self.silent = socket.create_server(("127.0.0.1", 0))
         self.words["silent"] = f"tcp://127.0.0.1:{self.silent.getsockname()[1]}"
 
     def spoken(self, text):
-        """The text with what stands for something else filled in."""
+        """Expands repetitions such as {x*3} and variables such as $name."""
         text = re.sub(r"\{(\w+)\*(\d+)\}", lambda m: m.group(1) * int(m.group(2)), text)
         return re.sub(r"\$(\w+)", lambda m: self.words.get(m.group(1), m.group(0)), text)
 
@@ -159,7 +159,8 @@ class Run:
 
 
 def run_all(cases, run):
-    """Runs them in order; how many passed. The first failure ends it: the next ones build on it."""
+    """Runs the cases in order, and returns how many passed. Stops at the first failure, because
+    later cases depend on earlier ones."""
     try:
         for done, (title, _, steps) in enumerate(cases):
             for number, line in steps:

@@ -71,7 +71,7 @@ std::string text_of(const std::optional<Kv::Holder>& holder) {
   return std::to_string(holder->fence) + " " + word(holder->value) + " " +
          std::to_string(holder->waiting);
 }
-// How many keys there are, if they are in order, and the ends.
+// Returns the number of keys, if they are in order, and the first and the last key.
 std::string summary(const Words& keys) {
   for (size_t i = 1; i < keys.size(); ++i)
     if (keys[i - 1] >= keys[i]) return "not in order";
@@ -79,7 +79,7 @@ std::string summary(const Words& keys) {
   return std::to_string(keys.size()) + " " + word(keys.front()) + " " + word(keys.back());
 }
 
-// ---- what belongs to no call: server requests and the end of sessions
+// ---- events outside calls: pushes and the end of sessions
 
 class Inbox {
  public:
@@ -112,7 +112,7 @@ class Inbox {
   bool is_closed_ = false;
 };
 
-// ---- who has or wants a lock
+// ---- holders of a lock, and waiters
 
 class Callers {
  public:
@@ -242,7 +242,7 @@ class Runner {
     }
     return "";
   }
-  // False is the one refusal that is a value here.
+  // This is the only refusal that is returned as a value (false).
   std::string watch_from(const Words& words, bool is_prefix) {
     if (kv_->watch(value_of(words[0]), is_prefix, std::stoull(words[1]))) return "";
     throw Refused{RAFTCS_KV_CODE_FORGOTTEN};

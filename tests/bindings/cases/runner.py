@@ -117,7 +117,7 @@ def text_of(change):
 
 
 def summary(keys):
-    """How many, if they are in order, and the ends."""
+    """Returns the number of keys, if they are in order, and the first and the last key."""
     if keys != sorted(set(keys)):
         return "not in order"
     return " ".join([str(len(keys)), *(word(key) for key in keys[:1] + keys[-1:])])
@@ -225,7 +225,7 @@ class Runner:
         pending = [self.client.start_submit("kv", one) for _ in range(int(count))]
         while pending:
             pending.pop(0).result()
-            # Each command takes 9 bytes of a token; what else grows in it takes fewer.
+            # Each command takes 9 bytes of a token. The token's other fields grow by less.
             named = (len(self.client.export_session()) - none) // 9
             if named != len(pending):
                 return f"{named} named, {len(pending)} left"

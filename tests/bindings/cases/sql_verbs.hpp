@@ -136,7 +136,7 @@ class SqlVerbs {
   raftcs_sql_change_t next_change(const std::string& name) {
     raftcs_sql_stmt_t* stmt = followers_.at(name);
     int code = RAFTCS_SQL_BUSY;
-    while (code == RAFTCS_SQL_BUSY) code = raftcs_sql_step(stmt);  // none has come yet
+    while (code == RAFTCS_SQL_BUSY) code = raftcs_sql_step(stmt);  // no change yet
     check(databases_.at(name), code);
     raftcs_sql_change_t change = {};
     change.struct_size = sizeof change;

@@ -166,7 +166,7 @@ TEST(Queue, WhatIsTakenAwayIsNotBegunAndWhoRunsItLearnsIt) {
   const auto handle = [&](const Job& job) {
     run.push_back(job.payload);
     if (job.payload != "first") return;
-    for (const uint64_t id : {ids[0], ids[1]})  // as an operator, whoever has them
+    for (const uint64_t id : {ids[0], ids[1]})  // as an operator, who need not hold them
       program.client.submit_wait("queue", raftcs::pack("done", id, std::nullopt));
     while (worker.is_held()) sleep_for(Milliseconds{10});
   };
@@ -174,7 +174,7 @@ TEST(Queue, WhatIsTakenAwayIsNotBegunAndWhoRunsItLearnsIt) {
   EXPECT_EQ(run, (std::vector<std::string>{"first", "third"}));
 }
 
-// This process stands still, as on a machine that sleeps.
+// Pauses this process, as if its machine were suspended.
 void nap(unsigned seconds) {
   const pid_t self = getpid();
   const pid_t waker = fork();

@@ -42,8 +42,8 @@ def snapshot(folder):
     run("git", "reset", "--quiet", "--hard", folder=folder)
 
 
-# Each installs the binding and the example into `app`: from the source folder, or else from the
-# URL. What they give back is the command that runs it.
+# Each function installs the binding and the example into `app`, from the source folder or from the
+# URL, and returns the command that runs the example.
 
 def python(source, url, app):
     wanted = f"git+{url}"

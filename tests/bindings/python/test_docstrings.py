@@ -1,4 +1,4 @@
-"""help() says what everything that programs call does. RAFTCS_LIBRARY names the stand-in here."""
+"""Every public function and class has a docstring. RAFTCS_LIBRARY names the stand-in here."""
 import importlib
 import inspect
 import pkgutil
@@ -8,7 +8,7 @@ import raftcs
 
 
 def offered(module):
-    """(name, value) of what a module has for programs."""
+    """Lists (name, value) for the public members of a module."""
     for name, value in vars(module).items():
         if name in getattr(module, "__all__", ()) or (
                 not name.startswith("_") and getattr(value, "__module__", "") == module.__name__):
@@ -16,7 +16,7 @@ def offered(module):
 
 
 def functions(name, value):
-    """It, if it is one or a class, and the methods and properties of the class."""
+    """Yields the value if it is a function or class, and a class's methods and properties."""
     if inspect.isfunction(value) or inspect.isclass(value):
         yield name, value
     if inspect.isclass(value):

@@ -1,4 +1,4 @@
-"""Exceptions go to other processes, and are copied, with all that they say.
+"""Exceptions keep all their fields when they are pickled or copied.
 
 Every class of the package is tried, so a new one cannot be forgotten. RAFTCS_LIBRARY names the
 stand-in here.
@@ -27,7 +27,7 @@ def classes():
 
 
 def made(kind):
-    """One whose fields are not those that its class gives by itself."""
+    """Returns an instance whose fields differ from the defaults of its class."""
     _, *parameters = inspect.signature(kind.__init__).parameters.values()
     needed = [each for each in parameters
               if each.default is each.empty and each.kind is each.POSITIONAL_OR_KEYWORD]

@@ -1,4 +1,4 @@
-"""A forked child ends as any program does, and its parent's objects go on."""
+"""A forked child exits normally, and its parent's objects keep working."""
 import os
 import subprocess
 import sys
@@ -6,7 +6,7 @@ import unittest
 
 from cluster import OneCluster, free_ports
 
-# The child leaves by sys.exit(), below whatever is open there; the parent goes on.
+# The child calls sys.exit() while the parent's objects are open. The parent continues.
 PROGRAM = """
 import asyncio, os, signal, sys, threading, time, warnings
 import raftcs

@@ -1,4 +1,4 @@
-"""raftcs.sql as PEP 249 and Python's sqlite3 have it, on a real server."""
+"""raftcs.sql conforms to PEP 249 and behaves like Python's sqlite3, on a real server."""
 import datetime
 import decimal
 import math
@@ -49,7 +49,7 @@ class Statements(OneServer, unittest.TestCase):
             other.commit()
             if ends is sql.ProgrammingError:
                 self.db.commit()
-            if ends is None:  # the row that has changed had not come yet
+            if ends is None:  # the changed row had not been fetched yet
                 self.assertEqual([row[0] for row in cursor], list(range(2, 201)))
             else:
                 self.assertRaises(ends, cursor.fetchall)
@@ -283,7 +283,7 @@ class Statements(OneServer, unittest.TestCase):
         cursor.execute("select item, n from stock order by n")
         self.assertEqual(cursor.fetchone(), ("0" * 500, 0))
         self.connect(self.db.service, isolation_level=None).execute("delete from stock where n = 5")
-        self.assertIn(("0" * 499 + "5", 5), cursor.fetchall())  # all are of one moment
+        self.assertIn(("0" * 499 + "5", 5), cursor.fetchall())  # one consistent state
 
     def test_what_is_closed_or_of_another_thread(self):
         cursor = self.db.execute("select 1")

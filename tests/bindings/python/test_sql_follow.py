@@ -1,4 +1,4 @@
-"""Following tables with raftcs.sql: each committed change once and in order, whatever happens to
+"""Change feeds of raftcs.sql deliver each committed change once and in order, whatever happens to
 connections, sessions and leaders."""
 import signal
 import subprocess
@@ -26,7 +26,7 @@ with sql.Follower(ast.literal_eval(sys.argv[1]), "log", service=sys.argv[2]) as 
 
 
 def take(changes, count, timeout=20):
-    """So many; fewer after a time."""
+    """Returns that many changes, or fewer after a timeout."""
     found = []
     while len(found) < count:
         change = changes.next(timeout)
@@ -102,7 +102,7 @@ class Follow(OneServer, unittest.TestCase):
         self.assertEqual(self.follow("log", since=later.version).next(0.2), None)
 
     def test_a_loss_is_told(self):
-        changes = self.follow("log", since=1)  # before anybody followed
+        changes = self.follow("log", since=1)  # before the feed began
         self.assertEqual(changes.next(5).kind, "lost")
         self.db.execute("insert into log values ('next')")
         self.assertEqual(changes.next(5).row, {"rowid": 1, "text": "next"})

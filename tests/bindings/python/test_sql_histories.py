@@ -1,5 +1,5 @@
-"""Random SQL transactions of many connections are strictly serializable: one after the other, in an
-order that agrees with the clock, would have read the same.
+"""Random SQL transactions of many connections are strictly serializable: a serial execution, in an
+order that agrees with real time, would have read the same values.
 
 Each transaction reads lists and appends its own number to some. The lists tell in which order the
 writers came, and what a reader saw tells its place among them. An order exists if these relations
@@ -21,7 +21,7 @@ LISTS, THREADS, EACH = 6, 8, 80
 
 
 class Transaction:
-    """What one has read of the lists, and how often it has appended to each."""
+    """What one transaction has read from the lists, and how often it has appended to each."""
 
     def __init__(self, number):
         self.number = number
@@ -31,7 +31,7 @@ class Transaction:
         self.end = None  # while it is not known to be committed
 
     def read(self, name, text):
-        """Its own numbers are at the end; what comes before them never changes for it."""
+        """Records a read. The transaction's own numbers come last, and the prefix never changes."""
         found = [int(number) for number in text.split(",")[:-1]]
         own = self.appends[name]
         before = found[:len(found) - own]
@@ -63,7 +63,7 @@ def run(db, transaction, choose):
 
 
 def relations(transactions, lists):
-    """Pairs of numbers: the first one was before the second one."""
+    """Computes pairs of transaction numbers in which the first must precede the second."""
     for writers in lists.values():
         yield from zip(writers, writers[1:])
     for one in transactions:
@@ -80,7 +80,7 @@ def relations(transactions, lists):
 
 
 def without_order(pairs):
-    """The numbers that are on a cycle, or behind one."""
+    """Returns the transactions that are on a cycle or come after one."""
     after, before = collections.defaultdict(set), collections.Counter()
     for first, second in pairs:
         if first != second and second not in after[first]:

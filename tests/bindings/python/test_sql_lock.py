@@ -1,4 +1,4 @@
-"""BEGIN IMMEDIATE of raftcs.sql: one after the other, whatever becomes of who has the lock."""
+"""BEGIN IMMEDIATE of raftcs.sql serializes transactions, whatever happens to the lock's holder."""
 import threading
 import time
 import unittest
@@ -18,7 +18,7 @@ def with_hold_ms(hold_ms):
 
 
 def add_one(db):
-    """What conflicts with all others that do the same."""
+    """A read-modify-write that conflicts with every concurrent one."""
     n, = db.execute("select n from counter").fetchone()
     db.execute("update counter set n = ?", [n + 1])
 
@@ -33,7 +33,7 @@ class Locks(OneServer, unittest.TestCase):
         return self.other.execute("select n from counter").fetchone()[0]
 
     def assert_locked(self, locked=True):
-        """Does another one get the lock at once?"""
+        """Whether another connection gets the lock at once."""
         with self.connect(self.db.service, lock_timeout=0) as third:
             if not locked:
                 third.execute("begin immediate")

@@ -26,7 +26,7 @@ class Transactions(OneServer, unittest.TestCase):
         return dict(self.other.execute("select item, n from stock").fetchall())
 
     def messages(self, use):
-        """How many the client has sent for it."""
+        """Calls `use`, and returns how many commands the client submitted meanwhile."""
         before = self.client.info().submitted
         use()
         return self.client.info().submitted - before
@@ -301,7 +301,7 @@ class Transactions(OneServer, unittest.TestCase):
         self.assertEqual((cursor.rowcount, cursor.lastrowid), (1, 1))
         late.execute("update stock set n = -1")
         late.execute("delete from log")
-        with self.assertRaises(sql.IntegrityError):  # of the one before
+        with self.assertRaises(sql.IntegrityError):  # from the previous statement
             late.execute("select * from log")
         self.assertRaises(sql.IntegrityError, late.commit)
         self.assertEqual(self.stock()["tea"], 0)
@@ -373,7 +373,7 @@ class Unknown(OneServer, unittest.TestCase):
             db.execute("update counter set n = n + 1")
             pid = self.cluster.pids[1]
             os.kill(pid, signal.SIGSTOP)
-            os.waitpid(pid, os.WUNTRACED)  # until all its threads stand still
+            os.waitpid(pid, os.WUNTRACED)  # until all its threads are stopped
             try:
                 with self.assertRaises(sql.OutcomeUnknown) as raised:
                     db.commit()

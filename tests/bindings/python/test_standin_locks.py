@@ -17,7 +17,7 @@ class LosesTheFirstGrant(Client):
             return super().submit(service, command)
         self.grants += 1
         super().submit("any", b"lose" if self.grants == 1 else b"echo", timeout=timeout)
-        self.states()  # sees what has come, as another thread may
+        self.states()  # processes pending events, as another thread may
         return SimpleNamespace(app_code=0, data=msgpack.pack([self.grants]))
 
 

@@ -1,4 +1,4 @@
-"""mypy takes what programs write: settings of several kinds in one dict, for example."""
+"""mypy accepts typical programs, such as one with settings of several types in one dict."""
 import os
 import subprocess
 import unittest

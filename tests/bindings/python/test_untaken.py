@@ -1,5 +1,5 @@
-"""An exported session names each command until the program has its answer, whoever took the event
-for it."""
+"""An exported session lists each command until the program has its reply, whichever thread dequeued
+the event."""
 import asyncio
 import unittest
 
@@ -8,7 +8,7 @@ from cluster import OneCluster, wait_for
 from raftcs import kv
 from raftcs._events import LARGE
 
-ENTRY = 9  # bytes of a token for each command that it names, if their ids follow one another
+ENTRY = 9  # token bytes for each listed command, if their ids are consecutive
 MANY = 40
 
 
@@ -64,7 +64,7 @@ class Untaken(OneCluster, unittest.IsolatedAsyncioTestCase):
                 nonlocal had
                 await client.submit('kv', kv.incr('c').payload)
                 had += 1
-                # Exactly those of the others: with its own an equal command would not run any more.
+                # Only the others are listed. With this one, an equal command would not run.
                 self.assertEqual(self.named(client), MANY - had)
 
             await asyncio.gather(*[one() for _ in range(MANY)])

@@ -1,4 +1,4 @@
-"""What SQLite has, of what SQLAlchemy's tests ask for, without ATTACH and TEMP."""
+"""The features that SQLAlchemy's tests may use: those of SQLite, without ATTACH and TEMP."""
 from sqlalchemy.dialects.sqlite.base import SQLiteDialect as SQLite
 from sqlalchemy.testing import exclusions
 from sqlalchemy.testing.requirements import SuiteRequirements

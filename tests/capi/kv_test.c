@@ -154,7 +154,7 @@ static void changes_locks_and_started_calls(void** state) {
   raftcs_event_destroy(event);
   OK(raftcs_kv_unwatch(&kv, raftcs_text("since"), 0));
 
-  /* Started, and taken when the event comes. */
+  /* Start the calls, and collect each result when its event arrives. */
   raftcs_kv_t calls[8];
   memset(calls, 0, sizeof calls);
   for (int i = 0; i < 8; ++i) {
@@ -178,7 +178,7 @@ static void changes_locks_and_started_calls(void** state) {
   raftcs_queue_destroy(queue);
 }
 
-/* What the service says, put into an object that knows nothing of the call. */
+/* Decodes the service's next event into an object that did not make the call. */
 static raftcs_status_t elsewhere(raftcs_kv_t* other, raftcs_queue_t* queue, int32_t kind) {
   return raftcs_kv_take(other, next_of(queue, kind));
 }
@@ -227,7 +227,7 @@ static void started_calls_are_taken_with_another_object(void** state) {
   assert_int_equal(other.number, 1);
   assert_int_equal(other.more, 0);
 
-  /* An event that answers nothing. */
+  /* An event that is not the reply to a call. */
   kv.tag = 0;
   OK(raftcs_kv_watch(&kv, key, 0));
   OK(raftcs_kv_put(&kv, key, raftcs_text("told")));

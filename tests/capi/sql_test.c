@@ -111,7 +111,7 @@ static int sell(raftcs_sql_t* db, void* arg) {
   const int attempt = (*(int*)arg)++;
   const int64_t n = number(db, "select n from stock");
   if (n == 0) return RAFTCS_SQL_ABORT;
-  if (attempt == 0) { /* somebody else is faster */
+  if (attempt == 0) { /* another connection commits first */
     raftcs_sql_t* other = database();
     run(other, "update stock set n = n - 1");
     raftcs_sql_close(other);
@@ -164,7 +164,7 @@ static void followed_tables(void** state) {
   run(db, "insert into other values (1)");
   run(db, "insert into orders values (1, 'tea', 2.5), (2, x'00', null)");
   run(db, "begin");
-  run(db, "update orders set n = 3 where id = 1"); /* other statements go on beside it */
+  run(db, "update orders set n = 3 where id = 1"); /* other statements run concurrently */
   raftcs_sql_change_t change = next_change(changes);
   const int64_t first = change.version;
   assert_int_equal(change.kind, RAFTCS_SQL_CHANGE_INSERT);
@@ -194,7 +194,7 @@ static void followed_tables(void** state) {
   raftcs_sql_finalize(changes);
 
   raftcs_sql_busy_timeout(db, 5000);
-  changes = follow(db, "orders", first); /* behind the first one */
+  changes = follow(db, "orders", first); /* after the first change */
   assert_true(next_change(changes).version == first + 1);
   raftcs_sql_finalize(changes);
   changes = follow(db, NULL, -1); /* all tables */
@@ -204,7 +204,7 @@ static void followed_tables(void** state) {
   assert_int_equal(raftcs_sql_close(db), RAFTCS_SQL_OK);
 }
 
-/* A program that only looks from time to time gets there too. */
+/* A program that polls only occasionally gets the changes too. */
 static void a_look_at_changes(void** state) {
   raftcs_sql_t* db = database();
   int found = 0;
@@ -228,7 +228,7 @@ static void changes_that_are_lost(void** state) {
   raftcs_sql_t* db = database();
   (void)state;
   run(db, "create table altered(a)");
-  raftcs_sql_stmt_t* changes = follow(db, "altered", 1); /* before anybody followed it */
+  raftcs_sql_stmt_t* changes = follow(db, "altered", 1); /* before the feed began */
   assert_int_equal(next_change(changes).kind, RAFTCS_SQL_CHANGE_LOST);
   run(db, "alter table altered add column b; insert into altered values (1, 2)");
   const raftcs_sql_change_t change = next_change(changes);

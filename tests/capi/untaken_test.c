@@ -1,4 +1,4 @@
-/* Exported sessions name each command until the program has its answer. */
+/* An exported session lists each command until the program has its reply. */
 #include "own_server.h"
 
 static const char kIncr[] = "\x93\xa4incr\xa1n\x01";
@@ -14,21 +14,21 @@ static void submit(raftcs_client_t* client) {
   OK(raftcs_client_submit(client, "kv", 1, kIncr, sizeof kIncr - 1, NULL, NULL));
 }
 
-/* More bytes, more commands that it names. */
+/* The token grows with the number of commands that it lists. */
 static size_t token_length(raftcs_client_t* client) {
   size_t length = 0;
   OK(raftcs_client_export_session(client, NULL, 0, &length));
   return length;
 }
 
-/* From the engine to the queue an answer is in no hands but the library's. */
+/* A reply on its way from the engine to the queue has not reached the program yet. */
 static void an_answer_under_way_to_the_queue(void** state) {
   (void)state;
   raftcs_queue_t* queue = queue_with(0);
   raftcs_client_t* client = connected(queue, NULL);
   raftcs_event_destroy(next_of(queue, RAFTCS_EVENT_CLIENT_STATE));
   for (int round = 0; round < 1000; ++round) {
-    while (raftcs_queue_length(queue) > 0) { /* other news */
+    while (raftcs_queue_length(queue) > 0) { /* other events */
       raftcs_event_t* event = NULL;
       OK(raftcs_queue_next(queue, 0, &event));
       raftcs_event_destroy(event);
@@ -61,7 +61,7 @@ static void who_takes_for_others_says_when_they_have_it(void** state) {
   raftcs_queue_destroy(queue);
 }
 
-/* What is taken has left room for others, whoever has it. */
+/* A dequeued event no longer counts as outstanding, even while the program holds it. */
 static void taken_events_are_not_outstanding(void** state) {
   (void)state;
   const uint32_t flags[] = {0, RAFTCS_QUEUE_GIVEN_WHEN_DESTROYED};

@@ -1,5 +1,5 @@
-// allocations.cpp: in a file of its own, as a compiler that sees both sides takes the pair for a
-// mistake.
+// allocations.cpp: the replaced allocation operators. They have their own file because a compiler
+// that sees both them and their callers reports a mismatched pair.
 #include "allocations.hpp"
 
 #include <cstdlib>

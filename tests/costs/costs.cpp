@@ -81,7 +81,7 @@ class Load {
   const uint64_t at_once_;
   const bool is_decoupled_;
   using Types = test::NodeHarness::Types;
-  // Small segments: a sync of the disk in memory costs what the file has.
+  // Segments are small, because a sync of the simulated disk costs in proportion to the file.
   test::NodeHarness cluster_{3, [](server::Options& o) { o.segment_bytes = 128 << 10; },
                              is_decoupled_ ? Types{raftcs_sm::type_of<Decoupled>()} : Types{}};
   client::Engine engine_{{1, 2, 3, 4}};

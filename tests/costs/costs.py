@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""costs.py: what a command costs, in counts that do not wander, against what it cost before.
+"""costs.py: compares the cost of a command, in reproducible counts, with the recorded cost.
 
   costs.py PROGRAM            compares with recorded.txt; fails when something costs 5 % more
   costs.py PROGRAM --record   writes recorded.txt anew, for a change that is worth it
 
-Instructions are counted by callgrind, from where a part is entered until it comes back: what the
-test around it does is not in them. They are those of the three nodes together, and for one command.
+callgrind counts instructions from the entry into a component until it returns, which excludes the
+test harness. The counts are per command, summed over the three nodes.
 """
 import os
 import re
@@ -16,12 +16,12 @@ import tempfile
 HERE = os.path.dirname(os.path.abspath(__file__))
 RECORDED = os.path.join(HERE, 'recorded.txt')
 MORE = 1.05
-# Which memcpy the C library takes must not depend on the processor: one that each of them has.
+# The C library's choice of memcpy must not depend on the processor, so select a baseline one.
 PLAIN = {'GLIBC_TUNABLES': 'glibc.cpu.hwcaps=-AVX2,-AVX_Fast_Unaligned_Load,-AVX512F,-AVX512VL,'
                            '-AVX512BW,-ERMS,-FSRM'}
 # As in costs.cpp.
 COMMANDS = {'one': 1600, 'many': 6400, 'decoupled': 6400, 'kv': 6400, 'isolated': 6400}
-# What is counted of each load: a part, and how its functions begin.
+# The components that are counted for each load, and the prefixes of their function names.
 PARTS = {'client': 'raftcs::client::Engine::', 'core': 'raftcs::server::Node::',
          'apply': 'raftcs::server::ApplyLane::run', 'kv': 'raftcs::rsm::Machine::apply',
          'executor': 'raftcs::server::ServiceExecutor::run'}

@@ -1,4 +1,4 @@
-// halves.hpp: who votes in a configuration, as bits by node, and whether some of them are a quorum.
+// halves.hpp: the voters of a configuration as bit sets, and whether a set of nodes is a quorum.
 #pragma once
 
 #include <bit>

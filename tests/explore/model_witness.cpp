@@ -1,8 +1,8 @@
 // model_witness.cpp: what a witness may keep, and what a leader may promise with one (WT-01 to
 // WT-04).
 //
-// Losses are thought through and not played: after each step of a cluster whose leader says that a
-// minority may fail, all such minorities are left out, and the others are counted.
+// Losses are analysed and not executed. After each step in which the leader reports that a minority
+// may fail, each such minority is removed and the votes of the others are counted.
 #include <bit>
 
 #include "tests/explore/halves.hpp"
@@ -11,7 +11,7 @@
 namespace raftcs::explore {
 namespace {
 
-struct End {  // of a log, as candidates are compared
+struct End {  // the last position of a log, by which candidates are compared
   Term term;
   Index index;
   bool is_behind(const End& other) const {
@@ -27,7 +27,7 @@ End end_of(const Process& p) {
 
 }  // namespace
 
-// What a witness has is as good as committed: nobody leads without it, whoever is up.
+// A witness's position is as good as committed: no node can be elected without that entry.
 void Model::check_witness(const State& s, const Process& witness) {
   const SnapshotMeta& at = *witness.disk.snapshot;
   ++checks_;
@@ -46,7 +46,8 @@ void Model::check_witness(const State& s, const Process& witness) {
   }
 }
 
-// Would `node` be elected by those alive? `soon`: what is on its way to the witness arrives first.
+// Whether the nodes in `alive` would elect `node`. With `soon`, messages in flight to the witness
+// arrive first.
 bool Model::can_win(const State& s, unsigned node, uint32_t alive, bool soon) const {
   const Process& p = process(s, node);
   if (!Halves(p.node.membership()).has_voter(node) && !Halves(p.membership).has_voter(node))
@@ -90,7 +91,7 @@ void Model::check_loss(const State& s, uint32_t alive) {
   if (!goes_on) fail("WT-04: after a loss nobody can lead, and the leader said that one may be");
 }
 
-// Requires: `leader` says that a minority may fail. One that has been replaced knows no better.
+// Requires: `leader` reports that a minority may fail. A deposed leader is not checked.
 void Model::check_losses(const State& s, unsigned leader) {
   const Term term = process(s, leader).node.term();
   for (unsigned i = 0; i < plan_.nodes; ++i)

@@ -1,5 +1,5 @@
-"""bare_root.py: a root directory as on a machine on which only Debian itself is installed, and what
-given packages say that they need. It is made of this machine's own packages, so nothing is fetched.
+"""bare_root.py: a root directory with only a minimal Debian and the declared dependencies of the
+given packages. It is made from this machine's own packages, so nothing is fetched.
 """
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Installed:
         return [re.split(r'[ (:]', one)[0] for one in each if one]
 
     def needed(self, depends: str) -> list[str]:
-        """All that these dependencies bring, with the essential ones."""
+        """Returns the transitive closure of these dependencies, plus the essential packages."""
         found: set[str] = set()
         todo = [name for name, stanza in self.stanzas.items() if '\nEssential: yes' in stanza]
         todo += self.chosen(depends)
@@ -51,7 +51,7 @@ class Installed:
         return sorted(found)
 
     def chosen(self, depends: str) -> list[str]:
-        """Of each alternative the first that is here; a package that is not here is one of ours."""
+        """Picks the first installed package of each alternative. A missing one is one of ours."""
         out = []
         for alternatives in depends.split(','):
             here = [self.provided.get(name, name) if name not in self.stanzas else name
@@ -66,7 +66,7 @@ def info_files(package: str) -> list[str]:
 
 
 def make(root: str, packages: list[str], also: str = '') -> None:
-    """Makes it for these .deb files, which are not installed."""
+    """Creates the root for these .deb files, without installing them."""
     installed = Installed()
     depends = ', '.join(subprocess.check_output(['dpkg-deb', '-f', deb, 'Depends'], text=True)
                         for deb in packages) + ', ' + also
@@ -109,7 +109,7 @@ def make(root: str, packages: list[str], also: str = '') -> None:
 
 
 def inside(root: str, *command: str) -> list[str]:
-    """A command there, as the process that is started: no other lies between."""
+    """Returns the arguments that run a command in the root, with no intermediate process."""
     script = (f'mount --rbind /dev {root}/dev; mount --rbind /proc {root}/proc; '
               f'exec chroot {root} "$@"')
     return ['unshare', '--mount', 'sh', '-ec', script, 'inside', *command]

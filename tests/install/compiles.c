@@ -30,7 +30,7 @@ static int made_code(void) {
 int main(int argc, char** argv) {
   raftcs_error_t* error = NULL;
   if (argc != 2) return 2;
-  signal(SIGTERM, SIG_DFL); /* Node.js does not leave it ignored, as it gets it */
+  signal(SIGTERM, SIG_DFL); /* Node.js also resets the inherited SIG_IGN */
   if (!made_code()) {
     perror("it cannot make code");
     return 1;

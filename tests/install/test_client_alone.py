@@ -16,7 +16,7 @@ OTHER_PACKAGES = ('boost', 'CLI', 'fmt', 'jemalloc', 'nlohmann', 'spdlog')
 
 
 def build(folder, url, *options):
-    """Builds and runs the project; the files that were read for it."""
+    """Builds and runs the project, and returns the files that the build read."""
     run('cmake', '-S', os.path.join(HERE, 'client'), '-B', folder, '-G', 'Ninja',
         '-DCMAKE_BUILD_TYPE=Debug', '-DCMAKE_CXX_FLAGS_DEBUG=-O0', '-DRAFTCS_UNITY=ON',
         f'-DRAFTCS_GIT={url}', *options)

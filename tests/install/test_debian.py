@@ -3,8 +3,8 @@
 
     test_debian.py BUILD_DIRECTORY
 
-First from the installation to the purge, with a daemon that is started as its unit says and spoken
-to as systemd would. Then a system is booted, to see that the unit lets the server do its work.
+The first test goes from installation to purge, and starts and controls the daemon as systemd would.
+The second boots a system, to check that the server can work under its unit.
 """
 import configparser
 import glob
@@ -40,7 +40,7 @@ def run(*command, **options):
 
 
 class Service:
-    """systemd, as far as the unit needs it here."""
+    """A stand-in for the parts of systemd that the unit needs here."""
 
     def __init__(self, root):
         with open(f'{root}/{UNIT}', encoding='utf-8') as file:
@@ -60,7 +60,7 @@ class Service:
         self.told.settimeout(20)
 
     def move(self):
-        """To a socket that has a name and no file."""
+        """Moves the notification socket to the abstract namespace."""
         self.told.close()
         self.notify = f'@raftcs-debian-{os.getpid()}'
         self.listen('\0' + self.notify[1:])
@@ -96,7 +96,7 @@ class Service:
             self.process.wait()
 
 
-# What is done in the booted system. What must be seen begins with a word of its own.
+# The script that runs in the booted system. Each line that the test checks starts with a marker.
 BOOTED = """#!/bin/sh
 exec >/said 2>&1
 export RAFTCS_ENDPOINTS=127.0.0.1:7001 DEBIAN_FRONTEND=noninteractive
@@ -173,7 +173,7 @@ class Debian(unittest.TestCase):
 
     @classmethod
     def make_newer(cls, package):
-        """The same with a higher version."""
+        """Repackages the package with a higher version."""
         unpacked = cls.made.name + '/newer'
         run('dpkg-deb', '--raw-extract', package, unpacked)
         with open(unpacked + '/DEBIAN/control', encoding='utf-8') as file:
@@ -203,7 +203,7 @@ class Debian(unittest.TestCase):
             self.assertIn(name, checked)
 
     def settle(self):
-        """What an administrator does before the first start: ports, here."""
+        """Configures the ports, as an administrator would before the first start."""
         ports = free_ports(2)
         self.endpoint = f'127.0.0.1:{ports[0]}'
         with open(f'{self.root}/{SETTINGS}', 'a', encoding='utf-8') as file:
@@ -271,7 +271,7 @@ class Debian(unittest.TestCase):
         run(*cc, f'{here}/compiles.c', '-L', BUILD, '-lraftcs', '-o', folder + '/compiles')
 
     def uses(self):
-        """Each package does its work. Nobody told the server where its plugins are."""
+        """Checks that each package works, and that the server finds its plugins by default."""
         self.inside('raftcs', 'kv', 'put', 'colour', 'blue')
         said = self.inside('python3', '-c', 'import os, raftcs\nfrom raftcs import kv\n'
                            'with raftcs.Client(os.environ["RAFTCS_ENDPOINTS"]) as client:\n'
@@ -292,7 +292,7 @@ class Debian(unittest.TestCase):
         self.inside('dpkg', '--remove', 'raftcs-server')
         self.assertFalse(self.here(UNIT) or self.here('usr/bin/raftcs-server'))
         self.assertTrue(self.here(SETTINGS) and os.listdir(f'{self.root}/{DATA}'))
-        self.inside('dpkg', '--purge', 'raftcs-server')  # nobody answers: the data stays
+        self.inside('dpkg', '--purge', 'raftcs-server')  # unconfirmed, so the data stays
         self.assertFalse(self.here(SETTINGS))
         self.assertTrue(os.listdir(f'{self.root}/{DATA}'))
         self.inside('dpkg', '--install', '/root/newer.deb')

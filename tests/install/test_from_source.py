@@ -27,7 +27,7 @@ def run(*command, folder=ROOT):
 
 
 def bare_clone(folder):
-    """Of the tree as it is now; its URL."""
+    """Makes a repository of the current tree, and returns its URL."""
     work, bare = os.path.join(folder, 'work'), os.path.join(folder, 'raftcs.git')
     git = ('git', '-c', 'user.name=test', '-c', 'user.email=test@localhost',
            '--git-dir', os.path.join(work, '.git'))

@@ -53,7 +53,7 @@ def newer(root, endings):
 
 
 def run(root, command):
-    """Its exit code; what it says is shown when it finds something."""
+    """Runs a linter and returns its exit code. Its output is shown if it finds something."""
     done = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
     if done.returncode != 0:
         print('$', ' '.join(command), '\n' + done.stdout + done.stderr, flush=True)
@@ -61,7 +61,7 @@ def run(root, command):
 
 
 def together(paths):
-    """Lists of files whose names agree: most of the time goes into the headers that they share."""
+    """Groups files whose names do not clash, because their shared headers take most of the time."""
     libraries = {}
     for path in paths:
         parts = path.split('/')

@@ -39,7 +39,7 @@ def _check(result):
 
 
 def missing():
-    """What this process lacks for a bed; empty when it can make one."""
+    """Returns what this process lacks to create a test network, or nothing if it can."""
     absent = [t for t in ('ip', 'nft', 'nsenter', 'unshare') if not shutil.which(t)]
     if absent:
         return f'{", ".join(absent)} (scripts/deps.sh full installs them)'
@@ -75,11 +75,11 @@ class Host:
 
     @property
     def address(self):
-        """One of them, as it stands before a port."""
+        """Returns one of the host's addresses, in the form that precedes a port."""
         return self.v4 or f'[{self.v6}]'
 
     def write(self, name, text):
-        """A file of /etc, in place: running programs see the change."""
+        """Rewrites a file of /etc in place, so that running programs see the change."""
         with open(os.path.join(self.etc, name), 'w', encoding='ascii') as f:
             f.write(text)
 
@@ -90,7 +90,7 @@ class Host:
         self.write('hosts', LOCAL + ''.join(lines))
 
     def inside(self, etc=True):
-        """What stands before a command that is to run here."""
+        """Returns the prefix that runs a command on this host."""
         enter = ['nsenter', f'--net=/proc/{os.getpid()}/fd/{self.space}']
         if etc:
             enter += ['unshare', '--mount', '--propagation', 'slave',
@@ -117,7 +117,7 @@ class Host:
         s.listen(64)
         return s
 
-    # --- the line to the others -------------------------------------------------------------
+    # --- the link to the other hosts --------------------------------------------------------
 
     def drop(self, *rule):
         """Packets that arrive here and match are lost, until mend()."""
@@ -129,7 +129,7 @@ class Host:
         self.run('nft', 'flush ruleset')
 
     def forward(self, port, host, its_port):
-        """What comes for this port goes on to another host, until mend()."""
+        """Forwards traffic for this port to another host, until mend()."""
         self.run('sh', '-c', 'echo 1 >/proc/sys/net/ipv4/ip_forward')
         self.run('nft', f"""add table ip maps
             add chain ip maps in {{ type nat hook prerouting priority -100; }}
@@ -139,12 +139,12 @@ class Host:
             add rule ip maps out masquerade""")
 
     def slow(self, kbit_per_s):
-        """All that leaves this host goes at this pace."""
+        """Limits the rate of all outgoing traffic of this host."""
         self.run('tc', 'qdisc', 'replace', 'dev', 'eth0', 'root', 'tbf', 'rate',
                  f'{kbit_per_s}kbit', 'burst', '16kb', 'latency', '400ms')
 
     def fast(self):
-        """Takes slow() back."""
+        """Undoes slow()."""
         self.run('sh', '-c', 'tc qdisc del dev eth0 root || true')
 
     def add_address(self, address):
@@ -235,7 +235,7 @@ class Bed:
         return {f'{name}.{DOMAIN}': host.addresses for name, host in self.hosts.items()}
 
     def start(self, host, *command, **keywords):
-        """A process on a host; it ends with the bed."""
+        """Starts a process on a host. It is killed when the network is closed."""
         process = subprocess.Popen(host.inside() + support.WITH_US + [str(c) for c in command],
                                    text=True, stdin=subprocess.DEVNULL, **keywords)
         self.running.append(process)
@@ -245,8 +245,8 @@ class Bed:
 class Cluster(support.Cluster):
     """Members 1 to `count` on the hosts node1, node2, ... ; the command line runs on "client".
 
-    `told` gives the host part of a member's addresses as all are told it, by default its name;
-    `listen` where it listens, by default at its own address."""
+    `told` gives the host part of a member's advertised addresses, by default its name. `listen`
+    gives the address where it listens, by default its own."""
 
     def __init__(self, bed, count=3, settings=(), told=None, listen=None, plugins=('kv.so',)):
         super().__init__(count, settings, plugins=plugins)
@@ -271,12 +271,12 @@ class Cluster(support.Cluster):
                            inside=(host or self.client).inside(), **keywords)
 
     def numeric(self, node):
-        """Where a member's clients reach it without a name."""
+        """Returns a member's numeric client address."""
         return f'{self.hosts[node].address}:{CLIENT_PORT}'
 
 
 def set_option(server, option, value):
-    """Gives it a value, another one if it has one."""
+    """Sets a server's option, replacing its value if it has one."""
     if option in server.arguments:
         server.arguments[server.arguments.index(option) + 1] = value
     else:

@@ -9,11 +9,11 @@ import unittest
 import bed
 import support
 
-CLIENT_S = 3  # what a client may take that has one address in three which answers nothing
+CLIENT_S = 3  # the time limit for a client if one of its three addresses never answers
 
 
 class NetTest(unittest.TestCase):
-    """One network for each class; what a test changes on it, it takes back."""
+    """One network for each class. A test must undo its changes to it."""
 
     families = '46'
 

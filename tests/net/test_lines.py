@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Lines on a real network: slow ones, more than a server has room for, and ports at which another
-program answered."""
+"""Connections on a real network: slow links, more connections than a server has descriptors for,
+and ports at which another program answered."""
 import json
 import resource
 import socket

@@ -9,7 +9,7 @@ import time
 import suite
 from bed import CLIENT_PORT, PEER_PORT, DOMAIN, set_option
 
-UNUSED = '10.78.0.200'  # nobody has it
+UNUSED = '10.78.0.200'  # no host has this address
 # A program that unloads the library while a name is being looked up, and goes on.
 UNLOADS = """
 import ctypes, sys, time
@@ -42,7 +42,7 @@ class Client(suite.NetTest):
         cls.server = cls.one.hosts[1]
 
     def ask(self, endpoints, seconds=suite.CLIENT_S, **keywords):
-        """A value is put; clients find the server at these endpoints, and soon."""
+        """Puts a value, and checks that clients quickly find the server at these endpoints."""
         return self.timed(seconds + 2, lambda: self.good(self.one.cli(
             'kv', 'put', 'a', 'b', endpoints=endpoints, timeout_ms=seconds * 1000, **keywords)))
 
@@ -66,7 +66,7 @@ class Client(suite.NetTest):
 
     def test_a_silent_name_server_holds_up_nobody_else(self):
         self.bed.names.silent.add(f'lost.{DOMAIN}')
-        for _ in range(3):  # each begins at any of them
+        for _ in range(3):  # each client starts at a random one
             self.ask(f'lost:{CLIENT_PORT},{self.one.numeric(1)}', 6)
 
     def test_a_client_ends_in_its_time_whatever_the_name_server_does(self):
@@ -116,7 +116,7 @@ class Servers(suite.NetTest):
     """Members that know each other by names."""
 
     def writes_for(self, cluster, seconds, endpoints=None):
-        """Writes one value after another; gives the longest time that one took."""
+        """Writes one value after another, and returns the highest latency."""
         longest, end = 0, time.monotonic() + seconds
         while time.monotonic() < end:
             begun = time.monotonic()
@@ -125,7 +125,7 @@ class Servers(suite.NetTest):
         return longest
 
     def test_a_name_that_is_not_resolved_costs_only_its_member(self):
-        # Nobody is elected because the machine is busy.
+        # A busy machine must not cause an election.
         cluster = self.cluster(3, ('raft.election_timeout_ms=2000',))
         numbers = ','.join(cluster.numeric(i) for i in (1, 2, 3))
         lost = next(i for i in (1, 2, 3) if i != cluster.leader())

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Servers at ports that the system also gives to connections.
+"""Servers whose ports lie in the system's ephemeral port range.
 
-The host here has two such ports, and connections get the server's first. So whoever looks for a
-server that is down would have its port each time, and not now and then."""
+This host has two ephemeral ports, and connections get the server's first. So a process that dials a
+stopped server would take its port every time, instead of occasionally."""
 import socket
 
 import suite
@@ -12,13 +12,13 @@ PORT, OTHER = 40000, 40001
 
 
 class OwnPort(suite.NetTest):
-    """Whoever looks for a server that is down leaves it its port."""
+    """A process that dials a stopped server must not occupy the server's port."""
 
     families = '4'
 
     def setUp(self):
         super().setUp()
-        self.host = self.bed.host(self.id())  # what one test leaves is in no other's way
+        self.host = self.bed.host(self.id())  # a new host isolates the tests
         self.addCleanup(self.give_ports, 32768, 60999)
         self.give_ports(PORT, OTHER)
         with self.host.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
@@ -31,7 +31,7 @@ class OwnPort(suite.NetTest):
         self.host.run('sh', '-c', f'echo {first} {last} >/proc/sys/net/ipv4/ip_local_port_range')
 
     def servers(self, count, **listen):
-        """On this one host; `listen`: where the last one does."""
+        """Makes a cluster on this one host. The last member listens at `listen`."""
         cluster = suite.bed.Cluster(self.bed, count)
         self.addCleanup(cluster.__exit__)
         members = []

@@ -1,3 +1,3 @@
-/* beside.c: the library that a plugin brings along. */
+/* beside.c: a shared library that a plugin depends on and ships with. */
 void found_beside(void);
 void found_beside(void) {}

@@ -1,5 +1,5 @@
-// queries.cpp: counts its commands in a file; queries run beside them, and "hang" never ends.
-// A long query is its own answer.
+// queries.cpp: counts its commands in a file. Queries run concurrently with commands, and the query
+// "hang" never returns. A long query is echoed.
 #include <unistd.h>
 
 #include "raftcs_plugin.hpp"
@@ -17,7 +17,7 @@ class Queries : public raftcs_sm::FilesMachine {
   void query(const raftcs_sm::Query& query, raftcs_sm::Answer& answer) override {
     while (query.data == "hang") usleep(10'000);
     if (query.data.size() > 1000) return answer.reply(0, query.data);
-    for (uint64_t first = read(); query.data == "read";)  // for ever, but for the host
+    for (uint64_t first = read(); query.data == "read";)  // until the host cancels it
       if (read() != first) return answer.reply(1, "it has changed");
     answer.reply(0, std::to_string(read()));
   }

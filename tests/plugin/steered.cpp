@@ -16,13 +16,13 @@ std::string path_of(const std::string& name) {
 
 bool is_told(const std::string& order) { return access(path_of(order).c_str(), F_OK) == 0; }
 
-// The file "hangs" shows that a call has come here.
+// The file "hangs" shows that a call has reached this point.
 void hang_while(const std::string& order) {
   if (is_told(order)) std::ofstream(path_of("hangs")).flush();
   while (is_told(order)) usleep(1'000);
 }
 
-// Is not complete while there is a file "hold-COUNT".
+// The snapshot does not complete while a file "hold-COUNT" exists.
 class Held final : public raftcs_sm::Snapshot {
  public:
   explicit Held(uint64_t count) : count_(count) {}

@@ -1,10 +1,10 @@
-// sum.cpp: a plugin that has grown: SUM_VERSION 2 knows the command "reset" and counts how often it
-// came, in a snapshot format of its own. It still behaves as version 1 while that is in force; but
-// not so SUM_UNGUARDED. SUM_DIES ends the process at the command "die", which others refuse, and
-// SUM_HANGS never ends then. SUM_WALKS counts the sessions at "who", and at "long" gives session N
-// a reply of N * 30,000 bytes. Other mistakes: SUM_LEAKS loses a mebibyte with each command, with
-// SUM_DRIFTS a refused command changes the sum, SUM_PUSHES sends a request for each command,
-// SUM_WAKES wants a timer, and SUM_DIGESTS has a digest without a kind of its own.
+// sum.cpp: a plugin with two versions. SUM_VERSION 2 adds the command "reset", counts its uses, and
+// has its own snapshot format. It behaves as version 1 until the service is upgraded, except with
+// SUM_UNGUARDED. The command "die" is normally refused; SUM_DIES terminates the process on it, and
+// SUM_HANGS never returns. SUM_WALKS counts the sessions on "who", and on "long" gives session N a
+// reply of N * 30,000 bytes. Other mistakes: SUM_LEAKS leaks a mebibyte per command, SUM_DRIFTS
+// changes the sum on a refused command, SUM_PUSHES sends a push for each command, SUM_WAKES
+// requests a timer, and SUM_DIGESTS has a digest without a kind of its own.
 #include <charconv>
 #include <cstdlib>
 

@@ -1,4 +1,4 @@
-// trouble.cpp: adds up numbers, and does what no state machine should when it is told to.
+// trouble.cpp: adds up numbers, and misbehaves on command in ways that no state machine should.
 #include <unistd.h>
 
 #include <cstdlib>

@@ -38,7 +38,7 @@ class Gateway:
         return socket.create_connection(('127.0.0.1', self.port), timeout)
 
     def ask(self, method, path, body=None, **headers):
-        """Its Answer; a_b stands for the header a-b."""
+        """Sends a request and returns its Answer. The keyword a_b sets the header a-b."""
         connection = http.client.HTTPConnection('127.0.0.1', self.port, timeout=15)
         try:
             connection.request(method, path, body,
@@ -85,7 +85,7 @@ class Events:
         self.socket.close()
 
     def next(self):
-        """(event, data, id) of the next one that has data."""
+        """Returns (event, data, id) of the next event that has data."""
         fields = {}
         while True:
             line = self.file.readline().decode()
@@ -97,7 +97,7 @@ class Events:
             fields[name] = value
 
     def until(self, event):
-        """What comes before it, and its id."""
+        """Returns the events before the given one, and the id of that one."""
         before = []
         while True:
             found, data, place = self.next()
@@ -107,7 +107,7 @@ class Events:
 
 
 def memory_of(process):
-    """Bytes that it has now."""
+    """Returns the current memory use of the process, in bytes."""
     with open(f'/proc/{process.pid}/statm', encoding='ascii') as file:
         return int(file.read().split()[1]) * os.sysconf('SC_PAGE_SIZE')
 

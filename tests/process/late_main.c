@@ -1,5 +1,5 @@
-/* late_main.c: stands before the C library, and orders threads as a busy machine does now and then.
- * main() begins late, and whoever has opened /proc/self/statm waits for longer before reading. */
+/* late_main.c: a preloaded library that forces a thread order which a busy machine can produce.
+ * main() starts late, and a thread that opens /proc/self/statm waits even longer to read it. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
 """Ports of 127.0.0.1 for tests, of which several run at once.
 
-A port that was free a moment ago is not enough: the server of another test may have been told the
-same one and not listen yet, or be down between two starts. So each process takes blocks of them for
-itself, by a name that the kernel frees when the process ends. They lie below the range of outgoing
-connections, and above that of scripts/run.sh."""
+A port that was free a moment ago is not enough: another test's server may have been given the same
+port and not be listening yet, or be restarting. So each process reserves blocks of ports with a
+socket name that the kernel frees when the process exits. The blocks lie below the ephemeral port
+range and above the ports of scripts/run.sh."""
 import itertools
 import os
 import socket

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""A service with a plugin of its own crashes, throws, hangs, leaks, is slow, differs or lacks its
-plugin: kv goes on all the while, the status names the service, and it goes on when it can."""
+"""The plugin of a decoupled service crashes, throws, hangs, leaks, is slow, diverges or is missing.
+kv keeps serving, the status names the faulty service, and that service resumes when it can."""
 import json
 import os
 import re
@@ -15,7 +15,7 @@ from suite import kv, wait_for
 
 
 class Load(threading.Thread):
-    """Increments in one session, all the time; knows the longest time between two answers."""
+    """Increments continuously in one session, and records the longest gap between two replies."""
 
     def __init__(self, client, key):
         super().__init__()
@@ -52,9 +52,10 @@ class Aparts(suite.Suite):
 
     def setUp(self):
         super().setUp()
-        self.services()  # the first ones are made, and none of the file that comes now
+        self.services()  # wait for the default services before the faulty plugin is there
         self.install('trouble')
-        for server in self.servers.values():  # which would keep the mended one of another test
+        # A running server would keep another test's fixed plugin.
+        for server in self.servers.values():
             server.stop()
             server.start()
         self.leader()
@@ -91,7 +92,7 @@ class Aparts(suite.Suite):
         return self.status(self.leader())['health']
 
     def trouble(self, command):
-        """The command does not come back; the status names the service, and kv notices nothing."""
+        """The command gets no reply, the status names the service, and kv is unaffected."""
         self.ask(command, timeout_ms=300)
         wait_for(lambda: "service 'sum'" in self.health(), 'the status to name the service')
         result = self.cluster.cli('status', '--check')
@@ -105,7 +106,7 @@ class Aparts(suite.Suite):
         self.assertTrue(condition(), 'kv went on only then')
 
     def mended(self, total):
-        """A corrected file is put there by a rename, and nothing else is done: it is tried again
+        """Installs a corrected plugin by a rename. The service retries by itself
         (kApartRetryMs)."""
         self.install('trouble_mended')
         wait_for(lambda: self.health() == 'ok', 'the service to go on')
@@ -194,7 +195,7 @@ class Aparts(suite.Suite):
 
 class CatchingUp(suite.Suite):
     def test_its_work_after_a_start_takes_longer_than_it_may_be_silent(self):
-        """It gets on all the while: no client is left in doubt, and nobody says that it stands."""
+        """Replay makes progress, so no client gets an unknown outcome and no stall is reported."""
         self.cluster.add_service('sum', 'org.test.trouble', 'trouble.so')
         client, leader, slow = self.connected(), self.leader(), []
         for _ in range(7):  # 2 s each, and in entries of their own

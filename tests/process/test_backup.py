@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A backup of a cluster under load becomes a new cluster, which old members do not get into."""
+"""A backup of a cluster under load is restored as a new cluster, which rejects the old members."""
 import datetime
 import fcntl
 import glob
@@ -36,7 +36,7 @@ def changed(path, out, change):
 
 class Backup(unittest.TestCase):
     def check_file(self, path, told):
-        """What `verify` says of it whole, cut and changed."""
+        """Checks the output of `verify` for the intact, the truncated and the modified file."""
         whole = verify(path)
         self.assertEqual(whole.returncode, 0, whole.stderr)
         self.assertEqual(json.loads(whole.stdout), told)
@@ -79,7 +79,8 @@ class Backup(unittest.TestCase):
             self.assertEqual(c.leader(), 1)
             self.assertNotEqual(c.status(1)['cluster'], told['cluster'])
             self.assertEqual(c.cli('kv', 'verify', stdin=pairs).returncode, 0)
-            # An old member meets it at an address that it knows: it is refused, and says why.
+            # An old member reaches the new cluster at a known address. It is refused, and reports
+            # why.
             c.servers[3].start()
             c.wait('the old member knows',
                    lambda: 'belongs to cluster' in c.status(3).get('health', ''))
@@ -88,7 +89,7 @@ class Backup(unittest.TestCase):
             c.must('status', '--converged', timeout_ms=60000)
             self.assertGreaterEqual(c.status(4)['first_index'], told['index'])
 
-            # One of the first release that had them.
+            # A backup from the first release that had backups.
             with open(SAMPLE, encoding='ascii') as f:
                 data = bytes.fromhex(f.read())
             with open(path, 'wb') as f:
@@ -100,7 +101,7 @@ class Backup(unittest.TestCase):
             self.assertEqual(c.must('kv', 'get', 'kept').stdout, 'for ever\n')
 
     def test_one_writer_in_a_directory(self):
-        """Another host sees that of the file `lock` only, as NFS and SMB have it."""
+        """On NFS and SMB, another host sees only the lock on the file `lock`."""
         with support.Cluster(1) as cluster, tempfile.TemporaryDirectory() as archive:
             for path, who in ((archive, 'another process'),
                               (archive + '/lock', 'a process on another machine')):
@@ -112,7 +113,7 @@ class Backup(unittest.TestCase):
                 self.assertIn('is being written by ' + who, refused.stderr)
 
     def follow_past_damage(self, count, is_damaged, backups):
-        """An entry rots while the archiver is away. What that says, the gaps, and the findings."""
+        """Corrupts an entry while the archiver is down. Returns its output, gaps and findings."""
         with members.Members(count) as c:
             c.found(tuple(range(1, count + 1)))
             archive = os.path.join(c.folder, 'archive')
@@ -134,11 +135,12 @@ class Backup(unittest.TestCase):
                 return process.communicate(timeout=30)[1]
 
             follow(1)
-            for server in c.servers.values():  # else one keeps in memory what its reader lacks
+            # Else a member keeps the unarchived entries in memory.
+            for server in c.servers.values():
                 server.stop()
                 server.start()
             c.must('kv', 'put', 'key', 'this value rots', timeout_ms=60000)
-            # Enough for it to leave the members' memory.
+            # Write enough to evict the entry from the members' memory.
             c.must('kv', 'load', stdin=''.join(f'big-{i}\t{"x" * 1000000}\n' for i in range(8)))
             c.must('status', '--converged', timeout_ms=60000)
             for node in [n for n in c.servers if is_damaged(n == c.leader())]:
@@ -161,7 +163,7 @@ class Backup(unittest.TestCase):
         self.assertEqual(len(gaps), 1)
 
     def test_any_moment_can_be_restored(self):
-        """The archiver and a member are killed; 64 MiB of log (kLogBytesMin) bring a backup."""
+        """The archiver and a member are killed. 64 MiB of log (kLogBytesMin) trigger a backup."""
         with members.Members(4) as c:
             c.found((1, 2, 3))
             c.leader()
@@ -181,7 +183,7 @@ class Backup(unittest.TestCase):
                 return [n for n in names if n.startswith('backup-')]
 
             def keep(value):
-                """The moment at which this value is in the archive, and no later one."""
+                """Writes the value, and returns a restore point at which it is the latest one."""
                 c.must('kv', 'put', 'n', value)
                 index = c.status(c.leader())['commit']
                 c.wait('the archive has it',
@@ -227,7 +229,7 @@ class Backup(unittest.TestCase):
                 self.assertEqual(c.must('kv', 'get', 'n').stdout, value + '\n')
                 c.servers[4].stop()
 
-            # One of the first release that had them.
+            # An archive from the first release that had archives.
             shutil.rmtree(archive)
             os.mkdir(archive)
             with open(ARCHIVE, encoding='ascii') as f:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Commands with a name run once, from whatever process and however often, whoever leads."""
+"""A command with an idempotency key runs once, across processes, retries and leader changes."""
 import unittest
 
 import suite
@@ -38,7 +38,7 @@ class CommandNames(unittest.TestCase):
         self.assertIn('waiting\t1\n', self.cli('queue', 'stats', 'mail') + '\n')
 
     def test_every_command_is_the_same_to_python(self):
-        """For whom a string is bytes, where the command line has texts."""
+        """Python sends strings as bytes and the command line as text, yet the commands match."""
         client = self.enterContext(suite.raftcs.Client(
             {'client.endpoints': f'tcp://{self.cluster.endpoints}'}))
         kv, queue = suite.kv.Kv(client), Queue(client)

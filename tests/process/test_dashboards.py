@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A real Prometheus scrapes a server: each query of the dashboard and each alert finds its series.
 
-Left out, and counted so, where the programs prometheus and promtool are not installed.
+Skipped if prometheus and promtool are not installed.
 """
 import json
 import os
@@ -92,7 +92,7 @@ class Dashboards(unittest.TestCase):
         rules = [r for group in self.get('rules')['groups'] for r in group['rules']]
         self.assertGreater(len(rules), 10)
         for rule in rules:
-            # What is compared is there, whatever it is at the moment.
+            # The series that the rule compares must exist, whatever its current value.
             compared = rule['query'].split(' and ')[0]
             if compared.startswith('absent('):
                 compared = compared[len('absent('):-1]

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Little disk space: commands are refused at once, queries are answered, and it ends by itself.
+"""With low disk space, commands are refused at once and queries are served. Recovery is automatic.
 
-Little is what is below log.disk_reserve_bytes: a reserve that no disk has makes any disk nearly
-full. One test fills a disk for real, a tmpfs of its own; it needs root and is skipped without.
+Space is low below log.disk_reserve_bytes, so a huge reserve makes any disk look nearly full. The
+tests that really fill a disk use their own tmpfs, and are skipped without root.
 """
 import os
 import shutil
@@ -21,7 +21,7 @@ INSIDE = 'RAFTCS_OWN_MOUNTS'
 
 
 def restart(server, *more):
-    """With these settings besides, this once."""
+    """Restarts the server with additional settings, for this start only."""
     usual = server.arguments
     server.stop()
     for pair in more:

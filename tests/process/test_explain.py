@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""`raftcs explain`, errors and `status` name the same cause: a member is lost, the majority, only
-the way to the leader, a host that was started without the list of the others, a full disk."""
+"""`raftcs explain`, errors and `status` name the same cause for a lost member, a lost majority, an
+unreachable leader, a host started without the member list, and a full disk."""
 import json
 import os
 import unittest
@@ -99,7 +99,7 @@ class Explained(unittest.TestCase):
             facts = self.explain(cluster, 'member', 3)['facts']
             self.assertIn('of another cluster than', facts[0])
 
-            # As it says: stop it, take its directory away, start it with the list.
+            # Follow the advice: stop the node, remove its directory, and start it with the list.
             alone.stop()
             os.rename(os.path.join(cluster.folder, 'node-3'), os.path.join(cluster.folder, 'old'))
             alone.arguments[at:at] = cluster.servers[1].arguments[at:at + 2]

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""What is wrong is told alike by the metric, the log, `status --check` and the page: a member that
-was killed, a cut link, a full disk, a wrong clock, a slow disk.
+"""The metric, the log, `status --check` and the status page all report each fault: a killed member,
+a cut link, a full disk, a wrong clock and a slow disk.
 
-Disks and clocks are those of a shim before the C library (tests/nemesis). The page is looked at in
-a headless Chromium where there is one; else what it is made of is read."""
+A preloaded library (tests/nemesis) fakes disks and clocks. The page is rendered in a headless
+Chromium if one is installed; otherwise the test reads the page's data."""
 import json
 import os
 import re
@@ -47,7 +47,7 @@ class Faults(unittest.TestCase):
                 server.start()
 
     def shows(self, i, text, member=None, field=None):
-        """Is it on the server's page, once that is drawn? Of a member: a number that is not 0."""
+        """Whether the server's page shows the text, and the member's field, if given, is not 0."""
         state = json.loads(self.cluster.ask(i, '/state')[1])
         if member and not next(m for m in state['members'] if m['id'] == member)[field]:
             return False
@@ -59,7 +59,7 @@ class Faults(unittest.TestCase):
         return re.search(text, drawn.split('<script>')[0]) is not None
 
     def is_told(self, by, metric, log, check, page):
-        """By the server `by`, and by `status --check`, which asks all."""
+        """Waits until server `by` and `status --check`, which asks all, report the fault."""
         support.wait_until(lambda: self.cluster.metric(by, metric) > 0, metric)
         self.cluster.servers[by].says(log)
         support.wait_until(lambda: check in self.cluster.check()[1], check)
@@ -84,7 +84,7 @@ class Faults(unittest.TestCase):
     def test_a_cut_link(self):
         self.cluster.network.cut_peers(self.follower)
         self.is_lost(self.follower, self.leader)
-        # It gives its leader up after a time of its own.
+        # The member forgets its leader after its own timeout.
         support.wait_until(lambda: self.cluster.metric(self.follower, 'raftcs_ready') == 0,
                            'the member knows no leader')
         self.assertTrue(self.shows(self.follower, 'no leader is known|has had no leader for'))

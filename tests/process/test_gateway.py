@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""raftcs-gateway before a real server: each answer that docs/use/openapi.yaml promises, streams
-that go on after a loss, tokens, TLS, and clients that do not behave."""
+"""raftcs-gateway in front of a real server: every response in docs/use/openapi.yaml, streams that
+resume after a lost connection, tokens, TLS, and misbehaving clients."""
 import http.client
 import json
 import os
@@ -32,8 +32,8 @@ WRITER = {'Authorization': 'Bearer writer-0123456789'}
 JSON = {'Accept': 'application/json'}
 KEY = {'Idempotency-Key': 'order-4711'}  # belongs to another request, in both services
 
-# What leads to each answer: path and method as described, status, then the request: its address,
-# body and headers.
+# A request that produces each response: the documented path, method and status, then the request's
+# address, body and headers.
 CASES = (
     ('/v1/kv/{key}', 'get', 200, '/v1/kv/colour', None, {}),
     ('/v1/kv/{key}', 'get', 304, '/v1/kv/colour', None, {'If-None-Match': '*'}),
@@ -76,7 +76,7 @@ CASES = (
     ('/v1/query/{name}', 'post', 413, '/v1/query/kv', LARGE, {}),
     ('/openapi.yaml', 'get', 200, '/openapi.yaml', None, {}),
 )
-# The same request for each that needs a token, or a cluster.
+# One request for each operation that needs a token or a cluster.
 PLAIN = {(path, method): (address, body) for path, method, status, address, body, headers in CASES
          if status in (200, 204)}
 PLAIN['/v1/sql/{name}', 'post'] = (SQL, WRITE)
@@ -126,7 +126,7 @@ class GatewayTest(unittest.TestCase):
             if path == '/openapi.yaml':
                 continue
             may_not = WRITER if '/sql/' in path or '/query/' in path else READER
-            if method == 'get' or '/query/' in path:  # what reads: another service's token
+            if method == 'get' or '/query/' in path:  # for reads, use another service's token
                 address_403 = address.replace('/query/kv', '/query/sql')
                 address_403 += '?service=sql' if method == 'get' else ''
                 self.check(guarded, 403, method, address_403, body, WRITER)
@@ -139,7 +139,7 @@ class GatewayTest(unittest.TestCase):
         self.assertEqual(described, tried)
 
     def check_unknown(self, tried):
-        """A server that stands has the command, and says nothing."""
+        """A paused server has received the command and does not reply."""
         hasty = self.start('--timeout', 300)
         self.check(hasty, 200, 'get', '/v1/kv/colour', None, {})
         self.cluster.servers[1].pause()
@@ -257,7 +257,7 @@ class GatewayTest(unittest.TestCase):
         for reader in readers:
             reader.__exit__()
 
-    # --- who asks
+    # --- authentication
 
     def test_tokens_and_pages(self):
         path = self.file('tokens', TOKENS)
@@ -301,7 +301,7 @@ class GatewayTest(unittest.TestCase):
             self.assertEqual(client.getresponse().read(), b'blue')
         client.close()
 
-    # --- clients that do not behave
+    # --- misbehaving clients
 
     def test_others_are_served(self):
         halves = []
@@ -316,7 +316,7 @@ class GatewayTest(unittest.TestCase):
         try:
             for _ in range(12):  # kBodyBytesMax
                 endless.sendall(chunk)
-        except OSError:  # it has been told, and does not listen
+        except OSError:  # the gateway has refused the request and stopped reading
             pass
         self.assertEqual(self.gateway.ask('GET', '/v1/kv/colour').body, b'blue')
         with self.gateway.connect() as wordy:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A program in Perl counts through the gateway while it is killed, and leaders are.
+"""A Perl program counts through the gateway while the gateway and the leaders are killed.
 
     VISITS=10000 test_gateway_counting.py     for longer than in the tests
 """

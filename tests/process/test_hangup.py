@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""SIGHUP: a server reads its settings again and never ends by it; what people run until they end it
-ends in order, as by SIGTERM, unless it was started to outlive its terminal."""
+"""On SIGHUP, a server reloads its settings and never exits. Long-running commands shut down
+cleanly, as on SIGTERM, unless they were started to outlive their terminal."""
 import os
 import signal
 import subprocess
@@ -11,7 +11,7 @@ import support
 
 
 def holds_back(pid, number):
-    """Whether the server has blocked the signal; before it what starts it has this process id."""
+    """Whether the server has blocked the signal. Until exec, its launcher has this process id."""
     if os.readlink(f'/proc/{pid}/exe') != os.path.realpath(support.SERVER):
         return False
     with open(f'/proc/{pid}/status', encoding='ascii') as status:
@@ -47,7 +47,7 @@ class Hangup(unittest.TestCase):
         self.assertEqual(server.stop(), 0)
 
     def start(self, *arguments, **keywords):
-        """A command that says a line when it has begun."""
+        """Starts a command that prints a line once it is running."""
         process = subprocess.Popen(
             [support.CLI, '-e', self.cluster.endpoints, *arguments], text=True,
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **keywords)

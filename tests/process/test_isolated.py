@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""State machines in processes of their own: killed under load, leaking, crashing, and in Python.
+"""Isolated state machines: killed under load, leaking, crashing, and written in Python.
 
     test_isolated.py [KILLS]        how often they are killed under load (20)
 """
@@ -33,11 +33,11 @@ def kill(process):
     try:
         os.kill(process, signal.SIGKILL)
     except ProcessLookupError:
-        pass  # it has just ended
+        pass  # the process has just exited
 
 
 def python_with(*modules):
-    """A python3 that has these, or None."""
+    """Returns a python3 that has these modules, or None."""
     for python in (sys.executable, '/usr/bin/python3', shutil.which('python3')):
         if python and subprocess.run([python, '-c', 'import ' + ','.join(modules)],
                                      stderr=subprocess.DEVNULL, check=False).returncode == 0:
@@ -69,7 +69,7 @@ class Isolated(unittest.TestCase):
             self.assertEqual(len({json.dumps(n['state_hash']) for n in nodes}), 1)
             said = ''.join(s.text() for s in cluster.servers.values())
             self.assertIn('the plugin process was killed by signal 9 (Killed); a new process', said)
-            # A server that is killed takes them along, and they have nothing of it open.
+            # Plugin processes die with a killed server, and keep none of its descriptors open.
             victims = support.processes_of(servers[0])
             self.assertEqual(len(victims), 1)
             open_files = [os.readlink(f'/proc/{victims[0]}/fd/{fd}')

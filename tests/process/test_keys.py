@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Keys: who comes in, what each may do, and how a running cluster gets keys and changes them."""
+"""Keys: authentication, roles, and how a running cluster enables and rotates keys."""
 import json
 import os
 import resource
@@ -39,7 +39,7 @@ class Keys(unittest.TestCase):
             return f.read().strip()
 
     def allow(self, **roles):
-        """The allow-list with these lines besides those before; None takes one away."""
+        """Adds these entries to the allow-list. A role of None removes the entry."""
         self.allowed.update(roles)
         with open(self.path('allow'), 'w', encoding='utf-8') as f:
             for name, role in self.allowed.items():
@@ -47,7 +47,7 @@ class Keys(unittest.TestCase):
                     f.write(f'{self.public(name)} {name.split("_")[0]} {role}\n')
 
     def be(self, name=None, servers=(), stage=None):
-        """Whom the command line is from now on."""
+        """Sets the key that the command line uses from now on."""
         values = (name and self.path(name + '.key'),
                   ','.join(self.path(s + '.pub') for s in servers), stage)
         for variable, value in zip(VARIABLES, values):
@@ -56,7 +56,7 @@ class Keys(unittest.TestCase):
                 os.environ[variable] = value
 
     def give(self, server, key, stage='done'):
-        """Settings of its next start."""
+        """Adds the key settings for the server's next start."""
         kept = [a for a in server.arguments if 'security.' not in a]
         while '--set' in kept:
             kept.remove('--set')
@@ -78,7 +78,7 @@ class Keys(unittest.TestCase):
         self.assertEqual(os.stat(self.path('one.key')), before)
 
     def test_mistakes_are_told(self):
-        """By --check-config and by a start; both go on, as they always did."""
+        """--check-config and a start both report the mistake, and both still succeed."""
         self.make('node', 'other')
         self.allow(node='peer', other='peer')
 
@@ -106,7 +106,7 @@ class Keys(unittest.TestCase):
         self.give(cluster.servers[1], 'node')
         with cluster:
             cluster.servers[1].says('the role peer', 'which is secret', 'become an administrator')
-        self.allow(node=None, other='read')  # a server alone is nobody's member
+        self.allow(node=None, other='read')  # a single node needs no peer entry
         os.chmod(self.path('node.key'), 0o640)
         os.chmod(self.path('allow'), 0o664)
         check('node.key')
@@ -159,7 +159,7 @@ class Keys(unittest.TestCase):
             self.be()
             self.assertIn('asks for a key',
                           self.done(cluster.cli('kv', 'get', 'a', timeout_ms=2000), 4))
-            # A key is taken back, a role is given; a list that cannot be read changes nothing.
+            # Revoke a key and grant a role. An unreadable list changes nothing.
             self.allow(alice=None, bob='read,write')
             server.process.send_signal(signal.SIGHUP)
             server.says('keys were reloaded')
@@ -196,7 +196,7 @@ class Keys(unittest.TestCase):
             refused = json.loads(self.done(cluster.cli('-o', 'json', 'status')))
             self.assertGreater(refused['nodes'][0]['counters']['refused']['keys'], 1)
 
-            # One that asks for no keys at all.
+            # A server that does not use keys.
             cluster.servers[3].stop()
             while '--set' in without:
                 at = without.index('--set')
@@ -226,7 +226,7 @@ class Keys(unittest.TestCase):
             self.restart_all(cluster, 'switch')
             self.restart_all(cluster, 'done')
             self.be('load', [*nodes, 'next_1'])
-            # The first node gets another key: all know it before it is used.
+            # Rotate the first node's key. All members learn the new key before it is used.
             self.allow(next_1='peer')
             for server in cluster.servers.values():
                 server.process.send_signal(signal.SIGHUP)
@@ -267,7 +267,7 @@ class Keys(unittest.TestCase):
             self.assertEqual(self.done(cluster.cli('kv', 'get', 'a')), '1\n')
 
     def test_who_says_nothing_is_let_go(self):  # kHandshakeMs
-        """As many connections as one process may have: others are served, and then they end."""
+        """Opens as many silent connections as possible. Others are served, and these time out."""
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
         self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
@@ -294,7 +294,7 @@ class Keys(unittest.TestCase):
 
 
 class Recorder:
-    """A relay to a port that keeps what the first client said."""
+    """A relay to a port that records the bytes of the first client."""
 
     def __init__(self, port):
         self.target = port

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Locks with real programs: what holds one is killed or stands still, the next in line gets it."""
+"""Locks with real programs: when the holder is killed or paused, the next waiter gets the lock."""
 import os
 import pty
 import select
@@ -15,21 +15,21 @@ SESSION_MS = 1500
 
 
 class Shell:
-    """An interactive one, at a terminal of its own."""
+    """An interactive shell on its own terminal."""
 
     def __init__(self, test):
         pid, self.terminal = pty.fork()
         if pid == 0:
             os.execvp('bash', ['bash', '--norc', '--noprofile', '-i'])
         test.addCleanup(os.waitpid, pid, 0)
-        test.addCleanup(os.close, self.terminal)  # which ends it
+        test.addCleanup(os.close, self.terminal)  # closing it ends the shell
         self.said = ''
 
     def types(self, text, end='\n'):
         os.write(self.terminal, (text + end).encode())
 
     def says(self, text):
-        """Waits for it behind what was waited for before."""
+        """Waits for the text to appear after the previous match."""
         while text not in self.said:
             if not select.select([self.terminal], [], [], suite.WAIT_S)[0]:
                 raise AssertionError(f'not "{text}" but: {self.said}')
@@ -92,7 +92,7 @@ class Locks(unittest.TestCase):
 
     def test_a_shell_can_stop_it_and_go_on(self):
         shell = Shell(self)
-        shell.types("PS1='$ '; set -b")  # it tells at once what has stopped
+        shell.types("PS1='$ '; set -b")  # report stopped jobs at once
         shell.types(f'{support.CLI} -e {self.cluster.endpoints} lock --session-timeout '
                     f"{SESSION_MS} shell -- sh -c 'echo on; exec sed -u s/^/got-/'")
         shell.says('on\r\n')
@@ -101,7 +101,7 @@ class Locks(unittest.TestCase):
         shell.types('echo prompt $((1 + 1))')
         shell.says('prompt 2')
         wait = str(2 * SESSION_MS / 1000)
-        self.ended(self.lock('shell', 'true', options=('--wait', wait)), 124)  # it is kept
+        self.ended(self.lock('shell', 'true', options=('--wait', wait)), 124)  # still held
         shell.types('fg')
         shell.types('tea')
         shell.says('got-tea')
@@ -113,7 +113,7 @@ class Locks(unittest.TestCase):
         shell.types('more')
         shell.says('got-more')
         shell.types('\x03', end='')
-        shell.says('$ ')  # else it throws away what is typed
+        shell.says('$ ')  # the shell discards input before its prompt
         shell.types('echo code $?')
         shell.says(f'code {128 + signal.SIGINT}')
         self.ended(self.lock('shell', 'true'), 0)

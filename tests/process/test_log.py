@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The daemon's log: nobody has to read it, and it says why a start failed in the form it has."""
+"""The daemon's log never blocks on its reader, and reports a failed start in the usual format."""
 import fcntl
 import json
 import os
@@ -45,9 +45,9 @@ class Log(unittest.TestCase):
         server = self.start(stderr=write_end)
         self.assertTrue(server.stdout.readline().startswith('ready '))
 
-        time.sleep(2)  # what it says of itself meanwhile is lost
+        time.sleep(2)  # lines logged meanwhile are lost
 
-        # Somebody reads again: that something is missing is told, and the log goes on.
+        # Once the pipe is read again, the log reports the lost lines and continues.
         text = ''
         server.send_signal(signal.SIGHUP)
         while 'SIGHUP: log: level' not in text:
@@ -61,7 +61,7 @@ class Log(unittest.TestCase):
         server = self.start(stderr=write_end)
         self.assertTrue(server.stdout.readline().startswith('ready '))
         server.terminate()
-        self.assertEqual(server.wait(8), 0)  # it took 10 s and a second signal
+        self.assertEqual(server.wait(8), 0)  # without a second signal
 
     def last_line(self, *arguments, code=2, **keywords):
         process = self.start(*arguments, stderr=subprocess.PIPE, **keywords)

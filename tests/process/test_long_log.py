@@ -32,7 +32,7 @@ class LongLog(unittest.TestCase):
             self.count(cluster)
             cluster.servers[away].go_on()
             cluster.converged()
-            # What it has acknowledged is on its disk: the others are not needed for it.
+            # The acknowledged entries are on this member's disk, so it needs no other member.
             for server in cluster.servers.values():
                 server.kill()
             data = os.path.join(cluster.folder, f'node-{away}')

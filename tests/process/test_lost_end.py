@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The log of a stopped node has lost its end: nobody takes it for whole."""
+"""The log of a stopped node is truncated. No node may treat it as complete."""
 import json
 import os
 import unittest
@@ -11,7 +11,7 @@ KEYS = 100
 
 
 def current_segment(data):
-    """The file that is written to, and how many of its bytes are used."""
+    """Returns the current segment, and how many of its bytes are used."""
     dump = support.cli('log', 'dump', '--data', data)
     if dump.returncode != 0:
         raise AssertionError(dump.stderr)
@@ -21,7 +21,7 @@ def current_segment(data):
 
 class LostEnd(unittest.TestCase):
     def cut(self, data, share):
-        """Cuts the current file at a share of what is used; its path."""
+        """Truncates the current segment to a fraction of its used size, and returns its path."""
         whole = support.cli('log', 'verify', '--data', data)
         self.assertEqual(whole.returncode, 0, whole.stdout)
         path, used = current_segment(data)
@@ -29,7 +29,7 @@ class LostEnd(unittest.TestCase):
         verify = support.cli('log', 'verify', '--data', data)
         self.assertEqual(verify.returncode, 1, verify.stdout)
         self.assertIn(os.path.basename(path), verify.stdout + verify.stderr)
-        current_segment(data)  # what is there can still be looked at
+        current_segment(data)  # the remainder is still readable
         return path
 
     def put_keys(self, cluster):
@@ -53,7 +53,7 @@ class LostEnd(unittest.TestCase):
             c.servers[1].start()
             c.servers[3].start()
             c.servers[3].says(f'{path} at offset ', 'the last good entry is')
-            # The two know less than was acknowledged: they must not serve without the third.
+            # These two lack acknowledged entries, so they must not serve without the third.
             alone = c.cli('kv', 'get', 'key-0', timeout_ms=4000)
             self.assertNotEqual(alone.returncode, 0, alone.stdout)
             c.servers[2].start()

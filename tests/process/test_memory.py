@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""An idle node is small; one with much state has it on huge pages."""
+"""An idle node uses little memory, and a node with a large state uses huge pages."""
 import os
 import re
 import time
@@ -8,7 +8,7 @@ import unittest
 import support
 
 LATE_MAIN = os.path.join(support.BUILD, 'tests', 'process', 'late_main.so')
-LATE_S = 0.5  # more than any thread is made to wait by it
+LATE_S = 0.5  # longer than any delay that late_main.so adds
 
 
 class Memory(unittest.TestCase):
@@ -35,7 +35,7 @@ class Memory(unittest.TestCase):
 
 
 class WhoLooksAtTheSize(unittest.TestCase):
-    """That thread opens a file. It must not come to read and close a descriptor of another."""
+    """The thread that monitors memory opens a file. It must not use another thread's descriptor."""
 
     def cluster(self, redirection=''):
         self.assertTrue(os.path.exists(LATE_MAIN))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Metrics, probes, `status --check` and the log agree: all is well, members are lost, and back."""
+"""Metrics, probes, `status --check` and the log agree while members are healthy, lost and back."""
 import json
 import os
 import re

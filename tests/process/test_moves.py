@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Members that come back with their data at other addresses are found, and everybody is told."""
+"""Members that restart with their data at new addresses are found, and all members learn them."""
 import json
 import unittest
 
@@ -15,7 +15,7 @@ class Moves(unittest.TestCase):
                 for m in json.loads(result.stdout)}
 
     def move(self, cluster, node):
-        """Its next start is at fresh ports, and nobody tells the others."""
+        """Gives the node new ports for its next start, without informing the other members."""
         ports = support.free_ports(4)[2:]
         cluster.client[node], cluster.peer[node] = (f'127.0.0.1:{p}' for p in ports)
         cluster.servers[node] = cluster.server(node).start()
@@ -32,7 +32,7 @@ class Moves(unittest.TestCase):
                     cluster, n % 3 + 1)[n] == t, f'the new address of member {node}', 30)
             put = support.cli('-e', cluster.client[1], 'kv', 'put', 'a', '1')
             self.assertEqual(put.returncode, 0, put.stderr)
-            # All at once: each is told at its start where the others are now.
+            # All members move at once, and each is started with the new addresses of the others.
             for node in (1, 2, 3):
                 cluster.servers[node].stop()
             ports = support.free_ports(12)[6:]
@@ -48,7 +48,7 @@ class Moves(unittest.TestCase):
             cluster.leader()
             support.wait_until(lambda: self.addresses(cluster, 1) == there, 'all addresses', 30)
             self.assertEqual(cluster.must('kv', 'get', 'a').stdout, '1\n')
-            # By hand, for one that is not up.
+            # Change the address of a stopped member by hand.
             cluster.servers[3].stop()
             taken = support.cli('-e', cluster.client[1], 'member', 'address', 3,
                                 cluster.peer[1], cluster.client[3])
@@ -58,7 +58,7 @@ class Moves(unittest.TestCase):
             self.assertEqual(moved.returncode, 0, moved.stderr)
             self.assertEqual(self.addresses(cluster, 1)[3],
                              ('tcp://127.0.0.1:9', 'tcp://127.0.0.1:10'))
-            # The survivor of a disaster begins anew on another host.
+            # The only surviving member starts a new cluster on another host.
             for node in (1, 2):
                 cluster.servers[node].stop()
             new = support.cli('force-new-cluster', '--data', cluster.data(1), '--yes')
@@ -71,14 +71,14 @@ class Moves(unittest.TestCase):
         return ','.join(f'{n}=tcp://{cluster.peer[n]}/tcp://{cluster.client[n]}' for n in (1, 2, 3))
 
     def restart_at(self, cluster, node, kinds, *more):
-        """With fresh ports of these kinds; the others do its part meanwhile."""
+        """Restarts the node with new ports of these kinds, while the others keep serving."""
         cluster.servers[node].stop()
         for kind, port in zip(kinds, support.free_ports(8)[6:]):
             kind[node] = f'127.0.0.1:{port}'
         cluster.servers[node] = cluster.server(node, *more).start()
 
     def check_leads(self, cluster, node):
-        """It leads, and who asks another member comes to it."""
+        """Checks that the node can lead, and that other members redirect clients to it."""
         there = (f'tcp://{cluster.peer[node]}', f'tcp://{cluster.client[node]}')
         support.wait_until(lambda: self.addresses(cluster, node % 3 + 1)[node] == there,
                            f'the new address of member {node}', 30)
@@ -100,7 +100,7 @@ class Moves(unittest.TestCase):
             self.check_leads(cluster, 3)
             self.restart_at(cluster, 3, [cluster.peer, cluster.client], *first)
             self.check_leads(cluster, 3)
-            # Once more, and where another member was before.
+            # Move again, to an address that another member had before.
             old = cluster.client[2]
             self.restart_at(cluster, 2, [cluster.client, cluster.peer], *first)
             self.check_leads(cluster, 2)
@@ -108,7 +108,7 @@ class Moves(unittest.TestCase):
             cluster.client[1] = old
             cluster.servers[1] = cluster.server(1, *first).start()
             self.check_leads(cluster, 1)
-            # All at once, but for where members reach one another.
+            # All members move at once, but keep their peer addresses.
             for node in (1, 2, 3):
                 cluster.servers[node].stop()
             for node, port in zip((1, 2, 3), support.free_ports(12)[9:]):

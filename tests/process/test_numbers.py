@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A cluster that begins with old data gives no number again that its clients may know."""
+"""A cluster that starts from old data never reuses a number that its clients may have seen."""
 import os
 import shutil
 import unittest
@@ -10,7 +10,7 @@ import support
 from suite import kv, raftcs
 
 
-# The build directory of an earlier release, for members of it beside those of this one.
+# The build directory of an earlier release, for clusters of mixed releases.
 EARLIER = support.EARLIER_BUILD
 
 
@@ -51,7 +51,8 @@ class Numbers(unittest.TestCase):
         return {'fence': fence, 'version': store.get_entry('a')[1], 'latest': store.version()}
 
     def check_begins_above(self, known):
-        """What the cluster that is there now says to who knows an earlier one."""
+        """Checks how the current cluster treats a client that knows an earlier cluster's
+        numbers."""
         store = self.store()
         store.put('a', 'new')
         with self.assertRaises(kv.VersionForgotten):
@@ -81,11 +82,11 @@ class Numbers(unittest.TestCase):
         token = self.store().client.export_session()
         self.restore(path)
         second = self.check_begins_above(first)
-        # A session of the old cluster is none of a later one.
+        # A session of the old cluster is not valid in a later one.
         with self.assertRaises(raftcs.RaftcsError) as refused:
             raftcs.Client(self.config(), session=token).wait_connected(suite.WAIT_S)
         self.assertIn('cluster', str(refused.exception))
-        # It was the wrong backup, or the wrong moment.
+        # Restore again, as if the backup or the restore point had been the wrong one.
         self.restore(path)
         third = self.check_begins_above(second)
         c.add_voter(2)

@@ -12,7 +12,8 @@ LINES = ''.join(f'key-{i}\t{i}\n' for i in range(100))
 
 class OnlyCopy(unittest.TestCase):
     def found_twice(self, cluster, leader):
-        """Members 2 and 3 found an empty cluster while member 1, which has the data, is down."""
+        """Members 2 and 3 bootstrap an empty cluster while member 1, which has the data, is
+        down."""
         for node in (1, 2):
             cluster.servers[node].launch()
         for node in (1, 2):
@@ -39,7 +40,7 @@ class OnlyCopy(unittest.TestCase):
         return next((n.get('health', '') for n in nodes if n.get('id') == node), '')
 
     def keep(self, leader):
-        """`leader`: of the empty cluster."""
+        """`leader` is the member that leads the empty cluster."""
         cluster = support.Cluster(3)
         self.addCleanup(cluster.__exit__)
         self.found_twice(cluster, leader)
@@ -59,7 +60,7 @@ class OnlyCopy(unittest.TestCase):
         refused = cluster.cli('member', 'reseed', 1)
         self.assertNotEqual(refused.returncode, 0)
         self.assertIn('force-new-cluster', refused.stderr)
-        # As it says.
+        # Follow the advice.
         for node in (1, 2, 3):
             cluster.servers[node].stop()
         data = os.path.join(cluster.folder, 'node-1')

@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
-"""The page for people in a headless Chromium: it shows the cluster, and users' text stays text.
+"""The status page in a headless Chromium: it shows the cluster, and escapes users' text.
 
-Left out, and counted so, where no Chromium is installed. With RAFTCS_SCREENSHOT=FILE it also writes
-what a visitor sees.
+Skipped if Chromium is not installed. RAFTCS_SCREENSHOT=FILE also saves a screenshot.
 """
 import html
 import os
@@ -17,7 +16,7 @@ import support
 HOST = '<u>host<u>'  # no name server knows it, but a member may be given such an address
 
 
-# The page in a frame of this width says how much further it reaches.
+# Loads the page in a frame of the given width, to measure how far it overflows.
 FRAME = """<!doctype html><title>?</title><iframe width="%d" height="900" style="border: 0"
 srcdoc="%s"></iframe>"""
 MEASURE = """<script>setTimeout(() => {

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Where commands write to: a backup goes to a pipe, an open file, a device, a link, a folder, a
-full disk; and it comes from another member when one cannot be reached. One cluster for all."""
+"""Backups to a pipe, an open file, a device, a link, a folder and a full disk, and from another
+member if one is unreachable. All tests share one cluster."""
 import json
 import os
 import resource
@@ -13,7 +13,7 @@ import support
 
 
 def small_files():
-    """For the child: no file may grow beyond this, as on a disk that is full."""
+    """Limits the file size in the child process, to simulate a full disk."""
     signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
     resource.setrlimit(resource.RLIMIT_FSIZE, (50_000, 50_000))
 
@@ -39,7 +39,7 @@ class Places(unittest.TestCase):
                               check=False, **keywords)
 
     def check(self, result, data):
-        """It is a whole backup of these bytes, and all that is said of it is on stderr."""
+        """Checks that `data` is a complete backup, and that all messages went to stderr."""
         self.assertEqual(result.returncode, 0, result.stderr)
         path = self.here('stored')
         with open(path, 'wb') as file:
@@ -51,7 +51,7 @@ class Places(unittest.TestCase):
             self.assertIn(str(told[what]), result.stderr.decode())
 
     def link(self, name, to):
-        """Devices are named by links only: a mistake would replace these."""
+        """Creates a link. Tests name devices only by links, so that a bug replaces only a link."""
         os.symlink(to, self.here(name))
         return self.here(name)
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plugins in the node that end it at a command, or make something else of the past."""
+"""In-process plugins that crash the node on a command, or give different results on replay."""
 import json
 import os
 import re
@@ -41,7 +41,7 @@ class PluginTrouble(unittest.TestCase):
         self.assertEqual(self.call('5')['data'], '5')
         self.call('die', timeout_ms=2000)
         servers = [self.cluster.servers[n] for n in NODES]
-        # Whoever ends is started again, as a supervisor does it; in the end all stand, and live.
+        # Restart each node that exits, as a supervisor would, until all are up and halted.
         said = 'exited while service \'sum\' (org.test.sum, sum.so 1.0.0) was running apply'
         stands = 'the process crashed 2 times in a row while it ran'
 
@@ -54,7 +54,7 @@ class PluginTrouble(unittest.TestCase):
         for node in NODES:
             self.cluster.servers[node].says(said)
             self.cluster.wait('its health', lambda n=node: stands in self.health(n))
-        # Where no other file is to be had: all go past that entry, or none does.
+        # Without a corrected plugin, the entry can be skipped: by all members or by none.
         index = int(re.search(r'service skip sum (\d+)', self.health(1)).group(1))
         refused = self.cluster.cli('service', 'skip', 'sum', index + 1)
         self.assertEqual(refused.returncode, 1)
@@ -66,7 +66,7 @@ class PluginTrouble(unittest.TestCase):
         self.cluster.must('service', 'skip', 'sum', index)
         self.restart_all()
         self.assertEqual(self.call('1')['data'], '6')
-        # Who joins gets a state, and no such entry.
+        # A new member receives a snapshot, and never sees that entry.
         self.cluster.add_voter(4)
         self.assertGreater(self.cluster.status(4)['first_index'], index)
         install(self.cluster.plugins, 1)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Queries of a service with its state in files run beside its commands: a long one holds up nobody
-and is ended, and each sees what was acknowledged before it."""
+"""Queries of a service with state files run concurrently with its commands. A long query blocks
+nothing and is cancelled, and each query sees all writes acknowledged before it."""
 import subprocess
 import unittest
 
@@ -31,7 +31,7 @@ class QueriesBeside(unittest.TestCase):
                                   'call', 'queries', '--query', 'read'],
                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
                 for _ in range(3)]
-        for number in range(2, 6):  # they read the same all the while
+        for number in range(2, 6):  # the running queries keep their view
             self.assertEqual(self.call('more'), number)
             self.assertEqual(self.call('--query', ''), number)
         self.assertEqual([each.poll() for each in long], [None] * 3)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Queries at members that do not lead: they see what ended before, or what their bounds ask for,
-while members are paused, cut off and killed."""
+"""Follower reads see all completed writes, or respect their staleness bounds, while members are
+paused, cut off and killed."""
 import threading
 import time
 import unittest
@@ -13,8 +13,8 @@ OK_STATUS, NOT_LEADER_STATUS, NO_LEADER_STATUS = 0, -300, -301
 
 
 class Reader:
-    """Reads a key that only grows, in a thread until it is ended. What had been written when a
-    query began must be there."""
+    """A thread that reads an increasing key until it is stopped. Each query must see the writes
+    that completed before it began."""
 
     def __init__(self, test, client, key, written):
         self.store, self.key, self.written = kv.Kv(client), key, written

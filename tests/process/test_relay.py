@@ -11,7 +11,7 @@ from test_keys import Keys as KeyFiles
 
 class Relay(unittest.TestCase):
     def wall(self, cluster, but):
-        """Clients reach this member only: elsewhere nothing is answered, as behind a firewall."""
+        """Lets clients reach only this member. The others never answer, as behind a firewall."""
         for member, way in cluster.network.client.items():
             way.hold = member != but
             if way.hold:
@@ -112,7 +112,7 @@ class RelayWithKeys(KeyFiles):
             self.assertIn('may not write', self.done(support.cli(*here, 'kv', 'put', 'a', '2'), 1))
 
 
-# What these are made of is tested elsewhere.
+# Do not repeat the inherited tests; test_keys.py runs them.
 for name in [n for n in dir(KeyFiles) if n.startswith('test_')]:
     setattr(RelayWithKeys, name, None)
 del KeyFiles

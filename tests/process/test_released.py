@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Data that a release has written: this build opens it, serves all of it, and goes on.
+"""This build opens the data of earlier releases, serves all of it, and accepts new writes.
 
 The samples are made by released/make.py, one for each release whose format differs.
 """
@@ -84,7 +84,7 @@ class Released(unittest.TestCase):
         self.check(cluster, expected)
 
     def upgrade_kv(self, cluster):
-        """What a service of that time lacks is said, with the way to it."""
+        """The error for a feature that an old service lacks names the command that upgrades it."""
         lock = kv.Lock({'client.endpoints': cluster.endpoints}, 'a')
         with self.assertRaisesRegex(kv.ServiceTooOld, 'raftcs service upgrade kv$'):
             lock.acquire()

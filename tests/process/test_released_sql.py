@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Each build opens the SQL databases that releases have left, and goes on with them."""
+"""This build opens the SQL databases of earlier releases, and continues to use them."""
 import glob
 import os
 import subprocess

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What the author of a plugin finds out before production does: replay, rehearsal, checks."""
+"""The tools that find a plugin's bugs before production: replay, rehearsal and checks."""
 import json
 import os
 import shutil
@@ -18,14 +18,14 @@ def sum_file(name):
 
 
 def check(*arguments):
-    """The exit code of raftcs-plugin-check, and what it says."""
+    """Returns the exit code and the output of raftcs-plugin-check."""
     result = subprocess.run([CHECK, *map(str, arguments)], stdout=subprocess.PIPE,
                             stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
     return result.returncode, result.stdout
 
 
 class Replay(unittest.TestCase):
-    """Over what one real node has stored: a snapshot, and a log behind it."""
+    """Replays the data of one real node: a snapshot and the log after it."""
     settings = ()
 
     @classmethod
@@ -112,7 +112,7 @@ class Replay(unittest.TestCase):
         self.assertIn('was saved in format 2', said)
 
     def test_a_damaged_snapshot(self):
-        """The log still holds what it covers."""
+        """The log still holds the entries that the snapshot covers."""
         data = os.path.join(self.cluster.folder, 'damaged')
         shutil.copytree(self.data, data)
         (name,) = [n for n in os.listdir(data) if n.startswith('snapshot-')]

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """A disk that fails slowly: each sync of the leader takes 20 times as long as those of the others.
 
-It hands leadership over, once, and its log, the metric, `status --check` and `explain` say why. The
-delays are those of a shim before fdatasync (tests/nemesis), so they are the same on any machine."""
+The leader transfers leadership once, and its log, the metric, `status --check` and `explain` say
+why. A preloaded library (tests/nemesis) delays fdatasync equally on any machine."""
 import json
 import os
 import sys

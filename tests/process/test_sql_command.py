@@ -15,7 +15,7 @@ import unittest
 
 import support
 
-PAYLOAD = 32768  # so that little is needed for several commands
+PAYLOAD = 32768  # small, so that little data needs several commands
 
 
 class SqlCommand(unittest.TestCase):
@@ -31,7 +31,8 @@ class SqlCommand(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
 
     def run_sql(self, *arguments, stdin='', code=0):
-        """Bytes go in as they are; what comes out is text."""
+        """Runs `raftcs sql`. Input bytes are passed unchanged, and the output is returned as
+        text."""
         given = stdin if isinstance(stdin, bytes) else stdin.encode()
         result = subprocess.run([support.CLI, '-e', self.cluster.endpoints, '--timeout', '30000',
                                  'sql', '-s', self.service, *map(str, arguments)], input=given,
@@ -117,7 +118,7 @@ class Statements(SqlCommand):
             self.assertEqual(self.sql(*bound, 'select count(*) as n from t'), 'n\n-\n0\n')
 
     def test_a_large_result_comes_in_parts(self):
-        rows = 50_000  # of 400 bytes: more than is held back, kHeldBytesMax
+        rows = 50_000  # of 400 bytes each, more than kHeldBytesMax
         query = ('with recursive c(i) as'
                  ' (select 1 union all select i + 1 from c where i < cast(? as integer))'
                  " select i, printf('%0400d', i) as text from c")
@@ -439,7 +440,7 @@ class Typing:
         return before
 
     def say(self, line, until=None):
-        """What comes until the next prompt; `until`: its end."""
+        """Types a line and returns the output up to the next prompt, which ends with `until`."""
         os.write(self.terminal, line.encode() if line == '\x03' else (line + '\n').encode())
         return self.read_until(self.prompt + (until or '> '))
 

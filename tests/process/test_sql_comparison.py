@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""One member's database gets another value than the others', and no reply shows it. The member is
-found by the digest of its files, and is right again with the data of the others."""
+"""One member's database diverges, and no reply shows it. The digest of its files reveals the
+divergence, and the member is repaired with the data of the others."""
 import os
 import subprocess
 import unittest

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""SQLite files as people have them go into a service and come out of it, on real servers."""
+"""Import and export of real-world SQLite files, on real servers."""
 import hashlib
 import json
 import os
@@ -12,9 +12,9 @@ import unittest
 
 import support
 
-PAYLOAD = 32768  # so that little is needed for several commands
+PAYLOAD = 32768  # small, so that little data needs several commands
 
-# Each with what a copy may lose.
+# Features that a copy could lose.
 FEATURES = '''
 create table plain(a, b text);
 insert into plain(rowid, a, b) values (-5, 1, 'x'), (3, null, char(0) || 'y'), (70, 2.5, '');
@@ -67,7 +67,7 @@ def digest(path):
 
 
 def contents(path):
-    """All that two files must have alike."""
+    """Returns everything that must be equal in two database files."""
     database = sqlite3.connect(path)
     database.text_factory = bytes
     try:
@@ -75,7 +75,7 @@ def contents(path):
                  for name in ('user_version', 'application_id', 'integrity_check')}
         found['schema'] = sorted(database.execute(
             'select type, name, tbl_name, sql from sqlite_schema').fetchall(), key=repr)
-        # What FTS5 and others keep for themselves has the same meaning, and not the same bytes.
+        # The shadow tables of FTS5 and other modules may differ in bytes, but not in meaning.
         for name, kind, without in database.execute(
                 "select name, type, wr from pragma_table_list where schema = 'main'").fetchall():
             if kind in (b'table', b'virtual') and name != b'sqlite_schema':
@@ -136,7 +136,7 @@ class Files(unittest.TestCase):
         self.assertEqual(self.sql('-o', 'csv', 'select max(id) from counted').split()[1], '4')
 
     def test_values_may_be_larger_than_a_command(self):
-        # Above kLargeValueBytes they go ahead, in parts of kValuePartBytes.
+        # Values above kLargeValueBytes are sent first, in parts of kValuePartBytes.
         path = self.database('large.db', '''
             create table t(id integer primary key, a, b text unique);
             insert into t values (1, x'00', 'first'), (3, zeroblob(100000), null), (4, 5, 'last'),
@@ -270,7 +270,7 @@ class WhileOthersWrite(unittest.TestCase):
                     copy = sqlite3.connect(out)
                     ((moves, last),) = copy.execute('select count(*), max(id) from moves')
                     self.assertEqual(moves, last or 0)
-                    self.assertGreaterEqual(moves, done)  # what was answered before is in it
+                    self.assertGreaterEqual(moves, done)  # it has all writes acknowledged before
                     self.assertEqual(copy.execute('select sum(balance) from accounts').fetchall(),
                                      [(100 * accounts,)])
                     self.assertEqual(copy.execute('pragma integrity_check').fetchall(), [('ok',)])

@@ -10,7 +10,7 @@ import support
 
 class SqlFollow(unittest.TestCase):
     @classmethod
-    def setUpClass(cls):  # sessions that end soon
+    def setUpClass(cls):  # with a short session timeout
         cls.cluster = cls.enterClassContext(support.Cluster(
             1, settings=('session.timeout_max_ms=1000',), plugins=('kv.so', 'sql.so')))
         cls.cluster.leader()
@@ -108,7 +108,7 @@ class SqlFollow(unittest.TestCase):
         later = self.sql('follow', 'orders', '--from', version, '--count', 2)
         self.assertEqual([line.split('\t')[2] for line in later.splitlines()],
                          ['{"id":%d,"item":null,"n":null}' % i for i in (2, 3)])
-        lost = self.sql('follow', 'orders', '--from', 1, '--count', 1)  # before anybody followed
+        lost = self.sql('follow', 'orders', '--from', 1, '--count', 1)  # before the feed began
         self.assertEqual(lost.split('\t')[:3], ['lost', '-', '-'])
 
     def test_what_stands_in_the_way(self):

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""The process of an SQL service is killed around its saves. Each row stays, once, also when the
-nodes crash afterwards."""
+"""The process of an SQL service is killed around its checkpoints. Each row is kept exactly once,
+even if the nodes crash afterwards."""
 import contextlib
 import os
 import random
@@ -15,11 +15,11 @@ from raftcs import sql
 
 ROUNDS = 3
 ROWS = 150  # in each round
-KILLS_MAX = 15  # likewise; a call fails at the twentieth
+KILLS_MAX = 15  # in each round; a call fails at the twentieth
 
 
 def kill_service(server):
-    """How many processes were killed."""
+    """Kills the server's plugin processes, and returns how many there were."""
     processes = support.processes_of(server.process.pid)
     for process in processes:
         with contextlib.suppress(ProcessLookupError):
@@ -56,7 +56,7 @@ class Kills(unittest.TestCase):
         return cluster
 
     def test_between_two_exports(self):
-        """Each export saves the files. A snapshot names the first state, so it has to stay."""
+        """Each export takes a checkpoint. A snapshot references the first, so it must be kept."""
         cluster = self.cluster(1)
         insert(cluster, [1])
         cluster.must('sql', 'export', os.path.join(cluster.folder, 'one.db'))

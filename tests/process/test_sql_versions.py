@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""A member whose plugin has another SQLite than the others takes no part in SQL services. It says
-so, and goes on when it has the right file."""
+"""A member whose plugin has a different SQLite halts its SQL services and reports it. It resumes
+once it has the right file."""
 import os
 import re
 import unittest
@@ -13,7 +13,7 @@ MOVING = os.path.join(support.BUILD, 'plugins-moving', 'sql_moving.so')
 
 
 def install(folder, other=False, source=os.path.join(support.PLUGINS, 'sql.so')):
-    """sql.so, or one that says it has another SQLite, by a rename over the file that is there."""
+    """Installs sql.so, or a variant that reports another SQLite, by a rename over the old file."""
     os.makedirs(folder, exist_ok=True)
     with open(source, 'rb') as file:
         plugin = file.read()
@@ -65,7 +65,7 @@ class Versions(unittest.TestCase):
         self.assertIn(OTHER, said)
         self.assertIn('Rename a file of its plugin', said)
 
-        def is_warned_of():  # while it leads after an election this is worse than a warning
+        def is_warned_of():  # the check is critical while this member still leads
             check = self.cluster.cli('status', '--check')
             return check.returncode == 1 and OTHER in check.stdout
         self.cluster.wait('a warning', is_warned_of)

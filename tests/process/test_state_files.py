@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""A service with its state in files has each record that was acknowledged: after kills, on a member
-whose files were lost, in a cluster made of a backup, and for the tools that read stored data."""
+"""A service with state files keeps every acknowledged record: after kills, on a member that lost
+its files, in a restored cluster, and for the tools that read stored data."""
 import glob
 import os
 import shutil
@@ -105,7 +105,7 @@ class StateFiles(unittest.TestCase):
         self.cluster.converged()
 
     def test_its_process_is_killed(self):
-        """Between two states of its files, again and again."""
+        """Kills the plugin process repeatedly between checkpoints."""
         for _ in range(12):
             self.write(7)
             for server in self.cluster.servers.values():
@@ -134,11 +134,11 @@ class StateFiles(unittest.TestCase):
         self.assertEqual(cli('-e', endpoint, 'call', 'journal', 'more').stdout.strip(), '60')
 
     def test_scrubbing_finds_a_damaged_page(self):
-        """It comes from another member, and the node serves all the while."""
+        """The page is repaired from another member, and the node keeps serving meanwhile."""
         self.write(61)
         self.cluster.cli('call', 'journal', 'x' * 20_000).check_returncode()
         self.count += 1
-        self.write(90)  # then what it has changed is merged
+        self.write(90)  # enough for the changed pages to be merged
         wait_until(lambda: self.told(2).get('merges'), 'a merge that the other process tells of')
         self.cluster.let_lead(2)
         for _ in range(2):  # a snapshot may take the page of one of them out of memory
@@ -163,11 +163,11 @@ class StateFiles(unittest.TestCase):
         self.cluster.converged()
 
     def test_replay(self):
-        """Of the directory of a stopped node, which stays as it is."""
+        """Replay reads the directory of a stopped node and does not modify it."""
         self.write(60)
         backup = os.path.join(self.cluster.folder, 'backup')
         self.assertEqual(self.cluster.cli('backup', backup).returncode, 0)
-        self.assertEqual(self.cluster.cli('snapshot').returncode, 0)  # at the first one
+        self.assertEqual(self.cluster.cli('snapshot').returncode, 0)  # on the first member
         self.write(3)
         self.has_all(1)
         self.cluster.servers[1].kill()  # a clean stop leaves nothing to replay
@@ -205,7 +205,7 @@ class ZeroedSector(unittest.TestCase):
         self.cluster.converged()
 
     def zero(self, kind: str, offset: int) -> list[tuple[str, bytes]]:
-        """In all files of that kind that are long enough; returns what they held."""
+        """Zeroes bytes in all long enough files of that kind, and returns their old contents."""
         before = []
         for path in glob.glob(f'{self.data}/files-*-{kind}*'):
             with open(path, 'r+b') as file:

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""What people type and save, with the real programs: taken as it was meant, or refused with the
-cause and the way out. One server for all; the reading of files has its unit tests."""
+"""Input that people type or save is accepted as intended, or refused with the cause and a remedy.
+All tests share one server. Unit tests cover the parsing of files."""
 import json
 import os
 import signal
@@ -67,7 +67,7 @@ class TypedInput(unittest.TestCase):
     def test_every_dump_loads(self):  # kSurelyTakenBytes
         self.must('kv', 'load', stdin=b'\xef\xbb\xbfsaved\t1\r\n\r\non\tWindows\r\n')
         self.assertEqual(self.must('kv', 'get', 'saved', '--raw'), b'1')
-        part = b'x' * 900_000  # of a value that no single command may have
+        part = b'x' * 900_000  # of a value too large for one command
         for _ in range(3):
             self.must('kv', 'append', 'grown', stdin=part)
         dump = self.must('kv', 'dump')

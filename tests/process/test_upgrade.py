@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A plugin gets a new version: rolling restarts under load, then the raise, then the way back."""
+"""A plugin gets a new version: rolling restarts under load, the upgrade, and then a rollback."""
 import json
 import os
 import pty
@@ -61,7 +61,7 @@ class Upgrade(unittest.TestCase):
             install(self.plugins(node), 1)
 
     def plugins(self, node):
-        """Each node has its own."""
+        """Returns the node's own plugins directory."""
         return os.path.join(self.cluster.folder, f'plugins-{node}')
 
     def found(self):
@@ -122,7 +122,7 @@ class Upgrade(unittest.TestCase):
         self.joins_with_the_old_file()
 
     def at_a_terminal(self, answer):
-        """The exit code when a person gives the command, and this answer to its question."""
+        """Runs the command interactively, answers its question, and returns the exit code."""
         pid, terminal = pty.fork()
         if pid == 0:
             command = ['-e', self.cluster.endpoints(), 'service', 'upgrade', 'sum']
@@ -142,7 +142,7 @@ class Upgrade(unittest.TestCase):
         self.assertEqual((len(status['nodes']), len(hashes)), (count, 1))
 
     def joins_with_the_old_file(self):
-        """It waits, says for what, and goes on in the same process."""
+        """A member with the old plugin waits, reports why, and resumes without a restart."""
         self.cluster.plugins = self.plugins(4)
         self.cluster.start_joining(4)
         self.cluster.must('member', 'add', 4, self.cluster.peer[4], self.cluster.client[4])

@@ -15,7 +15,7 @@ import support
 SAMPLES = glob.glob(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'released',
                                  'witness', '*.tar.xz'))
 MIB = 1 << 20
-SMALL = 20 * MIB  # of a witness, in memory and on the disk
+SMALL = 20 * MIB  # the limit for a witness, in memory and on disk
 VALUES, VALUE_BYTES = 150, 1_000_000
 
 
@@ -88,7 +88,7 @@ class Witness(unittest.TestCase):
             cluster = self.members()
             with tarfile.open(sample) as tar:
                 tar.extractall(cluster.folder)
-            cluster.found((1, 2, 3), witness=3)  # elsewhere than before
+            cluster.found((1, 2, 3), witness=3)  # at new addresses
             self.wait_until_any_may_be_lost(cluster)
             cluster.servers[cluster.leader()].kill()
             cluster.must('kv', 'put', 'new', 'value', timeout_ms=20000)

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Real amounts on real servers with default settings, through restarts of each node and of all.
+"""Realistic data volumes on servers with default settings, through restarts of each node and all.
 
     volume.py          the short form, which ctest runs
     volume.py --long   the full amounts (scripts/volume.sh)
 
-What is written is known from its key, so that all of it can be compared afterwards on every node.
-Prints the time of each step and the most memory that a server took.
+Each value is derived from its key, so that all data can be verified on every node afterwards.
+Prints the time of each step and the peak memory of a server.
 """
 import argparse
 import collections
@@ -75,7 +75,7 @@ class Volume:
         return suite.raftcs.Client(self.config()).wait_connected(WAIT_S)
 
     def submit_all(self, client, service, commands):
-        """Many in flight; each must be applied."""
+        """Submits with many commands in flight. Each must be applied."""
         pending = collections.deque()
         for command in commands:
             pending.append(client.start_submit(service, command, timeout=WAIT_S))
@@ -97,7 +97,7 @@ class Volume:
             client.wait_connected(WAIT_S)
 
     def use_sessions(self):
-        """Each adds 1 to one number: whoever lost its session or doubled a command shows."""
+        """Each session adds 1 to one counter, which reveals a lost session or a duplicate."""
         pending = [client.start_submit('kv', kv.incr('sessions').payload, timeout=WAIT_S)
                    for client in self.clients]
         for operation in pending:
@@ -120,7 +120,7 @@ class Volume:
     # --- reading --------------------------------------------------------------------------
 
     def compare(self):
-        """All that was written is in the state of every node: each leads in turn and is read."""
+        """Checks that every node has all data, by making each the leader in turn and reading it."""
         self.cluster.converged()
         for node in self.cluster.servers:
             if self.cluster.leader() != node:
@@ -154,7 +154,7 @@ class Volume:
                 seen += 1
             after = rows[-1]['job']
 
-    # --- the story ------------------------------------------------------------------------
+    # --- the scenario ---------------------------------------------------------------------
 
     def follower(self):
         leader = self.cluster.leader()

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""State in files, more than memory is given to it, on three servers with default settings: all
-killed under load, a member without its files, a backup restored. All records are compared on each.
+"""State files larger than their memory budget, on three servers with default settings. All are
+killed under load, a member loses its files, and a backup is restored. Each must have all records.
 
     volume_files.py          300 MiB, which ctest runs
     volume_files.py --long   5 GiB
@@ -58,7 +58,7 @@ class VolumeOfFiles:
         print(f'{time.monotonic() - begin:8.1f} s  {name}', flush=True)
 
     def write(self, until, meanwhile=None):
-        """Many in flight; `meanwhile` runs when half of them are written."""
+        """Writes with many commands in flight, and calls `meanwhile` after half of them."""
         with suite.raftcs.Client({'client.endpoints': self.cluster.endpoints}) as client:
             pending = collections.deque()
             half = (self.written + until) // 2
@@ -80,7 +80,7 @@ class VolumeOfFiles:
                     raise AssertionError(f'record {number} at {endpoint} is another one')
 
     def compare_member(self, member, step=1):
-        """Once its files have all records."""
+        """Waits until the member's files have all records, and compares them."""
         endpoint = f'127.0.0.1:{self.cluster.client_ports[member]}'
         support.wait_until(lambda: self.cluster.files_of('journal', member).get('bytes', 0)
                            > self.written * RECORD_BYTES, f'the files of member {member}', WAIT_S)
@@ -106,7 +106,7 @@ class VolumeOfFiles:
             expect(found.data, record(0), 'the first record')
 
     def lose_a_member(self):
-        """Its disk is new: all comes from the others, while more is written."""
+        """A member with a new disk fetches all data from the others while writes continue."""
         leader = self.cluster.leader()
         lost = next(i for i in self.cluster.servers if i != leader)
         self.cluster.servers[lost].kill()

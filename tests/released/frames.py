@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What a release says on the network, written down, so that later builds can be held to it.
+"""Records the network frames of a release, so that later builds can be checked against them.
 
     frames.py record RELEASE     with RAFTCS_BUILD_DIR and RAFTCS_PYTHON of it
 
@@ -30,7 +30,7 @@ def keep_all(link, frames):
 
 
 def conversation():
-    """A client that uses what there is, loses its connection, and ends its session."""
+    """Runs a client that uses the features, loses its connection, and closes its session."""
     import raftcs
     from raftcs import kv
     frames = []

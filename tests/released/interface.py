@@ -138,7 +138,7 @@ def settings_of(server):
 
 
 def shape(value):
-    """A document without its values."""
+    """Returns the structure of a document, without its values."""
     if isinstance(value, dict):
         return {name: shape(one) for name, one in value.items()}
     if isinstance(value, list):
@@ -167,7 +167,7 @@ def documents(text):
 
 
 def answers():
-    """What each command gives, as exit code and shape."""
+    """Runs each command, and returns its exit code and the structure of its output."""
     found, wrong = {}, []
     # Members count as up after a pause of the machine, too.
     with support.Cluster(3, ('raft.election_timeout_ms=2000',), plugins=PLUGINS) as cluster:
@@ -271,7 +271,7 @@ def missing_fields(old, new, where):
 
 
 def narrower(old, new):
-    """Is a value that the old range had not in the new one?"""
+    """Whether the new range excludes a value that the old range allowed."""
     if '..' not in old or '..' not in new:
         return bool(new) and not set(old.split('|')) <= set(new.split('|'))
     (low, high), (new_low, new_high) = ([float(x) for x in r.split('..')] for r in (old, new))
@@ -306,7 +306,7 @@ def missing_parameters(old, new, where):
 
 
 def losses(old, new):
-    """Sentences about all that the recorded interface had and this one has not."""
+    """Describes everything that the recorded interface has and the current one lacks."""
     for program in ('raftcs', 'raftcs-server'):
         for verb, words in old[program].items():
             if verb not in new[program]:

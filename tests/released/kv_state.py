@@ -1,7 +1,7 @@
-"""kv_state.py: what behaviour versions 2 to 4 of kv keep, for a sample of data, and the check that
-later builds have all of it: locks, an election, keys that go by themselves, watches that have not
-told all yet, from version 3 on the changes that a watch can begin with, and from version 4 on the
-word to a watcher that was outrun.
+"""kv_state.py: writes sample state for behaviour versions 2 to 4 of kv, and checks that later
+builds have all of it: locks, an election, expiring and ephemeral keys, watches with undelivered
+changes, the change history (from version 3), and the notice to a watcher that fell behind (from
+version 4).
 """
 import itertools
 import json
@@ -23,7 +23,7 @@ def client(cluster, session=None, **settings):
 
 
 def leave(one):
-    """The session's token; nothing of it ends."""
+    """Closes the client but keeps its session, and returns the session's token."""
     token = one.export_session().hex()
     one.close(keep_session=True)
     return token
@@ -41,7 +41,7 @@ def version_of(cluster):
 
 
 def fill(cluster):
-    """Before the snapshot; what there is then. Nothing that version 1 has not."""
+    """Writes and returns the state before the snapshot. Writes nothing for version 1."""
     state = {'version': version_of(cluster)}
     if state['version'] < 2:
         return None
@@ -77,7 +77,7 @@ def fill(cluster):
 
 
 def fill_later(cluster):
-    """Behind the snapshot: it is in the log only."""
+    """Writes the state after the snapshot, which is only in the log."""
     one = client(cluster)
     kv.Kv(one).put('goes/soon', 'x', ttl=3)
     kv.Kv(one).put('many/00000', 'changed')
@@ -85,13 +85,13 @@ def fill_later(cluster):
 
 
 def keys():
-    """Those that are there until the check ends their sessions."""
+    """Returns the keys that exist until the check closes their sessions."""
     return {**{f'many/{i:05}': str(i) for i in range(MANY)}, 'many/00000': 'changed',
             'goes/with-its-session': 'x', 'goes/in-a-month': 'x', 'boss': 'the holder'}
 
 
 def changes(one, count):
-    """So many, as (key, value)."""
+    """Returns that many changes, as (key, value)."""
     seen = []
     for request in one.server_requests(suite.WAIT_S):
         change = kv.read_change(request)
@@ -107,10 +107,10 @@ def wait_for_the_short_one(cluster):
 
 
 def check(test, cluster, state):
-    """All of it. It ends the sessions, and what goes with them."""
+    """Checks the whole state. This closes the sessions and removes what is bound to them."""
     watcher = client(cluster, bytes.fromhex(state['watcher']))
     test.addCleanup(watcher.close)
-    told = changes(watcher, MANY + 1)  # one has changed since it was told
+    told = changes(watcher, MANY + 1)  # one key changed again after its delivery
     test.assertEqual(dict(told), {k: v for k, v in keys().items() if k.startswith('many/')})
     kv.Kv(watcher).put('many/later', 'x')
     test.assertEqual(changes(watcher, 1), [('many/later', 'x')])

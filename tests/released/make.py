@@ -24,7 +24,7 @@ import support  # noqa: E402
 from raftcs import msgpack  # noqa: E402
 
 PLUGINS = ('kv.so', 'queue.so', 'counter.so')
-# The counter runs apart where the release can.
+# The counter is decoupled if the release supports that.
 SETTINGS = ('plugins.isolated=counter.so', 'log.segment_bytes=65536',
             'snapshot.entries=1000000', 'snapshot.trailing_entries=20')
 KEYS, SESSIONS, JOBS = 300, 3, 5
@@ -48,7 +48,7 @@ def submit(client, service, *command):
 
 
 def fill(cluster):
-    """What is in it then, as expected.json has it."""
+    """Writes the sample data, and returns the contents of expected.json."""
     keys = {f'key-{i:03}': f'{i} ' * 200 for i in range(KEYS)}
     run(cluster, 'queue', 'create', 'mail')
     state = kv_state.fill(cluster)
@@ -57,7 +57,7 @@ def fill(cluster):
         run(cluster, 'kv', 'put', key, value)
         if i == KEYS // 2:
             run(cluster, 'snapshot')
-        if i % (KEYS // SESSIONS) != 10:  # one before the snapshot, one not long behind it
+        if i % (KEYS // SESSIONS) != 10:  # one before the snapshot, one shortly after it
             continue
         client = suite.raftcs.Client({'client.endpoints': f'tcp://{cluster.endpoints}',
                                       'client.session_timeout_ms': 600000}).wait_connected(40)
@@ -69,7 +69,7 @@ def fill(cluster):
     if state:
         kv_state.fill_later(cluster)
     named = cluster.cli('kv', 'incr', 'once', '--name', 'order-4711').stdout.strip()
-    if named:  # the release knows commands with a name
+    if named:  # the release supports idempotency keys
         keys['once'] = named
     services = None
     if 'level' in run(cluster, 'status'):

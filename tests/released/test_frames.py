@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Clients and servers of a release with those of this build: frames that the release has sent are
-said to the present server, and to the present client, and both answer as the release did.
+"""Wire compatibility with releases: their recorded frames are sent to the current server and the
+current client, and both must answer as the release did.
 
 What is random or depends on the time (proofs, ids, versions) is taken over from the present side.
 """
@@ -25,7 +25,7 @@ RELEASES = sorted(os.path.dirname(x) for x in glob.glob(os.path.join(HERE, '*/co
  ASK_TOPOLOGY) = range(1, 11)
 (WELCOME, CREATED, CONTINUED, REJECTED, CLOSED, ALIVE, RESPONSE, RESULT, ERROR, PUSH, TOPOLOGY,
  REPLY) = range(64, 76)
-# The fields of an answer that are the same whenever the question is asked.
+# The fields of a reply that are the same for every run of the request.
 SAME = {WELCOME: (0, 1, 2, 4), CREATED: (0, 1, 3), CONTINUED: (0, 1, 2, 3), CLOSED: (0, 1),
         ALIVE: (0, 1), RESPONSE: (0, 1, 2), RESULT: (0, 1, 2, 3), PUSH: (0, 1), REPLY: (0, 1, 2)}
 
@@ -50,8 +50,7 @@ def shape(value):
 
 
 class OldServer:
-    """Answers as the release did: the same question gets the same answer, with the numbers that the
-    client has chosen."""
+    """Replays the release's reply to each request, with the ids that the client has chosen."""
 
     def __init__(self, messages):
         self.listener = socket.create_server(('127.0.0.1', 0))

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""What users have built on a release goes on: its programs run unchanged, and nothing that scripts
-rely on is gone. Each folder beside this file is a release; README.md says what is in it."""
+"""Programs built on a release run unchanged, and nothing that scripts rely on has been removed.
+Each folder next to this file is a release; README.md describes its contents."""
 import glob
 import json
 import os

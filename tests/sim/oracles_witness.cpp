@@ -1,9 +1,9 @@
 // oracles_witness.cpp: what a witness may know, and what a leader may promise with one (WT-01 to
 // WT-04).
 //
-// A witness has no log to compare. What it has confirmed is as good as committed: nobody leads
-// without it, and no other entry is ever at that index. And what a leader says of losses is held
-// against copies of the disks, where each minority is left out in turn.
+// A witness has no log to compare. A position that it has confirmed is as good as committed: no
+// node leads without that entry, and no other entry ever has that index. A leader's claim that a
+// minority may fail is checked against copies of the disks, with each minority removed in turn.
 #include <algorithm>
 #include <bit>
 
@@ -13,11 +13,11 @@
 namespace raftcs::sim {
 namespace {
 
-constexpr double kPromisesHeld = 0.02;  // of those that are said
+constexpr double kPromisesHeld = 0.02;  // the fraction of the leader's claims that is checked
 
 }  // namespace
 
-// Where the log of a disk ends, as candidates are compared.
+// Returns the last position of the log on a disk, by which candidates are compared.
 Cluster::LogEnd Cluster::end_of(const Left& left) {
   if (!left.image.entries.empty())
     return {left.image.entries.back().term.value, left.image.entries.back().index};
@@ -25,7 +25,7 @@ Cluster::LogEnd Cluster::end_of(const Left& left) {
   return {};
 }
 
-// WT-02. Requires: the position is about to leave.
+// WT-02. Requires: the position is about to be sent to a witness.
 void Cluster::check_told(const SimNode& n, Term term, const raft::SnapshotMeta& position) {
   told_positions_[{term, position.index}] = position.term;
   if (!n.up || position.index <= n.node->raft_status().commit) return;
@@ -36,7 +36,7 @@ void Cluster::check_told(const SimNode& n, Term term, const raft::SnapshotMeta& 
          " of term " + to_string(position.term) + ", which its disk has not, or an older leader's");
 }
 
-// S11 of a witness. Requires: the answer to the leader of `term` is about to leave.
+// S11 for a witness. Requires: the reply to the leader of `term` is about to be sent.
 void Cluster::check_confirmed(const SimNode& n, Term term, Index index) {
   const auto told = told_positions_.find({term, index});
   if (told == told_positions_.end())
@@ -64,8 +64,8 @@ void Cluster::check_leads_with_confirmed(const SimNode& n, const raft::NodeStatu
   }
 }
 
-// WT-01, WT-04. Requires: n says that a minority may fail. Without any minority of the voters one
-// of the others is elected, and whoever is has all that is committed.
+// WT-01, WT-04. Requires: n reports that a minority may fail. After the loss of any minority of the
+// voters, some node must be electable, and every electable node must have all committed entries.
 void Cluster::check_promise(const SimNode& n) {
   for (const auto& lost : nodes_)
     if (lost->wiped && now_ > lost->lost_at + 2 * election_max())

@@ -1,7 +1,7 @@
-// sim_bounds.cpp: the counts and sizes that no setting names, drawn small.
+// sim_bounds.cpp: draws small values for the internal limits that have no setting.
 //
-// Each is its usual value in most seeds and passed all the time in the others, one in six. Where
-// more than one is small they are so by chance: the profile says which.
+// Each limit has its default in most seeds. In one seed of six it is so small that it is reached
+// all the time. The limits are drawn independently, and the profile lists the small ones.
 #include "sim/sim_cluster.hpp"
 
 namespace raftcs::sim {
@@ -55,7 +55,7 @@ const std::vector<BoundField>& bound_fields() {
       files<&storage::Bounds::prepare_bytes>("prepare_bytes", 512, 8'192),
       files<&storage::Bounds::sync_every_bytes>("sync_every_bytes", 1, 2'000),
       files<&storage::Bounds::sending_max>("sending_max", 1, 2),
-      // Not 0: then no transfer that is slower than the next snapshot ever ends.
+      // Not 0, or a transfer that takes longer than the next snapshot would never finish.
       files<&storage::Bounds::idle_publications>("idle_publications", 1, 3),
       files<&storage::Bounds::history_entries>("history_entries", 1, 300),
       node<&Bounds::gather_min>("gather_min", 1, 4),
@@ -73,7 +73,7 @@ const std::vector<BoundField>& bound_fields() {
   return fields;
 }
 
-// Of numbers of their own: the rest of a seed is as it was.
+// Uses its own generator, so that the other random choices of a seed do not change.
 void draw_bounds(Profile* p) {
   Prng r(p->seed * 5113 + 41);
   const std::vector<BoundField>& fields = bound_fields();

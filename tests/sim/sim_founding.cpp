@@ -1,21 +1,21 @@
 // sim_founding.cpp: a cluster of three loses one disk in its first moments, in the worst order.
 //
-// One member goes down when it has little more than the first configuration; the two others work
-// on; then one of them loses its disk, and the leader goes down. The first and the empty one are a
-// majority, and come back before the leader. They must wait for it
-// (docs/decisions/0047-bootstrap.md): all that was acknowledged is there alone.
+// One member goes down when it has little more than the first configuration. The other two
+// continue, then the follower loses its disk and the leader goes down. The first member and the
+// empty one form a majority, and return before the leader. They must wait for the leader
+// (docs/decisions/0047-bootstrap.md), because only it has the acknowledged entries.
 #include "sim/sim_world.hpp"
 
 namespace raftcs::sim {
 namespace {
 
-constexpr int kLooks = 4;  // in the time of one message
+constexpr int kLooks = 4;  // checks per mean message delay
 
 }  // namespace
 
 void Cluster::down_for(SimNode& n, uint64_t least_ms, uint64_t most_ms) {
   crash(n, false);
-  ++n.life;  // it does not come back by itself
+  ++n.life;  // cancels the automatic restart
   const auto time = static_cast<DurationNs>(faults_.between(least_ms, most_ms)) * kNsPerMs;
   after(time, [this, &n, life = n.life] {
     if (!n.up && n.life == life) start(n);

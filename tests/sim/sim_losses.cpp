@@ -1,21 +1,21 @@
 // sim_losses.cpp: a disk loses the end of a file, whole files or everything, at any moment.
 //
-// What must hold (decisions 0010, 0036, 0047, 0053): as long as no more than a minority has lost
-// data at a time, nothing that was acknowledged is lost, and the cluster serves again. A loss is
-// over when the member votes again, with the disk that it has now; then another may follow. So
-// nobody waits for a moment when all disks hold everything, and the other copies of an entry may be
-// few and on members that are down.
+// What must hold (decisions 0010, 0036, 0047, 0053): as long as at most a minority has lost data at
+// a time, no acknowledged entry is lost, and the cluster serves again. A loss is over when the
+// member votes again with its current disk, and then another may follow. The simulator does not
+// wait until all disks hold everything, so the other copies of an entry may be few and on members
+// that are down.
 //
-// From its loss on a member is to the oracles what one without a disk is: it does not lead, and it
-// proves nothing by what it stored before. One that opens its directory as the disk it was must
-// have lost nothing, which is looked up in a copy made before (opened_after_loss).
+// After a loss, the oracles treat the member as if it had no disk: it must not lead, and its
+// earlier writes prove nothing. A member that reopens its directory with the same incarnation must
+// have lost nothing, which opened_after_loss checks against a copy made before the loss.
 //
-// Not simulated, as more may be lost then: a second loss before the first is over where that makes
-// no minority, and an empty disk while members without any entry are a majority with it. Those may
-// found an empty cluster, and what the others have stays on their disks (decision 0047). Nor damage
-// where members without any entry are needed for a majority beside one that has some, or members
-// whose disk the first leader did not know yet: they cannot show that they have lost nothing, and
-// wait for an operator.
+// These cases are not simulated, because they may lose more. First, overlapping losses that affect
+// more than a minority. Second, an empty disk that forms a majority with members that have no
+// entries: they may bootstrap an empty cluster, while the others keep their data (decision 0047).
+// Third, corruption when a majority needs members without entries besides one that has some, or
+// members whose incarnation the first leader did not know yet: they cannot prove that they have
+// lost nothing, and wait for an operator.
 #include <algorithm>
 
 #include "raft/membership.hpp"
@@ -28,7 +28,7 @@ namespace {
 constexpr int kLossesMax = 4;
 constexpr DurationNs kReadmitAgainNs = 2 * kNsPerSecond;
 
-// The first leader's first entry names the disks of a majority.
+// The first leader's first entry records the incarnations of a majority.
 bool was_founded(const SimNode& n) {
   if (n.up) return n.node->raft_status().durable > Index(1);
   const std::optional<Left> left = left_of(n);
@@ -36,12 +36,12 @@ bool was_founded(const SimNode& n) {
                   (!left->image.entries.empty() && left->image.entries.back().index > Index(1)));
 }
 
-// Its first entry may be on its way to the disks.
+// Also true while the first leader's first entry is not durable yet.
 bool is_being_founded(const SimNode& n) {
   return was_founded(n) || (n.up && n.node->raft_status().last > Index(1));
 }
 
-// The last in its log, committed or not.
+// Returns the last configuration in the node's log, committed or not.
 raft::Membership membership_of(const SimNode& n) {
   if (n.up) return n.node->raft().membership();
   raft::Membership membership;
@@ -55,8 +55,8 @@ raft::Membership membership_of(const SimNode& n) {
 
 }  // namespace
 
-// Whoever was founded votes, unless the configuration that prevails names other disks and not its
-// own (seed 7005776).
+// A bootstrapped member votes, unless the configuration that prevails records incarnations and this
+// member's is not among them (seed 7005776).
 bool Cluster::is_known(const SimNode& n) const {
   return was_founded(n) && std::all_of(nodes_.begin(), nodes_.end(), [&](const auto& each) {
            const raft::Membership membership = membership_of(*each);
@@ -75,19 +75,20 @@ bool Cluster::may_lose(const SimNode& n, bool everything) const {
   const auto empty = std::count_if(nodes_.begin(), nodes_.end(), [&](const auto& each) {
     return each.get() == &n || each->wiped || !is_known(*each);
   });
-  // Where half of the members have nothing, no majority can say that it lost nothing (seed 80370).
+  // If half of the members are empty, no majority can prove that it lost nothing (seed 80370).
   if (2 * static_cast<size_t>(empty) < nodes_.size()) return true;
-  // It knows that it is no founder. So do the others, unless somebody has more than they.
+  // A member with some data left knows that it must not bootstrap. So do the others, unless one
+  // member is further ahead.
   return !everything && std::none_of(nodes_.begin(), nodes_.end(),
                                      [](const auto& each) { return is_being_founded(*each); });
 }
 
-// Of one node after the other, until the faults end.
+// Corrupts or removes files on one node after another, until the fault phase ends.
 void Cluster::lose_files() {
   if (!faulty_ || !report_.ok || losses_ >= kLossesMax) return;
   SimNode& n = *nodes_[faults_.below(p_.nodes)];
-  // Who was healed counts as a voter when the configuration that says so is written, but that may
-  // be lost until it is committed (seed 92000322).
+  // A repaired member counts as a voter once the new configuration is written, but that
+  // configuration can be lost until it is committed (seed 92000322).
   const bool waits = losses_ > 0 && n.up && !n.node->raft_status().membership_settled;
   if (waits || !may_lose(n, false)) {
     after(100 * kNsPerMs, [this] { lose_files(); });
@@ -113,7 +114,7 @@ void Cluster::lose_files() {
   n.seen_term = Term();
 }
 
-// At any length, also at one that the file has had: only what was written tells that it is short.
+// Truncates at any length, even an earlier length of the file, where the remainder looks complete.
 bool Cluster::cut_the_log(SimNode& n, const storage::ScrubTarget& written) {
   const std::string path =
       storage::join_path(n.options.data_dir, storage::segment_name(written.segment));
@@ -151,14 +152,14 @@ bool Cluster::remove_a_file(SimNode& n) {
   return true;
 }
 
-// What is left reads well, and would do for a vote.
+// The rest of a truncated log is readable and would allow a vote, so the incarnation must change.
 void Cluster::opened_cut(SimNode& n, const Uuid& before) {
   if (n.is_cut && n.incarnation == before)
     fail("node " + to_string(n.id) + " takes a log that has lost its end for whole");
   n.is_cut = false;
 }
 
-// Requires: it has started. With the disk it was it must have everything it had.
+// Requires: the node has started. If it kept its incarnation, it must have all its earlier data.
 void Cluster::opened_after_loss(SimNode& n, const Uuid& before, const raft::BootImage& image) {
   const std::optional<Left> had = std::exchange(n.had, std::nullopt);
   if (!had || n.incarnation != before) return;
@@ -201,7 +202,7 @@ void Cluster::lose_disk(SimNode& n) {
   n.seen_term = Term();
 }
 
-// Its operator asks for it until it is done: raftcs member replace ID ID.
+// Acts as an operator who repeats `raftcs member replace ID ID` until it succeeds.
 void Cluster::readmit(SimNode& n) {
   after(kReadmitAgainNs, [this, &n] {
     if (!report_.ok) return;
@@ -212,7 +213,7 @@ void Cluster::readmit(SimNode& n) {
     const std::string id = to_string(n.id);
     SimNode* lead = leading_node();
     if (n.up && lead != nullptr && lead->paused_until <= now_) {
-      // A witness goes before the new one comes, and what was asked may have ended between the two.
+      // A witness is removed before its replacement is added, and a request may stop in between.
       const bool is_there = raft::find_member(lead->node->raft().membership(), n.id) != nullptr;
       ask(*lead, "member_change",
           "{\"changes\":[{\"do\":" +

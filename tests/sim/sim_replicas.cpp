@@ -150,7 +150,7 @@ bool Cluster::probe_answered(const SimNode& n, net::ConnId conn, const Bytes& fr
   return true;
 }
 
-// Empty: there is none.
+// Returns an empty string if there is no such problem.
 std::string Cluster::unhealthy_replica() {
   if (!p_.replicas) return {};
   const SimNode* first = nullptr;

@@ -1,5 +1,5 @@
-// sim_services.cpp: services beside the ledger come, go and change their names while everything
-// else goes wrong, and clients use them all the while.
+// sim_services.cpp: creates, drops and renames spare services next to the ledger, while other
+// faults occur and clients use the services.
 #include "raftcs.h"
 #include "sim/sim_world.hpp"
 #include "sim/spare_machine.hpp"
@@ -34,7 +34,7 @@ void Cluster::change_services() {
       "{\"name\":" + any() + ",\"dry_run\":" + (faults_.chance(0.3) ? "true" : "false") + "}");
 }
 
-// An operator gives up on a copy that is slow or fails: at any time, or just before it goes on.
+// An operator skips a command of a slow or failing replica, at any time or just before it resumes.
 void Cluster::refuse_later(ServiceNum service, DurationNs ends_in) {
   if (!faults_.chance(0.5)) return;
   const auto before = faults_.chance(0.5) ? ends_in : std::min(ends_in, 4 * p_.disk_mean_ns);
@@ -54,7 +54,7 @@ void Cluster::services_changed(const std::string& verb, const server::AdminResul
   note(verb + ": " + (result.status.is_ok() ? result.json : result.status.text()));
 }
 
-// Makes some operations ones of a spare, which may be gone by now, or not be there yet.
+// Redirects some operations to a spare service, which may be dropped already or not exist yet.
 void Cluster::for_spare(OpRecord* r) {
   if (!(p_.services || p_.replicas) || r->plugin || !rng_.chance(p_.replicas ? 0.8 : 0.2)) return;
   const std::vector<std::string> spares = model_.spares();
@@ -62,7 +62,7 @@ void Cluster::for_spare(OpRecord* r) {
                                                 : spares[rng_.below(spares.size())];
 }
 
-// What it answered is compared by the model; here, whether the client was told the truth.
+// The model compares the reply's content. This checks the outcome that the client was given.
 void Cluster::spare_replied(OpRecord& r, const client::Event& e) {
   r.said.assign(e.data.data(), e.data.data() + e.data.size());
   if (r.is_query) {

@@ -1,10 +1,10 @@
-// sim_upgrades.cpp: the ledger's plugin is replaced by newer ones while everything else goes wrong.
+// sim_upgrades.cpp: upgrades the ledger's plugin while other faults occur.
 //
-// As an operator does it: the new file on most machines, the processes restarted one after another,
-// then a higher version asked for. It must be refused while a member lacks it. Who joins or comes
-// back with an older file stands at the entry that raised the version, and goes on when the file is
-// there, without a restart. That all replicas switch at the same command is seen by the model and
-// in the hashes: what the ledger refuses depends on its version.
+// Like an operator, the simulator installs the new file on most machines, restarts them in turn,
+// and requests a higher version. The request must be refused while a member lacks that version. A
+// member that joins or returns with an older file stalls at the upgrade entry, and resumes without
+// a restart once it has the file. The model and the state hashes verify that all replicas switch at
+// the same command, because the commands that the ledger refuses depend on its version.
 #include <algorithm>
 
 #include "raft/membership.hpp"
@@ -18,7 +18,7 @@ void Cluster::install(SimNode& n, uint32_t version) {
   if (n.types != nullptr) n.types->install(n.plugin);
 }
 
-// Nobody upgrades a cluster that does not work, or is just being founded.
+// Does nothing without a leader: an operator would not upgrade such a cluster.
 void Cluster::roll_out() {
   SimNode* const lead = leading_node();
   if (lead == nullptr) return;
@@ -30,7 +30,7 @@ void Cluster::roll_out() {
   DurationNs later = 0;
   for (auto& each : nodes_) {
     SimNode& n = *each;
-    // Who is to join later is easily forgotten.
+    // Operators easily forget a machine that has not joined yet.
     const bool belongs = raft::find_member(members, n.id) != nullptr;
     const bool forgotten = faults_.chance(belongs ? 0.05 : 0.7);
     later += static_cast<DurationNs>(faults_.between(50, 600)) * kNsPerMs;
@@ -59,7 +59,7 @@ void Cluster::upgrade_ended(const server::AdminResult& result) {
   note("the upgrade: " + (ok ? result.json : result.status.text()));
 }
 
-// False: there is no such reason why the lane should stand.
+// Returns false if an outdated plugin does not explain why the apply thread is stalled.
 bool Cluster::waits_for_plugin(SimNode& n, const Status& status) {
   const uint32_t needed = model_.version_at(model_.applied());
   if (status.code() != RAFTCS_ERR_PLUGIN_LOAD || n.plugin >= needed) return false;

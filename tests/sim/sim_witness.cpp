@@ -1,10 +1,10 @@
-// sim_witness.cpp: one member votes and keeps no data, and the others bear the loss that the leader
-// says they bear.
+// sim_witness.cpp: one member votes and keeps no data. The cluster must survive the losses that its
+// leader claims to tolerate.
 //
-// Beside it are two members with the data, or four (src/raft/witness.cpp). Disks are lost and
-// damaged there only when the leader says that a minority may fail, but then any of them, whatever
-// else goes wrong meanwhile (sim_losses.cpp). In the end, when all is whole, the leader must say
-// so; and then a minority is lost for good, or stays away, and the rest must do what is left to do.
+// Two or four other members hold the data (src/raft/witness.cpp). Disks are lost or corrupted only
+// while the leader reports that a minority may fail, but then any disk, regardless of other faults
+// (sim_losses.cpp). At the end, when all members are healthy, the leader must report that. Then a
+// minority is lost for good or stays down, and the rest must complete the remaining operations.
 #include <algorithm>
 
 #include "raft/membership.hpp"
@@ -20,8 +20,8 @@ constexpr uint64_t kCopyUsedBytes = 100;  // at least
 
 }  // namespace
 
-// Who was replaced may not know it yet, and who sleeps is not asked. That a machine is lost is
-// noticed after an election timeout, and then the leader says so no more.
+// Whether the current leader reports that a minority may fail. A deposed or paused leader does not
+// count. Nor does the report after a loss, which the leader notices only after an election timeout.
 bool Cluster::bears_a_loss() const {
   const SimNode* lead = nullptr;
   Term newest;
@@ -37,7 +37,7 @@ bool Cluster::bears_a_loss() const {
   return s.term == newest && s.minority_may_fail;
 }
 
-// Every voter of an odd number is there with its disk, and one of them is a witness.
+// True if the number of voters is odd, all are up with their disks, and one is a witness.
 bool Cluster::must_bear_a_loss() {
   SimNode* lead = leading_node();
   if (lead == nullptr) return false;
@@ -52,10 +52,10 @@ bool Cluster::must_bear_a_loss() {
   return raft::find_witness(members) != nullptr && !members.joint && voters % 2 == 1;
 }
 
-// Once in a run. Requires: all is done.
+// Loses a minority, at most once in a run. Requires: all operations are complete.
 bool Cluster::loses_in_the_end() {
   if (!must_bear_a_loss() || p_.walls || std::exchange(lost_in_the_end_, true)) return false;
-  const bool stays_away = p_.seed % 4 == 1 || faults_.chance(0.4);  // then a calm can follow
+  const bool stays_away = p_.seed % 4 == 1 || faults_.chance(0.4);  // allows a calm phase
   if (stays_away && p_.churn) return false;
   std::vector<NodeId> voters;
   for (const raft::Member& m : leading_node()->node->raft().membership().members)
@@ -77,7 +77,7 @@ bool Cluster::loses_in_the_end() {
   return true;
 }
 
-// At the same moment as the first: two of five are a minority.
+// Loses a second disk at the same moment as the first: two of five are a minority.
 void Cluster::lose_another() {
   SimNode& n = any_node();
   if (!n.up || n.wiped || n.broken) return;
@@ -86,10 +86,10 @@ void Cluster::lose_another() {
   if (n.rotten) readmit(n);
 }
 
-// Requires: all is done without some who stay away. Now there may be one copy of what is new, and
-// the leader does not say that a minority may fail. Whoever has that copy is lost. Then nobody may
-// serve without it, whoever comes back: the witness knows that something is missing. (Who was
-// asleep may find all of it in its connections.)
+// Requires: all operations completed while some members were down. New entries may then have a
+// single copy, and the leader must not report that a minority may fail. This destroys those copies.
+// Afterwards no node may serve without the entries, because the witness knows that they are
+// missing. (A paused node may still receive them all from its connections.)
 bool Cluster::loses_the_only_copies() {
   const SimNode* lead = leading_node();
   if (p_.witness == 0 || p_.churn || lead == nullptr || !faults_.chance(0.3)) return false;
@@ -105,12 +105,12 @@ bool Cluster::loses_the_only_copies() {
     else
       ++others;
   }
-  if (others < p_.nodes / 2) return false;  // with the witness they would be a majority
+  if (others < p_.nodes / 2) return false;  // else they and the witness are no majority
   if (lead->node->raft_status().minority_may_fail)
     fail("leader " + to_string(lead->id) + " says that a minority may fail, and " +
          std::to_string(others) + " members lack what is committed");
   hit("the only copies were lost");
-  const Term term = lead->node->raft().term();  // who led an older one may have slept
+  const Term term = lead->node->raft().term();  // an older term's leader may have been paused
   for (SimNode* n : holders) {
     if (n->up) {
       lose_disk(*n);
@@ -130,7 +130,7 @@ bool Cluster::loses_the_only_copies() {
   return true;
 }
 
-// Of one of the two: the other is good.
+// Corrupts one of the two copies of the witness's position. The other stays intact.
 bool Cluster::rot_a_copy(SimNode& n) {
   const uint64_t at = faults_.below(2) * kCopyBytes + faults_.below(kCopyUsedBytes);
   const std::string path = n.options.data_dir + "/position";

@@ -12,13 +12,13 @@
 namespace raftcs::sim {
 namespace {
 
-// Command n is in slot (n - 1) % kSlots, over the one before it there. A slot is no part of a page.
+// Command n overwrites slot (n - 1) % kSlots. Slots are not aligned with pages.
 constexpr uint64_t kSlots = 41, kSlotBytes = 700;
 constexpr uint64_t kHistoryPageBytes = 4096;
 
 enum class SpareKind : uint8_t { files, growing, memory };
 
-// All that it knows is in its file: the number of commands, then the slots.
+// The whole state is in the file: the number of commands, then the slots.
 struct Spare {
   std::string name;
   const raftcs_files_t* files = nullptr;
@@ -73,7 +73,7 @@ struct Spare {
     size_t n = 0;
     return files->read(files, file, offset, out, size, &n) == RAFTCS_OK && n == size;
   }
-  // False: the file is not as it was left.
+  // Returns false if the file differs from what earlier commands wrote.
   bool count(uint64_t* commands) const {
     uint64_t size = 0;
     *commands = 0;
@@ -131,7 +131,7 @@ raftcs_status_t apply(void* sm, const raftcs_apply_batch_t* batch, const raftcs_
   }
   return RAFTCS_OK;
 }
-// It runs beside commands, so it looks at everything.
+// A query may run concurrently with commands, so it verifies the whole state.
 raftcs_status_t query(void* sm, const raftcs_query_t* q, const raftcs_sink_t* sink) {
   auto* spare = static_cast<Spare*>(sm);
   if (const auto status = spare->failure_point("a replica failed in a query")) return status;

@@ -1,9 +1,9 @@
-// spare_machine.hpp: a service beside the ledger, that comes, goes and changes its name.
+// spare_machine.hpp: a second kind of service, which the simulator creates, drops and renames.
 //
-// It runs apart (rsm/decoupled_state.hpp). It answers each command with the name that it was told
-// and its number, so that a replica which knows another name, or lost its state at a change of
-// names, is found out by its replies. It also writes each command into a file, and answers wrongly
-// when the file has anything else than the commands before.
+// The service is decoupled (rsm/decoupled_state.hpp). Each reply contains the service's name and
+// the command's number, which exposes a replica that has the wrong name or lost its state in a
+// rename. The service also writes each command into a file, and gives a wrong reply if the file
+// does not hold exactly the earlier commands.
 #pragma once
 
 #include <string>
@@ -13,7 +13,7 @@
 namespace raftcs::sim {
 
 constexpr const char* kSpareType = "sim.spare";
-constexpr const char* kOwnSpareType = "org.raftcs.spare";     // the same; its replies leave early
+constexpr const char* kOwnSpareType = "org.raftcs.spare";     // the same, with early replies
 constexpr const char* kMemorySpareType = "sim.spare.memory";  // has no files
 // Also appends a page per command, which only the query kReadAllPages reads.
 constexpr const char* kGrowingSpareType = "sim.spare.growing";
@@ -23,7 +23,7 @@ inline bool is_spare(const std::string& type) {
          type == kGrowingSpareType;
 }
 
-// The calls into all spares fail, and leave nothing behind.
+// While true, calls into all spare services fail without side effects.
 inline bool spares_fail_ = false;
 
 // One call into a spare fails when it has done part of its work. CLOSED and CANCELLED stand for the
@@ -31,7 +31,7 @@ inline bool spares_fail_ = false;
 struct SpareFault {
   raftcs_status_t status = RAFTCS_OK;
   uint64_t skipped = 0;         // failure points that are passed first
-  const char* event = nullptr;  // set when it has struck
+  const char* event = nullptr;  // set once the fault has occurred
 };
 inline SpareFault spare_fault_;
 

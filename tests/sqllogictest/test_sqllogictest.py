@@ -21,7 +21,7 @@ import support  # noqa: E402
 from raftcs import aio, msgpack  # noqa: E402
 
 SEED = int(os.environ.get('RAFTCS_SEED') or random.SystemRandom().randrange(2 ** 32))
-REPLACED_AT = 2  # this kill takes the member's disk, too
+REPLACED_AT = 2  # this kill also erases the member's disk
 RECORDS = None if os.environ.get('RAFTCS_ALL') else 9000
 KILL_EVERY = 1500  # records
 TOGETHER = 100  # queries
@@ -67,7 +67,7 @@ def shown(value, kind):
 
 
 def result_of(rows, types, sort, hashed):
-    """As the files have it."""
+    """Formats a result as the test files do."""
     rows = [[shown(value, kind) for value, kind in zip(row, types)] for row in rows]
     if sort == 'rowsort':
         rows.sort()
@@ -81,14 +81,14 @@ def result_of(rows, types, sort, hashed):
 
 
 class File:
-    """One file, on a service of its own, and on SQLite beside it."""
+    """Runs one file on its own service, and on a local SQLite for comparison."""
 
     def __init__(self, client, service, text, rng, is_ahead):
         self.client, self.service, self.rng = client, service, rng
-        self.is_ahead = is_ahead  # of the members that are to be killed meanwhile
+        self.is_ahead = is_ahead  # whether the queries have outrun the scheduled kills
         self.records = list(records(text))
         self.sqlite = sqlite3.connect(':memory:', isolation_level=None)
-        self.other = 0  # results that SQLite gives here, and the file does not have
+        self.other = 0  # results in which the local SQLite differs from the file
         self.done = 0
 
     async def run(self, count):
@@ -180,7 +180,7 @@ class SqlLogicTest(unittest.TestCase):
                 member.kill()
                 if kills == REPLACED_AT:
                     shutil.rmtree(os.path.join(cluster.folder, f'node-{node}'))
-                member.launch()  # by this thread: it would end with another one
+                member.launch()  # in this thread: a server dies with its parent thread
                 await asyncio.to_thread(member.wait_ready)
                 if kills == REPLACED_AT:
                     await asyncio.to_thread(cluster.must, 'member', 'replace', node, node, '--wait',

@@ -1,6 +1,6 @@
-// node_process.hpp: what runs in the process of a server, without threads, sockets and clock: a
-// node, its lanes and the jobs that wait for them, over a disk in memory. Who owns it lets the
-// lanes run and passes on what they and the node have done.
+// node_process.hpp: the contents of a server process, without threads, sockets or clock: a node,
+// its workers and their queued jobs, on an in-memory disk. The owner runs the workers, and passes
+// results between them and the node.
 #pragma once
 
 #include <deque>
@@ -29,7 +29,7 @@ class SeededRandom final : public sys::RandomSource {
 };
 
 struct NodeProcess {
-  // Requires: dir, which was opened on the disk.
+  // Requires: `dir` has been opened on `disk`.
   void begin_lanes(std::unique_ptr<sim::LedgerTypes> with, const rsm::Limits& limits);
   void begin_node(raft::BootImage image, server::NodeEnvironment environment, Mono now);
   void take_jobs(server::NodeEffects* effects);
@@ -40,18 +40,18 @@ struct NodeProcess {
   std::unique_ptr<SeededRandom> random;
   uint32_t plugin = 1;  // the highest behaviour version of the ledger's file on the disk
 
-  // Null while it does not run.
+  // These are null while the process is not running.
   std::unique_ptr<storage::DataDir> dir;
   std::unique_ptr<sim::LedgerTypes> types;
   std::unique_ptr<server::LogLane> log_lane;
   std::unique_ptr<server::ApplyWatch> watch;
   std::unique_ptr<server::ApplyLane> apply_lane;
   std::unique_ptr<server::SnapshotLane> snapshot_lane;
-  struct Apart {  // the lane of a service
+  struct Apart {  // the worker of a decoupled service
     std::unique_ptr<server::ServiceExecutor> lane;
     std::vector<server::ServiceJob> jobs;
     std::vector<server::WriteCheckpoint> checkpoints;
-    // For who lets it run.
+    // Scheduling state, which the owner maintains.
     bool busy = false;
     Mono told, retry_at, fails_until, slow_until;
   };

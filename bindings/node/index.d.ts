@@ -470,6 +470,8 @@ export interface MethodDeclaration {
   result?: ValueType;
   /** The behaviour version that added the method. */
   since?: number;
+  /** Whether a key with the role `read` may send the command. */
+  subscription?: boolean;
 }
 
 /** The type of `static commands` and `static queries`. With it, tsc checks the declarations. */
@@ -477,8 +479,8 @@ export type Methods = Record<string, MethodDeclaration>;
 
 // Without an annotation or `as const`, tsc knows only that a declared type is some string.
 type WidenedType = string | readonly WidenedType[] | { readonly [field: string]: WidenedType };
-type WidenedMethods =
-  Record<string, { args?: Record<string, WidenedType>; result?: WidenedType; since?: number }>;
+type WidenedMethods = Record<string, { args?: Record<string, WidenedType>; result?: WidenedType;
+  since?: number; subscription?: boolean }>;
 type Misspelt<T> = [WidenedType] extends [T] ? never : T extends ValueType ? never
   : T extends string
     ? (string extends T ? never : Exclude<T, 'list' | 'optional' | 'map'>)

@@ -32,7 +32,8 @@ function layoutOf(sample) {
 }
 
 /** Reports mistakes at startup, because later they would halt the service. */
-function offerOf({ Class, id, methods, version, snapshotVersion, compare, declarations }) {
+function offerOf({ Class, id, methods, version, snapshotVersion, compare, declarations,
+  subscriptions }) {
   if (declarations) return [id, 0, TABLES, 1, 1, 1, 1, 0];
   const { prototype } = Class;
   const sample = prototype.writeSnapshot ? {} : new Class();
@@ -56,7 +57,7 @@ function offerOf({ Class, id, methods, version, snapshotVersion, compare, declar
     (Class.service.earlyReplies ? EARLY_REPLIES : 0);
   const digestKind = (manual.length ? 0n : layoutOf(sample)) + DIGEST_KIND +
     BigInt(snapshotVersion);
-  return [id, calls, flags, 1, version, 1, snapshotVersion, digestKind];
+  return [id, calls, flags, 1, version, 1, snapshotVersion, digestKind, 0, subscriptions.join(' ')];
 }
 
 /** A hash of the classes' source, so the node notices a correction. */

@@ -135,23 +135,33 @@ function untyped(value) {
   return value instanceof Pairs ? Object.fromEntries(untyped([...value])) : value;
 }
 
+/** Strict, because a value such as 'false' must not open a command to readers. */
+function isSubscription(kind, option = false) {
+  if (option === false || (option === true && kind === 'command')) return option;
+  throw new TypeError('subscription is true or false, and only a command can be one');
+}
+
 /** What the static fields `service`, `commands` and `queries` of a class declare. */
 function definitionOf(Class) {
   const { id, version = 1, snapshotVersion = 1, compare = true } = Class?.service ?? {};
   if (typeof id !== 'string') throw new TypeError('a service class needs: static service = { id }');
   const methods = new Map();
+  const subscriptions = [];
   for (const [kind, declared = {}] of [['command', Class.commands], ['query', Class.queries]]) {
-    for (const [name, { args = {}, result, since = 1, ...unknown }] of Object.entries(declared)) {
+    for (const [name, options] of Object.entries(declared)) {
+      const { args = {}, result, since = 1, subscription, ...unknown } = options;
       if (methods.has(checkName(name)) || Object.keys(unknown).length > 0) {
         throw new TypeError(`declare ${name} once, as { args, result, since }`);
       }
+      if (isSubscription(kind, subscription)) subscriptions.push(name);
       methods.set(name, { name, kind, arguments: membersOf(args),
         result: result === undefined ? 'nil' : describe(result), since });
     }
   }
-  return { Class, id, methods, snapshotVersion, compare, service: id.split('.').at(-1),
+  return { Class, id, methods, snapshotVersion, compare, subscriptions,
+    service: id.split('.').at(-1),
     version: Math.max(version, ...[...methods.values()].map(({ since }) => since)) };
 }
 
 module.exports = { Refused, checkName, convert, convertArguments, definitionOf, isBasicScalar,
-  sessionOf, untyped };
+  isSubscription, sessionOf, untyped };

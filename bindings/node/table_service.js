@@ -4,7 +4,7 @@
 const path = require('node:path');
 const { inspect, types: { isAsyncFunction, isNativeError } } = require('node:util');
 const { txn } = require('./library.js');
-const { Refused, checkName, definitionOf } = require('./service_types.js');
+const { Refused, checkName, definitionOf, isSubscription } = require('./service_types.js');
 const { STATE_DEPTH_MAX, encode, parse } = require('./service_wire.js');
 const { Call, Table, TableContext } = require('./table.js');
 const { describe, describeFields, read, spell, spellDoc, spellFields, within, write } =
@@ -17,7 +17,7 @@ const NOT_SYNCHRONOUS = 'a method is a transaction, so it must be a synchronous 
 const declared = new WeakMap(); // what command() and query() return -> its declaration
 const definitions = new WeakMap(); // by class
 
-function declare(kind, { args = {}, result, doc = '', ...unknown }, body) {
+function declare(kind, { args = {}, result, doc = '', subscription, ...unknown }, body) {
   if (Object.keys(unknown).length > 0 || typeof body !== 'function') {
     throw new TypeError(`write ${kind}({ args, result, doc }, (ctx, args) => { ... })`);
   }
@@ -26,6 +26,7 @@ function declare(kind, { args = {}, result, doc = '', ...unknown }, body) {
     return body.apply(this, given);
   }
   declared.set(method, { kind, arguments: describeFields(args), doc, applies_defaults: true,
+    keyword: isSubscription(kind, subscription) ? 'subscription' : kind,
     result: result === undefined ? 'nil' : within('result', () => describe(result)) });
   return method;
 }
@@ -54,7 +55,7 @@ function tableDefinitionOf(Class, instance) {
       'with a whole number of milliseconds');
   }
   const methods = methodsOf(instance);
-  const methodTexts = methods.map((each) => `${each.kind} ${each.name}(${
+  const methodTexts = methods.map((each) => `${each.keyword} ${each.name}(${
     spellFields(each.arguments)}) -> ${spell(each.result)}${spellDoc(each.doc)}`);
   return { methods: new Map(methods.map((method) => [method.name, method])),
     declarations: [id, timeoutMs, String(doc),

@@ -156,10 +156,10 @@ export type MethodNames<S> = { [K in keyof S]-?: S[K] extends Method ? K : never
 
 type Body<C, A, R> = (ctx: C, args: Value<A>) => Input<R>;
 
-/** Declares a command, as a public field of a service. */
+/** Declares a command, as a public field of a service. The role `read` may send a subscription. */
 export function command<A extends Fields = {}, R extends Type | undefined = undefined>(
-  declared: { args?: A; result?: R; doc?: string }, body: Body<TableContext, Given<A>, Given<R>>):
-  Method<A, R> & Body<TableContext, A, R>;
+  declared: { args?: A; result?: R; doc?: string; subscription?: boolean },
+  body: Body<TableContext, Given<A>, Given<R>>): Method<A, R> & Body<TableContext, A, R>;
 /** Declares a query, as a public field of a service. */
 export function query<A extends Fields = {}, R extends Type | undefined = undefined>(
   declared: { args?: A; result?: R; doc?: string }, body: Body<QueryContext, Given<A>, Given<R>>):

@@ -55,7 +55,7 @@ exec ${command} \"$@\"
 " FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
 endfunction()
 function(rcs_tables_language language)
-  foreach(test bank values project)
+  foreach(test bank values subscriptions project)
     rcs_tables_test(${test} ${language})
     set_property(TEST tables_${test}_${language} APPEND PROPERTY LABELS full)
   endforeach()

@@ -71,10 +71,16 @@ func (t *Type[S]) hello() []any {
 		flags |= flagHasDigest
 	}
 	version, format := higher(t.Version, 1), higher(t.SnapshotVersion, 1)
+	var subscriptions []string
 	for _, m := range t.methods {
 		version = higher(version, m.since)
+		if m.isSubscription {
+			subscriptions = append(subscriptions, m.Name)
+		}
 	}
-	return []any{t.ID, calls, flags, 1, version, 1, format, digestKind + format}
+	sort.Strings(subscriptions)
+	return []any{t.ID, calls, flags, 1, version, 1, format, digestKind + format, 0,
+		strings.Join(subscriptions, " ")}
 }
 
 func (t *Type[S]) initial() *S {

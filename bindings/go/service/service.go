@@ -90,6 +90,8 @@ type method struct {
 	argsType reflect.Type
 	run      func(state any, ctx *Context, args any) (any, error)
 	table    *tableMethod // nil in a deterministic service
+
+	isSubscription bool
 }
 
 // Method is a command or query. The fields of the struct A are its arguments, and R is its result.
@@ -147,6 +149,20 @@ func defaultService(id string) string { return id[strings.LastIndex(id, ".")+1:]
 // Since declares the behaviour version that added the method. Use it where the method is declared.
 func (m Method[A, R]) Since(version uint64) Method[A, R] {
 	m.declared.since = version
+	return m
+}
+
+// Subscription lets keys with the role read send the command. Use it where the method is declared.
+// It panics for a query.
+func (m Method[A, R]) Subscription() Method[A, R] {
+	if m.declared.Kind != "command" {
+		panic("raftcs: the query " + m.declared.Name + " cannot be a subscription: make it a command")
+	}
+	m.declared.isSubscription = true
+	if table := m.declared.table; table != nil {
+		_, signature, _ := strings.Cut(table.declaration, " ")
+		table.declaration = "subscription " + signature
+	}
 	return m
 }
 

@@ -126,7 +126,7 @@ func newBank[A any](version int, account func(int, string) A, centsOf func(*A) *
 		tx.At(time.Now(), "cancelled")
 		tx.Cancel("cancelled")
 		return none{}, nil
-	})
+	}).Subscription()
 	service.TableQuery(s, "total", b.total)
 	service.TableQuery(s, "transfers", b.transfers)
 	service.TableQuery(s, "account", func(tx tx, a struct{ Name string }) (A, error) {

@@ -13,7 +13,7 @@ interface Bank {
 
     @Command({"name", "cents"}) void open(String name, long cents);
     @Command("how") void misbehave(String how) throws Exception;
-    @Command("ms") void remind(long ms);
+    @Command(value = "ms", subscription = true) void remind(long ms);
     @Query long total();
     @Query("source") List<Transfer> transfers(String source);
     @Query long version();

@@ -20,11 +20,11 @@ foreach(name bank_1 bank_2 values)
 endforeach()
 
 find_program(RAFTCS_MAVEN mvn)
-set(java_tests bank values project)
+set(java_tests bank values subscriptions project)
 foreach(package plugins/maven-compiler-plugin plugins/maven-resources-plugin
                 plugins/maven-jar-plugin surefire/surefire-junit4)
   if(NOT RAFTCS_MAVEN OR NOT EXISTS /usr/share/maven-repo/org/apache/maven/${package})
-    set(java_tests bank values)
+    set(java_tests bank values subscriptions)
   endif()
 endforeach()
 if(NOT project IN_LIST java_tests)

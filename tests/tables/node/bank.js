@@ -40,7 +40,7 @@ class Bank {
     throw new Error(how);
   });
 
-  remind = command({ args: { ms: 'int' } }, (ctx, { ms }) => {
+  remind = command({ args: { ms: 'int' }, subscription: true }, (ctx, { ms }) => {
     ctx.after(ms, String(ctx.session));
     ctx.at(new Date(), 'cancelled');
     ctx.cancel('cancelled');

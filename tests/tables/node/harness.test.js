@@ -187,6 +187,8 @@ test('mistakes in a declaration or a result', () => {
   assert.throws(() => using('float', 'int'), /a key is/);
   assert.throws(() => command({}, async () => {}), /synchronous/);
   assert.throws(() => command({ name: 'str' }, () => {}), /args, result/);
+  assert.throws(() => command({ subscription: 'false' }, () => {}), /true or false/);
+  assert.throws(() => query({ subscription: true }, () => {}), /only a command/);
   const { service } = new Harness(class {
     static service = { id: 'org.test.results' };
     later = command({}, () => Promise.reject(new Error('late')));

@@ -58,6 +58,9 @@ query({ result: 'int' }, () => 'one');
 query({}, () => 1);
 // @ts-expect-error: a method is synchronous
 command({}, async () => {});
+command({ subscription: true }, () => {});
+// @ts-expect-error: a query is no subscription
+query({ subscription: true }, () => {});
 // @ts-expect-error: a query sets no timers
 query({}, (ctx) => ctx.after(1, 'x'));
 // @ts-expect-error: the default is of another type
@@ -88,7 +91,8 @@ client.service<Seats>(Seats);
 const annotated: Methods = { hold: { args: { seat: 'strng' } } };
 class Constant {
   static service = { id: 'org.test.constant' };
-  static commands = { hold: { args: { seat: ['list', 'str'] }, since: 2 } } as const;
+  static commands = { hold: { args: { seat: ['list', 'str'] }, since: 2 },
+    watch: { subscription: true } } as const;
 }
 class Misspelt {
   static service = { id: 'org.test.misspelt' };

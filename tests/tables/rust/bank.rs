@@ -34,7 +34,7 @@ macro_rules! bank {
             command transfer(source: String, target: String, cents: i64, tag: String,
                              $($credits: i64 = 1)?) -> String;
             command misbehave(how: String) -> ();
-            command remind(ms: u64) -> ();
+            subscription remind(ms: u64) -> ();
             query total() -> i64;
             query transfers(source: String) -> Vec<Transfer>;
             query account(name: String) -> Account;

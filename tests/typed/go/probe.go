@@ -88,10 +88,10 @@ func init() {
 	})
 	service.Command(t, "square", func(_ *probe, _ call, a struct{ X float64 }) (float64, error) {
 		return a.X * a.X, nil
-	})
+	}).Subscription()
 	service.Command(t, "zeros", func(_ *probe, _ call, a struct{ Size int }) ([]byte, error) {
 		return make([]byte, a.Size), nil
-	})
+	}).Subscription()
 	service.Command(t, "alarm", func(_ *probe, c call, a alarm) (none, error) {
 		if a.Ms == nil {
 			c.Cancel(a.Name)

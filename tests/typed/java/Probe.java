@@ -26,8 +26,8 @@ interface Probe {
     @Command("n") long add(long n);
     @Command("path") long risky(String path);
     @Command("code") void refuse(long code);
-    @Command("x") double square(double x);
-    @Command("size") byte[] zeros(long size);
+    @Command(value = "x", subscription = true) double square(double x);
+    @Command(value = "size", subscription = true) byte[] zeros(long size);
     @Command({"name", "ms"}) void alarm(String name, Optional<Long> ms);
     @Command(value = "text", since = 2) void relabel(String text);
     @Query("sample") Sample echo(Sample sample);

@@ -14,8 +14,8 @@ class Probe {
     add: { args: { n: 'int' }, result: 'int' },
     risky: { args: { path: 'str' }, result: 'int' },
     refuse: { args: { code: 'int' } },
-    square: { args: { x: 'float' }, result: 'float' },
-    zeros: { args: { size: 'int' }, result: 'bytes' },
+    square: { args: { x: 'float' }, result: 'float', subscription: true },
+    zeros: { args: { size: 'int' }, result: 'bytes', subscription: true },
     alarm: { args: { name: 'str', ms: ['optional', 'int'] } },
     relabel: { args: { text: 'str' }, since: 2 },
   };

@@ -67,6 +67,7 @@ pub trait Methods: Sized {
 pub struct Method<S> {
     pub name: &'static str,
     pub kind: &'static str,
+    pub is_subscription: bool,
     pub since: u32,
     pub arguments: Vec<(&'static str, Kind)>,
     pub result: Kind,

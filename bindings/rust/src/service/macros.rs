@@ -66,13 +66,15 @@ macro_rules! record {
 /// ```
 ///
 /// Each method returns an [`Answer`](crate::service::Answer). Without `for Seats`, it declares only
-/// the client, which `SeatsClient::on(&client, "seats")` creates.
+/// the client, which `SeatsClient::on(&client, "seats")` creates. A `subscription` is a
+/// `command` that a key with the role `read` may send.
 #[macro_export]
 macro_rules! methods {
     (@name $name:ident) => { stringify!($name).trim_start_matches("r#") };
     (@members $($name:ident: $type:ty),*) => {
         vec![$(($crate::methods!(@name $name), <$type as $crate::service::Data>::kind())),*]
     };
+    (@run subscription $($rest:ident)*) => { $crate::methods!(@run command $($rest)*) };
     (@run command $name:ident $state:ident $context:ident $($argument:ident)*) => {
         Self::$name($state, $context, $($argument),*)
     };
@@ -96,7 +98,8 @@ macro_rules! methods {
             fn methods() -> Vec<$crate::service::Method<Self>> {
                 vec![$($crate::service::Method {
                     name: $crate::methods!(@name $name),
-                    kind: stringify!($kind),
+                    kind: if stringify!($kind) == "query" { "query" } else { "command" },
+                    is_subscription: stringify!($kind) == "subscription",
                     since: 1u32 $(.max($since))?,
                     arguments: $crate::methods!(@members $($argument: $type),*),
                     result: <$result as $crate::service::Data>::kind(),

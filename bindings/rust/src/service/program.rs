@@ -89,7 +89,10 @@ impl ServiceType {
         let format = u64::from(S::SNAPSHOT_VERSION);
         let layout = S::SNAPSHOT.map_or(layout_hash::<S>() & LAYOUT_MASK | 1, |_| 0);
         let digest_kind = (layout << LAYOUT_SHIFT) + DIGEST_KIND + format;
-        let offer = message(S::ID, &[&calls, &flags, &1, &version, &1, &format, &digest_kind]);
+        let subscriptions = S::methods().into_iter().filter(|method| method.is_subscription);
+        let names = subscriptions.map(|method| method.name).collect::<Vec<_>>().join(" ");
+        let offer =
+            message(S::ID, &[&calls, &flags, &1, &version, &1, &format, &digest_kind, &0, &names]);
         ServiceType {
             id: S::ID,
             offer: offer.bytes,

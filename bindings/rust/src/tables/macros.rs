@@ -157,10 +157,12 @@ macro_rules! serde_data {
 /// ```
 ///
 /// Each method returns an [`Answer`](crate::tables::Answer), or any `Result` whose error converts
-/// to `Box<dyn Error>`. Doc comments become part of the service's description.
+/// to `Box<dyn Error>`. Doc comments become part of the service's description. A `subscription` is
+/// a `command` that a key with the role `read` may send.
 #[macro_export]
 macro_rules! table_service {
     (@borrow command $value:ident) => { $value };
+    (@borrow subscription $value:ident) => { $value };
     (@borrow query $value:ident) => { &*$value };
     (
         $(#[$($attribute:tt)*])* $vis:vis struct $service:ident {

@@ -17,4 +17,7 @@ public @interface Command {
 
     /** The behaviour version that added the method. */
     int since() default 1;
+
+    /** Whether a key with the role {@code read} may send it. */
+    boolean subscription() default false;
 }

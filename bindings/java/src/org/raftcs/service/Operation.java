@@ -15,6 +15,7 @@ import java.util.TreeMap;
 final class Operation {
     final Method method;
     final boolean isCommand;
+    final boolean isSubscription;
     final int since;
     final List<Shape> arguments = new ArrayList<>();
     final Shape result;
@@ -34,6 +35,7 @@ final class Operation {
         this.method = method;
         method.setAccessible(true);
         since = isCommand ? command.since() : query.since();
+        isSubscription = isCommand && command.subscription();
         result = Shape.of(method.getGenericReturnType());
         StringJoiner spelled = new StringJoiner(", ", method.getName() + "(", ")");
         StringJoiner declared = new StringJoiner(", ", method.getName() + "(", ")");
@@ -47,8 +49,9 @@ final class Operation {
         }
         signature = spelled.toString();
         declaration =
-                (isCommand ? "command " : "query ") + declared + " -> "
-                        + Formats.declare(result, method, 0) + Formats.doc(method);
+                (isSubscription ? "subscription " : isCommand ? "command " : "query ")
+                        + declared + " -> " + Formats.declare(result, method, 0)
+                        + Formats.doc(method);
     }
 
     /** For a deterministic service. */

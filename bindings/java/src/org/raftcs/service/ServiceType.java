@@ -8,6 +8,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.function.Supplier;
 import java.util.zip.CRC32;
 
@@ -111,13 +112,19 @@ public final class ServiceType {
         int flags = BEGINS_HIGHEST | (info.compare() ? HAS_DIGEST : 0);
         flags |= info.earlyReplies() ? EARLY_REPLIES : 0;
         int version = info.version();
+        StringJoiner subscriptions = new StringJoiner(" ");
         for (Operation operation : operations.values()) {
             version = Math.max(version, operation.since);
+            if (operation.isSubscription) {
+                subscriptions.add(operation.method.getName());
+            }
         }
         int format = info.snapshotVersion();
         long layout = hasOwnSnapshot ? 0 : StateCodec.layoutHash(implementation) & LAYOUT_MASK | 1;
         long digestKind = (layout << LAYOUT_SHIFT) + DIGEST_KIND + format;
-        return List.of(info.value(), calls, flags, 1, version, 1, format, digestKind);
+        return List.of(
+                info.value(), calls, flags, 1, version, 1, format, digestKind, 0,
+                subscriptions.toString());
     }
 
     /** A checksum of the class files, so the node notices a correction. */

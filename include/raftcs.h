@@ -22,8 +22,9 @@
  *    its default. A newer caller's fields that this library does not know must be zero.
  *  7 Booleans are int32_t 0 or 1. Durations are in the unit of their name; -1 is for ever.
  *  8 The library installs no signal handler, blocks all signals but faults such as SIGSEGV in its
- *    threads, prints nothing and never ends the process. After fork the child holds no port or
- *    lock of a server, and may only destroy inherited handles: other calls give FORKED.
+ *    threads, and prints nothing. It does not exit or abort, but libzmq aborts the process if one
+ *    of its own allocations fails. After fork the child holds no port or lock of a server, and
+ *    may only destroy inherited handles: other calls give FORKED.
  *
  * Outcomes. Every accepted operation ends with exactly one event. The event's outcome says
  * what happened to a command: APPLIED (once), NOT_APPLIED (and never will be) or UNKNOWN (it
@@ -71,7 +72,7 @@ struct raftcs_sm_type; /* raftcs_plugin.h */
 /* (major << 24 | minor << 16 | patch << 8) of the library at run time. */
 RAFTCS_API uint32_t raftcs_version(void);
 RAFTCS_API const char *raftcs_version_string(void);
-/* The commit that it was built from, as 12 hexadecimal digits; "" when nobody knows. Since 0.2. */
+/* The commit that it was built from, as 12 hexadecimal digits; "" when nobody knows. */
 RAFTCS_API const char *raftcs_version_commit(void);
 /* Does this build have a feature? Names: "client", "server", "plugins". Unknown: 0. */
 RAFTCS_API int32_t raftcs_has(const char *feature);

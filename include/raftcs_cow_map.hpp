@@ -27,7 +27,7 @@ namespace raftcs_sm {
 
 namespace detail {
 
-// A search would wait for one cache line after the other. Asked for at once they come together.
+// Prefetches all cache lines at once, so that a search does not wait for each in turn.
 template <size_t kBytes>
 void prefetch_bytes(const void* from) {
   if constexpr (kBytes <= 2048) {
@@ -41,24 +41,24 @@ void prefetch(const T& all) {
   prefetch_bytes<sizeof all>(&all);
 }
 
-// Among the first `count` of all.
+// Frees the position `at` among the first `count` elements, by shifting the later ones up.
 template <class Array>
 void open_gap(Array& all, size_t count, size_t at) {
   std::move_backward(all.begin() + at, all.begin() + count, all.begin() + count + 1);
 }
 
-// Other types have an order of their own, also where they can become texts.
+// Other types keep their own order, even if they convert to strings.
 template <class T>
 constexpr bool is_text = std::is_same_v<T, std::string> || std::is_same_v<T, std::string_view>;
 
-// Where a key is among others, or where it would be.
+// The position of a key in a node, or where it would be inserted.
 struct Place {
   size_t at;
-  size_t is_there;  // 1 or 0: a number is quicker to add
+  size_t is_there;  // 1 or 0: an integer is faster to add than a bool
 };
 
-// Searches the sorted keys of a node, which are key_at(0) to key_at(count - 1). The node tells it
-// of each change of them.
+// Searches the sorted keys of a node, which are key_at(0) to key_at(count - 1). The node must
+// report every change of its keys.
 template <class Key, size_t kMax, bool = is_text<Key>>
 class Finder {
  public:
@@ -81,7 +81,7 @@ class Finder {
   void erased(size_t /*at*/) {}
 };
 
-// The first eight bytes as a number that is as large as they sort, with zeros behind the end.
+// The first eight bytes, padded with zeros, as an integer that sorts as they do.
 inline uint64_t first_word(std::string_view text) {
   const auto four_at = [&text](size_t at) -> uint64_t {
     uint32_t number = 0;
@@ -96,7 +96,7 @@ inline uint64_t first_word(std::string_view text) {
   return word;
 }
 
-// A text that is looked for in one node after the other. Those near the root need its first word.
+// A string key during a search. It caches its first word, which nodes near the root compare.
 struct SoughtText {
   std::string_view text;
   uint64_t word = 0;
@@ -109,9 +109,9 @@ decltype(auto) sought(const K& key) {
     return key;
 }
 
-// To compare texts takes long, and long ones are elsewhere in memory. So it keeps a number for
-// each: its word of eight bytes at the first place where those of the node are not all equal. Only
-// texts that have the same word there are compared.
+// Comparing strings is slow, and long ones are elsewhere in memory. So this finder stores an
+// integer for each key: its first eight-byte word after the prefix that all keys of the node share.
+// Only strings with an equal word are compared.
 template <class Key, size_t kMax>
 class Finder<Key, kMax, true> {
  public:
@@ -148,7 +148,7 @@ class Finder<Key, kMax, true> {
   }
 
  private:
-  static constexpr uint64_t kNone = UINT64_MAX;  // behind the last one
+  static constexpr uint64_t kNone = UINT64_MAX;  // fills the slots after the last key
 
   template <class KeyAt>
   Place find_text(std::string_view key, uint64_t word, size_t count, KeyAt key_at) const {
@@ -162,7 +162,7 @@ class Finder<Key, kMax, true> {
       return {at, true};
     return compare_texts(key, at, count, key_at);
   }
-  // Among so many from `at` on. The steps are the same for each word: there is no jump to guess.
+  // Searches kCount words from `at` on, without branches that the processor could mispredict.
   template <size_t kCount>
   size_t first_not_below(uint64_t word, size_t at) const {
     constexpr size_t kHalf = kCount / 2;
@@ -172,7 +172,7 @@ class Finder<Key, kMax, true> {
     else
       return first_not_below<kCount - kHalf>(word, at + (kHalf & -is_below));
   }
-  // Those that have the word of the one at `low`.
+  // Searches the keys whose word equals that of the key at `low`.
   template <class KeyAt>
   [[gnu::noinline]] Place compare_texts(std::string_view key, size_t low, size_t count,
                                         KeyAt key_at) const {
@@ -190,7 +190,7 @@ class Finder<Key, kMax, true> {
     return {low, false};
   }
 
-  // At their beginning, in whole words.
+  // The length of the common prefix, rounded down to whole words.
   static size_t equal_bytes(std::string_view a, std::string_view b) {
     const size_t both = std::min(a.size(), b.size());
     size_t at = 0;
@@ -209,15 +209,15 @@ class Finder<Key, kMax, true> {
     return static_cast<uint8_t>(std::min<size_t>(text.size() - equal_.size(), 9));
   }
 
-  std::string equal_;  // whole words that all begin with
+  std::string equal_;  // the common prefix of all keys, in whole words
   std::array<uint64_t, kMax + 1> words_;
-  std::array<uint8_t, kMax> rests_{};  // bytes of each behind those; 9: more than its word
+  std::array<uint8_t, kMax> rests_{};  // key length after the prefix; 9: over one word
 };
 
 }  // namespace detail
 
-// A node has up to kWidth elements, and a leaf not many more than make 1 KiB: it is copied for the
-// first change in it after a snapshot.
+// A node has up to kWidth elements. A leaf is limited to about 1 KiB, because its first change
+// after a snapshot copies it.
 template <class Key, class Value, size_t kWidth = 32>
 class CowMap {
  public:
@@ -227,7 +227,7 @@ class CowMap {
   };
   class Iterator;
 
-  // The copy is as cheap as a move, and leaves nothing half empty behind.
+  // A copy is as cheap as a move, so there is no move and no moved-from state.
   CowMap() = default;
   CowMap(const CowMap&) = default;
   CowMap& operator=(const CowMap&) = default;
@@ -235,8 +235,8 @@ class CowMap {
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
 
-  // Keys may be given as anything that compares with them. A value that is found, and an
-  // iterator, are good until the map changes.
+  // A lookup accepts any type that compares with Key. Pointers to values and iterators are valid
+  // until the map changes.
   template <class K>
   const Value* find(const K& key) const {
     const Node* node = root_.get();
@@ -268,13 +268,13 @@ class CowMap {
   }
   Iterator end() const { return {}; }
 
-  // To be changed; made if it is not there.
+  // Returns the value for writing. Inserts a default value if the key is absent.
   template <class K>
   Value& operator[](const K& key) {
     if (root_.get() == nullptr) root_ = Ref(new Leaf);
     Inner* above = nullptr;
     size_t child = 0;
-    bool is_last = true;  // of its level
+    bool is_last = true;  // the node is the rightmost of its level
     const auto choose = [&] {
       child = child_of(*above, key);
       is_last = is_last && child + 1 == above->count;
@@ -291,8 +291,8 @@ class CowMap {
         above = &as_inner(node);
         continue;
       }
-      // It is full, and what is above it is not: that was looked at before. The last node keeps all
-      // but one, so that keys in ascending order fill their nodes.
+      // This node is full, but its parent is not: the descent has checked that. The rightmost node
+      // keeps all but one element, so that ascending keys fill their nodes.
       if (above == nullptr) {
         above = new Inner;
         above->children[0] = std::exchange(root_, Ref());
@@ -303,8 +303,8 @@ class CowMap {
     }
   }
 
-  // Calls change(i, (*this)[key_at(i)]) for each i below `count`, in turn. In a large map that is
-  // faster, as their leaves come from memory together. Requires: `change` does not use the map.
+  // Calls change(i, (*this)[key_at(i)]) for each i below `count`, in order. In a large map that is
+  // faster, because the leaves are prefetched together. Requires: `change` does not use the map.
   template <class KeyAt, class Change>
   void change_each(size_t count, const KeyAt& key_at, const Change& change) {
     for (size_t from = 0; from < count; from += kAtOnceMax) {
@@ -316,7 +316,7 @@ class CowMap {
       bool are_ours = true;
       for (size_t i = 0; i < some && are_ours; ++i)
         are_ours = look_in_leaf(key_at(from + i), &all[i]);
-      // For all of them: another thread may give up its share between two looks at one leaf.
+      // Discard all results: another thread may drop its reference between two checks of a leaf.
       if (!are_ours) all.fill({});
       for (size_t i = 0; i < some; ++i) {
         Value* value = all[i].value;
@@ -341,7 +341,7 @@ class CowMap {
   static constexpr size_t kLeafMax =
       std::min(kWidth, std::clamp<size_t>(1024 / sizeof(Entry), 8, UINT8_MAX));
   static constexpr size_t kHeightMax = 16;  // each level takes many splits of the one below
-  static constexpr size_t kAtOnceMax = 16;  // about as many reads as a processor has under way
+  static constexpr size_t kAtOnceMax = 16;  // about the reads that a processor keeps in flight
 
   struct Node {
     explicit Node(bool leaf) : is_leaf(leaf) {}
@@ -363,7 +363,7 @@ class CowMap {
       return *this;
     }
     ~Ref() {
-      // Both orders: what was read here happens before another owner changes or frees it.
+      // acq_rel: reads here must happen before another owner changes or frees the node.
       if (node_ == nullptr || node_->owners.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
       if (node_->is_leaf)
         delete static_cast<Leaf*>(node_);
@@ -371,7 +371,7 @@ class CowMap {
         delete static_cast<Inner*>(node_);
     }
     Node* get() const { return node_; }
-    // Requires: nobody else refers to what refers to this.
+    // Requires: the holder of this reference is not shared itself.
     bool is_shared() const { return node_->owners.load(std::memory_order_acquire) != 1; }
 
    private:
@@ -381,7 +381,7 @@ class CowMap {
     Node* node_ = nullptr;
   };
 
-  // An entry stays in its slot when others come and go, as keys and values may be slow to move.
+  // Inserts and erases leave the other entries in their slots: keys and values may be slow to move.
   struct Leaf : Node {
     Leaf() : Node(true) { std::iota(order.begin(), order.end(), uint8_t{0}); }
     Entry& entry(size_t at) { return slots[order[at]]; }
@@ -404,21 +404,20 @@ class CowMap {
       order[this->count] = slot;
       finder.erased(at);
     }
-    // Puts those from `begin` on behind the entries of `to`. Counts and finders are left as they
-    // are.
+    // Appends the entries from `begin` on to `to`. Does not update the counts and finders.
     void move_tail(size_t begin, Leaf& to) {
       for (size_t at = begin; at < this->count; ++at)
         to.entry(to.count + at - begin) = std::move(entry(at));
     }
 
     detail::Finder<Key, kLeafMax> finder;
-    std::array<uint8_t, kLeafMax> order;  // all slots: first those in use, by their keys
+    std::array<uint8_t, kLeafMax> order;  // all slots: first the used ones, sorted by key
     std::array<Entry, kLeafMax> slots;
   };
-  // What a search reads: texts are found without their slots.
+  // The bytes that a search reads. A search for a string does not need the slots.
   static constexpr size_t kLeafHeadBytes =
       sizeof(Leaf) - (detail::is_text<Key> ? kLeafMax * sizeof(Entry) : 0);
-  // Child n has the keys from `from[n]` on; the first one also all below, so from[0] is not read.
+  // Child n has the keys from `from[n]` on. Child 0 also has all lower keys: from[0] is not read.
   struct Inner : Node {
     Inner() : Node(false) {}
     auto keys() const {
@@ -462,8 +461,8 @@ class CowMap {
   }
 
   struct Found {
-    Leaf* leaf;    // null: the key must be looked for from the root
-    Value* value;  // null: it is not there, and belongs at ...
+    Leaf* leaf;    // null: the search must start at the root
+    Value* value;  // null: the key is absent, and the next field is its position
     size_t at;
   };
 
@@ -473,7 +472,7 @@ class CowMap {
       node = as_inner(*node).children[0].get();
     return levels;
   }
-  // Does not wait for it. Null: there is none, or another map shares the way to it.
+  // Prefetches the key's leaf. Returns null if there is none, or if another map shares its path.
   template <class K>
   Leaf* fetch_leaf(const K& key, size_t height) {
     const Ref* ref = &root_;
@@ -486,7 +485,7 @@ class CowMap {
     if (leaf != nullptr) detail::prefetch_bytes<kLeafHeadBytes>(leaf);
     return leaf;
   }
-  // False: it is not this map's alone.
+  // Returns false if the leaf is shared with another map.
   template <class K>
   static bool look_in_leaf(const K& key, Found* found) {
     Leaf* leaf = found->leaf;
@@ -497,7 +496,8 @@ class CowMap {
     __builtin_prefetch(found->value);
     return true;
   }
-  // For the first of them. What was found for the others in its leaf may move, and is forgotten.
+  // Returns the value of the first key. An insert may move the other keys of its leaf, so their
+  // search results are discarded.
   template <class K>
   [[gnu::noinline]] Value& make_place(const K& key, std::span<Found> all) {
     const Found first = all[0];
@@ -508,7 +508,7 @@ class CowMap {
     return insert(*first.leaf, first.at, key);
   }
 
-  // The node as one that only this map refers to. Requires: what holds `ref` is so.
+  // Returns the node, after copying it if it is shared. Requires: the holder of `ref` is unshared.
   static Node& own(Ref& ref) {
     if (ref.is_shared()) [[unlikely]]
       copy_node(ref);
@@ -535,7 +535,7 @@ class CowMap {
     ++size_;
     return made.value;
   }
-  // Moves all but the first `kept` elements of a child into a new one behind it.
+  // Moves all but the first `kept` elements of a child into a new right sibling.
   [[gnu::noinline]] static void split(Inner& above, size_t child, uint32_t kept) {
     Node& low = *above.children[child].get();
     detail::open_gap(above.from, above.count, child + 1);
@@ -560,7 +560,7 @@ class CowMap {
     above.finder.inserted(child, above.count - 1, above.keys());
   }
 
-  // Requires: the key is there. Leaves no empty node but `ref` itself.
+  // Requires: the key exists. Leaves no empty node except `ref` itself.
   template <class K>
   static void erase_below(Ref& ref, const K& key) {
     Node& node = own(ref);
@@ -573,7 +573,7 @@ class CowMap {
       if (changed.count == 0) drop_child(inner, 0);
       return;
     }
-    // Two that are half of one together become one; not sooner, or the next key splits it again.
+    // Merge two nodes only if they fill at most half of one, or the next insert would split it.
     const size_t low = child > 0 ? child - 1 : 0;
     const size_t both = inner.children[low].get()->count + inner.children[low + 1].get()->count;
     if (changed.count == 0 || both <= (changed.is_leaf ? kLeafMax : kWidth) / 2) join(inner, low);
@@ -584,7 +584,7 @@ class CowMap {
     --inner.count;
     keys_changed(inner);
   }
-  // Moves what is in the child behind `child` to it.
+  // Merges the right sibling of `child` into it.
   static void join(Inner& above, size_t child) {
     Node& low = own(above.children[child]);
     Node& high = own(above.children[child + 1]);

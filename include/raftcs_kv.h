@@ -1,7 +1,7 @@
 /* raftcs_kv.h: the key-value store and the work queue in C, without a MessagePack library.
  *
- * Functions on top of raftcs.h, all in this header, for the services that the plugins kv and queue
- * bring; plugins/kv/README.md and plugins/queue/README.md say what each command means.
+ * Header-only functions on top of raftcs.h for the services of the kv and queue plugins.
+ * plugins/kv/README.md and plugins/queue/README.md describe each command.
  *
  *     raftcs_kv_t kv = {.client = client};
  *     if (raftcs_kv_incr(&kv, raftcs_text("visits"), 1) == RAFTCS_OK)
@@ -32,7 +32,7 @@ extern "C" {
 #endif
 
 typedef struct raftcs_bytes_s {
-  const void* data; /* NULL: nil, nothing */
+  const void* data; /* NULL: nil */
   size_t len;
 } raftcs_bytes_t;
 
@@ -55,22 +55,22 @@ static inline raftcs_bytes_t raftcs_nil(void) {
 typedef struct raftcs_kv {
   /* Set by the caller; zero is a default. */
   raftcs_client_t* client;
-  const char* service; /* NULL: "kv", of the functions raftcs_jobs_* "queue" */
+  const char* service; /* NULL: "kv", or "queue" for the raftcs_jobs_* functions */
   int64_t timeout_ms;  /* 0: the client's setting; -1: none */
   int32_t consistency; /* of queries: raftcs_consistency */
-  uint64_t tag;        /* not 0: start only */
-  const char* name;    /* of a command that runs once: see raftcs_call_options_t */
-  int64_t max_age_ms;  /* of queries, likewise: this old at most, ... */
-  uint64_t min_index;  /* ... and with this version of any key */
-  /* What the last call gave. */
-  int32_t code;         /* the service's app_code, raftcs_kv_code; 0: done */
-  int32_t outcome;      /* raftcs_outcome; of a query NONE */
-  const char* text;     /* a sentence where something went wrong on the way, else "" */
-  raftcs_bytes_t value; /* get, holder, leader, and cas that failed; data NULL: no such key */
+  uint64_t tag;        /* nonzero: calls are asynchronous */
+  const char* name;    /* the idempotency key of a command: see raftcs_call_options_t */
+  int64_t max_age_ms;  /* of queries: the maximum staleness; see raftcs_call_options_t */
+  uint64_t min_index;  /* of queries: the result must include this version */
+  /* The results of the last call. */
+  int32_t code;         /* the service's app_code, a raftcs_kv_code; 0: success */
+  int32_t outcome;      /* raftcs_outcome; NONE for a query */
+  const char* text;     /* the message of a client or cluster error, otherwise "" */
+  raftcs_bytes_t value; /* get, holder, leader, a failed cas; data NULL: no such key */
   uint64_t version;     /* of the key */
-  int64_t number;       /* incr: what the key is now; put of a job: the job; a count */
-  uint64_t fence;       /* lock, campaign, holder, leader; 0: it waits for its turn */
-  int32_t more;         /* range, del_prefix: there is more */
+  int64_t number;       /* incr: the new value; raftcs_jobs_put: the job id; or a count */
+  uint64_t fence;       /* lock, campaign, holder, leader: the fencing token; 0: queued */
+  int32_t more;         /* range, del_prefix: more keys remain */
   /* Private. */
   int32_t shape;
   raftcs_event_t* event;
@@ -98,7 +98,7 @@ static inline void raftcs_kv_raw_(raftcs_kv_out_t* out, const void* data, size_t
   if (len) memcpy(out->data + out->len, data, len);
   out->len += len;
 }
-/* A head byte and a number behind it, most significant byte first. */
+/* Writes a type byte, followed by a big-endian number. */
 static inline void raftcs_kv_head_(raftcs_kv_out_t* out, unsigned head, uint64_t n, int size) {
   unsigned char bytes[9];
   int i;
@@ -135,7 +135,7 @@ static inline void raftcs_kv_bytes_(raftcs_kv_out_t* out, raftcs_bytes_t bytes) 
     raftcs_kv_head_(out, 0xc6, bytes.len, 4);
   raftcs_kv_raw_(out, bytes.data, bytes.len);
 }
-/* The command: how many values it has, its name first. */
+/* Starts a command: an array of `count` values, of which the first is its name. */
 static inline raftcs_kv_out_t raftcs_kv_begin_(size_t count, const char* name) {
   raftcs_kv_out_t out;
   memset(&out, 0, sizeof out);
@@ -146,7 +146,7 @@ static inline raftcs_kv_out_t raftcs_kv_begin_(size_t count, const char* name) {
 }
 
 typedef struct raftcs_kv_value {
-  char type; /* 'i'nteger, 'b'ytes, 'a'rray, 'n'il, 't'rue or false, 0: none, or another one */
+  char type; /* 'i'nteger, 'b'ytes, 'a'rray, 'n'il, 't'rue or false; 0: missing or unsupported */
   int64_t number;
   raftcs_bytes_t bytes;
 } raftcs_kv_value_t;
@@ -229,10 +229,10 @@ enum raftcs_kv_shape_ {
   RAFTCS_KV_ROWS_,    /* [more, rows] */
   RAFTCS_KV_JOB_,     /* [number] */
   RAFTCS_KV_SINCE_,   /* nothing; refused with 8: [number, version] */
-  RAFTCS_KV_ANY_      /* nobody knows which call it answers */
+  RAFTCS_KV_ANY_      /* the call is unknown: infer the shape from the reply */
 };
 
-/* The replies look different, but for those that are one number. */
+/* Infers the shape of a reply. Only the replies that are a single number are ambiguous. */
 static inline int raftcs_kv_shape_of_(const raftcs_kv_value_t* v, int count) {
   if (count == 3) return v[2].type == 't' ? RAFTCS_KV_COUNT_ : RAFTCS_KV_HOLDER_;
   if (count == 2 && v[0].type == 't') return RAFTCS_KV_ROWS_;
@@ -294,7 +294,7 @@ static inline raftcs_status_t raftcs_kv_parse_(raftcs_kv_t* kv) {
   }
 }
 
-/* Frees what the last call gave. The object can be used again. */
+/* Frees the results of the last call. The object can be used again. */
 static inline void raftcs_kv_end(raftcs_kv_t* kv) {
   raftcs_event_destroy(kv->event);
   kv->event = NULL;
@@ -327,9 +327,9 @@ static inline raftcs_status_t raftcs_kv_answer_(raftcs_kv_t* kv, int shape, raft
                          : RAFTCS_ERR_APPLY_REJECTED;
 }
 
-/* Ends a call that was started, with its event, which belongs to `kv` from now on. `kv` may be
- * another object than the one that began the call. A reply that is one number (of put, lock and the
- * like) is in `version`, `number` and `fence` alike. MALFORMED: the event answers no such call. */
+/* Decodes the event of an asynchronous call, and takes ownership of the event. `kv` need not be the
+ * object that started the call. A reply that is one number (of put, lock and similar calls) is
+ * stored in `version`, `number` and `fence`. MALFORMED: the event is not a reply to such a call. */
 static inline raftcs_status_t raftcs_kv_take(raftcs_kv_t* kv, raftcs_event_t* event) {
   const int32_t kind = raftcs_event_kind(event);
   if (kind == RAFTCS_EVENT_REPLY || kind == RAFTCS_EVENT_QUERY_REPLY)
@@ -367,7 +367,7 @@ static inline raftcs_status_t raftcs_kv_call_(raftcs_kv_t* kv, const char* servi
             : raftcs_client_submit_wait(kv->client, service, out.data, out.len, &options, &event);
   free(out.data);
   if (event) return raftcs_kv_answer_(kv, shape, event);
-  if (status != RAFTCS_OK) { /* it was not begun */
+  if (status != RAFTCS_OK) { /* nothing was sent */
     kv->outcome = is_query ? RAFTCS_OUTCOME_NONE : RAFTCS_OUTCOME_NOT_APPLIED;
     kv->text = raftcs_status_text(status);
   }
@@ -388,7 +388,8 @@ static inline raftcs_status_t raftcs_kv_put(raftcs_kv_t* kv, raftcs_bytes_t key,
   raftcs_kv_bytes_(&out, value);
   return raftcs_kv_call_(kv, "kv", 0, RAFTCS_KV_VERSION_, out);
 }
-/* A key that goes with this session (`bound` 1), or after ttl_ms above 0. Since version 2. */
+/* Puts a key that is deleted when this session ends (`bound` 1), or after a ttl_ms above 0. Since
+ * version 2. */
 static inline raftcs_status_t raftcs_kv_put_passing(raftcs_kv_t* kv, raftcs_bytes_t key,
                                                     raftcs_bytes_t value, int bound,
                                                     int64_t ttl_ms) {
@@ -404,15 +405,15 @@ static inline raftcs_status_t raftcs_kv_del(raftcs_kv_t* kv, raftcs_bytes_t key)
   raftcs_kv_bytes_(&out, key);
   return raftcs_kv_call_(kv, "kv", 0, RAFTCS_KV_VERSION_, out);
 }
-/* `number` keys have gone; while `more` call it again. Since version 2. */
+/* Deletes `number` keys with this prefix. Call it again while `more` is set. Since version 2. */
 static inline raftcs_status_t raftcs_kv_del_prefix(raftcs_kv_t* kv, raftcs_bytes_t prefix) {
   raftcs_kv_out_t out = raftcs_kv_begin_(3, "del");
   raftcs_kv_bytes_(&out, prefix);
   raftcs_kv_bool_(&out, 1);
   return raftcs_kv_call_(kv, "kv", 0, RAFTCS_KV_COUNT_, out);
 }
-/* `expected` raftcs_nil(): no such key; `value` raftcs_nil(): delete. When it does not hold,
- * APPLY_REJECTED with code 2, and `value` and `version` are what is there. */
+/* Compare and swap. `expected` raftcs_nil(): the key must not exist; `value` raftcs_nil(): delete.
+ * A mismatch is APPLY_REJECTED with code 2, and the current `value` and `version`. */
 static inline raftcs_status_t raftcs_kv_cas(raftcs_kv_t* kv, raftcs_bytes_t key,
                                             raftcs_bytes_t expected, raftcs_bytes_t value) {
   raftcs_kv_out_t out = raftcs_kv_begin_(4, "cas");
@@ -435,9 +436,9 @@ static inline raftcs_status_t raftcs_kv_append(raftcs_kv_t* kv, raftcs_bytes_t k
   return raftcs_kv_call_(kv, "kv", 0, RAFTCS_KV_VERSION_, out);
 }
 
-/* The keys from `from` on and before `to` (raftcs_nil(): to the end), at most `limit` (0: as many
- * as one answer has). raftcs_kv_next gives them. While `more`, ask again from behind the last
- * one. */
+/* Reads the keys from `from` up to but excluding `to` (raftcs_nil(): to the end), at most `limit`
+ * (0: as many as fit in one reply). raftcs_kv_next iterates over them. While `more` is set, call it
+ * again, starting after the last key. */
 static inline raftcs_status_t raftcs_kv_range(raftcs_kv_t* kv, raftcs_bytes_t from,
                                               raftcs_bytes_t to, int64_t limit) {
   raftcs_kv_out_t out = raftcs_kv_begin_(4, "range");
@@ -446,7 +447,7 @@ static inline raftcs_status_t raftcs_kv_range(raftcs_kv_t* kv, raftcs_bytes_t fr
   raftcs_kv_int_(&out, limit);
   return raftcs_kv_call_(kv, "kv", 1, RAFTCS_KV_ROWS_, out);
 }
-/* 1: one more; `value` and `version` of `kv` are its own. 0: that was all. */
+/* Returns 1 with the next key, and sets `value` and `version` of `kv`. Returns 0 at the end. */
 static inline int raftcs_kv_next(raftcs_kv_t* kv, raftcs_bytes_t* out_key) {
   raftcs_kv_value_t row, key, value, version;
   if (kv->rows == 0) return 0;
@@ -462,24 +463,24 @@ static inline int raftcs_kv_next(raftcs_kv_t* kv, raftcs_bytes_t* out_key) {
   return 1;
 }
 
-/* All keys of a range, however many, page by page:
+/* Iterates over a range of any size, page by page:
  *
  *     raftcs_kv_scan_t all = {.kv = &kv, .from = raftcs_text("user/"), .prefix = 1};
  *     while (raftcs_kv_scan(&all, &key)) ...
  *     if (all.status != RAFTCS_OK) ...
  *
- * Meanwhile `kv` is used for nothing else. */
+ * Do not use `kv` for other calls during the scan. */
 typedef struct raftcs_kv_scan_s {
   raftcs_kv_t* kv;
-  raftcs_bytes_t from, to; /* as of raftcs_kv_range */
+  raftcs_bytes_t from, to; /* as for raftcs_kv_range */
   int32_t prefix;          /* 1: all keys that begin with `from` */
-  raftcs_status_t status;  /* at the end; RAFTCS_OK: that was all */
+  raftcs_status_t status;  /* set when the scan ends; RAFTCS_OK: it is complete */
   /* Private. */
   int32_t begun;
   raftcs_bytes_t last;
 } raftcs_kv_scan_t;
 
-/* What comes behind all that begin so; nil: nothing. */
+/* Writes the lowest key above all keys with this prefix, or nil if there is none. */
 static inline void raftcs_kv_behind_(raftcs_kv_out_t* out, raftcs_bytes_t prefix) {
   const unsigned char* bytes = (const unsigned char*)prefix.data;
   unsigned char last;
@@ -499,7 +500,7 @@ static inline int raftcs_kv_scan(raftcs_kv_scan_t* scan, raftcs_bytes_t* out_key
   raftcs_kv_out_t out;
   if (!scan->begun || (kv->rows == 0 && kv->more)) {
     out = raftcs_kv_begin_(4, "range");
-    if (scan->begun) { /* from behind the last one */
+    if (scan->begun) { /* continue after the last key */
       raftcs_kv_head_(&out, 0xc6, scan->last.len + 1, 4);
       raftcs_kv_raw_(&out, scan->last.data, scan->last.len);
       raftcs_kv_raw_(&out, "", 1);
@@ -532,7 +533,8 @@ typedef struct raftcs_kv_write {
   raftcs_bytes_t value; /* raftcs_nil(): delete */
 } raftcs_kv_write_t;
 
-/* All or nothing. APPLY_REJECTED with code 2: the comparison `number`, from 0, does not hold. */
+/* Applies all changes or none. APPLY_REJECTED with code 2: a comparison has failed, and `number` is
+ * its index, from 0. */
 static inline raftcs_status_t raftcs_kv_txn(raftcs_kv_t* kv,
                                             const raftcs_kv_comparison_t* comparisons,
                                             size_t comparison_count,
@@ -560,18 +562,18 @@ static inline raftcs_status_t raftcs_kv_txn(raftcs_kv_t* kv,
 }
 
 /* ---- locks and elections, since version 2 --------------------------------------------------
- * A lock belongs to the client's session: all who use this client are given the same number. Who is
- * to exclude others of the same process needs a client of its own. */
+ * A lock belongs to the client's session, so all users of one client get the same fencing token.
+ * Threads that must exclude each other need separate clients. */
 
-/* `fence` above 0: held. 0: this session waits in line, and gets a LOCKED change; then ask again.
- * With `wait` 0 it does not wait: APPLY_REJECTED with code 6. */
+/* `fence` above 0: the lock is held. 0: the session is queued; call it again after the LOCKED
+ * change. With `wait` 0 the session is not queued: APPLY_REJECTED with code 6. */
 static inline raftcs_status_t raftcs_kv_lock(raftcs_kv_t* kv, raftcs_bytes_t name, int wait) {
   raftcs_kv_out_t out = raftcs_kv_begin_(3, "lock");
   raftcs_kv_bytes_(&out, name);
   raftcs_kv_bool_(&out, wait);
   return raftcs_kv_call_(kv, "kv", 0, RAFTCS_KV_FENCE_, out);
 }
-/* `fence` 0: whatever this session has of it, a place in the line too. */
+/* `fence` 0: releases the session's lock whatever its token, or leaves the queue. */
 static inline raftcs_status_t raftcs_kv_unlock(raftcs_kv_t* kv, raftcs_bytes_t name,
                                                uint64_t fence) {
   raftcs_kv_out_t out = raftcs_kv_begin_(fence ? 3 : 2, "unlock");
@@ -579,7 +581,7 @@ static inline raftcs_status_t raftcs_kv_unlock(raftcs_kv_t* kv, raftcs_bytes_t n
   if (fence) raftcs_kv_int_(&out, (int64_t)fence);
   return raftcs_kv_call_(kv, "kv", 0, RAFTCS_KV_NOTHING_, out);
 }
-/* As a lock; while this session leads, the key `name` has the value. */
+/* Works like raftcs_kv_lock. While this session is the leader, the key `name` has the value. */
 static inline raftcs_status_t raftcs_kv_campaign(raftcs_kv_t* kv, raftcs_bytes_t name,
                                                  raftcs_bytes_t value, int wait) {
   raftcs_kv_out_t out = raftcs_kv_begin_(4, "campaign");
@@ -595,7 +597,8 @@ static inline raftcs_status_t raftcs_kv_resign(raftcs_kv_t* kv, raftcs_bytes_t n
   if (fence) raftcs_kv_int_(&out, (int64_t)fence);
   return raftcs_kv_call_(kv, "kv", 0, RAFTCS_KV_NOTHING_, out);
 }
-/* `fence` of who holds the lock, and `number` sessions that wait; NOT_FOUND: nobody does. */
+/* Sets `fence` to the holder's token and `number` to the count of waiters. NOT_FOUND: it is
+ * free. */
 static inline raftcs_status_t raftcs_kv_holder(raftcs_kv_t* kv, raftcs_bytes_t name) {
   raftcs_kv_out_t out = raftcs_kv_begin_(2, "holder");
   raftcs_kv_bytes_(&out, name);
@@ -609,19 +612,19 @@ static inline raftcs_status_t raftcs_kv_leader(raftcs_kv_t* kv, raftcs_bytes_t n
 
 /* ---- watches -------------------------------------------------------------------------------- */
 
-/* From now on this session is told of changes: of what is there first. `prefix` 1: of all keys that
- * begin so. */
+/* Subscribes this session to changes, starting with the existing keys. `prefix` 1: watches all keys
+ * that start with `key`. */
 static inline raftcs_status_t raftcs_kv_watch(raftcs_kv_t* kv, raftcs_bytes_t key, int prefix) {
   raftcs_kv_out_t out = raftcs_kv_begin_(3, "watch");
   raftcs_kv_bytes_(&out, key);
   raftcs_kv_bool_(&out, prefix);
   return raftcs_kv_call_(kv, "kv", 0, RAFTCS_KV_NOTHING_, out);
 }
-/* The same from a `version` on that the service has told, of a key or by raftcs_kv_latest: each
- * change that has it or a later one, then those to come. What that version changed may come again.
- * APPLY_REJECTED with code 8: not all of them are remembered any more. Then `number` is the oldest
- * version to begin at, and `version` the latest: read the keys, and watch from that one. Since
- * version 3 of the service. */
+/* Watches from a `version` that the service has returned, for a key or from raftcs_kv_latest.
+ * Delivers each change with that version or a later one, then live changes, so the changes of that
+ * version may be repeated. APPLY_REJECTED with code 8: the history was compacted. Then `number` is
+ * the oldest version to start at, and `version` the latest: read the keys, and watch from the
+ * latest. Since version 3 of the service. */
 static inline raftcs_status_t raftcs_kv_watch_from(raftcs_kv_t* kv, raftcs_bytes_t key, int prefix,
                                                    uint64_t version) {
   raftcs_kv_out_t out = raftcs_kv_begin_(4, "watch");
@@ -630,8 +633,8 @@ static inline raftcs_status_t raftcs_kv_watch_from(raftcs_kv_t* kv, raftcs_bytes
   raftcs_kv_int_(&out, (int64_t)version);
   return raftcs_kv_call_(kv, "kv", 0, RAFTCS_KV_SINCE_, out);
 }
-/* `version` is the latest of the service: keys that are read after this are at least as new.
- * `number`: the oldest that a watch can begin at. Since version 3. */
+/* Sets `version` to the service's latest version: keys that are read afterwards are at least as
+ * new. `number` is the oldest version at which a watch can start. Since version 3. */
 static inline raftcs_status_t raftcs_kv_latest(raftcs_kv_t* kv) {
   return raftcs_kv_call_(kv, "kv", 1, RAFTCS_KV_NUMBER_, raftcs_kv_begin_(1, "version"));
 }
@@ -645,19 +648,19 @@ static inline raftcs_status_t raftcs_kv_unwatch(raftcs_kv_t* kv, raftcs_bytes_t 
 enum raftcs_kv_change_kind {
   RAFTCS_KV_PUT = 1,
   RAFTCS_KV_DEL = 2,
-  RAFTCS_KV_LOST = 3,   /* the watch of `key` has ended, for its events were not taken: again */
-  RAFTCS_KV_LOCKED = 4, /* this session's turn: number is the fence, key the name */
+  RAFTCS_KV_LOST = 3,   /* the watch of `key` fell behind and has ended: watch again */
+  RAFTCS_KV_LOCKED = 4, /* the lock is granted: `number` is the token, `key` the name */
   RAFTCS_KV_ELECTED = 5
 };
 typedef struct raftcs_kv_change_s {
   int32_t kind;
-  int32_t prefix; /* LOST: which watch */
+  int32_t prefix; /* LOST: whether the watch was for a prefix */
   raftcs_bytes_t key, value;
   uint64_t number; /* the version, or the fencing number */
 } raftcs_kv_change_t;
 
-/* Reads a SERVER_REQUEST event; what it gives lives as long as the event. MALFORMED: it is none of
- * the kv service. */
+/* Decodes a SERVER_REQUEST event. The result lives as long as the event. MALFORMED: it is not a
+ * push of the kv service. */
 static inline raftcs_status_t raftcs_kv_change(const raftcs_event_t* event,
                                                raftcs_kv_change_t* out_change) {
   static const char* const kinds[] = {"put", "del", "lost", "locked", "elected"};
@@ -687,7 +690,7 @@ static inline raftcs_status_t raftcs_kv_change(const raftcs_event_t* event,
 
 /* ---- the work queue ----------------------------------------------------------------------- */
 
-/* `number` is the job. Priorities are 0 to 9. */
+/* Adds a job, and sets `number` to its id. Priorities are 0 to 9. */
 static inline raftcs_status_t raftcs_jobs_put(raftcs_kv_t* jobs, raftcs_bytes_t queue,
                                               raftcs_bytes_t payload, int priority,
                                               int64_t delay_ms) {
@@ -698,7 +701,7 @@ static inline raftcs_status_t raftcs_jobs_put(raftcs_kv_t* jobs, raftcs_bytes_t 
   raftcs_kv_int_(&out, delay_ms);
   return raftcs_kv_call_(jobs, "queue", 0, RAFTCS_KV_JOB_, out);
 }
-/* Makes a queue with the usual settings; the same again changes nothing. */
+/* Creates a queue with the default settings. Repeating the call changes nothing. */
 static inline raftcs_status_t raftcs_jobs_create(raftcs_kv_t* jobs, raftcs_bytes_t queue) {
   int i;
   raftcs_kv_out_t out = raftcs_kv_begin_(7, "create");
@@ -710,11 +713,11 @@ static inline raftcs_status_t raftcs_jobs_create(raftcs_kv_t* jobs, raftcs_bytes
 /* A worker is a client with client.capabilities = "queue.worker=NAME,queue.capacity=N". */
 typedef struct raftcs_job_s {
   uint64_t id, attempt;
-  int64_t visibility_ms; /* it is given to another worker after so long */
+  int64_t visibility_ms; /* after this time the job goes to another worker */
   raftcs_bytes_t queue, payload;
 } raftcs_job_t;
 
-/* Reads a SERVER_REQUEST event; what it gives lives as long as that. MALFORMED: it is no job. */
+/* Decodes a SERVER_REQUEST event, which must outlive the result. MALFORMED: it is not a job. */
 static inline raftcs_status_t raftcs_job(const raftcs_event_t* event, raftcs_job_t* out_job) {
   const void* data = NULL;
   size_t len = 0;
@@ -737,14 +740,14 @@ static inline raftcs_status_t raftcs_job(const raftcs_event_t* event, raftcs_job
   out_job->visibility_ms = v[6].number;
   return RAFTCS_OK;
 }
-/* Each of these: APPLY_REJECTED with code 3 when somebody else has the job by now. */
+/* done, fail and extend return APPLY_REJECTED with code 3 if another worker now has the job. */
 static inline raftcs_status_t raftcs_jobs_done(raftcs_kv_t* jobs, const raftcs_job_t* job) {
   raftcs_kv_out_t out = raftcs_kv_begin_(3, "done");
   raftcs_kv_int_(&out, (int64_t)job->id);
   raftcs_kv_int_(&out, (int64_t)job->attempt);
   return raftcs_kv_call_(jobs, "queue", 0, RAFTCS_KV_NOTHING_, out);
 }
-/* Given out again after retry_ms. */
+/* The job is delivered again after retry_ms. */
 static inline raftcs_status_t raftcs_jobs_fail(raftcs_kv_t* jobs, const raftcs_job_t* job,
                                                raftcs_bytes_t reason, int64_t retry_ms) {
   raftcs_kv_out_t out = raftcs_kv_begin_(5, "fail");
@@ -754,7 +757,7 @@ static inline raftcs_status_t raftcs_jobs_fail(raftcs_kv_t* jobs, const raftcs_j
   raftcs_kv_int_(&out, retry_ms);
   return raftcs_kv_call_(jobs, "queue", 0, RAFTCS_KV_NOTHING_, out);
 }
-/* Asked before the work begins, and while it lasts: visibility_ms from now. */
+/* Extends the job's lease to visibility_ms from now. Call it before and during the work. */
 static inline raftcs_status_t raftcs_jobs_extend(raftcs_kv_t* jobs, const raftcs_job_t* job) {
   raftcs_kv_out_t out = raftcs_kv_begin_(4, "extend");
   raftcs_kv_int_(&out, (int64_t)job->id);

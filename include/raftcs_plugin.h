@@ -71,8 +71,8 @@ enum raftcs_sm_flags {
 /* Optional, an extension of a type (raftcs_sm_type_t.extension) by this name: a pointer to a
  * raftcs_status_t of the instance, which says how its last call of digest or next_timer_ns ended.
  * These give a value and no status, and a value made up instead would pass for the truth. The host
- * asks after each; next_timer_ns that failed stops the node as a failure of apply does, and a
- * digest that failed is left out. */
+ * asks after each; next_timer_ns that failed halts the replica as a failure of apply does (with an
+ * inline service, the whole node), and a digest that failed is left out. */
 #define RAFTCS_SM_STATUS_EXTENSION "raftcs.status/1"
 
 /* Optional, an extension of a type by this name: a pointer to a raftcs_leap_functions_t. For
@@ -249,8 +249,10 @@ typedef struct raftcs_leap_functions {
     uint32_t struct_size;
     uint32_t reserved;
     /* Numbers that are given from now on must be above all that can have been given: continue at
-     * leap->index. Called on one node; the others get the snapshot that is taken next. So the state
-     * must be one that older files of the plugin know: change values, add none. */
+     * leap->index. An inline service is called on the node that bootstraps the cluster, and the
+     * others get the snapshot that is taken next. Every replica of a decoupled service makes the
+     * call itself, unless its checkpoint includes it. The state must be one that older files of the
+     * plugin know: change values, add none. */
     raftcs_status_t (*leap)(void *sm, const raftcs_leap_t *leap);                    /* [sm] */
 } raftcs_leap_functions_t;
 

@@ -1,10 +1,11 @@
 // raftcs_plugin.hpp: a state machine as a C++ class. Header only; not part of the ABI.
 //
-// Derive from raftcs_sm::StateMachine, describe the type in a static kType, and name the
-// class in RAFTCS_PLUGIN: the macro makes the C descriptor and the entry function. No
-// exception leaves the plugin: each function catches what it throws, logs it and gives the
-// host a status, upon which the node stops applying (docs/extend/plugin-guide.md). So throw only
-// for what must never happen; refusals are replies with an app_code.
+// Derive from raftcs_sm::StateMachine, describe the type in a static kType, and name the class in
+// RAFTCS_PLUGIN: the macro makes the C descriptor and the entry function. No exception leaves the
+// plugin: each function catches what it throws, logs it and gives the host a status. If a command,
+// timer or hook fails, the replica halts; with an inline service, the whole node stops applying
+// (docs/extend/plugin-guide.md). So throw only for what must never happen; refusals are replies
+// with an app_code.
 //
 //   class Sum : public raftcs_sm::StateMachine {
 //    public:

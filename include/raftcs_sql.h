@@ -40,15 +40,15 @@ extern "C" {
 typedef struct raftcs_sql raftcs_sql_t;
 typedef struct raftcs_sql_stmt raftcs_sql_stmt_t;
 
-/* SQLite's result codes, as far as programs ask for them by name; any other may come, also extended
- * ones in raftcs_sql_extended_errcode. */
+/* The commonly used result codes of SQLite. Any other may occur too, and
+ * raftcs_sql_extended_errcode returns extended codes. */
 enum raftcs_sql_code {
   RAFTCS_SQL_OK = 0,
   RAFTCS_SQL_ERROR = 1,
   RAFTCS_SQL_ABORT = 4,
   RAFTCS_SQL_BUSY = 5,
   RAFTCS_SQL_NOMEM = 7,
-  RAFTCS_SQL_INTERRUPT = 9, /* it was more work than a command may be */
+  RAFTCS_SQL_INTERRUPT = 9, /* the command exceeded a work limit */
   RAFTCS_SQL_TOOBIG = 18,
   RAFTCS_SQL_CONSTRAINT = 19,
   RAFTCS_SQL_MISMATCH = 20,
@@ -69,73 +69,73 @@ enum raftcs_sql_type {
 
 /* ---- databases ------------------------------------------------------------------- */
 
-/* The addresses of servers, separated by commas; NULL: those of the variable RAFTCS_ENDPOINTS.
- * `service` may be NULL for "sql". Connects with the first statement. On failure *out_db is an
- * object as well, for errmsg and close, or NULL without memory. */
+/* `endpoints`: server addresses, separated by commas; NULL: the variable RAFTCS_ENDPOINTS.
+ * `service` may be NULL for "sql". The first statement connects. On failure *out_db is still set,
+ * for errmsg and close, unless memory ran out: then it is NULL. */
 RAFTCS_API int raftcs_sql_open(const char* endpoints, const char* service, raftcs_sql_t** out_db);
-/* With a client of the caller, which lives longer than the database. */
+/* Uses the caller's client, which must outlive the database. */
 RAFTCS_API int raftcs_sql_open_client(raftcs_client_t* client, const char* service,
                                       raftcs_sql_t** out_db);
-/* Forgets a transaction that is open. BUSY: a statement is not finalized yet. */
+/* Discards an open transaction. BUSY: a statement is not finalized yet. */
 RAFTCS_API int raftcs_sql_close(raftcs_sql_t* db);
 
-/* Of the last call that failed. */
+/* These describe the last call that failed. */
 RAFTCS_API int raftcs_sql_errcode(raftcs_sql_t* db);
 RAFTCS_API int raftcs_sql_extended_errcode(raftcs_sql_t* db);
 RAFTCS_API const char* raftcs_sql_errmsg(raftcs_sql_t* db);
-/* raftcs_outcome: UNKNOWN if what failed may have happened, at most once. Look before you repeat
- * it. */
+/* Returns a raftcs_outcome. UNKNOWN: the failed call may have taken effect, at most once. Check
+ * that before you repeat it. */
 RAFTCS_API int raftcs_sql_outcome(raftcs_sql_t* db);
 
-/* Runs all statements of a text; `row` is called for each row, and ends it by other than 0. What is
- * not between BEGIN and COMMIT takes effect statement by statement. *errmsg is freed with
+/* Runs all statements in `sql`. `row` is called for each row, and aborts by returning nonzero.
+ * Outside BEGIN and COMMIT, each statement commits separately. Free *errmsg with
  * raftcs_sql_free. */
 RAFTCS_API int raftcs_sql_exec(raftcs_sql_t* db, const char* sql,
                                int (*row)(void* arg, int count, char** values, char** names),
                                void* arg, char** errmsg);
 RAFTCS_API void raftcs_sql_free(void* memory);
-/* All statements of a text in one message: they take effect together, or none does. Their rows are
- * left out. */
+/* Runs all statements in `sql` atomically, in one message. Their rows are discarded. */
 RAFTCS_API int raftcs_sql_batch(raftcs_sql_t* db, const char* sql);
 
 /* Runs `function` between BEGIN and COMMIT, again after each RAFTCS_SQL_CONFLICT, at most 30 times.
- * If it gives other than 0 the transaction is rolled back, and that is the result, unless there was
- * a conflict. */
+ * If it returns nonzero, the transaction is rolled back and that value is returned, unless there
+ * was a conflict. */
 RAFTCS_API int raftcs_sql_transaction(raftcs_sql_t* db,
                                       int (*function)(raftcs_sql_t* db, void* arg), void* arg);
 
-/* The next statement, or batch, that changes something outside a transaction runs once under this
- * name, such as "order-4711-pay", whoever runs it again; see raftcs_call_options_t. What it gave
- * then is given again, an error too. */
+/* Sets the idempotency key, such as "order-4711-pay", of the next statement or batch that writes
+ * outside a transaction; see raftcs_call_options_t. A repetition by any client returns the first
+ * result, even if that was an error. */
 RAFTCS_API int raftcs_sql_name(raftcs_sql_t* db, const char* name);
 
 RAFTCS_API int raftcs_sql_changes(raftcs_sql_t* db);
 RAFTCS_API int64_t raftcs_sql_last_insert_rowid(raftcs_sql_t* db);
 /* 0 between BEGIN and COMMIT. */
 RAFTCS_API int raftcs_sql_get_autocommit(raftcs_sql_t* db);
-/* How long a statement waits for the write lock; 5,000 at first. */
+/* How long a statement waits for the write lock; the default is 5,000. */
 RAFTCS_API int raftcs_sql_busy_timeout(raftcs_sql_t* db, int ms);
 /* How long each message may take; 0: the client's setting, -1: no limit. */
 RAFTCS_API int raftcs_sql_timeout(raftcs_sql_t* db, int64_t ms);
-/* 1: any member answers what only reads outside a transaction, and may be behind. */
+/* 1: any member may answer reads outside a transaction, so their results may be stale. */
 RAFTCS_API int raftcs_sql_stale(raftcs_sql_t* db, int on);
 
 /* ---- statements ------------------------------------------------------------------- */
 
-/* The first statement of a text of `bytes`, -1: up to its NUL. *out_tail is what is behind it. */
+/* Prepares the first statement in `sql`, which has `bytes` bytes (-1: up to its NUL). *out_tail
+ * points to the rest. */
 RAFTCS_API int raftcs_sql_prepare(raftcs_sql_t* db, const char* sql, int bytes,
                                   raftcs_sql_stmt_t** out_stmt, const char** out_tail);
 RAFTCS_API int raftcs_sql_finalize(raftcs_sql_stmt_t* stmt);
-/* The next row: ROW, or DONE behind the last one. */
+/* Advances to the next row. Returns ROW, or DONE after the last row. */
 RAFTCS_API int raftcs_sql_step(raftcs_sql_stmt_t* stmt);
-/* Before it runs again; values stay bound. */
+/* Call it before running the statement again. Values stay bound. */
 RAFTCS_API int raftcs_sql_reset(raftcs_sql_stmt_t* stmt);
 
 typedef void (*raftcs_sql_destructor_t)(void*);
 #define RAFTCS_SQL_STATIC ((raftcs_sql_destructor_t)0)
 #define RAFTCS_SQL_TRANSIENT ((raftcs_sql_destructor_t)-1)
 
-/* `i` is from 1. Texts and blobs are copied; a `destructor` is called at once. */
+/* `i` starts at 1. Strings and blobs are copied, and a `destructor` is called at once. */
 RAFTCS_API int raftcs_sql_bind_null(raftcs_sql_stmt_t* stmt, int i);
 RAFTCS_API int raftcs_sql_bind_int(raftcs_sql_stmt_t* stmt, int i, int value);
 RAFTCS_API int raftcs_sql_bind_int64(raftcs_sql_stmt_t* stmt, int i, int64_t value);
@@ -146,10 +146,10 @@ RAFTCS_API int raftcs_sql_bind_blob(raftcs_sql_stmt_t* stmt, int i, const void* 
                                     raftcs_sql_destructor_t destructor);
 RAFTCS_API int raftcs_sql_clear_bindings(raftcs_sql_stmt_t* stmt);
 RAFTCS_API int raftcs_sql_bind_parameter_count(raftcs_sql_stmt_t* stmt);
-/* Of ":name", with its sign; 0: there is none. */
+/* The name includes its prefix, as in ":name". Returns 0 if there is no such parameter. */
 RAFTCS_API int raftcs_sql_bind_parameter_index(raftcs_sql_stmt_t* stmt, const char* name);
 
-/* `i` is from 0. What a pointer points to lives until the next step, reset or finalize. */
+/* `i` starts at 0. Returned pointers are valid until the next step, reset or finalize. */
 RAFTCS_API int raftcs_sql_column_count(raftcs_sql_stmt_t* stmt);
 RAFTCS_API const char* raftcs_sql_column_name(raftcs_sql_stmt_t* stmt, int i);
 RAFTCS_API const char* raftcs_sql_column_decltype(raftcs_sql_stmt_t* stmt, int i);
@@ -168,30 +168,29 @@ enum raftcs_sql_change_kind {
   RAFTCS_SQL_CHANGE_INSERT = 1,
   RAFTCS_SQL_CHANGE_UPDATE = 2,
   RAFTCS_SQL_CHANGE_DELETE = 3,
-  RAFTCS_SQL_CHANGE_LOST = 4 /* some changes are not told: read the tables again now */
+  RAFTCS_SQL_CHANGE_LOST = 4 /* some changes were missed: read the tables again now */
 };
 
 typedef struct raftcs_sql_change_s {
   uint32_t struct_size;
   int32_t kind;      /* raftcs_sql_change_kind */
   const char* table; /* valid as long as a column of the row */
-  int64_t version;   /* of this change; to go on behind it later */
+  int64_t version;   /* of this change; pass it as `since` to resume after it */
   int64_t last;      /* of the last change of the same transaction */
 } raftcs_sql_change_t;
 
-/* The changes of tables, each once and in order: each step gives a ROW, the row as it is now (of a
- * deleted one its key), or BUSY if none has come for busy_timeout. `tables` ends with a NULL; NULL
- * alone: all tables. `since`: the version behind which to begin, -1: from now on. It has a client
- * of its own, so that other statements of the database go on beside it; finalize ends it. */
+/* Opens a change feed, which delivers each change once and in order. Each step returns ROW with the
+ * new row (the key of a deleted row), or BUSY if no change came within busy_timeout. `tables` ends
+ * with a NULL; NULL alone: all tables. `since`: the version after which to start; -1: now. The feed
+ * has its own client, so other statements can run concurrently. finalize ends it. */
 RAFTCS_API int raftcs_sql_follow(raftcs_sql_t* db, const char* const* tables, int64_t since,
                                  raftcs_sql_stmt_t** out_stmt);
-/* What the last step of such a statement gave. */
+/* Describes the change that the feed's last step returned. */
 RAFTCS_API int raftcs_sql_change(raftcs_sql_stmt_t* stmt, raftcs_sql_change_t* out_change);
 
 /* ---- for bindings: the same without a way to send ------------------------------------
- * A binding sends messages as its language does, and this object says what is to be sent. It has
- * all that a binding could do wrong: transactions, their repetition, settings that belong to a
- * connection.
+ * This object decides what to send, and the binding sends it with its own I/O. It contains all the
+ * logic that a binding could get wrong: transactions, their retries, and connection settings.
  *
  *     raftcs_sql_protocol_run(protocol, statements, len, &turn);
  *     while (turn.next != RAFTCS_SQL_NEXT_DONE) {
@@ -199,18 +198,18 @@ RAFTCS_API int raftcs_sql_change(raftcs_sql_stmt_t* stmt, raftcs_sql_change_t* o
  *         raftcs_sql_protocol_answer(protocol, ... the event ..., &turn);
  *     }
  *
- * If no event comes any more, because the program has given up waiting, answer with CANCELLED and
- * what raftcs_client_cancel has led to. What is to be sent after that is for the others, such as to
- * give up a lock: the program's time limit does not hold for it. [serial] */
+ * If the program stops waiting for an event, answer with CANCELLED and the outcome that
+ * raftcs_client_cancel led to. Any further message is cleanup for the sake of other clients, such
+ * as releasing a lock, so the program's timeout does not apply to it. [serial] */
 
 typedef struct raftcs_sql_protocol raftcs_sql_protocol_t;
 
 typedef struct raftcs_sql_protocol_options {
   uint32_t struct_size;
   uint32_t flags;       /* 0 */
-  int64_t lock_wait_ms; /* BEGIN IMMEDIATE gives up after it; 0: 5,000 */
-  int64_t lock_hold_ms; /* then others may have the lock; 0: 10,000 */
-  /* NULL, or one whose settings (PRAGMA foreign_keys and the like) this one begins with. */
+  int64_t lock_wait_ms; /* how long BEGIN IMMEDIATE waits for the lock; 0: 5,000 */
+  int64_t lock_hold_ms; /* after this time others may take the lock; 0: 10,000 */
+  /* NULL, or an object whose settings (such as PRAGMA foreign_keys) are copied. */
   const struct raftcs_sql_protocol* like;
 } raftcs_sql_protocol_options_t;
 
@@ -223,27 +222,27 @@ enum raftcs_sql_next {
 typedef struct raftcs_sql_turn {
   uint32_t struct_size;
   int32_t next; /* raftcs_sql_next */
-  /* The message. At the end `count` results, one behind the other, as plugins/sql/README.md
-   * describes a result. Valid until the next call with this object. */
+  /* The message to send. At the end: `count` consecutive results, in the format of
+   * plugins/sql/README.md. Valid until the next call with this object. */
   const void* data;
   size_t data_len;
   int32_t wait_ms; /* before the message is sent */
   /* At the end: */
   int32_t code;       /* RAFTCS_SQL_OK, an extended code of SQLite, or a raftcs_status_t */
   int32_t outcome;    /* raftcs_outcome */
-  uint32_t statement; /* which one was refused, from 0 */
-  const char* text;   /* a sentence with a code, else "" */
+  uint32_t statement; /* the index of the refused statement, from 0 */
+  const char* text;   /* the error message if `code` is not OK, otherwise "" */
   uint64_t result;    /* the number of the first result; the others follow */
   uint32_t count;
   int32_t in_transaction; /* 1: between BEGIN and COMMIT. Then no message may be stale */
-  /* Not NULL: the program may have given this command a name. Then these are `same` and `same_len`
-   * of raftcs_call_options_t. */
+  /* Not NULL: this command may have an idempotency key. Pass these as `same` and `same_len` of
+   * raftcs_call_options_t. */
   const void* same;
   size_t same_len;
   int64_t script_changes; /* rows that a script has changed, if it ran in MODE_PARTIAL */
 } raftcs_sql_turn_t;
 
-/* What a program has looked at. In a transaction, only that can be a conflict. */
+/* What the program has read. In a transaction, only that can cause a conflict. */
 enum raftcs_sql_saw {
   RAFTCS_SQL_SAW_END = 1,     /* that there are no more rows */
   RAFTCS_SQL_SAW_LAST_ID = 2, /* last_insert_rowid */
@@ -289,21 +288,22 @@ RAFTCS_API raftcs_status_t raftcs_sql_protocol_run(raftcs_sql_protocol_t* protoc
 RAFTCS_API raftcs_status_t raftcs_sql_protocol_run_with(raftcs_sql_protocol_t* protocol,
                                                         const void* statements, size_t len,
                                                         int32_t mode, raftcs_sql_turn_t* out_turn);
-/* The next part of a result that has five elements; with the same number. */
+/* Fetches the next part of a result that has five elements. The part has the same result number. */
 RAFTCS_API raftcs_status_t raftcs_sql_protocol_more(raftcs_sql_protocol_t* protocol,
                                                     uint64_t result, raftcs_sql_turn_t* out_turn);
-/* What the event of the message says; for a call that was refused its status and NOT_APPLIED. */
+/* Reports the message's event. If the send call failed, pass its status and NOT_APPLIED. */
 RAFTCS_API raftcs_status_t raftcs_sql_protocol_answer(raftcs_sql_protocol_t* protocol,
                                                       raftcs_status_t status, int32_t outcome,
                                                       int32_t app_code, const void* data,
                                                       size_t len, const char* text,
                                                       raftcs_sql_turn_t* out_turn);
-/* So many rows of a result, from its first one, and flags of raftcs_sql_saw. */
+/* Reports that the program has read the first `rows` rows of a result, with raftcs_sql_saw
+ * flags. */
 RAFTCS_API raftcs_status_t raftcs_sql_protocol_saw(raftcs_sql_protocol_t* protocol, uint64_t result,
                                                    uint64_t rows, uint32_t flags);
 
-/* Changes of tables, likewise without a way to send. A follower has a client of its own, and the
- * session of that client is told by the service when there is something to read.
+/* The change feed for bindings, also without I/O. A follower (subscriber) needs its own client. The
+ * service notifies that client's session when there are changes to read.
  *
  *     raftcs_sql_follower_next(follower, &step);
  *     switch (step.next) {
@@ -314,8 +314,8 @@ RAFTCS_API raftcs_status_t raftcs_sql_protocol_saw(raftcs_sql_protocol_t* protoc
  *       FAILED: step.code and step.text say why; next asks again
  *     }
  *
- * When the session is lost: raftcs_sql_follower_lost, open the client again, then next. An answer
- * with a status that may pass, such as TIMED_OUT, needs no more than next. [serial] */
+ * When the session is lost, call raftcs_sql_follower_lost, reopen the client, and call next. After
+ * a transient status such as TIMED_OUT, just call next. [serial] */
 
 typedef struct raftcs_sql_follower raftcs_sql_follower_t;
 
@@ -335,9 +335,9 @@ typedef struct raftcs_sql_follower_step {
   const void* data;
   size_t data_len;
   int64_t wait_ms;
-  int64_t version;   /* of all up to the end of `data`; -1: not known yet */
-  int32_t has_begun; /* 1: from now on no change is missed. The step that follows an answer says it
-                      * first, so call raftcs_sql_follower_next once more before you rely on it */
+  int64_t version;   /* the feed's position at the end of `data`; -1: not known yet */
+  int32_t has_begun; /* 1: from now on no change is missed. It is first set in the step after an
+                      * answer: call raftcs_sql_follower_next again before you rely on it */
   int32_t code;      /* as in raftcs_sql_turn_t */
   int32_t outcome;
   int32_t reserved;
@@ -345,14 +345,14 @@ typedef struct raftcs_sql_follower_step {
 } raftcs_sql_follower_step_t;
 
 /* `tables`: MessagePack [name, ...]; an empty array: all. `since`: as for raftcs_sql_follow.
- * `service` is named in sentences. */
+ * `service` is used only in error messages. */
 RAFTCS_API raftcs_status_t raftcs_sql_follower_create(const char* service, const void* tables,
                                                       size_t len, int64_t since,
                                                       raftcs_sql_follower_t** out_follower);
 RAFTCS_API void raftcs_sql_follower_destroy(raftcs_sql_follower_t* follower);
 RAFTCS_API raftcs_status_t raftcs_sql_follower_next(raftcs_sql_follower_t* follower,
                                                     raftcs_sql_follower_step_t* out_step);
-/* What the event of the message says, as for raftcs_sql_protocol_answer. */
+/* Reports the message's event, as raftcs_sql_protocol_answer does. */
 RAFTCS_API raftcs_status_t raftcs_sql_follower_answer(raftcs_sql_follower_t* follower,
                                                       raftcs_status_t status, int32_t outcome,
                                                       int32_t app_code, const void* data,
@@ -360,7 +360,7 @@ RAFTCS_API raftcs_status_t raftcs_sql_follower_answer(raftcs_sql_follower_t* fol
 RAFTCS_API raftcs_status_t raftcs_sql_follower_heard(raftcs_sql_follower_t* follower);
 RAFTCS_API raftcs_status_t raftcs_sql_follower_lost(raftcs_sql_follower_t* follower);
 
-/* What a statement is for. */
+/* The kind of a statement. */
 enum raftcs_sql_kind {
   RAFTCS_SQL_KIND_COMMAND = 0,
   RAFTCS_SQL_KIND_QUERY = 1,   /* it only reads */
@@ -381,12 +381,12 @@ typedef struct raftcs_sql_text {
   size_t text_len;  /* 0: there is no further statement */
   const char* name; /* of a setting or a savepoint, as it is written, without quotes */
   size_t name_len;
-  size_t behind;       /* where the next one begins */
+  size_t behind;       /* the offset at which the next statement begins */
   int32_t is_complete; /* 1: a semicolon ends it */
   int32_t reserved;
 } raftcs_sql_text_t;
 
-/* The first statement of a text. It ends where sqlite3_complete sees an end. */
+/* Finds the first statement in `sql`, by the rules of sqlite3_complete. */
 RAFTCS_API raftcs_status_t raftcs_sql_first_statement(const char* sql, size_t len,
                                                       raftcs_sql_text_t* out_text);
 

@@ -47,7 +47,7 @@ namespace raftcs_sm {
 
 class Sqlite {
  public:
-  // What SQLite does not do, in its words: a constraint, a mistake in a statement.
+  // SQLite has rejected a statement, as for a constraint or a syntax error. what() is its message.
   class Refused : public std::runtime_error {
    public:
     Refused(int code, const std::string& text) : std::runtime_error(text), code_(code) {}
@@ -92,14 +92,15 @@ class Sqlite {
   }
 
   sqlite3* c() const { return db_; }
-  uint64_t connections() const { return connections_; }          // how many c() has been
+  // The number of connections opened so far.
+  uint64_t connections() const { return connections_; }
   uint32_t schema_version() { return files_.schema_version(); }  // before this transaction
-  // How many statements were prepared that may change tables, or what SQLite knows about them.
+  // The number of prepared statements that may change the schema or its statistics.
   uint64_t alterations() const { return alterations_; }
 
-  // Runs f in a transaction. Gives what was refused, and nothing has changed then; an empty text:
-  // all is done. What is wrong with this machine, as a full disk, is thrown and ends the call.
-  // What f changes for a Query is seen by that alone.
+  // Runs f in a transaction. Returns "" on success. Otherwise returns the refusal's message, and
+  // nothing has changed. A local failure, such as a full disk, is thrown and ends the call. Changes
+  // that f makes for a Query are visible only to that query.
   template <class Call, class F>
   std::string run(const Call& call, F&& f) {
     try {
@@ -109,7 +110,7 @@ class Sqlite {
       return refused.what();
     }
   }
-  // The same, but throws what was refused, and whatever else f throws. Nothing has changed then.
+  // Like run(), but throws the refusal, and whatever else f throws. Nothing has changed then.
   template <class F>
   void transaction(const Command& command, F&& f) {
     set_time_and_seed(command);
@@ -123,9 +124,9 @@ class Sqlite {
     within(begin_read_, rollback_, f);
   }
 
-  // One transaction for several commands: f calls next() before each. If it throws, none has come.
-  // SQLite counts transactions in the file, so this alone makes members differ: see how the plugin
-  // sql uses it.
+  // Runs several commands in one transaction: f calls next() before each. If f throws, none takes
+  // effect. SQLite counts transactions in the file, so replicas diverge unless the caller corrects
+  // that count, as the sql plugin does.
   template <class F>
   void together(F&& f) {
     const uint64_t index = index_, same_index = same_index_;
@@ -141,8 +142,8 @@ class Sqlite {
     set_time_and_seed(command);
     forget_changes();
   }
-  // The same, and quicker, but changes() may be that of the command before. Call zero_old_changes()
-  // before a statement that may ask for it.
+  // A faster next(), after which changes() may be that of the previous command. Call
+  // zero_old_changes() before a statement that may use changes().
   void next_with_old_changes(const Command& command) {
     set_time_and_seed(command);
     begin_counts();
@@ -152,8 +153,9 @@ class Sqlite {
     if (is_old && sqlite3_changes64(db_) != 0) control(no_changes_);
   }
 
-  // One transaction for several queries, which ends with this object. It holds while the files are
-  // as they were at the first query, and while the changes are in memory: see has_written().
+  // Opens one transaction for several queries, which ends with this object. It is valid while the
+  // files are as they were at the first query, and while its changes are in memory: see
+  // has_written().
   template <class F>
   void hold(const Query& query, F&& f) {
     const SqliteUtcScope utc;
@@ -185,13 +187,14 @@ class Sqlite {
     reopen();
   }
 
-  // What was refused last has ended the transaction, as OR ROLLBACK does.
+  // Whether the last refusal has ended the transaction, as OR ROLLBACK does.
   bool has_ended() const { return has_ended_; }
-  // The last refusal was of a row that is in the table: only the end of the transaction undoes it.
+  // Whether the last refusal left its row in the table. Only a full rollback removes the row.
   bool has_refused_row() const { return has_last_row_; }
 
   // How many rows this transaction has changed, also by triggers. Above the limit SQLite soon ends
-  // the statement with SQLITE_INTERRUPT; one that ends before it is for you to refuse.
+  // the statement with SQLITE_INTERRUPT. If the statement finishes first, the caller must refuse
+  // it.
   int64_t changed_rows() const { return changed_rows_; }
   void limit_rows(int64_t most) { rows_max_ = most; }
   // How much later transactions may add to the file: at least this, and up to 512 MiB more.
@@ -199,7 +202,7 @@ class Sqlite {
   // The size of each journal or sort. Beyond either limit a statement ends with SQLITE_FULL.
   void limit_temporary_mib(uint64_t most) { files_.limit_temporary_bytes(most << 20); }
   bool has_exceeded_temporary_limit() { return files_.was_too_large(); }  // since the last call
-  // Is told of each row that changes, in place of sqlite3_update_hook, which this class uses.
+  // Sets a callback for each changed row. Use it instead of sqlite3_update_hook, which is taken.
   void watch_rows(std::function<void(const char* table, int64_t row, bool is_new)> watcher) {
     row_watcher_ = std::move(watcher);
   }
@@ -207,28 +210,29 @@ class Sqlite {
   // The last statement that was prepared has a recursive query, perhaps in a view.
   bool is_recursive() const { return is_recursive_; }
 
-  // Earlier versions of this header let `CREATE TABLE temp.t` and fts3_tokenizer() pass, with which
-  // members come to differ. This is for entries of the log from that time.
+  // Earlier versions of this header accepted `CREATE TABLE temp.t` and fts3_tokenizer(), which make
+  // replicas diverge. This accepts them again, to replay log entries from that time.
   void let_pass_as_before(bool passes) { passes_as_before_ = passes; }
 
-  // What 'now' and random() are from here on, instead of what follows from the command.
+  // These override the time and the random numbers, which otherwise derive from the command.
   void set_time(int64_t ms_since_1970) { files_.set_time(ms_since_1970); }
   void set_seed(uint64_t seed) { random_ = seed; }
   void add_seed(uint64_t seed) { random_ = mixed(random_ + seed); }
 
-  // What random() is made of: the seed, or a generator of your own if you have set one.
+  // The next value for random(): from the caller's generator if one is set, else from the seed.
   uint64_t draw() { return generator_ ? generator_() : mixed(random_ += 0x9e3779b97f4a7c15); }
   void set_generator(std::function<uint64_t()> generator) { generator_ = std::move(generator); }
   uint64_t seed() const { return random_; }
 
-  // Is asked about each PRAGMA that would be refused; `value` may be NULL. If it returns true, the
-  // statement does nothing instead.
+  // The callback gets each PRAGMA that would be refused; `value` may be NULL. If it returns true,
+  // the statement does nothing instead.
   void ignore_pragmas(std::function<bool(const char* name, const char* value)> ignores) {
     ignores_pragma_ = std::move(ignores);
   }
 
-  // The first statement of a text, or NULL; `tail` points behind it. Settings of a connection hold
-  // from here to the end of the transaction: SQLite itself takes foreign_keys only outside of one.
+  // Prepares the first statement in `sql`, or returns NULL; `tail` points after it. A connection
+  // setting holds until the transaction ends, although SQLite itself would accept foreign_keys only
+  // outside a transaction.
   sqlite3_stmt* prepare(std::string_view sql, const char** tail = nullptr) {
     sqlite3_stmt* const made = compile(sql, tail);
     try {
@@ -251,7 +255,7 @@ class Sqlite {
     is_compiling_ = false;
     check(code);
     if (setting_ != nullptr && !is_corrected()) set(setting_, truth(setting_value_.c_str()));
-    // FTS5 asks for it. To others it would say what this member has done.
+    // FTS5 needs this PRAGMA. For other callers its result would depend on the member's history.
     const char* column = made != nullptr ? sqlite3_column_name(made, 0) : nullptr;
     if (asks_data_version_ && column != nullptr && std::strcmp(column, "data_version") == 0) {
       sqlite3_finalize(made);
@@ -260,7 +264,7 @@ class Sqlite {
     return made;
   }
 
-  bool is_setting() const { return setting_ != nullptr; }  // the last one that was prepared
+  bool is_setting() const { return setting_ != nullptr; }  // of the last prepared statement
   std::string_view setting_name() const { return setting_ != nullptr ? setting_ : ""; }
   const std::string& setting_value() const { return setting_value_; }
   void apply_setting() {
@@ -280,7 +284,7 @@ class Sqlite {
     check(code);
   }
 
-  // One statement, with texts for its parameters. For more, and for rows, there is c().
+  // Runs one statement with string parameters. For other types, and for rows, use c().
   void exec(std::string_view sql, std::initializer_list<std::string_view> texts = {}) {
     const SqliteUtcScope utc;
     sqlite3_stmt* const made = prepare(sql);
@@ -298,8 +302,8 @@ class Sqlite {
     check(stepped);
   }
 
-  // Throws what a result code means: Refused, or Error for what no other member need meet. Call it
-  // for each sqlite3_prepare, sqlite3_bind and last sqlite3_step.
+  // Throws for an error code: Refused if all replicas get it, and Error if it is local. Call it
+  // after each sqlite3_prepare, sqlite3_bind and last sqlite3_step.
   void check(int code) {
     const int kind = code & 0xff;
     if (has_last_row_) {
@@ -325,8 +329,8 @@ class Sqlite {
       case SQLITE_NOTADB:
       case SQLITE_INTERNAL:
       case SQLITE_MISUSE:
-        if (code == SQLITE_CORRUPT_VTAB) break;  // what a statement has made of a virtual table
-        // Another version of SQLite has made the index, and computed other values: REINDEX helps.
+        if (code == SQLITE_CORRUPT_VTAB) break;  // a statement has corrupted a virtual table
+        // Another SQLite version built the index with different values. REINDEX repairs it.
         if (code == SQLITE_CORRUPT_INDEX) break;
         // ROLLBACK TO may bring back an index with LIKE, which SQLite then cannot load.
         if (code == SQLITE_CORRUPT && has_replaced_like_) break;
@@ -357,7 +361,7 @@ class Sqlite {
     schema_ = files_.schema_version();
     sqlite3_extended_result_codes(db_, 1);
     sqlite3_limit(db_, SQLITE_LIMIT_LENGTH, 64 << 20);
-    // What belongs to FTS5 and others is changed by them alone.
+    // Only FTS5 and other modules may change their own shadow tables.
     sqlite3_db_config(db_, SQLITE_DBCONFIG_DEFENSIVE, 1, nullptr);
     exec("pragma temp_store=file");
     exec("pragma synchronous=off");
@@ -366,7 +370,7 @@ class Sqlite {
     defaults();
     exec("pragma cache_size=-" + std::to_string(cache_kib_));
     add_functions();
-    // Some builds have these tables, which show pages as they are in memory, and addresses.
+    // Some builds have these tables, which expose in-memory pages and addresses.
     for (const char* module : {"sqlite_dbpage", "bytecode"})
       check(sqlite3_create_module(db_, module, nullptr, nullptr));
     if (opened_) opened_(*this);
@@ -422,13 +426,13 @@ class Sqlite {
     sqlite3_close_v2(std::exchange(db_, nullptr));
   }
 
-  // For queries the files may be of another moment each time, with other tables. SQLite notices
-  // that for most statements only.
+  // Each query may see the files at another point in time, with another schema. SQLite does not
+  // notice that for every statement.
   void follow() {
     if (files_.schema_version() != schema_) reopen();
   }
-  // Nor does it notice other statistics. They decide the order of rows without ORDER BY, which must
-  // be the same when a command runs the statement again.
+  // SQLite does not notice changed statistics either. They decide the order of rows without ORDER
+  // BY, which must be the same when a command runs the statement again.
   void follow_statistics() {
     if (read_statistics_ == nullptr || files_.schema_version() != schema_) return;
     if (files_.last_change() == statistics_at_ || hash_statistics() == statistics_) return;
@@ -446,7 +450,7 @@ class Sqlite {
     return hash;
   }
   void set_time_and_seed(const Command& command) {
-    // Commands may share an index. Those of one come in order, and no snapshot is between them.
+    // Commands may share an index. They then arrive in order, with no snapshot between them.
     same_index_ = command.index == index_ ? same_index_ + 1 : 0;
     index_ = command.index;
     set_time(command.time_ns / 1'000'000);
@@ -485,15 +489,16 @@ class Sqlite {
     }
     renew();
   }
-  // By growth_mib_ in a transaction. SQLite has a limit for the whole file, which is moved on
-  // here by steps that depend on the file alone.
+  // Limits a transaction's growth to growth_mib_. SQLite can limit only the whole file, so this
+  // raises that limit in steps that depend only on the file.
   void limit_growth() {
     constexpr uint32_t kStep = 65'536;
     const uint64_t steps = files_.pages() / kStep + 1 + (growth_mib_ + 255) / 256;
     const auto most =
         static_cast<uint32_t>(std::min<uint64_t>(steps * kStep, files_.reachable_pages()));
     if (most == std::exchange(pages_max_, most)) return;
-    // Pages in memory have bytes where the file has zeros, and from now on those would be written.
+    // Cached pages have stale bytes where the file has zeros. Without cleaning they would be
+    // written.
     if (!files_.cleans_pages()) sqlite3_db_release_memory(db_);
     controls_ = true;
     exec("pragma max_page_count=" + std::to_string(most));
@@ -522,12 +527,12 @@ class Sqlite {
     check(done);
   }
 
-  // What would be gone after a restart, or differ between members.
+  // The authorizer. It denies whatever would be lost in a restart, or differ between members.
   static int may(void* self, int action, const char* first, const char* second, const char* schema,
                  const char*) {
     Sqlite& db = *static_cast<Sqlite*>(self);
     if (db.controls_) return SQLITE_OK;
-    // Whatever is made in that schema gets a row in its table. SQLite itself only updates there.
+    // Each TEMP object inserts a row into the temp schema table. SQLite itself only updates it.
     const bool is_temp = action == SQLITE_INSERT && sqlite3_stricmp(schema, "temp") == 0;
     if (is_temp && !db.passes_as_before_) action = SQLITE_CREATE_TEMP_TABLE;
     switch (action) {
@@ -559,7 +564,7 @@ class Sqlite {
         if (sqlite3_strnicmp(first, "sqlite_", 7) == 0 && sqlite3_stricmp(first, "sqlite_sequence"))
           db.alters(sqlite3_strnicmp(first, "sqlite_stat", 11) == 0);
         return SQLITE_OK;
-      case SQLITE_SAVEPOINT:  // ROLLBACK TO takes changes of tables back
+      case SQLITE_SAVEPOINT:  // ROLLBACK TO can undo schema changes
         if (db.alterations_ != db.altered_before_) db.alters(true);
         return SQLITE_OK;
       case SQLITE_ANALYZE:
@@ -626,7 +631,7 @@ class Sqlite {
                 ": it belongs to a connection or to the files, which the service has");
   }
 
-  // Instead of SQLite's own, whose generator belongs to the process, and whose counts to a
+  // Replaces SQLite's functions, whose generator is per process and whose counts are per
   // connection.
   void add_functions() {
     const auto add = [this](const char* name, int count,
@@ -636,7 +641,7 @@ class Sqlite {
     };
     add("random", 0, [](sqlite3_context* call, int, sqlite3_value**) {
       const auto n = static_cast<int64_t>(of(call).draw());
-      sqlite3_result_int64(call, n < 0 ? -(n & INT64_MAX) : n);  // so that abs() can be had of it
+      sqlite3_result_int64(call, n < 0 ? -(n & INT64_MAX) : n);  // so that abs() cannot overflow
     });
     add("randomblob", 1, [](sqlite3_context* call, int, sqlite3_value** of_size) {
       const int64_t size = std::max<int64_t>(1, sqlite3_value_int64(*of_size));
@@ -655,7 +660,7 @@ class Sqlite {
       const Sqlite& db = of(call);
       sqlite3_result_int64(call, sqlite3_total_changes64(db.db_) - db.changes_before_);
     });
-    // A statement on it sets changes() to 0, for which there is no function.
+    // A statement on this table resets changes() to 0. SQLite has no function for that.
     check(sqlite3_create_module(db_, "raftcs_none", empty_table(), nullptr));
   }
   static uint64_t mixed(uint64_t n) {  // splitmix64
@@ -680,21 +685,21 @@ class Sqlite {
   uint64_t growth_mib_ = 512;
   int64_t changed_rows_ = 0, rows_max_ = INT64_MAX;
   uint64_t random_ = 0, index_ = 0, same_index_ = 0;
-  std::string denied_;             // why the last statement may not be
-  const char* setting_ = nullptr;  // that the last statement has
+  std::string denied_;             // why the authorizer denied the last statement
+  const char* setting_ = nullptr;  // the setting in the last statement, if any
   std::string setting_value_;
   bool is_compiling_ = false, is_query_ = false;
-  bool has_replaced_like_ = false;  // only another connection has SQLite's own again
-  bool has_settings_ = false;       // other ones than at the beginning
+  bool has_replaced_like_ = false;  // only a new connection restores the built-in LIKE
+  bool has_settings_ = false;       // some setting differs from its default
   bool asks_data_version_ = false, is_recursive_ = false;
   bool passes_as_before_ = false;
-  bool controls_ = false;       // runs a statement of its own
-  uint32_t schema_ = 0;         // the number of the one that SQLite has in memory
-  uint64_t statistics_ = 0;     // the hash of those that it has in memory
-  uint32_t statistics_at_ = 0;  // the change after which they were looked at last
+  bool controls_ = false;       // this class is running one of its own statements
+  uint32_t schema_ = 0;         // the version of the schema that SQLite has cached
+  uint64_t statistics_ = 0;     // the hash of the statistics that SQLite has cached
+  uint32_t statistics_at_ = 0;  // the change counter when they were last checked
   bool has_ended_ = false;
-  bool must_renew_ = false;    // the connection, if anything was altered
-  bool has_last_row_ = false;  // 2^63-1: SQLite would draw the number of the next one
+  bool must_renew_ = false;    // reopen the connection if the schema was altered
+  bool has_last_row_ = false;  // a row has the id 2^63-1, so the next id would be random
 };
 
 }  // namespace raftcs_sm

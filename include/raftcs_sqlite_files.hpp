@@ -36,43 +36,42 @@ class SqliteFiles {
 
   const char* name() const { return name_.c_str(); }
   void set_time(int64_t ms_since_1970) { now_ms_ = ms_since_1970; }
-  // As the transaction that runs has found them. The counter grows with each that changes
-  // something.
+  // The change counter at the start of the running transaction. Each writing transaction raises it.
   uint32_t change_counter() const { return change_counter_; }
   uint32_t pages() const { return pages_; }
   bool cleans_pages() const { return pages_ < kCleanedPagesMax; }  // see clean()
   void zero_padding(bool zeroes) { zeroes_padding_ = zeroes; }     // see clean_padding()
   // The page count that one transaction must not pass: see kCleanedPagesMax.
   uint32_t reachable_pages() const { return cleans_pages() ? (1u << 25) - 1 : UINT32_MAX - 1; }
-  // Of each journal or sort.
+  // Limits the size of each journal or sort file.
   void limit_temporary_bytes(uint64_t most) { temporary_bytes_max_ = most; }
   uint64_t temporary_bytes_max() const { return temporary_bytes_max_; }
-  // Another number whenever tables have changed; as it is in the file.
+  // The schema version in the file, which changes with every schema change.
   uint32_t schema_version() { return in_head(40); }
   uint32_t last_change() { return in_head(24); }     // the counter, as it is in the file
-  bool has_written() const { return has_written_; }  // anything, since the beginning
-  bool was_too_large() { return std::exchange(was_too_large_, false); }  // a journal, or a sort
+  bool has_written() const { return has_written_; }  // since this object was created
+  bool was_too_large() { return std::exchange(was_too_large_, false); }  // a journal or a sort
   bool has_failed() const { return has_failed_; }  // the host could not read or write
 
  private:
-  // A journal, or what is sorted. Its end is in memory, and what was before that in a file.
+  // A temporary file: a journal or a sort. Its tail is in memory, and the rest in a host file.
   struct Passing {
     uint32_t file = 0;
-    uint64_t in_file = 0;  // so many bytes; above 0 there is a file
-    std::string bytes;     // behind them
+    uint64_t in_file = 0;  // the bytes in the host file; 0: there is no host file
+    std::string bytes;     // the bytes that follow them
 
     uint64_t size() const { return in_file + bytes.size(); }
   };
   struct Opened {
     sqlite3_file base;
     SqliteFiles* of;
-    Passing* passing;  // or the database
+    Passing* passing;  // null for the database
     uint32_t file;
   };
-  static constexpr size_t kInMemoryMax = 4 << 20;     // of a passing file; whole pages
-  static constexpr uint64_t kPassingMax = 256 << 20;  // of each, by default
-  // A page of a long value begins with the number of the next one. From 2^25 on that can look like
-  // the head of a page of a tree. One transaction adds less than is left until there.
+  static constexpr size_t kInMemoryMax = 4 << 20;     // per temporary file; whole pages
+  static constexpr uint64_t kPassingMax = 256 << 20;  // the default limit per temporary file
+  // An overflow page begins with the number of the next one. From 2^25 on, that number can look
+  // like the header of a B-tree page. One transaction adds fewer pages than this margin.
   static constexpr uint32_t kCleanedPagesMax = (1u << 25) - 3 * 65'536;
 
   static Opened& opened(sqlite3_file* file) { return *reinterpret_cast<Opened*>(file); }
@@ -92,8 +91,8 @@ class SqliteFiles {
     return status != RAFTCS_OK;
   }
 
-  // Zeros for what no version of SQLite reads and some fill otherwise: the free parts of a page of
-  // a tree, and the version number in the first page.
+  // Zeroes the bytes that SQLite never reads and that differ between its versions: the free space
+  // of a B-tree page, and the version number in the first page.
   static void clean(uint8_t* page, size_t size, bool is_first) {
     const auto u16 = [page](size_t at) { return u16_at(page + at); };
     const size_t head = is_first ? 100 : 0;
@@ -169,7 +168,7 @@ class SqliteFiles {
 
   int read_main(uint32_t file, void* out, size_t size, uint64_t offset) {
     const int done = read(file, out, size, offset);
-    if (offset <= 24 && offset + size >= 32) {  // SQLite looks there when a transaction begins
+    if (offset <= 24 && offset + size >= 32) {  // SQLite reads this when a transaction begins
       change_counter_ = u32(static_cast<uint8_t*>(out) + (24 - offset));
       pages_ = u32(static_cast<uint8_t*>(out) + (28 - offset));
     }
@@ -222,7 +221,7 @@ class SqliteFiles {
     return to->bytes.size() < kInMemoryMax ? SQLITE_OK : move_to_file(to);
   }
   int move_to_file(Passing* one) {
-    // One that nobody has: those that were closed are not there.
+    // Find an unused name. Closed files have been deleted.
     for (int i = 0; one->in_file == 0; ++i) {
       const std::string name = "passing-" + std::to_string(i);
       if (files_->open(files_, name.c_str(), 0, &one->file) == RAFTCS_OK) continue;
@@ -275,7 +274,7 @@ class SqliteFiles {
                    ? SQLITE_IOERR_TRUNCATE
                    : SQLITE_OK;
       };
-      m.xSync = [](sqlite3_file*, int) { return SQLITE_OK; };  // the host does
+      m.xSync = [](sqlite3_file*, int) { return SQLITE_OK; };  // the host syncs
       m.xFileSize = [](sqlite3_file* file, sqlite3_int64* out) {
         const Opened& f = opened(file);
         uint64_t size = f.passing != nullptr ? f.passing->size() : 0;

@@ -58,7 +58,8 @@ enum raftcs_status_code {
     RAFTCS_ERR_NOT_MEMBER = -304,     /* no member has this id */
     RAFTCS_ERR_COMPACTED = -305,      /* the log no longer holds this index */
     RAFTCS_ERR_STALE_READ_REFUSED = -306, /* the wished consistency cannot be given here */
-    RAFTCS_ERR_EVICTED = -307,        /* the reply was given up as collected; never run again */
+    RAFTCS_ERR_EVICTED = -307,        /* no reply: it was discarded, or the service has stalled or
+                                       * halted. The command runs at most once, and may still run */
     RAFTCS_ERR_MISUSE = -308,         /* the same request id came with another payload */
     RAFTCS_ERR_SESSION_TAKEN = -309,  /* another client continued this session */
     RAFTCS_ERR_SESSION_REJECTED = -310, /* the cluster refused to open the session */

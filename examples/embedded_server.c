@@ -1,10 +1,10 @@
-/* embedded_server.c: a program that is a node of the cluster itself, with a state machine of its
- * own (tickets.c), and a client of it.
+/* embedded_server.c: a program that embeds a cluster node with its own state machine (tickets.c),
+ * and uses it as a client.
  *
  *   embedded_server DATA_DIRECTORY
  *
- * Takes three tickets and prints them; run again, it goes on where it was. More nodes need the
- * settings server.id, server.cluster and addresses that the others reach:
+ * Takes three tickets and prints them. The next run continues the sequence. For more nodes, set
+ * server.id, server.cluster and addresses that the other nodes can reach:
  * docs/operate/run-a-cluster.md. */
 #include <raftcs.h>
 #include <raftcs_plugin.h>
@@ -32,7 +32,7 @@ static raftcs_server_t* start_server(raftcs_config_t* config, const char* data) 
   set(config, "server.client_listen", "127.0.0.1:0"); /* any free port */
   set(config, "server.peer_listen", "127.0.0.1:0");
   check(raftcs_server_create(config, NULL, 0, &server, &error), &error, "settings");
-  /* The entry of tickets.c, in a program as in a plugin. */
+  /* The plugin entry of tickets.c also works when it is linked into a program. */
   check(raftcs_server_register_sm(server, raftcs_plugin_entry_v1()->type_at(0), &error), &error,
         "state machine");
   check(raftcs_server_start(server, &error), &error, "start");

@@ -1,9 +1,9 @@
-/* poll_loop.c: raftcs in a program that has a loop of its own: no thread, no call that waits.
+/* poll_loop.c: raftcs in a program with its own event loop, without threads or blocking calls.
  *
  *   poll_loop HOST:PORT,...
  *
- * Each line of standard input is a name, and the cluster counts how often it came ("raftcs kv get
- * NAME"). Several are under way at once; each ends with one event that says what became of it. */
+ * Each line of standard input is a name, and the cluster counts its occurrences ("raftcs kv get
+ * NAME"). Several commands are in flight at once. Each ends with one event that has its outcome. */
 #include <poll.h>
 #include <raftcs_kv.h>
 #include <stdio.h>
@@ -21,7 +21,7 @@ static void check(raftcs_status_t status, raftcs_error_t** error, const char* wh
   exit(1);
 }
 
-/* With a tag the call only starts; the tag comes back with the answer. */
+/* With a tag the call is asynchronous, and its reply event carries the tag. */
 static void count(raftcs_client_t* client, const char* name, size_t len, uint64_t tag) {
   raftcs_kv_t kv = {0};
   kv.client = client;
@@ -30,7 +30,7 @@ static void count(raftcs_client_t* client, const char* name, size_t len, uint64_
   raftcs_kv_end(&kv);
 }
 
-/* Takes what has come and gives how many of our commands ended with it. */
+/* Drains the event queue, and returns how many commands have completed. */
 static int take_events(raftcs_queue_t* queue) {
   raftcs_event_t* event = NULL;
   int ended = 0;
@@ -46,7 +46,7 @@ static int take_events(raftcs_queue_t* queue) {
       printf("line %llu: %s %s\n", (unsigned long long)info.tag, became, info.text);
       ++ended;
     } else if (info.kind == RAFTCS_EVENT_CLIENT_STATE && *info.text != '\0') {
-      fprintf(stderr, "%s\n", info.text); /* why it takes so long */
+      fprintf(stderr, "%s\n", info.text); /* explains a delay */
     }
     raftcs_event_destroy(event);
   }
@@ -54,7 +54,7 @@ static int take_events(raftcs_queue_t* queue) {
   return ended;
 }
 
-/* Reads what is there and counts each whole line; 0 at the end of the input. */
+/* Reads the available input and counts each complete line. Returns 0 at the end of the input. */
 static int read_names(raftcs_client_t* client, uint64_t* lines) {
   static char held[4096];
   static size_t len = 0;
@@ -69,7 +69,7 @@ static int read_names(raftcs_client_t* client, uint64_t* lines) {
   }
   len -= (size_t)(line - held);
   memmove(held, line, len);
-  return len < sizeof held; /* a line without an end: enough */
+  return len < sizeof held; /* stop if a line does not fit */
 }
 
 int main(int argc, char** argv) {
@@ -91,7 +91,7 @@ int main(int argc, char** argv) {
   check(raftcs_client_create(config, queue, 0, &client, &error), &error, "client");
   check(raftcs_client_open(client), NULL, "open");
   while (more || ended < lines) {
-    /* What is under way has a limit; poll() leaves a negative descriptor out. */
+    /* Limit the commands in flight: poll() ignores a negative descriptor. */
     fds[1].fd = more && lines - ended < UNDER_WAY_MAX ? STDIN_FILENO : -1;
     if (poll(fds, 2, -1) < 0) break;
     ended += (uint64_t)take_events(queue);

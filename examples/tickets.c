@@ -1,7 +1,7 @@
-/* tickets.c: a state machine that gives out numbers: each command gets the next, and no two get the
- * same. The reply is the number as text; so is that of a query, which takes none.
+/* tickets.c: a state machine that issues unique, consecutive numbers. A command takes the next
+ * number and returns it as text. A query returns the current number without taking one.
  *
- * As a plugin it is served by raftcs-server; embedded_server.c has the same file in its program. */
+ * raftcs-server can load it as a plugin, and embedded_server.c links it in. */
 #include <inttypes.h>
 #include <raftcs_plugin.h>
 #include <stdio.h>
@@ -25,7 +25,7 @@ static raftcs_status_t answer(const raftcs_sink_t* sink, uint32_t entry, uint64_
   return sink->reply(sink, entry, 0, text, (size_t)len);
 }
 
-/* The same commands in the same order on every node: no clock, no chance, nothing from outside. */
+/* Every node applies the same commands in the same order. Use no clock, randomness or I/O. */
 static raftcs_status_t apply(void* sm, const raftcs_apply_batch_t* batch,
                              const raftcs_sink_t* sink) {
   tickets_t* tickets = sm;
@@ -41,7 +41,7 @@ static raftcs_status_t query(void* sm, const raftcs_query_t* asked, const raftcs
   return answer(sink, 0, ((const tickets_t*)sm)->last);
 }
 
-/* A snapshot is the state at one moment: a copy, while commands go on. */
+/* A snapshot is a point-in-time copy of the state, so commands can continue meanwhile. */
 static raftcs_status_t snapshot_begin(void* sm, void** out_snapshot) {
   tickets_t* copy = malloc(sizeof *copy);
   if (copy == NULL) return RAFTCS_ERR_NO_MEMORY;
@@ -62,7 +62,7 @@ static void snapshot_end(void* sm, void* snapshot) {
 
 static raftcs_status_t restore(void* sm, const raftcs_snapshot_info_t* info,
                                const raftcs_reader_t* reader) {
-  char bytes[sizeof(tickets_t) + 1]; /* one more: a snapshot that is too long is none of ours */
+  char bytes[sizeof(tickets_t) + 1]; /* the extra byte detects a snapshot that is too long */
   size_t len = 0, got = 0;
   (void)info;
   do {

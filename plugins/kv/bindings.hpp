@@ -16,7 +16,7 @@ struct Binding {
   bool operator==(const Binding&) const = default;
 };
 
-// An index of the bindings that the values have.
+// An index of the keys by session and by deadline.
 class Bindings {
  public:
   void add(std::string_view key, const Binding& binding) {

@@ -12,7 +12,7 @@
 
 namespace kv {
 
-// Watches that have much to tell do it in parts, so often.
+// The interval between the batches of a watch that has many events to deliver.
 constexpr int64_t kPartEveryNs = 100'000'000;
 
 inline std::string put_event(std::string_view key, const Value& v) {

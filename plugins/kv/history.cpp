@@ -9,11 +9,12 @@ namespace kv {
 
 namespace {
 
-// What is remembered, in keys, values, and what a change takes besides. The largest change fits.
+// The retained size: keys, values, and kChangeBytes of overhead per change. The largest change
+// fits.
 constexpr size_t kRememberedBytesMax = 16u << 20;
 constexpr size_t kChangeBytes = 128;
 
-// What is forgotten of a shared block stays in memory until all of it is.
+// Discarded changes of a shared block stay in memory until the whole block is discarded.
 constexpr size_t kBlockChangesMax = 256;
 constexpr size_t kBlockBytesMax = 1u << 20;
 
@@ -72,7 +73,7 @@ void History::forget_oldest() {
   --count_;
   if (shared_blocks_ == 0) oldest.value = {};  // now that it is in the processor's cache
   const auto next = static_cast<size_t>(++forgotten_in_first_);
-  // The next commands forget these, and they are the oldest in memory.
+  // The next commands discard these values, which are the least likely to be cached.
   if (next + 2 < first.size()) __builtin_prefetch(first[next + 2].value.get());
   if (next < first.size()) return;
   blocks_.pop_front();

@@ -35,10 +35,10 @@ class History {
   void begin(uint64_t version) { last_ = last_forgotten_ = {version - 1, UINT64_MAX}; }
 
   void add(std::string_view key, const ValuePtr& value, uint64_t version);
-  // Before it is copied for a snapshot, which is read beside apply.
+  // Call this before copying the history for a snapshot, which is read concurrently with apply.
   void share() { shared_blocks_ = blocks_.size(); }
 
-  // Calls tell(change) for all from there on, until that gives false. True: it came to the end.
+  // Calls tell(change) from that position on, until it returns false. True: it reached the end.
   template <class F>
   bool each_from(const Place from, F&& tell) const {
     const auto ends_before = [&](const auto& block) { return block->back().place < from; };
@@ -52,12 +52,13 @@ class History {
     }
     return true;
   }
-  // Of every change from there on?
+  // Whether every change from this position on is retained.
   bool remembers(const Place& place) const { return has_begun() && place > last_forgotten_; }
   uint64_t oldest_version() const { return last_forgotten_.first + 1; }
 
   uint64_t digest() const { return digest_; }  // 0 when nothing is remembered
-  // A value that its key still has is written as that, and shared again when it is read.
+  // A value that is still current is written as a reference to its key, and shared again on
+  // reading.
   void write(const Values& values, raftcs_sm::Writer& out) const;
   void read(const Store& store, raftcs_sm::Reader& in);
 
@@ -69,7 +70,7 @@ class History {
 
   std::deque<std::shared_ptr<Block>> blocks_;  // none is empty
   ptrdiff_t forgotten_in_first_ = 0;
-  size_t shared_blocks_ = 0;  // so many of the first must not change
+  size_t shared_blocks_ = 0;  // this many leading blocks must not change
   size_t bytes_in_last_ = 0;
   Place last_;  // of the last change
   Place last_forgotten_;

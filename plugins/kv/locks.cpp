@@ -9,7 +9,7 @@ namespace kv {
 
 namespace {
 
-constexpr uint64_t kFar = 1'000'000'000'000;  // more than are given in months
+constexpr uint64_t kFar = 1'000'000'000'000;  // more numbers than are issued in months
 
 }  // namespace
 

@@ -33,9 +33,9 @@ struct Grant {
 
 class Locks {
  public:
-  // Makes the claim, or gives it another value. With a fence: the session holds the lock.
+  // Creates the claim, or updates its value. A nonzero fence means that the session holds the lock.
   Grant claim(const LockName& lock, uint64_t session, std::string value);
-  // Takes the claim back, and gives who holds the lock from now on, if that has changed.
+  // Withdraws the claim. Returns the new holder if the lock has passed to another session.
   std::optional<Grant> give_up(const LockName& lock, uint64_t session);
 
   bool empty() const { return locks_.empty(); }
@@ -45,8 +45,8 @@ class Locks {
   size_t count_of(uint64_t session) const;
   size_t waiting(const LockName& lock) const;  // without the holder
 
-  // Numbers go on above all that can have been given: at this one, which is larger by far, or
-  // where that is not so as far ahead.
+  // The index jump: continues above all numbers that may have been issued. That is at `to`, or far
+  // ahead of the counter if the counter has already reached `to`.
   void leap(uint64_t to);
 
   uint64_t digest() const { return digest_; }  // 0 when there is no claim
@@ -60,7 +60,7 @@ class Locks {
   };
   struct Lock {
     uint64_t fence = 0;
-    std::map<uint64_t, Claim> claims;  // by the number they came with; the first one holds
+    std::map<uint64_t, Claim> claims;  // by arrival number; the first is the holder
   };
 
   static uint64_t hash(const LockName& lock, uint64_t number, const Claim& claim);

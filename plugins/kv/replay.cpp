@@ -12,7 +12,7 @@ namespace kv {
 
 namespace {
 
-// Of one part. The first comes with the reply: half of a session's window, as with present values.
+// Limits of one batch. The first is sent with the reply, and fills at most half of the push window.
 constexpr size_t kReplayedMax = 5'000;
 constexpr size_t kReplayedBytesMax = 4u << 20;
 constexpr size_t kLookedAtMax = 20'000;  // changes, most of them of keys that are not watched
@@ -30,7 +30,7 @@ void Watches::watch_from(uint64_t version, const raftcs_sm::Command& command, co
                          Answer& answer) {
   const uint64_t session = command.session;
   if (is_answered(session, w, answer)) return;
-  // One that is still to come was told by another store, or by this one before it was restored.
+  // A future version comes from another store, or from this one before it was restored.
   if (!state_.history.remembers({version, 0}) || version > command.index)
     return answer.reply(kForgotten, versions(command.index));
   begin(session, w);
@@ -46,7 +46,7 @@ bool Watches::is_replaying(uint64_t session, const Watch& w) const {
   return it != state_.replaying.end() && it->second.count(w) != 0;
 }
 
-// The next part of what the session's watches have to tell.
+// Sends the next batch of retained changes to the session's watches.
 void Watches::replay(uint64_t session, Answer& answer) {
   std::map<Watch, Place>& all = state_.replaying[session];
   const History& history = state_.history;
@@ -54,7 +54,7 @@ void Watches::replay(uint64_t session, Answer& answer) {
   while (!all.empty()) {
     const Watch w = all.begin()->first;
     Place& place = all.begin()->second;
-    if (!history.remembers(place)) {  // too much has changed meanwhile
+    if (!history.remembers(place)) {  // the history has been compacted meanwhile
       all.erase(all.begin());
       lose(session, w, answer);
       continue;

@@ -23,9 +23,9 @@ enum AppCode : int32_t {
   kNotANumber = 3,
   kMalformed = 4,
   kTooLarge = 5,
-  kNotHeld = 6,    // by the one who asks
+  kNotHeld = 6,    // the caller does not hold the lock
   kElection = 7,   // the key is an election's
-  kForgotten = 8,  // the changes since a version
+  kForgotten = 8,  // the changes since that version were compacted
 };
 
 using Values = raftcs_sm::CowMap<std::string, ValuePtr>;
@@ -57,18 +57,18 @@ class Store {
   const Bindings& bindings() const { return bindings_; }
   uint64_t digest() const { return digest_; }
 
-  // The value may be that of a key. What the key has now; good until the next change.
+  // `value` may point into a stored value. Returns the new value, valid until the next change.
   const ValuePtr& set(std::string_view key, std::string_view value, uint64_t version,
                       const Binding& binding = {}, std::string_view more = {}) {
     ValuePtr& present = values_[key];
-    // It was changed long ago: it comes from memory while the new one is hashed.
+    // The old value is probably not cached: prefetch it while the new one is hashed.
     __builtin_prefetch(present.get());
     retire(key, std::exchange(present, make(key, value, version, binding, more)));
     bindings_.add(key, binding);
     return present;
   }
-  // As set() for each in turn, and then was_set(i, value), which must not use this store. What they
-  // need comes from memory together. Requires: kPutsAtOnceMax at most.
+  // Calls set() for each put in order, then was_set(i, value), which must not use this store. Their
+  // memory is prefetched together. Requires: at most kPutsAtOnceMax puts.
   template <class WasSet>
   void set_all(std::span<const Put> puts, const WasSet& was_set) {
     const auto key_at = [puts](size_t i) { return puts[i].key; };
@@ -102,7 +102,7 @@ class Store {
     if (replaced->binding != Binding{}) bindings_.remove(key, replaced->binding);
     maker_.drop(std::move(replaced));
   }
-  // Order does not matter in it, so it is kept up to date with each change.
+  // The digest does not depend on the order of keys, so each change updates it incrementally.
   static uint64_t hash(std::string_view key, std::string_view value, uint64_t version,
                        const Binding& binding) {
     uint64_t h = 0xcbf29ce484222325ull ^ version;

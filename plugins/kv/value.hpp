@@ -18,14 +18,14 @@ namespace kv {
 
 struct Value {
   uint64_t version;
-  std::string_view bytes;  // behind it in memory
+  std::string_view bytes;  // stored directly after this struct
   Binding binding;
-  uint64_t hash;  // with its key; kept, since to read a large value again costs a change more
+  uint64_t hash;  // of key and value; cached, so that a change need not read the old value
   std::atomic<size_t> owners{1};
 };
 
-// Like a shared_ptr, but the only owner locks nothing. A locked instruction waits for all earlier
-// stores, and those of a new value go to memory that is in no cache.
+// Like a shared_ptr, but a sole owner uses no locked instruction. Such an instruction waits for all
+// earlier stores, and those of a new value go to uncached memory.
 class ValuePtr {
  public:
   ValuePtr() = default;
@@ -60,10 +60,10 @@ class ValuePtr {
   Value* value_ = nullptr;
 };
 
-// Most values replace one of their size. So the memory of a few that are gone is used again.
+// Most values replace one of the same size, so this reuses the memory of a few freed values.
 class ValueMaker {
  public:
-  // Of the bytes, and of `more` behind them; hash_of(all of them) gives its hash.
+  // Creates a value from `bytes` followed by `more`. hash_of(the whole value) returns its hash.
   template <class HashOf>
   ValuePtr make(uint64_t version, const Binding& binding, std::string_view bytes,
                 std::string_view more, const HashOf& hash_of) {
@@ -73,7 +73,7 @@ class ValueMaker {
     bytes.copy(data, bytes.size());
     more.copy(data + bytes.size(), more.size());
     auto* value = new (memory) Value{version, {data, size}, binding, 0};
-    // To read the copy would wait for its memory.
+    // Hash the source if possible: reading the copy would wait for uncached memory.
     value->hash = hash_of(more.empty() ? bytes : value->bytes);
     return ValuePtr(value);
   }

@@ -13,14 +13,14 @@ namespace {
 using msgpack_lite::Writer;
 using BySession = WatchState::BySession;
 
-constexpr size_t kWatchesMax = 100'000;  // of a session, with those lost and not yet told
+constexpr size_t kWatchesMax = 100'000;  // per session, including unreported lost watches
 
-// What a watch may begin with at once: half of the window that raftcs has for a session's pushes,
-// so that an attentive client gets it, and the changes that come meanwhile.
+// The largest initial listing that is sent at once. It is half of a session's push window, so that
+// a responsive client has room for it and for concurrent changes.
 constexpr size_t kPresentKeysMax = 5'000;
 constexpr size_t kPresentBytesMax = 32u << 20;  // of keys and values
 
-// What is more comes in parts: slowly enough for an attentive client to keep up.
+// A larger listing is sent in batches, slowly enough for a responsive client to keep up.
 constexpr size_t kPartKeysMax = 1'000;
 constexpr size_t kPartBytesMax = 4u << 20;
 constexpr size_t kCatchingUpAtOnce = 10;  // sessions, in one entry
@@ -36,14 +36,14 @@ size_t size(const BySession& all, uint64_t session) {
   return it == all.end() ? 0 : it->second.size();
 }
 
-// Calls do(watch) for each watch that there may be of this key.
+// Calls call(watch) for each possible watch that covers this key.
 template <class F>
 void each_covering(std::string_view key, F&& call) {
   call(Watch{false, std::string(key)});
   for (size_t n = 0; n <= key.size(); ++n) call(Watch{true, std::string(key.substr(0, n))});
 }
 
-// Calls go_on(session) for some of them, the others the next time.
+// Calls go_on(session) for some of the sessions. The next call continues with the others.
 template <class T, class F>
 void take_turns(const std::map<uint64_t, T>& all, uint64_t* last, F&& go_on) {
   const size_t count = std::min(kCatchingUpAtOnce, all.size());
@@ -119,10 +119,11 @@ void Watches::restore(WatchState state) {
     for (const Watch& w : watches) watchers_[w].insert(session);
 }
 
-// True: the watch does not begin, and the command has its reply.
+// Returns true if the watch does not start and the command already has its reply.
 bool Watches::is_answered(uint64_t session, const Watch& w, Answer& answer) {
-  // What is owed is told first: without that word a deletion since then would never be known.
-  // While it has no room the watch does not begin: the word comes, and then it is asked again.
+  // Report pending losses first, or the client would never learn of deletions since the loss. While
+  // the `lost` event does not fit, the watch does not start: the client asks again after that
+  // event.
   tell_lost(session, answer);
   if (has(state_.lost, session, w) || has(state_.watched, session, w)) {
     answer.reply(kOk);  // idempotent: no event again
@@ -151,7 +152,7 @@ void Watches::watch(const raftcs_sm::Command& command, const Watch& w, Answer& a
     if (first) catch_up(session, command.index, answer);
     return;
   }
-  // The present first, so that whoever watches needs no query.
+  // Send the existing keys first, so that a watcher needs no query.
   const Values& values = store_.values();
   for (auto it = values.lower_bound(w.key); it != values.end() && covers(w, it->key); ++it)
     if (!answer.push(session, put_event(it->key, *it->value))) return lose(session, w, answer);
@@ -191,7 +192,7 @@ void Watches::tell_deleted(std::string_view key, uint64_t version, Answer& answe
   if (!watchers_.empty()) tell(key, deleted_event(key, version), answer);
 }
 
-// Does this watch of the session tell of the key by now?
+// Whether this watch already delivers live changes of the key.
 bool Watches::is_told(uint64_t session, const Watch& w, std::string_view key) const {
   if (is_replaying(session, w)) return false;
   const auto late = state_.catching_up.find(session);
@@ -261,7 +262,7 @@ void Watches::timer(int64_t time_ns, uint64_t version, Answer& answer) {
              [&](uint64_t session) { replay(session, answer); });
 }
 
-// The next part. Deletions that are told late have the version of now.
+// Sends the next batch. A deletion that is reported late carries the current version.
 void Watches::catch_up(uint64_t session, uint64_t version, Answer& answer) {
   CatchingUp& late = state_.catching_up[session];
   size_t keys = 0, bytes = 0;
@@ -298,8 +299,8 @@ void Watches::lose_covering(uint64_t session, std::string_view key, Answer& answ
   });
 }
 
-// The window of the session is full: the watch ends, and ["lost", key, prefix, 0] is owed. It
-// goes out now if it is small enough to fit still, else with a later command of anybody.
+// The session's window is full, so the watch ends with ["lost", key, prefix, 0]. That event is sent
+// now if it still fits, and otherwise during a later command of any session.
 void Watches::lose(uint64_t session, const Watch& w, Answer& answer) {
   if (!drop_watch(session, w)) return;
   state_.lost[session].insert(w);

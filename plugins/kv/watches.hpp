@@ -32,20 +32,20 @@ struct Watch {
 };
 
 struct CatchingUp {
-  std::map<Watch, std::string> next;  // the first key that this watch has not told yet
-  std::set<std::string> behind;       // keys that have changed since they were told
+  std::map<Watch, std::string> next;  // the first key that this watch has not sent yet
+  std::set<std::string> behind;       // keys that have changed since they were sent
 };
 
 struct WatchState {
   using BySession = std::map<uint64_t, std::set<Watch>>;  // what a session watches, or lost
   BySession watched;
-  BySession lost;          // markers that had no room yet
+  BySession lost;          // lost watches whose `lost` event did not fit yet
   uint64_t last_told = 0;  // the session of `lost` that was tried last
   std::map<uint64_t, CatchingUp> catching_up;
   uint64_t last_caught_up = 0;  // the session of `catching_up` that was tried last
-  int64_t go_on_ns = 0;         // of those that catch up and those that replay
+  int64_t go_on_ns = 0;         // when the next catch-up or replay batch is due
   History history;
-  std::map<uint64_t, std::map<Watch, Place>> replaying;  // and the first change not told yet
+  std::map<uint64_t, std::map<Watch, Place>> replaying;  // with the first change not sent yet
   uint64_t last_replayed = 0;                            // the session that was tried last
   int64_t tell_lost_ns = 0;  // since version 4: when `lost` is tried again
 
@@ -85,33 +85,34 @@ class Watches {
     remember_put(key, value);
     if (!watchers_.empty()) tell_watchers(key, *value, answer);
   }
-  // Nobody watches, or is owed a word. Then remember_put() is all that tell_put() does.
+  // Whether there are no watches and no unreported losses. Then tell_put() only calls
+  // remember_put().
   bool is_quiet() const { return watchers_.empty() && !owes_word_of_loss(); }
   void remember_put(std::string_view key, const ValuePtr& value) {
     if (state_.history.has_begun()) state_.history.add(key, value, value->version);
   }
   void tell_deleted(std::string_view key, uint64_t version, Answer& answer);
-  // From this version on changes are remembered, if they are not yet.
+  // Starts retaining changes from this version on, unless that has already started.
   void remember(uint64_t version) {
     if (!state_.history.has_begun()) state_.history.begin(version);
   }
-  // None before this version is remembered. Requires: no session watches.
+  // Discards the history before this version. Requires: no session watches.
   void forget_before(uint64_t version) {
     if (!state_.history.has_begun()) return;
     state_.history = History();
     state_.history.begin(version);
   }
-  // Each command tries one session that is owed the word of a loss, in turn.
+  // Each command retries the `lost` events of one session, round robin.
   [[gnu::noinline]] void tell_next_lost(Answer& answer);
   bool owes_word_of_loss() const { return !state_.lost.empty(); }
-  // From now on they are also tried by themselves.
+  // From now on a timer retries them too.
   void tell_lost_in_time(int64_t time_ns);
 
   int64_t next_timer_ns() const;
   void timer(int64_t time_ns, uint64_t version, Answer& answer);
 
  private:
-  int64_t go_on_at() const;  // with what comes in parts
+  int64_t go_on_at() const;  // when the next batch is due
   bool is_answered(uint64_t session, const Watch& w, Answer& answer);
   void begin(uint64_t session, const Watch& w);
   void replay(uint64_t session, Answer& answer);

@@ -18,7 +18,7 @@ constexpr int64_t kSecond = 1'000'000, kMinute = 60 * kSecond, kHour = 60 * kMin
                   kDay = 24 * kHour;
 
 struct Moment {
-  int64_t us;  // since 1970 on a clock of its place
+  int64_t us;  // since 1970, in local time
   bool has_time;
 
   int64_t day() const { return us >= 0 ? us / kDay : (us + 1) / kDay - 1; }
@@ -26,7 +26,7 @@ struct Moment {
   year_month_day date() const { return sys_days{std::chrono::days{day()}}; }
 };
 
-// Reads numbers with signs in between: "%-%-%" and the like.
+// Parses numbers and separators by a pattern such as "%-%-%".
 bool read(std::string_view text, std::string_view form, int64_t* out) {
   const char *at = text.data(), *end = at + text.size();
   for (const char wanted : form) {
@@ -55,7 +55,7 @@ std::optional<int64_t> time_of(std::string_view text) {
   return parts[0] * kHour + parts[1] * kMinute + parts[2] * kSecond + fraction;
 }
 
-// "2026-12-21" or "2026-12-21 12:30:00.5"; a zone behind that is passed over.
+// Parses "2026-12-21" or "2026-12-21 12:30:00.5", and ignores a zone after it.
 std::optional<Moment> moment_of(std::string_view text) {
   const size_t space = text.find(' ');
   int64_t parts[3] = {};
@@ -104,8 +104,7 @@ int64_t ahead(std::string_view zone, int64_t utc) {
   }
 }
 
-// The argument `i`, from the zone of the database to the one that is wanted. These are the last
-// two.
+// Converts argument `i` from the database's zone to the requested one: the last two arguments.
 std::optional<Moment> moment(const Call& call, int i, int zones) {
   auto found = moment_of(call.text(i));
   if (!found || zones == 0 || call.is_null(zones)) return found;

@@ -10,7 +10,7 @@
 namespace sql {
 namespace {
 
-// The text in blocks of Word[16], with a bit behind it and its length at the end.
+// Splits the input into blocks of Word[16], padded with a 1 bit and ending with the length.
 template <class Word, std::endian order, class F>
 void each_block(std::string_view text, F&& use) {
   constexpr size_t kBlock = 16 * sizeof(Word), kLength = 2 * sizeof(Word);

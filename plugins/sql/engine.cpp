@@ -39,7 +39,7 @@ std::string packed_columns(sqlite3_stmt* made, int width) {
   return out.str();
 }
 
-// What is left of it without the blanks, semicolons and comments that it begins with.
+// Skips leading whitespace, semicolons and comments.
 std::string_view begin_of(std::string_view sql) {
   for (;;) {
     sql.remove_prefix(std::min(sql.find_first_not_of(" \t\r\n\f;"), sql.size()));
@@ -62,7 +62,7 @@ bool contains(std::string_view sql, std::string_view word) {
   return false;
 }
 
-// Not CREATE and others, which write rows of SQLite's own.
+// False for CREATE and other statements that write only to SQLite's internal tables.
 bool changes_rows(std::string_view sql) {
   for (const std::string_view word : {"insert", "replace", "update", "delete", "with"})
     if (begins_with(sql, word)) return true;
@@ -255,7 +255,7 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
     sqlite3_finalize(one.made);
     one.made = db_.compile(*tuning);
   }
-  // Its texts have addresses in memory.
+  // The output of EXPLAIN contains memory addresses.
   const bool explains = one.made != nullptr && sqlite3_stmt_isexplain(one.made) == 1;
   if (explains && is_command_) {
     sqlite3_finalize(one.made);
@@ -277,12 +277,12 @@ const Prepared& Engine::prepare(std::string_view sql, std::string_view* rest) {
   }
   const bool alters = db_.alterations() != alterations_;
   one.is_plain = !alters && (changes_rows(begin_of(sql)) || begins_with(begin_of(sql), "select"));
-  if (alters) {  // then the kept ones may have other columns
+  if (alters) {  // cached statements may now have other columns
     forget();
     alterations_ = db_.alterations();
     has_others_ = true;
   }
-  // Those of PRAGMAs stay as they are when tables change.
+  // SQLite does not recompile a PRAGMA when the schema changes.
   const bool is_pragma = begins_with(begin_of(sql), "pragma");
   const bool is_vacuum = begins_with(begin_of(sql), "vacuum");
   if (alters || explains || is_pragma || is_vacuum || db_.is_setting() || one.made == nullptr ||
@@ -372,7 +372,7 @@ void Engine::bind(const Prepared& one, int number, const Item& value) {
   db_.check(bound());
 }
 
-// What was prepared under other rules goes.
+// Discards the statements that were prepared under another version's rules.
 void Engine::use_version(uint32_t apply_version) {
   const bool was_strict = is_strict();
   version_ = apply_version;
@@ -394,8 +394,9 @@ void Engine::use_version(uint32_t apply_version) {
   db_.limit_temporary_mib(static_cast<uint64_t>(limits_.temp_mib));
 }
 
-// SQLite counts for each statement, also for those that FTS5 and others keep for themselves. So all
-// of them begin at 0: else the end would depend on what this member did before.
+// SQLite counts steps per statement, also for the internal ones of FTS5 and other modules. All
+// counters are reset, or the point at which the limit is reached would depend on the member's
+// history.
 void Engine::begin(const Prepared& one) {
   memory_ = is_corrected() ? StatementMemory(kLargeBlocksBytesMax) : StatementMemory();
   if (one.is_setting) return;
@@ -493,7 +494,7 @@ void Engine::end(const Prepared& one, int64_t changes_before) {
   changes_ = has_changed ? sqlite3_changes64(db_.c()) : 0;
   if (one.counts) earlier_changes_.reset();
   if (one.made == nullptr) return;  // blanks, or a comment
-  // Else it would count BEGIN and COMMIT too, whose steps add up since this member began.
+  // Otherwise it would count BEGIN and COMMIT, whose steps accumulate since this member started.
   sqlite3_progress_handler(db_.c(), 0, nullptr, nullptr);
   const Counting counted = std::exchange(counting_, {});
   if (counted.shortens_values) sqlite3_limit(db_.c(), SQLITE_LIMIT_LENGTH, kValueBytesMax);
@@ -531,7 +532,7 @@ bool Engine::has_plain_tables() {
   return *has_plain_tables_;
 }
 
-// True if that cannot be told.
+// Also returns true if the query fails.
 bool Engine::has_row(const char* select) {
   sqlite3_stmt* made = nullptr;
   db_.check(sqlite3_prepare_v2(db_.c(), select, -1, &made, nullptr));

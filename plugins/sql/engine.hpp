@@ -26,13 +26,13 @@ namespace sql {
 // What a query may change, unless it belongs to a large transaction. An optimistic transaction
 // repeats its steps, so beyond this its client takes the write lock.
 constexpr int64_t kQueryRowsMax = 200'000, kQueryChangesMibMax = 64;
-// A step costs more if its values are long, and a recursive query may make them longer for ever, as
-// a path through rows that form a cycle. So there a value has at most this many bytes, divided by
-// the steps that the statement has taken: 64 MiB at first, 1 MiB after 32,768 steps.
+// A step costs more with long values, and a recursive query can grow them without end, for example
+// on a path through a cycle. So there a value has at most this many bytes, divided by the
+// statement's steps so far: 64 MiB at first, 1 MiB after 32,768 steps.
 constexpr int64_t kRecursiveByteSteps = int64_t{1} << 35;
 constexpr int kRecursiveLookSteps = 1'024;
 constexpr int64_t kRecursiveValueBytesMin = 4'096;  // from kCorrectedFrom on
-// From this behaviour version on that holds, and raftcs_sm::Sqlite lets nothing pass as before.
+// From this behaviour version on, that limit applies and let_pass_as_before() is off.
 constexpr uint32_t kStrictFrom = 4;
 // From this one on, the corrections that README.md lists under "Behaviour versions" apply.
 constexpr uint32_t kCorrectedFrom = 6;
@@ -46,7 +46,7 @@ struct TooMuchWork {
   std::string message;
 };
 
-// In a transaction of several commands: this one might do something else than it does alone.
+// Thrown in a shared transaction if the command might behave differently than it does alone.
 struct NotPlain {};
 
 struct Prepared {
@@ -55,11 +55,11 @@ struct Prepared {
   int width = 0;        // columns
   std::string columns;  // [name, declared type or nil] for each, packed
   bool reads = false;   // and changes nothing
-  bool counts = false;  // the rows that it changes
+  bool counts = false;  // changes() counts its rows
   bool is_recursive = false;
   bool is_setting = false;       // which is applied instead of running the statement
   bool is_plain = false;         // reads or changes rows, and nothing else
-  bool may_ask_changes = false;  // its text has the name of that function
+  bool may_ask_changes = false;  // its text mentions changes()
   bool mentions_replace = false;
 };
 
@@ -133,7 +133,8 @@ class Engine {
     });
   }
 
-  // Seeds random() for a `run`. A command gives other numbers each time, and a query the same.
+  // Seeds random() for a `run`. A repeated command gets new numbers; a repeated query gets the
+  // same.
   void seed_run(int64_t time_ms, int64_t seed);
   // The same for a step, which gives the same numbers in `try` and `commit`.
   void seed_step(std::string_view name, int64_t time_ms, int64_t seed);
@@ -155,8 +156,8 @@ class Engine {
   bool has_kept_rows() const { return changes_ > 0 && writes_ == 1 && !is_shared_ && !is_over(); }
 
   // Runs one statement, or several without parameters. `in` has the parameters, or is NULL. Calls
-  // each_row(const Prepared&) for the rows of the last one, until that gives false. Gives the last
-  // one, whose columns are valid until the next call.
+  // each_row(const Prepared&) for the rows of the last statement, until that returns false. Returns
+  // the last statement, whose columns are valid until the next call.
   template <class F>
   const Prepared& run(std::string_view sql, Unpacker* in, F&& each_row) {
     for (;;) {
@@ -198,7 +199,7 @@ class Engine {
       if (engine->db_.connections() != engine->connection_) engine->forget();
     }
   };
-  // Of the statement that runs: what it holds is free when it ends, however it does.
+  // Releases the running statement's resources, however it ends.
   struct Use {
     Engine* engine;
     const Prepared* one;
@@ -242,7 +243,7 @@ class Engine {
   void end(const Prepared& one, int64_t changes_before);
   bool is_strict() const { return version_ >= kStrictFrom; }
   bool is_recorded() const { return recorder_ != nullptr && recorder_->is_recording(); }
-  void follow();  // another connection, which has none of the statements
+  void follow();  // drops the cached statements if the connection was replaced
   void forget();
   bool has_plain_tables();
   bool has_row(const char* select);
@@ -266,15 +267,15 @@ class Engine {
   IdAllocator ids_{db_};
   DeleteActions delete_actions_{db_};
   bool has_set_keys_ = false;  // this transaction has run PRAGMA foreign_keys
-  std::list<Prepared> kept_;   // the last one that was used is the first
+  std::list<Prepared> kept_;   // the statement cache, most recently used first
   std::unordered_map<std::string_view, std::list<Prepared>::iterator> found_;
-  Prepared once_;  // one that is not kept
+  Prepared once_;  // the current statement, if it is not cached
   uint64_t connection_ = 0, alterations_ = 0;
   std::optional<int64_t> row_number_;
   bool is_command_ = false, is_shared_ = false, is_large_ = false;
   std::optional<bool> has_plain_tables_;
   bool schema_may_ask_changes_ = true;  // in a view, trigger or default; known with the one above
-  bool has_others_ = true;              // statements of virtual tables, perhaps
+  bool has_others_ = true;              // virtual tables may have statements of their own
   int64_t changes_ = 0;
   int64_t writes_ = 0;  // statements of this command
   int64_t steps_left_ = 0, last_allowed_row_ = 0;

@@ -50,7 +50,8 @@ class Call {
   sqlite3_value** values_;
 };
 
-// A function whose result is NULL unless it gives one. A std::runtime_error is SQL's error.
+// Wraps F as an SQL function. The default result is NULL. A std::runtime_error becomes an SQL
+// error.
 template <void (*F)(const Call&)>
 void called(sqlite3_context* context, int count, sqlite3_value** values) {
   try {

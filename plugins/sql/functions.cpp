@@ -36,7 +36,7 @@ size_t longest(const Call& call) {
 
 bool begins_character(char c) { return (static_cast<uint8_t>(c) & 0xC0) != 0x80; }
 
-// Where so many characters end; `count` becomes what is left of them.
+// Returns the offset after `count` characters, and reduces `count` by those that were found.
 size_t end_of(std::string_view text, int64_t* count) {
   size_t at = 0;
   for (; at < text.size(); ++at)
@@ -47,7 +47,7 @@ size_t end_of(std::string_view text, int64_t* count) {
   return at;
 }
 
-// Text that is repeated until it has so many characters.
+// Repeats `with` up to a length of `count` characters.
 std::string filled(const Call& call, std::string_view with, int64_t count) {
   std::string out;
   while (count > 0 && !with.empty()) {

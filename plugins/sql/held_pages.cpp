@@ -8,7 +8,7 @@
 namespace sql {
 namespace {
 
-// In the bytes that the database has at `offset`. Its head has the count twice.
+// Adds to the change counter in the bytes at `offset`. The database header stores it twice.
 void add_to_count(uint32_t amount, uint64_t offset, char* bytes, size_t size) {
   for (const uint64_t at : {uint64_t{24}, uint64_t{92}}) {
     if (at < offset || at + 4 > offset + size) continue;

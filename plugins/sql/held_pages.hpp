@@ -28,7 +28,7 @@ class HeldPages {
 
   raftcs_sm::Files files() const { return raftcs_sm::Files(&table_); }
 
-  // From now on. `grown` is called when bytes() has grown.
+  // Starts buffering writes. `grown` is called when bytes() has grown.
   void hold(std::function<void()> grown);
   // Writes all to the host, and adds to the count of transactions.
   void release(uint32_t uncounted);
@@ -54,7 +54,7 @@ class HeldPages {
   size_t bytes_ = 0;
   uint64_t file_size_ = 0;
   bool is_written_ = false;
-  uint32_t uncounted_ = 0;  // the file's count is so much above SQLite's
+  uint32_t uncounted_ = 0;  // the file's change counter minus SQLite's
 };
 
 }  // namespace sql

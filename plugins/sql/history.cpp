@@ -11,12 +11,12 @@ using Refused = raftcs_sm::Sqlite::Refused;
 constexpr const char* kFile = "history.db";
 constexpr int kCacheKib = 2'000;
 constexpr int64_t kRememberedBytesMax = 64 << 20;
-constexpr int64_t kChangeBytes = 64;       // what one takes besides
+constexpr int64_t kChangeBytes = 64;       // overhead per change
 constexpr size_t kPartBytes = 1 << 20;     // of an answer
-constexpr int64_t kFollowersMax = 10'000;  // that wait
+constexpr int64_t kFollowersMax = 10'000;  // waiting subscribers
 constexpr int64_t kNsPerMinute = 60'000'000'000;
-constexpr int64_t kWaitingNs = 10 * kNsPerMinute;      // who still waits asks again before that
-constexpr int64_t kFollowedNs = 1'440 * kNsPerMinute;  // after somebody has asked last
+constexpr int64_t kWaitingNs = 10 * kNsPerMinute;      // subscribers renew their wait sooner
+constexpr int64_t kFollowedNs = 1'440 * kNsPerMinute;  // since the last request
 
 }  // namespace
 
@@ -26,7 +26,7 @@ History::History(const raftcs_sm::Files& files) : db_(files, kFile, kCacheKib), 
   if (is_made()) followed_ = read_followed();
 }
 
-// ---- what it has
+// ---- stored state
 
 bool History::is_made() {
   return Statement(kept_, "select 1 from sqlite_schema where name = 'state'").step();
@@ -41,7 +41,7 @@ void History::make(int64_t version) {
         "primary key(name, session)) without rowid",
         "create index by_session on waiting(session)", "create index by_time on waiting(asked_ns)",
         "create table tables(id integer primary key, name text, columns blob, keys blob)",
-        // `last` is that of the same command. Without a table it is for everybody.
+        // `last` is the last version of the same command. A row without a table is for all feeds.
         "create table changes(version integer primary key, last int, tab int, kind text, row "
         "blob)"})
     db_.exec(sql);
@@ -67,7 +67,7 @@ TableNames History::read_followed() {
   return names;
 }
 
-// Tables that nobody has asked for lately are followed no more. After the last one nothing is left.
+// Ends the feeds of tables without a recent request. After the last feed, no state is left.
 void History::end_old(int64_t now_ns, State* state) {
   Statement(kept_, "delete from followed where asked_ns < ?").with(now_ns - kFollowedNs).run();
   if (sqlite3_changes(db_.c()) == 0 || !read_followed().empty()) return;
@@ -77,7 +77,7 @@ void History::end_old(int64_t now_ns, State* state) {
   set(*state);
 }
 
-// ---- those who follow
+// ---- subscribers
 
 bool History::is_remembered(const TableNames& tables, int64_t version, const State& state) {
   if (version != state.forgotten &&
@@ -89,7 +89,7 @@ bool History::is_remembered(const TableNames& tables, int64_t version, const Sta
   });
 }
 
-// Calls tell(statement) for the changes behind that version, until it gives false.
+// Calls tell(statement) for the changes after that version, until it returns false.
 template <class F>
 void History::each_from(const TableNames& tables, int64_t version, F&& tell) {
   Statement all(kept_,
@@ -183,7 +183,7 @@ void History::read(const raftcs_sm::Query& query, const TableNames& tables, int6
   });
 }
 
-// ---- what commands have done
+// ---- recording changes
 
 void History::add(const raftcs_sm::Command& command, const Recorded& recorded,
                   raftcs_sm::Answer& answer) {
@@ -201,14 +201,14 @@ void History::add(const raftcs_sm::Command& command, const Recorded& recorded,
       version = now.version;
       told = end_waits(recorded);
     });
-  } catch (const Refused& refused) {  // the command has taken effect: that is no reply to it
+  } catch (const Refused& refused) {  // must not become the reply: the command took effect
     throw raftcs_sm::Error(RAFTCS_ERR_PLUGIN_FAILED, refused.what());
   }
   Packer news;
   news.array(2);
   news.text("changes");
   news.integer(version);
-  // Who has no room for it asks again by itself.
+  // A subscriber whose push window is full polls again by itself.
   for (const uint64_t session : told) (void)answer.push(session, news.str());
 }
 
@@ -234,7 +234,7 @@ void History::insert(const Recorded& recorded, int64_t index, State* state) {
   }
 }
 
-// Another one after its columns have changed.
+// Returns the table's id, which changes when its columns do.
 int64_t History::number_of(const Recorded::Table& table) {
   Statement known(kept_, "select id from tables where name = ? and columns = ? and keys = ?");
   if (known.with(std::string_view(table.name), Blob{table.columns}, Blob{table.keys}).step())
@@ -257,7 +257,7 @@ void History::forget_oldest(State* state) {
   Statement(kept_, "delete from changes where version <= ?").with(state->forgotten).run();
 }
 
-// The sessions that wait for one of these tables. They are told once.
+// Removes and returns the sessions that wait for one of these tables, so each is notified once.
 std::vector<uint64_t> History::end_waits(const Recorded& recorded) {
   TableNames names = {""};
   for (const Recorded::Table& table : recorded.tables) names.insert(table.name);

@@ -20,7 +20,7 @@ struct Host {
   const raftcs_long_calls_t* long_calls;  // NULL in an older host
 };
 
-// Its end is in memory until that is worth a write, and while the disk takes nothing.
+// The file's tail stays in memory until it is worth a write, or while the disk rejects writes.
 class ScratchFile {
  public:
   ScratchFile() = default;

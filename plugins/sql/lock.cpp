@@ -35,10 +35,10 @@ void check_end(const Unpacker& in) {
 
 }  // namespace
 
-// As it is in the file.
+// A queue entry, in its file format.
 struct Lock::Place {
   char name[kNameBytes];
-  int64_t until_ns;  // the first one has the lock for so long, the others their place
+  int64_t until_ns;  // when the lock expires (first entry), or the place in the queue
   int64_t hold;      // in ns; for a write lock, with all bits inverted
 
   bool writes() const { return hold < 0; }
@@ -46,7 +46,7 @@ struct Lock::Place {
   bool is(std::string_view other) const { return std::string_view(name, kNameBytes) == other; }
 };
 
-// If the first one has had its time, the next one has the lock. Who no longer asks is passed over.
+// Passes an expired lock to the next waiter. Skips waiters that have stopped polling.
 void Lock::settle(Places* places, int64_t now_ns) {
   if (places->empty()) return;
   const auto is_gone = [&](const Place& one) { return one.until_ns < now_ns; };

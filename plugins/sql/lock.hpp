@@ -32,7 +32,7 @@ class Lock {
   void expire(int64_t now_ns);
   static Refusal busy(std::string_view why = "another transaction holds the write lock");
 
-  // The lock, or the place in the queue; if it has none nothing happens.
+  // Releases the lock or leaves the queue. Does nothing for an unknown name.
   void give_up(std::string_view name, int64_t now_ns);
 
  private:

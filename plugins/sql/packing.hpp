@@ -11,7 +11,7 @@
 
 namespace sql {
 
-// The command cannot be understood. Says what is wrong with it.
+// The command cannot be parsed. what() says why.
 class Malformed : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
@@ -91,13 +91,13 @@ class Unpacker {
         throw Malformed("a value is of a type that SQLite does not have");
     }
   }
-  // The next one must be of this kind; `what` is for the sentence.
+  // The next value must be of this kind. `what` names it in the error message.
   Item next(Kind kind, const char* what) {
     const Item item = next();
     if (item.kind != kind) throw Malformed(std::string(what) + " is expected here");
     return item;
   }
-  // Past the next one, with all that is in it.
+  // Skips the next value, including its elements.
   void skip() {
     for (uint64_t left = 1; left > 0; --left) {
       const Item item = next();
@@ -109,7 +109,7 @@ class Unpacker {
   std::string_view rest() const { return in_; }
 
  private:
-  // Apart, so that what calls it is small enough to be inlined.
+  // A separate function, so that its callers are small enough to be inlined.
   [[noreturn, gnu::noinline]] static void ends_early() { throw Malformed("it ends too early"); }
   static Item whole(int64_t n) { return {.kind = Kind::integer, .integer = n}; }
   static Item real(double n) { return {.kind = Kind::real, .real = n}; }
@@ -168,7 +168,7 @@ class Packer {
   void array(size_t n) {
     n < 16 ? put(0x90 | n, 0, 0) : n <= 0xffff ? put(0xdc, n, 2) : put(0xdd, n, 4);
   }
-  // An array whose size is known later: set it with `resize` at the place that this gives.
+  // Starts an array of unknown size. Pass the returned offset to `resize` later.
   size_t open_array() {
     put(0xdd, 0, 4);
     return out_.size() - 4;

@@ -19,8 +19,8 @@ struct Part {
   Packer reply;
 };
 
-// Runs the last statement of a query. Each reply begins as `before` does, and has the result from
-// one of the rows on. The first one is from `first`.
+// Runs the last statement of a query, and splits its rows from `first` on into replies. Each reply
+// begins with `before`.
 std::vector<Part> result_in_parts(Engine& engine, std::string_view sql, Unpacker* parameters,
                                   int64_t first, uint32_t version, const Packer& before);
 
@@ -28,9 +28,9 @@ class Parts {
  public:
   // `query`: all that its result depends on.
   void keep(std::string query, uint32_t version, std::vector<Part> parts, int64_t now_ns);
-  // The reply from this row on, or NULL. Those before it are not needed any more.
+  // Returns the reply that starts at this row, or NULL. Earlier parts are no longer needed.
   const std::string* find(std::string_view query, int64_t version, int64_t row, int64_t now_ns);
-  // What nobody has asked for lately.
+  // Evicts the results that were not read recently.
   void forget(int64_t now_ns);
 
  private:
@@ -41,7 +41,7 @@ class Parts {
     size_t size;
     std::list<Part> parts;
   };
-  std::list<Result> results_;  // the last one that was used is the first
+  std::list<Result> results_;  // most recently used first
 };
 
 }  // namespace sql

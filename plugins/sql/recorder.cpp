@@ -13,9 +13,9 @@ namespace {
 
 using Refused = raftcs_sm::Sqlite::Refused;
 
-// Of one command, in memory. What is more is not told row by row.
+// The memory limit per command. Beyond it, changes are not reported row by row.
 constexpr size_t kRecordedBytesMax = 32 << 20;
-constexpr size_t kTouchBytes = 100;       // what a row takes besides
+constexpr size_t kTouchBytes = 100;       // overhead per row
 constexpr size_t kRowBytesMax = 8 << 20;  // more would not fit into an answer
 
 void pack_value(sqlite3_value* value, Packer* out) {
@@ -37,7 +37,7 @@ void pack_value(sqlite3_value* value, Packer* out) {
   }
 }
 
-// What has limited the statements before, or the last query, must not end those of the recorder.
+// The limits of earlier statements or of the last query must not interrupt the recorder's.
 void lift_limits(raftcs_sm::Sqlite& db) { sqlite3_progress_handler(db.c(), 0, nullptr, nullptr); }
 
 std::string packed(const std::vector<std::string>& names) {
@@ -101,9 +101,9 @@ void Recorder::stop() {
   may_have_new_ = may_have_lost_ = false;
 }
 
-// The hook is not told of rows that go with their table, get other columns, or come from the SELECT
-// that makes it. What is not known here may do that. Only the text counts: what SQLite has in
-// memory is not the same on all members.
+// The hook misses rows that DROP TABLE, ALTER TABLE or CREATE TABLE AS SELECT change. An
+// unrecognized statement counts as one of those. Only the text decides, because SQLite's in-memory
+// state differs between members.
 void Recorder::runs(std::string_view statement) {
   const auto skip = [&](std::string_view word) {
     const bool is_it =
@@ -129,13 +129,13 @@ void Recorder::runs(std::string_view statement) {
   may_have_lost_ = may_have_lost_ || !creates || selects();
 }
 
-// Not if there was nothing to do, as with IF EXISTS.
+// False if the statement had no effect, as with IF EXISTS.
 bool Recorder::has_altered() {
   Statement now(*db_, "pragma schema_version");
   return now.step() && static_cast<uint32_t>(now.integer(0)) != db_->schema_version();
 }
 
-// Those that can be followed.
+// Reads the definitions of the tables that can have a feed.
 void Recorder::load() {
   lift_limits(*db_);
   tables_.clear();
@@ -164,7 +164,7 @@ void Recorder::load() {
     }
     if (free.empty()) continue;  // see name_of()
     table.row_number = free.front();
-    // Versions of SQLite count columns behind a computed one otherwise in their hooks.
+    // SQLite versions number the columns after a generated one differently in their hooks.
     if (!table.keys.empty() &&
         *std::max_element(table.keys.begin(), table.keys.end()) > first_computed)
       table.keys.clear();
@@ -177,7 +177,7 @@ Recorder::Written& Recorder::written(const char* table) {
   for (Written& one : written_)
     if (one.name == table) return one;
   const auto known = tables_.find(std::string(table));
-  // One that is not known may have been made by this command.
+  // An unknown table may have been created by this command.
   const bool is_followed = known != tables_.end() ||
                            (may_have_new_ && (followed_.count("") + followed_.count(table)) != 0);
   written_.push_back({table, is_followed, {}, {}});
@@ -269,7 +269,7 @@ Recorded Recorder::end() {
       key = row.str();
     }
     const bool is_same = touch.was_there && is_there && key == reader->key();
-    // Those that are gone come first: another row may have their key now.
+    // Report deletions first: another row may now have the same key.
     if (touch.was_there && !is_same) out.changes.push_back({number, "delete", key});
     if (is_there) others.push_back({number, is_same ? "update" : "insert", reader->row()});
     const size_t size = std::max(key.size(), is_there ? others.back().row.size() : 0);

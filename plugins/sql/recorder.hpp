@@ -41,7 +41,7 @@ struct Recorded {
   };
   std::vector<Table> tables;
   std::vector<Change> changes;
-  bool is_lost = false;  // there is more, which cannot be told row by row
+  bool is_lost = false;  // some changes cannot be reported row by row
 };
 
 class Recorder {
@@ -49,7 +49,7 @@ class Recorder {
   const TableNames& followed() const { return followed_; }
   void follow(const TableNames& tables) {
     followed_ = tables;
-    connection_ = 0;  // they are looked up
+    connection_ = 0;  // forces the tables to be read again
   }
   // The name as it is in the schema. Throws Refused if its rows cannot be followed.
   static std::string name_of(raftcs_sm::Sqlite& db, std::string_view table);
@@ -58,18 +58,18 @@ class Recorder {
   // For a pre-update hook that takes the place of this object's.
   void note(sqlite3* db, int what, const char* table, int64_t before, int64_t after);
 
-  // Around the statements of a command, in its transaction. Between them comes the text of each.
+  // These bracket a command's statements, inside its transaction. Call runs() for each statement.
   void begin(raftcs_sm::Sqlite& db);
   bool is_recording() const { return db_ != nullptr; }
   void runs(std::string_view statement);
   Recorded end();
-  void stop();  // after each command, also one that was refused: what queries try is not recorded
+  void stop();  // call after each command, even a refused one, so that queries are not recorded
 
  private:
   struct Table {            // as it is in the schema
-    std::vector<int> keys;  // columns; none: the number of the row is its key
+    std::vector<int> keys;  // column indexes; empty: the rowid is the key
     std::vector<std::string> key_names;
-    std::string row_number;  // what that is called
+    std::string row_number;  // the name under which the rowid can be read
   };
   struct Written {  // to this table by the command
     std::string name;
@@ -81,7 +81,7 @@ class Recorder {
     Written* table;
     int64_t row;
     bool was_there;
-    std::string key;  // that it had, packed
+    std::string key;  // the row's earlier key, packed
   };
   class Reader;
 

@@ -18,7 +18,7 @@ constexpr uint64_t kWorkMax = 200'000'000;
 constexpr uint32_t kNone = UINT32_MAX;  // no character: before the text, and behind it
 constexpr uint32_t kLast = 0x10FFFF;
 
-// One character of UTF-8. What is none stands for itself, byte by byte.
+// Decodes one UTF-8 character. An invalid byte stands for itself.
 uint32_t next(std::string_view text, size_t* at) {
   const auto byte = [&](size_t i) { return static_cast<uint8_t>(text[i]); };
   const uint32_t first = byte((*at)++);
@@ -37,7 +37,7 @@ uint32_t next(std::string_view text, size_t* at) {
   return c;
 }
 
-// The same letter in the other case, for the alphabets whose cases are in two rows.
+// Returns the letter in the other case, for alphabets whose cases are two parallel ranges.
 uint32_t other_case(uint32_t c) {
   struct Rows {
     uint32_t first, last, distance;
@@ -49,7 +49,7 @@ uint32_t other_case(uint32_t c) {
     if (c >= row.first && c <= row.last) return c + row.distance;
     if (c >= row.first + row.distance && c <= row.last + row.distance) return c - row.distance;
   }
-  if (c >= 0x100 && c < 0x137) return c ^ 1;  // in turns
+  if (c >= 0x100 && c < 0x137) return c ^ 1;  // the cases alternate
   return c;
 }
 
@@ -116,7 +116,7 @@ class Parser {
     if (steps_.size() >= kStepsMax) throw BadPattern("the pattern is too long");
     steps_.push_back(step);
   }
-  // Moves what was made since then by one, for a step before it.
+  // Inserts a step at `at`, and shifts the later steps by one.
   void insert(uint32_t at, Step step) {
     add(step);
     std::rotate(steps_.begin() + at, steps_.end() - 1, steps_.end());
@@ -299,7 +299,7 @@ class Parser {
     } else if (!in_braces(&least, &most)) {
       return;
     }
-    take('?');  // how much it takes does not matter here
+    take('?');  // laziness does not affect whether it matches
     if (sees('*') || sees('+') || sees('?')) throw BadPattern("the pattern repeats a repetition");
     repeat(begin, least, most);
   }
@@ -330,7 +330,7 @@ class Parser {
     return true;
   }
 
-  // What was made since `begin` is there once.
+  // Repeats the steps from `begin` on, which were emitted once so far.
   void repeat(uint32_t begin, uint32_t least, uint32_t most) {
     const std::vector<Step> once(steps_.begin() + begin, steps_.end());
     steps_.resize(begin);
@@ -399,7 +399,7 @@ bool Regexp::takes(const Step& step, uint32_t c) const {
   return (is_it(c) || (ignores_case_ && is_it(other_case(c)))) != is_not;
 }
 
-// Adds a step, or those behind it if it takes no character.
+// Adds a step, or its successors if it consumes no character.
 void Regexp::follow(uint32_t first, const Place& place, States* states) const {
   std::vector<uint32_t>& left = states->left;
   left.assign(1, first);

@@ -28,7 +28,7 @@ class Regexp {
   enum class Op : uint8_t { one, set, any, begin, end, very_end, word, no_word, fork, jump, found };
   struct Step {
     Op op;
-    // A character; the number of a set, and whether it has what is not meant; or what comes next.
+    // A character; or a set's index and whether it is negated; or the next steps.
     uint32_t a, b;
   };
   struct Range {

@@ -78,7 +78,7 @@ void pack_row(const Prepared& one, Packer* out) {
 
 void check_size(size_t reply_bytes, size_t bytes_max) {
   if (reply_bytes <= bytes_max) return;
-  // The words for a command are in the log, and members compare them.
+  // A command's error text is in the log and replicas compare it, so it must not change.
   if (bytes_max != kResultBytesMax) throw refusal(kTooLarge, "the reply would be too large");
   throw refusal(kTooLarge, "the reply would be too large: ask for less than 15 MiB at a time");
 }

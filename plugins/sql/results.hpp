@@ -29,8 +29,8 @@ struct Refusal {
 Refusal refusal(AppCode code, std::string_view message);
 Refusal refusal(AppCode code, int64_t at);  // of this statement or step
 
-// What a program knows of a result, in 8 bytes: of its columns, and of them with each further row.
-// Commands have these, so they must stay as they are.
+// An 8-byte hash of what a client has read: the columns, then each row. Commands contain these
+// digests, so the algorithm must not change.
 class Digest {
  public:
   explicit Digest(const Prepared& one);
@@ -49,7 +49,7 @@ void check_size(size_t reply_bytes, size_t bytes_max);
 // The text of a statement; nil: the same as before, which is `last`.
 std::string_view read_sql(Unpacker* in, std::string_view last);
 
-// At most what pack_row() adds. It copies nothing, so ask first: a row may have gigabytes.
+// A lower bound on what pack_row() adds. It copies nothing, so call it first: a row may be huge.
 size_t least_row_bytes(const Prepared& one);
 void pack_row(const Prepared& one, Packer* out);
 

@@ -26,7 +26,7 @@ bool is_number(sqlite3* db, const std::string& table, const std::string& column)
          is_key != 0 && type != nullptr && sqlite3_stricmp(type, "INTEGER") == 0;
 }
 
-// Of a SELECT with one parameter, or none.
+// Returns the first value of a SELECT with at most one parameter.
 int64_t first_value(Engine& engine, const std::string& sql, const Packer& parameter = {}) {
   int64_t value = 0;
   Unpacker in(parameter.str());
@@ -128,7 +128,7 @@ std::optional<int64_t> reserve_number(Engine& engine, const std::string& table, 
   const int64_t last = std::max<int64_t>(
       {*sequence, first_value(engine, "select max(rowid) from " + quoted(table)), 0});
   if (std::max(last, wanted) > INT64_MAX / 2)
-    return std::nullopt;  // a rollback must not use up all
+    return std::nullopt;  // a rollback must not exhaust the ids
   const int64_t number = std::max(wanted, last + 1);
   Packer values;
   values.array(2);
@@ -219,7 +219,7 @@ int64_t RowNumbers::next(Engine& engine, const NumberedInsert& insert, const Pro
   Owners& all = held(engine, table);
   std::erase_if(all, [old](const auto& one) { return one.second.time_ns < old; });
   if (all.size() >= kOwnersMax) all.clear();
-  // Whoever has just created the table is no reason for its first key to be 17.
+  // Leave no gap for a sole writer: the first key of a new table should not be 17.
   auto& [writer, last] = sole_writers_[table];
   const bool is_alone = usual == 1 || (writer == session && usual <= last + 1);
   const bool has_others =

@@ -40,7 +40,7 @@ std::optional<int64_t> reserve_number(Engine& engine, const std::string& table, 
 
 class RowNumbers;
 
-// Whose transaction it is.
+// The client that owns a transaction.
 struct Program {
   RowNumbers* numbers;
   uint64_t name;
@@ -54,10 +54,10 @@ struct Program {
 
 class RowNumbers {
  public:
-  // Those of a service: its instances in this process share them.
+  // Returns the reservations of a service, which its instances in this process share.
   static RowNumbers& of(const std::string& service);
 
-  // A command of this session has come.
+  // Notes that a command of this session has arrived.
   void written(uint64_t session, int64_t time_ns);
   // The program has begun another transaction, or ended one. That of `kept_turn` goes on: its
   // queries repeat steps, and may run twice.
@@ -65,9 +65,9 @@ class RowNumbers {
   // Its commit has succeeded. Queries that still see the database as it was, with this change
   // counter or an earlier one, must not hand out its numbers.
   void retire(uint64_t owner, uint32_t last_change);
-  // The transaction has this number from before.
+  // Keeps an id that the transaction has reserved earlier.
   void hold(Engine& engine, const std::string& table, const Program& program, int64_t number);
-  // For a row that the program tries to add.
+  // Reserves an id for a row that a trial inserts.
   int64_t next(Engine& engine, const NumberedInsert& insert, const Program& program);
 
  private:
@@ -80,7 +80,7 @@ class RowNumbers {
   Owners& held(Engine& engine, const std::string& table);
 
   std::mutex mutex_;
-  // By table and owner. When tables were changed, all begin anew.
+  // By table and owner. A schema change clears it.
   std::map<std::string, Owners> held_;
   struct Retired {
     int64_t most = 0;
@@ -91,8 +91,8 @@ class RowNumbers {
   std::map<std::string, std::pair<uint64_t, int64_t>> sole_writers_;
   uint32_t schema_version_ = 0;
   uint64_t writer_ = 0;
-  int64_t written_ns_ = INT64_MIN / 2;  // by that one
-  int64_t others_ns_ = INT64_MIN / 2;   // by others than that one
+  int64_t written_ns_ = INT64_MIN / 2;  // the last write of that session
+  int64_t others_ns_ = INT64_MIN / 2;   // the last write of any other session
 };
 
 }  // namespace sql

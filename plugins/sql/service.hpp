@@ -53,7 +53,7 @@ class SqlService : public raftcs_sm::FilesMachine {
     return changes;
   }
 
-  // Whatever f refuses becomes the reply. What is thrown otherwise ends the call.
+  // A refusal thrown by f becomes the reply. Any other exception fails the call.
   template <class F>
   void answer_with(Answer& answer, F&& f) {
     const Refusal outcome = outcome_of(f);
@@ -130,13 +130,13 @@ class SqlService : public raftcs_sm::FilesMachine {
   Recorder recorder_;
   std::optional<Sharing> sharing_;
   std::optional<Engine> engine_;
-  std::optional<History> history_;  // from the first time that somebody follows a table
+  std::optional<History> history_;  // created at the first subscription
   Reservations reservations_;       // for commands; a query reads those of its own view
   Parts parts_;
   Trials trials_;
   std::shared_ptr<LargeTrial> large_trial_;
   const raftcs_long_calls_t* long_calls_ = nullptr;
-  // As in the lock's file after the last command, which most commands then need not read.
+  // Caches the lock file's state, so that most commands need not read the file.
   bool is_lock_wanted_ = false;
   std::string writer_;
   std::optional<bool> trial_has_ended_;

@@ -8,13 +8,13 @@
 namespace sql {
 namespace {
 
-// A try that fails is wasted, so these keep it small beside the work that follows.
+// A failed attempt is wasted work, so these limits keep it small compared with the rerun.
 constexpr size_t kSharingCommandsMax = 128;
 constexpr size_t kSharingCommandBytesMax = 16 << 10;
 constexpr int kSharingStepsMax = 20'000;  // of each
 constexpr size_t kAloneAfterFailure = 512;
-// Of pages and replies. With the first the transaction ends, above the second it fails: far below
-// what a command may change, so none passes that would be refused alone.
+// Sizes of buffered pages and replies. The transaction ends at the first and fails above the
+// second. Both are far below a command's limits, so no command passes that would be refused alone.
 constexpr size_t kHeldBytesEnough = 2 << 20, kHeldBytesMax = 4 << 20;
 // raftcs_sm::Sqlite chooses a transaction's rules by the size of the file, in steps of 65,536 pages
 // of 512 bytes or more. A shared one ends where the next might have others.
@@ -25,8 +25,8 @@ bool may_share(const raftcs_sm::CommandBatch& batch, size_t at) {
   const raftcs_sm::Command command = batch.command(at);
   if (command.apply_version < kStrictFrom || command.data.size() > kSharingCommandBytesMax)
     return false;
-  // ["run", ...], as every packer writes it. Who writes it otherwise runs alone, as does
-  // a command with a sixth value, which changes the lock.
+  // Matches the usual encoding of ["run", ...]. A command in another encoding runs alone, as does
+  // one with a sixth value, which changes the lock.
   return command.data.size() > 5 && (command.data[0] & 0xf0) == 0x90 &&
          (command.data[0] & 0x0f) <= 5 && command.data.substr(1, 4) == "\xa3run";
 }
@@ -74,7 +74,7 @@ std::vector<std::string> Sharing::share(Engine& engine, const raftcs_sm::Command
       const raftcs_sm::Command command = batch.command(at);
       engine.next(command, kSharingStepsMax);
       reply_bytes += replies.emplace_back(run(command)).size();
-      // SQLite counts a transaction if it has written a page, and only this tells.
+      // SQLite counts a transaction only if it wrote a page, and only a flush reveals that.
       engine.db().check(sqlite3_db_cacheflush(engine.db().c()));
       if (held_.bytes() > kHeldBytesMax) throw NotPlain();
       if (held_.take_written()) ++writers;

@@ -25,7 +25,7 @@ class Sharing {
   explicit Sharing(const raftcs_sm::Files& host) : held_(host) {}
   raftcs_sm::Files files() const { return held_.files(); }  // for the engine
 
-  // The replies of some commands from this one on, which have taken effect. None: run it alone.
+  // Applies some commands from `from` on and returns their replies. Empty: run that command alone.
   std::vector<std::string> apply(Engine& engine, const raftcs_sm::CommandBatch& batch, size_t from,
                                  const Run& run);
 

@@ -119,7 +119,7 @@ void SqlService::leap(const raftcs_sm::Leap& to) {
   }
 }
 
-// Gives how many commands from there on are done. Followers are told where transactions end.
+// Returns how many commands it has applied. With a change feed, none: feeds show transaction ends.
 size_t SqlService::apply_shared(const raftcs_sm::CommandBatch& batch, size_t from) {
   if (!recorder_.followed().empty() || is_lock_wanted_ || !reservations_.all().empty()) return 0;
   const auto replies = sharing_->apply(*engine_, batch, from, [this](const Command& command) {
@@ -184,7 +184,7 @@ Refusal SqlService::too_much_work(std::string_view message) const {
   return {kTooMuchWork, reply.take()};
 }
 
-// What is recorded depends on who follows.
+// Updates the recorder with the tables that have subscribers.
 void SqlService::record() {
   const TableNames followed = history_ ? history_->followed() : TableNames();
   const bool has_hook = !recorder_.followed().empty();
@@ -233,7 +233,7 @@ void SqlService::follow(const Command& command, Unpacker in, Packer* out) {
       tables.insert(name.empty() ? "" : Recorder::name_of(engine_->db(), name));
   });
   if (!history_) history_.emplace(files());
-  trial_has_ended_ = false;  // what is refused from here on is no matter of the engine
+  trial_has_ended_ = false;  // later refusals do not come from the engine
   history_->follow(command, tables, version, out);
   record();
 }
@@ -256,7 +256,7 @@ void SqlService::run(Unpacker in, uint32_t fields, const Query* query, Packer* o
   const std::string_view begin = in.rest();
   const uint32_t count = in.next(Kind::array, "an array of statements").count;
   if (count > kStatementsMax) throw Malformed("there are more than 65536 statements");
-  Unpacker behind = in;  // it holds from the first statement on
+  Unpacker behind = in;  // read the seed ahead: the first statement needs it
   for (uint32_t i = 0; i < count; ++i) behind.skip();
   const std::string_view statements = begin.substr(0, begin.size() - behind.rest().size());
   const From from = fields > 2 ? read_from(&behind, query) : From{};
@@ -311,7 +311,7 @@ uint32_t SqlService::version() const {
 
 }  // namespace sql
 
-// Members that have another SQLite are found by it.
+// The version string reveals members that have a different SQLite.
 static const char* version() {
   static char text[64];
   std::snprintf(text, sizeof text, "1.6.0 (SQLite %s)", sqlite3_libversion());

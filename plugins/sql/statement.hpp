@@ -22,7 +22,7 @@ struct Blob {
   std::string_view bytes;
 };
 
-// Those that come again, prepared. Goes before its database.
+// A cache of prepared statements. It must be destroyed before its database.
 class Statements {
  public:
   explicit Statements(raftcs_sm::Sqlite& db) : db_(db) {}
@@ -65,7 +65,7 @@ class Statement {
   Statement(const Statement&) = delete;
   Statement& operator=(const Statement&) = delete;
 
-  // Begins anew with these values. They must outlive the steps.
+  // Resets the statement and binds these values, which must outlive the steps.
   template <class... Values>
   Statement& with(const Values&... values) {
     sqlite3_reset(made_);

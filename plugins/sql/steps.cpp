@@ -39,7 +39,7 @@ void set_time_and_seed(Engine& engine, const Step& step) {
   if (step.seed) engine.seed_step(step.name, step.time_ms.value_or(0), *step.seed);
 }
 
-// The text to run so that a new row gets the number that the program knows. Nothing: it is taken.
+// Returns the SQL that gives a new row the id that the client has seen. Nullopt: that id is taken.
 std::optional<std::string> with_its_number(Engine& engine, const Step& step,
                                            const Program* program) {
   const int64_t last_before = sqlite3_last_insert_rowid(engine.db().c());
@@ -55,7 +55,7 @@ std::optional<std::string> with_its_number(Engine& engine, const Step& step,
   const int64_t number = *step.seen.last_id;
   if (number == insert->ambiguous_number) return std::string(step.sql);
   if (has_row(engine, insert->table, number) || !claim_number(engine, insert->table, number)) {
-    // It had added none, as with ON CONFLICT: then it is the number of an earlier one.
+    // The trial inserted no row, as with ON CONFLICT, so the id belongs to an earlier row.
     if (number == last_before) return std::string(step.sql);
     return std::nullopt;
   }
@@ -64,7 +64,7 @@ std::optional<std::string> with_its_number(Engine& engine, const Step& step,
   return insert->sql;
 }
 
-// The result is as the program has seen it. Rows that only it has not read are not looked at.
+// Whether the result is still what the client has read. Rows that it has not read are ignored.
 bool is_same(Engine& engine, const Step& step, const Program* program) {
   const Seen& seen = step.seen;
   int64_t rows = 0;
@@ -123,7 +123,7 @@ void repeat(Engine& engine, const Step& step, int64_t at, const Program* program
   } catch (const Refused& now) {
     if (engine.is_over()) throw;
     if (step.seen.code == now.code()) return;
-    // What a constraint refuses only now is told as that: programs are prepared for it.
+    // Report a new constraint violation as such, not as a conflict: applications handle those.
     const bool is_constraint = (now.code() & 0xff) == SQLITE_CONSTRAINT;
     if (!step.seen.code && (is_constraint || step.seen.digest.empty())) throw;
   }

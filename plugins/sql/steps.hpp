@@ -14,9 +14,9 @@ namespace sql {
 // What the program has read of a step's result.
 struct Seen {
   bool is_new = true;           // the step runs for the first time
-  std::optional<int64_t> code;  // it was refused with this
+  std::optional<int64_t> code;  // the error code, if the step was refused
   int64_t rows = 0;
-  bool end = false;         // that there were no more
+  bool end = false;         // it has read past the last row
   std::string_view digest;  // of the rows; empty: it has not looked at all
   std::optional<int64_t> last_id, changes;
 };
@@ -32,8 +32,8 @@ struct Step {
 
 std::vector<Step> read_steps(Unpacker* in, uint32_t apply_version);
 
-// Runs a step again. Throws a conflict if the program would have read something else. `program`:
-// who still tries, or NULL.
+// Runs a step again. Throws a conflict if the client would have read something else. `program`: the
+// client during a trial, or NULL in a commit.
 void repeat(Engine& engine, const Step& step, int64_t at, const Program* program);
 // Runs a new step and adds [result, digests], or [result, digests, ids].
 void try_new(Engine& engine, const Step& step, const Program& program, size_t bytes_max,
@@ -46,8 +46,8 @@ struct PartFrom {
   std::string_view digest;  // of the rows before it, which the program has; empty: there are none
 };
 PartFrom read_part_from(Unpacker* in, size_t steps);
-// Runs a step that only reads, and adds [part of its result, digests]. Throws a conflict if the
-// rows before are others by now.
+// Runs a read-only step, and adds [part of its result, digests]. Throws a conflict if the earlier
+// rows have changed.
 void try_part(Engine& engine, const Step& step, const PartFrom& from, Packer* out);
 
 }  // namespace sql

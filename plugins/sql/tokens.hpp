@@ -51,7 +51,7 @@ class Tokens {
     return !now_.empty() &&
            (is_letter(now_[0]) || now_[0] == '"' || now_[0] == '`' || now_[0] == '[');
   }
-  // From '(' to behind its ')'. False: there is none.
+  // Skips from '(' past its ')'. Returns false if there is none.
   bool skip_parentheses() {
     if (!is("(")) return false;
     for (int depth = 0; !now_.empty(); next()) {
@@ -73,7 +73,7 @@ class Tokens {
       ++at_;
     }
   }
-  // Past a blank or comment, if one is there.
+  // Skips whitespace or a comment, and returns whether there was any.
   bool is_blank() {
     const std::string_view rest = sql_.substr(at_);
     if (rest.find_first_of(" \t\r\n\f") == 0) return ++at_, true;

@@ -43,7 +43,7 @@ struct Trial {
 
 class Trials {
  public:
-  // One without steps, in place of the one with this name.
+  // Starts an empty trial, which replaces any with this name.
   Trial& begin(std::string_view name, int64_t turn, const Host& host, uint32_t version,
                const raftcs_sm::Query& query) {
     end(name);
@@ -61,7 +61,7 @@ class Trials {
     }
     return nullptr;
   }
-  // Those that are old, or were begun under another behaviour version.
+  // Evicts trials that are old, or that began under another behaviour version.
   void forget(const raftcs_sm::Query& query) {
     all_.remove_if([&](const Trial& one) {
       return one.time_ns < query.time_ns - kForgottenNs ||
@@ -76,7 +76,7 @@ class Trials {
   static constexpr size_t kMost = 8;  // each has up to 8 MB of pages
   static constexpr int64_t kForgottenNs = 60'000'000'000;
 
-  std::list<Trial> all_;  // the last one that was used is the first
+  std::list<Trial> all_;  // most recently used first
 };
 
 // The trial of the write lock's holder, which may have gigabytes in scratch files. Any instance of

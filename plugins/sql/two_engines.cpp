@@ -76,7 +76,7 @@ raftcs_status_t create(const raftcs_host_t* host, const raftcs_sm_args_t* args, 
   }
 }
 
-// What it leaves out has nothing to do: no session, no time, and no state beside the files.
+// The omitted functions are not needed: the service has no hooks, timers or state outside files.
 const raftcs_sm_type_t* type_at(uint32_t number) {
   static const raftcs_sm_type_t type = [] {
     const raftcs_sm_type_t* const next = sql_next()->type_at(0);

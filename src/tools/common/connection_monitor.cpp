@@ -14,10 +14,10 @@ namespace tools {
 
 namespace {
 
-constexpr int64_t kNamesAfterMs = 300;  // they are looked up meanwhile
+constexpr int64_t kNamesAfterMs = 300;  // time for the library to resolve them
 constexpr int64_t kTellAfterMs = 1'000;
 constexpr size_t kAskedMax = 8;
-// How the library begins what it says of such a name.
+// The start of the library's message for a name that does not resolve.
 constexpr const char* kNoName = "the name '";
 constexpr const char* kNotResolved = "' cannot be resolved";
 
@@ -40,10 +40,10 @@ Lookout::Lookout(raftcs::Client& client, std::vector<std::string> endpoints)
     thread_ = std::thread([this] {
       try {
         run();
-      } catch (const std::exception&) {  // nothing is said then
+      } catch (const std::exception&) {  // the warning is optional
       }
     });
-  } catch (const std::system_error&) {  // as here
+  } catch (const std::system_error&) {  // no thread, so no warning
   }
 }
 
@@ -63,7 +63,7 @@ void Lookout::check_hope() {
   if (!hopeless_.empty()) throw Failure(kUnavailable, hopeless_);
 }
 
-// False: it is to end.
+// Returns false if the monitor must stop.
 bool Lookout::wait(int64_t ms) {
   std::unique_lock hold(lock_);
   return !changed_.wait_for(hold, std::chrono::milliseconds(ms), [&] { return ending_; });
@@ -75,7 +75,7 @@ std::vector<std::string> Lookout::find_silent(int64_t each_ms) {
     const raftcs::Event event =
         client_.admin_event("status", "{}", endpoints_[i], {raftcs::Milliseconds{each_ms}});
     if (event.status() != RAFTCS_ERR_TIMED_OUT) continue;
-    const size_t address = event.text().find(endpoints_[i]);  // behind what is said of the deadline
+    const size_t address = event.text().find(endpoints_[i]);  // skips the text about the deadline
     silent.push_back(address == std::string::npos ? endpoints_[i] + " does not answer"
                                                   : std::string(event.text().substr(address)));
   }

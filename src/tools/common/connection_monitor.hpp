@@ -25,7 +25,7 @@ class Lookout {
   Lookout(const Lookout&) = delete;
   Lookout& operator=(const Lookout&) = delete;
 
-  // Ends it. Throws Failure(kUnavailable) that says why the client was closed, if it was.
+  // Stops the monitor. Throws Failure(kUnavailable) with the reason if it has closed the client.
   void check_hope();
 
  private:

@@ -68,7 +68,7 @@ void write_all(int fd, std::string_view text) {
 
 [[noreturn]] void be_child(pid_t parent, int fd, Shared& shared, const Work& work) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != parent) _exit(kFailed);  // it ended before
+  if (getppid() != parent) _exit(kFailed);  // the parent has already exited
   int code = kFailed;
   try {
     code = work(shared.place, [fd](std::string_view text) { write_all(fd, text); });
@@ -84,7 +84,7 @@ std::string seconds(int64_t ms) {
   return ms % 1000 == 0 ? std::to_string(ms / 1000) + " s" : std::to_string(ms) + " ms";
 }
 
-// Reads what the child says until it ends. True: it was stopped because the plugin did not return.
+// Reads the child's output until it exits. Returns true if it was killed because the plugin hung.
 bool follow(pid_t child, int fd, int64_t call_timeout_ms, const Shared& shared, std::string* said,
             int* status) {
   uint64_t moves = 0;

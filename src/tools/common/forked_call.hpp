@@ -12,10 +12,10 @@
 
 namespace tools {
 
-// Where the child is. Shared memory: no pointers in it.
+// The plugin call that the child is in. It lives in shared memory, so it has no pointers.
 class Whereabouts {
  public:
-  // The plugin's `function`, and what else there is to say: "at entry 12 of service 'sum'".
+  // Records the plugin's `function` and its context, such as "at entry 12 of service 'sum'".
   void enter(std::string_view function, std::string_view where);
   void leave();  // what takes long now is not the plugin's fault
 
@@ -32,13 +32,13 @@ class Whereabouts {
 struct Ending {
   int exit_code = 0;      // what the work returned
   std::string said;       // what it gave to `say`
-  std::string cut_short;  // "crashed (Segmentation fault) in apply ..."; "": it came to its end
+  std::string cut_short;  // "crashed (Segmentation fault) in apply ..."; "": it finished
 };
 
 using Say = std::function<void(std::string_view)>;
 using Work = std::function<int(Whereabouts&, const Say&)>;
 
-// `call_timeout_ms`: a call into the plugin that takes longer is taken for one that never ends.
+// A call into the plugin that takes longer than `call_timeout_ms` counts as hung.
 Ending run_apart(int64_t call_timeout_ms, const Work& work);
 
 }  // namespace tools

@@ -8,8 +8,8 @@
 namespace tools {
 
 enum class BytesAs {
-  digits,  // what is no UTF-8 becomes "0x...", for eyes
-  object,  // that, and all that is marked as bytes, becomes {"base64": "..."}, for programs
+  digits,  // invalid UTF-8 becomes "0x...", for people
+  object,  // invalid UTF-8 and binary values become {"base64": "..."}, for programs
 };
 
 // The one value that fills `bytes` exactly; nothing when they are something else. Any type is read,

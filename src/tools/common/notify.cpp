@@ -22,7 +22,7 @@ std::string notify_service_manager(const std::string& state) {
   errno = ENAMETOOLONG;
   if (len < sizeof address.sun_path) {
     std::memcpy(static_cast<char*>(address.sun_path), path, len);
-    if (*path == '@') address.sun_path[0] = '\0';  // a name that is no file
+    if (*path == '@') address.sun_path[0] = '\0';  // the abstract socket namespace
     const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + len);
     const int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     sent = sendto(fd, state.data(), state.size(), MSG_NOSIGNAL,

@@ -7,8 +7,8 @@
 
 namespace tools {
 
-// Sends e.g. "READY=1" to the socket in NOTIFY_SOCKET; nothing happens when there is none. "", or a
-// sentence that says why it cannot be reached: the service manager will give up on us.
+// Sends e.g. "READY=1" to the socket in NOTIFY_SOCKET, if that is set. Returns "", or why the
+// socket is unreachable, in which case the service manager will time out.
 std::string notify_service_manager(const std::string& state);
 
 }  // namespace tools

@@ -11,7 +11,7 @@ namespace tools {
 
 namespace {
 
-constexpr std::string_view kMark = "\xef\xbb\xbf";  // of byte order
+constexpr std::string_view kMark = "\xef\xbb\xbf";  // the byte order mark
 
 [[noreturn]] void refuse(size_t line, const std::string& why) {
   throw Failure(kUsage, "line " + std::to_string(line) + " of the input " + why);
@@ -25,7 +25,7 @@ bool is_wide(std::string_view text) {
   return (mark > 0 && text[mark - 1] == '\0') || (mark + 1 < text.size() && text[mark + 1] == '\0');
 }
 
-// By its structure; what a strict reader refuses beyond that is no other encoding either.
+// Checks only the structure. Text that fails just a stricter check is in no other encoding either.
 bool looks_like_utf8(std::string_view text) {
   int following = 0;
   for (const char c : text) {
@@ -52,7 +52,7 @@ bool is_quoted(std::string_view field) {
   return needed;
 }
 
-// The first line that something is said of, and how many more there are.
+// The first line that a warning applies to, and how many more there are.
 struct Remark {
   size_t first = 0;
   size_t more = 0;

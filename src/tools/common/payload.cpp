@@ -14,7 +14,7 @@ using Json = nlohmann::ordered_json;
 
 constexpr size_t kShownMax = 200;
 
-// The code point at `at`, which moves behind it; -1: it is no UTF-8.
+// Decodes the code point at `at` and advances past it. Returns -1 for invalid UTF-8.
 int32_t next_code_point(std::string_view bytes, size_t* at) {
   const auto first = static_cast<unsigned char>(bytes[(*at)++]);
   if (first < 0x80) return first;

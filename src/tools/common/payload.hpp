@@ -7,11 +7,11 @@
 namespace tools {
 
 bool is_utf8(std::string_view bytes);
-// UTF-8 that a terminal shows as it is: no control characters, nothing that turns the direction.
+// Whether this is UTF-8 without control characters or bidirectional marks.
 bool is_harmless(std::string_view bytes);
 
-// One line: text as it is; what a terminal would act on is escaped, in quotes; msgpack as JSON; all
-// else as hexadecimal digits. Long payloads are cut, and their size is said.
+// Renders one line: plain text unchanged, text with control characters quoted and escaped,
+// MessagePack as JSON, and anything else in hex. A long payload is truncated, and its size shown.
 std::string payload_text(std::string_view bytes);
 
 // A sentence, of any length: as it is, or escaped when a terminal would act on it.

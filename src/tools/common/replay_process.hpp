@@ -18,8 +18,8 @@ struct Rehearsal {
   int64_t call_timeout_ms = 10'000;
 };
 
-// `print` gets every step but calls, in the child, and writes to stdout. Gives kDone, or kFailed
-// where two files differ. Failure: nothing could be replayed, or the plugin could not go on.
+// `print` runs in the child for every step except calls, and writes to stdout. Returns kDone, or
+// kFailed if two files differ. Throws Failure if nothing could be replayed or the plugin failed.
 using PrintStep = std::function<void(const raftcs_replay_step_t&)>;
 int rehearse(const Rehearsal& what, const PrintStep& print);
 

@@ -3,8 +3,8 @@
 
 namespace tools {
 
-// Whatever is opened first gets the number of a stream that is closed, and with it what is said.
-// First in main: reading and writing such a stream fails, as before.
+// Call it first in main. Otherwise the first opened file would get a closed stream's descriptor,
+// and with it the output. Reading or writing such a stream still fails.
 void occupy_standard_streams();
 
 }  // namespace tools

@@ -15,11 +15,11 @@
 
 namespace {
 
-constexpr size_t kSmallBytes = 16 << 20;  // of memory that is not a file's
+constexpr size_t kSmallBytes = 16 << 20;  // of anonymous memory
 constexpr unsigned kLookEveryS = 1;
 constexpr int kCollapse = 25;  // MADV_COLLAPSE, which the C library may not know yet
 
-// Not before the first allocation, so this is called before main() and all constructors.
+// This must precede the first allocation, so it runs before main() and all constructors.
 void forbid_huge_pages(int, char**, char**) { prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0); }
 [[gnu::section(".preinit_array"), gnu::used]] void (*g_forbid)(int, char**,
                                                                char**) = forbid_huge_pages;
@@ -34,8 +34,9 @@ bool is_small() {
   return is_known && (resident - of_files) * page < kSmallBytes;
 }
 
-// What came first is used most, and the kernel would need minutes to find it. Only where the
-// allocator has asked for them: stacks stay small. Linux before 6.1 refuses, and finds it in time.
+// Collapses existing memory into huge pages: it is used most, and the kernel would take minutes.
+// Only regions that the allocator has marked, so stacks stay small. Linux before 6.1 rejects the
+// call, and collapses them later by itself.
 void make_huge() {
   FILE* file = std::fopen("/proc/self/smaps", "re");
   if (file == nullptr) return;

@@ -1,17 +1,17 @@
-// change_stream.hpp: the changes of a key, or of all that begin so, as server-sent events.
+// change_stream.hpp: the changes of a key or prefix, as server-sent events.
 //
 //   id: 1234.1
 //   event: put
 //   data: {"key":"settings/size","value":"20","version":1234}
 //
-// `put` and `delete` are changes. Without a version to begin at, what is there comes first, as
-// `put`; then `current` says that this was all. `reset` comes where changes were missed that nobody
-// remembers: what is there follows anew. The id says where a reader is: the version, and how many
-// changes of that version it has.
+// `put` and `delete` are changes. Without a start version, the existing keys come first, as `put`,
+// and `current` marks the end of that listing. `reset` means that missed changes were compacted,
+// and a new listing follows. The id is the reader's position: the version, and how many changes of
+// that version it has received.
 //
-// What must hold: each change is told once and in order, however often the stream goes on in
-// another session. Only while what is there is read, an interruption begins that again: the id
-// of those events leads to a `reset`. A reader that is slow costs kWaitingBytesMax and no more.
+// Invariant: each change is delivered once and in order, even across sessions. Only an interrupted
+// listing starts again: the ids of its events lead to a `reset`. A slow reader costs at most
+// kWaitingBytesMax.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ namespace gateway {
 
 class ChangeStream {
  public:
-  // Where a reader is. The text of an event's id; nothing: it is none.
+  // A reader's position. place_of() parses it from an event id, and returns nullopt if invalid.
   struct Place {
     uint64_t version = 0;
     uint64_t told = 0;  // changes of this version that the reader has
@@ -36,17 +36,17 @@ class ChangeStream {
 
   ChangeStream(std::string_view key, bool is_prefix, std::optional<Place> from);
 
-  // In a new session, or after the service has given up on this one, from where the reader is.
+  // Resumes at the reader's position, in a new session or after the service dropped the watch.
   void go_on();
-  // What is to be asked now; nothing: changes come by themselves.
+  // The next request to send. Nullopt: changes now arrive as pushes.
   std::optional<Message> next();
-  // An answer instead of a stream: the service refuses what next() said.
+  // Takes the reply to next(). Returns an error response if the service has refused it.
   std::optional<Answer> answered(const Reply& reply);
   void changed(std::string_view push);
 
-  // What is to be written; empty: nothing.
+  // Returns the pending output, which may be empty.
   std::string take();
-  // The reader is slow: the session is to be given up, and to go on when take() has made room.
+  // The reader is too slow: close the session, and resume after take() has made room.
   bool is_behind() const { return phase_ == RAFTCS_KV_STEP_WAIT && is_full(); }
 
  private:

@@ -9,8 +9,7 @@ namespace gateway {
 
 namespace {
 
-// One session takes a command after the other off its own window; several share the work of the
-// library's threads.
+// Each session has its own command window, so several spread the work over the library's threads.
 constexpr size_t kClients = 4;
 constexpr std::chrono::milliseconds kPauseMin{20};
 

@@ -26,13 +26,12 @@ class Cluster {
   // The reply lives as long as the call.
   using Done = std::function<void(const Reply&)>;
 
-  // Throws raftcs::Error for settings that are wrong. `timeout`: for each request, with all its
-  // repetitions.
+  // Throws raftcs::Error for invalid settings. `timeout` covers a request with all its retries.
   Cluster(boost::asio::io_context& io, const raftcs::Config& config,
           std::chrono::milliseconds timeout);
 
-  // Sends a command or query, again as long as that is allowed and there is time.
-  // `name`: of a command; "": none. `deadline` shortens the timeout.
+  // Sends a command or query, and retries while that is safe and time remains. `name` is a
+  // command's idempotency key, or "". `deadline` shortens the timeout.
   void ask(std::string service, Message message, std::string name, Done done,
            Clock::time_point deadline = Clock::time_point::max());
 

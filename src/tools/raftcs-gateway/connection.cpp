@@ -163,7 +163,7 @@ class Connection : public ConnectionLimiter::Member,
     }
   }
 
-  // Whatever is under way ends with an error, and lets go of this.
+  // Operations in flight fail, and release their references to this connection.
   void end() override {
     Error ignored;
     if (stream_ != nullptr) socket_of(*stream_).close(ignored);
@@ -248,7 +248,7 @@ class Connection : public ConnectionLimiter::Member,
 
   // ---- answers
 
-  // If there is more of the request it is not read, and none can follow.
+  // An unread request body makes the connection unusable, so it is then closed.
   void refuse(Answer answer) {
     write(std::move(answer), parser_->is_done() && parser_->get().keep_alive());
   }
@@ -287,7 +287,7 @@ class Connection : public ConnectionLimiter::Member,
       drop_rest();
     }
   }
-  // A client that is still sending would lose the answer if nobody read on.
+  // Keep reading: closing while the client still sends could destroy the response.
   void drop_rest() {
     stream_->async_read_some(asio::buffer(head_), [self = self()](const Error& error, size_t) {
       if (!error) self->drop_rest();

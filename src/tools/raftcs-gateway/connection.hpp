@@ -19,8 +19,8 @@ namespace gateway {
 struct Surroundings {
   Gateway& gateway;
   ConnectionLimiter& crowd;
-  bool is_ending = false;  // each connection ends with the answer that it is at
-  size_t answering = 0;    // requests that have come whole and are not answered yet
+  bool is_ending = false;  // each connection closes after its current response
+  size_t answering = 0;    // complete requests that have no response yet
 };
 
 // `tls`: null: the connection is plain. It is needed only during the call.

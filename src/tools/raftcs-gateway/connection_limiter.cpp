@@ -42,7 +42,7 @@ void ConnectionLimiter::end(Member& member) {
 
 void ConnectionLimiter::make_room() {
   while (members_.size() > members_max_) end(*members_.front());
-  // Of those that hold something: the others would not make any.
+  // Evict only connections that hold memory: the others would free none.
   for (auto at = members_.begin(); bytes_ > bytes_max_ && at != members_.end();) {
     Member& member = **at++;
     if (member.bytes_ > 0) end(member);

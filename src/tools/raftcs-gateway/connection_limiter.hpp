@@ -18,7 +18,7 @@ class ConnectionLimiter {
   class Member {
    public:
     virtual ~Member() = default;
-    // It is to close. Called once; it has left when this returns.
+    // Closes the connection. Called once; the member must have left when this returns.
     virtual void end() = 0;
 
    private:
@@ -34,13 +34,13 @@ class ConnectionLimiter {
 
   void join(Member& member);
   void leave(Member& member);  // twice is harmless
-  // It has got an answer.
+  // Notes that the connection has been sent a response.
   void served(Member& member);
-  // What it is in now has to end by then.
+  // Sets the time by which the connection's current phase must end.
   void set_deadline(Member& member, Clock::time_point deadline) { member.deadline_ = deadline; }
-  // What it holds now of bodies and answers. It may have ended when this returns.
+  // Sets the memory that its bodies and responses use. This may close the connection.
   void set_bytes(Member& member, size_t bytes);
-  // Ends those whose time is over.
+  // Closes the connections whose deadline has passed.
   void end_late(Clock::time_point now);
 
   size_t size() const { return members_.size(); }
@@ -50,7 +50,7 @@ class ConnectionLimiter {
   void make_room();
 
   const size_t members_max_, bytes_max_;
-  std::list<Member*> members_;  // served last: at the end
+  std::list<Member*> members_;  // least recently served first
   size_t bytes_ = 0;
 };
 

@@ -59,7 +59,7 @@ class EventConnection : public ConnectionLimiter::Member,
       "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nCache-Control: no-store\r\n"
       "X-Accel-Buffering: no\r\nConnection: close\r\nDate: ";
 
-  // A reader says nothing more: what comes is that it has left.
+  // A reader sends nothing more, so a completed read means that it has disconnected.
   void notice_end() {
     stream_->async_read_some(boost::asio::buffer(ignored_),
                              [self = this->shared_from_this()](const Error& error, size_t) {
@@ -77,7 +77,7 @@ class EventConnection : public ConnectionLimiter::Member,
     }
     const std::optional<Answer>& refusal = subscription_->refusal();
     if (!refusal || std::exchange(is_refused_, true)) return;
-    // Once events have been sent there is only the end: the reader asks again, and hears why.
+    // After the first event an error can only close the stream. The reader's retry gets the error.
     write(has_head_ ? "" : head_text(*refusal, false) + refusal->body);
   }
 
@@ -99,7 +99,7 @@ class EventConnection : public ConnectionLimiter::Member,
                              });
   }
 
-  // Proxies close what is silent, and a reader that has gone without a word is noticed by writing.
+  // Heartbeats keep proxies from closing an idle stream, and detect readers that have vanished.
   void wait_for_tick() {
     tick_.expires_after(kTick);
     tick_.async_wait([weak = this->weak_from_this()](const Error& error) {

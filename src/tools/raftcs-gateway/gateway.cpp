@@ -19,7 +19,7 @@ namespace {
 
 constexpr size_t kSubscriptionsMax = 2'000;
 
-// The reply of a service that only its users understand.
+// Passes on the reply of a service whose format the gateway does not know.
 Answer service_answer(const Reply& reply, Repetition repetition, bool as_json) {
   if (reply.app_code == tools::kBadResult) return bad_result(repetition);
   if (reply.app_code != 0)
@@ -122,8 +122,8 @@ std::variant<Accepted, Answer> Gateway::receive(const Head& head) const {
                      "The header Authorization: Bearer TOKEN is needed, with a token that the "
                      "gateway knows.");
     const Role role = route.writes() ? Role::write : Role::read;
-    // What an SQL text is for is seen later: who may write may read there as well.
-    // The role for a method is checked again once its kind is known.
+    // Whether SQL writes is known only later, and the write role may read too. The role for a
+    // method is checked again once its kind is known.
     const bool takes_either_role = route.action == Action::sql || route.action == Action::methods ||
                                    route.action == Action::openapi ||
                                    route.action == Action::invoke;

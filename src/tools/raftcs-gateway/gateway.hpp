@@ -20,11 +20,11 @@
 
 namespace gateway {
 
-// A request that may go on: its body is read now. It does not need its head any more.
+// A request whose head was accepted and whose body is read next. It does not refer to the head.
 struct Accepted {
   Route route;
   std::shared_ptr<const Grant> grant{};  // none: there are no tokens
-  std::string command_name{};            // "": none
+  std::string command_name{};            // the idempotency key; "": none
   Conditions conditions{};
   std::string last_event_id{};
   bool as_json = false;
@@ -40,11 +40,11 @@ class Gateway {
 
   void set_tokens(Tokens tokens) { tokens_ = std::move(tokens); }
 
-  // By what is known before the body.
+  // Accepts or rejects a request by its head, before the body is read.
   std::variant<Accepted, Answer> receive(const Head& head) const;
   // Not for a watch. `done` may be called before this returns.
   void run(const Accepted& request, std::string_view body, Done done);
-  // An answer instead of a subscription that cannot be.
+  // Returns the subscription, or an error response.
   std::variant<std::shared_ptr<Subscription>, Answer> watch(const Accepted& request);
   // The response if the token lacks the role.
   static std::optional<Answer> refuse(const Grant* grant, Role role, const std::string& service);

@@ -17,7 +17,7 @@ bool is_visible(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c <= '~'; });
 }
 
-// A string of structured fields (RFC 8941). False: it is none.
+// Parses a structured-field string (RFC 8941). Returns false if it is malformed.
 bool unquote(std::string_view quoted, std::string& key) {
   for (size_t i = 1; i < quoted.size(); ++i) {
     if (quoted[i] == '"') return i + 1 == quoted.size();
@@ -45,7 +45,7 @@ std::variant<std::string, Answer> idempotency_key_of(const Head& head) {
 }
 
 std::string command_name(std::string_view owner, std::string_view key) {
-  // What is behind the blank tells a key from a digest that looks like one.
+  // The character after the space distinguishes a key from a digest that looks like one.
   std::string name = std::string(owner) + " =" + std::string(key);
   if (name.size() <= kNameBytesMax) return name;
   return std::string(owner) + " #" + hex_digest(key);

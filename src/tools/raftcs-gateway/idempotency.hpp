@@ -10,12 +10,12 @@
 
 namespace gateway {
 
-// The key of a request; "" when it has none. The draft writes it in quotes; most programs that send
-// the header do not, so "a" and a are the same key. An answer instead of what is none.
+// Returns the request's key, "" if it has none, or an error response if it is invalid. The draft
+// quotes the key but most clients do not, so "a" and a are the same key.
 std::variant<std::string, Answer> idempotency_key_of(const Head& head);
 
-// The name of the command, which the cluster runs once. Keys of different owners never meet.
-// Requires: `owner`, the name of a token, has no blank and at most kOwnerBytesMax bytes.
+// The idempotency key for the cluster. Keys of different owners never collide. Requires: `owner`,
+// the name of a token, has no space and at most kOwnerBytesMax bytes.
 std::string command_name(std::string_view owner, std::string_view key);
 
 inline constexpr size_t kOwnerBytesMax = 60;

@@ -16,7 +16,7 @@ namespace gateway {
 struct Message {
   std::string payload;
   bool is_query = false;
-  // What makes it the same command when its name comes again, if not all of the payload.
+  // The bytes that must match when the idempotency key is reused; nullopt: the whole payload.
   std::optional<std::string> same{};
   ReadBounds bounds{};  // of a query
 };
@@ -33,7 +33,7 @@ std::variant<Message, Answer> kv_message(const Route& route, const Conditions& c
 // Requires: the reply's status is OK.
 Answer kv_answer(const Route& route, const Reply& reply, bool as_json);
 
-// What comes behind all keys that begin so; nothing: no key does.
+// The lowest key above all keys with this prefix, or nullopt if there is none.
 std::optional<std::string> end_of_prefix(std::string_view prefix);
 
 }  // namespace gateway

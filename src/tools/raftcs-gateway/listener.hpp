@@ -22,8 +22,8 @@ class Listener {
            Surroundings& surroundings, Tls tls);
 
   std::string address() const;                      // bound, with the real port
-  void set_tls(Tls tls) { tls_ = std::move(tls); }  // for those that come
-  // Accepts no more; each connection ends with the answer that it is at.
+  void set_tls(Tls tls) { tls_ = std::move(tls); }  // for new connections
+  // Stops accepting. Each connection closes after its current response.
   void stop();
 
  private:

@@ -41,8 +41,8 @@ void say(const std::string& sentence) {
   std::fprintf(stderr, "raftcs-gateway: %s\n", sentence.c_str());
 }
 
-// Connections that this process may have: the soft limit is low for the sake of programs that use
-// select().
+// Raises the descriptor limit, which is low by default for the sake of select(), and returns how
+// many connections the process can have.
 size_t take_all_descriptors() {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return kOtherDescriptors;
@@ -104,7 +104,7 @@ class Program {
       }
     }
   }
-  // Without destroying what streams and connections still hold of each other.
+  // Exits without destructors, because streams and connections still refer to each other.
   [[noreturn]] void leave() {
     cluster_.close();
     std::fflush(nullptr);
@@ -141,7 +141,7 @@ class Program {
     }
   }
 
-  // What has been asked for is answered; a second signal ends that.
+  // Finishes the requests in progress. A second signal stops at once.
   void stop() {
     if (surroundings_.is_ending) return io_.stop();
     (void)tools::notify_service_manager("STOPPING=1");

@@ -8,7 +8,7 @@ namespace gateway {
 
 namespace {
 
-// Only those that are given here.
+// Covers only the statuses that the gateway sends.
 std::string_view reason_of(unsigned status) {
   switch (status) {
     case 200:
@@ -82,7 +82,7 @@ std::string head_text(const Answer& answer, bool keeps) {
   if (answer.status != 204 && answer.status != 304) {
     add_field(text, "Content-Type", answer.type);
     add_field(text, "Content-Length", std::to_string(answer.body.size()));
-    // A value may be any page: a browser must not show it as one of ours.
+    // A stored value may be HTML, which a browser must not render under our origin.
     add_field(text, "X-Content-Type-Options", "nosniff");
   }
   add_field(text, "Date", http_date());

@@ -12,8 +12,8 @@ namespace gateway {
 
 enum class Method : uint8_t { get, head, put, post, erase, other };
 
-// What a request says before its body, as far as it matters here; fields that it does not have are
-// empty. The views are the connection's.
+// The parts of a request head that the gateway uses. Absent fields are empty. The views point into
+// the connection.
 struct Head {
   Method method = Method::other;
   std::string_view target{};

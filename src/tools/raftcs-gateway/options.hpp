@@ -18,11 +18,11 @@ struct Options {
   std::string key, server_keys, stage, reads;  // as of raftcs
 };
 
-// False: nothing is left to do but to end with *exit_code. Throws tools::Failure.
+// Returns false if the program should exit with `exit_code`. Throws tools::Failure.
 bool parse_command_line(int argc, char** argv, Options& options, int& exit_code);
 
-// HOST:PORT with a numeric address or localhost. Throws tools::Failure, also when others could
-// reach the gateway and nothing says who they are.
+// Parses HOST:PORT with a numeric address or localhost. Throws tools::Failure, also if other hosts
+// could reach the gateway without authentication.
 boost::asio::ip::tcp::endpoint listening_at(const Options& options);
 
 }  // namespace gateway

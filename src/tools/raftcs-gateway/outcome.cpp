@@ -26,7 +26,7 @@ Answer answer_of(unsigned status, const Json& json) {
   return answer;
 }
 
-// Of a refusal that no repetition changes.
+// The HTTP status for a rejection that a retry would not change.
 unsigned status_of_refusal(raftcs_status_t status) {
   switch (status) {
     case RAFTCS_ERR_MISUSE:

@@ -32,16 +32,16 @@ struct Reply {
 // What kind of request it is: it decides what may be repeated.
 enum class Repetition : uint8_t {
   harmless,  // it only reads
-  named,     // the cluster knows it by its name, and runs it once
+  named,     // it has an idempotency key, so it runs once
   doubled,   // it could take effect twice
 };
 
-// May the gateway send it again by itself?
+// Whether the gateway can safely retry the request.
 bool may_repeat(const Reply& reply, Repetition repetition);
 
-// An answer that says what is wrong: RFC 9457, with `outcome` as a further member.
+// An error response in the format of RFC 9457, with the extra member `outcome`.
 Answer problem(unsigned status, std::string_view detail, std::string_view outcome = "refused");
-// The same for a refusal of the service, with its code and what it says of it.
+// The same for a refusal by the service, with its code and reply.
 Answer refusal(unsigned status, std::string_view detail, int32_t code, std::string_view reply = {});
 // For a typed method that ran, but whose result could not be sent.
 Answer bad_result(Repetition repetition);

@@ -51,7 +51,7 @@ struct Route {
   bool writes() const;
 };
 
-// An answer instead of a route that there is not.
+// Returns an error response if no route matches.
 std::variant<Route, Answer> route_of(Method method, std::string_view target);
 
 }  // namespace gateway

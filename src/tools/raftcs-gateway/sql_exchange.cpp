@@ -184,7 +184,7 @@ SqlExchange::Next SqlExchange::after(raftcs_status_t status) {
   // Only a wait for the write lock sends another command. The HTTP client does the waiting.
   if (turn_.next == RAFTCS_SQL_NEXT_COMMAND && std::exchange(has_sent_command_, true))
     return problem(503, "The database is locked by a transaction. Send it again.", "not_applied");
-  // The message has the time in it, which is another one when the same is asked again.
+  // The payload contains the time, so a retry is recognized by its statements alone.
   return Message{std::string(static_cast<const char*>(turn_.data), turn_.data_len),
                  turn_.next == RAFTCS_SQL_NEXT_QUERY, statements_};
 }

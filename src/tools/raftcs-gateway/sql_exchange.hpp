@@ -28,7 +28,7 @@ class SqlExchange {
   // What is to be sent now, or the end.
   using Next = std::variant<Message, Answer>;
 
-  // `named`: the command has a name, so whoever asked may ask again.
+  // With Repetition::named the command has an idempotency key, so the client may retry.
   Next begin(std::string_view body, Repetition repetition);
   // Requires: the last Next was a message, and this is how it ended.
   Next answered(const Reply& reply);
@@ -37,7 +37,7 @@ class SqlExchange {
   Next after(raftcs_status_t status);
   Next finish();
   Answer failed() const;
-  // False: it has none of the forms that there are.
+  // Returns false if the reply is malformed.
   bool keep_results();
 
   struct Destroy {
@@ -53,7 +53,7 @@ class SqlExchange {
   std::string statements_;
   Json results_ = Json::array();
   size_t size_ = 0;       // of the results, packed
-  uint64_t more_of_ = 0;  // the result of which parts come; 0: whole ones
+  uint64_t more_of_ = 0;  // the result that is arriving in parts; 0: none
   bool has_more_ = false;
 };
 

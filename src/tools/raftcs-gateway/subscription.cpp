@@ -14,7 +14,7 @@ constexpr std::chrono::milliseconds kNextSession{500};
 
 }  // namespace
 
-// Lives until the library has let go of the client: to wait for that would hold up the loop.
+// Lives until the library releases the client, because waiting for that would block the loop.
 struct Subscription::Session {
   std::weak_ptr<Subscription> owner;
   std::optional<raftcs::Client> client;
@@ -123,7 +123,7 @@ void Subscription::tell() {
 std::string Subscription::take() {
   std::string events = stream_.take();
   if (std::exchange(is_behind_, false)) start_session();
-  ask();  // for what there was no room
+  ask();  // resumes after the buffer was full
   return events;
 }
 

@@ -31,7 +31,7 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
 
   // The events so far.
   std::string take();
-  // It has begun: what comes now are events. Before that it may be refused.
+  // Whether the stream of events has started. Until then the request may still be refused.
   bool has_begun() const { return has_begun_; }
   const std::optional<Answer>& refusal() const { return refusal_; }
 

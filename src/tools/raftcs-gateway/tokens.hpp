@@ -30,17 +30,17 @@ struct Grant {
 
 class Tokens {
  public:
-  // A sentence, with the line's number, instead of a file that is wrong.
+  // Returns an error message with the line number if the file is invalid.
   static std::variant<Tokens, std::string> parse(std::string_view text);
 
-  // Of the header Authorization. Nothing: it has no token, or an unknown one.
+  // Looks up an Authorization header. Returns null for a missing or unknown token.
   std::shared_ptr<const Grant> find(std::string_view authorization) const;
   bool empty() const { return grants_.empty(); }
 
  private:
   std::optional<std::string> add(std::string_view line);
 
-  // By their digests: how long a search takes then says nothing about a token.
+  // Keyed by digest, so that the time of a lookup reveals nothing about a token.
   std::unordered_map<std::string, std::shared_ptr<const Grant>> grants_;
 };
 

@@ -21,7 +21,7 @@
 namespace plugin_check {
 namespace {
 
-// The clocks elsewhere are behind: a wait for a time that is past ends, one for next year does not.
+// The fake clocks are behind, because a wait for a past time ends and one for next year would hang.
 constexpr time_t kBehindS = 400 * 86'400 + 7 * 3'600;
 constexpr char kHost[] = "elsewhere";
 
@@ -84,7 +84,7 @@ int clock_gettime(clockid_t clock, struct timespec* out) noexcept(kLibcNoexcept)
   if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)
     out->tv_sec -= kBehindS;
   else
-    out->tv_sec /= 2;  // since a start that was later
+    out->tv_sec /= 2;  // as if the machine had booted later
   return result;
 }
 
@@ -137,7 +137,7 @@ int uname(struct utsname* out) noexcept(kLibcNoexcept) {
   return result;
 }
 
-// "1" where there is none, and what there is with a "1" behind it: numbers stay numbers.
+// Returns "1" for an unset variable, and otherwise appends "1", so that numbers stay numbers.
 char* getenv(const char* name) noexcept(kLibcNoexcept) {
   static const auto real = usual<char*(const char*)>("getenv");
   char* value = real(name);
@@ -147,7 +147,7 @@ char* getenv(const char* name) noexcept(kLibcNoexcept) {
       .first->second.data();
 }
 
-// These need no other machine to give another answer: they are only named.
+// These vary even on one machine, so calls are only recorded.
 int rand() noexcept(kLibcNoexcept) {
   static const auto real = usual<int()>("rand");
   Surroundings::elsewhere("rand()");

@@ -25,7 +25,7 @@ class Surroundings {
   Surroundings(const Surroundings&) = delete;
   Surroundings& operator=(const Surroundings&) = delete;
 
-  // Notes the question, and tells whether it is asked elsewhere. `what`: "getenv(HOME)".
+  // Records the call, such as "getenv(HOME)", and returns whether it should get a fake result.
   static bool elsewhere(const std::string& what);
   static void opens(const char* path);
 

@@ -37,10 +37,10 @@ constexpr int kFailed = 1, kWrongUse = 2;
 
 bool end_with(pid_t node) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  return getppid() == node;  // else it ended before
+  return getppid() == node;  // otherwise the node has already exited
 }
 
-// Its own name, so that it finds what lies beside it, unless another file has that by now.
+// Prefers the file's real path, so that it finds neighbouring files, unless it was replaced.
 const char* name_of_file(const char* path) {
   struct stat opened {};
   struct stat named {};
@@ -57,7 +57,7 @@ void find_modules_beside(const std::string& path) {
   setenv("PYTHONPATH", all.c_str(), 1);
 }
 
-// The node ends it when it has no more use for it, also when all are asked to stop at once.
+// The node decides when this process exits, even if a stop signal goes to all processes at once.
 void leave_stopping_to_the_node() {
   for (const int each : {SIGTERM, SIGINT, SIGHUP}) signal(each, SIG_IGN);
 }
@@ -127,5 +127,5 @@ int main(int argc, char** argv) {
   raftcs_plugin_serve(name_of_file(path), path, address, &error);
   std::fprintf(stderr, "%s\n", raftcs_error_text(error));
   std::fflush(stderr);
-  _exit(kFailed);  // the plugin has no say in how this ends
+  _exit(kFailed);  // runs none of the plugin's exit handlers
 }

@@ -10,8 +10,8 @@ namespace tools {
 
 class EndOnSignal {
  public:
-  // `signals`: a signalfd, of those that ask for the end. What comes while this lives ends the
-  // process with code 0.
+  // `signals` is a signalfd for the stop signals. While this object exists, any of them makes the
+  // process exit with code 0.
   explicit EndOnSignal(int signals);
   ~EndOnSignal();
   EndOnSignal(const EndOnSignal&) = delete;

@@ -16,14 +16,14 @@ constexpr int kPatienceMs = 200;  // a reader that is only slow takes a line in 
 
 }  // namespace
 
-// Of a pipe: that PIPE_BUF bytes can be written at once. A file always has room.
+// Whether a pipe can take PIPE_BUF bytes at once. A file always has room.
 bool LogOutput::waits_for_room(int wait_ms) const {
   pollfd fd{fd_, POLLOUT, 0};
   return poll(&fd, 1, wait_ms) != 0 || errno == EINTR;
 }
 
 bool LogOutput::write(std::string_view line) {
-  bool ends_line = is_broken_;  // that was left open before
+  bool ends_line = is_broken_;  // terminates an earlier partial line
   while (!line.empty()) {
     if (!waits_for_room(is_stuck_ ? 0 : kPatienceMs)) {
       is_stuck_ = true;

@@ -20,7 +20,7 @@ class LogOutput {
 
   const int fd_;
   bool is_stuck_ = false;   // the last line found no room, so the next does not wait
-  bool is_broken_ = false;  // off in the middle of a line
+  bool is_broken_ = false;  // the output stopped in the middle of a line
 };
 
 }  // namespace tools

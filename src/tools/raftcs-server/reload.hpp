@@ -12,8 +12,8 @@ namespace tools {
 
 class Reload {
  public:
-  // `read` gives a sentence for the log; empty: nothing has changed. When it throws, what was in
-  // force before must still be so.
+  // `read` returns a message for the log, or "" if nothing has changed. If it throws, the previous
+  // configuration must remain in force.
   void add(std::string what, std::function<std::string()> read);
   void run() const;
 

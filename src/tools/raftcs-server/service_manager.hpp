@@ -5,7 +5,7 @@
 
 namespace tools {
 
-// Sends e.g. "READY=1"; when that cannot be told, the log says so.
+// Sends e.g. "READY=1", and logs a failure.
 void tell_service_manager(const std::string& state);
 
 // Does stderr go to the journal, which takes a level and has a clock of its own?

@@ -53,7 +53,7 @@ int tell(const Context& context, const std::string& path, const Json& backup) {
   return kDone;
 }
 
-// The reader has it by now, and nothing else may come down the stream.
+// The reader consumes the backup as it is sent, so nothing else may be written to the stream.
 int run_stream(const Context& context, int fd) {
   Stream stream(fd);
   const Json backup = fetch_backup(context, stream);

@@ -20,7 +20,7 @@ namespace tools {
 namespace {
 
 constexpr int64_t kPatienceMs = 3'600'000;  // a large state takes its time
-constexpr int kAskedMax = 20;               // a member that is behind, or away for a moment
+constexpr int kAskedMax = 20;               // retries for a lagging or unreachable member
 constexpr int kPauseMs = 100;
 constexpr int kReleaseMs = 1'000;
 constexpr uint64_t kPageBytes = 4096, kPartBytesMax = 1 << 30;
@@ -30,8 +30,7 @@ Json status_of(const Context& context, const std::string& member) {
   return parse_reply(session.admin(member, "status"), "status");
 }
 
-// For what may take long. Whoever does not answer is asked whether it is there before it is waited
-// for any longer, twice as long each time.
+// For slow calls. After each timeout it checks that the member is alive, and doubles the wait.
 Json ask_patiently(const Context& context, const std::string& member, const std::string& verb,
                    const std::string& args = "{}") {
   for (int64_t patience_ms = context.timeout_ms;; patience_ms *= 2) {
@@ -51,7 +50,7 @@ struct UnhealthySource : Failure {
       : Failure(kUnavailable, source + " has an unhealthy service") {}
 };
 
-// Has the member write a snapshot that holds all up to `least`.
+// Makes the member write a snapshot that covers the index `least`.
 void take_snapshot(const Context& context, const std::string& source, uint64_t least,
                    bool must_be_healthy) {
   for (int asked = 0; asked < kAskedMax; ++asked, usleep(kPauseMs * 1'000)) {
@@ -70,7 +69,7 @@ void take_snapshot(const Context& context, const std::string& source, uint64_t l
   throw Failure(kUnavailable, source + " is behind the leader");
 }
 
-// To read again changes nothing, so a connection that is lost does not end the backup. Null: a gap.
+// Reads are idempotent, so they are retried after a lost connection. Returns null for a gap.
 Json read_part(Session& session, const std::string& source, const std::string& verb,
                const Json& which, bool accepts_gaps) {
   raftcs::Event reply = session.admin(source, verb, which.dump());
@@ -135,7 +134,7 @@ class SourceHold {
   std::thread attacher_;
 };
 
-// The bytes from `begin` to, without, `end`. `which`: what else the verb is to be told.
+// Copies the bytes in [begin, end). `which` has the verb's other arguments.
 void read_parts(const Context& context, const std::string& source, const std::string& verb,
                 Json which, uint64_t begin, uint64_t end, SourceHold& hold, BackupTarget& target) {
   which["reader"] = hold.id();
@@ -180,7 +179,7 @@ Json fetch(const Context& context, const std::string& source, BackupTarget& targ
           {"wall_time_ms", now_ms}};
 }
 
-// The member saves a state that has all up to `least`, unless it has one, and tells its files.
+// Makes the member checkpoint the service up to `least`, if necessary, and returns its files.
 Json state_of(const Context& context, const std::string& source, const std::string& service,
               uint64_t least, const SourceHold& hold) {
   for (int asked = 0; status_of(context, source).value("applied", uint64_t{0}) < least; ++asked) {
@@ -237,7 +236,7 @@ std::string time_text(int64_t ms) {
   return text;
 }
 
-// Followers with the data that the leader hears, the most advanced first; then the leader itself.
+// Reachable followers that have the data, the most advanced first; then the leader itself.
 std::vector<std::string> sources_of(const Json& leader) {
   Json peers = leader.value("peers", Json::array());
   std::stable_sort(peers.begin(), peers.end(), [](const Json& a, const Json& b) {
@@ -254,7 +253,7 @@ std::vector<std::string> sources_of(const Json& leader) {
   return sources;
 }
 
-// Whoever leads and serves: its commit index is behind all that clients were told is done.
+// The status of the serving leader, whose commit index covers all acknowledged commands.
 Json leader_status(const Context& context) {
   Session session(context.endpoint_list(), context.timeout_ms);
   std::string at;
@@ -284,8 +283,8 @@ bool has_inline_plugin(const Json& leader) {
   });
 }
 
-// From the first member that can give all up to `least`, which is what the leader had committed.
-// Followers with an unhealthy service come after the leader.
+// Fetches from the first member that covers `least`, the leader's commit index. Followers with an
+// unhealthy service come after the leader.
 Json fetch_from_any(const Context& context, BackupTarget& target, bool has_inline_state,
                     const FetchFrom& fetch_from) {
   const Json leader = leader_status(context);

@@ -9,17 +9,17 @@
 
 namespace tools {
 
-// Whoever leads and serves: its commit index is behind all that clients were told is done.
+// The status of the serving leader, whose commit index covers all acknowledged commands.
 Json leader_status(const Context& context);
-// Followers that the leader hears, the most advanced first; then the leader itself.
+// Reachable followers, the most advanced first; then the leader itself.
 std::vector<std::string> sources_of(const Json& leader);
 
 // All data of the cluster; gives its `bytes`, `cluster`, `index` and `wall_time_ms`.
 Json fetch_backup(const Context& context, BackupTarget& target);
-// Likewise into a file, synced and checked; gives what `backup verify` tells.
+// Fetches a backup into a file, syncs and checks it. Returns the report of `backup verify`.
 Json fetch_backup_file(const Context& context, NewFile& file);
-// A state file of a service into the target, as it was at one entry, with all that was answered
-// before. Gives its `index` and `bytes`; without any, there is no such file.
+// Fetches a service's state file at one log index that covers all acknowledged commands. Returns
+// its `index` and `bytes`. Without any bytes, there is no such file.
 Json fetch_state_file(const Context& context, const std::string& service, const std::string& name,
                       BackupTarget& target);
 // The same from the last checkpoint of one member, whatever the health of the service.

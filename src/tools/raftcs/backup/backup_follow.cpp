@@ -80,7 +80,7 @@ class Follower {
   }
 
  private:
-  // What trying again does not mend: the disk here, another cluster, a key without the role.
+  // An error that a retry cannot fix: the local disk, another cluster, or a key without the role.
   struct Final : Failure {
     explicit Final(const std::string& text) : Failure(kFailed, text) {}
   };
@@ -105,7 +105,7 @@ class Follower {
     directory_fd_ = ::open(options_.directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory_fd_ < 0) fail("cannot open " + options_.directory);
     lock(directory_fd_, "another process");
-    // Other hosts see that of a file only, on NFS and SMB.
+    // On NFS and SMB, other hosts see a lock only on a file, not on a directory.
     lock_fd_ = ::open((options_.directory + "/lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (lock_fd_ < 0) fail("cannot write to " + options_.directory);
     lock(lock_fd_, "a process on another machine");
@@ -140,7 +140,7 @@ class Follower {
     return found;
   }
 
-  // Behind the last entry that an earlier run has stored whole.
+  // Continues after the last entry that an earlier run has stored completely.
   void resume() {
     const std::vector<ArchivedFile> backups = files_of("backup"), logs = files_of("log");
     const uint64_t backup = backups.empty() ? 0 : backups.back().index;
@@ -165,7 +165,7 @@ class Follower {
     backup_due_ = backup == 0 || first > backup + 1;
   }
 
-  // What is older than the last backup from before that time is not needed.
+  // Deletes the files that precede the last backup from before the retention period.
   void forget_old() const {
     if (options_.keep_days == 0) return;
     const auto long_ago =
@@ -181,7 +181,7 @@ class Follower {
 
   // --- the log ---------------------------------------------------------------------------------
 
-  // The next member, if that one has nothing new and the leader has.
+  // Switches to the next member if the current one has no new entries but the leader does.
   void choose_source() {
     const Context now = context_;  // its timeout begins now
     const Json leader = leader_status(now);
@@ -303,7 +303,7 @@ class Follower {
     if (backup_.joinable() || !(backup_due_ || is_long) || mono_ms() < again_ms_) return;
     backup_due_ = false;
     log_bytes_ = 0;
-    begins_anew_ = true;  // so that what is before it can be deleted one day
+    begins_anew_ = true;  // so that older log files can be deleted later
     backup_ = std::thread([this] { take_backup(); });
   }
 
@@ -344,9 +344,9 @@ class Follower {
   size_t turn_ = 0;  // of the members
   std::vector<std::string> sources_;
   std::string source_, cluster_, said_;
-  std::map<std::string, std::string> asked_;  // who was asked for the next entry in vain, and why
+  std::map<std::string, std::string> asked_;  // members that lacked the next entry, and why
   std::unique_ptr<Session> session_;
-  uint64_t last_ = 0;  // entry that is stored; 0: it begins with what comes next
+  uint64_t last_ = 0;  // the last stored entry; 0: start with the next one that arrives
   int64_t news_ms_ = 0;
 
   int log_fd_ = -1;
@@ -357,7 +357,7 @@ class Follower {
   bool backup_due_ = false;
   int64_t again_ms_ = 0;
   std::thread backup_;
-  std::string backup_trouble_;  // while it runs: the thread's, as the next one
+  std::string backup_trouble_;  // this and the next field belong to a running backup thread
   bool is_local_trouble_ = false;
   std::atomic<uint64_t> backup_bytes_{0};
   std::atomic<bool> is_over_{false};

@@ -11,7 +11,7 @@
 
 namespace tools {
 
-// Trouble on this side: no other member mends it.
+// A local failure, which trying another member cannot fix.
 struct LocalFailure : Failure {
   explicit LocalFailure(const std::string& text) : Failure(kFailed, text) {}
 };
@@ -27,7 +27,7 @@ class BackupTarget {
   virtual void write_gap(uint64_t /*size*/) {}
 };
 
-// Nobody else writes it meanwhile.
+// A backup file that no other process can write meanwhile.
 class NewFile final : public BackupTarget {
  public:
   explicit NewFile(const std::string& part);
@@ -50,14 +50,14 @@ class NewFile final : public BackupTarget {
 
 class Stream final : public BackupTarget {
  public:
-  explicit Stream(int fd) : fd_(fd) {}  // which is its own
+  explicit Stream(int fd) : fd_(fd) {}  // takes ownership of `fd`
   ~Stream() override;
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
 
   void write(std::string_view bytes) override;
   bool restart() override { return !has_begun_; }
-  void end();  // where it led to a file, that is on the disk
+  void end();  // syncs the stream if it is a file
 
  private:
   const int fd_;
@@ -66,7 +66,7 @@ class Stream final : public BackupTarget {
 
 // What a name on the command line stands for.
 struct Destination {
-  std::string path;  // of a file, behind all symbolic links
+  std::string path;  // of a file, with symbolic links resolved
   int stream = -1;   // else this descriptor
 };
 // "-", /dev/stdout, /dev/fd/N and a named pipe are streams. Throws for what takes no backup.

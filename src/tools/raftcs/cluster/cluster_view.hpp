@@ -13,13 +13,13 @@ struct MemberView {
   bool votes = false;
   bool witness = false;
   std::string client_address, peer_address;
-  const NodeAnswer* asked = nullptr;  // null: not under the address that members know
+  const NodeAnswer* asked = nullptr;  // null: no query went to the member's configured address
   const nlohmann::ordered_json* progress = nullptr;  // as the leader has it in "peers"
   bool answers() const { return asked != nullptr && asked->reachable; }
   std::string name() const { return "member " + std::to_string(id); }
 };
 
-// Points into the answers, which have to stay.
+// Points into the answers, which must outlive it.
 struct ClusterView {
   explicit ClusterView(const std::vector<NodeAnswer>& nodes);
 
@@ -27,11 +27,11 @@ struct ClusterView {
   size_t count_voters(bool answering) const;
   size_t needed() const { return count_voters(false) / 2 + 1; }
 
-  std::vector<const NodeAnswer*> here;     // answered, and of the cluster that most are of
-  std::vector<const NodeAnswer*> strange;  // answered, and of another one
-  const NodeAnswer* leader = nullptr;      // leads, and hears a majority
-  uint64_t named = 0;                      // as leader, by those that hear it; 0: nobody
-  std::vector<MemberView> members;         // by the newest configuration that was told
+  std::vector<const NodeAnswer*> here;     // responders in the most common cluster
+  std::vector<const NodeAnswer*> strange;  // responders in another cluster
+  const NodeAnswer* leader = nullptr;      // the leader, if it reaches a majority
+  uint64_t named = 0;                      // the leader that followers report; 0: none
+  std::vector<MemberView> members;         // from the newest reported configuration
 };
 
 }  // namespace tools

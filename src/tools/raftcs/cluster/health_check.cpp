@@ -16,7 +16,7 @@ using Json = nlohmann::ordered_json;
 
 namespace {
 
-constexpr int64_t kCutMs = 3'000;  // a connection that has ended is made anew sooner
+constexpr int64_t kCutMs = 3'000;  // a lost connection is restored sooner
 
 // Servers of the first releases say `health` only.
 Level health_of(const Json& status) {
@@ -56,7 +56,7 @@ const NodeAnswer* answer_of(const std::vector<NodeAnswer>& nodes, const Json& le
 
 bool votes(const Json& member) { return field_or<std::string>(member, "role", "") == "voter"; }
 
-// By their ids: the voters that follow this leader, and that it hears.
+// The voters that follow this leader and that it can reach, by id.
 std::map<uint64_t, const Json*> heard_voters(const Json& leader) {
   std::map<uint64_t, const Json*> heard;
   if (!leader.contains("members") || !leader.contains("peers")) return heard;
@@ -142,7 +142,7 @@ class Judge {
     return nullptr;
   }
 
-  // The others hear it, so they know better than we who do not.
+  // Describes a leader that the other members can reach, although this client cannot.
   std::string unreached_leader() const {
     uint64_t leader = 0;
     std::string hearing;
@@ -165,7 +165,7 @@ class Judge {
     return most;
   }
 
-  // As the leader sees them: who is missing, and what that leaves.
+  // Reports the members that the leader misses, and the fault tolerance that remains.
   void members(const Json& leader) {
     if (!leader.contains("members")) return;
     std::map<uint64_t, int64_t> silent_ms;
@@ -245,7 +245,7 @@ class Judge {
                                 field_or<std::string>(node->status, "health", "is unhealthy"));
   }
 
-  // Given on the command line, silent, and no member that was told of above.
+  // Reports endpoints from the command line that do not respond and are not members.
   void strangers() {
     for (const NodeAnswer& node : nodes_)
       if (!node.reachable && !members_.contains(node.endpoint))

@@ -15,17 +15,17 @@ struct Finding {
   std::string text;
 };
 
-// Warning: the cluster serves, and something needs a look. Critical: it does not, or data is in
-// doubt.
+// Warning: the cluster serves, but needs attention. Critical: it does not serve, or data is at
+// risk.
 struct Judgement {
   Level level = Level::good;
   std::vector<Finding> findings;  // the worst first
-  bool may_pass = false;          // by itself, within seconds: an election, or a new connection
+  bool may_pass = false;          // probably transient: an election, or a reconnect
   std::string line() const;       // "WARNING: member 3 ..."
 };
 
-// Two voters that the leader hears, of which one cannot connect to the other. Nothing suffers from
-// it until they have to elect.
+// Two voters that the leader reaches, of which one cannot connect to the other. That is harmless
+// until the next election.
 struct CutLink {
   uint64_t from = 0, to = 0;
   std::string peer_address;  // of `to`
@@ -34,15 +34,15 @@ struct CutLink {
 std::vector<CutLink> cut_links(const std::vector<NodeAnswer>& nodes,
                                const nlohmann::ordered_json& leader);
 
-// Of a leader in whose cluster a witness votes: whether a loss can be borne now. Else empty. The
-// leader knows who has what, and only the others know whether they could go on without it.
+// With a voting witness, describes whether the cluster can lose a member now; otherwise empty. The
+// leader knows each member's progress, but only the others know if they could replace it.
 std::string endurance_of(const std::vector<NodeAnswer>& nodes,
                          const nlohmann::ordered_json& leader);
 
 Judgement judge(const std::vector<NodeAnswer>& nodes);
 
-// The state hash says nothing of services apart. A member on which one of them is late, stands or
-// differs, and why; empty: there is none.
+// The state hash does not cover decoupled services. Describes a member on which one of them lags,
+// is stalled or halted, or has diverged. Empty if there is none.
 std::string unlike_service(const std::vector<NodeAnswer>& nodes);
 
 // Every member answers and follows one leader, which serves, and all have the same state at

@@ -45,8 +45,8 @@ std::vector<NodeAnswer> ask(Session& session, const std::vector<std::string>& en
   return asked->nodes;
 }
 
-// Where the others name a leader that is silent here. Only a session finds the way that commands
-// go.
+// Reaches a leader that the others report but that does not respond directly. Only a session finds
+// the relay that commands use.
 void ask_through_others(Session& session, int64_t timeout_ms, std::vector<NodeAnswer>* nodes) {
   uint64_t leader = 0;
   for (const NodeAnswer& node : *nodes)

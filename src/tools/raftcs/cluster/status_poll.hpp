@@ -9,8 +9,8 @@
 
 namespace tools {
 
-// Every endpoint given, and then every member that these know; by id, who does not answer last. The
-// leader is asked through the others if it does not answer at its address.
+// Queries the endpoints, then every member that they know. Sorted by id, with unreachable ones
+// last. A leader that does not respond at its address is queried through the others.
 std::vector<NodeAnswer> ask_all(Session& session, const std::vector<std::string>& endpoints,
                                 int64_t timeout_ms);
 

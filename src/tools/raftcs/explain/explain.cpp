@@ -19,8 +19,8 @@ namespace tools {
 
 namespace {
 
-constexpr int64_t kBetweenMs = 1'000;     // the two looks
-constexpr int64_t kSessionTryMs = 3'000;  // an election passes in it
+constexpr int64_t kBetweenMs = 1'000;     // between the two status polls
+constexpr int64_t kSessionTryMs = 3'000;  // long enough for an election
 constexpr int64_t kLockLookMs = 2'000, kBetweenLockLooksMs = 300;
 constexpr uint64_t kSessionPageRows = 1'000;
 

@@ -12,11 +12,11 @@
 
 namespace tools {
 
-// How it went to open a session.
+// The result of an attempt to open a session.
 struct SessionTry {
   bool connected = false;
   int64_t took_ms = 0;
-  std::string status, text;  // the last trouble that the library told, by name and in words
+  std::string status, text;  // the library's last error: its name and message
   bool is_hurried = false;   // --timeout left less time than a try is given
 };
 
@@ -26,7 +26,7 @@ struct WriteLock {  // of an SQL service, held at both of two looks
 };
 
 struct Facts {
-  std::vector<NodeAnswer> before, nodes;  // all that were asked, and again
+  std::vector<NodeAnswer> before, nodes;  // the answers of the first and the second poll
   double seconds = 0;                     // between the two
   std::optional<SessionTry> session_try;
   std::optional<nlohmann::ordered_json> session;  // the row of the one that is asked about
@@ -34,17 +34,17 @@ struct Facts {
 };
 
 struct Explanation {
-  bool is_well = false;  // nothing stands in the way
+  bool is_well = false;  // no fault was found
   std::string answer;
   std::vector<std::string> facts;  // each with its number; the one that matters most first
-  std::string command;             // that helps; empty: nothing has to be done
+  std::string command;             // the remedy; empty: none is needed
   std::string where;               // on which machine, when not here
 };
 
 Explanation why_no_leader(const Facts& facts);
 Explanation why_member_lags(const Facts& facts, uint64_t id);
 Explanation why_session_waits(const Facts& facts);
-// The first of these that has something to say; no question was asked.
+// For `raftcs explain` without a question: the first of the above that finds a fault.
 Explanation what_is_wrong(const Facts& facts);
 
 }  // namespace tools

@@ -28,7 +28,7 @@ std::string part_text(const Json& part) {
   return say(tenths(done), " of ", tenths(all), " ", name);
 }
 
-// Of each service with state files: its name, and what is told of them.
+// Visits each service that has state files, with its name and their status.
 template <class F>
 void for_each_files(const NodeAnswer& node, F&& look) {
   const auto services = node.status.find("services");

@@ -11,7 +11,7 @@
 
 namespace tools {
 
-// The parts as one line: what servers say may hold anything.
+// Joins the parts into one line. Text from servers may contain any characters.
 template <class... Parts>
 std::string say(const Parts&... parts) {
   std::ostringstream text;
@@ -37,7 +37,7 @@ uint64_t per_second(const Facts& facts, const NodeAnswer& node, const char* name
 
 Explanation explain_silence(const Facts& facts);  // nobody answers
 void add_strangers(Explanation& e, const ClusterView& view);
-// What the member says of itself, from this level on.
+// Adds the health conditions that the member reports, from this severity on.
 void add_troubles(Explanation& e, const ClusterView& view, const MemberView& member, int level_min);
 
 // "member 3 gets the state files of service shop: 1.2 of 5.0 GB"; empty: none come.

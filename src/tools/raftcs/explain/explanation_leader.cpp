@@ -21,7 +21,7 @@ void add_silent_voters(Explanation& e, const ClusterView& view) {
   }
 }
 
-// Enough voters are there, and yet none leads: they do not hear one another, or may not vote.
+// Enough voters are up but none leads: they cannot reach each other, or may not vote.
 void add_vain_elections(Explanation& e, const Facts& facts, const ClusterView& view) {
   for (const NodeAnswer* node : view.here)
     if (const uint64_t terms = per_second(facts, *node, "term"); terms > 0)
@@ -42,7 +42,8 @@ std::pair<uint64_t, uint64_t> end_of_log(const MemberView& member) {
   return {number(member.asked->status, "last_term"), number(member.asked->status, "last_index")};
 }
 
-// The witness votes for nobody who lacks what it has confirmed. False: that is not the cause.
+// The witness does not vote for a member that lacks entries that it has acknowledged. Returns false
+// if that is not the cause.
 bool add_missing_writes(Explanation& e, const ClusterView& view) {
   const MemberView *witness = nullptr, *best = nullptr;
   for (const MemberView& member : view.members) {
@@ -66,7 +67,7 @@ bool add_missing_writes(Explanation& e, const ClusterView& view) {
   return true;
 }
 
-// No trouble of the cluster: it serves, and slower than it could.
+// Relaying is not a fault: the cluster serves, but more slowly.
 void add_detour(Explanation& e, const NodeAnswer& leader) {
   e.answer += ", and commands from here reach it through another member";
   e.facts.push_back(say(cause_of(leader, Others::answer)));
@@ -136,7 +137,7 @@ Explanation why_no_leader(const Facts& facts) {
 
 namespace {
 
-// Worse than no answer is a wrong one.
+// Diverged replicas may give wrong answers, which is worse than none.
 Explanation explain_divergence(const ClusterView& view) {
   Explanation e;
   for (const MemberView& member : view.members) {

@@ -8,9 +8,9 @@ using Json = nlohmann::ordered_json;
 namespace {
 
 constexpr uint32_t kSnapshotsMany = 3;  // one is usual, a second may come while it is sent
-constexpr uint64_t kSlowTimes = 5;      // its disk, beside the leader's
+constexpr uint64_t kSlowTimes = 5;      // its disk time, relative to the leader's
 constexpr uint64_t kSlowUs = 10'000;
-constexpr uint64_t kLagNone = 16;  // entries: what is on its way
+constexpr uint64_t kLagNone = 16;  // entries that may simply be in flight
 
 // As the leader has it: what was sent, and what came back.
 void add_progress(Explanation& e, const Facts& facts, const ClusterView& view,
@@ -18,7 +18,7 @@ void add_progress(Explanation& e, const Facts& facts, const ClusterView& view,
   const Json& leader = view.leader->status;
   const Json& progress = *member.progress;
   const uint64_t last = number(leader, "last_index");
-  // Who has just begun to lead has not been told yet what the others have.
+  // A new leader does not know its followers' match indexes yet.
   const uint64_t told = number(progress, "match");
   const uint64_t own = member.answers() ? number(member.asked->status, "commit") : 0;
   const uint64_t match = std::min(last, told > 0 ? told : own);
@@ -70,9 +70,9 @@ void add_applying(Explanation& e, const Facts& facts, const ClusterView& view,
   suggest(e, command_at(view, "top"));
 }
 
-// A cluster that was founded again, while this member was down, lacks what it has. The member says
-// so itself, unless it is of an older release. But no leader that serves has less than a follower
-// knew to be committed before.
+// A cluster that was bootstrapped again while this member was down lacks the member's entries. Only
+// newer releases report that themselves. But a serving leader never has less than a follower knew
+// to be committed earlier.
 bool has_what_others_lack(const Facts& facts, const ClusterView& view, const MemberView& member) {
   if (!member.answers()) return false;
   for (const NodeTrouble& trouble : troubles_of(*member.asked))
@@ -83,7 +83,7 @@ bool has_what_others_lack(const Facts& facts, const ClusterView& view, const Mem
          number(before->status, "commit") > number(view.leader->status, "commit");
 }
 
-// All that an operator may be told to do without losing the only copy.
+// Suggests only steps that cannot destroy the only copy of the data.
 Explanation explain_only_copy(const ClusterView& view, const MemberView& member) {
   Explanation e;
   e.answer = say(member.name(), " has committed entries that the others never had");
@@ -100,7 +100,7 @@ Explanation explain_only_copy(const ClusterView& view, const MemberView& member)
   return e;
 }
 
-// Why the leader does not hear it, as far as that can be seen from here.
+// Why the leader cannot reach the member, as far as this client can tell.
 void add_reason_for_silence(Explanation& e, const ClusterView& view, const MemberView& member) {
   if (!member.answers()) {
     if (member.asked != nullptr) {
@@ -171,7 +171,7 @@ Explanation why_member_lags(const Facts& facts, uint64_t id) {
     add_reason_for_silence(e, view, *member);
   }
   add_troubles(e, view, *member, 1);
-  // What the leader knows of one that it does not hear is old, or of the time before it led.
+  // The leader's progress for an unreachable member is stale, or predates its leadership.
   if (member->progress != nullptr && silent_ms == 0 && !member->witness)
     add_progress(e, facts, view, *member);
   if (member->answers() && !member->witness) add_applying(e, facts, view, *member);

@@ -18,7 +18,7 @@ struct Remedy {
   std::string_view kind;          // or the code of a service's fault
   const char* there;              // a command on the member's machine
   const char* here;               // or one for the cluster; N is the member
-  std::string_view only_if = {};  // the text of the trouble says this
+  std::string_view only_if = {};  // applies only if the fault's text contains this
 };
 // Kinds without one explain in their text what to do, or mend themselves.
 constexpr Remedy kRemedies[] = {
@@ -50,7 +50,7 @@ constexpr std::string_view kDeadline = "the deadline has passed; ";
 constexpr std::string_view kGuess = "; perhaps it asks for a key";
 
 struct Silence {
-  std::string_view says;  // the library
+  std::string_view says;  // a phrase in the library's message
   const char* command;
   bool is_here;  // or on the server's machine
 };

@@ -26,8 +26,8 @@ void suggest(Explanation& explanation, const std::string& command, const std::st
 void suggest_for(Explanation& explanation, const NodeTrouble& trouble, const ClusterView& view,
                  uint64_t member);
 
-// Why an endpoint did not answer, without what is said of the deadline; and what to do about it.
-// Where others answer, keys are not the reason: only who asks nobody may guess so.
+// Why an endpoint did not answer, without the text about the deadline, and the remedy. Keys are
+// suspected only if no other server answers.
 enum class Others { silent, answer };
 std::string cause_of(const NodeAnswer& silent, Others others);
 void suggest_for_silence(Explanation& explanation, const NodeAnswer& silent, Others others,

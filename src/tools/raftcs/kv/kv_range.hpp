@@ -22,8 +22,8 @@ struct KvRange {
   Freshness fresh{};
 };
 
-// Hands on page after page; true when there are keys behind the limit. Each page is one answer of
-// the service, so what is written meanwhile may be in a later one.
+// Passes each page to the callback. Returns true if keys remain after the limit. Each page is a
+// separate query, so a later page may include concurrent writes.
 bool read_range(Session& session, const KvRange& range,
                 const std::function<void(const std::vector<KvRow>&)>& take);
 

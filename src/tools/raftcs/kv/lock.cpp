@@ -1,9 +1,9 @@
 // lock.cpp: `raftcs lock NAME -- COMMAND`: runs a program while it holds a lock of the kv service.
 //
-// The lock is the session's. So the program is ended as soon as the session may be taken for dead,
-// early enough that it is gone before anybody else can get the lock; and the lock is given back
-// when nothing of the program runs any more. A machine that stood still may be late all the same:
-// for that there is the fencing number.
+// The lock belongs to the session. So the program is stopped when the session is about to expire,
+// before anyone else can get the lock. The lock is released only when all of the program's
+// processes have exited. A machine that was suspended can still be too late: the fencing token
+// covers that.
 #include <signal.h>
 #include <unistd.h>
 
@@ -35,7 +35,7 @@ struct LockOptions {
   int64_t session_timeout_ms = 10'000;
 };
 
-volatile sig_atomic_t g_signal = 0;  // the last one that nobody has passed on
+volatile sig_atomic_t g_signal = 0;  // the last signal that is not forwarded yet
 
 void catch_signals() {
   struct sigaction action {};
@@ -125,7 +125,7 @@ class Holder {
     lost_ = at_risk_ = false;
     setenv("RAFTCS_LOCK", lock_.name.c_str(), 1);
     setenv("RAFTCS_FENCE", std::to_string(fence).c_str(), 1);
-    if (behind_job_) signal(SIGTSTP, SIG_IGN);  // the lock is kept while the command stands
+    if (behind_job_) signal(SIGTSTP, SIG_IGN);  // keep the lock while it is suspended
     SupervisedCommand command(lock_.command);
     while (command.running()) {
       look(kLookMs);
@@ -140,7 +140,7 @@ class Holder {
       command.end(lost_ ? 0 : lock_.session_timeout_ms / 20);
       return kLockLost;
     }
-    // With the end of the session it is free too, so there is nothing to say if this fails.
+    // A failure needs no message: the end of the session releases the lock too.
     session_.submit(lock_.service, raftcs::pack("unlock", lock_.name, fence));
     return command.exit_code();
   }

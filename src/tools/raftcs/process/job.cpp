@@ -23,7 +23,7 @@ void go_on_behind_job() {
   if (child < 0) throw Failure(kFailed, std::string("fork: ") + strerror(errno));
   if (child == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != job) _exit(kFailed);  // it ended before
+    if (getppid() != job) _exit(kFailed);  // the parent has already exited
     return;
   }
   g_behind = child;
@@ -34,7 +34,7 @@ void go_on_behind_job() {
     sigaction(each, nullptr, &before);
     if (before.sa_handler != SIG_IGN) sigaction(each, &pass_on, nullptr);  // as under nohup
   }
-  siginfo_t end{};  // it is not waited for, so that its number stays its own
+  siginfo_t end{};  // the child is not reaped, so its pid cannot be reused
   while (waitid(P_PID, static_cast<id_t>(child), &end, WEXITED | WNOWAIT) != 0 && errno == EINTR) {
   }
   _exit(end.si_code == CLD_EXITED ? end.si_status : 128 + end.si_status);

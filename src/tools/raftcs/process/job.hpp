@@ -6,9 +6,9 @@
 
 namespace tools {
 
-// Before any thread is begun. Returns in a child of this process, which ends with it. This process
-// only stands and goes on as the shell wants it, passes on what it is sent, and ends as the child
-// does. Ctrl-Z reaches the child as well, until it ignores SIGTSTP.
+// Call it before starting any thread. It returns in a child, which dies with this process. This
+// process only stops and continues for the shell, forwards signals, and exits as the child does.
+// Ctrl-Z reaches the child as well, until it ignores SIGTSTP.
 void go_on_behind_job();
 
 }  // namespace tools

@@ -54,7 +54,7 @@ volatile sig_atomic_t g_continued = 0;
 
 void stop_command(int) { kill(-g_kept, SIGTSTP); }
 
-// The shell lets its job go on, in the foreground or behind it.
+// The shell continues its job, in the foreground or the background.
 void continue_command(int) {
   const int error = errno;
   g_continued = 1;
@@ -66,15 +66,15 @@ void continue_command(int) {
   errno = error;
 }
 
-// After Ctrl-Z the command stands. The shell looks only at its own job, which is this group: so
-// that stands too, until the shell lets it go on.
+// Ctrl-Z has stopped the command. The shell watches only its own job, which is this group, so this
+// group stops too until the shell continues it.
 void stand_with_command(int signal_number) {
   const sig_atomic_t foreground = g_foreground;
-  if (signal_number == SIGSTOP && foreground == 0) return;  // somebody's wish, and no key
+  if (signal_number == SIGSTOP && foreground == 0) return;  // sent by a process, not by Ctrl-Z
   g_continued = 0;
   g_foreground = 0;
   signal(SIGTSTP, SIG_DFL);
-  kill(0, SIGTSTP);  // returns when the job goes on; at once where no shell could see to that
+  kill(0, SIGTSTP);  // returns when the job continues, or at once in an orphaned group
   signal(SIGTSTP, stop_command);
   if (g_continued != 0) return;
   g_foreground = foreground;
@@ -91,7 +91,7 @@ void stand_with_command(int signal_number) {
     _exit(128 + SIGKILL);
   });
   prctl(PR_SET_PDEATHSIG, gone);
-  if (getppid() != parent) raise(gone);  // it went before the kernel was asked
+  if (getppid() != parent) raise(gone);  // it exited before the death signal was set
   signal(SIGCONT, continue_command);
   signal(SIGTSTP, stop_command);
   int status = 0;
@@ -120,11 +120,11 @@ SupervisedCommand::SupervisedCommand(const std::vector<std::string>& words) {
   list.reserve(words.size() + 1);
   for (const std::string& word : words) list.push_back(const_cast<char*>(word.c_str()));
   list.push_back(nullptr);
-  int told[2];  // the number of the group
+  int told[2];  // a pipe for the process group id
   if (pipe2(told, O_CLOEXEC) != 0) throw Failure(kFailed, std::string("pipe: ") + strerror(errno));
   const pid_t parent = getpid();
   const bool foreground = isatty(STDIN_FILENO) != 0 && tcgetpgrp(STDIN_FILENO) == getpgrp();
-  signal(SIGCHLD, SIG_DFL);  // a parent may have it ignored: then no end could be seen
+  signal(SIGCHLD, SIG_DFL);  // if it were ignored, exits could not be observed
   // What is sent to the command before it is ready for signals waits for it.
   sigset_t ends, mask;
   sigemptyset(&ends);
@@ -175,7 +175,7 @@ void SupervisedCommand::send(int signal) const {
 
 void SupervisedCommand::end(int64_t grace_ms) {
   send(SIGTERM);
-  send(SIGCONT);  // what is stopped could not end
+  send(SIGCONT);  // a stopped process cannot handle the signal
   if (!ended_) kill(keeper_, SIGCONT);
   for (int64_t end_ms = mono_ms() + grace_ms; running(); poll(nullptr, 0, kLookAgainMs))
     if (mono_ms() >= end_ms) send(SIGKILL);

@@ -10,7 +10,7 @@
 
 namespace tools {
 
-// A person at a terminal is asked; a script that got so far means it.
+// Asks for confirmation on a terminal. A script is not asked.
 bool is_wanted(const std::string& question) {
   if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) return true;
   std::fprintf(stderr, "%s [y/N] ", question.c_str());
@@ -75,7 +75,7 @@ struct Upgrade {
   bool yes = false;
 };
 
-// What may have been done is asked for again: the server does nothing twice.
+// Retries after an unknown outcome, because the call is idempotent.
 Json raise_version(const Context& context, const Json& args) {
   for (;;) {
     Session session(context.endpoint_list(), context.left_ms());
@@ -123,7 +123,7 @@ int upgrade_service(const Context& context, const Upgrade& wish) {
   return kDone;
 }
 
-// One that runs apart holds up nobody, and goes on at once.
+// Skips an entry of a decoupled service, which blocks no other service and resumes at once.
 int refuse_entry(const Context& context, Session& session, const std::string& name, uint64_t index,
                  bool force) {
   const Json args{{"name", name}, {"index", index}};
@@ -140,11 +140,11 @@ int refuse_entry(const Context& context, Session& session, const std::string& na
   return kDone;
 }
 
-// All members stand at the entry, or nothing is done; then each is told. One that was not reached
-// stands still, and running it again does the rest.
+// Does nothing unless all members have stopped at the entry; then tells each to skip it. A member
+// that was not reached stays halted, and running the command again completes the skip.
 int skip_entry(const Context& context, const std::string& name, uint64_t index, bool force) {
   Session session(context.endpoint_list(), context.left_ms());
-  const raftcs::Event listed = session.admin({}, "services");  // none where the nodes stand
+  const raftcs::Event listed = session.admin({}, "services");  // fails if the nodes have halted
   for (const Json& service : listed.ok() ? parse_reply(listed, "services") : Json())
     if (service.value("name", "") == name &&
         (service.value("apart", false) || service.value("tables", false)))
@@ -155,7 +155,7 @@ int skip_entry(const Context& context, const std::string& name, uint64_t index, 
     int exit_code;
     const char* failed;
   };
-  // A call without an end may still come back. It must not count on one member alone.
+  // A hung call may still return. It must not take effect on only one member.
   const Step steps[] = {
       {{{"dry_run", true}},
        kFailed,

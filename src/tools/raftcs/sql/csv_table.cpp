@@ -59,7 +59,7 @@ Numeric numeric_kind(std::string_view text) {
     const auto [end, error] = std::from_chars(all.data(), all.data() + all.size(), number);
     return error == std::errc() ? Numeric::kInteger : Numeric::kNo;
   }
-  // A sign tells an exponent from what people call their products.
+  // Require a sign in the exponent, because 12E3 is more likely a product code.
   const size_t exponent = text.find_first_of("eE");
   if (exponent != std::string_view::npos) {
     const std::string_view power = text.substr(exponent + 1);
@@ -162,7 +162,7 @@ void CsvTable::take_names(const CsvRow& header) {
     columns_[0].name = "column1";
     notes_.emplace_back("the first column has no name, and is called column1");
   }
-  // A separator behind each line makes a column of nothing.
+  // A trailing separator on each line creates an empty column.
   for (size_t i = columns_.size(); i-- > 0;) {
     if (!columns_[i].name.empty()) continue;
     const auto is_used = [&](const CsvRow& row) {

@@ -24,8 +24,7 @@ class CsvTable {
   // Gives each column the type that all its values have. Numbers that another program would write
   // otherwise, such as 007, are texts.
   void choose_types();
-  // For a table that there is. What is no number is refused where the column has numbers, and so
-  // are names that the table does not have.
+  // Maps the rows to an existing table. Rejects unknown column names, and text in numeric columns.
   void fit(const std::vector<TableColumn>& columns);
 
   const std::vector<TableColumn>& columns() const { return columns_; }

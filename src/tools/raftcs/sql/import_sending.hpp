@@ -17,7 +17,7 @@ struct ImportSource {
   size_t unread = 0;                                   // see ImportProgress
   std::function<std::string(size_t, bool)> statement;  // see SqlBatches::Source
   std::function<std::string(size_t)> place;            // where it is in the file: "line 12"
-  std::function<void(size_t, size_t)> on_done = {};    // of the statements from, and to without
+  std::function<void(size_t, size_t)> on_done = {};    // gets the finished range [first, end)
   std::function<void()> check = {};                    // before anything is sent
   std::function<bool(size_t)> shorten = {};            // see SqlBatches::Source
   std::function<std::string(size_t)> meaning = {};     // of one that may become shorter

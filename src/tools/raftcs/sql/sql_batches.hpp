@@ -15,10 +15,9 @@ class SqlBatches {
     // Packed. Only a command's first one needs its text if it has that of the one before.
     std::function<std::string(size_t i, bool is_first)> statement;
     std::function<void(size_t first, std::vector<SqlResult>& results)> on_done;
-    // What goes before those from `first` to, without, `end` in their command. Its results are left
-    // out.
+    // Statements that precede [first, end) in their command. Their results are left out.
     std::function<std::vector<std::string>(size_t first, size_t end)> before = {};
-    // A command cannot have this one: whether it is a shorter one from now on.
+    // Called for a statement that does not fit in a command. Returns whether it is now shorter.
     std::function<bool(size_t i)> shorten = {};
     // A packed statement that ends each command, if not empty. Its result is left out.
     std::string after = {};
@@ -26,14 +25,14 @@ class SqlBatches {
 
   explicit SqlBatches(SqlService& service) : service_(service) {}
 
-  // Those from `first` to, without, `end`, in order. With `together` they are one command or none.
-  // A failure throws; begun() is the first of those that have not taken effect.
+  // Sends the statements [first, end) in order; with `together`, in one command or not at all. A
+  // failure throws, and begun() is then the first statement that has not taken effect.
   void send(const Source& source, size_t first, size_t end, bool together = false);
   size_t begun() const { return begun_; }
 
  private:
   std::vector<std::string> take(const Source& source, size_t end, bool together) const;
-  // Whether fewer may do. `count` of the statements are the source's own.
+  // Returns whether a smaller batch may succeed. `count` of the statements are the source's own.
   bool make_smaller(int32_t why, const std::vector<std::string>& statements, size_t count);
 
   SqlService& service_;

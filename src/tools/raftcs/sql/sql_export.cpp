@@ -23,7 +23,7 @@ namespace fs = std::filesystem;
 
 constexpr const char* kSqlType = "org.raftcs.sql";
 
-// What SQLite would take for the latest changes of the new file.
+// Rejects a leftover WAL or journal, which SQLite would apply to the new file.
 void check_beside(const std::string& path) {
   std::error_code none;
   for (const char* ending : {"-wal", "-journal"})

@@ -14,8 +14,8 @@ struct ExportOptions {
   bool salvages = false;          // the readable rows of the last checkpoint
 };
 
-// As it was at one entry of the log, which has all that was answered before. The file has its name
-// only when it is whole.
+// Exports the database at one log index that covers all acknowledged commands. The file gets its
+// final name only when it is complete.
 int export_service(const Context& context, const std::string& service,
                    const ExportOptions& options);
 

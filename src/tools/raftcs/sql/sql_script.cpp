@@ -29,7 +29,7 @@ std::string place_of(const std::vector<Statement>& statements, size_t i) {
          ": ";
 }
 
-// What is done of a script that ended at a command, which begins with this statement.
+// Describes what took effect in a script that failed at the command starting with `begun`.
 std::string effect_of(const std::vector<Statement>& statements, size_t begun, bool has_changed,
                       bool is_unknown) {
   if (statements.size() < 2 || begun >= statements.size()) return {};
@@ -101,8 +101,8 @@ void SqlRunner::print(const SqlResult& result, After after) const {
   }
 }
 
-// Large results come in parts. They are held back until all are there or it is too much: when the
-// database changes before, they are read again.
+// Large results arrive in parts. They are buffered until complete or too large, so that they can be
+// read again if the database changes meanwhile.
 void SqlRunner::query(const std::vector<std::string>& packed) {
   std::vector<SqlResult> held;
   std::optional<SqlOutput> output;  // of the last result, once a part of it is printed

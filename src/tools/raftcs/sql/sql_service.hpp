@@ -76,14 +76,14 @@ class SqlService {
   // All rows of a small result.
   Json rows_of(std::string_view sql, const SqlParameters& parameters = {});
 
-  // A statement that goes before all others from now on, in place of the one of the same name.
-  // Commands share nothing, but to people they are one connection.
+  // Prepends this statement to all later commands, replacing any setting of the same name. Commands
+  // share no state, but users expect them to behave like one connection.
   void keep_setting(const std::string& setting, std::string_view sql) { settings_[setting] = sql; }
   void keep_last_id(int64_t last_id);  // likewise, for last_insert_rowid()
   static constexpr const char* kLastId = "last_insert_rowid";
   const std::map<std::string, std::string>& settings() const { return settings_; }
 
-  // The next command runs once under this name.
+  // Sets the idempotency key of the next command.
   void name_command(const std::string& name) { command_name_ = name; }
 
   void disconnect() { session_.reset(); }  // until the next call

@@ -89,7 +89,7 @@ class SqlShell {
     return service_.name() + (transaction_ ? "*" : "") + (typed_.empty() ? "> " : "...> ");
   }
   void forget_line() { typed_.clear(); }
-  // Others need not wait for the time of its lock.
+  // Rolls back, so that others need not wait for the lock to expire.
   void leave() {
     if (!transaction_) return;
     transaction_->run("rollback");
@@ -182,7 +182,7 @@ bool run_point_command(SqlService& service, const std::string& line) {
 }
 
 int run_sql_shell(const Context& context, SqlService& service) {
-  service.rows_of("select 1");  // what stands in the way is told before anything is typed
+  service.rows_of("select 1");  // reports connection errors before the first prompt
   std::fprintf(stderr, "service %s; .help lists the dot commands\n", service.name().c_str());
   LineInput input(history_file());
   SqlShell shell(context, service);

@@ -43,7 +43,7 @@ std::string packed(const std::string& sql, const std::string& values) {
   return out + values;
 }
 
-// What a copy has of an import that was under way is not for another one.
+// Omits the tables of an unfinished import, which must not be imported again.
 std::vector<Object> objects_of(const SqliteFile& file) {
   auto found = file.rows(
       "select coalesce(l.type, s.type), s.name, s.sql, l.wr = 0 from sqlite_schema s"
@@ -60,7 +60,7 @@ bool is_same(const std::string& a, const std::string& b) {
   return strcasecmp(a.c_str(), b.c_str()) == 0;
 }
 
-// Its index has what its texts were, and nothing has the texts.
+// A contentless FTS table has only an index, so its text cannot be copied.
 bool is_without_content(const std::string& sql) {
   static const std::regex empty(R"(content\s*=\s*(''|""))", std::regex::icase);
   return std::regex_search(sql, empty);

@@ -16,8 +16,8 @@ struct SqlitePart {
   std::string values;  // the query; empty: it runs once
 };
 
-// In the order in which they have to run. What a large table would need too much work for at its
-// end, an index, is made before the rows. Throws Failure(kUsage) for what would be lost.
+// Returns the parts in execution order. Indexes precede the rows, because indexing a large table
+// afterwards would exceed the work limit. Throws Failure(kUsage) if data would be lost.
 std::vector<SqlitePart> parts_of(const SqliteFile& file);
 
 // All of them, by number. They are read one after another, and the last ones can be had again.
@@ -30,11 +30,11 @@ class SqliteStatements {
   std::string statement(size_t i, bool is_first);  // see SqlBatches::Source
   std::string place(size_t i);                     // "row 7 of table orders"
 
-  // For a row that is too large for a command: statements that bring its large values, part by
-  // part. From then on its own one takes them from there. None: it has no large values, or does so
-  // already.
+  // For a row that is too large for a command: returns statements that upload its large values in
+  // parts, and makes the row's statement read them from there. Empty if the row has no large
+  // values, or is already shortened.
   std::vector<std::string> shorten(size_t i);
-  std::string meaning(size_t i);  // with all values, whatever became of it
+  std::string meaning(size_t i);  // the statement with all values, even if shortened
 
  private:
   struct Row {

@@ -16,7 +16,7 @@ namespace {
 
 constexpr int kBusyMs = 5'000;
 
-// As an address SQLite would read some characters of a name otherwise.
+// Builds a URI, and escapes the characters that SQLite would interpret in it.
 std::string address_of(const std::string& path) {
   constexpr char kDigits[] = "0123456789ABCDEF";
   std::string out = path.starts_with('/') ? "file:" : "file:./";
@@ -47,8 +47,7 @@ SqliteFile::SqliteFile(std::string path) : path_(std::move(path)) {
   const std::string address = address_of(path_) + "?mode=ro";
   open(address);
   int code = sqlite3_exec(db_.get(), "select 1 from sqlite_schema", nullptr, nullptr, nullptr);
-  // SQLite keeps files beside one that is in WAL mode. Where it may not make them and there are
-  // none, nobody writes it.
+  // WAL mode needs extra files. If they do not exist and cannot be created, there is no writer.
   if (code == SQLITE_CANTOPEN && ::access((path_ + "-wal").c_str(), F_OK) != 0) {
     open(address + "&immutable=1");
     code = sqlite3_exec(db_.get(), "select 1 from sqlite_schema", nullptr, nullptr, nullptr);
@@ -63,7 +62,7 @@ void SqliteFile::open(const std::string& address) {
   db_.reset(db);
   if (code != SQLITE_OK) fail(code);
   sqlite3_busy_timeout(db, kBusyMs);
-  // The file may be of a stranger. From BEGIN on it is of one moment.
+  // The file may be untrusted. BEGIN fixes a consistent view of it.
   (void)sqlite3_exec(db,
                      "pragma trusted_schema=off; pragma cell_size_check=on;"
                      "pragma ignore_check_constraints=on; begin",
@@ -118,8 +117,8 @@ int64_t SqliteFile::number(const std::string& query, const std::vector<std::stri
   return found.next() ? found.integer(0) : 0;
 }
 
-// Pages come first. What it says of a row, as "NULL value in t.a", is for the service to refuse. A
-// function that only the file's program has is no damage.
+// Only corrupt pages count. The service rejects bad rows, such as "NULL value in t.a", itself. A
+// function that only the file's own program has is not corruption.
 void SqliteFile::check() const {
   sqlite3_stmt* made = nullptr;
   if (sqlite3_prepare_v2(db_.get(), "pragma quick_check(1)", -1, &made, nullptr) != SQLITE_OK)

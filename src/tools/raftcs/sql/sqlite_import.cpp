@@ -48,7 +48,7 @@ void check_place(SqlService& service, const SqliteFile& file) {
   }
 }
 
-// The service tries all but the rows in a query, after which that is gone.
+// Tries all statements except the rows in a query, whose changes are discarded.
 void try_schema(SqlService& service, const std::vector<SqlitePart>& parts) {
   std::vector<const SqlitePart*> tried;
   std::vector<std::string> statements;
@@ -61,7 +61,7 @@ void try_schema(SqlService& service, const std::vector<SqlitePart>& parts) {
   try {
     (void)service.run_query(statements.data(), statements.size());
   } catch (const SqlRefusal& refusal) {
-    // Too much to be tried at once: then it shows while it is made.
+    // If the schema is too large to try at once, errors show during the import.
     if (refusal.why() != SqlRefusal::kRefused || refusal.statement() >= tried.size()) return;
     throw Failure(kUsage, "the service does not support the " +
                               terminal_text(tried[refusal.statement()]->what) + " of this file: " +

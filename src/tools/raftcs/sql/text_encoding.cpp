@@ -71,8 +71,8 @@ std::string wide_encoding(std::string_view bytes) {
   return bytes[0] != '\0' && bytes[1] == '\0' ? "UTF-16LE" : "";
 }
 
-// Where UTF-8 is damaged: bytes that are none, among more characters beyond ASCII that are. Text in
-// another encoding hardly ever has any. At the end: it is not damaged, but something else.
+// Finds the first invalid byte in text whose non-ASCII characters are mostly valid UTF-8, which is
+// rare in other encodings. Returns the size if the text is not corrupt UTF-8.
 size_t damage_in(std::string_view bytes) {
   size_t good = 0, bad = 0, first = bytes.size();
   for (size_t at = 0; at < bytes.size(); ++at) {

@@ -67,7 +67,7 @@ TableNames History::read_followed() {
   return names;
 }
 
-// Ends the feeds of tables without a recent request. After the last feed, no state is left.
+// Ends the feeds of tables without a recent request. After the last feed, only the version is kept.
 void History::end_old(int64_t now_ns, State* state) {
   Statement(kept_, "delete from followed where asked_ns < ?").with(now_ns - kFollowedNs).run();
   if (sqlite3_changes(db_.c()) == 0 || !read_followed().empty()) return;

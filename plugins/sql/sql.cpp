@@ -256,7 +256,7 @@ void SqlService::run(Unpacker in, uint32_t fields, const Query* query, Packer* o
   const std::string_view begin = in.rest();
   const uint32_t count = in.next(Kind::array, "an array of statements").count;
   if (count > kStatementsMax) throw Malformed("there are more than 65536 statements");
-  Unpacker behind = in;  // read the seed ahead: the first statement needs it
+  Unpacker behind = in;  // reads ahead: the time and seed apply to all statements
   for (uint32_t i = 0; i < count; ++i) behind.skip();
   const std::string_view statements = begin.substr(0, begin.size() - behind.rest().size());
   const From from = fields > 2 ? read_from(&behind, query) : From{};

@@ -1,4 +1,4 @@
-// Copies that share their memory are as good as those that have their own.
+// Copies that share a block of memory behave like copies that own their memory.
 #include "base/small_copies.hpp"
 
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 namespace raftcs::TEST_FILE {
 namespace {
 
-// Of each size up to twice kSmallBytesMax, and far more than kBlockBytes together.
+// The copies have every size up to twice kSmallBytesMax, and total far more than kBlockBytes.
 TEST(SmallCopies, StayAsTheyWereAndOutliveWhoMadeThem) {
   std::mt19937_64 random(1);
   std::vector<std::pair<Bytes, std::string>> all;

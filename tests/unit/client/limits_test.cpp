@@ -1,4 +1,4 @@
-// limits_test.cpp: the engine's counts and sizes, passed at their real values.
+// limits_test.cpp: the engine's limits on counts and sizes, tested at their real values.
 #include <set>
 
 #include "client/directory.hpp"
@@ -8,7 +8,7 @@
 
 namespace raftcs::client::testing::TEST_FILE {
 
-// Ids 1 and 2 stay unanswered, and commands go on behind them until kSpanFactor windows are open.
+// Id 1 stays unanswered. Later commands continue until the ids span kSpanFactor windows.
 TEST(ClientLimits, OneOldCommandDoesNotLetTheIdsRunAway) {
   SessionOptions o = options_for({kA});
   o.window_max = 2;
@@ -45,7 +45,7 @@ TEST(ClientLimits, AServerMayNotSendAClientAwayForLong) {  // kRetryAfterMsMax
   EXPECT_LE(w.now - rejected, 76 * kNsPerSecond);
 }
 
-// A server's word for a time is no reason to count beyond 64 bits.
+// A timeout that a server reports must not overflow 64 bits.
 TEST(ClientLimits, ASessionMayHaveAnyTimeout) {
   Token token;
   token.session = uuid_of(7);
@@ -67,8 +67,8 @@ TEST(ClientLimits, ASessionMayHaveAnyTimeout) {
   EXPECT_EQ(w.get<wire::Request>(link)->id, RequestId(2)) << "it was not given up";
 }
 
-// A wide window lets more ids be on their way than kFreshGapMin: one that is used twice gives a
-// command the answer of another.
+// With a wide window, more than kFreshGapMin ids can be in flight. A reused id would give a command
+// the reply of another command.
 TEST(ClientLimits, FreshIdsBeginBehindAllThatMayBeOnTheirWay) {
   for (const uint32_t window : {1u, 1'024u, 4'096u, 1'000'000u}) {
     Bound first;
@@ -87,7 +87,7 @@ TEST(ClientLimits, FreshIdsBeginBehindAllThatMayBeOnTheirWay) {
   }
 }
 
-// More than are remembered as tried (kTriedMax).
+// There are more servers than the client remembers as tried (kTriedMax).
 TEST(ClientLimits, EachOfManyServersIsTried) {
   std::vector<std::string> endpoints;
   for (int i = 0; i < 300; ++i) endpoints.push_back("tcp://server:" + std::to_string(i + 1));
@@ -116,7 +116,7 @@ TEST(ClientLimits, FormerMembersAreForgottenInTheEnd) {  // kFormerMax
   EXPECT_EQ(cluster.former.back(), "tcp://member:24");
 }
 
-// The room of so many is given back when none is left (kSlotsKept), and ids go on.
+// An emptied ring frees its slots beyond kSlotsKept, and the ids continue.
 TEST(ClientLimits, IdsGoOnWhenARingHasBeenEmptied) {
   CommandRing ring;
   for (int round = 0; round < 2; ++round) {

@@ -11,8 +11,7 @@ SessionOptions nearest_options() {
   return o;
 }
 
-// The session is served at A, which leads; B and C follow. They answer topology requests after so
-// long.
+// A is the leader and serves the session; B and C are followers.
 struct Near : World {
   explicit Near(size_t more_members = 0) {
     for (uint64_t node = 1; node <= 3; ++node)
@@ -24,7 +23,8 @@ struct Near : World {
     link = last_link();
     serve(link);
   }
-  // Connects to the others: a query makes the session look for them.
+  // Sends a query, which makes the session connect to the other members. The arguments are the
+  // delays with which A, B and C answer the topology request.
   void meet(DurationNs a, DurationNs b, DurationNs c) {
     query(s, 1);
     answer(link);
@@ -46,7 +46,7 @@ struct Near : World {
     ASSERT_TRUE(get<wire::TopologyRequest>(to));
     give(to, wire::Topology{hint(1), members});
   }
-  // Whoever has it.
+  // Answers the query that was sent on this link. Returns false if there is none.
   bool answer(LinkId at, raftcs_status_t status = RAFTCS_OK) {
     const auto asked = get<wire::Query>(at);
     if (!asked) return false;

@@ -1,4 +1,4 @@
-// Payloads that wait lie side by side, and their memory goes with the last of them.
+// Queued payloads share a block of memory, which is freed with the last of them.
 #include "client/payload_copies.hpp"
 
 #include <gtest/gtest.h>

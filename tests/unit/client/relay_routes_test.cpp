@@ -1,11 +1,11 @@
-// relay_routes_test.cpp: a client that cannot reach the leader goes through another member, and
-// straight again as soon as it can. Against scripted servers.
+// relay_routes_test.cpp: a client that cannot reach the leader relays through another member, and
+// connects directly again as soon as it can. The servers are scripted.
 #include "tests/unit/client/fake_server.hpp"
 
 namespace raftcs::client::testing::TEST_FILE {
 namespace {
 
-// The client knows B alone. A leads, and nothing is heard of it.
+// The client knows only B. The leader is A, which does not answer.
 struct BehindWall : World {
   BehindWall() {
     members = {{NodeId(1), kA, true}, {NodeId(2), kB, true}};
@@ -20,7 +20,7 @@ struct BehindWall : World {
     w.relayed_by = NodeId(2);
     return w;
   }
-  // Until the session is bound through B.
+  // Runs until the session is bound through B.
   void go_through_b() {
     run(1'200 * kMs);
     relay = link_to(kB);
@@ -78,7 +78,7 @@ TEST(Detours, AMemberThatLosesTheLeaderSaysSo) {
   w.submit(w.s, 1);
   w.admin(w.s, 2, "");
   w.run(0);
-  w.give(w.relay, w.welcome_of(w.relay));  // in its own name; it knows of no leader
+  w.give(w.relay, w.welcome_of(w.relay));  // B answers as itself, and knows no leader
   const auto lost = w.event(EventKind::admin_reply);
   ASSERT_TRUE(lost);
   EXPECT_EQ(lost->outcome, static_cast<int32_t>(RAFTCS_OUTCOME_UNKNOWN));
@@ -90,7 +90,7 @@ TEST(Detours, AMemberThatLosesTheLeaderSaysSo) {
   EXPECT_EQ(w.engine.info(w.s).outstanding, 1u);
 }
 
-// It may be the only one of many that this client reaches, and each of the others costs seconds.
+// The relay may be the only reachable member, and an attempt at any other costs seconds.
 TEST(Detours, TheMemberIsTriedEveryOtherTimeAfterItsConnectionIsLost) {
   BehindWall w;
   for (uint64_t id = 3; id <= 7; ++id)
@@ -107,7 +107,7 @@ TEST(Detours, TheMemberIsTriedEveryOtherTimeAfterItsConnectionIsLost) {
   }
 }
 
-// `raftcs status` asks the servers one by one, and then whoever leads.
+// `raftcs status` asks the servers one by one, and then the leader.
 TEST(Detours, ThroughAMemberThatWasOnlyAskedByName) {
   World w;
   w.members = {{NodeId(1), kA, true}, {NodeId(2), kB, true}};
@@ -123,7 +123,7 @@ TEST(Detours, ThroughAMemberThatWasOnlyAskedByName) {
   EXPECT_TRUE(hello && hello->for_leader);
 }
 
-// It may lead through another network, which is not for this client's commands.
+// Such an address may be on another network, which this client's commands must not use.
 TEST(Detours, NotThroughAnAddressThatOnlyACallNames) {
   const std::string elsewhere = "tcp://elsewhere:2";
   BehindWall w;
@@ -138,7 +138,7 @@ TEST(Detours, NotThroughAnAddressThatOnlyACallNames) {
   for (const LinkId link : w.opened) EXPECT_TRUE(link == named || w.endpoint_of[link] != elsewhere);
 }
 
-// It greets in its own name, and all is as without a way through.
+// The member sends its own Welcome, so the client behaves as if there were no relay.
 TEST(Detours, AMemberOfAnOlderReleasePassesNothingOn) {
   BehindWall w;
   w.submit(w.s, 1, "x", w.now + 8 * kNsPerSecond);

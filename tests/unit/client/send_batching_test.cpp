@@ -1,4 +1,4 @@
-// Commands of callers that were answered together leave together, and nothing waits for long.
+// Callers that got their replies together send their next commands together, after a short wait.
 #include "client/send_batching.hpp"
 
 #include <gtest/gtest.h>
@@ -28,7 +28,7 @@ TEST(Returns, ThoseThatLeaveWithAnotherTurnAreNotAwaitedAnyMore) {
   returns.taken(60, kBegin + 1);
   EXPECT_FALSE(returns.are_enough(3));
   EXPECT_TRUE(returns.are_enough(4));
-  returns.taken(4, kBegin + kNsPerSecond);  // all have come: no pause, however late
+  returns.taken(4, kBegin + kNsPerSecond);  // all have arrived, so batching does not pause
   EXPECT_EQ(returns.due(), Mono::never());
   returns.answered(64, kBegin + kNsPerSecond);
   EXPECT_TRUE(waits(returns));
@@ -44,7 +44,7 @@ TEST(Returns, AnyOtherCallEndsTheWait) {
 TEST(Returns, ThatDoNotComeAreGivenUpForAWhile) {  // kReturnNs, kPausedTurns
   Returns returns;
   returns.answered(64, kBegin);
-  returns.answered(64, kBegin + kNsPerMs / 2);  // further replies do not put it off
+  returns.answered(64, kBegin + kNsPerMs / 2);  // further replies do not extend the wait
   const Mono due = returns.due();
   EXPECT_EQ(due, kBegin + kNsPerMs);
   returns.taken(1, due);

@@ -1,5 +1,5 @@
-// untaken_test.cpp: what a program has not taken yet, and what it may still ask for after its
-// death.
+// untaken_test.cpp: events that a program has not taken yet, and the replies that it can still
+// collect after a crash.
 #include "client/pending.hpp"
 #include "client/token.hpp"
 #include "tests/unit/client/fake_server.hpp"
@@ -7,7 +7,7 @@
 namespace raftcs::client::testing::TEST_FILE {
 namespace {
 
-// A program that takes its events when it is told to.
+// A program that takes its events only when the test says so.
 struct Program : Bound {
   explicit Program(uint32_t window_max = 1'024) : Bound(options(window_max)) { takes = false; }
 
@@ -33,7 +33,7 @@ struct Program : Bound {
     for (const Token::Entry& e : told.unanswered) ids.push_back(e.id);
     return ids;
   }
-  // Submits one, answers it and takes the event; gives back the lowest pending id that it told.
+  // Submits a command, answers it and takes the event. Returns the request's lowest pending id.
   uint64_t run_one(const std::string& payload = "more") {
     submit(s, ++op, payload);
     const auto r = get<wire::Request>(link);
@@ -49,7 +49,7 @@ using Ids = std::vector<uint64_t>;
 
 }  // namespace
 
-// The program may die before it takes the answer, and would ask again.
+// The program may crash before it takes the reply, and would then submit the command again.
 TEST(ClientUntaken, AnAnsweredCommandIsNamedUntilItsEventIsTaken) {
   Program w;
   w.submit(w.s, 1, "incr");
@@ -90,7 +90,7 @@ TEST(ClientUntaken, AnUnknownOutcomeIsNamedAndOneThatWasNotAppliedIsNot) {
   EXPECT_EQ(w.named(), Ids{});
 }
 
-// An event of a session that is over says nothing of the next one's ids.
+// An event of an ended session must not release an id of the next session.
 TEST(ClientUntaken, AnEventOfALostSessionIsNoneOfTheNextOne) {
   Program w;
   w.submit(w.s, 1, "first");
@@ -106,7 +106,7 @@ TEST(ClientUntaken, AnEventOfALostSessionIsNoneOfTheNextOne) {
   EXPECT_EQ(w.named(), (Ids{1}));
 }
 
-// Commands go on behind those that the newest token names, and the servers keep these replies.
+// The servers keep the replies that the newest token lists, while later commands continue.
 TEST(ClientUntaken, TheNewestTokenKeepsItsReplies) {
   Program w(1);
   for (uint64_t op = 1; op <= 3; ++op) w.submit(w.s, op, "p" + std::to_string(op));
@@ -135,7 +135,7 @@ TEST(ClientUntaken, ATokenCanBeUsedAgainAfterItWasUsed) {
   EXPECT_EQ(x.get<wire::Request>(x.last_link())->lowest_pending, RequestId(1));
 }
 
-// What only somebody who resumes would ask for never holds up the program.
+// Replies that are kept only for a later resume must never block the program.
 TEST(ClientUntaken, ServersWithoutRoomAreRelievedAtOnce) {
   Program w;
   w.submit(w.s, 1, "p1");
@@ -157,7 +157,7 @@ TEST(ClientUntaken, ServersWithoutRoomAreRelievedAtOnce) {
   EXPECT_EQ(r->lowest_pending, r->id);
 }
 
-// Most of what a program leaves out when it resumes it had the answer of.
+// A resuming program already has the replies of most commands that it does not submit again.
 TEST(ClientUntaken, AnAnswerThatIsNotCollectedHoldsUpNobody) {
   Program first;
   first.submit(first.s, 1, "answered after the export");
@@ -171,7 +171,7 @@ TEST(ClientUntaken, AnAnswerThatIsNotCollectedHoldsUpNobody) {
     if (i % 20 == 0) w.run(1 * kMs);
     if (i % 1'000 == 0) w.answer_probes(w.link);
   }
-  // It is still the old command, whose answer is gone: not run again.
+  // This is still the old command. Its reply was evicted, so it does not run again.
   w.submit(w.s, 1, "answered after the export");
   EXPECT_EQ(w.get<wire::Request>(w.link)->id, RequestId(1));
   wire::RequestError gone;
@@ -182,8 +182,8 @@ TEST(ClientUntaken, AnAnswerThatIsNotCollectedHoldsUpNobody) {
   EXPECT_ENDED(w, 1, RAFTCS_ERR_EVICTED, RAFTCS_OUTCOME_UNKNOWN);
 }
 
-// Who submits and waits overtakes an event that nobody ever takes. It is left out in the end, or
-// there would be no token any more.
+// Blocking calls overtake an event that is never taken. The token eventually omits that command;
+// otherwise the session could no longer be exported.
 TEST(ClientUntaken, AnEventThatIsNeverTakenIsLeftBehind) {
   Program w(1);
   w.submit(w.s, 1, "forgotten");

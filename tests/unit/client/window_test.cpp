@@ -1,5 +1,5 @@
-// window_test.cpp: many sessions on one link do not send more at once than a leader can take, and
-// commands that wait for their turn end as all others do.
+// window_test.cpp: many sessions on one link do not send more at once than a leader can accept, and
+// queued commands complete like all others.
 #include <vector>
 
 #include "tests/unit/client/fake_server.hpp"
@@ -11,7 +11,7 @@ using Requests = std::vector<wire::Request>;
 
 // A session, and others on its link.
 struct ConnectionLimiter : Bound {
-  // Gives how many commands the new sessions have sent.
+  // Adds sessions that submit commands. Returns how many commands the added sessions have sent.
   size_t add(size_t sessions, uint64_t commands_of_each) {
     for (size_t i = 0; i < sessions; ++i) {
       const SessionHandle other = engine.add(options_for({kA}));
@@ -32,7 +32,7 @@ struct ConnectionLimiter : Bound {
     while (auto request = get<wire::Request>(link)) all.push_back(*request);
     return all;
   }
-  // In one frame. Gives what is sent then.
+  // Answers the requests in one frame. Returns the requests that the client sends next.
   Requests answer(const Requests& all) {
     wire::FrameBuilder frames;
     for (const wire::Request& r : all)
@@ -40,7 +40,7 @@ struct ConnectionLimiter : Bound {
     for (const Bytes& frame : frames.take()) engine.receive(link, frame, now);
     return sent();
   }
-  // With a leader that lives and answers no command.
+  // Lets time pass while the leader answers keep-alives but no commands.
   Requests wait(DurationNs ns) {
     for (; ns > 0; ns -= 100 * kMs) {
       run(100 * kMs);
@@ -119,7 +119,7 @@ TEST(ClientWindow, ARefusalEndsTheSlowStart) {
   EXPECT_EQ(w.answer(third).size(), 17u);
 }
 
-// As the first command to a new cluster may be.
+// A new cluster may reject its first command in this way.
 TEST(ClientWindow, ARefusalIsForgottenWhenLittleIsSent) {
   ConnectionLimiter w;
   const wire::Request first = w.burst(1).at(0);

@@ -1,5 +1,5 @@
 // shortage_test.cpp: each allocation of a client fails in turn, alone and with those that follow.
-// Whichever it is, each operation ends once, with an outcome that is true, and the session goes on.
+// In every case each operation completes once with a correct outcome, and the session continues.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -57,7 +57,7 @@ void expect_true_ends(World& w) {
   EXPECT_EQ(w.info().outstanding, 0U);
 }
 
-// Of each session they come without a gap or a repeat, and the last session has all of them.
+// Pushes of each session arrive without gaps or duplicates, and the last session gets all of them.
 void expect_pushes(const World& w) {
   std::map<uint32_t, uint64_t> last;
   for (const Event& e : w.events)
@@ -89,7 +89,7 @@ void expect_service(World& w) {
   expect_closed(w);
 }
 
-// The story says whether its first failure was reached.
+// `story` returns whether it reached the first failing allocation.
 template <class Story>
 void with_each_failure(Story&& story) {
   for (const uint64_t failures : {1U, 2U, 7U}) {

@@ -15,7 +15,7 @@ raftcs::client::shortage::Failures planned;
 uint64_t allocations = 0;
 bool is_in_client = false;
 
-// False: memory ran out.
+// Returns false if memory ran out.
 template <class F>
 bool in_client(F&& f) {
   bool is_done = true;

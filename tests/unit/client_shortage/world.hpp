@@ -1,4 +1,4 @@
-// world.hpp: a client's event loop without its thread, and one server that keeps count.
+// world.hpp: a client's event loop without its thread, and one server that counts what it runs.
 //
 // Only allocations of the client fail, not those of the server or the test.
 #pragma once
@@ -13,12 +13,12 @@
 
 namespace raftcs::client::shortage {
 
-// The allocation with the number `first` fails, counted from 1, and `count` in all from there on.
+// `count` consecutive allocations fail, starting with number `first` (counted from 1).
 struct Failures {
   uint64_t first = 0, count = 0;
 };
 
-// Payloads that the server treats in a way of its own begin with these.
+// The server treats payloads with these prefixes specially.
 inline const std::string kIgnored = "ignored", kRefused = "refused";
 constexpr size_t kPayloadBytesMax = 100;
 constexpr uint64_t kPushes = 5;  // to each session
@@ -65,7 +65,7 @@ class World {
   void add(const SessionOptions& options);
   void post(QueuedCall::Kind kind, bool keep = false);
   void call(Engine::Call::Kind kind, const std::string& payload, DurationNs timeout_ns = 0);
-  // As a program does that tries again after NO_MEMORY.
+  // These calls retry after NO_MEMORY, as a program would.
   void cancel_last();
   Bytes export_session();
   Status resume(const Bytes& token);
@@ -79,7 +79,7 @@ class World {
   Server server;
   std::map<uint64_t, std::string> payloads;  // by op id
   std::vector<Event> events;
-  std::set<LinkId> links;  // that are open
+  std::set<LinkId> links;  // the open links
 
  private:
   struct Input {

@@ -1,4 +1,4 @@
-// allow_list_test.cpp: what a file says about who may do what, as people write and save it.
+// allow_list_test.cpp: parsing the file of keys and roles, as people write and save it.
 #include "config/allow_list.hpp"
 
 #include <gtest/gtest.h>
@@ -41,7 +41,7 @@ TEST(AllowList, AsEditorsAndSpreadsheetsSaveIt) {
        {windows, plain + "\n\n", "  " + plain + "  ", plain + "\r",
         kAlice + "\t alice  Read, WRITE \n\t\n#\n" + kBob + " bob Admin # "}) {
     const auto list = parse_allow_list(other);
-    if (other.ends_with("# ")) {  // no comment: it does not begin the line
+    if (other.ends_with("# ")) {  // # starts a comment only at the start of a line
       EXPECT_FALSE(list);
       continue;
     }

@@ -1,5 +1,5 @@
-// key_files_test.cpp: a pair of keys is written whole or not at all, and one that may not be read
-// is told with what to do.
+// key_files_test.cpp: a key pair is written completely or not at all, and an unreadable key is
+// reported with a remedy.
 #include "config/key_files.hpp"
 
 #include <gtest/gtest.h>
@@ -13,7 +13,7 @@ namespace {
 
 TEST(KeyFiles, AreAPairOrNone) {
   const std::string path = testing::TempDir() + "key_files_" + std::to_string(::getpid());
-  std::filesystem::create_symlink("nowhere", path + ".pub");  // not there, and cannot be made
+  std::filesystem::create_symlink("nowhere", path + ".pub");  // a dangling link
   EXPECT_FALSE(write_keys(path, {}, {}).is_ok());
   EXPECT_FALSE(std::filesystem::exists(path + ".key"));
   std::filesystem::remove(path + ".pub");
@@ -22,7 +22,7 @@ TEST(KeyFiles, AreAPairOrNone) {
   EXPECT_TRUE(std::filesystem::remove(path + ".key") && std::filesystem::remove(path + ".pub"));
 }
 
-// As root makes a key for a service that has a user of its own.
+// This happens when root creates a key for a service that runs as another user.
 TEST(KeyFiles, OneThatMayNotBeRead) {
   if (::geteuid() != 0) GTEST_SKIP() << "only root can be somebody else";
   std::string folder = testing::TempDir() + "key_files_XXXXXX";

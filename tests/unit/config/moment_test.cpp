@@ -1,4 +1,4 @@
-// Moments as people write them.
+// Parsing a point in the log, given as an index or a time.
 #include "config/moment.hpp"
 
 #include <gtest/gtest.h>

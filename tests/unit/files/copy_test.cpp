@@ -1,4 +1,4 @@
-// copy_test.cpp: the files of one member become those of another.
+// copy_test.cpp: copying the state files of one member to another.
 #include "files/copy.hpp"
 
 #include <gtest/gtest.h>
@@ -36,7 +36,7 @@ void name(Store& store, const Label& label) {
   ASSERT_TRUE(store.save().is_ok());
 }
 
-// Through bytes, as between members. False: it ended before the last part.
+// Transfers the parts in encoded form, as members do. Returns false if the copy is incomplete.
 bool carry(Store& from, Copy& copy, int parts_max = INT32_MAX) {
   for (;;) {
     const auto ask = copy.next();
@@ -62,7 +62,7 @@ TEST(Copy, BringsWhatDiffers) {
       name(*store, {5});
     }
     uint64_t first = 0;
-    for (const uint64_t index : {5, 9}) {  // the second time it has most
+    for (const uint64_t index : {5, 9}) {  // the second copy already has most pages
       auto from = Store::open_to_read(disk, kFrom, {index});
       ASSERT_TRUE(from);
       auto copy = Copy::begin(disk, kTo, {}, *decode_list(encode(list_of(**from))), false);
@@ -93,7 +93,7 @@ TEST(Copy, GoesOnWhereItWasInterrupted) {  // kSavedBytes
     auto store = opened(disk, kFrom, {});
     write_some(*store, prng, 2'000);
     name(*store, {5});
-    auto mine = opened(disk, kTo, {});  // another history, with states behind the wanted one
+    auto mine = opened(disk, kTo, {});  // a different history, with a later checkpoint
     write_some(*mine, prng, 10);
     name(*mine, {7});
     ASSERT_TRUE(mine->merge({prng.chance(0.5) ? 7u : 0u}).is_ok());
@@ -118,7 +118,7 @@ TEST(Copy, GoesOnWhereItWasInterrupted) {  // kSavedBytes
   }
 }
 
-// Whatever the first process had not synced: the second one goes on with it.
+// The second process continues from data that the first one may not have synced.
 TEST(Copy, IsDurableAlsoIfItsProcessWasKilledBefore) {
   sim::SimDisk there;
   Prng prng(1);
@@ -160,7 +160,7 @@ TEST(Copy, IsDurableAlsoIfItsProcessWasKilledBefore) {
   }
 }
 
-// Beside a state that stays, which may be an earlier or a later one; both can be opened then.
+// The local checkpoint may be earlier or later than the copied one. Both can be opened afterwards.
 TEST(Copy, IsMadeBesideWhatIsHere) {
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     SCOPED_TRACE(seed);
@@ -190,7 +190,7 @@ TEST(Copy, IsMadeBesideWhatIsHere) {
     ASSERT_TRUE((*copy)->finish({5}).is_ok());
     copy->reset();
     EXPECT_EQ((*Store::open_to_read(disk, kTo, {kept}))->digest(), mine);
-    auto made = opened(disk, kTo, {5});  // and the service goes on from there
+    auto made = opened(disk, kTo, {5});  // the service continues from the copy
     EXPECT_EQ(made->digest(), (*from)->digest());
     write_some(*made, prng, 30);
     name(*made, {12});
@@ -206,7 +206,7 @@ TEST(Copy, IsMadeBesideWhatIsHere) {
   }
 }
 
-// The service goes on from the earlier state, and saves at the same entry as once before.
+// The service continues from the earlier checkpoint, and writes a new one at an index used before.
 TEST(Copy, MayLeadToAStateThatWasHereBefore) {
   sim::SimDisk disk;
   Prng prng(1);

@@ -1,4 +1,4 @@
-// store_test.cpp: files are as they were at the state that was asked for, whatever happened since.
+// store_test.cpp: a store opens at the requested checkpoint, whatever happened since.
 #include "files/store.hpp"
 
 #include <gtest/gtest.h>
@@ -19,7 +19,7 @@ const Where kWhere{"/files", "x-"};
 constexpr const char* kNames[] = {"a", "b", "log/2026"};
 constexpr uint64_t kPagesMax = 3 * kGroupPages + 5;
 
-// A state machine on the files, and its host, which names a state now and then.
+// A state machine that uses the files, and its host, which commits a checkpoint now and then.
 class Machine {
  public:
   explicit Machine(uint64_t seed) : prng_(seed) { open({}); }
@@ -97,7 +97,7 @@ class Machine {
   std::unique_ptr<Store> store_;
   Model now_;
   std::map<Label, Model> states_{{{}, {}}};
-  Label named_;  // by the host, durably
+  Label named_;  // the checkpoint that the host has durably committed
   uint64_t index_ = 0;
 
  private:
@@ -154,7 +154,7 @@ TEST(Store, SurvivesAPowerCutAtAnyMoment) {  // also with few pages_in_memory an
       machine.disk_.crash(prng);
       machine.disk_.clear_faults();
       ++cuts;
-      // Another cut while it is opened.
+      // Power fails again while the store is being opened.
       if (prng.chance(0.3)) {
         machine.disk_.power_off_after(prng.between(1, 5));
         (void)Store::open(machine.disk_, kWhere, machine.named_, {});
@@ -167,7 +167,7 @@ TEST(Store, SurvivesAPowerCutAtAnyMoment) {  // also with few pages_in_memory an
   EXPECT_EQ(cuts, 600);
 }
 
-// Saving and merging are tried again, by this process or by the next one.
+// A failed checkpoint or merge is retried, by this process or by the next one.
 TEST(Store, SurvivesAPowerCutAfterCallsHaveFailed) {
   constexpr sim::Call kCalls[] = {sim::Call::sync,   sim::Call::sync,
                                   sim::Call::write,  sim::Call::truncate,
@@ -192,8 +192,8 @@ TEST(Store, SurvivesAPowerCutAfterCallsHaveFailed) {
   }
 }
 
-// What a process that was killed had not synced is there for the next one, like all else. That one
-// must not build on it, nor take anything away because of it.
+// The next process can read data that a killed process had not synced. It must not rely on that
+// data being durable, nor delete anything because of it.
 TEST(Store, SurvivesAPowerCutAfterItsProcessWasKilled) {
   bool is_whole = false;
   for (uint64_t killed_at = 1; !is_whole && !testing::Test::HasFailure(); ++killed_at) {
@@ -221,7 +221,7 @@ TEST(Store, SurvivesAPowerCutAfterItsProcessWasKilled) {
   }
 }
 
-// The process ends, the machine goes on: what was saved and not named is there as well.
+// After a process restart without a power cut, uncommitted checkpoints can be opened too.
 TEST(Store, OpensEachStateThatWasSaved) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
@@ -270,7 +270,7 @@ TEST(Store, ADamagedPageIsNeverBelieved) {
   EXPECT_NE(damaged.status().text().find("page 1 of the file 'a'"), std::string::npos);
 }
 
-// Of the merged state. An empty one in its place would say that all pages are zeros.
+// The file belongs to the merged state. Treating it as empty would turn all pages into zeros.
 TEST(Store, MissesAFileThatIsGone) {
   for (const char* name : {"pages-0", "hashes-0"}) {
     Machine machine(1);
@@ -287,14 +287,14 @@ TEST(Store, MissesAFileThatIsGone) {
   }
 }
 
-// What it lacks would be pages of zeros.
+// Pages without hashes would be read as zeros.
 TEST(Store, MissesHashesThatWereCutOff) {
   const std::string path = kWhere.path("hashes-0");
   for (const uint64_t pages : {uint64_t{1}, kPagesMax}) {
     Machine machine(1);
     const auto file = machine.store_->open_file("a", true);
     ASSERT_TRUE(file && machine.store_->write(*file, 0, "text", 4).is_ok());
-    ASSERT_TRUE(machine.store_->truncate(*file, pages * kPageBytes).is_ok());  // zeros behind it
+    ASSERT_TRUE(machine.store_->truncate(*file, pages * kPageBytes).is_ok());  // a tail of zeros
     ASSERT_TRUE(machine.store_->freeze({1}).is_ok());
     ASSERT_TRUE(machine.store_->save().is_ok());
     ASSERT_TRUE(machine.store_->merge({1}).is_ok());
@@ -356,8 +356,8 @@ TEST(Store, NoZeroedOrFlippedSectorGivesWrongData) {
   }
 }
 
-// A sync of the log waits behind all that one call sends to the disk. Most pages have left memory
-// before the state is saved.
+// A sync of the log waits for everything that one call sends to the disk. Most pages are evicted
+// from memory before the checkpoint is written.
 TEST(Store, SendsLittleToASharedDiskAtOnce) {  // kRunPages
   sim::SimDisk disk;
   Bounds bounds;
@@ -406,7 +406,7 @@ TEST(Store, HurriesWhenALayerHasGrownTooLarge) {  // pages_behind, kHurriedRuns
   EXPECT_EQ(syncs_of_a_merge(3), at_its_end + 3) << "it has caught up";
 }
 
-// On a real disk, for its locks. A backup, or a member that lacks the files, reads for long.
+// This test needs the locks of a real disk. A backup or a file transfer can read for a long time.
 TEST(Store, LeavesAMergedLayerToWhoStillReadsIt) {
   std::string directory = testing::TempDir() + "store_XXXXXX";
   ASSERT_NE(::mkdtemp(directory.data()), nullptr);
@@ -431,11 +431,11 @@ TEST(Store, LeavesAMergedLayerToWhoStillReadsIt) {
   std::filesystem::remove_all(directory);
 }
 
-// After a sync that has failed, the system takes its pages for written (PS-02).
+// After a failed sync, the kernel considers the dirty pages written (PS-02).
 TEST(Store, WritesAllAgainAfterASyncHasFailed) {
   Machine machine(1);
   const auto file = machine.store_->open_file("a", true);
-  const std::string bytes(kPagesMax * kPageBytes, 'x');  // most of it leaves memory at once
+  const std::string bytes(kPagesMax * kPageBytes, 'x');  // most pages are evicted at once
   ASSERT_TRUE(file && machine.store_->write(*file, 0, bytes.data(), bytes.size()).is_ok());
   ASSERT_TRUE(machine.store_->freeze({1}).is_ok());
   machine.disk_.fail_nth(sim::Call::sync, 1);

@@ -1,4 +1,4 @@
-// view_test.cpp: a view has the files as they were when it was taken, whatever happens meanwhile.
+// view_test.cpp: a view shows the files as of its creation, whatever happens afterwards.
 #include "files/view.hpp"
 
 #include <gtest/gtest.h>
@@ -40,7 +40,7 @@ void expect_files(Store& store, const Model& expected) {
   }
 }
 
-// One that writes, cuts, removes, undoes, names states and merges them; and its model.
+// Writes, truncates, removes, undoes, checkpoints and merges, and keeps a model of the files.
 class Writer {
  public:
   Writer(sys::FileSystem& fs, uint64_t seed, const Bounds& bounds)
@@ -170,7 +170,7 @@ TEST(View, EndsWhenTooMuchHasChanged) {  // pages_for_views
   EXPECT_TRUE(newest.read(*file, 0, &page).is_ok());
 }
 
-// Each page has the number of its call, so a view has the same one everywhere.
+// Each call writes its number to every page, so all pages of a view must have the same number.
 TEST(View, IsOfOneMomentWhileOthersWriteAndMerge) {
   const auto disk = sys::posix_file_system();
   std::string directory = testing::TempDir() + "view_XXXXXX";
@@ -181,7 +181,7 @@ TEST(View, IsOfOneMomentWhileOthersWriteAndMerge) {
   Store& store = *writer.store_;
   constexpr uint64_t kPages = 40, kCalls = 1'500;
   const auto file = store.open_file("a", true);
-  std::mutex calls;  // no view begins in one
+  std::mutex calls;  // no view is created during a call
   std::atomic<bool> over{false};
   std::atomic<uint64_t> views{0};
   const auto write_all = [&](uint64_t number) {

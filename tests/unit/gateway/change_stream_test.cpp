@@ -1,4 +1,4 @@
-// change_stream_test.cpp: each change is told once, whatever happens to sessions and readers.
+// change_stream_test.cpp: each change is sent once, whatever happens to sessions and readers.
 #include "raftcs-gateway/change_stream.hpp"
 
 #include <gtest/gtest.h>
@@ -19,7 +19,7 @@ std::string asked(ChangeStream& stream) {
 
 void accept(ChangeStream& stream) { EXPECT_FALSE(stream.answered({.app_code = 0})); }
 
-// In short: "put a=1 @5.1;"
+// Returns the events in short form: "put a=1 @5.1;"
 std::string told(ChangeStream& stream) {
   std::string out, id;
   const std::string text = stream.take();
@@ -43,7 +43,7 @@ void put(ChangeStream& stream, std::string_view key, std::string_view value, uin
   stream.changed(packed("put", key, value, version));
 }
 
-// What there is at version 7, with one key that was newer than that when it was read.
+// Returns a stream that has listed the keys at version 7. One key was newer when it was read.
 ChangeStream begun() {
   ChangeStream stream("s/", true, std::nullopt);
   EXPECT_EQ(asked(stream), R"(["watch","s/",true,9223372036854775807])");
@@ -77,7 +77,7 @@ TEST(ChangeStreams, GoOnWithinAVersion) {
   accept(stream);
   put(stream, "k", "second", 10);
   EXPECT_EQ(told(stream), "put k=second @10.2;");
-  stream.go_on();  // another session: all of the version comes again
+  stream.go_on();  // a new session receives the whole version again
   EXPECT_EQ(asked(stream), R"(["watch","k",false,10])");
   accept(stream);
   for (const char* value : {"first", "second", "third"}) put(stream, "k", value, 10);

@@ -1,4 +1,4 @@
-// connection_limiter_test.cpp: who makes room.
+// connection_limiter_test.cpp: which connection is closed when a limit is reached.
 #include "raftcs-gateway/connection_limiter.hpp"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// kv_requests_test.cpp: requests for keys as commands, and replies as answers.
+// kv_requests_test.cpp: translating HTTP requests into kv commands, and replies into responses.
 #include "raftcs-gateway/kv_requests.hpp"
 
 #include <gtest/gtest.h>
@@ -10,7 +10,7 @@
 namespace gateway::TEST_FILE {
 namespace {
 
-// The command as its JSON, "?" before a query; or the answer instead.
+// Returns the message as JSON, with "?" before a query, or the response if the request is invalid.
 std::string sent(Method method, std::string_view target, std::string_view body = "",
                  const Conditions& conditions = {}) {
   const auto made = kv_message(std::get<Route>(route_of(method, target)), conditions, body);

@@ -1,4 +1,4 @@
-// names_test.cpp: who asks, and the names of commands: tokens and idempotency keys.
+// names_test.cpp: bearer tokens and idempotency keys.
 #include <gtest/gtest.h>
 
 #include "raftcs-gateway/idempotency.hpp"
@@ -8,7 +8,7 @@
 namespace gateway::TEST_FILE {
 namespace {
 
-// "" for what is none.
+// Returns "" for an invalid key.
 std::string key(std::string_view written) {
   const auto found = idempotency_key_of({.idempotency_key = written});
   return std::holds_alternative<std::string>(found) ? std::get<std::string>(found) : "";
@@ -34,7 +34,7 @@ TEST(CommandNames, OfDifferentOwnersNeverMeetAndAreNeverTooLong) {
   const std::string longest(1024, 'k');
   EXPECT_LE(command_name(owner, longest).size(), 128u);  // kNameBytesMax
   EXPECT_NE(command_name(owner, longest), command_name(owner, longest.substr(1)));
-  // A key that looks like the digest of another one is another name.
+  // A key that equals the digest of another key must still get a different name.
   const std::string digest = command_name("a", longest).substr(3);
   EXPECT_NE(command_name("a", digest), command_name("a", longest));
 }

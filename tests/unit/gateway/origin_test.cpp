@@ -1,4 +1,4 @@
-// origin_test.cpp: which pages and names may ask.
+// origin_test.cpp: which origins and host names are accepted.
 #include "raftcs-gateway/origin.hpp"
 
 #include <gtest/gtest.h>

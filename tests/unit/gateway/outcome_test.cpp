@@ -1,4 +1,4 @@
-// outcome_test.cpp: each outcome has its own answer, and what may be repeated.
+// outcome_test.cpp: the HTTP response for each outcome, and which calls may be retried.
 #include "raftcs-gateway/outcome.hpp"
 
 #include <gtest/gtest.h>

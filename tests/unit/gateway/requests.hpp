@@ -1,4 +1,4 @@
-// requests.hpp: what the tests of the gateway have in common: answers as a text to compare.
+// requests.hpp: helpers for the gateway's tests that turn responses into strings to compare.
 #pragma once
 
 #include <string>
@@ -9,13 +9,13 @@
 
 namespace gateway {
 
-// "404 refused", or the status alone where it is no problem.
+// Returns "404 refused" for a problem response, and otherwise only the status.
 inline std::string summary(const Answer& answer) {
   const std::string status = std::to_string(answer.status);
   if (answer.type != kProblemType) return status;
   return status + " " + Json::parse(answer.body).at("outcome").get<std::string>();
 }
-// The same for what may be something else than an answer: then it is "".
+// As above, but returns "" if the variant does not hold a response.
 template <class Other>
 std::string summary(const std::variant<Other, Answer>& either) {
   const auto* answer = std::get_if<Answer>(&either);

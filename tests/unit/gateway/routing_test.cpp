@@ -1,4 +1,4 @@
-// routing_test.cpp: addresses, and what is wrong with some.
+// routing_test.cpp: parsing request targets, and the errors for invalid ones.
 #include "raftcs-gateway/routing.hpp"
 
 #include <gtest/gtest.h>

@@ -58,7 +58,7 @@ TEST(SqlRequests, WhatIsWrongIsSaid) {
   EXPECT_EQ(begun(many), "400 refused");
 }
 
-// One result with a row for each value, and what is behind it where there is more.
+// Encodes one result with these rows. `more` is its continuation, if further parts follow.
 std::string result(const std::string& rows, const std::string& more = "") {
   std::string all;
   tools::put_array(all, 1);

@@ -1,4 +1,4 @@
-// get_server_test.cpp: what is answered over HTTP, to clients that behave and to others.
+// get_server_test.cpp: the HTTP listener, with well-behaved and misbehaving clients.
 #include "http/get_server.hpp"
 
 #include <arpa/inet.h>
@@ -103,8 +103,7 @@ TEST(GetServer, TakesNoEndlessHeader) {
   EXPECT_TRUE(Client((*server)->address()).ask("GET /").starts_with("HTTP/1.1 200"));
 }
 
-// As many silent clients as there may be connections (kConnectionsMax) keep others waiting for a
-// request's time.
+// kConnectionsMax idle clients delay other clients until the request timeout expires.
 TEST(GetServer, SilentClientsAreSentAwayAndOthersServed) {
   auto server = GetServer::listen("127.0.0.1:0", echo);
   ASSERT_TRUE(server);

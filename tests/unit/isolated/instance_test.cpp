@@ -1,4 +1,4 @@
-// Whatever becomes of its process, a state machine of its own does what one in the node does.
+// An isolated state machine behaves like an in-process one, whatever happens to its process.
 #include "isolated/instance.hpp"
 
 #include <atomic>
@@ -39,7 +39,8 @@ void expect_equal(Node& a, Node& b) {
   EXPECT_EQ(a.machine.next_timer(), b.machine.next_timer());
 }
 
-// Commands, refusals, pushes, timers, sessions that end, walks over sessions: all calls there are.
+// Runs every kind of call on both nodes: commands, refusals, pushes, timers, session ends and
+// iteration over sessions.
 void same_life(const std::string& plugin, Node& inside, Node& apart,
                const std::function<void()>& more) {
   std::mt19937 random(7);
@@ -85,7 +86,7 @@ TEST(Instance, DoesWhatOneInTheNodeDoes) {
   EXPECT_TRUE(children().empty());
 }
 
-// Whichever call finds the process gone.
+// The timer must be right whichever call finds that the process has died.
 TEST(Instance, KnowsItsTimerAfterEachEnd) {
   Node inside(built("plugins-out/queue.so"), {}, false);
   Node apart(built("plugins-out/queue.so"), Apart());
@@ -99,7 +100,7 @@ TEST(Instance, KnowsItsTimerAfterEachEnd) {
   EXPECT_GT(with_timer, 0);
 }
 
-// Bounds::kept_bytes, call_bytes: so small that snapshots are taken for the next process, too.
+// Bounds::kept_bytes and call_bytes are so small that the journal takes snapshots too.
 TEST(Instance, LosesNothingAndDoublesNothingWhenItsProcessIsKilled) {
   for (const std::string plugin : {"kv", "queue"}) {
     Node inside(built("plugins-out/" + plugin + ".so"), {}, false);
@@ -109,7 +110,7 @@ TEST(Instance, LosesNothingAndDoublesNothingWhenItsProcessIsKilled) {
     Node apart(built("plugins-out/" + plugin + ".so"), options);
     std::atomic<bool> over{false};
     std::atomic<int> kills{0}, entries{0};
-    std::thread killer([&] {  // up to three times in one call, and in the next, where it came late
+    std::thread killer([&] {  // kills up to three times per call; a late kill hits the next call
       std::mt19937 random(11);
       for (int in_this = 0, entry = 0; !over;) {
         std::this_thread::sleep_for(std::chrono::milliseconds(1 + random() % 12));
@@ -130,7 +131,7 @@ TEST(Instance, LosesNothingAndDoublesNothingWhenItsProcessIsKilled) {
   }
 }
 
-// In parts of kPartBytes and kTogetherBytes.
+// The state is transferred in parts of kPartBytes and kTogetherBytes.
 TEST(Instance, OfMuchState) {
   Node inside(built("plugins-out/kv.so"), {}, false);
   Node apart(built("plugins-out/kv.so"), Apart());
@@ -152,10 +153,10 @@ TEST(Instance, OfMuchState) {
   expect_equal(inside, restored);
 }
 
-// In parts of kSavedPartBytes, and as it was when it was begun.
+// The snapshot arrives in parts of kSavedPartBytes, and holds the state as of its start.
 TEST(Instance, WritesASnapshotBesideFurtherCalls) {
   for (const std::string plugin : {"plugins-out/kv.so", "plugins-hostile/sum_1.so"}) {
-    const bool is_kv = plugin == "plugins-out/kv.so";  // the other one cannot, and is copied
+    const bool is_kv = plugin == "plugins-out/kv.so";  // sum's snapshots are not concurrent
     const auto command = [&](int i) {
       msgpack_lite::Writer put;
       put.array(3).text("put").bytes("k" + std::to_string(i)).bytes(std::string(900'000, 'x'));
@@ -174,7 +175,7 @@ TEST(Instance, WritesASnapshotBesideFurtherCalls) {
     std::string written;
     ASSERT_TRUE(Node::write(**snapshot, &written).is_ok());
     EXPECT_TRUE(written == before) << written.size() << " and " << before.size() << " bytes";
-    for (int i = 0; i < 2; ++i) {  // it continues from there
+    for (int i = 0; i < 2; ++i) {  // a new process starts from that snapshot
       kill_children();
       for (Node* node : {&inside, &apart}) node->call(command(9));
       expect_equal(inside, apart);
@@ -190,7 +191,7 @@ TEST(Instance, OneWhoseProcessEndsLosesOnlyTheSnapshot) {
   ASSERT_TRUE(snapshot.is_ok());
   kill_children();
   std::string bytes;
-  const Status written = Node::write(**snapshot, &bytes);  // it may have been quick enough
+  const Status written = Node::write(**snapshot, &bytes);  // it may finish before the kill
   EXPECT_TRUE(written.is_ok() ||
               written.text().find("wrote an incomplete snapshot") != std::string::npos)
       << written.text();
@@ -198,8 +199,7 @@ TEST(Instance, OneWhoseProcessEndsLosesOnlyTheSnapshot) {
   EXPECT_FALSE(node.snapshot().empty());
 }
 
-// Some are over kSmallReplyBytes, and all together over kTogetherBytes: these do not wait for the
-// end of the call.
+// Replies over kSmallReplyBytes, or over kTogetherBytes in total, are sent before the call ends.
 TEST(Instance, OfLongReplies) {
   Node inside(sum("leaks"), {}, false);
   Node apart(sum("leaks"), Apart());
@@ -215,7 +215,7 @@ TEST(Instance, OfLongReplies) {
   expect_equal(inside, apart);
 }
 
-// kSessionsMax of them come at once.
+// Sessions are transferred in batches of kSessionsMax.
 TEST(Instance, WalksOverManySessions) {
   Node node(sum("leaks"), Apart());
   node.begin("org.test.sum");
@@ -228,12 +228,12 @@ TEST(Instance, WalksOverManySessions) {
   }
   ASSERT_TRUE(node.apply(more).is_ok());
   EXPECT_EQ(node.call("who"), "603");
-  kill_children();  // the next one asks the same, and more sessions are there by now
+  kill_children();  // the new process replays the call, though the sessions have changed
   ASSERT_TRUE(node.apply({rsm::CloseSession{SessionNum(2)}}).is_ok());
   EXPECT_EQ(node.call("who"), "602");
 }
 
-// kForeignEndsMax, with Bounds::pause_ms so small that it takes no time.
+// Tests kForeignEndsMax. Bounds::pause_ms is 0 to keep the test fast.
 TEST(Instance, ACallWhoseProcessIsAlwaysKilledFails) {
   Apart options;
   options.bounds.pause_ms = 0;
@@ -320,7 +320,7 @@ TEST(Instance, AnswersABatchOfQueriesUpToOneThatFails) {
   EXPECT_EQ(node.call(""), "2");
 }
 
-// Its queries go to the program on lines of their own.
+// Concurrent queries reach the plugin process on separate IPC channels.
 TEST(Instance, AnswersQueriesBesideItsCalls) {
   Node apart(built("plugins-hostile/queries.so"), Apart());
   apart.begin("org.test.queries");
@@ -341,10 +341,10 @@ TEST(Instance, AnswersQueriesBesideItsCalls) {
   EXPECT_EQ(ask(before), "2");
   kill_children();
   EXPECT_EQ(before({kNsPerSecond, [] { return false; }}).status.code(), RAFTCS_ERR_BUSY);
-  EXPECT_EQ(ask(begin("")), "2");  // a new one has the calls again
+  EXPECT_EQ(ask(begin("")), "2");  // a new process replays the calls
 }
 
-// Those behind one that takes longer than kHoldUpNs are given back, and not only when it has ended.
+// Queries queued after one that runs longer than kHoldUpNs are returned before that one finishes.
 TEST(Instance, AnswersSeveralQueriesTogether) {
   Node apart(built("plugins-hostile/queries.so"), Apart());
   apart.begin("org.test.queries");
@@ -371,7 +371,7 @@ TEST(Instance, AnswersSeveralQueriesTogether) {
     return answers;
   };
   const std::string dropped = "not run";
-  const auto answered = [&](size_t wanted) {  // where the machine is busy, some come back
+  const auto answered = [&](size_t wanted) {  // on a busy machine, some are returned unrun
     std::vector<int> ignored;
     for (size_t done = 0; done < wanted;)
       for (const std::string& answer : ask({"", "", ""}, &ignored))
@@ -412,13 +412,14 @@ TEST(Instance, PassesAnswersOnBeforeALongQueryEnds) {  // kNapsFrom, kShortQuery
     else
       is_given_up = true;
   });
-  // Where the machine is busy a quick one seems long, and those behind it come back.
+  // On a busy machine a quick query can seem slow, and the queries after it are returned unrun.
   EXPECT_EQ(answered + given_back + (is_given_up ? 1 : 0), all.size());
   EXPECT_EQ(is_given_up, given_back == 0);
   EXPECT_TRUE(!is_given_up || passed_on == 20) << passed_on;
 }
 
-// Each is more than a line holds, so the program answers the first while others are still sent.
+// Each query exceeds the channel's buffer, so the plugin answers the first while the others are
+// still being sent.
 TEST(Instance, LargeQueriesAndAnswersDoNotWaitForEachOther) {  // kTogetherBytesMax
   Node apart(built("plugins-hostile/queries.so"), Apart());
   apart.begin("org.test.queries");
@@ -435,7 +436,7 @@ TEST(Instance, LargeQueriesAndAnswersDoNotWaitForEachOther) {  // kTogetherBytes
   EXPECT_EQ(answers, (std::vector<std::string>{"answered", "not run", "not run"}));
 }
 
-// Lines whose query still runs are not used, and a program without any other is replaced.
+// A channel whose query still runs is not reused. A process without a free channel is replaced.
 TEST(Instance, ReplacesItsProcessWhenAllItsQueriesHang) {
   Node apart(built("plugins-hostile/queries.so"), Apart());
   apart.begin("org.test.queries");

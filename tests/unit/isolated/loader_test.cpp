@@ -1,4 +1,4 @@
-// Which files run in processes of their own, and what is said of those that do not run.
+// Which plugin files run out of process, and the errors for those that cannot run.
 #include "isolated/loader.hpp"
 
 #include <sys/stat.h>
@@ -59,7 +59,7 @@ TEST(Loader, TakesWhatTheSettingNamesAndAllPrograms) {
   EXPECT_FALSE(Loader(options).takes("README.md"));
 }
 
-// Long output is told in parts (kLineBytesMax), and read in steps (kReadsAtOnce).
+// Long output is logged in parts (kLineBytesMax), and read in steps (kReadsAtOnce).
 TEST(Loader, SaysHowAProgramFails) {
   Scripts scripts;
   expect_part(scripts.refusal("exit 0", 0644), "it is not executable (chmod +x)");
@@ -108,7 +108,7 @@ TEST(Loader, FilesFindWhatLiesBesideThem) {
   expect_part(scripts.refusal("cat \"${0%/*}/tea\"; exit 3"), "last output: green");
 }
 
-// A process runs again what ran before: not what was written into the file since.
+// A replacement process must run the code that was loaded, not later contents of the file.
 TEST(Loader, AFileThatWasWrittenToIsNotRunAgain) {
   const Scripts scripts;
   const std::filesystem::path file = scripts.path / "sum.so";

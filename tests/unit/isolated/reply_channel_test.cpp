@@ -1,4 +1,4 @@
-// Answers to queries leave together, and none waits for a query that takes long.
+// Replies to queries are sent in batches, but none waits for a slow query.
 #include "isolated/reply_channel.hpp"
 
 #include <gtest/gtest.h>

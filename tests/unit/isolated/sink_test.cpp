@@ -1,4 +1,4 @@
-// What a program says at the wrong time, or wrongly, is told to who wrote it.
+// The errors for a message that a plugin process sends at the wrong time or with wrong values.
 #include "isolated/sink.hpp"
 
 #include <gtest/gtest.h>

@@ -60,7 +60,7 @@ class FilesOfAProcess : public testing::Test {
     EXPECT_EQ(result.data.str(), std::to_string(count_)) << result.status.text();
   }
 
-  // It stays under way until release().
+  // The checkpoint stays in progress until release().
   Save begin_save() {
     tell("hold-" + std::to_string(count_));
     const files::Label label = home_.next = {node_->machine.applied().value, 0};
@@ -113,7 +113,7 @@ TEST_F(FilesOfAProcess, AreReportedCorruptByAMergeWithoutAnotherCall) {
   EXPECT_TRUE(home_.lost == files::Lost::damaged);
 }
 
-// As when an upgrade takes a snapshot while a save is under way.
+// This happens when an upgrade takes a snapshot while a checkpoint is in progress.
 TEST_F(FilesOfAProcess, KeepAStateWhenALaterSaveIsLost) {
   Save named = begin_save();
   add();
@@ -140,7 +140,7 @@ TEST_F(FilesOfAProcess, GoOnWhenSavesCompleteOutOfOrder) {
   restart_at(second);
 }
 
-// The end races with the save: either outcome is right, if the node and the files agree on it.
+// The kill races with the checkpoint. Either outcome is right if the node and the files agree.
 TEST_F(FilesOfAProcess, KeepTheNamedStateWheneverItEnds) {
   std::mt19937 random(3);
   Save named = save();

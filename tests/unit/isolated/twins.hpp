@@ -1,5 +1,5 @@
-// twins.hpp: one machine whose plugin runs in it, one whose plugin runs in a process of its own,
-// and the same log for both.
+// twins.hpp: an rsm::Machine whose plugin runs in-process or isolated, so that tests can apply the
+// same log to both.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -100,7 +100,7 @@ struct Node {
       return true;
     });
   }
-  // A process that is killed takes the snapshot along that it was writing, and no call.
+  // Killing the process loses the snapshot in progress, but no call. Retries `kills_max` times.
   std::string snapshot(int kills_max = 0) {
     std::string bytes;
     for (int i = 0; i <= kills_max; ++i, bytes.clear()) {

@@ -1,4 +1,4 @@
-// client_links_test.cpp: links whose connection is never made hold nobody else up.
+// client_links_test.cpp: a link that never connects does not block other links.
 #include "net/client_links.hpp"
 
 #include <arpa/inet.h>
@@ -22,8 +22,7 @@
 namespace raftcs::net::TEST_FILE {
 namespace {
 
-// An address that answers nothing, not even the first packet of a connection: its queue of
-// connections is full and nobody takes any.
+// An address that does not even answer a SYN: its accept queue is full and is never drained.
 class Silent {
  public:
   Silent() : listener_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
@@ -59,8 +58,8 @@ using Leave = std::function<void(std::unique_ptr<ClientLinks>&)>;
 
 class PendingLink : public testing::TestWithParam<std::pair<const char*, Leave>> {};
 
-// libzmq has one thread for all connections of the process. It goes on for longer than a link
-// lingers (kLingerMs), and than one attempt to connect lasts (kConnectTimeoutMs).
+// libzmq has one thread for all connections of the process. The test runs longer than a link
+// lingers (kLingerMs), and longer than one connection attempt (kConnectTimeoutMs).
 TEST_P(PendingLink, IsLeftWithoutHarmToOthers) {
   const Silent silent;
   ServerSockets::Options options;
@@ -85,10 +84,10 @@ TEST_P(PendingLink, IsLeftWithoutHarmToOthers) {
     ASSERT_TRUE((*others)->open(++link, (*server)->client_address()).is_ok());
     ASSERT_TRUE((*others)->send(link, Bytes::copy("ping")));
     std::vector<ServerInput> got;
-    // Counted, as the machine may stand still for longer.
+    // Count polls instead of time, because the machine may stall.
     for (int n = 0; got.empty() && n < 500; ++n) (*server)->poll(sys::mono_in_ms(10), &got);
     if (got.empty()) {
-      // Ending the context would wait for ever as well.
+      // Terminating the context would hang as well.
       std::fprintf(stderr, "connection %u: nothing arrives any more\n", link);
       ::_exit(1);
     }
@@ -96,7 +95,7 @@ TEST_P(PendingLink, IsLeftWithoutHarmToOthers) {
   }
 }
 
-// Its parts may be where the first one's were.
+// The new object may be allocated at the addresses of the previous one.
 TEST(ClientLinks, AnotherOwnerMayFollowAtOnce) {
   const Silent silent;
   auto keep = ClientLinks::create(1 << 20);  // the context
@@ -111,8 +110,8 @@ TEST(ClientLinks, AnotherOwnerMayFollowAtOnce) {
 
 class AddressesInNumbers : public testing::TestWithParam<const char*> {};
 
-// More frames, and more bytes, than one call takes from a socket, to a server and back:
-// kDrainFramesMax, kDrainBytesMax, kPollFramesMax. Copied or lent on their way: kCopyBytesMax.
+// Sends more frames and bytes to a server and back than one call takes from a socket
+// (kDrainFramesMax, kDrainBytesMax, kPollFramesMax). Sizes lie on both sides of kCopyBytesMax.
 TEST_P(AddressesInNumbers, ManyFramesArriveInOrder) {
   if (!sys::is_own_address(GetParam())) GTEST_SKIP() << "this machine has no " << GetParam();
   ServerSockets::Options options;
@@ -151,8 +150,8 @@ TEST_P(AddressesInNumbers, ManyFramesArriveInOrder) {
   for (size_t n = 0; n < kFrames; ++n) ASSERT_EQ(answers[n].frame, frame(n));
 }
 
-// Who reads late, when the connection has gone, reads all that arrived on it, and then its end. The
-// server's socket is closed behind the last one: kClientLingerMs.
+// A client that reads after the connection has closed gets all frames, and then the disconnect. The
+// server's socket closes after the last frame is sent (kClientLingerMs).
 TEST(ClientLinks, WhatArrivedBeforeTheEndIsRead) {
   ServerSockets::Options options;
   options.client_listen = options.peer_listen = "tcp://127.0.0.1:*";
@@ -177,7 +176,7 @@ TEST(ClientLinks, WhatArrivedBeforeTheEndIsRead) {
   for (size_t n = 0; n < kFrames; ++n) ASSERT_EQ(answers[n].frame, Bytes::copy(std::to_string(n)));
 }
 
-// A server with a client that has said one thing. The client sleeps as its runtime does.
+// A server and a client that has sent one frame. The client sleeps as its runtime does.
 class Talk : public testing::Test {
  protected:
   void SetUp() override {
@@ -246,9 +245,9 @@ TEST_F(Talk, AServerThatSleepsMissesNoFrameWhileAnotherThreadSends) {
   });
   for (size_t n = 0; n < kFrames && in_time(); ++n) {
     {
-      const std::lock_guard lock(mutex);  // keeps the core from the frame that comes now
+      const std::lock_guard lock(mutex);  // the core cannot read the next frame yet
       EXPECT_TRUE(links_->send(1, Bytes::copy("question")));
-      // Growing pauses put the send before, beside and after the frame's arrival.
+      // Growing pauses put the send before, during and after the frame's arrival.
       std::this_thread::sleep_for(std::chrono::microseconds(10 * n));
       EXPECT_TRUE(server_->send_client(conn_, Bytes::copy("answer")));
       if (!server_->may_sleep_on(end_)) server_->wake();
@@ -337,7 +336,7 @@ TEST(ClientLinks, AFrameLargerThanAClientTakesEndsItsConnection) {  // kLastFram
   EXPECT_TRUE(inputs[1].down);
 }
 
-// Frames for an address that does not answer do not fill the memory.
+// Frames for an address that does not answer must not fill the memory.
 TEST(ClientLinks, WhatWaitsForAConnectionIsBounded) {  // kQueueFramesMax, kWaitingFramesMax
   const Silent silent;
   auto links = ClientLinks::create(1 << 20);

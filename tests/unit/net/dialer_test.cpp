@@ -10,7 +10,7 @@ namespace {
 
 using Do = Dialer::Do;
 
-// Plays the world: steps are written down as text, time is what the test says.
+// Stands in for the network and the clock, and returns the dialer's steps as a string.
 class DialerTest : public testing::Test {
  protected:
   std::string steps(int64_t at_ms) {

@@ -1,4 +1,4 @@
-// A private line carries messages both ways and leaves nothing behind.
+// A private IPC channel carries messages both ways and leaves no files behind.
 #include "net/ipc_channel.hpp"
 
 #include <gtest/gtest.h>
@@ -60,7 +60,7 @@ TEST(IpcChannel, AsAStream) {
   struct stat st;
   EXPECT_NE(stat(path.c_str(), &st), 0);
 
-  // More than kReadBytes and kKeptBytes, while others follow.
+  // The frame exceeds kReadBytes and kKeptBytes, and another frame follows it.
   const std::string large(20 << 20, 'x');
   std::thread sender([&] {
     EXPECT_TRUE(here->send(Bytes::copy(large)).is_ok());
@@ -73,7 +73,7 @@ TEST(IpcChannel, AsAStream) {
   { const IpcChannel gone = std::move(*there); }
   Bytes frame;
   EXPECT_FALSE(here->receive(&frame));
-  EXPECT_EQ(here->event_fd(), -1);  // nobody waits in vain for it
+  EXPECT_EQ(here->event_fd(), -1);  // a closed channel has nothing to wait for
   EXPECT_FALSE(here->send(Bytes::copy("x")).is_ok());
 }
 

@@ -1,4 +1,4 @@
-// keys_test.cpp: who comes in where keys are asked for, and what the others are told.
+// keys_test.cpp: which keys a server admits, and the errors that rejected clients get.
 #include <gtest/gtest.h>
 
 #include <functional>
@@ -33,7 +33,7 @@ struct KeysTest : testing::Test {
   CredentialsPtr with(const KeyPair& own, std::vector<CurveKey> servers, bool without_too = false) {
     return std::make_shared<const Credentials>(Credentials{own, std::move(servers), without_too});
   }
-  // Lets both sides turn until it is so. To ask may itself turn them, so it is not asked again.
+  // Polls both sides until `is_so` holds. It may have side effects, so it is not called after that.
   bool wait(const std::function<bool()>& is_so) {
     const Mono until = sys::mono_now() + kPatienceNs;
     while (!is_so()) {
@@ -45,7 +45,8 @@ struct KeysTest : testing::Test {
     }
     return true;
   }
-  // What the server got of the link's frame; null: the link is down, `trouble` says why.
+  // Sends a frame on a new link, and returns the server's input. Returns null if the link went
+  // down; `trouble` then has the reason.
   const ServerInput* say(const CredentialsPtr& credentials, const std::string& host = {}) {
     received.clear();
     told.clear();
@@ -87,7 +88,7 @@ TEST_F(KeysTest, TheKeyOfAServerIsFoundAmongSeveral) {
   listen(true);
   const auto several = with(client, {stranger.public_key, member.public_key, server.public_key});
   EXPECT_NE(say(several), nullptr) << trouble;
-  EXPECT_NE(say(several), nullptr) << trouble;  // known now
+  EXPECT_NE(say(several), nullptr) << trouble;  // the server's key is known now
   EXPECT_EQ(say(with(client, {stranger.public_key})), nullptr);
   EXPECT_NE(trouble.find("none of the keys"), std::string::npos) << trouble;
 }
@@ -101,7 +102,7 @@ TEST_F(KeysTest, StrangersAreToldWhyTheyStayOutside) {
   EXPECT_NE(trouble.find("asks for a key"), std::string::npos) << trouble;
 }
 
-// libzmq may tell of the end of a connection before it has read why.
+// libzmq may report a disconnect before it has read the reason.
 TEST_F(KeysTest, WhoHasNoKeyIsToldSoWhateverTheServerIsCalled) {
   listen(true);
   for (int i = 0; i < 30; ++i) {
@@ -126,7 +127,7 @@ TEST(AllowedKeys, StrangersAreCountedAndSomeAreNamed) {  // kRefusedKeysMax
   ASSERT_EQ(refused.size(), 16u);
   EXPECT_EQ(refused[0].key, key(1));
   EXPECT_EQ(refused[0].times, 2u);
-  EXPECT_EQ(refused[15].times, 5u);  // with those that are not named
+  EXPECT_EQ(refused[15].times, 5u);  // includes the keys that are not listed
   EXPECT_TRUE(keys.take_refused().empty());
 }
 
@@ -148,16 +149,16 @@ TEST_F(KeysTest, KeysChangeWhileOthersStayConnected) {  // kTryAnewNs
   last_link = 1;
   links->send(1, Bytes::copy("before"));
   ASSERT_TRUE(wait([&] { return received.size() == 1; }));
-  // Who decides what it may still do sees the key.
+  // The connection stays open. Its frames carry the key, so the node can authorize them.
   sockets->set_keys(ServerKeys{server, {stranger.public_key}, {}}, nullptr);
   links->send(1, Bytes::copy("after"));
   ASSERT_TRUE(wait([&] { return received.size() == 2; }));
   EXPECT_EQ(received[1].key, client.public_key);
   const KeyPair next = pair();
   sockets->set_keys(ServerKeys{next, {stranger.public_key}, {}}, nullptr);
-  // A new own key: all come again.
+  // A new server key makes all clients reconnect.
   ASSERT_TRUE(wait([&] { return !told.empty() && told.back().down; }));
-  // Until libzmq has given the address back, nobody answers there.
+  // Connections fail until libzmq has released the address and it is bound again.
   EXPECT_TRUE(wait([&] {
     EXPECT_EQ(say(with(client, {next.public_key})), nullptr);
     return trouble.find("does not allow") != std::string::npos;
@@ -166,7 +167,7 @@ TEST_F(KeysTest, KeysChangeWhileOthersStayConnected) {  // kTryAnewNs
   EXPECT_EQ(say(with(stranger, {server.public_key})), nullptr);
 }
 
-// Two members that know one another: what a third one says is not heard once its key has gone.
+// The frames of a connected member are dropped once its key is removed from the list.
 TEST_F(KeysTest, MembersAreHeardWhileTheirKeyIsAllowed) {
   listen(true);
   ServerSockets::Options options;

@@ -1,4 +1,4 @@
-// Which connections bring a part of a long frame.
+// Detecting connections that are receiving part of a long frame.
 #include "net/receiving_connections.hpp"
 
 #include <arpa/inet.h>

@@ -1,6 +1,6 @@
-// source_port_test.cpp: connections to this machine name their port, and only they do. That none
-// ever comes from the port that it goes to is for tests/net/test_ports.py, which needs a network of
-// its own.
+// source_port_test.cpp: only connections to this machine set their source port explicitly.
+// tests/net/test_ports.py checks that the source port never equals the destination port, because
+// that needs its own network namespace.
 #include "net/source_port.hpp"
 
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
-// The map of the reference plugins, against std::map: also what was copied at any moment must stay
-// as it was, and may be read and dropped on another thread.
+// The map of the reference plugins, compared with std::map. A copy must stay unchanged, and may be
+// read and destroyed on another thread.
 #include <gtest/gtest.h>
 
 #include <condition_variable>
@@ -53,7 +53,7 @@ void expect_found(const Map& map, const Model& model, const std::string& key) {
   }
 }
 
-// As std::string has them, whatever the bytes and however much is equal.
+// The order is that of std::string, for any bytes and any length of common prefix.
 TEST(CowMap, TextsAreInTheOrderOfTheirBytes) {
   std::mt19937_64 random(7);
   const auto text = [&random] {
@@ -73,8 +73,8 @@ TEST(CowMap, TextsAreInTheOrderOfTheirBytes) {
   }
 }
 
-// Nodes whose keys begin alike for some words or none, end within a word, or have zeros where
-// others end; and keys that are looked for in a node though they begin otherwise.
+// The keys of a node share a prefix of several words or none, end within a word, or have zeros
+// where others end. Some lookups use a key that lacks the node's prefix.
 TEST(CowMap, FindsTextsHoweverMuchOfThemIsEqual) {
   for (uint64_t seed = 1; seed <= 30; ++seed) {
     SCOPED_TRACE(seed);
@@ -139,7 +139,7 @@ TEST(CowMap, IsAMapAndItsCopiesStayAsTheyWere) {  // kLeafMax
     uint64_t next = 1'000'000;
     for (int phase = 0; phase < 8; ++phase) {
       const uint64_t order = random() % 3, keys = 1 + random() % 3000;
-      const uint64_t removed = random() % 100;  // of a hundred steps
+      const uint64_t removed = random() % 100;  // percent of the steps
       for (int step = 0; step < 1500; ++step) {
         next += order == 2 ? uint64_t(-1) : 1;
         const std::string key = key_of(order == 0 ? random() % keys : next);
@@ -173,7 +173,7 @@ TEST(CowMap, IsAMapAndItsCopiesStayAsTheyWere) {  // kLeafMax
   }
 }
 
-// The same key twice, new keys in one leaf, leaves that split, and copies that share some of them.
+// Covers duplicate keys, new keys in one leaf, leaf splits, and copies that share leaves.
 TEST(CowMap, ChangesManyKeysAsOneAfterTheOther) {  // kAtOnceMax
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
@@ -202,7 +202,7 @@ TEST(CowMap, ChangesManyKeysAsOneAfterTheOther) {  // kAtOnceMax
   }
 }
 
-// As when a snapshot ends on its thread just then: here it ends whenever a key is asked for.
+// A snapshot thread can destroy its copy at any time. Here that happens at each key lookup in turn.
 TEST(CowMap, ACopyMayEndWhileManyKeysAreChanged) {
   const std::vector<uint64_t> keys = {9, 10, 11, 12, 9, 13, 14, 8};
   for (size_t ends_at = 0; ends_at < 3 * keys.size(); ++ends_at) {
@@ -220,7 +220,7 @@ TEST(CowMap, ACopyMayEndWhileManyKeysAreChanged) {
   }
 }
 
-// Values that nobody refers to any more are gone, and only those.
+// A value is freed exactly when neither the map nor a copy refers to it.
 TEST(CowMap, HoldsWhatItAndItsCopiesHave) {
   CowMap<uint64_t, std::shared_ptr<int>, 6> map;
   std::vector<std::weak_ptr<int>> values;
@@ -246,8 +246,8 @@ TEST(CowMap, HoldsWhatItAndItsCopiesHave) {
   EXPECT_EQ(alive(), 0);
 }
 
-// As a snapshot lane does it: reads the copy while the original changes, and drops it. Also for
-// ThreadSanitizer.
+// Like the snapshot thread, the reader reads a copy while the original changes, and destroys it.
+// The test is also meant for ThreadSanitizer.
 TEST(CowMap, ACopyIsReadAndDroppedOnAnotherThread) {
   constexpr uint64_t kKeys = 5000, kCopies = 60;
   std::mutex mutex;

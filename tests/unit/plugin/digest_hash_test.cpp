@@ -1,5 +1,5 @@
-// Members of all releases compare the digests of kv and queue, so the fast function that they are
-// made of must be the plain one.
+// Members of all releases compare the digests of kv and queue, so the optimised hash function must
+// equal this reference implementation.
 #include <gtest/gtest.h>
 
 #include <random>

@@ -179,7 +179,7 @@ TEST(FilesType, WithoutAPlaceTheSnapshotHasTheFiles) {
   const Status restored = two.restore(bytes);
   ASSERT_TRUE(restored.is_ok()) << restored.text();
   EXPECT_EQ(two.machine.digest(), one.machine.digest());
-  const std::string size = std::to_string(1 + text.size());  // they are there when it begins
+  const std::string size = std::to_string(1 + text.size());  // the files exist when begin() runs
   EXPECT_EQ(two.ask(""), size + one.ask("").substr(1));
 }
 
@@ -231,7 +231,7 @@ TEST(FilesType, ADamagedPageIsNoReply) {
   EXPECT_EQ(host.home->lost, files::Lost::damaged);
 }
 
-// A type that had no files until now: what it wrote comes to it as it was.
+// A snapshot from before the type had state files reaches its restore() unchanged.
 TEST(FilesType, AnOlderStateBecomesFiles) {
   Host host;
   const raftcs_sm_type_t* type = host.find("org.test.notes");
@@ -279,7 +279,7 @@ TEST(FilesType, AreBounded) {  // kTypesWithFilesMax
                 "this process already has the maximum of 256 types with state files");
     }
   }
-  EXPECT_GE(taken, 250u);  // those of the other tests are among them
+  EXPECT_GE(taken, 250u);  // the other tests have registered some
   EXPECT_LE(taken, 256u);
 }
 

@@ -1,5 +1,5 @@
-// Whole numbers that come as floats, as JavaScript writes large ones. Members of every release must
-// decide alike: the first behaviour version refuses them for ever, the second takes them.
+// Integers encoded as floats, as JavaScript encodes large ones. Members of every release must
+// decide alike: behaviour version 1 always refuses them, and version 2 accepts them.
 #include <string>
 
 #include "kv_rig.hpp"

@@ -1,5 +1,5 @@
-// kv in a new cluster that begins with an old state: the old cluster went on after it, and gave
-// fencing numbers and versions that nobody may see again.
+// kv after an index jump. The old cluster continued after the restored state, and issued fencing
+// numbers and versions that must never be reused.
 #include "kv_rig.hpp"
 
 namespace raftcs::plugin::TEST_FILE {
@@ -42,12 +42,12 @@ TEST(KvLeap, FencingNumbersGoOnAboveAllThatWereGiven) {  // kFar
     const int64_t after = n.lock(1, "a");
     EXPECT_GT(after, kTo);
     n.unlock(1, "a");
-    // A clock that was wrong once may have led further.
+    // A wrong clock may have made an earlier jump go further than this one.
     n.leap(kTo / 2);
     EXPECT_GT(n.lock(1, "a"), after + 900'000'000'000);
     EXPECT_GT(before, 0);
   }
-  // Nobody had asked for anything yet when the backup was made; its cluster gave numbers later.
+  // The backup was made before the first command, but its cluster issued numbers later.
   LeapNode fresh(2);
   fresh.leap(kTo);
   EXPECT_GT(fresh.lock(1, "a"), kTo);
@@ -75,7 +75,7 @@ TEST(KvLeap, AWatchFromBeforeIsToldThatItCannotBeComplete) {
   EXPECT_EQ(copy.snapshot(), n.snapshot());
 }
 
-// Older files of the plugin read what they know: version 1 had no place for any number.
+// Older plugins must still read the state, and version 1 has no field for the jump.
 TEST(KvLeap, Version1StaysAsItIs) {
   LeapNode n(1), plain(1);
   for (LeapNode* node : {&n, &plain}) node->put(1, "a", "old");

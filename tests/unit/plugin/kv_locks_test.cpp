@@ -1,4 +1,4 @@
-// What the kv service has since behaviour version 2: locks, elections, keys that go by themselves,
+// The features of kv since behaviour version 2: locks, elections, expiring and ephemeral keys, and
 // transactions.
 #include "kv_rig.hpp"
 
@@ -9,7 +9,7 @@ struct KvNode : Node {
   explicit KvNode(const rsm::Limits& limits = {}, uint32_t version = 2)
       : Node("kv", limits, version) {}
 
-  // The fencing number; 0 for who waits; else the app_code as a negative number.
+  // Returns the fencing number, 0 if the session is waiting, or the negated app_code on an error.
   int64_t number(const rsm::Reply& r) const {
     if (r.app_code != 0) return -r.app_code;
     Reader in(r.data.view());
@@ -31,7 +31,7 @@ struct KvNode : Node {
     in.array();
     return r.app_code == 0 ? in.integer() : 0;
   }
-  // "3 locked a"; each with a number above 0.
+  // Returns the pushes in the form "3 locked a", and checks that each has a positive number.
   Strings words() const {
     Strings all;
     for (const auto& p : out.pushes) {
@@ -120,9 +120,9 @@ TEST(KvLocks, KeysGoWithTheirSessionOrAtTheirTime) {
   n.bound(1, "either", true, 5000);
   n.bound(1, "time", false, 1000);
   n.bound(1, "kept", true, 1000);
-  n.put(2, "kept", "anew");  // a plain value has no binding
+  n.put(2, "kept", "anew");  // a plain put removes the session and the TTL
   n.bound(1, "grown", false, 1000);
-  n.call(2, Node::op("append", "grown", 3).bytes("+"));  // which leaves it
+  n.call(2, Node::op("append", "grown", 3).bytes("+"));  // an append keeps the TTL
   n.pass_ms(999);
   EXPECT_EQ(n.get("time"), "v");
   n.pass_ms(1);

@@ -1,11 +1,11 @@
-// Puts that follow each other are stored together. Nothing may show it.
+// Consecutive puts are stored as a batch. This must have no visible effect.
 #include "base/prng.hpp"
 #include "kv_rig.hpp"
 
 namespace raftcs::plugin::TEST_FILE {
 namespace {
 
-// `name_as_text`: as the bindings write it. A put with its name as bytes is run alone.
+// `name_as_text` encodes "put" as a string, as the bindings do. As bytes, it is not batched.
 std::string draw_command(Prng& random, bool name_as_text, bool may_watch) {
   const std::string key = "key " + std::to_string(random.between(0, 300));
   const size_t sizes[] = {0, 40, 40, 40, 4096, 4097, 60'000};
@@ -71,7 +71,7 @@ TEST(KvPuts, TogetherAreAsOneByOne) {  // kPutsAtOnceMax, kSparesMax, kSpareByte
         for (Node* node : {&together, &alone})
           node->apply({rsm::Acknowledge{SessionNum(1 + seed % 3), PushId(UINT32_MAX)}});
       }
-      // What a snapshot shares stays as it is, also when the history has forgotten it since.
+      // A snapshot's shared data stays unchanged, even after the history has dropped it.
       if (seed == 20) {
         held = together.machine.begin_snapshot().value();
         held_bytes = together.snapshot();

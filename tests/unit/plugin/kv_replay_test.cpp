@@ -49,7 +49,7 @@ struct Told {
   std::string key, payload;
 };
 
-// What one session was told by the last entry.
+// Returns the changes that the last entry pushed to one session.
 std::vector<Told> told_to(const Node& n, uint64_t session) {
   std::vector<Told> all;
   for (const auto& push : n.out.pushes) {
@@ -113,7 +113,7 @@ TEST(KvReplay, FromEachVersionTellsAllChangesSinceAndGoesOn) {
     SCOPED_TRACE(seed);
     Numbers numbers(seed);
     ReplayNode n;
-    std::vector<Told> all;  // what a watch of everything has told, from the first change on
+    std::vector<Told> all;  // every change, as a watch of all keys has received it
     const auto apply = [&](const std::vector<rsm::Op>& list) {
       n.apply(list);
       return told_to(n, 2);
@@ -181,7 +181,7 @@ TEST(KvReplay, OfWhatIsForgottenSaysWhatCanBeHad) {  // kRememberedBytesMax, kCh
   EXPECT_EQ(n.watch_from(2, "a", false, first).app_code, 0);
   EXPECT_TRUE(n.events().empty()) << "it watches already";
 
-  // 16 MiB: two values of 8 MiB are too much with what a change takes besides.
+  // The history holds 16 MiB. With the overhead per change, two values of 8 MiB do not fit.
   n.put(1, "large", std::string(8u << 20, 'v'));
   const int64_t large = n.now();
   EXPECT_EQ(n.watch_from(3, "a", false, first).app_code, 0);

@@ -1,5 +1,5 @@
-// Earlier behaviour versions of kv are what old logs are replayed as: replies, pushes, digests and
-// snapshots stay as they were, to the byte.
+// Old logs are replayed with earlier behaviour versions of kv, so their replies, pushes, digests
+// and snapshots must stay identical to the byte.
 #include "kv_rig.hpp"
 #include "tools/raftcs-plugin-check/instance.hpp"
 
@@ -17,7 +17,7 @@ class Numbers {
   uint64_t state_ = 1;
 };
 
-// Of all commands there are, those of later versions and nonsense too.
+// Returns any command, including those of later versions and malformed ones.
 std::string some_command(Numbers& numbers) {
   const uint32_t length = numbers.below(3);
   const std::string key(length, static_cast<char>('a' + numbers.below(4)));
@@ -100,7 +100,7 @@ Outcome run(uint32_t version) {
 
 }  // namespace
 
-// Taken from the plugin as it was before there was the next version.
+// The values were recorded from the plugin before the next behaviour version was added.
 TEST(KvVersion1, IsAsItAlwaysWas) {
   EXPECT_EQ(run(1), (Outcome{10762997186172364461u, 301981950631153540u, 4990560237117448579u,
                              15908211525785167698u}));

@@ -1,4 +1,4 @@
-// Watches of more than a session's window holds: since behaviour version 2 they begin in parts.
+// Since behaviour version 2, a watch's initial listing is sent in parts that fit the push window.
 #include <set>
 
 #include "kv_rig.hpp"
@@ -44,7 +44,7 @@ TEST(KvWatch, OfMoreKeysThanTheWindowHoldsBeginsInParts) {  // kPartKeysMax, kPa
   take(0);
   n.next_part(1);
   take(1000);
-  n.put(1, n.key(11'999), "later");  // is told when its turn comes
+  n.put(1, n.key(11'999), "later");  // the listing has not reached this key yet
   take(0);
   n.put(1, n.key(0), "now");
   EXPECT_EQ(n.events(), (Strings{"2 put p/100000=now"}));
@@ -99,7 +99,7 @@ TEST(KvWatch, IsLostWhenTooMuchHasChangedMeanwhile) {  // kBehindMax
   n.watch(2, "p/", true);
   for (int i = 0; i < 10; ++i) {
     n.next_part();
-    if (i == 8) n.acknowledge(2);  // so that more is told than may be noted
+    if (i == 8) n.acknowledge(2);  // so that more keys are sent than can be tracked
   }
   for (int i = 0; i < 10; ++i) n.next_part();
   n.fill(10'000);
@@ -112,7 +112,7 @@ TEST(KvWatch, IsLostWhenTooMuchHasChangedMeanwhile) {  // kBehindMax
   EXPECT_TRUE(n.events().empty());
 }
 
-// Nobody writes any more: a watcher that was outrun would take an old value for the present.
+// Without further writes, a watcher that has lost changes would take an old value as current.
 TEST(KvWatch, ThatIsLostIsToldInTimeSinceVersion4) {  // kTellLostEveryNs
   rsm::Limits limits;
   limits.pushes_max = 2;

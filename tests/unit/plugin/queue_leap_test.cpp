@@ -1,5 +1,5 @@
-// The queue in a new cluster that begins with an old state: the old cluster went on after it, and
-// its workers may know jobs that this one never had.
+// The queue after an index jump. The old cluster continued after the restored state, so its workers
+// may know job ids that the new cluster never issued.
 #include "kv_rig.hpp"
 
 namespace raftcs::plugin::TEST_FILE {
@@ -9,7 +9,7 @@ using namespace std::string_literals;
 
 constexpr uint64_t kTo = 1'700'000'000'000'000;
 
-// The number of the job that is put after the leap.
+// Returns the id of the first job that is put after the index jump.
 int64_t job_after_leap(uint32_t version) {
   Node n("queue", {}, version);
   const auto send = [&n](const std::string& payload) {
@@ -34,7 +34,7 @@ int64_t job_after_leap(uint32_t version) {
 
 TEST(QueueLeap, NewJobsHaveNumbersThatNoOldOneHad) {
   EXPECT_EQ(job_after_leap(2), static_cast<int64_t>(kTo) + 1);
-  // Its workers may have no way to write such a number that it takes.
+  // Workers may be unable to encode such a large id in a form that version 1 accepts.
   EXPECT_EQ(job_after_leap(1), 2);
 }
 

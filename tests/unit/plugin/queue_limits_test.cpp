@@ -1,4 +1,4 @@
-// queue_limits_test.cpp: the queue plugin's counts, sizes and times, passed at their real values.
+// queue_limits_test.cpp: the queue plugin's limits, tested at their real values.
 #include "queue_rig.hpp"
 
 namespace raftcs::plugin::queue_test::TEST_FILE {
@@ -51,7 +51,7 @@ TEST(QueueLimits, OfJobsAndWorkers) {
   EXPECT_EQ(r.stats("many")["waiting"], 1);
 }
 
-// What a queue holds in bytes is bounded beside the number of its jobs.
+// A queue is limited in bytes as well as in jobs.
 TEST(QueueLimits, OfTheBytesOfAQueue) {  // kQueueBytesMax
   Rig r;
   r.create("q");
@@ -75,7 +75,7 @@ TEST(QueueLimits, OfATimer) {  // kDuePerTimer
   EXPECT_EQ(r.stats("q")["waiting"], 2'500);
 }
 
-// Rows of an answer, and whether there are more.
+// Returns the number of rows in the reply, and whether more follow.
 std::pair<uint32_t, bool> page(Rig& r, const Writer& query) {
   const auto answer = r.ask(query);
   EXPECT_EQ(answer.app_code, kOk);
@@ -103,7 +103,7 @@ TEST(QueueLimits, OfLists) {  // kRowsMax, kRowsBytesMax
   EXPECT_EQ(jobs(ids.back(), true), std::pair(4u, true));
 }
 
-// Of a queue that was created without settings: visibility_ms, grace_ms, attempts_max, jobs_max.
+// Checks the defaults of visibility_ms, grace_ms, attempts_max and jobs_max.
 TEST(QueueLimits, ThatNobodyGave) {
   Rig r;
   Writer create;

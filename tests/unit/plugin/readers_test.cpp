@@ -1,4 +1,4 @@
-// readers_test.cpp: queries beside the commands of a state machine with its state in files.
+// readers_test.cpp: concurrent queries on a state machine with state files.
 #include "plugin/readers.hpp"
 
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
-// sql_follow_test.cpp: following tables: what is told of the changes of rows, from which version
-// on, and to whom.
+// sql_follow_test.cpp: change feeds: which row changes are reported, from which version, and to
+// which subscribers.
 #include <gtest/gtest.h>
 
 #include "sql_rig.hpp"
@@ -24,7 +24,8 @@ class Followed : public Database {
   std::string changes(const Statements& tables, int64_t version) {
     return shown(query(message("changes", tables, version)));
   }
-  // What the statements have changed, as a follower of these tables is told. [kind, row] for each.
+  // Runs the statements, and returns the changes that a subscriber of these tables receives, as the
+  // kind and row of each.
   std::string told(const Statements& statements, const Statements& tables = {}) {
     const int64_t from = last_version();
     const std::string result = run(statements);
@@ -127,7 +128,7 @@ TEST(SqlFollow, OnlyWhatHasTakenEffectIsTold) {
             "'t': update [2, 4] update [4, 2]");
   db.run({"create table c(t references t deferrable initially deferred)"});
   const int64_t version = db.last_version();
-  EXPECT_EQ(db.run({"insert into c values (77)"}).substr(0, 2), "1 ");  // only its end is refused
+  EXPECT_EQ(db.run({"insert into c values (77)"}).substr(0, 2), "1 ");  // only the commit fails
   EXPECT_EQ(db.changes({}, version), "[" + std::to_string(version) + ", 0, []]");
 }
 
@@ -203,13 +204,13 @@ TEST(SqlFollow, WhoWaitsIsToldOnce) {
   db.run({"insert into a values (1)"});
   EXPECT_EQ(news(), "");
   EXPECT_EQ(db.follow({"b"}, 2), "[2, 1]");  // there is something to read
-  EXPECT_EQ(db.follow({"b"}, 7), "[8, 0]");  // nothing of that table
+  EXPECT_EQ(db.follow({"b"}, 7), "[8, 0]");  // that table has no changes
   db.run({"create table c(x)"});
   EXPECT_EQ(db.follow({"c"}), "[8, 0]");
   db.run({"insert into c values (1)"});
   EXPECT_EQ(news(), "7 ['changes', 12] ");
   db.follow({"c"});
-  db.run({"alter table a add z"});  // who follows another table may have lost something, too
+  db.run({"alter table a add z"});  // subscribers of other tables may lose changes too
   EXPECT_EQ(news(), "7 ['changes', 14] ");
   db.run({"alter table a add y"});
   EXPECT_EQ(news(), "");
@@ -232,7 +233,7 @@ TEST(SqlFollow, AVersionOfNowhereIsLost) {
   db.index = 1'000'000'000'000'000;  // as after a restore from a backup
   db.run({"insert into a values (3)"});
   EXPECT_EQ(db.changes({"a"}, 5).substr(0, 20), "[1000000000000001, 0");
-  EXPECT_EQ(db.changes({"a"}, 6), "8 []");  // which the old cluster had
+  EXPECT_EQ(db.changes({"a"}, 6), "8 []");  // a version of the old cluster
 }
 
 TEST(SqlFollow,
@@ -305,7 +306,7 @@ TEST(SqlFollow, ManyMayWait) {  // kFollowersMax, kWaitingNs, kFollowedMax
   EXPECT_EQ(db.pushed[0].first, 10'001u);
 }
 
-// Also one that begins to follow, or ends it.
+// This includes the commands that start and stop the recording of changes.
 TEST(SqlFollow, AMemberThatIsNewGoesOnAlike) {
   Followed db;
   const Statements all = {

@@ -1,4 +1,4 @@
-// sql_functions_test.cpp: the functions that the sql plugin has beside SQLite's own.
+// sql_functions_test.cpp: the functions that the sql plugin adds to SQLite's own.
 #include <gtest/gtest.h>
 
 #include "sql_rig.hpp"

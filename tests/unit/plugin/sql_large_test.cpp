@@ -18,8 +18,8 @@ Database::Contents with_tables() {
   return small.files.contents();
 }
 
-// A page of a long value begins with the number of the next one. From kCleanedPagesMax on its first
-// byte can be that of a page of a tree, whose free part is filled with zeros.
+// An overflow page starts with the number of the next page. From kCleanedPagesMax on, its first
+// byte can look like that of a b-tree page, whose free space is filled with zeros.
 TEST(SqlLarge, LongValuesStayWhole) {
   for (const uint32_t first_byte : {1u, 2u, 5u, 10u, 13u}) {
     Database::Contents contents = with_tables();
@@ -31,7 +31,7 @@ TEST(SqlLarge, LongValuesStayWhole) {
   }
 }
 
-// What SQLite has in memory of a free part is not what the file has.
+// The free space of a page in SQLite's cache can differ from that in the file.
 TEST(SqlLarge, MembersAgreeAcrossThatSizeWhateverTheyHaveInMemory) {
   Database::Contents contents = with_tables();
   const Hole hole = enlarge(&contents, (1u << 25) - 3 * 65'536 - 100);

@@ -1,4 +1,4 @@
-// sql_lock_test.cpp: the lock of BEGIN IMMEDIATE: who has it, for how long, and who is next.
+// sql_lock_test.cpp: the lock of BEGIN IMMEDIATE: its holder, its lease and its queue.
 #include <gtest/gtest.h>
 
 #include "sql_rig.hpp"
@@ -52,14 +52,14 @@ TEST(SqlLock, IsHadByOneAfterTheOther) {
   db.time_ns += 400 * kMs;
   EXPECT_EQ(db.ask(2), "[0, 600]");
   EXPECT_EQ(db.ask(3, 5'000, 70), "[0, 600]");
-  EXPECT_EQ(db.ask(1), "[1, 600]");  // to ask again gives no more time
+  EXPECT_EQ(db.ask(1), "[1, 600]");  // asking again does not extend the lease
   EXPECT_EQ(db.look(2), "[0, 600]");
   EXPECT_EQ(db.give_up(1), "[]");
   EXPECT_EQ(db.look(2), "[1, 1000]");
   EXPECT_EQ(db.look(1), "[0, 1000]");
   EXPECT_EQ(db.give_up(2), "[]");
   EXPECT_EQ(db.look(3), "[1, 70]");
-  EXPECT_EQ(db.give_up(7), "[]");  // who has nothing
+  EXPECT_EQ(db.give_up(7), "[]");  // neither holds nor waits
   EXPECT_EQ(db.give_up(3), "[]");
   EXPECT_EQ(db.look(3), "[0, 0]");
   EXPECT_EQ(db.files.contents()["lock"], "");
@@ -74,9 +74,9 @@ TEST(SqlLock, GoesOnWhenTheHolderHasHadItsTime) {
   EXPECT_EQ(db.ask(3), "[0, 1]");
   db.time_ns += 1 * kMs;
   EXPECT_EQ(db.look(2), "[0, 0]");    // time passes with commands only
-  EXPECT_EQ(db.ask(3), "[0, 1000]");  // now it is the second one's
+  EXPECT_EQ(db.ask(3), "[0, 1000]");  // the lock has passed to 2
   EXPECT_EQ(db.look(2), "[1, 1000]");
-  EXPECT_EQ(db.ask(1), "[0, 1000]");  // the first one is behind the third
+  EXPECT_EQ(db.ask(1), "[0, 1000]");  // 1 queues after 3
   db.time_ns += 1'000 * kMs;
   EXPECT_EQ(db.ask(2), "[0, 1000]");
   EXPECT_EQ(db.look(3), "[1, 1000]");
@@ -92,16 +92,16 @@ TEST(SqlLock, PassesOverWhoNoLongerAsks) {
   db.give_up(1);
   EXPECT_EQ(db.look(3), "[1, 1000]");
   EXPECT_EQ(db.ask(2), "[0, 1000]");
-  db.give_up(2);  // its place
+  db.give_up(2);  // leaves the queue
   db.give_up(3);
-  EXPECT_EQ(db.ask(4, 0), "[1, 1000]");  // who does not wait gets a free one
+  EXPECT_EQ(db.ask(4, 0), "[1, 1000]");  // a free lock needs no wait
 }
 
 TEST(SqlLock, IsGivenUpByACommitWhateverBecomesOfIt) {
   Locked db;
   db.run({"create table t(a not null)"});
   db.ask(1);
-  EXPECT_EQ(db.commit(2, "insert into t values (1)"), "[1, 1]");  // nobody is kept from writing
+  EXPECT_EQ(db.commit(2, "insert into t values (1)"), "[1, 1]");  // writers are not blocked
   EXPECT_EQ(db.look(1), "[1, 1000]");
   EXPECT_EQ(db.commit(1, "insert into t values (null)").substr(0, 9), "1 [0, 129");
   EXPECT_EQ(db.look(1), "[0, 0]");
@@ -117,12 +117,12 @@ TEST(SqlLock, HasBounds) {  // kPlacesMax, kWaitMsMax, kHoldMsMax
   EXPECT_EQ(db.ask(1'000), "1 [0, 5, 'database is locked: 1000 programs wait for it']");
   EXPECT_EQ(db.ask(999), "[0, 60000]");
   db.time_ns += 600'001 * kMs;
-  EXPECT_EQ(db.ask(1'000), "[1, 1000]");  // the places have ended, too
+  EXPECT_EQ(db.ask(1'000), "[1, 1000]");  // the waiters have expired too
   for (const auto& [wait, hold] : {std::pair(-1, 1), std::pair(1, -1)})
     EXPECT_EQ(db.ask(1, wait, hold).substr(0, 3), "4 [");
 }
 
-// What an earlier plugin has refused in the log is refused again.
+// A logged command that an earlier plugin refused must be refused again on replay.
 TEST(SqlLock, IsNotKnownInVersion1) {
   Locked db;
   db.apply_version = 1;

@@ -1,11 +1,11 @@
-// sql_moving_test.cpp: the sql plugin with two versions of SQLite: a service begins with the second
-// one at an entry of the log. The files must be the same as with one, also where the second is
-// really another (RAFTCS_SQLITE_TESTED_NEXT): 3.40 and 3.53 write the same for these statements.
+// sql_moving_test.cpp: the sql plugin with two versions of SQLite, where a service switches to the
+// second at a log entry. The files must be the same as with one version, even if the second really
+// differs (RAFTCS_SQLITE_TESTED_NEXT): 3.40 and 3.53 write the same bytes for these statements.
 #include <gtest/gtest.h>
 
 #include "sql_rig.hpp"
 
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // no objects are joined then
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // the plugin is not built then
 namespace raftcs::plugin::TEST_FILE {
 namespace {
 
@@ -39,7 +39,7 @@ TEST(SqlMoving, GoesOnWithTheSameFiles) {  // kNextFrom
   }
 }
 
-// A member that restarts, or answers a query about an earlier moment.
+// This happens when a member restarts, or answers a query on an earlier state.
 TEST(SqlMoving, BeginsWithTheVersionInForce) {
   Machine moving(kMoving);
   moving.apply_version = 11;

@@ -24,15 +24,15 @@ using sql::Unpacker;
 struct Answer {
   int32_t app_code = -1;
   std::string bytes;
-  std::vector<std::pair<uint64_t, std::string>> pushed;  // to whom, and what
+  std::vector<std::pair<uint64_t, std::string>> pushed;  // session and payload
 };
 
-// Bytes in the first file that take no memory, and that nobody reads or writes.
+// A range of the first file that takes no memory, and is never read or written.
 struct Hole {
   uint64_t at = 0, size = 0;
 };
 
-// What a query writes is gone after it. With `broken` no file can be read or written.
+// The writes of a query are discarded after it. With `broken`, all reads and writes fail.
 class Files {
  public:
   Files() {
@@ -155,7 +155,7 @@ class Machine {
   Machine(const Machine&) = delete;
   Machine& operator=(const Machine&) = delete;
 
-  // app_code: the status below 0 of a call that has failed.
+  // If the call fails, app_code is its negative status.
   Answer apply(const std::string& command) {
     Answer answer;
     const raftcs_command_t one{++index, session, command.data(), command.size()};
@@ -166,7 +166,7 @@ class Machine {
     pushed.insert(pushed.end(), answer.pushed.begin(), answer.pushed.end());
     return answer;
   }
-  // In one call, as the commands of one entry of the log. `most`: in calls of so many.
+  // Applies the commands as one log entry, in calls of at most `most` commands.
   std::vector<Answer> apply(const std::vector<std::string>& commands, size_t most) {
     std::vector<Answer> answers(commands.size());
     std::vector<raftcs_command_t> all;
@@ -201,7 +201,7 @@ class Machine {
 
   Files files;
   std::vector<std::string> logged;
-  std::vector<std::pair<uint64_t, std::string>> pushed;  // to whom, and what
+  std::vector<std::pair<uint64_t, std::string>> pushed;  // session and payload
   uint64_t index = 0, session = 1;
   int64_t time_ns = 1'000'000'000;
   uint32_t apply_version = 10;
@@ -297,7 +297,7 @@ class Database : public Machine {
   }
 };
 
-// The database as if it had so many pages. Gives the hole that stands for the new ones.
+// Makes the database appear to have `pages` pages. Returns the hole that stands for the new ones.
 inline Hole enlarge(Database::Contents* contents, uint32_t pages) {
   std::string& bytes = contents->at("main.db");
   for (size_t i = 0; i < 4; ++i) bytes[28 + i] = static_cast<char>(pages >> (24 - 8 * i));

@@ -1,4 +1,4 @@
-// sql_sharing_test.cpp: commands that share a transaction leave what they leave one by one.
+// sql_sharing_test.cpp: commands that share a transaction have the same effect as separate ones.
 #include <gtest/gtest.h>
 
 #include <random>
@@ -14,13 +14,13 @@ using sql_rig::Hole;
 using sql_rig::Statements;
 using Commands = std::vector<std::string>;
 
-// Two members: one gets the commands of an entry in one call, the other in a call each.
+// Two replicas: one gets the commands of an entry in one call, the other in one call each.
 class Twins {
  public:
   explicit Twins(const Database::Contents& contents = {}, const Hole& hole = {})
       : together(contents, hole), alone(contents, hole) {}
 
-  // Gives how often the first has written.
+  // Returns the number of writes by the replica `together`.
   uint64_t apply(const Commands& commands) {
     const uint64_t before = together.files.writes;
     const auto got = together.apply(commands, commands.size()), wanted = alone.apply(commands, 1);
@@ -36,14 +36,14 @@ class Twins {
   uint64_t repeat(size_t times, const std::string& sql) {
     return apply(Commands(times, command("run", {sql})));
   }
-  // After a try that has failed.
+  // Sharing pauses after a failed attempt. This runs enough commands to end the pause.
   void let_it_try_again() { repeat(512, "select 1"); }
 
   Database together, alone;
   size_t refused = 0;
 };
 
-// A command alone writes its page and the first one.
+// An unshared command writes two pages: its own and the first page of the file.
 TEST(SqlSharing, SmallCommandsShareUntilOneFails) {
   Twins db;
   db.repeat(1, "create table t (k integer primary key, n)");
@@ -68,7 +68,7 @@ TEST(SqlSharing, ATryThatFailsHasDrawnNoRandomNumbers) {
   EXPECT_EQ(db.refused, 1u);
 }
 
-// A shared transaction sets it to 0 only where it may be asked for.
+// A shared transaction resets changes() to 0 only where a command could read it.
 TEST(SqlSharing, NoCommandSeesTheChangesOfAnother) {
   const std::string add = "insert into t values (1), (2)";
   const std::pair<const char*, Statements> askers[] = {
@@ -116,7 +116,7 @@ TEST(SqlSharing, LargeWorkIsDoneAlone) {
   EXPECT_EQ(db.refused, 0u);
 }
 
-// From there on free parts of pages are written as they are. kRulesStepBytes
+// From that size on, the free space of pages is written uncleaned (kRulesStepBytes).
 TEST(SqlSharing, EndsWhereALargerFileHasOtherRules) {
   Database small;
   small.run({"create table t (k integer primary key, v)"});

@@ -1,4 +1,4 @@
-// sql_steps_test.cpp: transactions of the sql plugin whose programs read results in between.
+// sql_steps_test.cpp: optimistic transactions, whose programs read results between statements.
 #include <gtest/gtest.h>
 
 #include "sql_rig.hpp"
@@ -12,7 +12,7 @@ using sql_rig::Answer;
 using sql_rig::Database;
 using sql_rig::shown;
 
-// What the program has seen of a step, packed; empty: the step is new.
+// `seen` encodes what the program has read of the step's result. It is empty for a new step.
 struct Step {
   std::string sql, seen = {};
   int64_t seed = 1;
@@ -40,7 +40,8 @@ std::string packed(const char* what, const Steps& steps, const std::string& name
   return out.str();
 }
 
-// What a program knows that has read `rows` rows of a single new step. The numbers: -1 for unread.
+// Encodes what a program has seen after reading `rows` rows of a single new step. `last_id` and
+// `changes` are -1 if it has not read them.
 std::string seen(const Answer& tried, int64_t rows, bool end, int64_t last_id = -1,
                  int64_t changes = -1) {
   Unpacker in(tried.bytes);
@@ -87,7 +88,7 @@ TEST_F(SqlSteps, CommitIfTheProgramWouldReadTheSame) {
   EXPECT_EQ(shown(tried(steps)), "2 [0]");
   EXPECT_EQ(commit(steps), "2 [0]");
   EXPECT_EQ(db.rows(read), "[[10], [20], [30], [40]]");
-  EXPECT_EQ(commit(of_two), "[1, 0]");  // it has not read so far
+  EXPECT_EQ(commit(of_two), "[1, 0]");  // it has not read the new row
   EXPECT_EQ(commit(of_two), "2 [0]");
 }
 
@@ -142,7 +143,7 @@ TEST_F(SqlSteps, NewRowsKeepTheNumbersThatWereUsed) {  // kGap
   EXPECT_EQ(shown(two), "[[[[], [], 1, 5], blob of 8]]");
   EXPECT_EQ(commit({{other, seen(two, 0, true, 5), 2}}), "[1, 5]");
   EXPECT_EQ(commit({{add, seen(one, 1, true, 4), 1}}), "[1, 4]");
-  // A row of a command of its own may take a number that somebody holds.
+  // An insert outside a transaction may take a row id that a transaction has reserved.
   const Answer three = tried({{"insert into t(n) values (100)", "", 3}});
   db.run({"insert into t(n) values (90)"});
   EXPECT_EQ(commit({{"insert into t(n) values (100)", seen(three, 0, true, 6), 3}}), "2 [0]");
@@ -177,7 +178,7 @@ TEST_F(SqlSteps, TheMemberKeepsWhatStepsHaveDone) {
   EXPECT_EQ(db.rows(count), "[[3]]");
   db.run({"update t set n = 31 where n = 30"});
   EXPECT_EQ(go_on({{count}}, 7), "7 []");
-  // More than fits into memory is in files, which the query does not leave behind.
+  // Changes that exceed the cache spill to the files, and are discarded after the query.
   const std::string many =
       "insert into t select value, 'n' || printf('%0100d', value) from (with recursive "
       "n(value) as (select 1000 union all select value + 1 from n limit 90000) "
@@ -214,11 +215,11 @@ TEST_F(SqlSteps, HoldNumbersForAWhile) {  // kOwnedNs, kOwnersMax
     return in.next().integer;
   };
   for (int i = 0; i < 1'000; ++i) EXPECT_EQ(number(i + 1), 4 + i);
-  EXPECT_EQ(number(1'001), 4);  // so many are forgotten at once
+  EXPECT_EQ(number(1'001), 4);  // the reservations are full, and all are dropped
   EXPECT_EQ(number(1'002), 5);
   db.time_ns += 10'000'000'001;
   EXPECT_EQ(number(1'003), 4);
-  // After a rollback they are free at once.
+  // A rollback frees the reserved ids at once.
   EXPECT_EQ(shown(db.query(packed("try", {{add}}, "mine", 0))), "[[[[], [], 1, 5], blob of 8]]");
   EXPECT_EQ(shown(db.query(packed("try", {}, "mine", 0))), "[]");
   EXPECT_EQ(number(1'004), 5);

@@ -1,5 +1,4 @@
-// sql_test.cpp: the sql plugin: what its statements give, what it refuses, and that the same
-// commands make the same bytes.
+// sql_test.cpp: the sql plugin: results, refusals, and that equal commands produce equal bytes.
 #include <gtest/gtest.h>
 #include <malloc.h>
 
@@ -116,7 +115,7 @@ TEST(Sql, WhatCannotBeIsRefusedByName) {
   EXPECT_EQ(db.rows("pragma journal_mode"), "[['truncate']]");
 }
 
-// What replays the log decides as it did.
+// Replaying an old log must give the original results.
 TEST(Sql, EarlierVersionsAnswerAsTheyDid) {  // kStrictFrom
   for (const uint32_t version : {1, 2, 3}) {
     Database db;
@@ -157,7 +156,7 @@ TEST(Sql, RandomNumbersFollowFromTheCommand) {
   EXPECT_NE(one.run({"select randomblob(70000000)"}).find("too big"), std::string::npos);
 }
 
-// SQLite's own generator belongs to the process, in which services run on threads of their own.
+// SQLite's own random generator is shared by the process, and services run on separate threads.
 TEST(Sql, ServicesOfOneProcessMakeTheSameBytes) {
   const auto work = [](Database::Contents* out, std::string* replies) {
     Database db;
@@ -179,7 +178,7 @@ TEST(Sql, ServicesOfOneProcessMakeTheSameBytes) {
   EXPECT_TRUE(files[0] == files[1]);
 }
 
-// SQLite would draw: for the sixth column of one name, and from 3.47 on for what marks a locale.
+// SQLite uses random numbers to name the sixth duplicate column, and from 3.47 on to tag a locale.
 TEST(Sql, SqliteItselfDrawsNoNumbers) {
   Database one, other;
   for (const char* statement :
@@ -193,7 +192,7 @@ TEST(Sql, SqliteItselfDrawsNoNumbers) {
   EXPECT_EQ(one.rows("select \"a:5\", \"a:6\" from t"), "[[6, 7]]");
 }
 
-// Some builds of SQLite have them. They show pages as they are in memory, and addresses.
+// Some builds of SQLite have these tables. They expose cached pages and memory addresses.
 TEST(Sql, TablesThatShowAMembersMemoryAreNotThere) {
   Database db;
   for (const std::string name : {"sqlite_dbpage", "bytecode"}) {
@@ -203,7 +202,7 @@ TEST(Sql, TablesThatShowAMembersMemoryAreNotThere) {
   }
 }
 
-// What SQLite knows of the tables must not depend on when the member was started.
+// SQLite's cached schema and statistics must not depend on when the member was started.
 TEST(Sql, AMemberThatIsNewGoesOnAlike) {
   Database db;
   const Statements all = {
@@ -235,7 +234,7 @@ TEST(Sql, AMemberThatIsNewGoesOnAlike) {
   }
 }
 
-// So it is for an instance that only answers queries.
+// This is the case for an instance that only answers queries.
 TEST(Sql, TheFilesMayBeOfAnotherMomentForEachQuery) {
   Database db, reader;
   const auto ask = [&](const std::string& sql) {
@@ -261,7 +260,7 @@ TEST(Sql, TheFilesMayBeOfAnotherMomentForEachQuery) {
   EXPECT_EQ(ask(plan), Database(db.files.contents()).rows(plan));
 }
 
-// They decide which index is used, and so the order of rows.
+// Statistics decide which index is used, and so the order of rows.
 TEST(Sql, NewStatisticsCountAtOnceEverywhere) {
   Database db, reader;
   db.run({"create table t(a, b)", "create index ia on t(a)", "create index ib on t(b)",
@@ -340,7 +339,7 @@ class Reading {
   Reading(Database* db, std::string sql, int64_t seed)
       : db_(*db), sql_(std::move(sql)), seed_(seed) {}
 
-  // The app_code, or -1: there is no further part.
+  // Returns the app_code, or -1 if there is no further part.
   int32_t next() {
     if (fields_ == 4) return -1;
     Packer out;
@@ -395,11 +394,11 @@ TEST(Sql, LargeResultsComeInParts) {  // kResultPartBytes, kAheadBytes, kKeptByt
   }
   EXPECT_EQ(undisturbed.rows, 100);
 
-  // Others write meanwhile: what is made ahead is of the first moment.
+  // Rows are deleted meanwhile. The parts that were computed ahead show the original state.
   Reading first(&db, all, 2), second(&db, all, 3), third(&db, all, 4), late(&db, some, 5);
   for (Reading* one : {&first, &second, &third, &late}) EXPECT_EQ(one->next(), 0);
   db.run({"delete from t where rowid < 10"});
-  EXPECT_EQ(first.next(), 3);  // there are newer ones
+  EXPECT_EQ(first.next(), 3);  // newer results have evicted it
   int32_t code = 0;
   while ((code = third.next()) == 0) {
   }
@@ -445,8 +444,8 @@ TEST(Sql, APathThroughACycleHasAnEnd) {  // kRecursiveByteSteps, kRecursiveLookS
   EXPECT_EQ(db.run({"insert into t values (3, 3, zeroblob(60000000))"}).front(), '[');
 }
 
-// SQLite adds up the steps of BEGIN and COMMIT over all commands since the member began. What the
-// last statement had left of its limit must not count for them.
+// SQLite accumulates the steps of BEGIN and COMMIT over all commands since the member started. They
+// must not count against the remaining limit of the last statement.
 TEST(Sql, TheLimitOfWorkEndsWithItsStatement) {
   Database db;
   db.run({"pragma raftcs_max_steps = 50000000"});
@@ -454,7 +453,7 @@ TEST(Sql, TheLimitOfWorkEndsWithItsStatement) {
     return "with recursive n(i) as (select 1 union all select i + 1 from n limit " +
            std::to_string(n) + ") select count(*) from n";
   };
-  // As many as fit, each of 100,000 steps or fewer.
+  // Find how many statements fit within the limit. Each takes at most 100,000 steps.
   Statements many(10'000, count_to(4'000));
   const std::string refused = db.run(many);
   ASSERT_EQ(refused.substr(0, 3), "6 [");
@@ -479,7 +478,7 @@ TEST(Sql, WhatIsSortedOrChangedMayBeMoreThanMemory) {  // kInMemoryMax
   EXPECT_EQ(db.run({"update t set b = 1", "insert into t values (1, 2, 3)"}).front(), '1');
   EXPECT_EQ(db.rows("select length(b) from t limit 1"), "[[901]]");
   EXPECT_EQ(db.run({"create index i on t(b, a)", "select count(*) from t"}).front(), '[');
-  EXPECT_EQ(db.files.contents().size(), 1u);  // the others are gone
+  EXPECT_EQ(db.files.contents().size(), 1u);  // the temporary files are gone
 }
 
 TEST(Sql, CommandsHaveBounds) {  // kStatementsMax, kParametersMax
@@ -526,7 +525,8 @@ TEST(Sql, SeveralStatementsWithParametersAreRefusedAndNotKept) {
   EXPECT_LT(mallinfo2().uordblks, before + 1'000'000);
 }
 
-// As after a move to an SQLite that computes an expression otherwise. All members meet it alike.
+// This can follow a switch to an SQLite that evaluates an expression differently. All members get
+// the same error.
 TEST(Sql, AnIndexThatIsOutOfDateStopsNoService) {
   Database before;
   before.run(

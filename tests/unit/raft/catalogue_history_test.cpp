@@ -1,5 +1,5 @@
-// Rules of the catalogue about what must never be taken back, whoever asks, and about the disks
-// that the first leader names.
+// Catalogue rules: committed entries are never revoked, and the first leader records the members'
+// incarnations.
 #include "catalogue_fixture.hpp"
 
 namespace raftcs::raft::TEST_FILE {
@@ -13,7 +13,7 @@ Uuid disk(uint8_t n) {
 
 class History : public Catalogue {
  protected:
-  // After a restart: entries of term 2 up to `last`, of which `commit` were known to be committed.
+  // Restarts with entries of term 2 up to `last`, which are known to be committed up to `commit`.
   void restart(uint64_t last, uint64_t commit, const Membership& membership = three()) {
     BootImage image;
     image.hard_state = {Term(2), NodeId(1)};
@@ -45,13 +45,13 @@ TEST_F(History, CM_04_ARestartedNodeAppliesWhatItKnowsToBeCommitted) {
   EXPECT_EQ(e.apply.back().index, Index(6));
 }
 
-// Two of three founded the cluster again while the third was away.
+// Two of three members bootstrapped the cluster again while the third was down.
 TEST_F(History, CM_04_ALeaderOfAnotherHistoryTakesNothing) {
   restart(9, 6);
   flush();
-  // It begins with the end of its log, as with everybody.
+  // The leader first probes at the end of its log, as with any follower.
   EXPECT_EQ(only<AppendResponse>(get(2, 5, append(20, 5, 20)))->hint_index, Index(9));
-  // That 7 to 9 are committed nobody has told this node: they stay too.
+  // This node does not know that entries 7 to 9 are committed, but keeps them too.
   for (const AppendRequest& request :
        {append(9, 5, 20, {entry(10, 5)}), append(6, 5, 8, {entry(7, 5), entry(8, 5)}),
         append(1, 1, 2, {entry(2, 5), entry(3, 5)}), append(0, 0, 0)}) {
@@ -62,7 +62,7 @@ TEST_F(History, CM_04_ALeaderOfAnotherHistoryTakesNothing) {
   EXPECT_EQ(status().contradicted_by, NodeId(2));
   EXPECT_EQ(node_->last_index(), Index(9));
   EXPECT_EQ(node_->leader(), NodeId()) << "it is followed by nobody who knows better";
-  // Who leads the next term by the right log is followed.
+  // The node follows a later leader that has the right log.
   const Effects e = get(3, 6, append(9, 2, 9));
   ASSERT_TRUE(only<AppendResponse>(e));
   EXPECT_TRUE(only<AppendResponse>(e)->success);
@@ -96,7 +96,7 @@ TEST_F(History, MB_08_TheFirstLeaderNamesTheDisksInItsFirstEntry) {
   EXPECT_TRUE(named.members[2].incarnation.is_zero()) << "it was not heard yet";
   get(2, 2, ack(2));
   EXPECT_TRUE(node_->leader_ready());
-  // The next leader finds them named.
+  // The next leader finds the incarnations recorded, and appends a no-op.
   now_ = now_ + 10 * kSecond;
   get(2, 3, append(2, 2, 2));
   lead();

@@ -1,4 +1,4 @@
-// Rules of the catalogue where more is there than one message between nodes holds.
+// Catalogue rules for more entries than one message between nodes can hold.
 #include "catalogue_fixture.hpp"
 
 namespace raftcs::raft::TEST_FILE {
@@ -13,7 +13,7 @@ void expect_whole(const std::vector<Entry>& entries, uint64_t first, uint64_t la
   for (size_t i = 0; i < entries.size(); ++i) ASSERT_EQ(entries[i].index, Index(first + i));
 }
 
-// A restart: all of the log is committed at once, when the first entry of the new term is.
+// After a restart, the whole log is committed at once with the first entry of the new term.
 TEST_F(Catalogue, CM_09_WhatIsCommittedAtOnceIsAllApplied) {
   boot(terms_of(kMany));
   expect_whole(get(2, 2, append(kMany, 1, kMany)).apply, 1, kMany);
@@ -21,7 +21,7 @@ TEST_F(Catalogue, CM_09_WhatIsCommittedAtOnceIsAllApplied) {
                kMany + 1);
 }
 
-// A follower that was paused finds many appends at once, and answers that it stores them all.
+// A follower that was paused receives many appends at once, and acknowledges them all.
 TEST_F(Catalogue, LR_10_WhatIsAcknowledgedIsAllWritten) {
   const uint64_t part = options_.append_entries_max;
   uint64_t last = 1;

@@ -1,4 +1,4 @@
-// connection_ended_test.cpp: the connection to the leader ends: elected is at once, if it is gone.
+// connection_ended_test.cpp: losing the connection to the leader starts a pre-vote at once.
 #include "catalogue_fixture.hpp"
 
 namespace raftcs::raft::TEST_FILE {
@@ -6,7 +6,7 @@ namespace {
 
 class ConnectionEnded : public Catalogue {
  protected:
-  // Follows node 2 in term 2, and all is durable.
+  // Makes the node follow node 2 in term 2, with all writes durable.
   void follow() {
     get(2, 2, append(1, 1, 1));
     persist();
@@ -32,7 +32,7 @@ TEST_F(ConnectionEnded, WhereOneLineIsCutTheLeaderStays) {
   follow();
   node_->connection_ended(NodeId(2), now_);
   tick_election();
-  get(3, 2, VoteResponse{true, false, Term(3)});  // it hears the leader
+  get(3, 2, VoteResponse{true, false, Term(3)});  // node 3 still hears the leader
   EXPECT_EQ(node_->term(), Term(2));
   get(2, 2, append(1, 1, 1));
   EXPECT_EQ(node_->leader(), NodeId(2));
@@ -69,7 +69,7 @@ TEST_F(ConnectionEnded, NobodyWaitsForOneThatLacksEntries) {  // kMoments
   EXPECT_EQ(patience(), 0);
 }
 
-// The disk is given the time that it needs, and not an election timeout.
+// The node waits only as long as the write takes, not for an election timeout.
 TEST_F(ConnectionEnded, WhatIsBeingWrittenIsWaitedFor) {
   follow();
   get(2, 2, append(1, 1, 1, {entry(2, 2, "x")}));

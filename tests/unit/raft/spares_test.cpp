@@ -31,7 +31,7 @@ Asked receivers_of(const Effects& effects) {
 
 class SparesTest : public Catalogue {
  protected:
-  // Node 1 leads, all have entry 3, and node 2 was the first.
+  // Makes node 1 the leader. All members have entry 3, and node 2 acknowledged it first.
   void begin(const Membership& members = three()) {
     options_.spare_interval_ns = kIntervalNs;
     BootImage image;
@@ -60,7 +60,7 @@ class SparesTest : public Catalogue {
     node_->read_index(1, now_);
     return receivers_of(flush());
   }
-  // Until nobody is owed the commit index.
+  // Runs until all members know the commit index.
   void settle() {
     now_ = now_ + kNsPerMs;
     flush();

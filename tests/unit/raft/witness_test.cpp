@@ -1,4 +1,4 @@
-// A voter whose log is one position (witness.cpp): what a leader tells it, and what it keeps.
+// A voter that stores only a log position (witness.cpp): what a leader sends it, and what it keeps.
 #include "catalogue_fixture.hpp"
 #include "raft/quorum.hpp"
 
@@ -11,7 +11,7 @@ Membership two_and_a_witness() {
   return m;
 }
 
-// Node 1 or 3 of two members with data, 1 and 2, and the witness 3.
+// Runs node 1 or node 3 of a cluster with the data members 1 and 2 and the witness 3.
 class WitnessTest : public Catalogue {
  protected:
   void boot_as(uint64_t id, uint64_t position = 1, uint64_t term = 1) {
@@ -38,7 +38,7 @@ class WitnessTest : public Catalogue {
     EXPECT_EQ(node_->propose(Bytes::copy("x"), now_, nullptr, nullptr), Refusal::none);
     return flush();
   }
-  // Time in which the witness is heard; gives what it was told.
+  // Lets time pass while the witness answers heartbeats. Returns the last position sent to it.
   std::optional<SnapshotChunk> wait(DurationNs time) {
     std::optional<SnapshotChunk> told;
     for (const Mono end = now_ + time; now_ < end;) {
@@ -99,7 +99,7 @@ TEST_F(WitnessTest, WT_03_TellingEndsWhenTheOtherMemberKeepsPace) {
   EXPECT_FALSE(only<SnapshotChunk>(flush()));
 }
 
-// One that does not answer gets a position once in an election timeout.
+// A witness that does not acknowledge gets one position per election timeout.
 TEST_F(WitnessTest, WT_03_ASlowWitnessIsNotFlooded) {
   lead_with_both();
   write();
@@ -142,7 +142,8 @@ TEST_F(WitnessTest, WT_04_AMinorityMayFailWhenTheMembersWithDataHaveAllThatWasTo
   EXPECT_TRUE(status().minority_may_fail);
 }
 
-// It is told nothing before its disk is named, so no change may need its word for that.
+// A witness gets no position before its incarnation is recorded, so no change that needs its vote
+// may start until then.
 TEST_F(WitnessTest, MB_08_OtherVotersChangeWhenItsDiskIsNamed) {
   Membership members = two_and_a_witness();
   for (uint8_t id : {1, 2}) members.members[id - 1u].incarnation.bytes[0] = id;

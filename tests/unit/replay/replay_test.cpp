@@ -1,4 +1,4 @@
-// A plugin over a data directory that was written here, entry by entry.
+// Offline replay of a data directory that the test writes entry by entry.
 #include "replay/replay.hpp"
 
 #include <gtest/gtest.h>
@@ -44,7 +44,7 @@ class Replay : public testing::Test {
     const Index index = entries_.empty() ? Index(1) : entries_.back().index.next();
     entries_.push_back({index, Term(1), raft::EntryType::ops, LogTime{1000}, ops.take()});
   }
-  // Gives the entry that holds it.
+  // Returns the index of the command's entry.
   Index command(const std::string& text, ServiceNum service = ServiceNum(1)) {
     add(rsm::Command{SessionNum(1), RequestId(++requests_), RequestId(1), service,
                      Bytes::copy(text)});
@@ -109,7 +109,7 @@ TEST_F(Replay, TellsEveryCommandAndItsReply) {
   EXPECT_EQ(commands[3].index, last);
   EXPECT_EQ(commands[3].service, "sum");
   EXPECT_EQ(of(StepKind::end).front().text, "6 entries; sum: 3 commands, 1 refused");
-  // A crash inside is told by what was entered last.
+  // A crash in the plugin is attributed to the call that was reported last.
   EXPECT_EQ(of(StepKind::call)[0].text, "init");
   EXPECT_EQ(of(StepKind::call)[1].text, "") << "it has come back";
   EXPECT_EQ(of(StepKind::call)[2].text, "create");
@@ -155,14 +155,14 @@ TEST_F(Replay, NamesTheFirstEntryThatDiffers) {
   const Index reset = command("reset");
   for (int i = 0; i < 700; ++i) command("1");
   store();
-  // Another format of snapshots is no difference where the new file reads the old one.
+  // A new snapshot format is not a difference if the new plugin reads the old format.
   EXPECT_EQ(difference("sum_2").text, "");
   const Step rewrites = difference("sum_2_unguarded");
   EXPECT_EQ(rewrites.index, reset);
   EXPECT_EQ(rewrites.data.view(), "reset");
   EXPECT_EQ(rewrites.earlier_code, 1);
   EXPECT_EQ(rewrites.app_code, 0);
-  // No reply of that entry differs: the states do, and are not compared at each one.
+  // The replies are equal but the states differ, and states are not compared after every entry.
   const Step drifts = difference("sum_2_drifts");
   EXPECT_EQ(drifts.index, reset);
   EXPECT_EQ(drifts.service, "sum");
@@ -238,8 +238,7 @@ TEST_F(Replay, LeavesTheDirectoryAsItIs) {
 TEST_F(Replay, ADamagedEndIsTold) {
   for (int i = 0; i < 50; ++i) command(std::string(600, 'x'));
   store();
-  ASSERT_TRUE(
-      open()->write({}).is_ok());  // a durable write behind, so that what follows is no torn end
+  ASSERT_TRUE(open()->write({}).is_ok());  // a later durable write rules out a torn tail
   const std::string log = data() + "/log-0000000000000001";
   std::fstream file(log, std::ios::in | std::ios::out | std::ios::binary);
   ASSERT_TRUE(file.good()) << log;

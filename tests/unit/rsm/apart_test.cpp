@@ -1,5 +1,5 @@
-// A service apart: what clients are told is what they would be told if it ran with the others,
-// however late its copies are, and a copy that fails or begins again loses and doubles nothing.
+// A decoupled service gives clients the same replies as an inline one, however far its replicas
+// lag. A replica that fails or restarts loses and duplicates nothing.
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
@@ -10,7 +10,7 @@
 namespace raftcs::rsm::testing::TEST_FILE {
 namespace {
 
-int fails_in = 0;  // the so-many-th call from now on, after it has modified the state
+int fails_in = 0;  // the nth call from now fails, after it has modified the state
 
 raftcs_status_t or_failure(raftcs_status_t status) {
   return fails_in > 0 && --fails_in == 0 ? RAFTCS_ERR_PLUGIN_FAILED : status;
@@ -18,7 +18,7 @@ raftcs_status_t or_failure(raftcs_status_t status) {
 
 const raftcs_sm_type_t* clock_type() { return raftcs_sm::type_of<Alarm>(); }
 
-// The alarm, as a process that may end in each call.
+// The alarm type, wrapped so that any call can fail.
 const raftcs_sm_type_t* frail_clock() {
   static const raftcs_sm_type_t type = [] {
     raftcs_sm_type_t t = *clock_type();
@@ -42,7 +42,7 @@ const raftcs_sm_type_t* frail_clock() {
   return &type;
 }
 
-// A member's copy of the service, with the work that it has not done yet.
+// A member's replica of the service, with its backlog.
 struct Copy {
   explicit Copy(const Beginning& from) : machine(types, {}, true), service(from.service) {
     types.add(frail_clock());
@@ -58,7 +58,7 @@ struct Copy {
     }
     for (const raft::Entry& work : from.work) todo.push_back(work);
   }
-  // None: it has nothing to do, could not do it, or said nothing.
+  // Applies one entry. Returns nothing if there is none, or if it failed or has no output.
   std::vector<Answers> step() {
     if (todo.empty()) return {};
     const raft::Entry work = todo.front();
@@ -81,7 +81,7 @@ struct Random {
   std::mt19937_64 bits;
 };
 
-// What a session was told of each of its commands: the last word counts.
+// Records the latest reply that a session got for each of its commands.
 using Told = std::map<std::pair<uint64_t, uint64_t>, std::string>;
 void note(const ApplyOutput& out, Told* told) {
   for (const Reply& r : out.replies) {
@@ -160,7 +160,7 @@ RC_GTEST_PROP(Apart, AnswersAsItWouldWithTheOthers, (uint64_t seed)) {
     together.apply(ops);
     note(together.out, &expected);
     note(together.out, &expected_pushes);
-    // Either copy may be the one whose word comes first; the other one's changes nothing.
+    // Either replica's replies may be logged first. Those of the other one then change nothing.
     for (uint64_t n = random.below(6); n > 0; --n) {
       if (random.below(4) == 0) fails_in = static_cast<int>(1 + random.below(4));
       answer(*copies[random.below(2)]);
@@ -181,7 +181,7 @@ RC_GTEST_PROP(Apart, AnswersAsItWouldWithTheOthers, (uint64_t seed)) {
   }
   for (auto& copy : copies)
     while (!copy->todo.empty()) answer(*copy);
-  // Who has gone by then is told nothing.
+  // A session that has ended in the meantime gets no replies.
   const auto is_there = [&](uint64_t session) {
     return log.machine.session(SessionNum(session)).has_value();
   };
@@ -256,7 +256,7 @@ TEST(Apart, LargeAnswersComeInParts) {
   while (other.todo.size() > 1) (void)other.step();
   const std::vector<Answers> mine = one.step(), theirs = other.step();
   ASSERT_EQ(mine.size(), 3u);
-  // The leader dies after its first part; the next one says all, and so does an old message.
+  // The leader dies after its first part. The next one sends all, and an old part arrives late.
   Told told;
   const auto say = [&](const Answers& part) {
     log.apply({part});

@@ -1,4 +1,4 @@
-// Replicas of all releases compare hashes, so the fast function must be the plain one.
+// Replicas of all releases compare hashes, so the optimised function must equal this reference.
 #include "rsm/hash.hpp"
 
 #include <gtest/gtest.h>

@@ -1,5 +1,4 @@
-// Commands with a name: each runs once, whoever sends it, and its name is known as long as was
-// said.
+// A command with an idempotency key runs once across sessions, until the key's retention expires.
 #include "rsm/idempotency_keys.hpp"
 
 #include "support.hpp"

@@ -1,4 +1,4 @@
-// A state that a new cluster begins with: its numbers go on far above those that were given.
+// The index jump: a restored cluster continues far above all numbers that the old one issued.
 #include "support.hpp"
 
 namespace raftcs::rsm::testing::TEST_FILE {
@@ -6,7 +6,7 @@ namespace {
 
 constexpr uint64_t kTo = 5'000'000'000'000;
 
-// Replies with numbers that only grow; fails when it is asked to leap to an odd place.
+// Replies with increasing numbers. An index jump to an odd index fails.
 class Numbers : public Scribe {
  public:
   static constexpr raftcs_sm::Type kType{.id = "org.test.numbers", .leaps = true};
@@ -65,7 +65,7 @@ TEST(Leap, IndexesSessionsAndServicesGoOnThere) {
   EXPECT_EQ(bytes_of(copy.machine), bytes_of(rig.machine));
 }
 
-// Its copies do so when they come to that place of their work.
+// Each replica jumps when it reaches that point in its backlog.
 TEST(Leap, AServiceApartGoesOnThereToo) {
   NumbersRig rig;
   rig.begin(2);

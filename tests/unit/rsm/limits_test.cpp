@@ -1,4 +1,4 @@
-// limits_test.cpp: counts and sizes of the replicated machine, passed at their real values.
+// limits_test.cpp: the limits of the replicated machine, tested at their real values.
 #include "rsm/ring.hpp"
 #include "rsm/services.hpp"
 #include "rsm/sessions.hpp"
@@ -7,7 +7,7 @@
 
 namespace raftcs::rsm::testing::TEST_FILE {
 
-// Only a client that knows nothing of the servers' settings gets so far: they are below.
+// The servers' settings are below these limits, so only a client that ignores them gets this far.
 TEST(Limits, OfANewSession) {
   EXPECT_EQ(refusal_of(new_session(1, kTimeoutMsMax)), "");
   EXPECT_EQ(refusal_of(new_session(1, kTimeoutMsMax + 1)), "the session timeout is over 366 days");
@@ -40,7 +40,7 @@ TEST(Limits, OfNames) {
   EXPECT_FALSE(is_service_name(longest + "n") || is_type_id(longest + "n"));
 }
 
-// And all of them go through a snapshot.
+// The test also checks that all services survive a snapshot.
 TEST(Limits, OfServices) {
   Rig rig;
   std::vector<Op> all;
@@ -58,7 +58,7 @@ TEST(Limits, OfServices) {
   EXPECT_EQ(other.one(cmd(9, 1, "x", 1, kServicesMax)).kind, ReplyKind::unknown_session);
 }
 
-// Together they may hold so much. Then the lowest open id of each still runs, and what frees most.
+// Above the total limit, only each session's lowest pending id runs, until replies are released.
 TEST(Limits, OfTheRepliesOfAllSessions) {
   Limits limits;
   limits.all_reply_bytes_max = 100;
@@ -66,7 +66,7 @@ TEST(Limits, OfTheRepliesOfAllSessions) {
   rig.begin(2);
   const std::string large(100, 'r');
   rig.one(cmd(1, 1, large));
-  EXPECT_EQ(rig.one(cmd(1, 2, "x")).kind, ReplyKind::applied);  // the level is an older one
+  EXPECT_EQ(rig.one(cmd(1, 2, "x")).kind, ReplyKind::applied);  // an older level has no limit
   rig.apply({RaiseLevel{kLevelServices}});
   EXPECT_EQ(rig.one(cmd(1, 3, "x")).kind, ReplyKind::too_many_replies);
   EXPECT_EQ(rig.one(cmd(2, 1, "x")).kind, ReplyKind::applied);
@@ -84,7 +84,7 @@ TEST(Limits, OfTheRepliesOfAllSessions) {
   EXPECT_EQ(rig.one(cmd(2, 3, "x")).kind, ReplyKind::applied);
 }
 
-// A service has to bear that its clients do not collect what it sent them.
+// A service must tolerate clients that do not acknowledge its pushes.
 TEST(Limits, OfAServicesPushesToAllSessions) {
   Limits limits;
   limits.service_push_bytes_max = 10;
@@ -108,7 +108,7 @@ TEST(Limits, OfAServicesPushesToAllSessions) {
   EXPECT_EQ(other.machine.state_hash(), rig.machine.state_hash());
 }
 
-// An id may be so far from the lowest unanswered one and no further.
+// An id must be less than replies_max above the lowest pending id.
 TEST(Limits, OfOpenIds) {
   Rig rig;
   rig.begin(1);
@@ -122,7 +122,7 @@ TEST(Limits, OfOpenIds) {
   EXPECT_EQ(other.one(cmd(1, replies_max, "far", 2)).kind, ReplyKind::duplicate);
 }
 
-// Larger than a chunk (kSnapshotChunk), in the machine's part and in a state machine's.
+// Both the machine's part and a state machine's part exceed a chunk (kSnapshotChunk).
 TEST(Limits, SnapshotsHaveManyChunks) {
   Rig rig;
   rig.begin(1);
@@ -137,7 +137,7 @@ TEST(Limits, SnapshotsHaveManyChunks) {
   EXPECT_EQ(bytes_of(other.machine), bytes);
 }
 
-// One that was long gives its block back when it is empty (kKeep), and goes on.
+// A ring that grew beyond kKeep frees its block when it is empty, and stays usable.
 TEST(Limits, ARingThatWasEmptied) {
   Ring<int> ring;
   for (int round = 0; round < 2; ++round) {

@@ -1,4 +1,4 @@
-// A replica whose plugin is too old stands at an entry, and goes on with a newer file.
+// A replica whose plugin is too old stalls at an entry, and resumes with a newer plugin file.
 #include <gtest/gtest.h>
 
 #include "support.hpp"
@@ -6,7 +6,7 @@
 namespace raftcs::rsm::testing::TEST_FILE {
 namespace {
 
-// Notes each command with the version it ran as. A later file writes a longer snapshot.
+// Records each command with its behaviour version. A later plugin file writes a longer snapshot.
 template <uint32_t file, uint32_t oldest = 1>
 class Grown : public raftcs_sm::StateMachine {
  public:
@@ -67,7 +67,7 @@ TEST(NewerFile, AServiceGoesOnWithItInTheMiddleOfTheEntry) {
   EXPECT_EQ(rig.lines(), "1a 1b 2c by 3");
   ASSERT_EQ(rig.out.versions_raised.size(), 1u);
   EXPECT_EQ(rig.out.versions_raised[0].apply_version, 2u);
-  // Nothing shows that it waited.
+  // The result equals that of a replica that never stalled.
   GrownRig other;
   other.types.add(raftcs_sm::type_of<Grown<3>>());
   other.apply(other.raise());
@@ -75,7 +75,7 @@ TEST(NewerFile, AServiceGoesOnWithItInTheMiddleOfTheEntry) {
   EXPECT_EQ(bytes_of(rig.machine), bytes_of(other.machine));
 }
 
-// It must know the version that is in force, and read what the old one writes.
+// The new plugin must support the current behaviour version, and read the old plugin's snapshot.
 TEST(NewerFile, OneThatHasForgottenTheOldVersionIsOfNoUse) {
   GrownRig rig;
   rig.types.add(raftcs_sm::type_of<Grown<2, 2>>());

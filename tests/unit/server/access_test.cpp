@@ -1,4 +1,4 @@
-// access_test.cpp: what a key may do is asked at each request, and a session belongs to the name of
+// access_test.cpp: permissions are checked on each request, and a session belongs to the name of
 // the key that opened it.
 #include "server/core/access.hpp"
 
@@ -27,7 +27,7 @@ server::Access::List list(const std::string& text) {
 
 std::string line(char c, const std::string& rest) { return std::string(40, c) + " " + rest + "\n"; }
 
-// Two keys of alice, one of bob; everybody may use the ledger, alice alone may administer.
+// alice has two keys and bob has one. Both may use the ledger, and only alice may administer.
 struct Scene {
   Scene() {
     EXPECT_NE(cluster.wait_for_leader(), 0u);
@@ -53,7 +53,7 @@ TEST(Access, AStolenTokenIsNotEnough) {
   ASSERT_TRUE(refused);
   EXPECT_EQ(refused->reason, wire::RejectReason::wrong_proof);
   EXPECT_EQ(refused->text, "the session belongs to the key 'alice', and this one is 'bob'");
-  w.bob.ask_create(2, 7);  // the proof asks for the session, too
+  w.bob.ask_create(2, 7);  // the session secret also identifies the session
   w.cluster.settle();
   EXPECT_TRUE(w.bob.session(2).is_zero());
   EXPECT_TRUE(w.alice_later.resume(1, session, 7));  // the same name: alice has changed keys
@@ -84,7 +84,7 @@ TEST(Access, RightsAreThoseOfNow) {
   EXPECT_EQ(refused->status, RAFTCS_ERR_PERMISSION_DENIED);
   EXPECT_EQ(refused->text,
             "the key 'bob' may not write to service 'ledger': security.allow gives it read");
-  // The keys of alice are gone: nothing is heard of her any more.
+  // alice's keys are no longer listed, so her frames are ignored.
   w.alice.clear();
   w.alice.command(1, 1);
   w.alice.send(wire::TopologyRequest{});

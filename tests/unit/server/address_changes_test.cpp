@@ -1,4 +1,4 @@
-// address_changes_test.cpp: who counts as moved, and what a member without a leader says.
+// address_changes_test.cpp: when a member counts as moved, and what a leaderless member reports.
 #include "server/members/address_changes.hpp"
 
 #include <gtest/gtest.h>
@@ -99,7 +99,7 @@ TEST(Moves, ANodeMovesWhenItIsTold) {
   EXPECT_FALSE(moves.was_told());
   EXPECT_TRUE(moves.correct(&m));
   EXPECT_EQ(m.members[0].client_address, kOwn.client_address);
-  m.members.pop_back();  // alone, nobody can tell it
+  m.members.pop_back();  // a single member needs no confirmation
   m.members[0].peer_address = "tcp://old:10";
   EXPECT_TRUE(Moves(NodeId(1), kOwn, kTimeoutNs).correct(&m));
 }
@@ -184,7 +184,7 @@ TEST(Moves, MembersMayChangePlaces) {
 
 namespace raftcs::test::TEST_FILE {
 
-// Whatever the turns in which they try the addresses of one another.
+// Members must meet whatever the order in which they try each other's addresses.
 TEST(Moves, AllFindOneAnotherWheneverTheyStart) {
   NodeHarness cluster(3);
   ASSERT_NE(cluster.wait_for_leader(), 0u);

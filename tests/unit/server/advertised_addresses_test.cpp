@@ -1,4 +1,4 @@
-// advertised_addresses_test.cpp: what others are told, from start to start.
+// advertised_addresses_test.cpp: which addresses a node advertises across restarts.
 #include "server/start/advertised_addresses.hpp"
 
 #include <gtest/gtest.h>
@@ -11,10 +11,10 @@ namespace {
 
 const std::string kOld = "tcp://h:1", kNew = "tcp://h:2", kNewer = "tcp://h:3", kName = "tcp://n:9";
 
-// A directory whose node is started again and again, with what the configuration has by then.
+// A node that restarts on one data directory. `configured` is its address in the configuration.
 struct Starts {
   explicit Starts(std::string address = {}) : configured(std::move(address)) {}
-  // `listed`: its entry in server.cluster.
+  // `listed` is the node's entry in server.cluster.
   std::string start(const std::string& listens, const std::string& listed = {},
                     const std::string& setting = {}) {
     told = choose_address({setting, listed, listens, listens}, configured, &habit);
@@ -87,7 +87,7 @@ class WhereaboutsFile : public testing::Test {
     options_.data_dir = "/d";
     ASSERT_TRUE(disk_.make_directories("/d").is_ok());
   }
-  // Listens for members and clients at these ports, with the list that the cluster began with.
+  // Starts a node that listens on these peer and client addresses, with the initial cluster list.
   void start(const std::string& peers, const std::string& clients) {
     raft::Member self;
     self.id = NodeId(1);

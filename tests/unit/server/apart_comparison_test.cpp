@@ -1,4 +1,4 @@
-// A copy of a service apart that answers rightly and has a wrong state is found by its digest.
+// Digests detect a replica of a decoupled service whose replies are right but whose state is wrong.
 #include <gtest/gtest.h>
 
 #include "membership_fixture.hpp"
@@ -128,7 +128,8 @@ TEST_F(ApartComparison, OneThatIsAMarkBehindStaysNamed) {  // kDigestsKept
   EXPECT_EQ(wrong(leader_), json::array({follower()}));
 }
 
-// Who is to lead last is told of checks that found all equal. One from before is no news.
+// A member with a lowered election priority is notified of checks that found all replicas equal. A
+// check from before its divergence must not clear it.
 TEST_F(ApartComparison, OneThatDiffersIsNotToldOfAnEarlierAgreement) {
   found(1);
   c().run(3 * kNsPerSecond);
@@ -150,7 +151,7 @@ TEST_F(ApartComparison, OneWithTheStateOfTheOthersIsRightAgain) {
   ASSERT_EQ(wrong(leader_), json::array({follower()}));
   stores_wrongly = {};
   c().kill(follower());
-  c().start(follower());  // nothing was saved, so it runs all again
+  c().start(follower());  // without a checkpoint, it replays all commands
   c().run(5 * kNsPerSecond);
   say("a", 20);
   c().run(3 * kNsPerSecond);

@@ -1,4 +1,4 @@
-// When the state of a service apart is saved, and when a saved one is named for a restart.
+// When a decoupled service takes a checkpoint, and when that checkpoint becomes its recovery point.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -9,11 +9,11 @@
 namespace raftcs::test::TEST_FILE {
 namespace {
 
-// Replicas alone, with one service. The test stands in for the lanes.
+// Only the Replicas component, with one service. The test stands in for the worker threads.
 class ApartStates : public testing::Test {
  protected:
   static constexpr ServiceNum kApart{2};
-  // One command at this entry, which changes so much that a save is due.
+  // Runs one command at this index, which changes enough bytes to make a checkpoint due.
   void work(uint64_t index) {
     server::ApplyDone given;
     server::ServiceDone done;
@@ -55,7 +55,7 @@ class ApartStates : public testing::Test {
       if (const auto* base = std::get_if<server::RestoreInstance>(&job)) last = base->epoch;
     return last;
   }
-  // The last entry whose digest other members are told.
+  // Returns the last index whose digest is sent to other members.
   uint64_t offered() const {
     const auto digests = part_.node.digests.find(kApart);
     return digests == part_.node.digests.end() ? 0 : digests->second.back().index.value;
@@ -78,7 +78,7 @@ TEST_F(ApartStates, AStateIsNamedWhenTheLogHasAllItsAnswers) {
   EXPECT_EQ(named(), 3u);
 }
 
-// A follower, or a member that replays its log, runs a command before it learns of the refusal.
+// A follower, or a member that replays its log, runs a command before it learns of the skip.
 TEST_F(ApartStates, AStateWithARefusedCommandIsNeverNamed) {
   work(2);
   work(3);
@@ -88,7 +88,7 @@ TEST_F(ApartStates, AStateWithARefusedCommandIsNeverNamed) {
   EXPECT_EQ(named(), 0u);
 }
 
-// Other members have not run that command, and would seem to differ.
+// Other members have not run that command, and would seem to have diverged.
 TEST_F(ApartStates, AStateWithARefusedCommandIsNeverCompared) {
   work(2);
   work(3);
@@ -101,7 +101,7 @@ TEST_F(ApartStates, AStateWithARefusedCommandIsNeverCompared) {
   EXPECT_EQ(offered(), 2u);
 }
 
-// Only its service is out of service then, and not the whole node.
+// This way only the service becomes unavailable, and not the whole node.
 TEST_F(ApartStates, AStateBehindAWrongAnswerIsNeverCompared) {
   work(2);
   taken(2, Log::differs);
@@ -116,7 +116,7 @@ TEST_F(ApartStates, WhatFollowsARefusedCommandIsNotBlamedOnThePlugin) {
   EXPECT_TRUE(part_.node.service_faults.empty());
 }
 
-// After a restart it would begin there, and nothing would show that it differs.
+// A restart would begin at that checkpoint, and nothing would reveal the divergence.
 TEST_F(ApartStates, AStateThatDiffersIsNeverNamed) {
   work(2);
   saved(2);
@@ -124,8 +124,8 @@ TEST_F(ApartStates, AStateThatDiffersIsNeverNamed) {
   EXPECT_EQ(named(), 0u);
 }
 
-// Its plugin was too old for the leader's state. A copy that differs has the same code, and keeps
-// it.
+// The plugin was too old for the leader's checkpoint. A diverged replica has the same fault code,
+// but keeps its fault.
 TEST_F(ApartStates, OneThatCouldNotReadItsStateIsWellAgainWhenItGoesOn) {
   work(2);
   server::ServiceDone done;
@@ -156,7 +156,7 @@ TEST_F(ApartStates, ACheckpointOfADiscardedInstanceIsIgnored) {
   EXPECT_EQ(named(), 3u);
 }
 
-// A save was on its way. The files are made beside the state that had a name before.
+// A checkpoint was in progress. The fetched files are built next to the last committed checkpoint.
 TEST_F(ApartStates, NoStateIsNamedAndNothingBeginsWhileFilesCome) {
   work(2);
   taken(2, Log::agrees);
@@ -169,7 +169,7 @@ TEST_F(ApartStates, NoStateIsNamedAndNothingBeginsWhileFilesCome) {
   EXPECT_GT(epoch(), 1u);
 }
 
-// The snapshot is on the disk already, and a save could remove files that it names.
+// The snapshot is already on disk, and a checkpoint could remove files that it references.
 TEST_F(ApartStates, NoSaveBeginsWhileASnapshotIsRestored) {
   const auto saves = [this] {
     return std::count_if(

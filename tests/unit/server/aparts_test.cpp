@@ -1,4 +1,4 @@
-// A service apart: whatever happens to it holds up nobody else, and it goes on where it was.
+// A fault of a decoupled service blocks no other service, and the service resumes where it stopped.
 #include <gtest/gtest.h>
 
 #include "membership_fixture.hpp"
@@ -9,14 +9,14 @@
 namespace raftcs::test::TEST_FILE {
 namespace {
 
-bool broken = false;        // "bad" cannot be run
-uint64_t broken_on = 0;     // likewise, on one node
-uint64_t different_on = 0;  // the node whose copy goes another way
+bool broken = false;        // the command "bad" fails on all nodes
+uint64_t broken_on = 0;     // the node on which "bad" fails
+uint64_t different_on = 0;  // the node whose replica diverges
 const NodeHarness* cluster = nullptr;
-bool different = false;  // each instance answers otherwise
+bool different = false;  // each instance gives a different reply
 bool unsaved = false;    // snapshots fail
 
-// Notes what it is told, and answers with all of it.
+// Appends each command to its notes, and replies with all of them.
 class Notes : public raftcs_sm::StateMachine {
  public:
   static constexpr raftcs_sm::Type kType{.id = "org.test.apart"};
@@ -99,8 +99,8 @@ class ApartsTest : public testing::Test {
   uint64_t ledger_id_ = 1000;
 };
 
-// One that began with the save would name the state before, and a restart would do all that work
-// again.
+// A snapshot that started together with the checkpoint would reference the previous checkpoint, and
+// a restart would replay the whole backlog.
 TEST(Replicas, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
   server::Part part;
   part.lead();
@@ -126,7 +126,7 @@ TEST(Replicas, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
     aparts.checkpoint_written(std::move(done));
   };
   work(2, 1);
-  EXPECT_FALSE(aparts.named_state(apart, Index(2)));  // which has it saved
+  EXPECT_FALSE(aparts.named_state(apart, Index(2)));  // this requests a checkpoint
   saved(2);
   EXPECT_FALSE(aparts.wants_snapshot());
   work(3, part.node.options.bounds.changed_bytes + 1);
@@ -135,7 +135,7 @@ TEST(Replicas, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
   EXPECT_TRUE(aparts.wants_snapshot());
 }
 
-// Later answers would not count without it, so the service stood until another member led.
+// Later replies do not count without these, so the service would stall until another member leads.
 TEST(Replicas, WhatWasAnsweredWhileTheLeaderWaitedForAPluginIsProposedAfterwards) {
   server::Part part;
   part.lead();
@@ -161,7 +161,7 @@ TEST(Replicas, WhatWasAnsweredWhileTheLeaderWaitedForAPluginIsProposedAfterwards
   EXPECT_FALSE(proposals.empty());
 }
 
-// The apply lane would only hand them on.
+// The apply thread would only forward them.
 TEST(Replicas, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
   server::Part part;
   part.lead();
@@ -169,7 +169,7 @@ TEST(Replicas, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
   server::Proposals proposals(part.node, admission);
   server::Replicas aparts(part.node, proposals);
   const ServiceNum apart(2), other(1);
-  // How many are on the way to the apply lane, and to the service itself.
+  // Returns how many queries go to the apply thread, and how many directly to the service.
   const auto ask = [&] {
     part.node.out = {};
     server::QueryItem to_apart, to_other;
@@ -198,7 +198,7 @@ TEST(Replicas, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
   EXPECT_EQ(ask(), Found(4, 0)) << "an entry may bring it work";
   part.edit().applied = applied;
 
-  // After a skip, queries wait behind the replay in a new instance.
+  // After a skip, queries wait for the replay in a new instance.
   done = {};
   done.output.answers_taken.push_back({apart, Index(2), 0, true, true, 0});
   aparts.applied(done);
@@ -260,7 +260,7 @@ TEST_F(ApartsTest, OnlyBusySessionsWaitForASaveThatLags) {  // kSeldomNs
                                   [](const json& each) { return each["name"] == "apart"; });
   uint64_t applied = 1000;
   const auto ask_while_it_lags = [&](uint64_t id, const std::string& note) {
-    for (int i = 0; i < 2; ++i) {  // the first one begins the save
+    for (int i = 0; i < 2; ++i) {  // the first result starts the checkpoint
       server::ServiceDone done;
       done.epoch = 1;
       done.applied = Index(++applied);
@@ -286,7 +286,7 @@ class SlowApartsTest : public ApartsTest {
   void slow_down(DurationNs each_entry) {
     for (uint64_t id = 1; id <= 3; ++id) c_.slow_aparts(id, each_entry);
   }
-  // As the client library does it: gives the first answer that is not BUSY.
+  // Retries like the client library, and returns the first reply that is not BUSY.
   std::string insist(uint64_t id, const std::string& note) {
     const std::string busy = "status " + std::to_string(RAFTCS_ERR_BUSY);
     std::string found = busy;
@@ -308,7 +308,7 @@ TEST_F(SlowApartsTest, OneThatGetsOnAnswersHoweverLongItTakes) {
   for (uint64_t id = 1; id <= 6; ++id) ask(id, "a");
   for (int i = 0; i < 25; ++i) {
     c_.run(kNsPerSecond);
-    EXPECT_TRUE(others_go_on());  // these bring the time into the log
+    EXPECT_TRUE(others_go_on());  // these commands advance cluster time
     EXPECT_EQ(status(leader_)["health"], "ok");
   }
   EXPECT_EQ(answer(6), "a;a;a;a;a;a;");
@@ -393,7 +393,7 @@ TEST_F(ApartsTest, OneWhoseStateCannotBeSavedGoesOn) {
   const std::string all = notes(leader_);
   unsaved = false;
   for (uint64_t id = 21; id <= 40; ++id) ask(id, std::string(30, 'b'));
-  for (uint64_t id = 1; id <= 3; ++id) {  // from its saved state, and the work since then
+  for (uint64_t id = 1; id <= 3; ++id) {  // each restores its checkpoint and replays the backlog
     c_.kill(id);
     c_.start(id);
     ASSERT_NE(c_.wait_for_leader(), 0u);

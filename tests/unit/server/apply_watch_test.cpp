@@ -1,5 +1,5 @@
-// apply_watch_test.cpp: what one process leaves for the next: a call that it ended in, and what
-// each entry led to.
+// apply_watch_test.cpp: what a process records for the next one: the call in which it crashed, and
+// the result of each entry.
 #include "server/lanes/apply_watch.hpp"
 
 #include <gtest/gtest.h>
@@ -14,7 +14,7 @@
 namespace raftcs::server::TEST_FILE {
 namespace {
 
-char answer = 'a';  // of all instances: which plugin file is installed
+char answer = 'a';  // the reply of all instances; stands for the installed plugin file
 
 class Answers : public raftcs_sm::StateMachine {
  public:
@@ -38,7 +38,7 @@ struct AnswersTypes : sim::LedgerTypes {
   rsm::TypeOrigin origin(const std::string&) override { return {"answers.so", "1.2", file}; }
 };
 
-// Lanes on one disk, one process after the other.
+// Runs the apply worker on one disk. Each start() simulates a new process.
 class ApplyWatchTest : public testing::Test {
  protected:
   static constexpr uint64_t kHistory = 8;
@@ -127,7 +127,7 @@ TEST_F(ApplyWatchTest, AnotherPastIsNotServed) {
   answer = 'a';  // the file that ran before
   start();
   EXPECT_TRUE(apply(1, 7).halted.is_ok());
-  answer = 'b';  // or the new result is to stand
+  answer = 'b';  // or the operator accepts the new result
   ASSERT_TRUE(disk_.remove("/data/history").is_ok());
   start();
   EXPECT_TRUE(apply(1, 7).halted.is_ok());
@@ -175,7 +175,7 @@ TEST_F(ApplyWatchTest, AfterTwoEndsTheCallIsNotMade) {
     ASSERT_TRUE(calls().begins(place("apply", 4)).is_ok());
     start();
   }
-  for (int i = 0; i < 2; ++i) {  // and not at the starts after this one
+  for (int i = 0; i < 2; ++i) {  // later starts do not make the call either
     const ApplyDone done = apply(1, 5);
     EXPECT_EQ(done.applied, Index(3));
     EXPECT_EQ(done.halted.code(), RAFTCS_ERR_PLUGIN_FAILED);
@@ -210,7 +210,7 @@ TEST_F(ApplyWatchTest, DamagedFilesAreNone) {
   EXPECT_TRUE(apply(1, 5).halted.is_ok());
 }
 
-// storage/skips.hpp: on each node alike, for this process and those after it.
+// A skip (storage/skips.hpp) holds on every node alike, for this process and later ones.
 TEST_F(ApplyWatchTest, ACallThatEndsTheProcessCanBeSkipped) {
   EXPECT_TRUE(apply(1, 2).halted.is_ok());
   for (int end = 0; end < 2; ++end) {
@@ -256,7 +256,7 @@ TEST_F(ApplyWatchTest, ACommandThatFailsCanBeSkipped) {
   EXPECT_EQ(watch_->way_past(), "");
 }
 
-// It may come back on one member and not on another.
+// A hung call may return on one member and not on another.
 TEST_F(ApplyWatchTest, ACallThatWasGivenUpDoesNotCount) {
   EXPECT_TRUE(apply(1, 2).halted.is_ok());
   ASSERT_TRUE(calls().begins(place("apply", 3)).is_ok());
@@ -301,7 +301,7 @@ TEST_F(ApplyWatchTest, TimesAreAddedUpByService) {
   }
   EXPECT_FALSE(watch_->running());
   EXPECT_EQ(watch_->spent(), (std::map<std::string, DurationNs>{{"talker", 3 * kNsPerSecond}}));
-  for (int i = 0; i < 1024; ++i) {  // kServicesTimed: others have their names since
+  for (int i = 0; i < 1024; ++i) {  // kServicesTimed: newer names evict the old one
     const std::string name = "s" + std::to_string(i);
     ASSERT_TRUE(calls().begins({"query", Index(), name, "org.test.answers", 1}).is_ok());
     ASSERT_EQ(ends(RAFTCS_OK), RAFTCS_OK);
@@ -309,7 +309,7 @@ TEST_F(ApplyWatchTest, TimesAreAddedUpByService) {
   EXPECT_FALSE(watch_->spent().contains("talker"));
 }
 
-// Else a service that nobody uses would keep its node from leading like the others.
+// Otherwise an unused service would lower its node's election priority indefinitely.
 TEST_F(ApplyWatchTest, TheTrialOfAnIdleFileWaitsForItsFirstCommand) {
   ASSERT_TRUE(calls().begins(place("create", 0)).is_ok());
   ASSERT_EQ(ends(RAFTCS_OK), RAFTCS_OK);
@@ -358,7 +358,7 @@ TEST_F(ApplyWatchTest, AFileIsOnTrialUntilItWasCompared) {
   EXPECT_TRUE(watch_->any_on_trial()) << "nothing is known then";
 }
 
-// What comes in the places of lost entries is no other past.
+// New entries at the indexes of lost ones must not be compared with the old results.
 TEST(ApplyWatchOfOne, AShortenedLogHasNoHistory) {
   test::NodeHarness cluster(1);
   test::TestClient client(cluster, cluster.wait_for_leader());

@@ -1,4 +1,4 @@
-// Archives: the log behind backups leads to any moment, and what is missing or damaged is told.
+// Archives: backups and the log restore any point in time. Gaps and corruption are reported.
 #include "server/recovery/archive.hpp"
 
 #include <gtest/gtest.h>
@@ -30,8 +30,8 @@ std::string named(const char* kind, uint64_t index) {
   return name;
 }
 
-// One node, its log and two backups, as `raftcs backup --follow` writes them. Part n is of the time
-// n seconds after the beginning.
+// One node, its log and two backups, as `raftcs backup --follow` writes them. Part n has the
+// wall-clock time n seconds.
 class ArchiveTest : public testing::Test {
  protected:
   void SetUp() override {
@@ -39,7 +39,7 @@ class ArchiveTest : public testing::Test {
     ASSERT_NE(lead_, 0u);
     client_ = std::make_unique<TestClient>(cluster_, lead_);
     ASSERT_TRUE(client_->create(1, 1));
-    read_log();  // from now on
+    read_log();  // the archive starts here
   }
   AdminResult ask_log(uint64_t after) {
     json args{{"wall_time_ms", ++seconds_ * 1'000}};
@@ -126,7 +126,7 @@ TEST_F(ArchiveTest, EachMomentCanBeReached) {
     raft::BootImage image;
     ASSERT_TRUE(restore(disk, {index, 0}, &image).is_ok()) << index;
     EXPECT_EQ(image.snapshot->index.value, index < second ? begin : second);
-    ASSERT_EQ(image.entries.size(), index - image.snapshot->index.value + 2);  // the end of all
+    ASSERT_EQ(image.entries.size(), index - image.snapshot->index.value + 2);  // 2 closing entries
     const auto is_config = [](const raft::Entry& e) { return e.type == raft::EntryType::config; };
     EXPECT_TRUE(is_config(image.entries.back()));
     EXPECT_EQ(std::count_if(image.entries.begin(), image.entries.end(), is_config), 1);
@@ -135,7 +135,7 @@ TEST_F(ArchiveTest, EachMomentCanBeReached) {
   expect_refused(restore(disk, {last_ + 1, 0}), "ends with entry " + std::to_string(last_));
   expect_refused(restore(disk, {0, 1}), "1970-01-01 00:00:0");
 
-  // By the clock: nothing that came later is in it. Without a moment: everything.
+  // A restore to a time excludes all later entries. Without a target, it includes everything.
   raft::BootImage image;
   ASSERT_TRUE(restore(disk, {0, (seconds_ - 1) * 1'000}, &image).is_ok());
   const size_t before = image.entries.size();
@@ -144,7 +144,7 @@ TEST_F(ArchiveTest, EachMomentCanBeReached) {
   EXPECT_GT(image.entries.size(), before);
   EXPECT_FALSE(says("/kept ends with"));
 
-  // A moment behind the end may be meant so, or a mistake.
+  // A time after the end of the archive may be intended or a mistake, so it gets a note.
   ASSERT_TRUE(restore(disk, {0, (seconds_ + 9'000) * 1'000}, &image).is_ok());
   EXPECT_TRUE(says("/kept ends with entry " + std::to_string(last_)));
   EXPECT_EQ(image.entries.size(), last_ - second + 2);
@@ -267,7 +267,7 @@ TEST_F(ArchiveTest, AnOlderBackupLeadsPastADamagedOne) {
   EXPECT_NE(notes_[0].find(second), std::string::npos) << notes_[0];
 }
 
-// A part that was being written is not there; all other damage is told with its place.
+// A partly written last part is ignored. All other corruption is reported with its position.
 TEST_F(ArchiveTest, EachCutAndEachChangedByteIsSeen) {
   write(6);
   const auto entries = [&](SimDisk& disk, Status* status) {

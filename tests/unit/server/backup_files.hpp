@@ -1,4 +1,4 @@
-// backup_files.hpp: what a client makes of the answers about backups.
+// backup_files.hpp: helpers that read a backup as a client does.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -10,7 +10,7 @@
 
 namespace raftcs::test {
 
-// Of what to_base64 has made.
+// Decodes the output of to_base64.
 inline std::string decoded(const std::string& text) {
   static const std::string digits =
       "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -34,7 +34,7 @@ inline void put(sim::SimDisk& disk, const std::string& path, const std::string& 
   ASSERT_TRUE(disk.sync_directory("/kept").is_ok());
 }
 
-// All of it, as a client reads it.
+// Reads a whole backup, as a client does.
 inline std::string read_backup(NodeHarness& cluster, uint64_t id, const nlohmann::json& begun) {
   std::string bytes = decoded(begun["head"]);
   for (uint64_t at = 0; at < begun["size"];) {

@@ -99,7 +99,7 @@ TEST_F(BackupTest, EachByteThatIsChangedAndEachCutIsFound) {
     ASSERT_GT(std::stoull(place[2]), at) << text;
   }
   ASSERT_TRUE(check_backup(disk, kFile).is_ok());
-  EXPECT_GE(placed + 4, begun_["size"]);  // all of the body but its version
+  EXPECT_GE(placed + 4, begun_["size"]);  // the whole body except its version
   put(disk, "/kept/longer", bytes_ + "x");
   EXPECT_EQ(check_backup(disk, "/kept/longer").status().code(), RAFTCS_ERR_CORRUPT);
   for (size_t size = bytes_.size(); size-- > 0;) {
@@ -123,7 +123,7 @@ TEST_F(BackupTest, ManyAreReadByTurns) {  // kOpenedMax
     ASSERT_TRUE(cluster_.admin(lead_, "snapshot").status.is_ok());
     begun.push_back(begin());
   }
-  // Of the first one nothing is open any more, and whoever reads it is told.
+  // The first backup has been closed, so reading it fails.
   const auto read = [&](const json& which) {
     const json args{{"index", which["index"]}, {"offset", 0}};
     return cluster_.admin(lead_, "backup_read", args.dump()).status;
@@ -154,7 +154,7 @@ TEST_F(BackupTest, SoManyPartsWaitForTheSnapshotLane) {  // kPartsWaitingMax
   EXPECT_EQ(done, 16u);
 }
 
-// The head has the members with their addresses (kBackupDescriptionBytesMax, kHeadBytesMax).
+// The header lists the members with their addresses (kBackupDescriptionBytesMax, kHeadBytesMax).
 TEST_F(BackupTest, OneOfTheLargestClusterIsReadAgain) {
   raft::SnapshotMeta meta;
   meta.index = Index(1);
@@ -189,8 +189,8 @@ TEST_F(BackupTest, ANewClusterBeginsWithIt) {
   EXPECT_EQ(status["members"].size(), 1u);
   EXPECT_EQ(fresh.admin(1, "sessions").json, "[]");
 
-  // Who joins cannot do without the snapshot, and learns nothing of the members there were.
-  fresh.options(1).restore.clear();  // the joiner gets a copy
+  // A joining node needs the snapshot, and learns nothing of the former members.
+  fresh.options(1).restore.clear();  // the joiner copies these options
   const uint64_t joined = fresh.start_joiner();
   const json member{{"do", "add"},
                     {"id", joined},
@@ -206,7 +206,7 @@ TEST_F(BackupTest, ANewClusterBeginsWithIt) {
   const uint64_t far = begun_["index"].get<uint64_t>() + 1'000'000'000'000;
   EXPECT_GT(json::parse(fresh.admin(joined, "status").json)["first_index"], far);
 
-  // Started with the same setting again it goes on with its own data.
+  // A restart with the same setting continues with the node's own data.
   fresh.kill(1);
   fresh.options(1).restore = kFile;
   fresh.start(1);
@@ -256,7 +256,7 @@ TEST_F(BackupTest, AfterACrashItBeginsAgainOrIsDone) {
       const raft::BootImage image = (*again)->take_boot_image();
       ASSERT_TRUE(image.snapshot) << where;
       EXPECT_EQ(image.snapshot->index.value, begun_["index"]) << where;
-      ASSERT_EQ(image.entries.size(), 2u) << where;  // the end of the session, and who is there
+      ASSERT_EQ(image.entries.size(), 2u) << where;  // session end and new configuration
       EXPECT_EQ(raft::decode_membership(image.entries.back().payload)->members.size(), 1u);
     }
   }

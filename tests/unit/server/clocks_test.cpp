@@ -1,4 +1,4 @@
-// A wrong time of day is told by the leader, whoever's it is.
+// The leader reports a wrong wall clock on any member, including itself.
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
@@ -10,7 +10,7 @@ namespace {
 
 using nlohmann::json;
 
-constexpr DurationNs kLooksNs = 16 * kNsPerSecond;  // two that see the same
+constexpr DurationNs kLooksNs = 16 * kNsPerSecond;  // long enough for two checks that agree
 
 size_t lines_with(NodeHarness& c, uint64_t id, const std::string& text) {
   size_t count = 0;
@@ -43,7 +43,7 @@ TEST(ClocksTest, TheOneThatDiffersFromTheOthersIsNamed) {
   }
 }
 
-// Then the leader's counts.
+// Without a majority, the leader's clock is the reference.
 TEST(ClocksTest, OfTwoTheOtherIsNamed) {
   NodeHarness c(2);
   const uint64_t leader = c.wait_for_leader();
@@ -60,7 +60,7 @@ TEST(ClocksTest, TwoSecondsAreTold) {  // kClockOffMs
   NodeHarness c(3);
   const uint64_t leader = c.wait_for_leader();
   ASSERT_NE(leader, 0u);
-  c.wall_ahead_ms[leader] = 1'900;  // and some for the way
+  c.wall_ahead_ms[leader] = 1'900;  // leaves a margin for the network delay
   c.run(kLooksNs);
   EXPECT_EQ(lines_with(c, leader, "the clock of member"), 0u);
   c.wall_ahead_ms[leader] = 2'100;
@@ -73,7 +73,7 @@ TEST(ClocksTest, AFrameThatWasHeldUpIsNoWrongClock) {
   const uint64_t leader = c.wait_for_leader();
   ASSERT_NE(leader, 0u);
   c.run(kLooksNs);
-  c.wall_ahead_ms[leader % 3 + 1] = -4'000;  // for one look
+  c.wall_ahead_ms[leader % 3 + 1] = -4'000;  // for one check
   c.run(5 * kNsPerSecond);
   c.wall_ahead_ms.clear();
   c.run(kLooksNs);

@@ -1,5 +1,5 @@
-// A copy of a service apart that has answered otherwise than the log stays out of service, also
-// when a snapshot has taken that answer out of the log.
+// A replica of a decoupled service whose reply differs from the logged one stays unavailable, even
+// after a snapshot has removed that reply from the log.
 #include <gtest/gtest.h>
 
 #include "membership_fixture.hpp"
@@ -9,10 +9,10 @@ namespace raftcs::test::TEST_FILE {
 namespace {
 
 const NodeHarness* cluster = nullptr;
-uint64_t wrong_on = 0;  // the node whose plugin takes "odd" for something else
+uint64_t wrong_on = 0;  // the node whose plugin misreads "odd"
 bool fails = false;     // "bad" cannot be run
 
-// Only the answer to "odd" shows what a wrong plugin has made of it.
+// Only the reply to "odd" reveals the faulty plugin.
 class Words : public raftcs_sm::StateMachine {
  public:
   static constexpr raftcs_sm::Type kType{.id = "org.test.apart"};
@@ -150,7 +150,7 @@ TEST_F(Differing, WithTheRightPluginItGoesOn) {
   EXPECT_FALSE(has_note());
 }
 
-// It may get the right answer once and the wrong one at its next start.
+// The replica may compute the right reply once, and the wrong one at its next start.
 TEST_F(Differing, ItIsComparedForAsLongAsTheCommandRunsAgain) {
   say("odd");
   wrong_on = 0;
@@ -172,7 +172,7 @@ TEST_F(Differing, WithTheLeadersStateItGoesOn) {
   EXPECT_FALSE(has_note());
 }
 
-// A file that is renamed into place is not tried: its state is wrong already.
+// A replaced plugin file is not tried without a restart, because the state is already wrong.
 TEST_F(Differing, ItSaysOnceWhereItBeganAndWhatHelps) {
   say("odd");
   const std::string first = health();

@@ -1,4 +1,4 @@
-// The note of a copy that differs, on a disk that fails.
+// The stored record of a replica's divergence, on a disk that fails.
 #include "server/lanes/divergence_record.hpp"
 
 #include <gtest/gtest.h>

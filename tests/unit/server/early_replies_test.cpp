@@ -1,4 +1,5 @@
-// Replies of a service apart that leave before the log has them, and what the log may refuse.
+// Early replies of a decoupled service, which are sent before they are logged, and how they
+// restrict skipping a command.
 #include "server/services/early_replies.hpp"
 
 #include <gtest/gtest.h>
@@ -12,7 +13,7 @@ namespace {
 std::set<uint64_t> broken_on;  // nodes on which "bad" cannot be run
 const NodeHarness* cluster = nullptr;
 
-// Notes what it is told, and answers with all of it.
+// Appends each command to its notes, and replies with all of them.
 class Notes : public raftcs_sm::StateMachine {
  public:
   static constexpr raftcs_sm::Type kType{.id = "org.test.apart", .flags = RAFTCS_SM_EARLY_REPLIES};
@@ -72,7 +73,7 @@ class EarlyReplies : public testing::Test {
       if (r.id == RequestId(id)) all.push_back("status " + std::to_string(r.status));
     return all;
   }
-  // Gives the entries that were committed until the answer came.
+  // Sends a command. Returns the number of entries that were committed until its reply arrived.
   uint64_t ask(uint64_t id, const std::string& note, const std::string& service = "apart") {
     const Index before = committed();
     send(id, note, service);
@@ -146,7 +147,7 @@ TEST_F(EarlyReplies, TheOperatorsModeIsReplicatedAndDurable) {
   EXPECT_EQ(set_mode("absent", "early"), RAFTCS_ERR_NOT_FOUND);
   restart_from_snapshots();
   EXPECT_EQ(modes(), (json{{"apart", "logged"}, {"foreignapart", "early"}, {"ledger", "inline"}}));
-  ask(1, "a", "foreignapart");  // waits for the log, behind the restored backlog
+  ask(1, "a", "foreignapart");  // waits for the log, after the restored backlog
   c_.run(50 * kMs);
   EXPECT_EQ(ask(2, "a"), 2u);
   EXPECT_EQ(ask(3, "a", "foreignapart"), 1u);
@@ -215,7 +216,7 @@ TEST_F(EarlyReplies, WhatStoodUnderItsOwnLeaderIsRefusedByAnyOther) {
   ASSERT_TRUE(c_.admin(leader_, "transfer", json{{"to", leader_ % 3 + 1}}.dump()).status.is_ok());
   follow_leader();
   send(1, "bad");
-  c_.run(10 * kMs);  // a copy behind the refusal would have an answer of its own
+  c_.run(10 * kMs);  // a retry after the skip would get a separate reply
   EXPECT_TRUE(refuse(entry).is_ok());
   c_.run(3 * kNsPerSecond);
   EXPECT_EQ(answers(1), refused());
@@ -225,7 +226,7 @@ TEST_F(EarlyReplies, AreLateAfterHalfASecondOfTheLog) {  // kEarlyNs
   for (const bool is_late : {false, true}) {
     const uint64_t id = is_late ? 3 : 1;
     c_.slow_aparts(leader_, server::kEarlyNs + 100 * kMs);
-    ask(id, "a");  // its lane rests after this one
+    ask(id, "a");  // the service's thread pauses after this command
     c_.slow_aparts(leader_, 0);
     send(id + 1, "b");
     others_go_on_for(server::kEarlyNs + (is_late ? 10 : -10) * kMs);
@@ -238,11 +239,11 @@ TEST_F(EarlyReplies, AreLateAfterHalfASecondOfTheLog) {  // kEarlyNs
   }
 }
 
-// The refusal is proposed, and before it is applied the copy runs the command after all.
+// The skip is proposed, but the replica succeeds in running the command before the skip is applied.
 class RefusedAtTheLastMoment : public EarlyReplies,
                                public testing::WithParamInterface<const char*> {
  protected:
-  // Two commands wait, each in an entry of its own, and this one is refused.
+  // Two commands are pending in separate entries, and the one with `refused_id` is skipped.
   void refuse_command(uint64_t refused_id, raftcs_status_t expected = RAFTCS_OK) {
     broken_on = {1, 2, 3};
     Index entry;

@@ -1,4 +1,4 @@
-// files_sender_test.cpp: state files read for others.
+// files_sender_test.cpp: reading state files for other members.
 #include "server/lanes/files_sender.hpp"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// A cluster's first moments: what a disk that is lost then may cost, and what not.
+// Bootstrap: what the loss of a disk during a cluster's first moments may and may not cost.
 #include "tests/unit/server/membership_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -6,7 +6,7 @@ namespace {
 
 class FoundingTest : public MembershipTest {
  protected:
-  // Requires: killed. Its log is as 6d39920 left it in the first moment: no entry names a disk.
+  // The node must be killed. Writes a log as 6d39920 did at bootstrap, without any incarnations.
   void write_log_without_disks(uint64_t id) {
     c().wipe(id);
     SeededRandom random(100 + id);
@@ -34,8 +34,9 @@ class FoundingTest : public MembershipTest {
   std::string health(uint64_t id) { return status(id)["health"]; }
 };
 
-// One member goes down as soon as there is a leader, with so many entries; the others do some work.
-// Then one of these loses its disk, and comes back with the first while the other is away.
+// One member goes down right after the first election, with as many entries as the parameter says.
+// The other two commit commands. Then one of them loses its disk, and restarts together with the
+// first member while the other is down.
 class FirstMoments : public FoundingTest, public testing::WithParamInterface<uint64_t> {};
 
 TEST_P(FirstMoments, MB_08_WhatWasDoneIsKeptWhoeverComesBackFirst) {
@@ -46,7 +47,7 @@ TEST_P(FirstMoments, MB_08_WhatWasDoneIsKeptWhoeverComesBackFirst) {
       [&] { return c().node(early).raft().last_index() >= Index(GetParam()); }, kNsPerSecond));
   c().kill(early);
   ASSERT_EQ(leader(), a);
-  c().run(4 * kNsPerSecond);  // the first service waits for who may yet tell what its plugin has
+  c().run(4 * kNsPerSecond);  // the first service waits for all members' plugin versions
   TestClient client(c(), a);
   ASSERT_TRUE(client.create(1, 1));
   for (uint64_t id = 1; id <= 100; ++id) client.command(1, id);
@@ -66,7 +67,7 @@ TEST_P(FirstMoments, MB_08_WhatWasDoneIsKeptWhoeverComesBackFirst) {
   ASSERT_NE(c().node(a).raft().entry(last), nullptr);
   EXPECT_EQ(c().node(a).raft().entry(last)->term, term) << "its log was cut";
   if (GetParam() == 1) {
-    // The two had nothing but the first configuration, so they founded an empty cluster.
+    // The two had only the first configuration, so they bootstrapped an empty cluster.
     EXPECT_NE(health(a).find("contradicts what is committed here"), std::string::npos) << health(a);
     EXPECT_FALSE(c().node(a).serving());
     return;
@@ -82,9 +83,10 @@ TEST_P(FirstMoments, MB_08_WhatWasDoneIsKeptWhoeverComesBackFirst) {
 
 INSTANTIATE_TEST_SUITE_P(Entries, FirstMoments, testing::Values(1, 2, 3));
 
-// Two of three found an empty cluster while the one with the data is away. Terms begin anew with
-// it, so entries of both may agree in index and term. Before they meet the second cluster has
-// elected a leader so many times more, and then has more entries than the first.
+// Two of three members bootstrap an empty cluster while the one with the data is down. Terms
+// restart, so entries of both histories may agree in index and term. The parameter is the number of
+// further elections in the second cluster before they meet; it then has more entries than the
+// first.
 class FoundedTwice : public FoundingTest, public testing::WithParamInterface<int> {
  protected:
   void work(uint64_t secret, uint64_t commands) {
@@ -110,7 +112,7 @@ TEST_P(FoundedTwice, CM_04_WhoHasTheOnlyCopyKeepsItAndSaysSo) {
   c().kill(3);
   c().wipe(3);
   ASSERT_NE(leader(), 0u);
-  c().run(4 * kNsPerSecond);  // the first service waits for who may yet tell what its plugin has
+  c().run(4 * kNsPerSecond);  // the first service waits for all members' plugin versions
   work(1, 50);
   c().run(kNsPerSecond);
   const Index last = c().node(1).raft().last_index();
@@ -147,7 +149,7 @@ TEST_P(FoundedTwice, CM_04_WhoHasTheOnlyCopyKeepsItAndSaysSo) {
 
 INSTANTIATE_TEST_SUITE_P(Elections, FoundedTwice, testing::Values(0, 1, 2));
 
-// It came after the first election, and those who led went before they knew its disk.
+// Member 3 started after the first election, and the others went down before recording its disk.
 TEST_F(FoundingTest, WhoseDiskNobodyHasNamedSaysWhyItDoesNotVote) {
   found(3);
   c().kill(3);
@@ -162,8 +164,8 @@ TEST_F(FoundingTest, WhoseDiskNobodyHasNamedSaysWhyItDoesNotVote) {
   EXPECT_NE(health(3).find("no configuration names its disk"), std::string::npos) << health(3);
 }
 
-// The leader is gone before anybody has its first entry. The others have only the first
-// configuration, as wiped disks would; but the leader knows them by their disks.
+// The leader crashes before any member has its first entry. The others have only the first
+// configuration, as wiped disks would, but the leader recognises their incarnations.
 TEST_F(FoundingTest, AFoundingThatACrashInterruptsGoesOn) {
   found(3);
   ASSERT_TRUE(c().run_until([&] { return elected() != 0; }, 10 * kNsPerSecond));
@@ -176,12 +178,12 @@ TEST_F(FoundingTest, AFoundingThatACrashInterruptsGoesOn) {
   }
   c().start(first);
   ASSERT_EQ(c().node(first).raft().last_index(), Index(2));
-  c().run(3 * kNsPerSecond);  // nobody asks as a founder any more
+  c().run(3 * kNsPerSecond);  // no member requests bootstrap votes any more
   for (uint64_t id = 1; id <= 3; ++id) c().isolate(id, false);
   EXPECT_TRUE(c().run_until([&] { return anybody_serves(); }, 10 * kNsPerSecond));
 }
 
-// Logs of 6d39920 may hold more than the first configuration and name no disks.
+// Logs of 6d39920 may hold more than the first configuration, but record no incarnations.
 TEST_F(FoundingTest, MB_08_WhoHasNothingDoesNotVoteForWhoHasALogUntilItsDiskIsNamed) {
   found(3);
   for (uint64_t id = 1; id <= 3; ++id) c().kill(id);

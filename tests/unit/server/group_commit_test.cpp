@@ -1,4 +1,4 @@
-// group_commit_test.cpp: which commands become one entry, and for whom nobody waits.
+// group_commit_test.cpp: which commands share an entry, and when the leader does not wait.
 #include "server/sessions/group_commit.hpp"
 
 #include <gtest/gtest.h>
@@ -9,14 +9,14 @@ namespace {
 constexpr DurationNs kRound = kNsPerMs;
 
 struct Entries {
-  // One goes and is committed a round later; so many commands have come by then.
+  // Proposes an entry and commits it one round later, when `waiting` further commands have arrived.
   void round(uint64_t commands, uint64_t waiting) {
     gathering.proposed({commands}, now);
     now = now + kRound;
     gathering.committed(waiting, now);
   }
   bool goes(uint64_t waiting) const { return gathering.due({waiting}, now) <= now; }
-  // With nobody coming back it goes after all.
+  // Returns how long the batch waits if no further client returns.
   DurationNs wait(uint64_t waiting) const { return gathering.due({waiting}, now) - now; }
 
   Bounds bounds;
@@ -90,7 +90,7 @@ TEST(GroupCommit, ManyCommandsGoAsTheyCome) {
   EXPECT_TRUE(entries.goes(1));
 }
 
-// Each command takes two entries, and its client is answered by the second one.
+// Each command takes two entries, and its client gets the reply with the second one.
 TEST(GroupCommit, AnswersOfAServiceApartWaitForNobodyAndTheirClientsComeTogether) {
   Entries entries;
   const Waiting answers{64, true};

@@ -1,5 +1,5 @@
-// A cluster that begins with old data: its numbers go on above all that were given, whatever
-// interrupts the first start.
+// The index jump: a cluster that starts from old data continues above all indexes ever issued,
+// whatever interrupts its first start.
 #include "server/recovery/index_jump.hpp"
 
 #include <gtest/gtest.h>
@@ -22,7 +22,7 @@ constexpr int64_t kWallMs = 1'800'000'000'700;  // 2027
 constexpr Index kThen(1'800'000'000'700'000);
 constexpr uint64_t kFar = 1'000'000'000'000;
 
-// A survivor of three that is a new cluster, before its first start.
+// One survivor of three after force-new-cluster, before its first start.
 class LeapTest : public testing::Test {
  protected:
   void SetUp() override {
@@ -55,7 +55,7 @@ class LeapTest : public testing::Test {
     s.status = leap_if_marked(on, kData, **dir, types, wall_ms, &s.image, &s.notes);
     return s;
   }
-  // What a later start finds.
+  // Returns the boot image that a later start would find.
   raft::BootImage image_of(SimDisk& on) {
     auto dir = storage::DataDir::open(on, kData, {}, nullptr);
     EXPECT_TRUE(dir.is_ok()) << dir.status().text();
@@ -89,7 +89,7 @@ class LeapTest : public testing::Test {
 TEST(LeapFrom, IsTheTimeOrWhereThatIsWrongFarAhead) {  // kPerMs, kClockMinMs, kClockMaxMs, kFar
   EXPECT_EQ(leap_from(Index(10), kWallMs), kThen);
   EXPECT_EQ(leap_from(Index(kThen.value - 1), kWallMs), kThen);
-  // Entries that an earlier leap has put ahead of the time, and clocks that were never set.
+  // The index may be ahead of the clock after an earlier jump, or the clock was never set.
   EXPECT_EQ(leap_from(kThen, kWallMs), Index(1802 * kFar));
   // The wrong backup was restored a moment ago.
   EXPECT_EQ(leap_from(Index(10), kWallMs + 1), Index(kThen.value + 1000));
@@ -148,7 +148,7 @@ TEST_F(LeapTest, ACrashAnywhereLeavesTheOldLogOrTheNewOne) {
   EXPECT_GT(begun_again, 10u);
 }
 
-// An earlier release has run the directory: its clients know what came after.
+// An earlier release has run on the directory, so clients have already seen the later indexes.
 TEST_F(LeapTest, WhatHasAnsweredClientsSinceStaysAsItIs) {
   rsm::OpsWriter ops;
   ops.add(rsm::Tick{});
@@ -163,7 +163,7 @@ TEST_F(LeapTest, AMarkOfAnotherClusterCountsForNothing) {
   ASSERT_TRUE(mark_leap(disk(), kData, random_.uuid(), last_).is_ok());
   EXPECT_EQ(start(disk(), types_).image.entries.back().index, last_);
   EXPECT_FALSE(is_marked(disk()));
-  // A crash has cut it: nothing else was done then.
+  // A crash truncated the marker, so no later step had been done.
   ASSERT_TRUE(mark_leap(disk(), kData, random_.uuid(), last_).is_ok());
   ASSERT_TRUE(disk().cut("/data/leap", 20));
   EXPECT_TRUE(start(disk(), types_).status.is_ok());
@@ -183,7 +183,7 @@ TEST_F(LeapTest, WithoutAPluginNothingBegins) {
   expect_leapt(disk());
 }
 
-// A node that stands from its first start on writes that it leads, and where it is.
+// A node that halts at its first start still writes a leader's no-op and a configuration entry.
 TEST_F(LeapTest, AfterAStateMachineThatFailedALaterStartDoesIt) {
   types_.faults().applies = 1;
   const Start failed = start(disk(), types_);

@@ -1,4 +1,4 @@
-// leader_priority_test.cpp: who runs a plugin file that nobody compared yet lets others lead.
+// leader_priority_test.cpp: a member whose plugin file was not yet compared lets others lead.
 #include <gtest/gtest.h>
 
 #include "support/node_harness.hpp"
@@ -15,7 +15,7 @@ class SecondChoiceTest : public testing::Test {
     ASSERT_TRUE(client_->create(1, 7));
     c_.run(2 * kNsPerSecond);
   }
-  // It starts with another file of the ledger's plugin.
+  // Restarts the node with another file of the ledger's plugin.
   void replace(uint64_t id) {
     c_.kill(id);
     c_.install(id, 2);
@@ -33,7 +33,7 @@ class SecondChoiceTest : public testing::Test {
 };
 
 TEST_F(SecondChoiceTest, AFileThatNeverRanHereLetsOthersLead) {
-  for (int time = 0; time < 20; ++time) {  // else it is one of the two by chance
+  for (int time = 0; time < 20; ++time) {  // one round could pass by chance
     const uint64_t fresh = lead_ % 3 + 1;
     replace(fresh);
     const uint64_t was = lead_;

@@ -1,5 +1,5 @@
-// A member whose plugin has another library than the cluster runs a service with takes no part in
-// it.
+// A member whose plugin has a different library than the cluster uses for a service does not run
+// that service.
 #include "server/core/engine_plan.hpp"
 #include "state_files_fixture.hpp"
 
@@ -27,7 +27,7 @@ class LeadersPlugins : public StateFilesTest {
     id_in_session_ = 0;
     c().run(5 * kNsPerSecond);
   }
-  // As note(), in a session of its own after each restart.
+  // Like note(), but uses a new session after each restart.
   void ask(int count) {
     for (int i = 0; i < count; ++i) {
       const std::string text = "n" + std::to_string(++id_);
@@ -54,7 +54,7 @@ TEST_F(LeadersPlugins, OtherWordsOfAVersionSayNothing) {
 }
 
 TEST_F(LeadersPlugins, OneWithAnotherLibraryStandsUntilItHasTheRightOne) {
-  ask(3);  // no state is saved: all of it is in the log
+  ask(3);  // there is no checkpoint, so all commands are in the log
   const uint64_t one = follower();
   restart_with({one}, kNew);
   ask(20);
@@ -64,7 +64,7 @@ TEST_F(LeadersPlugins, OneWithAnotherLibraryStandsUntilItHasTheRightOne) {
       << health(one);
   EXPECT_NE(health(one).find("Rename a file of its plugin"), std::string::npos);
   EXPECT_EQ(notes(one).find("n1;"), std::string::npos) << "it answers nothing";
-  c().plugins[one] = kOld;  // a file that took the place of the other
+  c().plugins[one] = kOld;  // the plugin file is replaced
   expect_all_the_same();
   EXPECT_EQ(health(one), "ok");
 }
@@ -90,7 +90,7 @@ TEST_F(LeadersPlugins, ALeaderWithAnotherLibraryHandsOver) {
   EXPECT_NE(health(one).find("SQLite 3.53.2"), std::string::npos);
 }
 
-// Nobody is there who could say with which one it ran, but for the state itself.
+// No member has the old library, so only the stored state records which one was used.
 TEST_F(LeadersPlugins, AllAtOnceStandToo) {
   ask(40);
   snapshots();

@@ -1,4 +1,4 @@
-// limits_test.cpp: counts, sizes and times of a node, passed at their real values.
+// limits_test.cpp: a node's limits on counts, sizes and times, tested at their real values.
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
@@ -14,7 +14,7 @@ uint64_t last_index(NodeHarness& cluster, uint64_t id) {
   return json::parse(cluster.admin(id, "status").json)["last_index"].get<uint64_t>();
 }
 
-// How many of `count` calls, each in a turn of its own, are told that too many wait.
+// Sends `count` calls in separate event-loop iterations. Returns how many are rejected as BUSY.
 uint64_t busy_of(NodeHarness& cluster, uint64_t id, const char* verb, const json& args,
                  uint64_t count) {
   TestClient client(cluster, id);
@@ -79,7 +79,7 @@ TEST(Limits, OfOneChangeOfTheMembers) {  // kChangesMax
   EXPECT_EQ(ask().status.code(), RAFTCS_ERR_INVALID_ARGUMENT);
 }
 
-// kChangeTimeoutMsMax, kTransferTimeoutMsMax: a time that wraps around would be over at once.
+// kChangeTimeoutMsMax, kTransferTimeoutMsMax: a deadline that overflows would expire at once.
 TEST_F(MembershipTest, TheLongestTimeoutIsLong) {
   found(3);
   const uint64_t lead = leader();
@@ -88,7 +88,7 @@ TEST_F(MembershipTest, TheLongestTimeoutIsLong) {
   EXPECT_TRUE(c().admin(lead, "transfer", args.dump()).status.is_ok());
   ASSERT_EQ(leader(), other);
   const json change = addresses(one("add", 9), 9), promote = one("promote", 9);
-  must({change});  // nobody runs there: it never catches up
+  must({change});  // node 9 does not run, so it never catches up
   c().node(other).admin(
       1'000'000, "member_change",
       json{{"changes", {promote}}, {"wait", true}, {"timeout_ms", UINT64_MAX}}.dump(), c().now());
@@ -113,7 +113,7 @@ TEST(Limits, OfConnections) {
   EXPECT_FALSE(greets());
   const json counters = json::parse(cluster.admin(1, "status").json)["counters"];
   EXPECT_EQ(counters["refused"]["connections"], 1u);
-  cluster.run(41 * kNsPerSecond);  // those that say nothing more are forgotten
+  cluster.run(41 * kNsPerSecond);  // idle connections are forgotten
   EXPECT_TRUE(greets());
 }
 
@@ -174,7 +174,7 @@ TEST(Limits, OfAPageInBytes) {  // kPageBytesMax
   EXPECT_EQ(pages, 2u);
 }
 
-// Node 1 of a cluster of one hears nodes that it does not know.
+// Node 1, a cluster of one, receives frames from unknown nodes.
 class Strangers : public testing::Test {
  protected:
   Strangers() {
@@ -194,7 +194,7 @@ class Strangers : public testing::Test {
   Uuid cluster_;
 };
 
-// Whoever is no guest has its frames dropped, and counted as foreign.
+// Frames of a node that is not a guest are dropped and counted as foreign.
 TEST_F(Strangers, AreGuestsUpToANumber) {  // kGuestsMax
   for (uint64_t from = 100; from < 200; ++from) contact(from, cluster_, wire::ContactReason::hello);
   const uint64_t before = status()["counters"]["foreign_peer_frames"];
@@ -203,7 +203,7 @@ TEST_F(Strangers, AreGuestsUpToANumber) {  // kGuestsMax
                               {cluster_, NodeId(from), NodeId(1), TestClient::proof_of(from)}, {}),
                           c_.now());
   EXPECT_EQ(status()["counters"]["foreign_peer_frames"], before + 100 - 64);
-  c_.run(21 * kNsPerSecond);  // kGuestElectionTimeouts: who is silent is none any more
+  c_.run(21 * kNsPerSecond);  // kGuestElectionTimeouts: silent guests expire
   contact(200, cluster_, wire::ContactReason::hello);
   c_.node(1).peer_frame(
       wire::encode_peer_frame({cluster_, NodeId(200), NodeId(1), TestClient::proof_of(200)}, {}),
@@ -211,7 +211,7 @@ TEST_F(Strangers, AreGuestsUpToANumber) {  // kGuestsMax
   EXPECT_EQ(status()["counters"]["foreign_peer_frames"], before + 100 - 64);
 }
 
-// Each needs a connection of its own.
+// Each notification needs a separate connection.
 TEST_F(Strangers, AreToldWhyUpToANumber) {  // kRefusalsMax, kRefusalKeptNs, kStrangersMax
   const auto named = [&] {
     const std::string text = c_.admin(1, "status").json;
@@ -234,8 +234,8 @@ TEST_F(Strangers, AreToldWhyUpToANumber) {  // kRefusalsMax, kRefusalKeptNs, kSt
   EXPECT_EQ(told(300), 8u);
 }
 
-// One that gives leadership back each time is asked more and more seldom, and in the end once in
-// kPreferMaxNs.
+// Leadership is offered with a growing backoff, up to kPreferMaxNs, to a member that keeps
+// returning it.
 TEST_F(MembershipTest, AHighPriorityThatIsNoUseCostsFewElections) {
   found(3);
   const uint64_t better = follower();

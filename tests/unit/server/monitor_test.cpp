@@ -1,4 +1,4 @@
-// monitor_test.cpp: what monitoring systems are told: metrics, probes, who is lost.
+// monitor_test.cpp: metrics, probes and reports of unreachable members.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -65,7 +65,7 @@ TEST(Metrics, QuantilesAreOfWhatCameBetween) {
   EXPECT_EQ(quantile(0.99, before, now), 120);
 }
 
-// Whoever looks for a series finds it, whatever has happened or not.
+// Every series exists from the start, whether or not its event has happened.
 TEST(Metrics, TheSameSeriesFromTheStartAndForEver) {
   NodeHarness cluster(3);
   const std::set<std::string> fresh = series_of(metrics(cluster, 1));
@@ -76,7 +76,7 @@ TEST(Metrics, TheSameSeriesFromTheStartAndForEver) {
   client.command(1, 1);
   cluster.run(kNsPerSecond);
   const std::string busy = metrics(cluster, leader);
-  // Only a service that came has a series more.
+  // Only a new service adds series.
   std::set<std::string> with_ledger = fresh;
   with_ledger.insert("raftcs_service_busy_seconds_total{service=\"ledger\"}");
   with_ledger.insert("raftcs_service_lag_entries{service=\"ledger\"}");
@@ -169,7 +169,7 @@ TEST(UnreachableMembers, TheLeaderSaysWhoIsLostAndBack) {
   EXPECT_TRUE(says(cluster, leader, "it cannot reach a majority. Missing: "));
 }
 
-// A leader of long standing remembers when it heard a member that is silent for long.
+// A long-serving leader remembers the last contact with a member, however long ago it was.
 TEST(UnreachableMembers, LongOnesAreToldAsLongAsTheyAre) {
   NodeHarness cluster(3);
   const uint64_t leader = cluster.wait_for_leader();

@@ -1,5 +1,5 @@
-// part_fixture.hpp: what a part of a node is given, without the node: a node that follows, or leads
-// a cluster of one.
+// part_fixture.hpp: the shared state that a component of a node needs, without the node. It is that
+// of a follower, or of the leader of a cluster of one.
 #pragma once
 
 #include <type_traits>
@@ -48,7 +48,7 @@ struct Part {
 
   void set_time(Mono at) { node.set_now(TestOwner::key<Node>(), at); }
 
-  // As the log and apply lanes would, at once.
+  // Completes writes and applies entries at once, in place of the log and apply threads.
   void settle() {
     for (raft::Effects e = node.raft.take_effects(now); e.write_seq != 0;
          e = node.raft.take_effects(now))

@@ -1,4 +1,5 @@
-// proposals_test.cpp: operations of a turn become entries, and what was let in is billed once.
+// proposals_test.cpp: the operations of an event-loop iteration become entries, and admitted
+// commands release their budget once.
 #include "server/sessions/proposals.hpp"
 
 #include <gtest/gtest.h>
@@ -13,7 +14,7 @@ struct Leading : Part {
     lead();
     before = node.raft.last_index().value;
   }
-  // Entries that consensus has been given by now.
+  // Returns the number of entries proposed so far.
   uint64_t entries() const { return node.raft.last_index().value - before; }
 
   Admission admission{{}};

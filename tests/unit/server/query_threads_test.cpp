@@ -1,4 +1,4 @@
-// Queries beside the commands of a service: each is answered once, and none waits long for another.
+// Concurrent queries of a service: each is answered once, and none waits long for another.
 #include "server/lanes/query_threads.hpp"
 
 #include <gtest/gtest.h>
@@ -10,7 +10,7 @@
 namespace raftcs::server::TEST_FILE {
 namespace {
 
-// Answers nothing by itself; QueryThreads only asks it what goes together.
+// A stub that answers nothing. QueryThreads only asks it for the batch size.
 struct Service final : rsm::Beside {
   explicit Service(size_t max) : most(max) {}
   Status query(const raftcs_query_t&, const raftcs_sink_t&, const rsm::Patience&) override {
@@ -24,7 +24,7 @@ struct Asking : testing::Test {
   std::mutex mutex;
   std::condition_variable changed;
   std::map<uint64_t, int> runs;  // by the number of a query
-  bool is_blocked = false;       // query 0 runs until it is not
+  bool is_blocked = false;       // query 0 blocks while this is set
   size_t largest = 0;
 
   std::vector<ReadBeside> queries(const std::shared_ptr<Service>& service, uint64_t from,

@@ -7,7 +7,7 @@
 namespace raftcs::test::TEST_FILE {
 namespace {
 
-// --- the questions, alone -----------------------------------------------------------------------
+// --- read-index requests alone ------------------------------------------------------------------
 
 server::WaitingRead waiting_read(uint64_t correlation, Mono until = Mono::never()) {
   server::WaitingRead read;
@@ -55,7 +55,7 @@ TEST_F(Questions, RD_05_AnAnswerIsNoneToWhatCameAfterItsQuestion) {
   EXPECT_EQ(applied(100), Expected{1});
   const uint64_t second = ask();
   ASSERT_GT(second, first);
-  questions_.answered(first, Index(1));  // it comes twice
+  questions_.answered(first, Index(1));  // a duplicate response
   EXPECT_EQ(applied(100), Expected{});
   questions_.answered(second, Index(1));
   EXPECT_EQ(applied(100), Expected{2});
@@ -148,7 +148,7 @@ class MemberReads : public testing::Test {
     writer_.emplace(cluster_, leader_);
     EXPECT_TRUE(writer_->create(1, 7));
   }
-  // The index that the reply gives.
+  // Writes a command, and returns the index in its reply.
   Index write() {
     writer_->clear();
     writer_->command(1, ++last_);
@@ -203,7 +203,7 @@ TEST(SpareReads, AMemberThatReadsWaitsForNoBatch) {
   }
 }
 
-// Else a query would wait until the lane tells by itself what it has applied.
+// Otherwise a query would wait until the apply thread next reports its progress.
 TEST_F(MemberReads, AFollowerHurriesItsLaneOnlyWhileAQueryWaits) {
   write();
   EXPECT_TRUE(cluster_.awaits_applied(leader_));
@@ -221,7 +221,7 @@ TEST_F(MemberReads, AFollowerHurriesItsLaneOnlyWhileAQueryWaits) {
   EXPECT_FALSE(cluster_.awaits_applied(other_));
 }
 
-// Nobody has asked these members before.
+// These members have not received a query before.
 TEST_F(MemberReads, WhoIsCutOffKnowsHowOldItsStateIs) {  // kRefreshElectionTimeouts
   ASSERT_TRUE(cluster_.admin(leader_, "level_raise").status.is_ok());
   const Index written = write();
@@ -237,7 +237,7 @@ TEST_F(MemberReads, WhoIsCutOffKnowsHowOldItsStateIs) {  // kRefreshElectionTime
   }
 }
 
-// Of five only the leader and who asks it are left.
+// Only the leader and the member that gets the query remain of five.
 TEST_F(MemberReads, RD_06_ALeaderThatNoMajorityFollowsAnswersNoQuestion) {
   write();
   ASSERT_EQ(ask(other_).status, RAFTCS_OK);

@@ -1,5 +1,4 @@
-// relay_link_test.cpp: the line between two members: nothing is missing and nothing comes twice, or
-// it has ended.
+// relay_link_test.cpp: the link between two members loses and duplicates nothing, or else it ends.
 #include "server/relay/relay_link.hpp"
 
 #include <gtest/gtest.h>
@@ -23,7 +22,7 @@ Bytes frame_of(size_t size, char with) { return Bytes::copy(std::string(size, wi
 
 }  // namespace
 
-// kPartBytes, kFrameBytes and kWindowBytes are passed.
+// The frames exceed kPartBytes, kFrameBytes and kWindowBytes.
 TEST(RelayLink, LongFramesComeInPartsAndWhole) {
   Ends ends;
   const std::vector<Bytes> frames = {frame_of(0, ' '), frame_of(10, 'a'), frame_of(5'000'000, 'b'),
@@ -69,7 +68,7 @@ TEST(RelayLink, SilenceIsTheEnd) {
   EXPECT_EQ(ends.here.due(), Mono::never());
   ends.here.add_frame(1, frame_of(10, 'a'));
   const wire::PeerRelay first = ends.sent().at(0);
-  // A member of an older release answers nothing; that is known soon.
+  // A member of an older release never answers, and this is detected quickly.
   EXPECT_TRUE(ends.here.is_silent(ends.here.due()));
   EXPECT_LE(ends.here.due() - kStart, kNsPerSecond / 2);
   ASSERT_TRUE(ends.there.take(first, &ends.is_news, kStart));

@@ -1,4 +1,4 @@
-// relay_test.cpp: clients that reach a member that does not lead, and do everything through it.
+// relay_test.cpp: clients that relay all their traffic through a follower.
 #include <gtest/gtest.h>
 
 #include "server/relay/relay_link.hpp"
@@ -100,7 +100,7 @@ TEST(Relay, WhenTheLeaderChangesTheConnectionIsToldAndTheSessionGoesOn) {
   EXPECT_EQ(continued->highest_request, RequestId(1));
 }
 
-// So it is with one of an older release, which drops these frames.
+// A leader of an older release behaves this way, because it drops relay frames.
 TEST(Relay, WhereTheLeaderDoesNotAnswerTheMemberGreetsSoon) {
   Scene w;
   w.cluster.isolate(w.leader);
@@ -134,7 +134,7 @@ TEST(Relay, AConnectionWithoutASessionOrAWordIsForgottenByBoth) {
   EXPECT_EQ(w.connections_of(w.leader), 0u);
 }
 
-// The bytes themselves are there once.
+// All frames share one buffer, so the test needs little memory.
 TEST(Relay, WhoBringsMoreThanTheLeaderTakesIsGivenUp) {
   Scene w;
   TestClient client(w.cluster, w.member);
@@ -177,7 +177,7 @@ TEST(Relay, WhatAKeyMayDoIsAskedAtTheLeader) {
   ASSERT_TRUE(rejected);
   EXPECT_EQ(rejected->reason, wire::RejectReason::wrong_proof);
   EXPECT_FALSE(nobody.last<wire::Welcome>());
-  // A key that is taken back at the leader loses what it had there.
+  // Revoking a key at the leader ends its relayed connections.
   auto fewer = config::parse_allow_list(a + " alice read,write\n");
   w.cluster.node(w.leader).set_access(std::make_shared<const config::AllowList>(std::move(*fewer)));
   bob.clear();

@@ -1,4 +1,4 @@
-// Entries that are on the disk only: who lags gets them from there, or a snapshot in their place.
+// Entries released from memory: a lagging member gets them from the disk, or gets a snapshot.
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
@@ -45,7 +45,7 @@ class Released : public testing::Test {
     EXPECT_EQ(status(late_)["state_hash"], status(lead_)["state_hash"]);
   }
   Index commit() { return c_.node(lead_).raft().commit_index(); }
-  // In the payload of a command in the middle of the log.
+  // Corrupts the payload of a command in the middle of the log.
   void damage_leaders_log() {
     const std::string path = "/data/" + storage::segment_name(1);
     for (uint64_t at = 50'000; at < 52'000; at += 100)
@@ -99,7 +99,7 @@ TEST_F(Released, WhoWasAwayGetsThemFromTheDisk) {
 
 TEST_F(Released, TheyStayForAMemberThatIsSlow) {
   c_.hold_log(late_);
-  write(400);  // more appends than may be unanswered, one in each interval of a spare
+  write(400);  // exceeds the unanswered appends, at one per interval of a spare
   EXPECT_GT(memory_bytes(lead_), 20 * kCommandBytes);
   c_.hold_log(late_, false);
   expect_caught_up();
@@ -111,7 +111,7 @@ TEST_F(Released, WhoCatchesUpLeavesTheDiskThoughWritesGoOn) {
   write_without_late(100);
   c_.slow_log(lead_, 3 * kMs);
   c_.start(late_);
-  write(400, 8);  // in each turn of the log lane twice of what an append takes
+  write(400, 8);  // each round of the log thread writes twice the size of an append
   const uint64_t read = entries_read();
   EXPECT_GT(read, 90u);
   write(200, 8);

@@ -1,4 +1,4 @@
-// A restart does not run long work again, however few entries and bytes it came in.
+// A restart does not replay slow commands for long, however few entries and bytes they take.
 #include <gtest/gtest.h>
 
 #include "membership_fixture.hpp"

@@ -1,5 +1,5 @@
-// request_order_test.cpp: what a client sends again after a refusal comes before what it sent
-// behind it.
+// request_order_test.cpp: a command that a client resends after a rejection runs before the
+// commands that it sent later.
 #include "server/sessions/request_order.hpp"
 
 #include <gtest/gtest.h>
@@ -13,8 +13,8 @@
 namespace raftcs::server::TEST_FILE {
 namespace {
 
-// A client that sends in the order of its ids, and again what it has heard to be refused. Frames
-// and answers take time, and some commands are given up.
+// A client that sends commands in id order, and resends those that were rejected. Frames and
+// replies are delayed, and some commands are abandoned.
 struct Line {
   explicit Line(uint64_t seed) : prng(seed) {}
 

@@ -1,4 +1,4 @@
-// Services are dropped and renamed, and the level that this needs is raised.
+// Dropping and renaming services, and raising the feature level that this needs.
 #include <gtest/gtest.h>
 
 #include "membership_fixture.hpp"
@@ -63,7 +63,7 @@ TEST_F(ServiceChangesTest, OneIsRenamedAndDroppedOnAllMembersAndOverRestarts) {
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(services(id), "ledger1 new3 ");
 }
 
-// What a new cluster gets by itself does not come back (0017).
+// A service that a new cluster creates automatically is not created again (0017).
 TEST_F(ServiceChangesTest, TheLastOneStaysAway) {
   ASSERT_TRUE(ask("service_drop", {{"name", "ledger"}}).status.is_ok());
   restart_all();
@@ -74,7 +74,7 @@ TEST_F(ServiceChangesTest, TheLastOneStaysAway) {
   EXPECT_EQ(services(leader_), "");
 }
 
-// Two who want the same: one outcome each, also when the service is gone by then.
+// Of two concurrent changes, each gets one outcome, even if the service is gone by then.
 TEST_F(ServiceChangesTest, WhoComesSecondIsTold) {
   ASSERT_TRUE(create("x").status.is_ok());
   TestClient first(c_, leader_), second(c_, leader_);
@@ -162,10 +162,10 @@ TEST(LevelsTest, AnyLeaderFinishesTheBootstrapAndClientsLearnWhyItWaits) {
   }
 }
 
-// The services that a new cluster makes by itself are made where there is none.
+// A new cluster creates its default services only while it has no service.
 TEST(FirstServicesTest, ComeBeforeOneThatIsAskedForMeanwhile) {
   NodeHarness c(3, [](server::Options& o) { o.auto_services = true; });
-  c.kill(3);  // is waited for, so that there is time to ask
+  c.kill(3);  // the leader waits for member 3, which leaves time for the request
   ASSERT_TRUE(
       c.run_until([&] { return c.node(1).serving() || c.node(2).serving(); }, 10 * kNsPerSecond));
   const uint64_t leader = c.node(1).serving() ? 1 : 2;

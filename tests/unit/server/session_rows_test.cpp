@@ -77,7 +77,7 @@ TEST(SessionRows, ARowHasWhatTheCoreAndTheLogKnow) {
   }
 }
 
-// At the limit of sessions: what one end costs must not grow with the others.
+// At the session limit, the cost of closing one session must not grow with the number of sessions.
 TEST(SessionRows, AsManyAsThereMayBeEndTogether) {
   NodeHarness cluster;
   ASSERT_EQ(cluster.wait_for_leader(), 1u);

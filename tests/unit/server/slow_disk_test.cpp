@@ -1,4 +1,4 @@
-// slow_disk_test.cpp: a leader whose disk has become slow hands over; where all are slow it stays.
+// slow_disk_test.cpp: a leader with a slow disk transfers leadership, unless all disks are slow.
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
@@ -12,7 +12,7 @@ namespace {
 constexpr DurationNs kQuickNs = kMs;
 constexpr DurationNs kTwentyTimesNs = 20 * kQuickNs;
 
-// Commands every 20 ms, to whoever leads. Gives how often somebody else led.
+// Sends a command to the current leader every 20 ms. Returns the number of leader changes.
 int write_for(NodeHarness& cluster, DurationNs time) {
   int changes = 0;
   uint64_t leader = cluster.wait_for_leader();
@@ -51,7 +51,7 @@ TEST(SlowDisk, TheLeaderHandsOverOnceAndComesBackWhenItIsQuick) {
   EXPECT_NE(trouble_of(cluster, slow).find("takes 20 ms to store an entry, and member "),
             std::string::npos)
       << trouble_of(cluster, slow);
-  // It is well when it is quick again: kQuickTimes, for kQuickWritesMin.
+  // The fault clears when the disk is fast again: kQuickTimes, for kQuickWritesMin.
   cluster.slow_log(slow, kQuickNs);
   write_for(cluster, 5'000 * kMs);
   EXPECT_EQ(trouble_of(cluster, slow), "");
@@ -67,8 +67,7 @@ TEST(SlowDisk, WhereAllAreSlowWhoLeadsStays) {
   EXPECT_EQ(write_for(cluster, 60'000 * kMs), 0);
 }
 
-// Commands wait while nobody takes over, so it is tried more and more seldom, in the end once in
-// kPauseMaxNs.
+// Commands wait during a transfer that fails, so attempts back off up to kPauseMaxNs.
 TEST(SlowDisk, WhereNobodyTakesOverItIsTriedSeldom) {
   NodeHarness cluster(3);
   const uint64_t slow = cluster.wait_for_leader();
@@ -96,7 +95,7 @@ TEST(SlowDisk, WhereNobodyTakesOverItIsTriedSeldom) {
   EXPECT_LE(tries, 8);
 }
 
-// A priority gives it back, and it hands over: more and more seldom, and not for ever to and fro.
+// A priority would return leadership to the slow member. It must not move back and forth for ever.
 TEST(SlowDisk, APriorityDoesNotMoveLeadershipToAndFro) {
   NodeHarness cluster(3);
   for (uint64_t id = 1; id <= 3; ++id) cluster.slow_log(id, kQuickNs);
@@ -115,7 +114,7 @@ TEST(SlowDisk, APriorityDoesNotMoveLeadershipToAndFro) {
 using server::StorageLatency;
 constexpr NodeId kA(1), kB(2), kC(3);
 
-// Entries of which each member takes its time.
+// Samples `count` entries, which each member stores in the given time.
 void follow(StorageLatency& pace, int count, const std::map<NodeId, DurationNs>& takes, Mono* now) {
   static uint64_t last = 0;
   for (int i = 0; i < count; ++i) {
@@ -156,7 +155,7 @@ TEST(StorageLatency, LooksAtTheMedianAndAtWhatMatters) {  // kSlowTimes, kSlowNs
   EXPECT_FALSE(pace.is_slow(kA)) << "500 times as long, and nobody notices";
 }
 
-// It may be everywhere already, and would seem to have taken no time.
+// Such an entry may be stored everywhere already, and would seem to have taken no time.
 TEST(StorageLatency, AnEntryOfAnEarlierTurnIsNotFollowed) {
   StorageLatency pace;
   Mono now{kNsPerSecond};

@@ -1,4 +1,4 @@
-// State files in backups, and in a cluster that begins with the data of one member.
+// State files in backups, and in a cluster that starts from the data of one member.
 #include "backup_files.hpp"
 #include "server/recovery/backup_check.hpp"
 #include "server/recovery/recovery.hpp"
@@ -43,7 +43,7 @@ TEST_F(FilesBackupTest, HaveThemAsTheyWereWhileTheServiceGoesOn) {
   std::string bytes = decoded(begun["head"]);
   for (uint64_t at = 0; at < begun["size"];) {
     c().run(300 * kNsPerSecond);  // kHeldNs: a slow reader
-    note(10);                     // beside it files are saved and merged
+    note(10);                     // checkpoints and merges run during the backup
     snapshots();
     const server::AdminResult part =
         c().admin(from, "backup_read", json{{"index", begun["index"]}, {"offset", at}}.dump());
@@ -61,7 +61,7 @@ TEST_F(FilesBackupTest, HaveThemAsTheyWereWhileTheServiceGoesOn) {
   EXPECT_EQ(notes(*restored(bytes), 1), then);
 }
 
-// The pages of `notes` in the fixture, which comes first.
+// The test exports the fixture's file `notes`, which is listed first.
 TEST_F(FilesBackupTest, OneServiceIsReadAloneWithAllUntilThen) {
   note(3);
   const uint64_t from = follower();
@@ -75,7 +75,7 @@ TEST_F(FilesBackupTest, OneServiceIsReadAloneWithAllUntilThen) {
     for (int i = 0; i < 50 && !told.contains("files"); ++i) {
       EXPECT_GT(told["index"], 0);
       args["index"] = told["index"];
-      note(1);  // what comes later keeps nobody waiting
+      note(1);  // later commands do not delay the export
       told = ask("service_files", args);
     }
     return told;
@@ -88,7 +88,7 @@ TEST_F(FilesBackupTest, OneServiceIsReadAloneWithAllUntilThen) {
   ASSERT_EQ(first["name"], "notes");
   std::string bytes;
   while (bytes.size() < first["bytes"]) {
-    note(10);  // beside it files are saved and merged
+    note(10);  // checkpoints and merges run during the export
     snapshots();
     const json part = ask("service_files_read",
                           {{"name", "apart"}, {"index", begun["index"]}, {"offset", bytes.size()}});

@@ -1,4 +1,4 @@
-// state_files_fixture.hpp: three members with a service apart that has its state in files.
+// state_files_fixture.hpp: three members with a decoupled service that has state files.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@ namespace raftcs::test {
 
 constexpr size_t kNoteBytes = 5000;
 
-// Appends each command to a file, in blocks, and counts them beside it.
+// Appends each command to a file as one block, and counts the commands in memory.
 class Pages : public raftcs_sm::FilesMachine {
  public:
   static constexpr raftcs_sm::Type kType{.id = "org.test.apart", .flags = RAFTCS_SM_ON_DISK};

@@ -1,5 +1,5 @@
-// State files of a service apart: they are as the log says, on a member that was restarted, that
-// was away, whose files are damaged or gone, and on a new one.
+// The state files of a decoupled service match the log on a member that restarted, was down, has
+// corrupt or missing files, or is new.
 #include "server/monitor/prometheus.hpp"
 #include "server/recovery/files_check.hpp"
 #include "state_files_fixture.hpp"
@@ -79,7 +79,7 @@ TEST_F(StateFilesTest, ComeAfterARestartWithALongLog) {
   expect_all_the_same();
 }
 
-// More of them than may wait in memory.
+// More commands arrive than may wait in memory.
 TEST_F(StateFilesTest, ComeWhileCommandsGoOn) {
   note(2000, 10 * kMs);
   snapshots();
@@ -96,7 +96,7 @@ TEST_F(StateFilesTest, ComeWhileCommandsGoOn) {
   expect_all_the_same();
 }
 
-// The client library asks again then, here or elsewhere.
+// The client library retries after BUSY, on this member or another.
 TEST_F(StateFilesTest, ThatAreOnTheirWayMakeQueriesWaitAndNotFail) {
   note(450);
   snapshots();
@@ -136,8 +136,8 @@ TEST_F(StateFilesTest, ComeToWhoWasAwayAndToWhoIsNew) {
   expect_all_the_same();
 }
 
-// The leader's snapshot comes before the apply lane of a member has done anything. That lane goes
-// on so many milliseconds later, and with it the service begins, from a snapshot or from the log.
+// The leader's snapshot arrives before the member's apply thread has done anything. That thread
+// resumes after the given milliseconds, and starts the service from a snapshot or from the log.
 class StateFilesAtTheStart : public StateFilesTest,
                              public testing::WithParamInterface<std::tuple<int, bool>> {};
 
@@ -166,7 +166,7 @@ TEST_P(StateFilesAtTheStart, ComeWheneverTheServiceBegins) {
 INSTANTIATE_TEST_SUITE_P(Late, StateFilesAtTheStart,
                          testing::Combine(testing::Values(0, 2, 4, 6), testing::Bool()));
 
-// SN-13. Whenever it is interrupted, and alone: it has all that it once said it has.
+// SN-13. Wherever the transfer is interrupted, the isolated member keeps what it acknowledged.
 TEST_F(StateFilesTest, StayUntilThoseOfASnapshotAreHere) {
   note(30);
   const uint64_t away = follower();
@@ -198,7 +198,7 @@ TEST_F(StateFilesTest, StayUntilThoseOfASnapshotAreHere) {
   expect_all_the_same();
 }
 
-// Which ones it needs is read from the chunks that have come.
+// The member reads the received chunks to learn which files it needs.
 TEST_F(StateFilesTest, ComeBeforeASnapshotAlsoIfThatCannotBeReadOnce) {
   const uint64_t away = follower(), first = leader();
   c().kill(first);
@@ -222,8 +222,8 @@ TEST_F(StateFilesTest, ComeBeforeASnapshotAlsoIfThatCannotBeReadOnce) {
   EXPECT_EQ(notes(away), notes(first));
 }
 
-// The leader's snapshot names a state that is still here, and a save of this member is on its way
-// that would merge a later one over it.
+// The leader's snapshot references a checkpoint that this member still has, while a local
+// checkpoint is in progress that would merge a later state over it.
 TEST_F(StateFilesTest, ThatASnapshotFindsHereStayHere) {
   note(30);
   snapshots();
@@ -231,7 +231,7 @@ TEST_F(StateFilesTest, ThatASnapshotFindsHereStayHere) {
   for (uint64_t id = 1; id <= 3; ++id) {
     if (id == away) continue;
     c().kill(id);
-    c().options(id).bounds.apart_work_bytes = 1 << 20;  // they save no more
+    c().options(id).bounds.apart_work_bytes = 1 << 20;  // no more checkpoints
     c().start(id);
     c().run(3 * kNsPerSecond);
   }
@@ -259,7 +259,7 @@ TEST_F(StateFilesTest, ThatASnapshotFindsHereStayHere) {
   EXPECT_EQ(notes(away), notes(leader())) << status(away)["health"];
 }
 
-// PS-16. Later states were saved since, and nobody is there to give what is missing.
+// PS-16. Later checkpoints were written since, and no other member can supply missing files.
 TEST_F(StateFilesTest, AreThereAsTheLastSnapshotNamesThem) {
   for (int i = 0; i < 2; ++i) {
     note(30);
@@ -349,7 +349,7 @@ TEST_F(StateFilesTest, GoWithTheirService) {
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_TRUE(file_names(id).empty());
 }
 
-// They are of a later state than the member's last snapshot names.
+// The fetched files belong to a later checkpoint than the member's last snapshot references.
 TEST_F(StateFilesTest, ThatHaveComeCanBeGivenOnWithASnapshot) {
   const uint64_t mended = follower(), away = 6 - leader() - mended;
   c().kill(away);
@@ -366,7 +366,7 @@ TEST_F(StateFilesTest, ThatHaveComeCanBeGivenOnWithASnapshot) {
   EXPECT_TRUE(c().run_until([&] { return notes(away) == "60: " + all_; }, 30 * kNsPerSecond));
 }
 
-// The last snapshot names them, and so is of no use to a member that needs one.
+// The last snapshot references the deleted files, so a member that needs one cannot use it.
 TEST_F(StateFilesTest, OfADroppedServiceAreNotWaitedFor) {
   const uint64_t away = follower();
   c().kill(away);
@@ -388,7 +388,7 @@ TEST_F(StateFilesTest, OfADroppedServiceGoAtTheNextStart) {  // the process had 
   c().start(1);
   c().run(kNsPerSecond);
   EXPECT_FALSE(*c().disk(1).exists(left));
-  EXPECT_TRUE(*c().disk(1).exists(own));  // it may be of a service that the log makes
+  EXPECT_TRUE(*c().disk(1).exists(own));  // the log may yet create this service
   expect_all_the_same();
 }
 
@@ -410,10 +410,10 @@ TEST_F(StateFilesTest, AreCheckedWithTheLog) {  // raftcs log verify
     ASSERT_TRUE(c().disk(1).flip(path, 100, 1));
   }
   EXPECT_GT(flipped, 2u);
-  EXPECT_GE(found, 3u);  // some bytes are not of the state that the snapshot names
+  EXPECT_GE(found, 3u);  // some bytes are not part of the referenced checkpoint
 }
 
-// In a node's own snapshots they would all be, each time.
+// For an inline service, every node snapshot would have to contain all the files.
 TEST(StateFiles, NeedAServiceApart) {
   NodeHarness cluster(
       3, [](server::Options& o) { o.auto_services = true; }, StateFilesTest::types());
@@ -436,7 +436,7 @@ TEST(StateFiles, NeedAServiceApart) {
   EXPECT_TRUE(created.status.is_ok()) << created.status.text();
 }
 
-// Whoever asks again and again does not fill the memory of who answers.
+// Repeated requests must not fill the memory of the member that answers them.
 TEST_F(StateFilesTest, OnlySoManyQuestionsWait) {  // kFilesAskersMax
   note(40);
   const uint64_t asked = leader(), asks = follower();

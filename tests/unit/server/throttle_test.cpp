@@ -1,4 +1,4 @@
-// Commands wait when state files change faster than they are saved.
+// Commands are delayed when state files change faster than checkpoints can write them.
 #include "server/services/throttle.hpp"
 
 #include <gtest/gtest.h>
@@ -49,7 +49,7 @@ TEST(Throttle, AFollowerNeverStopsTheCluster) {  // kFollowerFreesMax
   EXPECT_EQ(wait_ms(100'000), 1000);
 }
 
-// One service with state files, on a leader that saves after 100 bytes of commands.
+// One service with state files, on a leader that checkpoints after 100 bytes of commands.
 class ThrottledService : public testing::Test {
  protected:
   static constexpr uint64_t kDueBytes = 4'000;
@@ -62,7 +62,7 @@ class ThrottledService : public testing::Test {
   ThrottledService() { part_.lead(); }
 
   bool is_throttled() const { return part_.node.throttled.contains(service_); }
-  // It gets a command, and runs it in 10 ms.
+  // Gives the service a command that takes 10 ms. Returns whether the service is then throttled.
   bool is_throttled_after(size_t command_bytes, uint64_t changed_bytes) {
     server::ApplyDone given;
     server::ServiceDone done;
@@ -87,9 +87,9 @@ class ThrottledService : public testing::Test {
   uint64_t index_ = 1;
 };
 
-// They stay in memory until a save has all that they did.
+// Commands stay in memory until a checkpoint covers them.
 TEST_F(ThrottledService, CommandsThatCameDuringASaveCountForTheNextOne) {
-  EXPECT_FALSE(is_throttled_after(500, 0));  // begins a save
+  EXPECT_FALSE(is_throttled_after(500, 0));  // starts a checkpoint
   EXPECT_FALSE(is_throttled_after(500, 0));
   EXPECT_TRUE(is_throttled_after(300, 0));
   server::CheckpointWritten saved;
@@ -97,7 +97,7 @@ TEST_F(ThrottledService, CommandsThatCameDuringASaveCountForTheNextOne) {
   saved.epoch = 1;
   saved.checkpoint.at = Index(2);
   replicas_.checkpoint_written(std::move(saved));
-  EXPECT_FALSE(is_throttled_after(150, 0));  // begins the next one, with 950 kept
+  EXPECT_FALSE(is_throttled_after(150, 0));  // starts the next, with a backlog of 950
   EXPECT_TRUE(is_throttled_after(100, 0));
 }
 
@@ -151,7 +151,7 @@ TEST_F(ThrottledService, AFollowerTellsItsLeaderWhileItKeepsMuch) {  // kTellLag
     }
     return texts;
   };
-  is_throttled_after(1000, 0);  // begins a save
+  is_throttled_after(1000, 0);  // starts a checkpoint
   EXPECT_EQ(told(), "");
   is_throttled_after(300, 0);
   is_throttled_after(200, 0);

@@ -35,7 +35,7 @@ class Transfers : public StateFilesTest {
     }
   }
   bool merges(uint64_t id) {
-    write_and_merge();  // what is older than a hold
+    write_and_merge();  // merges the layers that are older than a hold
     const json before = status(id)["services"][0]["files"]["merges"];
     write_and_merge();
     return status(id)["services"][0]["files"]["merges"] > before;

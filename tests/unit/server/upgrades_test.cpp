@@ -24,7 +24,7 @@ class UpgradesTest : public testing::Test {
     args.update(more);
     return c_.admin(leader_, "service_upgrade", args.dump());
   }
-  // In force at a node, by its own word.
+  // Returns the behaviour version in force, as this node reports it.
   uint32_t version(uint64_t id) {
     const json all = json::parse(c_.admin(id, "services").json);
     return all.at(0).at("version").get<uint32_t>();
@@ -86,7 +86,7 @@ TEST_F(UpgradesTest, WhoIsAwayBlocksUntilItIsRemoved) {
   EXPECT_EQ(version(leader_), 2u);
 }
 
-// As members do whose release of raftcs is older than the question.
+// Members of a release that predates this request behave this way.
 TEST_F(UpgradesTest, WhoIsThereAndTellsNothingBlocksToo) {
   for (uint64_t id = 1; id <= 3; ++id) restart_with(id, 2);
   const uint64_t silent = leader_ % 3 + 1;
@@ -101,7 +101,7 @@ TEST_F(UpgradesTest, WhoIsThereAndTellsNothingBlocksToo) {
   EXPECT_TRUE(upgrade().status.is_ok());
 }
 
-// The leader goes after it proposed, before anybody was told: who asks again has the outcome.
+// The leader crashes after it proposed, before it replied. A retry returns the outcome.
 TEST_F(UpgradesTest, AChangeOfLeaderInTheMiddleLosesNothing) {
   for (uint64_t id = 1; id <= 3; ++id) restart_with(id, 2);
   const uint64_t first = leader_;
@@ -117,8 +117,8 @@ TEST_F(UpgradesTest, AChangeOfLeaderInTheMiddleLosesNothing) {
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(version(id), 2u);
 }
 
-// One that joins with an older file stands at the raise, is heard and stores, and goes on when the
-// right file takes the place of the old one: its process runs on.
+// A joiner with an older plugin stalls at the upgrade, but keeps storing and acknowledging entries.
+// It resumes without a restart when the plugin file is replaced.
 TEST_F(UpgradesTest, WhoJoinsWithAnOlderFileWaitsForTheNewerOne) {
   for (uint64_t id = 1; id <= 3; ++id) restart_with(id, 2);
   ASSERT_TRUE(upgrade().status.is_ok());

@@ -1,5 +1,4 @@
-// A witness is added to members that run, and replaced; verbs that need data are told that it has
-// none.
+// Adding a witness to a running cluster, and replacing it. A witness rejects verbs that need data.
 #include "membership_fixture.hpp"
 
 namespace raftcs::test::TEST_FILE {
@@ -76,7 +75,7 @@ TEST_F(WitnessJoinsTest, AFullMemberTakesItsPlace) {
   EXPECT_FALSE(status(leader()).contains("minority_may_fail")) << "there is no witness";
 }
 
-// Nothing is begun of what cannot be finished.
+// A change that cannot be completed is not started.
 TEST_F(WitnessJoinsTest, IsNotRemovedForOneWithoutAnAddress) {
   add_witness(3);
   json change = replace(3, 4);
@@ -114,7 +113,7 @@ TEST_F(WitnessJoinsTest, HasNothingForVerbsThatNeedData) {
   EXPECT_TRUE(c().admin(3, "drain").status.is_ok()) << "a restart may be prepared so";
 }
 
-// A member that does not know such a configuration would stand there.
+// A member that does not understand such a configuration would stall at it.
 TEST(WitnessLevelTest, NoneIsAddedBeforeAllMembersKnowIt) {
   NodeHarness c(3);
   c.kill(3);
@@ -126,7 +125,7 @@ TEST(WitnessLevelTest, NoneIsAddedBeforeAllMembersKnowIt) {
   EXPECT_NE(refused.status.text().find("raftcs level raise"), std::string::npos);
 }
 
-// Nobody is in it who does not know its first configuration.
+// Every member of such a cluster understands its first configuration, so none needs to be asked.
 TEST(WitnessLevelTest, AClusterThatBeginsWithOneNeedsNoAnswersForItsLevel) {
   NodeHarness c(3, [](server::Options& options) { options.cluster.at(2).witness = true; });
   c.kill(2);

@@ -1,5 +1,4 @@
-// Two servers with the data and a third that only votes: each machine in turn is lost with its
-// disk.
+// Two data members and a witness. Each machine in turn is lost with its disk.
 #include <gtest/gtest.h>
 
 #include "base/prng.hpp"
@@ -22,7 +21,7 @@ class WitnessClusterTest : public testing::Test {
            c().run_until([this, lead] { return c().node(lead).raft_status().minority_may_fail; },
                          20 * kNsPerSecond);
   }
-  // Commands of one session, each answered before the next; gives how many were.
+  // Sends commands of one session, one at a time. Returns how many were answered.
   uint64_t write(uint64_t first, uint64_t count) {
     const uint64_t lead = c().wait_for_leader();
     if (lead == 0) return 0;
@@ -80,7 +79,7 @@ TEST_F(WitnessClusterTest, GoesOnWithoutTheWitness) {
   EXPECT_FALSE(c().node(lead).raft_status().minority_may_fail) << "another loss stops it";
 }
 
-// One that was away gets what it lacks, and then any other may be lost.
+// A member that was down catches up, and then any other member may be lost.
 TEST_F(WitnessClusterTest, BearsALossAgainWhenTheOtherMemberIsBack) {
   ASSERT_EQ(write(1, 10), 10u);
   const uint64_t lead = c().wait_for_leader(), away = 3 - lead;
@@ -94,7 +93,7 @@ TEST_F(WitnessClusterTest, BearsALossAgainWhenTheOtherMemberIsBack) {
   EXPECT_EQ(write(21, 10), 10u);
 }
 
-// What is confirmed stays: who lacks it does not lead, also when the witness has restarted.
+// A member that lacks committed entries does not lead, even after the witness has restarted.
 TEST_F(WitnessClusterTest, NobodyLeadsWithoutWhatWasConfirmed) {
   ASSERT_EQ(write(1, 10), 10u);
   const uint64_t lead = c().wait_for_leader(), away = 3 - lead;
@@ -125,8 +124,8 @@ TEST_F(WitnessClusterTest, TheWitnessKeepsNoDataAndSaysWhoLeads) {
   EXPECT_EQ(answer->leader.id, NodeId(lead));
 }
 
-// Machines stop, start, hang and are cut off, in any order. What was answered is there whenever
-// somebody serves; and when the leader says that one may be lost, one is, with its disk.
+// Machines stop, start, hang and are isolated in any order. Every acknowledged command must
+// survive. When the leader reports that a member may be lost, the test destroys one with its disk.
 class WitnessFaultsTest : public WitnessClusterTest, public testing::WithParamInterface<uint64_t> {
  protected:
   void disturb(Prng& prng) {
@@ -151,7 +150,7 @@ class WitnessFaultsTest : public WitnessClusterTest, public testing::WithParamIn
     c().slow_log(id, 0);
     if (!c().up(id)) c().start(id);
   }
-  // Commands that nobody waits for long, each by a client of its own; those that were answered.
+  // Sends commands from a new client, waits briefly, and counts those that were answered.
   void try_to_write(uint64_t count) {
     for (uint64_t id = 1; id <= 2; ++id) {
       if (!c().up(id) || !c().node(id).serving()) continue;
@@ -183,13 +182,13 @@ TEST_P(WitnessFaultsTest, LosesNothingAndBearsALossWhenItSaysSo) {
   const uint64_t lead = c().wait_for_leader();
   ASSERT_TRUE(lead == 1 || lead == 2) << "lost " << lost;
   EXPECT_GE(ops(lead), answered_ + 1);
-  session_ = Uuid();  // it was silent for long
+  session_ = Uuid();  // the old session was idle for too long
   EXPECT_EQ(write(2, 5), 5u);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, WitnessFaultsTest, testing::Range<uint64_t>(1, 13));
 
-// Its vote takes longer than an election lasts.
+// Persisting the witness's vote takes longer than an election timeout.
 TEST_F(WitnessClusterTest, ItsDiskMayBeSlowerThanAnElection) {  // kQuickElections, kDoublingsMax
   ASSERT_TRUE(bears_a_loss());
   ASSERT_EQ(write(1, 3), 3u);

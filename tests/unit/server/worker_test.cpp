@@ -1,4 +1,4 @@
-// worker_test.cpp: jobs that may wait are run without a wake-up, whenever they come.
+// worker_test.cpp: jobs that are posted without a wake-up still run, whenever they arrive.
 #include "server/lanes/worker.hpp"
 
 #include <gtest/gtest.h>
@@ -13,7 +13,7 @@ namespace {
 
 using Done = std::promise<void>;
 
-// The pauses are shorter and longer than the thread naps (kQuietMs).
+// The pauses are both shorter and longer than the thread's sleep (kQuietMs).
 TEST(Worker, AJobThatMayWaitIsNeverForgotten) {
   const auto run = [](std::vector<Done>* jobs) {
     for (Done& job : *jobs) job.set_value();

@@ -1,4 +1,4 @@
-// What a follower of tables asks, and what it makes of the answers.
+// The requests of a change feed subscriber, and how it handles the replies.
 #include "sql/follower.hpp"
 
 #include <gtest/gtest.h>
@@ -45,7 +45,7 @@ struct Follow : testing::Test {
   void begin(int64_t version, bool has_more = false) {
     answer(Message().array(2).number(version).flag(has_more).take());
   }
-  // Of the table orders(id, item).
+  // Answers with changes of the table orders(id, item).
   void changes(int64_t version, bool has_more, const std::vector<Changed>& changed) {
     Message out;
     out.array(3).number(version).flag(has_more).array(changed.empty() ? 0 : 1);
@@ -124,16 +124,16 @@ TEST_F(Follow, AsksAgainAfterAMinuteWithoutNews) {  // kAskAgainMs
   begin(1);
   now_ms += kMinuteMs;
   EXPECT_EQ(next(), "['follow',['orders'],1]");
-  begin(1, true);  // the word has not come
+  begin(1, true);  // the notification was lost
   EXPECT_EQ(next(), "['changes',['orders'],1]");
 }
 
 TEST_F(Follow, TakesAnEarlyWordForWhatItIs) {
   next();
-  follower.heard();  // before the answer that it comes after
+  follower.heard();  // overtakes the reply
   begin(1);
   EXPECT_EQ(next(), "['changes',['orders'],1]");
-  follower.heard();  // what follows has it too
+  follower.heard();  // the next read covers this notification
   changes(2, false, {});
   EXPECT_EQ(next(), "['follow',['orders'],2]");
   begin(2);
@@ -165,7 +165,7 @@ TEST_F(Follow, TellsOfALossBeforeAllThatComesAfterIt) {
   EXPECT_EQ(next(), "wait 60000");
   follower.heard();
   next();
-  // The service tells of one too, as after ALTER TABLE.
+  // The service can report a loss too, as after ALTER TABLE.
   Message out;
   out.array(3).number(21).flag(false).array(1).array(4).nil().array(0).array(0).array(1);
   out.array(4).number(21).number(21).text("lost").array(0);
@@ -184,7 +184,7 @@ TEST_F(Follow, GoesOnAfterWhatPasses) {
     EXPECT_EQ(step.wait_ms, 50);
   }
   begin(1);
-  begin(9);  // an answer to nothing
+  begin(9);  // an unexpected reply
   EXPECT_EQ(follower.version(), 1);
 }
 

@@ -1,4 +1,4 @@
-// What a connection says to the service, and what it makes of the answers.
+// The messages that an SQL connection sends to the service, and how it handles the replies.
 #include "sql/protocol.hpp"
 
 #include <gtest/gtest.h>
@@ -29,7 +29,7 @@ struct Talk : testing::Test {
     write(out);
     return reply(out.take(), app_code);
   }
-  // Of one new step of a transaction, with a column and these rows.
+  // Answers one new step of a transaction with one column and `rows` rows.
   Turn tried(int rows, int64_t changes = 0, int64_t last_id = 0) {
     Message out;
     out.array(1).array(2).array(4).array(rows > 0 ? 1 : 0);
@@ -115,7 +115,7 @@ TEST_F(Talk, ACommandWithANameIsTheSameWithAllSettings) {
   reply(0, [](Message& out) { empty_result(out.array(1), 1, 42); });
   run("pragma foreign_keys = off");
   EXPECT_EQ(shown(run(" insert into t values (1);").same), same);
-  // The first one, which had no settings.
+  // The reply is that of the first command, which had no settings.
   const Turn end = reply(0, [](Message& out) { empty_result(out.array(1), 1, 42); });
   EXPECT_EQ(shown(end.data), "[[],[],1,42]");
 }
@@ -161,7 +161,7 @@ TEST_F(Talk, ALargeResultIsAskedForUntilItEnds) {
     };
   };
   const Turn first = reply(0, part(true));
-  now = {100, 100};  // the parts are of the same moment
+  now = {100, 100};  // later parts keep the original time and seed
   EXPECT_EQ(shown(protocol.more(first.result).data),
             "['run',[['select * from big',[]]],[9,1],5,7]");
   const Turn second = reply(0, part(false));
@@ -202,9 +202,9 @@ TEST_F(Talk, ATransactionSaysWhatTheProgramHasSeen) {
             "['try',[['select n from t',[],5,7,[2,false,<digest 1>]],"
             "['insert into t values (1)',[],5,8,nil]],[<me>,0,1,true]]");
   tried(0, 1, 17);
-  // Asked for after a statement that has inserted nothing: the number is still that one's.
+  // The last id is read after a SELECT, so it still belongs to the earlier insert.
   turn = run("select n from t");
-  turn = tried(1, 0, 38);  // others have added rows: it has another one by now
+  turn = tried(1, 0, 38);  // other inserts have changed the row's id
   protocol.saw(turn.result, 1, RAFTCS_SQL_SAW_END | RAFTCS_SQL_SAW_LAST_ID);
   turn = run("commit");
   EXPECT_EQ(turn.next, RAFTCS_SQL_NEXT_COMMAND);
@@ -237,7 +237,7 @@ TEST_F(Talk, AMemberThatKeepsTheStepsGetsTheNewOnesOnly) {
   EXPECT_EQ(shown(again.data),
             "['try',[['" + large + "',[],5,7,[]],['select 1',[],5,8,nil]],[<me>,0,1]]");
   tried(1);
-  // kKeptFrom is twice as many bytes now.
+  // The threshold kKeptFrom has now doubled.
   EXPECT_NE(shown(run("select 2").data).find("xxx"), std::string::npos);
 }
 
@@ -327,7 +327,7 @@ TEST_F(Talk, BeginImmediateWaitsForItsTurn) {
   EXPECT_EQ(shown(turn.data), "['lock',<me>]");
   now.time_ms += 50;
   EXPECT_EQ(reply(0, held(false, 100)).next, RAFTCS_SQL_NEXT_QUERY);
-  now.time_ms += 60;  // whoever has it had his time: a command lets it pass there
+  now.time_ms += 60;  // the holder's lease has expired, and a command advances cluster time
   turn = reply(0, held(false, 100));
   EXPECT_EQ(shown(turn.data), "['write_lock',<me>,890,500]");
   turn = reply(0, held(true, 500));

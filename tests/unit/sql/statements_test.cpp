@@ -1,4 +1,4 @@
-// What a client makes of the text of statements.
+// How a client splits and classifies SQL statements.
 #include "sql/statements.hpp"
 
 #include <gtest/gtest.h>

@@ -74,7 +74,7 @@ TEST_F(ReadAgain, DamageIsNamedAndNeverGiven) {
     EXPECT_LT(at - read.found->offset, record_bytes(100));
     EXPECT_EQ(read.found->file, path);
   }
-  EXPECT_EQ(found, 3 * (sizeof(RecordHeader) + 100));  // padding is not given to anybody
+  EXPECT_EQ(found, 3 * (sizeof(RecordHeader) + 100));  // padding is never returned
 
   disk_.fail_nth(sim::Call::read, 1);
   EXPECT_TRUE(dir_->read(Index(1), Index(3)).found);

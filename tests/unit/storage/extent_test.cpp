@@ -1,7 +1,7 @@
-// extent_test.cpp: a log file that is shorter than it was, or gone, is never taken for whole.
+// extent_test.cpp: a log file that was truncated or deleted is never accepted as complete.
 //
-// Every write tells how far the files go (storage/record.hpp). crash_engine.hpp has the other half
-// as W6 and W10: no crash leaves files that are shorter than what was told.
+// Every write records the extent of the files (storage/record.hpp). crash_engine.hpp checks the
+// converse as W6 and W10: no crash leaves files that are shorter than the recorded extent.
 #include <algorithm>
 
 #include "sim_disk_fixture.hpp"
@@ -31,7 +31,7 @@ class ExtentTest : public OnSimDisk {
   void write(uint64_t index, size_t bytes) {
     ASSERT_OK(dir_->write(append_batch(index, 1, 1, bytes)));
   }
-  // What the disk has now.
+  // Returns a copy of the disk after a power cut.
   std::unique_ptr<SimDisk> stopped() const {
     auto disk = disk_.clone();
     disk->crash({});
@@ -42,7 +42,7 @@ class ExtentTest : public OnSimDisk {
     options.accept_shortened = accept;
     return DataDir::open(disk, kPath, options, nullptr);
   }
-  // Cuts the last file that is written to, to every length below `end`; gives how many there were.
+  // Truncates the last segment to every `stride`th length below its end. Counts the cuts in `cuts`.
   void expect_every_cut_is_found(uint64_t stride, uint64_t* cuts) {
     const ScrubTarget last = dir_->segments().back();
     for (uint64_t size = last.end % stride; size < last.end; size += stride, ++*cuts) {
@@ -54,7 +54,7 @@ class ExtentTest : public OnSimDisk {
       const Status status = open_on(*disk).status();
       ASSERT_EQ(status.code(), RAFTCS_ERR_CORRUPT) << where;
       const std::string text = status.text();
-      // Without the first record of the only segment there is no log to name an entry of.
+      // Without the first record of the only segment, the error cannot name an entry.
       ASSERT_TRUE(text.find("the last good entry is") != std::string::npos ||
                   (size < record_bytes(kSegmentStartBytes) &&
                    text.find("holds no log") != std::string::npos))
@@ -94,7 +94,7 @@ TEST_F(ExtentTest, PS_14_TheReportNamesFileLengthsAndEntry) {
   EXPECT_GT(lines, 4u);
 }
 
-// Nothing of what is left mentions an entry of it.
+// None of the remaining files mentions an entry of the missing one.
 TEST_F(ExtentTest, PS_14_ANewestFileThatIsGoneIsMissed) {
   uint64_t gone = 0;
   for (uint64_t index = 1; index <= 60; ++index) {
@@ -134,7 +134,7 @@ TEST_F(ExtentTest, PS_14_WhoAcceptsItGetsWhatIsThereAndIsToldOnce) {
   EXPECT_EQ((*again)->take_boot_image().entries.size(), next);
 }
 
-// As a node does that has idle moments: what is told costs no sync.
+// If segments are prepared in idle moments, as on a node, recording the extent costs no sync.
 TEST_F(ExtentTest, AWriteIsOneSyncAlsoWhereASegmentBegins) {
   for (uint64_t index = 1; index <= 100; ++index) {
     while (dir_->prepare_ahead()) {
@@ -154,7 +154,7 @@ TEST_F(ExtentTest, PS_14_OtherDamageIsNotAccepted) {
   EXPECT_EQ(open_on(*disk, true).status().code(), RAFTCS_ERR_CORRUPT);
 }
 
-// Writes as commit 6d39920 made them: nothing is told.
+// A log as commit 6d39920 wrote it, without recorded extents.
 class OldLog : public ExtentTest {
  protected:
   void SetUp() override {
@@ -230,7 +230,7 @@ TEST_F(OldLog, OpensOnAFullDiskAndIsGuardedWhenThereIsRoom) {
   }
 }
 
-// A disk that fills up at any moment, with votes and new openings after it.
+// The disk fills up at any point, and votes and restarts follow.
 TEST_F(ExtentTest, PS_14_AFullDiskIsNoDamageAndHidesNone) {
   uint64_t refused = 0, cuts = 0;
   for (uint64_t room = 0; room < (20 << 10) && !HasFatalFailure(); room += 1111) {

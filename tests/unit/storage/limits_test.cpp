@@ -1,4 +1,4 @@
-// limits_test.cpp: storage's counts and sizes, passed at their real values.
+// limits_test.cpp: the storage limits on counts and sizes, tested at their real values.
 #include <sys/mman.h>
 
 #include "raft/membership.hpp"
@@ -31,7 +31,7 @@ class Limits : public OnSimDisk {
   }
 };
 
-// A node votes on a full disk, in room that entries leave (kVoteReserveBytes).
+// A node can vote on a full disk, in space that entries must leave free (kVoteReserveBytes).
 TEST_F(Limits, VotesGoOnOnAFullDisk) {
   open_with(1 << 20);
   leave_free(100 << 10);
@@ -45,7 +45,7 @@ TEST_F(Limits, VotesGoOnOnAFullDisk) {
   }
 }
 
-// However large the reserve is, so much of it is for snapshots (kLeftMax).
+// However large the reserve is, only kLeftMax of it is kept for snapshots.
 TEST_F(Limits, EntriesMayUseWhatIsOverTheLastMebibytes) {
   open_with(16 << 10, 64 << 20);
   const WriteBatch batch = append_batch(1, 1, 1, 20 << 10);
@@ -55,8 +55,8 @@ TEST_F(Limits, EntriesMayUseWhatIsOverTheLastMebibytes) {
   ASSERT_OK(dir_->write(batch));
 }
 
-// Payloads on both sides of what is copied (kCopiedPayloadBytesMax), and larger than what is read
-// at once of a log (kBufferBytes) and of a snapshot (kReadBytes).
+// Payload sizes lie on both sides of kCopiedPayloadBytesMax, and exceed the read buffers of the log
+// (kBufferBytes) and of a snapshot (kReadBytes).
 TEST_F(Limits, RecordsAndSnapshotsOfAllSizesAreReadAgain) {
   open_with(256 << 10);
   std::vector<raft::Entry> written;
@@ -80,7 +80,7 @@ TEST_F(Limits, RecordsAndSnapshotsOfAllSizesAreReadAgain) {
   EXPECT_EQ(*(*reader)->read(back.data(), back.size()), body.size());
 }
 
-// Nothing of it is touched: it is refused for its length (kRecordBytesMax).
+// The payload is never read: the entry is rejected for its length (kRecordBytesMax).
 TEST_F(Limits, NoEntryIsLargerThanCanBeReadAgain) {
   const size_t size = (size_t{1} << 30) + 1;
   void* nothing =
@@ -115,7 +115,7 @@ TEST_F(Limits, ASnapshotOfTheLargestClusterIsReadAgain) {
   EXPECT_EQ(image_.snapshot->membership, meta.membership);
 }
 
-// What was found may take many words (kTextBytesMax).
+// The description of the corruption can exceed kTextBytesMax.
 TEST_F(Limits, ALongNoteOfAHealingIsCut) {
   dir_.reset();
   Healing healing;

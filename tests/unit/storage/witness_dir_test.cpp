@@ -1,4 +1,4 @@
-// What a witness keeps: all that was promised, through crashes and rot (witness_dir.hpp).
+// A witness keeps everything that it acknowledged, across crashes and bit rot (witness_dir.hpp).
 #include "storage/witness_dir.hpp"
 
 #include "base/prng.hpp"

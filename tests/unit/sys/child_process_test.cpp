@@ -1,4 +1,4 @@
-// A child is ended, told of and left alone as child_process.hpp says.
+// How a child process is isolated, killed and reported (child_process.hpp).
 #include "sys/child_process.hpp"
 
 #include <fcntl.h>
@@ -17,7 +17,7 @@ std::unique_ptr<ChildProcess> shell(const std::string& script) {
   return std::move(*child);
 }
 
-// All it says until it ends.
+// Waits for the child to exit, and returns its output.
 std::string output_of(ChildProcess& child) {
   pollfd end{child.end_fd(), POLLIN, 0};
   EXPECT_EQ(poll(&end, 1, 20'000), 1);
@@ -50,7 +50,7 @@ TEST(ChildProcess, HasItsFileAndNoneOfThisProcess) {
   EXPECT_EQ(output_of(*child), "0\n4\n");
 }
 
-// Also when all signals are blocked here, as in each thread of raftcs.
+// The child's mask is empty even if the parent blocks all signals. raftcs's threads block most.
 TEST(ChildProcess, HasSignalsOfItsOwn) {
   sigset_t all, before;
   sigfillset(&all);
@@ -71,7 +71,7 @@ TEST(ChildProcess, GoesWithItsHandle) {
   EXPECT_NE(kill(pid, 0), 0);
 }
 
-// Its output has an end when nobody is left who could write there.
+// Expects end of file on the child's output, which shows that no descendant still has it open.
 void expect_silence(const ChildProcess& child) {
   pollfd output{child.output_fd(), POLLIN, 0};
   char byte = 0;
@@ -90,7 +90,7 @@ TEST(ChildProcess, TakesAlongWhatItHasStarted) {
   expect_silence(*left);
 }
 
-// Where this process lets the system wait for its children.
+// With SIGCHLD ignored, the kernel reaps the children of this process.
 TEST(ChildProcess, TakesItAlongThoughNobodyWaits) {
   const auto before = signal(SIGCHLD, SIG_IGN);
   const auto left = shell("sleep 100 & wait");

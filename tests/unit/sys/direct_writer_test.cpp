@@ -1,5 +1,5 @@
-// Writes past the kernel's cache, on the file system of the build. Where that cannot, the same must
-// hold of the usual writes that take their place.
+// Direct writes, which bypass the page cache, on the file system of the build. If it does not
+// support them, the same must hold for the buffered writes that replace them.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <linux/magic.h>
@@ -30,7 +30,7 @@ class DirectWrites : public testing::Test {
   }
   void TearDown() override { std::filesystem::remove_all(folder_); }
 
-  // These say whether it went past the cache, and keep `model_` as the file must be.
+  // These return whether the write was direct, and keep `model_` equal to the expected contents.
   bool write(uint64_t offset, const std::string& bytes) {
     const size_t half = bytes.size() / 2;
     const std::vector<File::Piece> pieces{{bytes.data(), half},
@@ -93,7 +93,7 @@ TEST_F(DirectWrites, ZerosNeverMakeAFileLonger) {
   EXPECT_TRUE(is_as_model(*file_));
 }
 
-// Also for who reads the file through the cache meanwhile, as scrubbing does.
+// This includes concurrent reads through the page cache, as scrubbing does.
 TEST_F(DirectWrites, MixWithAllOtherCalls) {
   const std::unique_ptr<File> reader = fs_->open(path_, OpenMode::read).value();
   Prng random(3);

@@ -12,7 +12,7 @@
 namespace raftcs::sys::TEST_FILE {
 namespace {
 
-// The child ends with 0 if it knows who it is.
+// The child exits with 0 if process_id() returns its own pid.
 void expect_known_in_child(pid_t child) {
   if (child == 0) _exit(process_id() == getpid() && process_id() == getpid() ? 0 : 1);
   int status = -1;

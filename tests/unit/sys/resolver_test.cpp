@@ -1,4 +1,4 @@
-// resolver_test.cpp: lookups that take their time, and the addresses of this machine.
+// resolver_test.cpp: slow lookups, and the addresses of this machine.
 #include "sys/resolver.hpp"
 
 #include <gtest/gtest.h>
@@ -12,7 +12,7 @@
 namespace raftcs::sys::TEST_FILE {
 namespace {
 
-// A name server that answers when it is told to. Lookups may outlive their test.
+// A name server that answers only once `g_answers` is set. Lookups may outlive their test.
 std::atomic<int> g_asked;
 std::atomic<bool> g_answers;
 
@@ -67,7 +67,7 @@ TEST(Names, LocalhostIsHere) {
   ASSERT_FALSE(found->empty());
   for (const std::string& address : *found) EXPECT_TRUE(is_loopback(address)) << address;
   EXPECT_TRUE(is_own_address("127.0.0.1"));
-  EXPECT_FALSE(is_own_address("192.0.2.1"));  // kept for documents
+  EXPECT_FALSE(is_own_address("192.0.2.1"));  // reserved for documentation
   for (const std::string& address : own_addresses()) {
     EXPECT_TRUE(is_own_address(address)) << address;
     EXPECT_FALSE(is_loopback(address)) << address;

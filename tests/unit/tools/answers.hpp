@@ -1,4 +1,4 @@
-// answers.hpp: what the servers of a cluster answer to "status", for tests of what follows from it.
+// answers.hpp: sample "status" replies of a cluster, for tests of the tools that interpret them.
 #pragma once
 
 #include <string>
@@ -12,7 +12,7 @@ using Json = nlohmann::ordered_json;
 
 inline std::string address(int id) { return "tcp://127.0.0.1:700" + std::to_string(id); }
 
-// `count` members of which node 1 leads and hears all.
+// Returns `count` members. Node 1 is the leader, and is in contact with all others.
 inline std::vector<NodeAnswer> healthy(int count) {
   Json members = Json::array(), peers = Json::array();
   for (int id = 1; id <= count; ++id) {

@@ -1,4 +1,4 @@
-// csv_test.cpp: CSV files as people and spreadsheets save them, and what they are in a table.
+// csv_test.cpp: reading CSV files as people and spreadsheets save them, and mapping them to tables.
 #include "raftcs/sql/csv.hpp"
 
 #include <gtest/gtest.h>
@@ -10,7 +10,7 @@
 namespace tools::TEST_FILE {
 namespace {
 
-// Cells with bars between them; ~ for one without a value.
+// Joins the cells with bars. A cell without a value is shown as ~.
 std::string text_of(const std::vector<CsvRow>& rows) {
   std::string out;
   for (const CsvRow& row : rows) {

@@ -16,7 +16,7 @@ Facts facts_of(const std::vector<NodeAnswer>& nodes) {
   return facts;
 }
 
-// Three members of which 1 leads, with the numbers that real ones give.
+// Returns three members with realistic status fields. Member 1 is the leader.
 std::vector<NodeAnswer> cluster() {
   auto nodes = healthy(3);
   for (NodeAnswer& node : nodes) {
@@ -352,7 +352,7 @@ TEST(Explanation, AMemberThatGetsStateFiles) {
     EXPECT_EQ(e.command, "") << all_of(e);
   }
   EXPECT_TRUE(why_member_lags(facts_of(nodes), 1).is_well);
-  silence(nodes[2]);  // then who gives them tells
+  silence(nodes[2]);  // then the sender reports the progress
   files(1, copy("to", 3, 4'100'000, 12'000'000));
   EXPECT_EQ(why_member_lags(facts_of(nodes), 3).answer,
             "member 3 is fetching the state files of service shop: 4.1 of 12.0 MB");
@@ -404,7 +404,7 @@ TEST(Explanation, AMemberThatLostItsDisk) {
   EXPECT_EQ(e.command, "raftcs -e 127.0.0.1:7001 member replace 3 3");
 }
 
-// What the leader knew of it is old, or nothing at all.
+// The leader's information about such a member is stale or missing.
 TEST(Explanation, AMemberThatIsDownIsNotSlow) {
   auto nodes = cluster();
   nodes[0].status["store_us"] = 1'200;
@@ -444,7 +444,7 @@ TEST(Explanation, AServerOfAnEarlierRelease) {
   EXPECT_TRUE(says(what_is_wrong(facts_of(nodes)), "member 3: damaged"));
 }
 
-// It hears a cluster that was founded again without its data; an older release does not notice.
+// The cluster was bootstrapped again without this member's data. An older release does not notice.
 TEST(Explanation, TheOnlyCopyIsNeverGivenUp) {
   auto nodes = cluster();
   for (const bool says_so : {true, false}) {

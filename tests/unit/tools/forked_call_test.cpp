@@ -1,4 +1,4 @@
-// A process for what may crash or hang: how it ended, and where.
+// Running code that may crash or hang in a child process, and reporting how and where it ended.
 #include "common/forked_call.hpp"
 
 #include <gtest/gtest.h>
@@ -39,7 +39,7 @@ TEST(Apart, NamesACrashAnExitAndAHang) {
 
 TEST(Apart, OnlyTheForeignPartHasALimit) {
   const Ending ending = run_apart(500, [](Whereabouts& place, const Say&) {
-    for (int i = 0; i < 6; ++i) {  // longer than that all together
+    for (int i = 0; i < 6; ++i) {  // together, the calls exceed the timeout
       place.enter("apply", "");
       usleep(100'000);
     }

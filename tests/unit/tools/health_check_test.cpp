@@ -40,7 +40,7 @@ TEST(Judgement, AClusterWithAWitness) {
             "one more loss stops the cluster");
 }
 
-// The leader hears both, and would be the last to lead.
+// The leader reaches both followers, but they could not elect its successor.
 TEST(Judgement, FollowersThatCannotConnect) {  // kCutMs
   auto nodes = healthy(3);
   nodes[0].status["members"][2]["peer_address"] = "tcp://c:7101";
@@ -93,7 +93,7 @@ TEST(Judgement, TwoLeadersAndTwoClusters) {
   EXPECT_NE(judge(nodes).line().find("these servers are 2 clusters: 01234567 of 1"),
             std::string::npos)
       << judge(nodes).line();
-  // Who has lost its majority and not noticed yet is no second leader.
+  // A leader that has lost its quorum and not yet stepped down is not a second leader.
   nodes = healthy(3);
   nodes[1].status["role"] = "leader";
   nodes[1].status["quorum"] = false;
@@ -170,7 +170,7 @@ TEST(Judgement, AServerOfAnEarlierRelease) {
   EXPECT_NE(judge(nodes).line().find("member 2 is unreachable from the leader"), std::string::npos);
 }
 
-// The gate of rolling restarts.
+// Rolling restarts wait for this condition.
 TEST(Converged, UnderOneLeaderThatServes) {
   auto good = healthy(3);
   for (NodeAnswer& node : good) {
@@ -199,7 +199,7 @@ TEST(Converged, UnderOneLeaderThatServes) {
   auto silent = good;
   lose(silent, 3, 0);
   EXPECT_FALSE(converged(silent));
-  silent.pop_back();  // nobody was asked there
+  silent.pop_back();  // member 3 was not asked
   EXPECT_FALSE(converged(silent));
   good.push_back(good[0]);  // two names of one server
   EXPECT_TRUE(converged(good));

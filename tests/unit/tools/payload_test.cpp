@@ -1,4 +1,4 @@
-// What people see of bytes: nothing that a terminal acts on.
+// How bytes are displayed: the output never contains terminal control sequences.
 #include "common/payload.hpp"
 
 #include <gtest/gtest.h>

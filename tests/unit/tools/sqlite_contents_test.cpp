@@ -1,4 +1,4 @@
-// sqlite_contents_test.cpp: which statements make an SQLite file anew, and in which order.
+// sqlite_contents_test.cpp: which statements recreate an SQLite file, and in which order.
 #include "raftcs/sql/sqlite_contents.hpp"
 
 #include <gtest/gtest.h>
@@ -35,7 +35,7 @@ class SqliteContents : public testing::Test {
     return {};
   }
 
-  const std::string path_ =  // no address
+  const std::string path_ =  // must not be parsed as a URI
       testing::TempDir() + std::to_string(::getpid()) + "contents?#%41.db";
 };
 
@@ -113,7 +113,7 @@ TEST_F(SqliteContents, LargeValuesGoBeforeTheirRow) {
       "as text) from (select bytes from raftcs_import where place = 2 order by part)),?)";
   const std::string shorter = statements.statement(1, false);
   EXPECT_NE(shorter.find(sql + "\x93\x01\x01\xa1x"), std::string::npos) << shorter;
-  // The text of the one before is not that of its table any more.
+  // The previous statement no longer has the table's usual SQL, so this one must repeat its SQL.
   EXPECT_EQ(next.substr(0, 2), "\x92\xc0");
   EXPECT_EQ(statements.statement(2, false), statements.statement(2, true));
 }

@@ -1,4 +1,4 @@
-// Commands of the same values compare as equal, whichever language has packed them.
+// Commands with the same values compare as equal, whichever language has encoded them.
 #include "wire/comparable.hpp"
 
 #include <gtest/gtest.h>

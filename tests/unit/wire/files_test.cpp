@@ -1,4 +1,4 @@
-// State files between nodes: the frame's bytes, what later versions may add, and damage.
+// The peer frame for state files: its encoding, and the detection of corruption.
 #include <gtest/gtest.h>
 
 #include "tests/unit/wire/peer_frames.hpp"

@@ -1,4 +1,4 @@
-// What plugins offer, between nodes: its bytes, what later versions may add, and damage.
+// The peer frame for plugin offers: its encoding, fields of later versions, and corruption.
 #include <gtest/gtest.h>
 
 #include "tests/unit/wire/peer_frames.hpp"
@@ -54,7 +54,7 @@ TEST(Offers, EveryDamagedBitAndEveryCutIsRefused) {
   expect_damage_is_refused(encode_peer_offers(some_envelope(), some_offers()), &decode_peer_offers);
 }
 
-// A node that does not know the type drops the frame; that is how it is known.
+// A node that does not know the type drops the frame, and is recognised by its silence.
 TEST(Offers, AreNoOtherFrame) {
   PeerEnvelope from;
   std::vector<raft::Message> messages;

@@ -9,7 +9,7 @@
 
 namespace raftcs::wire {
 
-// As one that was sent, with something in each of its fields.
+// Returns an envelope with a value in every field.
 inline PeerEnvelope some_envelope() {
   PeerEnvelope e;
   e.from = NodeId(1);

@@ -1,5 +1,5 @@
-// Messages between a node and a state machine's process: as docs/extend/plugin-protocol.md shows
-// them, and readable for who knows more or fewer fields.
+// Messages between a node and a plugin process. They match docs/extend/plugin-protocol.md, and a
+// reader may know more or fewer fields than the writer.
 #include <gtest/gtest.h>
 
 #include <fstream>

@@ -1,4 +1,4 @@
-// Questions for a read index, between nodes: their bytes, what later versions may add, and damage.
+// The peer frame for read-index requests: its encoding, fields of later versions, and corruption.
 #include <gtest/gtest.h>
 
 #include "tests/unit/wire/peer_frames.hpp"

@@ -1,4 +1,4 @@
-// What members pass on for clients: its bytes, what later versions may add, and damage.
+// The peer frame for relayed traffic: its encoding, fields of later versions, and corruption.
 #include <gtest/gtest.h>
 
 #include "tests/unit/wire/peer_frames.hpp"

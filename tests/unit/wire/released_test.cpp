@@ -1,5 +1,5 @@
-// released_test.cpp: frames that releases have sent (tests/released) are understood, and encoded
-// again they say the same: so releases understand what this code sends.
+// released_test.cpp: frames that releases have sent (tests/released) can be decoded, and encode to
+// the same content again. So those releases understand what this code sends.
 #include <gtest/gtest.h>
 
 #include <filesystem>
@@ -23,7 +23,7 @@ Bytes encoded(const std::vector<Message>& messages) {
   return frames.size() == 1 ? frames[0] : Bytes{};
 }
 
-// Nothing when it is refused.
+// Decodes the frame and encodes it again. Returns no bytes if it is rejected.
 Bytes again(const std::string& who, const Bytes& frame) {
   if (who != "peer") {
     const Decoded d = decode(who == "client" ? Speaker::client : Speaker::server, frame);
@@ -43,7 +43,7 @@ Bytes again(const std::string& who, const Bytes& frame) {
   return {};
 }
 
-// The same, but for lists that go on behind their last element: who does not know more skips it.
+// Whether `now` equals `then` except for elements appended to arrays, which older readers skip.
 bool extends(const msgpack::object& now, const msgpack::object& then) {
   if (now.type != msgpack::type::ARRAY || then.type != msgpack::type::ARRAY) return now == then;
   if (now.via.array.size < then.via.array.size) return false;

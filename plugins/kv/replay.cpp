@@ -35,7 +35,7 @@ void Watches::watch_from(uint64_t version, const raftcs_sm::Command& command, co
     return answer.reply(kForgotten, versions(command.index));
   begin(session, w);
   answer.reply(kOk);
-  if (go_on_at() == INT64_MAX) state_.go_on_ns = command.time_ns + kPartEveryNs;
+  if (next_batch_at() == INT64_MAX) state_.next_batch_ns = command.time_ns + kPartEveryNs;
   const bool first = state_.replaying.count(session) == 0;
   state_.replaying[session][w] = {version, 0};
   if (first) replay(session, answer);

@@ -98,7 +98,7 @@ void WatchState::write_since_2(raftcs_sm::Writer& out) const {
     for (const std::string& key : all.behind) out.bytes(key);
   }
   out.u64(last_caught_up);
-  out.u64(static_cast<uint64_t>(go_on_ns));
+  out.u64(static_cast<uint64_t>(next_batch_ns));
 }
 void WatchState::read_since_2(raftcs_sm::Reader& in) {
   for (uint64_t sessions = in.u64(); sessions > 0; --sessions) {
@@ -110,7 +110,7 @@ void WatchState::read_since_2(raftcs_sm::Reader& in) {
     for (uint64_t n = in.u64(); n > 0; --n) all.behind.insert(in.bytes());
   }
   last_caught_up = in.u64();
-  go_on_ns = static_cast<int64_t>(in.u64());
+  next_batch_ns = static_cast<int64_t>(in.u64());
 }
 
 void Watches::restore(WatchState state) {
@@ -146,7 +146,7 @@ void Watches::watch(const raftcs_sm::Command& command, const Watch& w, Answer& a
   begin(session, w);
   answer.reply(kOk);
   if (in_parts) {
-    if (go_on_at() == INT64_MAX) state_.go_on_ns = command.time_ns + kPartEveryNs;
+    if (next_batch_at() == INT64_MAX) state_.next_batch_ns = command.time_ns + kPartEveryNs;
     const bool first = state_.catching_up.count(session) == 0;
     state_.catching_up[session].next[w] = w.key;
     if (first) catch_up(session, command.index, answer);
@@ -213,7 +213,7 @@ void Watches::tell(std::string_view key, const std::string& event, Answer& answe
   const auto add = [&](const Watch& w) {
     const auto it = watchers_.find(w);
     if (it == watchers_.end()) return;
-    if (go_on_at() == INT64_MAX) return to.insert(it->second.begin(), it->second.end());
+    if (next_batch_at() == INT64_MAX) return to.insert(it->second.begin(), it->second.end());
     for (uint64_t session : it->second)
       if (is_told(session, w, key)) to.insert(session);
   };
@@ -235,12 +235,12 @@ void Watches::tell(std::string_view key, const std::string& event, Answer& answe
   }
 }
 
-int64_t Watches::go_on_at() const {
-  return state_.catching_up.empty() && state_.replaying.empty() ? INT64_MAX : state_.go_on_ns;
+int64_t Watches::next_batch_at() const {
+  return state_.catching_up.empty() && state_.replaying.empty() ? INT64_MAX : state_.next_batch_ns;
 }
 int64_t Watches::next_timer_ns() const {
   const bool tells_lost = state_.tell_lost_ns != 0 && !state_.lost.empty();
-  return tells_lost ? std::min(go_on_at(), state_.tell_lost_ns) : go_on_at();
+  return tells_lost ? std::min(next_batch_at(), state_.tell_lost_ns) : next_batch_at();
 }
 
 void Watches::tell_lost_in_time(int64_t time_ns) {
@@ -254,8 +254,8 @@ void Watches::timer(int64_t time_ns, uint64_t version, Answer& answer) {
     take_turns(state_.lost, &state_.last_told,
                [&](uint64_t session) { tell_lost(session, answer); });
   }
-  if (go_on_at() > time_ns) return;
-  state_.go_on_ns = time_ns + kPartEveryNs;
+  if (next_batch_at() > time_ns) return;
+  state_.next_batch_ns = time_ns + kPartEveryNs;
   take_turns(state_.catching_up, &state_.last_caught_up,
              [&](uint64_t session) { catch_up(session, version, answer); });
   take_turns(state_.replaying, &state_.last_replayed,

@@ -43,7 +43,7 @@ struct WatchState {
   uint64_t last_told = 0;  // the session of `lost` that was tried last
   std::map<uint64_t, CatchingUp> catching_up;
   uint64_t last_caught_up = 0;  // the session of `catching_up` that was tried last
-  int64_t go_on_ns = 0;         // when the next catch-up or replay batch is due
+  int64_t next_batch_ns = 0;    // when the next catch-up or replay batch is due
   History history;
   std::map<uint64_t, std::map<Watch, Place>> replaying;  // with the first change not sent yet
   uint64_t last_replayed = 0;                            // the session that was tried last
@@ -112,7 +112,7 @@ class Watches {
   void timer(int64_t time_ns, uint64_t version, Answer& answer);
 
  private:
-  int64_t go_on_at() const;  // when the next batch is due
+  int64_t next_batch_at() const;  // when the next batch is due
   bool is_answered(uint64_t session, const Watch& w, Answer& answer);
   void begin(uint64_t session, const Watch& w);
   void replay(uint64_t session, Answer& answer);

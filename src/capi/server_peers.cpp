@@ -48,7 +48,7 @@ Result<config::Config> local_client_settings(config::Config settings,
   for (const CurveKey& key : security.to_peers->servers)
     if (key != security.to_peers->own.public_key) keys += "," + key.text();
   RCS_TRY(settings.set("security.server_keys", keys));
-  RCS_TRY(settings.set("security.stage", options.security.without_too ? "prepare" : "done"));
+  RCS_TRY(settings.set("security.stage", options.security.allows_keyless ? "prepare" : "done"));
   return settings;
 }
 

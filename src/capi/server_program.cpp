@@ -10,7 +10,7 @@ namespace {
 
 class PipeProgram final : public isolated::Program {
  public:
-  PipeProgram(const isolated::Launch& launch, isolated::Say say)
+  PipeProgram(const isolated::Launch& launch, isolated::LogLineFn say)
       : timeout_ns_(launch.timeout_ns), is_cancelled_(launch.is_cancelled), say_(std::move(say)) {}
   ~PipeProgram() override { pipe_->close(); }
 
@@ -24,11 +24,11 @@ class PipeProgram final : public isolated::Program {
     return end("closed its channel or does not read it");
   }
 
-  Result<isolated::Word> receive(DurationNs timeout_ns) override {
+  Result<isolated::ReceivedMessage> receive(DurationNs timeout_ns) override {
     if (timeout_ns == 0) timeout_ns = timeout_ns_;
     const Mono until = sys::mono_now() + timeout_ns;
     for (Mono now = sys::mono_now(); now < until; now = sys::mono_now()) {
-      isolated::Word word;
+      isolated::ReceivedMessage word;
       const raftcs_status_t status =
           pipe_->to_node.take(std::min(until, now + kCancelPollNs), &word.frame);
       if (status == RAFTCS_ERR_CLOSED) return end("closed its channel");
@@ -41,13 +41,13 @@ class PipeProgram final : public isolated::Program {
         say_(log->level, log->text);
       }
       if (is_cancelled_ && is_cancelled_())
-        return Status(isolated::kEndedByOthers, end("had its call cancelled").text());
+        return Status(isolated::kProcessKilled, end("had its call cancelled").text());
     }
     return end("did not answer within " + std::to_string(timeout_ns / kNsPerMs) +
                " ms (plugins.timeout_ms)");
   }
 
-  std::string how_it_has_ended() override {
+  std::string exit_description() override {
     return pipe_->to_node.is_closed() ? end("closed its channel").text() : std::string();
   }
   int end_fd() const override { return -1; }
@@ -56,12 +56,12 @@ class PipeProgram final : public isolated::Program {
  private:
   Status end(const std::string& why) {
     pipe_->close();
-    return {isolated::kEndedItself, "the embedding program " + why};
+    return {isolated::kProcessExited, "the embedding program " + why};
   }
 
   const DurationNs timeout_ns_;
   const std::function<bool()> is_cancelled_;
-  const isolated::Say say_;
+  const isolated::LogLineFn say_;
   const std::shared_ptr<Pipe> pipe_ = std::make_shared<Pipe>();
   const std::shared_ptr<files::Activity> activity_ = std::make_shared<files::Activity>();
 };
@@ -93,9 +93,9 @@ Result<EmbeddedProgram> make_embedded_program(const Bytes& hello,
   launch.name = parsed.name;
   launch.timeout_ns = options.timeout_ns;
   launch.blocking_query_ns = options.blocking_query_ns;
-  launch.start_embedded = [backlog](
-                              const isolated::Launch& how,
-                              isolated::Say say) -> Result<std::unique_ptr<isolated::Program>> {
+  launch.start_embedded =
+      [backlog](const isolated::Launch& how,
+                isolated::LogLineFn say) -> Result<std::unique_ptr<isolated::Program>> {
     auto instance = std::make_unique<PipeProgram>(how, std::move(say));
     RCS_TRY(instance->offer_to(*backlog));
     return std::unique_ptr<isolated::Program>(std::move(instance));

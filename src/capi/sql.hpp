@@ -70,7 +70,7 @@ struct raftcs_sql_stmt : raftcs::capi::Handle<0x746d7473716c> {  // "lqstmt"
 
   int step();
   void reset();
-  int tell_change(raftcs_sql_change_t* out_change) const;
+  int copy_change_to(raftcs_sql_change_t* out_change) const;
 
   struct Column {
     std::string name, declared;

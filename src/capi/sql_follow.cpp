@@ -164,5 +164,5 @@ int raftcs_sql_follow(raftcs_sql_t* db, const char* const* tables, int64_t since
 
 int raftcs_sql_change(raftcs_sql_stmt_t* stmt, raftcs_sql_change_t* out_change) {
   if (!capi::is_handle(stmt) || !stmt->follow) return RAFTCS_SQL_MISUSE;
-  return stmt->tell_change(out_change);
+  return stmt->copy_change_to(out_change);
 }

@@ -132,7 +132,7 @@ void raftcs_sql_stmt::read_change() {
   change_ = change;
 }
 
-int raftcs_sql_stmt::tell_change(raftcs_sql_change_t* out_change) const {
+int raftcs_sql_stmt::copy_change_to(raftcs_sql_change_t* out_change) const {
   const auto bad = capi::write_struct(change_, capi::kChangeFirst, out_change);
   return bad == RAFTCS_OK ? int{RAFTCS_SQL_OK} : int{RAFTCS_SQL_MISUSE};
 }

@@ -62,7 +62,7 @@ void Commands::give_up_ids() {
   for (CommandRing* ring : {&pending_.sent, &pending_.old}) {
     for (uint64_t id = ring->end(); id-- > ring->base();) {
       if (Command* c = ring->find(id)) {
-        waits_no_more(*ring, id);
+        remove_from_inflight(*ring, id);
         pending_.queue.push_front(std::move(*c));
         pending_.queue.front().resend = false;
         pending_.queue.front().epoch = 0;

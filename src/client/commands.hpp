@@ -148,7 +148,7 @@ class Commands {
     if (!pending_.is_open(id)) make_room(now);
     return pending_.is_open(id);
   }
-  void waits_no_more(const CommandRing& ring, uint64_t id) {
+  void remove_from_inflight(const CommandRing& ring, uint64_t id) {
     if (timed_id_ == id) timed_id_ = 0;
     const Command& c = ring.slot(id);
     if (is_bound_ && c.epoch != 0 && c.epoch == epoch_) --inflight_;
@@ -156,7 +156,7 @@ class Commands {
   // Requires: the command is live. If it may have been applied, tokens list it until its event is
   // taken, so that an application that exits earlier can request the reply again.
   void end(CommandRing& ring, uint64_t id, bool may_be_applied) {
-    waits_no_more(ring, id);
+    remove_from_inflight(ring, id);
     if (may_be_applied)
       ring.slot(id).slot = Command::Slot::answered;
     else

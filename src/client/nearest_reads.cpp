@@ -9,7 +9,7 @@ namespace {
 
 constexpr size_t kNearbyMax = 16;  // maximum number of members measured per cluster
 constexpr DurationNs kMeasureAgainNs = 5 * kNsPerSecond;  // round-trip measurement interval
-constexpr DurationNs kLeftAloneNs = kNsPerSecond;         // time to avoid a member that refused
+constexpr DurationNs kAvoidMemberNs = kNsPerSecond;       // time to avoid a member that refused
 constexpr DurationNs kLookAgainNs = kNsPerSecond;         // delay before reconnecting to a member
 constexpr DurationNs kStillMeasuringNs = kNsPerSecond;    // a slower member is not near
 
@@ -122,7 +122,7 @@ void NearestReads::measured(Link& link, bool is_news, Mono now) {
 void NearestReads::leave_alone(const Link& link, Mono now) {
   for (auto& nearby : nearby_)
     if (Nearby::Member* m = nearby->find(link.id))
-      m->asked_from = now + (nearby->pinned.empty() ? kLeftAloneNs : kPinnedRetryNs);
+      m->asked_from = now + (nearby->pinned.empty() ? kAvoidMemberNs : kPinnedRetryNs);
 }
 
 void NearestReads::link_lost(LinkId id, Mono now) {

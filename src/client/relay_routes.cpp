@@ -7,9 +7,10 @@
 namespace raftcs::client {
 namespace {
 
-constexpr DurationNs kStraightNs = 1 * kNsPerSecond;  // direct connect timeout if a relay exists
-constexpr DurationNs kTryStraightMinNs = 1 * kNsPerSecond;
-constexpr DurationNs kTryStraightMaxNs = 30 * kNsPerSecond;
+constexpr DurationNs kDirectConnectNs =
+    1 * kNsPerSecond;  // direct connect timeout if a relay exists
+constexpr DurationNs kRetryDirectMinNs = 1 * kNsPerSecond;
+constexpr DurationNs kRetryDirectMaxNs = 30 * kNsPerSecond;
 constexpr DurationNs kClosedNs = 10 * kNsPerSecond;
 
 }  // namespace
@@ -89,14 +90,14 @@ DurationNs Detours::connect_ns(const Session& s, const Way& way, DurationNs full
     return full;
   const bool has_detour =
       !way_through_member(*s.cluster, s.cluster->leader.id, s.options.credentials, now).empty();
-  return has_detour ? std::min(full, kStraightNs) : full;
+  return has_detour ? std::min(full, kDirectConnectNs) : full;
 }
 
 // Requires: the link was welcomed just now.
 bool Detours::welcomed(Link& link, Mono now) {
   const Cluster& cluster = *link.cluster;
   if (link.is_relayed()) {
-    link.direct.pause_ns = kTryStraightMinNs;
+    link.direct.pause_ns = kRetryDirectMinNs;
     link.direct.at = now + link.direct.pause_ns;
     out_.arm(link);
     return false;
@@ -117,7 +118,7 @@ bool Detours::welcomed(Link& link, Mono now) {
 // leader may have one that it does not advertise.
 const Link* Detours::try_straight(Link& link, const Session* user, Mono now) {
   link.direct.at = now + link.direct.pause_ns;
-  link.direct.pause_ns = std::min(2 * link.direct.pause_ns, kTryStraightMaxNs);
+  link.direct.pause_ns = std::min(2 * link.direct.pause_ns, kRetryDirectMaxNs);
   if (user == nullptr) return nullptr;
   const Session& s = *user;
   const Addresses all = s.addresses();

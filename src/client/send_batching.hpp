@@ -32,7 +32,7 @@ class Returns {
     expected_ -= std::min(expected_, calls);
     if (expected_ == 0 || now < until_) return;
     expected_ = 0;
-    pause_ = kPausedTurns;
+    pause_ = kPausedIterations;
   }
   // Ends the wait, because a call other than a command has arrived.
   void hurry() { expected_ = 0; }
@@ -44,7 +44,7 @@ class Returns {
   static constexpr size_t kReturnsMin = 8;
   static constexpr size_t kReturnsMax = 256;  // for more, waiting costs more than the frames
   static constexpr DurationNs kReturnNs = kNsPerMs;
-  static constexpr size_t kPausedTurns = 32;
+  static constexpr size_t kPausedIterations = 32;
 
   size_t expected_ = 0;
   size_t pause_ = 0;  // iterations with replies that remain before batching resumes

@@ -110,7 +110,7 @@ Result<AllowList> read_allow_list(const std::string& path) {
   return list;
 }
 
-bool everybody_may(mode_t what, const std::string& path) {
+bool is_world_accessible(mode_t what, const std::string& path) {
   struct stat about {};
   return ::stat(path.c_str(), &about) == 0 && S_ISREG(about.st_mode) && (about.st_mode & what) != 0;
 }

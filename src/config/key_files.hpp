@@ -21,7 +21,7 @@ Result<AllowList> read_allow_list(const std::string& path);
 
 // `what` is S_IROTH or S_IWOTH. Group access is never checked, because that is how a service reads
 // a key that root owns.
-bool everybody_may(mode_t what, const std::string& path);
+bool is_world_accessible(mode_t what, const std::string& path);
 
 // Creates PATH.key, which only its owner can read, and PATH.pub. Fails if either exists.
 Status write_keys(const std::string& path, const CurveKey& public_key, const CurveKey& secret_key);

@@ -21,7 +21,7 @@ struct Activity {
   Number heartbeats{0};  // reports that a long command is making progress
 
   // Continues the totals of `before`. Requires: this object is not in use yet.
-  void go_on_from(const Activity& before) {
+  void continue_totals_from(const Activity& before) {
     hits = before.hits.load();
     misses = before.misses.load();
     merges = before.merges.load();

@@ -34,7 +34,7 @@ Bytes encode(const CopyList& list) {
   return out.take_bytes();
 }
 
-Bytes encode(const CopyAsk& ask) {
+Bytes encode(const CopyRequest& ask) {
   ByteWriter out(4 * sizeof(uint64_t) + ask.hashes.size() * sizeof(uint64_t));
   out.varint(ask.file);
   out.varint(ask.page);
@@ -72,16 +72,16 @@ Result<CopyList> decode_list(const Bytes& bytes) {
   return in.at_end() ? Result<CopyList>(std::move(list)) : malformed("list");
 }
 
-Result<CopyAsk> decode_ask(const Bytes& bytes) {
+Result<CopyRequest> decode_copy_request(const Bytes& bytes) {
   ByteReader in(bytes);
-  CopyAsk ask;
+  CopyRequest ask;
   ask.file = static_cast<uint32_t>(std::min<uint64_t>(in.varint(), UINT32_MAX));
   ask.page = in.varint();
   ask.count = in.varint();
   const uint64_t hashes = in.varint();
   if (hashes > kAskedHashesMax || ask.count > kAskedPagesMax) return malformed("request");
   for (uint64_t i = 0; i < hashes && !in.failed(); ++i) ask.hashes.push_back(in.u64());
-  return in.at_end() ? Result<CopyAsk>(std::move(ask)) : malformed("request");
+  return in.at_end() ? Result<CopyRequest>(std::move(ask)) : malformed("request");
 }
 
 Result<CopyPart> decode_part(const Bytes& bytes) {
@@ -110,7 +110,7 @@ CopyList list_of(Store& store) {
   return list;
 }
 
-Result<CopyPart> part_of(Store& store, const CopyAsk& ask, size_t pages_max) {
+Result<CopyPart> part_of(Store& store, const CopyRequest& ask, size_t pages_max) {
   const CopyList list = list_of(store);
   if (ask.file >= list.files.size())
     return Status(RAFTCS_ERR_NOT_FOUND, "there is no such state file");
@@ -134,16 +134,17 @@ Result<CopyPart> part_of(Store& store, const CopyAsk& ask, size_t pages_max) {
 
 Result<std::unique_ptr<Copy>> Copy::begin(sys::FileSystem& fs, const Where& where,
                                           const Bounds& bounds, CopyList list, bool doubts) {
-  RCS_ASSIGN(store, Store::open_to_remake(fs, where, bounds));
+  RCS_ASSIGN(store, Store::open_for_transfer(fs, where, bounds));
   std::unique_ptr<Copy> copy(new Copy(std::move(store), std::move(list), doubts));
   RCS_TRY(copy->shape());
   return copy;
 }
 
-Result<std::unique_ptr<Copy>> Copy::begin_beside(sys::FileSystem& fs, const Where& where,
-                                                 const Label& keep, const Label& made,
-                                                 const Bounds& bounds, CopyList list, bool doubts) {
-  RCS_ASSIGN(store, Store::open_beside(fs, where, keep, made, bounds));
+Result<std::unique_ptr<Copy>> Copy::begin_preserving(sys::FileSystem& fs, const Where& where,
+                                                     const Label& keep, const Label& made,
+                                                     const Bounds& bounds, CopyList list,
+                                                     bool doubts) {
+  RCS_ASSIGN(store, Store::open_preserving(fs, where, keep, made, bounds));
   std::unique_ptr<Copy> copy(new Copy(std::move(store), std::move(list), doubts));
   RCS_TRY(copy->shape());
   return copy;
@@ -180,8 +181,8 @@ Result<uint64_t> Copy::own_hash(uint64_t n) {
   return hash;
 }
 
-Result<CopyAsk> Copy::next() {
-  CopyAsk ask;
+Result<CopyRequest> Copy::next() {
+  CopyRequest ask;
   for (; file_ < ids_.size() && page_ >= pages_of(list_.files[file_].size); ++file_) page_ = 0;
   if (file_ == ids_.size()) return ask;
   ask.file = file_;

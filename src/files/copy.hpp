@@ -28,7 +28,7 @@ struct CopyList {
   };
   std::vector<File> files;
 };
-struct CopyAsk {
+struct CopyRequest {
   uint32_t file = 0;  // the index in the CopyList
   uint64_t page = 0, count = 0;
   std::vector<uint64_t> hashes;  // the receiver's hashes from `page` on; missing ones are 0
@@ -42,16 +42,16 @@ struct CopyPart {
 uint64_t bytes_before(const CopyList& list, uint32_t file, uint64_t page);
 
 Bytes encode(const CopyList& list);
-Bytes encode(const CopyAsk& ask);
+Bytes encode(const CopyRequest& ask);
 Bytes encode(const CopyPart& part);
 // MALFORMED: the bytes cannot be decoded, or exceed a limit.
 Result<CopyList> decode_list(const Bytes& bytes);
-Result<CopyAsk> decode_ask(const Bytes& bytes);
+Result<CopyRequest> decode_copy_request(const Bytes& bytes);
 Result<CopyPart> decode_part(const Bytes& bytes);
 
 // The sender's side. Both require that the store no longer changes.
 CopyList list_of(Store& store);
-Result<CopyPart> part_of(Store& store, const CopyAsk& ask, size_t pages_max = kCopiedPagesMax);
+Result<CopyPart> part_of(Store& store, const CopyRequest& ask, size_t pages_max = kCopiedPagesMax);
 
 class Copy {
  public:
@@ -60,13 +60,13 @@ class Copy {
   static Result<std::unique_ptr<Copy>> begin(sys::FileSystem& fs, const Where& where,
                                              const Bounds& bounds, CopyList list, bool doubts);
   // Starts from the checkpoint `keep`, which stays intact.
-  static Result<std::unique_ptr<Copy>> begin_beside(sys::FileSystem& fs, const Where& where,
-                                                    const Label& keep, const Label& made,
-                                                    const Bounds& bounds, CopyList list,
-                                                    bool doubts = false);
+  static Result<std::unique_ptr<Copy>> begin_preserving(sys::FileSystem& fs, const Where& where,
+                                                        const Label& keep, const Label& made,
+                                                        const Bounds& bounds, CopyList list,
+                                                        bool doubts = false);
   void save_every(uint64_t bytes) { save_every_ = bytes; }
   // Returns the next request. Its count is 0 when the transfer is complete.
-  Result<CopyAsk> next();
+  Result<CopyRequest> next();
   Status take(const CopyPart& part);
   Status save();  // makes the received pages durable, so that a later transfer can resume
   // Makes the files durable as the checkpoint `label`. CORRUPT: they do not match the list's

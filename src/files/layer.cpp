@@ -86,7 +86,7 @@ Status Layer::read(uint32_t slot, Page* out) const {
 }
 
 // Writes the dirty pages, combining consecutive slots into large writes.
-Status Layer::put_pages(Pace& pace) {
+Status Layer::put_pages(WriteThrottle& pace) {
   std::vector<uint8_t> run;
   uint64_t first = 0;
   const auto write_run = [&]() -> Status {
@@ -150,7 +150,8 @@ Result<std::vector<uint8_t>> Layer::encode_table(const std::vector<std::string>&
   return out.take();
 }
 
-Status Layer::save(const std::vector<std::string>& names, const HashOf& hash_of, Pace& pace) {
+Status Layer::save(const std::vector<std::string>& names, const HashOf& hash_of,
+                   WriteThrottle& pace) {
   RCS_TRY(open_file());
   if (is_in_doubt_) RCS_TRY(put_again(names, pace));
   if (!is_in_doubt_) spilled_ = slots_;
@@ -164,7 +165,7 @@ Status Layer::save(const std::vector<std::string>& names, const HashOf& hash_of,
 
 // After a failed sync the kernel marks the pages as clean, and the next sync succeeds without
 // writing them (PS-02). So they are read back, which works while they are cached, and rewritten.
-Status Layer::put_again(const std::vector<std::string>& names, Pace& pace) {
+Status Layer::put_again(const std::vector<std::string>& names, WriteThrottle& pace) {
   Page page;
   for (uint32_t file = 0; file < parts_.size(); ++file) {
     const Part& part = parts_[file];
@@ -184,7 +185,8 @@ Status Layer::put_again(const std::vector<std::string>& names, Pace& pace) {
   return Status::ok();
 }
 
-Status Layer::write_rest(const std::vector<std::string>& names, const HashOf& hash_of, Pace& pace) {
+Status Layer::write_rest(const std::vector<std::string>& names, const HashOf& hash_of,
+                         WriteThrottle& pace) {
   RCS_TRY(put_pages(pace));
   RCS_ASSIGN(table, encode_table(names, hash_of));
   const uint64_t table_at = slots_ * uint64_t{kPageBytes};
@@ -222,11 +224,11 @@ Status Layer::remove() {
 }
 
 // Skipped if another store has loaded the layer and may still read it.
-void Layer::shrink(Pace& pace) {
+void Layer::shrink(WriteThrottle& pace) {
   if (file_ != nullptr && file_->lock_alone()) pace.shrink(*file_);
 }
 
-Status Layer::load(std::vector<std::string>* names, const Told& hashes) {
+Status Layer::load(std::vector<std::string>* names, const HashVisitor& hashes) {
   RCS_ASSIGN(opened, fs_.open(where_.path(name_), sys::OpenMode::read));
   file_ = std::move(opened);
   RCS_TRY(file_->lock_shared());

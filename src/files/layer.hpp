@@ -74,8 +74,8 @@ class Layer {
   static Result<std::optional<Head>> read_head(sys::FileSystem& fs, const std::string& path);
   // Loads a complete layer; its pages stay in the file. Calls `hashes` for each page of a stored
   // group that is not in the layer.
-  using Told = std::function<Status(uint32_t file, uint64_t page, uint64_t hash)>;
-  Status load(std::vector<std::string>* names, const Told& hashes);
+  using HashVisitor = std::function<Status(uint32_t file, uint64_t page, uint64_t hash)>;
+  Status load(std::vector<std::string>* names, const HashVisitor& hashes);
 
   const Part* part(uint32_t file) const {  // null: the file is unchanged
     return file < parts_.size() && parts_[file].is_touched ? &parts_[file] : nullptr;
@@ -99,12 +99,12 @@ class Layer {
   // The layer is durable on return. `hash_of` returns the hash of a page that is not in the layer.
   // Requires: the layer no longer changes, and no hash is stale.
   using HashOf = std::function<Result<uint64_t>(uint32_t file, uint64_t page)>;
-  Status save(const std::vector<std::string>& names, const HashOf& hash_of, Pace& pace);
+  Status save(const std::vector<std::string>& names, const HashOf& hash_of, WriteThrottle& pace);
   // Frees the pages, which must be in the file. Locks the readers' mutex for one page at a time.
   void drop_pages(std::mutex& mutex);
   Status remove();
   // Frees the disk space of a removed layer. Requires: no other thread reads this object.
-  void shrink(Pace& pace);
+  void shrink(WriteThrottle& pace);
 
   Label parent, label;
   uint64_t sum = 0;  // the sum of all page hashes at this checkpoint
@@ -112,9 +112,10 @@ class Layer {
 
  private:
   Status open_file();
-  Status put_pages(Pace& pace);
-  Status put_again(const std::vector<std::string>& names, Pace& pace);
-  Status write_rest(const std::vector<std::string>& names, const HashOf& hash_of, Pace& pace);
+  Status put_pages(WriteThrottle& pace);
+  Status put_again(const std::vector<std::string>& names, WriteThrottle& pace);
+  Status write_rest(const std::vector<std::string>& names, const HashOf& hash_of,
+                    WriteThrottle& pace);
   Result<std::vector<uint8_t>> encode_table(const std::vector<std::string>& names,
                                             const HashOf& hash_of);
 

@@ -14,7 +14,7 @@ namespace {
 constexpr uint64_t kMetaMagic = 0x3154454d53434652;  // "RFCSMET1"
 
 // Fills the part beyond the end of the file with zeros.
-Status read_zeros_behind(sys::File& file, uint64_t offset, void* out, size_t size) {
+Status read_zero_padded(sys::File& file, uint64_t offset, void* out, size_t size) {
   RCS_ASSIGN(n, file.read_at(offset, out, size));
   std::memset(static_cast<uint8_t*>(out) + n, 0, size - n);
   return Status::ok();
@@ -98,7 +98,7 @@ Result<uint64_t*> MainPages::place_of_hash(Stored* file, uint64_t page) {
   if (uint64_t* there = file->hash.find(page)) return there;
   std::array<uint64_t, kBlock> read{};  // a failed read must not leave zeros in the cache
   if (file->hashes != nullptr)
-    RCS_TRY(read_zeros_behind(*file->hashes, page / kBlock * kPageBytes, read.data(), kPageBytes));
+    RCS_TRY(read_zero_padded(*file->hashes, page / kBlock * kPageBytes, read.data(), kPageBytes));
   uint64_t* block = &file->hash.at(page / kBlock * kBlock);
   std::copy(read.begin(), read.end(), block);
   return block + page % kBlock;
@@ -132,7 +132,7 @@ Status MainPages::read(uint32_t number, uint64_t page, Page* out) const {
     pages = files_[number]->pages;
   }
   if (pages == nullptr) return {RAFTCS_ERR_CORRUPT, path("pages-", number) + " is missing"};
-  return read_zeros_behind(*pages, page * kPageBytes, out->bytes, kPageBytes);
+  return read_zero_padded(*pages, page * kPageBytes, out->bytes, kPageBytes);
 }
 
 // --- merging ------------------------------------------------------------------------------------

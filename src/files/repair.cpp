@@ -48,21 +48,23 @@ Result<uint64_t> Repair::count_corrupt() {
   return uint64_t{kCopiedPagesMax};
 }
 
-Result<CopyAsk> Repair::next() {
+Result<CopyRequest> Repair::next() {
   for (uint64_t read = 0; read < kAskedHashesMax || theirs_.files.empty(); ++read, ++page_) {
     for (; file_ < own_.files.size() && page_ >= pages_of(own_.files[file_].size); ++file_)
       page_ = 0;
-    if (file_ == own_.files.size()) return CopyAsk();
+    if (file_ == own_.files.size()) return CopyRequest();
     RCS_ASSIGN(count, count_corrupt());
     corrupt_ = count;
     if (corrupt_ == 0) continue;
     // With a sync per page, a copy is faster where this much is corrupt.
     if (corrupt_ == kCopiedPagesMax) return other_version();
     for (uint32_t i = 0; i < theirs_.files.size(); ++i)
-      if (theirs_.files[i].name == own_.files[file_].name) return CopyAsk{i, page_, corrupt_, {}};
+      if (theirs_.files[i].name == own_.files[file_].name)
+        return CopyRequest{i, page_, corrupt_, {}};
     return other_version();
   }
-  return CopyAsk{0, 0, 1, {}};  // any request keeps the other member from merging its checkpoint
+  return CopyRequest{
+      0, 0, 1, {}};  // any request keeps the other member from merging its checkpoint
 }
 
 Status Repair::take(const CopyPart& part) {

@@ -22,7 +22,7 @@ class Repair {
 
   // Continues the scan, and returns the next request; its count is 0 if the checkpoint is intact.
   // Both functions return NOT_FOUND if the other member has another version of a corrupt page.
-  Result<CopyAsk> next();
+  Result<CopyRequest> next();
   Status take(const CopyPart& part);
 
   uint64_t bytes_done() const { return bytes_before(own_, file_, page_); }

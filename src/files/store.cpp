@@ -122,8 +122,8 @@ Status Store::read_page(FileId id, const File& file, uint64_t n, const PagePart&
       RCS_ASSIGN(of_main, main_.hash_of(id, n));
       hash = of_main;
     }
-    if (hash != 0 && hash == glimpsed_hash_ && out.size < kPageBytes) {
-      out.copy_from(glimpsed_);
+    if (hash != 0 && hash == cached_page_hash_ && out.size < kPageBytes) {
+      out.copy_from(cached_page_);
       ++activity_->hits;
       return Status::ok();
     }
@@ -142,8 +142,8 @@ Status Store::read_page(FileId id, const File& file, uint64_t n, const PagePart&
   out.copy_from(page);
   if (out.size == kPageBytes) return Status::ok();
   const std::lock_guard lock(mutex_);
-  glimpsed_ = page;
-  glimpsed_hash_ = hash;
+  cached_page_ = page;
+  cached_page_hash_ = hash;
   return Status::ok();
 }
 
@@ -429,7 +429,7 @@ Status Store::free_memory() {
     }
     order_.pop_front();
   }
-  look_behind();
+  update_is_behind();
   return Status::ok();
 }
 

@@ -52,9 +52,9 @@ class Store {
  public:
   // Opens the latest checkpoint before `before` that builds on `keep`, or else `keep` itself, which
   // stays intact. NOT_FOUND: `keep` does not exist.
-  static Result<std::unique_ptr<Store>> open_beside(sys::FileSystem& fs, const Where& where,
-                                                    const Label& keep, const Label& before,
-                                                    const Bounds& bounds);
+  static Result<std::unique_ptr<Store>> open_preserving(sys::FileSystem& fs, const Where& where,
+                                                        const Label& keep, const Label& before,
+                                                        const Bounds& bounds);
   // Opens the checkpoint `at`: a label that was saved, or the zero label for an empty store.
   // NOT_FOUND: that checkpoint does not exist.
   static Result<std::unique_ptr<Store>> open(sys::FileSystem& fs, const Where& where,
@@ -65,8 +65,8 @@ class Store {
                                                      const Label& at, const Bounds& bounds = {});
   // Opens the existing files as the basis of a transfer. Earlier checkpoints can then no longer be
   // opened. The label has index 0, below all entries, and its part grows with each save.
-  static Result<std::unique_ptr<Store>> open_to_remake(sys::FileSystem& fs, const Where& where,
-                                                       const Bounds& bounds);
+  static Result<std::unique_ptr<Store>> open_for_transfer(sys::FileSystem& fs, const Where& where,
+                                                          const Bounds& bounds);
   // Creates a store whose writes stay in memory until the next begin_on(). Call that before use.
   static std::unique_ptr<Store> above_views(const Bounds& bounds);
   void begin_on(std::shared_ptr<const View> view);
@@ -178,7 +178,7 @@ class Store {
   void refresh(FileId file, uint64_t page, Place* place);
   void refresh_all();
   Status free_memory();
-  void look_behind();
+  void update_is_behind();
   Status merge(Layer& layer, const Label& durable);
 
   sys::FileSystem& fs_;
@@ -192,8 +192,8 @@ class Store {
   Views views_;                                // guarded by mutex_
   // Caches the last page that was partly read from disk, and its hash; guarded by mutex_. A plugin
   // reads a file's header in each call, and each disk read verifies a whole page.
-  Page glimpsed_{};
-  uint64_t glimpsed_hash_ = 0;
+  Page cached_page_{};
+  uint64_t cached_page_hash_ = 0;
   std::atomic<bool> is_behind_{false};
   uint64_t layer_number_ = 0;
   std::vector<std::string> strays_;      // layer files that the opened checkpoint does not need

@@ -62,14 +62,14 @@ Status Store::remove_strays() {
 
 // Sets is_behind_ if a layer is larger than the host normally allows, which means that its
 // checkpoint was delayed. Requires: the mutex is locked.
-void Store::look_behind() {
+void Store::update_is_behind() {
   is_behind_ = std::any_of(layers_.begin(), layers_.end(), [this](const auto& layer) {
     return (layer == layers_.back() || layer->is_complete) && layer->slots() > bounds_.pages_behind;
   });
 }
 
 Status Store::save() {
-  Pace pace(bounds_.shares_disk, is_behind_);
+  WriteThrottle pace(bounds_.shares_disk, is_behind_);
   for (;;) {
     std::shared_ptr<Layer> layer;
     size_t older = 0;
@@ -92,7 +92,7 @@ Status Store::save() {
     layer->drop_pages(mutex_);
     const std::lock_guard lock(mutex_);
     layer->is_complete = true;
-    look_behind();
+    update_is_behind();
   }
   return remove_strays();
 }
@@ -128,7 +128,7 @@ Status Store::merge(const Label& durable) {
   for (std::shared_ptr<Layer>& layer : todo) {
     merged = merge(*layer, durable);
     if (!merged.is_ok()) break;
-    Pace pace(bounds_.shares_disk, is_behind_);
+    WriteThrottle pace(bounds_.shares_disk, is_behind_);
     if (layer.use_count() == 1) layer->shrink(pace);  // else a page is being read from it
     layer.reset();
   }
@@ -157,7 +157,7 @@ Status Store::merge(Layer& layer, const Label& durable) {
     for (const File& file : files_) names.push_back(file.name);
   }
   if (RCS_MUTANT("PS-16-layer")) RCS_TRY(layer.remove());
-  Pace pace(bounds_.shares_disk, is_behind_);
+  WriteThrottle pace(bounds_.shares_disk, is_behind_);
   const auto wrote = [&](sys::File& pages, size_t bytes) {
     activity_->merged_bytes += bytes;
     return pace.wrote(pages, bytes);
@@ -169,7 +169,7 @@ Status Store::merge(Layer& layer, const Label& durable) {
   {
     const std::lock_guard lock(mutex_);
     layers_.pop_front();
-    look_behind();
+    update_is_behind();
   }
   ++activity_->merges;
   return layer.remove();

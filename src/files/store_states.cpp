@@ -67,9 +67,9 @@ Label Store::newest(const States& states) const {
   return main_.label();
 }
 
-Result<std::unique_ptr<Store>> Store::open_beside(sys::FileSystem& fs, const Where& where,
-                                                  const Label& keep, const Label& before,
-                                                  const Bounds& bounds) {
+Result<std::unique_ptr<Store>> Store::open_preserving(sys::FileSystem& fs, const Where& where,
+                                                      const Label& keep, const Label& before,
+                                                      const Bounds& bounds) {
   Store here(fs, where, bounds);
   RCS_TRY(here.main_.open(true));
   RCS_ASSIGN(states, here.find_states());
@@ -86,8 +86,8 @@ Result<std::unique_ptr<Store>> Store::open_beside(sys::FileSystem& fs, const Whe
 
 // An interrupted transfer leaves a checkpoint with index 0, from which this one resumes. Any other
 // checkpoint is first merged, and then gets such a label.
-Result<std::unique_ptr<Store>> Store::open_to_remake(sys::FileSystem& fs, const Where& where,
-                                                     const Bounds& bounds) {
+Result<std::unique_ptr<Store>> Store::open_for_transfer(sys::FileSystem& fs, const Where& where,
+                                                        const Bounds& bounds) {
   const auto remake = [&]() -> Result<std::unique_ptr<Store>> {
     for (;;) {
       Store here(fs, where, bounds);

@@ -46,7 +46,7 @@ Result<size_t> read_stream(Store& store, const CopyList& list, uint64_t offset, 
   return store.read(file, place.at, out, static_cast<size_t>(std::min<uint64_t>(size, left)));
 }
 
-Result<CopyPart> part_of(const CopyList& list, const ReadAt& read, const CopyAsk& ask) {
+Result<CopyPart> part_of(const CopyList& list, const ReadAt& read, const CopyRequest& ask) {
   const uint64_t end = std::min(pages_of(list.files.at(ask.file).size), ask.page + ask.count);
   CopyPart part;
   for (part.next = ask.page; part.next < end && part.pages.size() < kCopiedPagesMax; ++part.next) {

@@ -17,7 +17,7 @@ Result<size_t> read_stream(Store& store, const CopyList& list, uint64_t offset, 
 
 // Reads exactly `size` bytes of a stored stream, or fails.
 using ReadAt = std::function<Status(uint64_t offset, void* out, size_t size)>;
-Result<CopyPart> part_of(const CopyList& list, const ReadAt& read, const CopyAsk& ask);
+Result<CopyPart> part_of(const CopyList& list, const ReadAt& read, const CopyRequest& ask);
 // Computes the stream's digest, which equals the list's if the stream is intact.
 Result<uint64_t> digest_of(const CopyList& list, const ReadAt& read);
 

@@ -17,10 +17,10 @@
 
 namespace raftcs::files {
 
-class Pace {
+class WriteThrottle {
  public:
   // Throttles only with `shares_disk`. `is_behind` may change at any time.
-  Pace(bool shares_disk, const std::atomic<bool>& is_behind);
+  WriteThrottle(bool shares_disk, const std::atomic<bool>& is_behind);
 
   Status wrote(sys::File& file, size_t bytes);
   // Truncates the file in steps. Freeing all its blocks at once would stall the disk too.

@@ -47,7 +47,7 @@ void Instance::warn(const std::string& text) const {
 // --- the process --------------------------------------------------------------------------------
 
 Status Instance::start_at(uint32_t apply_version) {
-  Word hello;
+  ReceivedMessage hello;
   const auto say = [host = host_](int level, std::string_view text) {
     host->log(host, level, text.data(), text.size());
   };
@@ -60,17 +60,17 @@ Status Instance::start_at(uint32_t apply_version) {
   program_ = std::move(program);
   wire::ProgramCreate message{about_.type, service_, apply_version, {}};
   if (home_ != nullptr) {
-    program_->activity()->go_on_from(*home_->activity);
+    program_->activity()->continue_totals_from(*home_->activity);
     home_->activity = program_->activity();
     message.files.push_back({home_->where.directory, home_->where.prefix, home_->at.index,
                              home_->at.part, home_->bounds.pages_in_memory});
   }
-  const Result<Word> created = ask(message, nullptr);
+  const Result<ReceivedMessage> created = ask(message, nullptr);
   if (created) take_timer(done_of(*created));
   return status_of(created, "on creation");
 }
 
-Status Instance::status_of(const Result<Word>& word, const char* when) {
+Status Instance::status_of(const Result<ReceivedMessage>& word, const char* when) {
   if (!word || done_of(*word).status == RAFTCS_OK) return word.status();
   const wire::ProgramDone& done = done_of(*word);
   return {RAFTCS_ERR_PLUGIN_FAILED, "the plugin returned status " + std::to_string(done.status) +
@@ -80,7 +80,7 @@ Status Instance::status_of(const Result<Word>& word, const char* when) {
 
 Status Instance::lose(rsm::ProcessExit exit, Status why) {
   program_.reset();
-  beside_ = lines_ = nullptr;
+  beside_ = query_channels_ = nullptr;
   if (const auto saving = std::exchange(saving_, {}).lock()) {
     saving->give_up();
     if (saving->image() == nullptr) {  // the snapshot may be the cause, not the call
@@ -92,37 +92,37 @@ Status Instance::lose(rsm::ProcessExit exit, Status why) {
   return lost_ = std::move(why);
 }
 
-Result<Word> Instance::complete(const Try& attempt) {
+Result<ReceivedMessage> Instance::complete(const Try& attempt) {
   using rsm::ProcessExit;
   RCS_TRY(lost_);
-  if (std::string how = program_ ? program_->how_it_has_ended() : std::string(); !how.empty())
-    return lose(ProcessExit::killed, {kEndedByOthers, std::move(how)});
+  if (std::string how = program_ ? program_->exit_description() : std::string(); !how.empty())
+    return lose(ProcessExit::killed, {kProcessKilled, std::move(how)});
   const Status started = program_ ? Status::ok() : start();
-  Result<Word> word = started.is_ok() ? attempt() : Result<Word>(started);
+  Result<ReceivedMessage> word = started.is_ok() ? attempt() : Result<ReceivedMessage>(started);
   if (word && done_of(*word).status != RAFTCS_ERR_NO_MEMORY) return word;
   if (word)
-    return lose(ProcessExit::crashed, {kEndedItself, "the plugin process ran out of memory"});
+    return lose(ProcessExit::crashed, {kProcessExited, "the plugin process ran out of memory"});
   const raftcs_status_t code = word.status().code();
-  if (code == kEndedByOthers) return lose(ProcessExit::killed, word.status());
+  if (code == kProcessKilled) return lose(ProcessExit::killed, word.status());
   if (code == RAFTCS_ERR_TIMED_OUT) return lose(ProcessExit::query_aborted, word.status());
-  const bool is_refusal = !started.is_ok() && code != kEndedItself;
+  const bool is_refusal = !started.is_ok() && code != kProcessExited;
   return lose(is_refusal ? ProcessExit::none : ProcessExit::crashed, word.status());
 }
 
 bool Instance::must_abort_query() {
-  const auto& is_in_the_way = supervision_.is_query_in_the_way;
+  const auto& is_in_the_way = supervision_.is_query_blocking;
   is_query_aborted_ = sys::mono_now() >= query_deadline_ && (!is_in_the_way || is_in_the_way());
   return is_query_aborted_;
 }
 
 // An aborted batch is repeated query by query. An inline service runs nothing else in between, so
 // its batch gets less time.
-Result<Word> Instance::complete_query(const Try& attempt, bool is_batch) {
-  return complete([&]() -> Result<Word> {
+Result<ReceivedMessage> Instance::complete_query(const Try& attempt, bool is_batch) {
+  return complete([&]() -> Result<ReceivedMessage> {
     const DurationNs limit_ns =
-        launch_.blocking_query_ns / (is_batch && !supervision_.is_query_in_the_way ? 2 : 1);
+        launch_.blocking_query_ns / (is_batch && !supervision_.is_query_blocking ? 2 : 1);
     if (limit_ns != 0) query_deadline_ = sys::mono_now() + limit_ns;
-    Result<Word> word = attempt();
+    Result<ReceivedMessage> word = attempt();
     query_deadline_ = Mono::never();
     if (!std::exchange(is_query_aborted_, false)) return word;
     return Status(RAFTCS_ERR_TIMED_OUT,
@@ -132,7 +132,8 @@ Result<Word> Instance::complete_query(const Try& attempt, bool is_batch) {
   });
 }
 
-Result<Word> Instance::talk(const Bytes& frame, const Answerer& answer, DurationNs timeout_ns) {
+Result<ReceivedMessage> Instance::talk(const Bytes& frame, const Answerer& answer,
+                                       DurationNs timeout_ns) {
   RCS_TRY(program_->send(frame));
   for (;;) {
     RCS_ASSIGN(word, program_->receive(timeout_ns));
@@ -147,9 +148,11 @@ Result<Word> Instance::talk(const Bytes& frame, const Answerer& answer, Duration
   }
 }
 
-Result<Word> Instance::ask(const wire::ProgramMessage& message, const raftcs_sink_t* sink,
-                           DurationNs timeout_ns) {
-  const auto answer = [sink](const Word& question) { return ask_sink(sink, question.message); };
+Result<ReceivedMessage> Instance::ask(const wire::ProgramMessage& message,
+                                      const raftcs_sink_t* sink, DurationNs timeout_ns) {
+  const auto answer = [sink](const ReceivedMessage& question) {
+    return ask_sink(sink, question.message);
+  };
   return talk(wire::encode_program(message), answer, timeout_ns);
 }
 
@@ -160,7 +163,7 @@ void Instance::take_timer(const wire::ProgramDone& done) {
   next_timer_status_ = done.value_status;
 }
 
-raftcs_status_t Instance::finish(const Result<Word>& word, const raftcs_sink_t* sink,
+raftcs_status_t Instance::finish(const Result<ReceivedMessage>& word, const raftcs_sink_t* sink,
                                  bool sets_timer) {
   if (!word) return fail_call(word.status());
   const wire::ProgramDone& done = done_of(*word);
@@ -175,7 +178,7 @@ raftcs_status_t Instance::finish(const Result<Word>& word, const raftcs_sink_t* 
 }
 
 raftcs_status_t Instance::create() {
-  return finish(complete([] { return Word{{}, wire::ProgramDone{}}; }), nullptr, false);
+  return finish(complete([] { return ReceivedMessage{{}, wire::ProgramDone{}}; }), nullptr, false);
 }
 
 raftcs_status_t Instance::change(const wire::ProgramMessage& call, const raftcs_sink_t* sink) {
@@ -193,7 +196,7 @@ std::vector<rsm::QueryResult> Instance::query_batch(std::span<const raftcs_query
   wire::ProgramQueries call{{batch.front().apply_version, batch.front().cluster_time_ns, {}}};
   for (const raftcs_query_t& each : batch)
     call.commands.push_back({0, each.session, {static_cast<const char*>(each.data), each.len}});
-  const Result<Word> word =
+  const Result<ReceivedMessage> word =
       complete_query([&] { return ask(call, nullptr, launch_.call_timeout_ns); }, true);
   if (!word || done_of(*word).status != RAFTCS_OK) return results;
   for (const wire::ProgramReply& reply : done_of(*word).replies) {
@@ -206,7 +209,8 @@ std::vector<rsm::QueryResult> Instance::query_batch(std::span<const raftcs_query
 }
 
 uint64_t Instance::digest() {
-  const Result<Word> word = complete([&] { return ask(wire::ProgramDigest{}, nullptr); });
+  const Result<ReceivedMessage> word =
+      complete([&] { return ask(wire::ProgramDigest{}, nullptr); });
   value_status_ = finish(word, nullptr, false);
   if (value_status_ == RAFTCS_OK) value_status_ = done_of(*word).value_status;
   return value_status_ == RAFTCS_OK ? done_of(*word).digest : 0;
@@ -218,30 +222,31 @@ int64_t Instance::next_timer_ns() {
 }
 
 const void* Instance::beside() {
-  if (lines_ != nullptr && lines_->hangs())
+  if (query_channels_ != nullptr && query_channels_->hangs())
     warn(lose(rsm::ProcessExit::killed,
-              {kEndedByOthers, "all queries hang; restarting the plugin process"})
+              {kProcessKilled, "all queries hang; restarting the plugin process"})
              .text());
-  if (lines_ != nullptr && !lines_->has_ended()) return &beside_;
-  beside_ = lines_ = nullptr;
+  if (query_channels_ != nullptr && !query_channels_->has_ended()) return &beside_;
+  beside_ = query_channels_ = nullptr;
   std::shared_ptr<QueryChannels> lines;
-  const Result<Word> word = complete([&]() -> Result<Word> {
+  const Result<ReceivedMessage> word = complete([&]() -> Result<ReceivedMessage> {
     using Kind = net::IpcChannel::Kind;
     auto listening =
         QueryChannels::listen(program_->end_fd(), about_.has_streams ? Kind::kStream : Kind::kPair);
     lines = listening ? std::move(*listening) : nullptr;
-    if (lines == nullptr) return Word{{}, wire::ProgramDone{}};  // no fault of the process
+    if (lines == nullptr)
+      return ReceivedMessage{{}, wire::ProgramDone{}};  // no fault of the process
     const std::vector<std::string> addresses = lines->addresses();
     return ask(wire::ProgramBeside{{addresses.begin(), addresses.end()}}, nullptr);
   });
   if (!status_of(word, "").is_ok() || !lines || !lines->meet(launch_.timeout_ns)) return nullptr;
-  beside_ = lines_ = std::move(lines);
+  beside_ = query_channels_ = std::move(lines);
   return &beside_;
 }
 
 // --- snapshots ----------------------------------------------------------------------------------
 
-raftcs_status_t Instance::snapshot(Taken* out) {
+raftcs_status_t Instance::snapshot(TakenSnapshot* out) {
   Image about;
   about.snapshot_version = about_.snapshot_version;
   about.index = index_;
@@ -254,11 +259,11 @@ raftcs_status_t Instance::snapshot(Taken* out) {
   if (about_.saves && !supervision_.has_lost_save.exchange(false))
     saving_ = out->saving = save(about, files);
   if (out->saving != nullptr) return RAFTCS_OK;
-  const Result<Word> word = complete([&] {
+  const Result<ReceivedMessage> word = complete([&] {
     const auto image = std::make_shared<Image>(about);
     out->image = image;
     return talk(wire::encode_program(wire::ProgramSnapshot{files}),
-                [&](const Word& question) -> Result<Bytes> {
+                [&](const ReceivedMessage& question) -> Result<Bytes> {
                   const auto* part = std::get_if<wire::ProgramWrite>(&question.message);
                   if (part == nullptr) return ask_sink(nullptr, question.message);
                   if (!part->data.empty())
@@ -269,24 +274,25 @@ raftcs_status_t Instance::snapshot(Taken* out) {
   return finish(word, nullptr, false);
 }
 
-std::shared_ptr<Saving> Instance::save(const Image& about,
-                                       const std::vector<wire::ProgramState>& files) {
-  std::shared_ptr<Saving> saving;
-  const Result<Word> word = complete([&]() -> Result<Word> {
+std::shared_ptr<SnapshotReceiver> Instance::save(const Image& about,
+                                                 const std::vector<wire::ProgramState>& files) {
+  std::shared_ptr<SnapshotReceiver> saving;
+  const Result<ReceivedMessage> word = complete([&]() -> Result<ReceivedMessage> {
     const DurationNs timeout_ns = launch_.timeout_ns * (home_ == nullptr ? 1 : kFilesTimeouts);
     // Over ZeroMQ the parts would delay the I/O thread that carries all of the node's traffic.
     using Kind = net::IpcChannel::Kind;
-    auto begun = Saving::begin(launch_.is_program() ? Kind::kPair : Kind::kStream, about,
-                               timeout_ns, program_->end_fd());
+    auto begun = SnapshotReceiver::begin(launch_.is_program() ? Kind::kPair : Kind::kStream, about,
+                                         timeout_ns, program_->end_fd());
     saving = begun ? std::move(*begun) : nullptr;
-    if (saving == nullptr) return Word{{}, wire::ProgramDone{}};  // no fault of the process
+    if (saving == nullptr)
+      return ReceivedMessage{{}, wire::ProgramDone{}};  // no fault of the process
     return ask(wire::ProgramSave{saving->address(), files}, nullptr);
   });
   if (!word) supervision_.has_lost_save = true;
   return status_of(word, "").is_ok() ? saving : nullptr;
 }
 
-raftcs_status_t Instance::write(const Taken& taken, const raftcs_writer_t* writer) {
+raftcs_status_t Instance::write(const TakenSnapshot& taken, const raftcs_writer_t* writer) {
   if (taken.saving != nullptr) {
     const raftcs_status_t status =
         taken.saving->write(writer, launch_.is_cancelled, keeps_snapshots());
@@ -314,10 +320,10 @@ Result<Bytes> Instance::read_part(const raftcs_reader_t* reader) {
   return Bytes::adopt(std::move(part));
 }
 
-Result<Word> Instance::load(const wire::ProgramRestore& about,
-                            const std::function<Result<Bytes>()>& next) {
-  beside_ = lines_ = nullptr;  // the program reopens its files
-  return talk(wire::encode_program(about), [&](const Word& word) -> Result<Bytes> {
+Result<ReceivedMessage> Instance::load(const wire::ProgramRestore& about,
+                                       const std::function<Result<Bytes>()>& next) {
+  beside_ = query_channels_ = nullptr;  // the program reopens its files
+  return talk(wire::encode_program(about), [&](const ReceivedMessage& word) -> Result<Bytes> {
     if (!std::holds_alternative<wire::ProgramRead>(word.message))
       return ask_sink(nullptr, word.message);
     RCS_ASSIGN(part, next());
@@ -328,7 +334,7 @@ Result<Word> Instance::load(const wire::ProgramRestore& about,
 raftcs_status_t Instance::restore(const raftcs_snapshot_info_t& info,
                                   const raftcs_reader_t* reader) {
   index_ = info.index;
-  const Result<Word> word = complete([&] {
+  const Result<ReceivedMessage> word = complete([&] {
     return load({info.snapshot_version, info.index}, [reader] { return read_part(reader); });
   });
   return finish(word, nullptr, true);

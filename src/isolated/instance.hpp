@@ -22,9 +22,9 @@
 namespace raftcs::isolated {
 
 // A snapshot: complete, or still being written.
-struct Taken {
+struct TakenSnapshot {
   std::shared_ptr<const Image> image;
-  std::shared_ptr<Saving> saving;
+  std::shared_ptr<SnapshotReceiver> saving;
 };
 
 class Instance {
@@ -46,8 +46,8 @@ class Instance {
   virtual raftcs_status_t change(const wire::ProgramMessage& call, const raftcs_sink_t* sink);
   virtual raftcs_status_t query(const wire::ProgramMessage& call, const raftcs_sink_t* sink);
   std::vector<rsm::QueryResult> query_batch(std::span<const raftcs_query_t> batch);
-  virtual raftcs_status_t snapshot(Taken* out);
-  raftcs_status_t write(const Taken& taken, const raftcs_writer_t* writer);  // [any thread]
+  virtual raftcs_status_t snapshot(TakenSnapshot* out);
+  raftcs_status_t write(const TakenSnapshot& taken, const raftcs_writer_t* writer);  // [any thread]
   virtual raftcs_status_t restore(const raftcs_snapshot_info_t& info,
                                   const raftcs_reader_t* reader);
   uint64_t digest();
@@ -61,12 +61,12 @@ class Instance {
   }
 
  protected:
-  using Answerer = std::function<Result<Bytes>(const Word&)>;
-  using Try = std::function<Result<Word>()>;
-  static const wire::ProgramDone& done_of(const Word& word) {
+  using Answerer = std::function<Result<Bytes>(const ReceivedMessage&)>;
+  using Try = std::function<Result<ReceivedMessage>()>;
+  static const wire::ProgramDone& done_of(const ReceivedMessage& word) {
     return std::get<wire::ProgramDone>(word.message);
   }
-  static Status status_of(const Result<Word>& word, const char* when);
+  static Status status_of(const Result<ReceivedMessage>& word, const char* when);
   // Returns the next chunk of a snapshot, or an empty one at its end.
   static Result<Bytes> read_part(const raftcs_reader_t* reader);
 
@@ -74,14 +74,17 @@ class Instance {
   virtual Status start() { return start_at(apply_version_); }
   Status start_at(uint32_t apply_version);
   // Runs one exchange with the process. Any error kills the process.
-  virtual Result<Word> complete(const Try& attempt);
+  virtual Result<ReceivedMessage> complete(const Try& attempt);
   // Wraps an exchange that only queries, so that it is aborted if it blocks others for too long.
-  Result<Word> complete_query(const Try& attempt, bool is_batch = false);
+  Result<ReceivedMessage> complete_query(const Try& attempt, bool is_batch = false);
   Status lose(rsm::ProcessExit exit, Status why);
-  Result<Word> talk(const Bytes& frame, const Answerer& answer, DurationNs timeout_ns = 0);
-  Result<Word> load(const wire::ProgramRestore& about, const std::function<Result<Bytes>()>& next);
+  Result<ReceivedMessage> talk(const Bytes& frame, const Answerer& answer,
+                               DurationNs timeout_ns = 0);
+  Result<ReceivedMessage> load(const wire::ProgramRestore& about,
+                               const std::function<Result<Bytes>()>& next);
   // Passes the replies to the sink. `sets_timer` is true if the call may have changed the state.
-  raftcs_status_t finish(const Result<Word>& word, const raftcs_sink_t* sink, bool sets_timer);
+  raftcs_status_t finish(const Result<ReceivedMessage>& word, const raftcs_sink_t* sink,
+                         bool sets_timer);
   void take_timer(const wire::ProgramDone& done);
   void warn(const std::string& text) const;
 
@@ -91,10 +94,11 @@ class Instance {
   Status lost_;  // why the process is gone; OK until then
 
  private:
-  Result<Word> ask(const wire::ProgramMessage& message, const raftcs_sink_t* sink,
-                   DurationNs timeout_ns = 0);
+  Result<ReceivedMessage> ask(const wire::ProgramMessage& message, const raftcs_sink_t* sink,
+                              DurationNs timeout_ns = 0);
   bool must_abort_query();
-  std::shared_ptr<Saving> save(const Image& about, const std::vector<wire::ProgramState>& files);
+  std::shared_ptr<SnapshotReceiver> save(const Image& about,
+                                         const std::vector<wire::ProgramState>& files);
 
   const About about_;
   const std::string service_;
@@ -102,9 +106,9 @@ class Instance {
   rsm::Supervision& supervision_;
   files::Home* const home_;  // null if state files are absent or in memory
   std::unique_ptr<Program> program_;
-  std::shared_ptr<QueryChannels> lines_;
+  std::shared_ptr<QueryChannels> query_channels_;
   std::shared_ptr<rsm::Beside> beside_;  // the same object, as its base type
-  std::weak_ptr<Saving> saving_;
+  std::weak_ptr<SnapshotReceiver> saving_;
   Mono query_deadline_ = Mono::never();
   bool is_query_aborted_ = false;
 

@@ -12,7 +12,7 @@ namespace raftcs::isolated {
 namespace {
 
 // A process that crashes twice in one call will do so again. One that is killed may not.
-constexpr int kOwnEndsMax = 2, kForeignEndsMax = 20;
+constexpr int kOwnCrashesMax = 2, kExternalKillsMax = 20;
 constexpr int kPauseMaxMs = 5000;
 constexpr uint64_t kJournalsMax = 8;  // journal limit, as a multiple of its usual weight
 constexpr int kRestPerSnapshot = 10;  // idle time between snapshots, in snapshot durations
@@ -34,9 +34,9 @@ uint64_t hash_of(const wire::ProgramDone& done) {
 }  // namespace
 
 // Repeated questions get the recorded answers. A finished call has no new ones.
-Result<Word> JournaledInstance::run(Call* call, const raftcs_sink_t* sink) {
+Result<ReceivedMessage> JournaledInstance::run(Call* call, const raftcs_sink_t* sink) {
   size_t at = 0;
-  const auto answer = [&](const Word& word) -> Result<Bytes> {
+  const auto answer = [&](const ReceivedMessage& word) -> Result<Bytes> {
     const uint64_t question = rsm::hash64(0, word.frame.data(), word.frame.size());
     if (at == call->answers.size() && !call->result) {
       RCS_ASSIGN(reply, ask_sink(sink, word.message));
@@ -49,7 +49,7 @@ Result<Word> JournaledInstance::run(Call* call, const raftcs_sink_t* sink) {
   return talk(call->frame, answer, launch_.call_timeout_ns);
 }
 
-Result<Word> JournaledInstance::load_image(const Image& image) {
+Result<ReceivedMessage> JournaledInstance::load_image(const Image& image) {
   size_t at = 0;
   return load({image.snapshot_version, image.index},
               [&] { return at < image.parts.size() ? image.parts[at++] : Bytes(); });
@@ -62,12 +62,12 @@ Status JournaledInstance::start() {
             "the plugin process cannot be replaced, because its snapshots have kept failing"};
   RCS_TRY(start_at(image_apply_version_));
   if (image_ != nullptr) {
-    const Result<Word> restored = load_image(*image_);
+    const Result<ReceivedMessage> restored = load_image(*image_);
     RCS_TRY(status_of(restored, "for its own snapshot"));
     take_timer(done_of(*restored));
   }
   for (Call& call : calls_) {
-    const Result<Word> word = run(&call, nullptr);
+    const Result<ReceivedMessage> word = run(&call, nullptr);
     RCS_TRY(status_of(word, "when a new process replayed an earlier call"));
     if (hash_of(done_of(*word)) != call.result) return {RAFTCS_ERR_PLUGIN_FAILED, kNotTheSame};
     take_timer(done_of(*word));
@@ -75,19 +75,19 @@ Status JournaledInstance::start() {
   return Status::ok();
 }
 
-Result<Word> JournaledInstance::complete(const Try& attempt) {
+Result<ReceivedMessage> JournaledInstance::complete(const Try& attempt) {
   for (int own = 0, foreign = 0;;) {
     lost_ = Status::ok();
-    Result<Word> word = Instance::complete(attempt);
+    Result<ReceivedMessage> word = Instance::complete(attempt);
     // RESOURCE_LIMIT: no process or descriptor is available at the moment.
     const raftcs_status_t code = word.status().code();
-    if (code != kEndedItself && code != kEndedByOthers && code != RAFTCS_ERR_RESOURCE_LIMIT)
+    if (code != kProcessExited && code != kProcessKilled && code != RAFTCS_ERR_RESOURCE_LIMIT)
       return word;
     if (launch_.is_cancelled && launch_.is_cancelled()) return word;
     ++(exit == rsm::ProcessExit::crashed ? own : foreign);
     const std::string why = word.status().text();
     const int ends = own + foreign;
-    if (own >= kOwnEndsMax || foreign >= kForeignEndsMax)
+    if (own >= kOwnCrashesMax || foreign >= kExternalKillsMax)
       return Status(RAFTCS_ERR_PLUGIN_FAILED,
                     why + "; that was crash " + std::to_string(ends) + " in this call");
     trim();
@@ -101,7 +101,7 @@ Result<Word> JournaledInstance::complete(const Try& attempt) {
 raftcs_status_t JournaledInstance::change(const wire::ProgramMessage& message,
                                           const raftcs_sink_t* sink) {
   Call call{wire::encode_program(message)};
-  const Result<Word> word = complete([&] { return run(&call, sink); });
+  const Result<ReceivedMessage> word = complete([&] { return run(&call, sink); });
   if (const raftcs_status_t status = finish(word, sink, true); status != RAFTCS_OK) {
     (void)lose(rsm::ProcessExit::none, {});  // the call may have modified the state
     return status;
@@ -116,7 +116,7 @@ raftcs_status_t JournaledInstance::change(const wire::ProgramMessage& message,
   if (!has_lost_save && !is_full && sys::mono_now() < rested_at_) return RAFTCS_OK;
   // Raise the threshold, so that a failed snapshot is not retried after every call.
   weight_max_ = std::min(std::max(weight_max_, 2 * weight_), kJournalsMax * usual);
-  Taken taken;
+  TakenSnapshot taken;
   if (snapshot(&taken) == RAFTCS_OK || !is_full) return RAFTCS_OK;
   // The node's log still has these commands.
   calls_.clear();
@@ -138,7 +138,7 @@ uint64_t JournaledInstance::weight_of(const Call& call) const {
   return bytes;
 }
 
-raftcs_status_t JournaledInstance::snapshot(Taken* out) {
+raftcs_status_t JournaledInstance::snapshot(TakenSnapshot* out) {
   trim();
   const Mono begun = sys::mono_now();
   const raftcs_status_t status = Instance::snapshot(out);

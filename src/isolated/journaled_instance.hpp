@@ -24,7 +24,7 @@ class JournaledInstance final : private rsm::Supervision, public Instance {
 
   raftcs_status_t change(const wire::ProgramMessage& message, const raftcs_sink_t* sink) override;
   raftcs_status_t query(const wire::ProgramMessage& message, const raftcs_sink_t* sink) override;
-  raftcs_status_t snapshot(Taken* out) override;
+  raftcs_status_t snapshot(TakenSnapshot* out) override;
   raftcs_status_t restore(const raftcs_snapshot_info_t& info,
                           const raftcs_reader_t* reader) override;
 
@@ -41,15 +41,15 @@ class JournaledInstance final : private rsm::Supervision, public Instance {
     std::optional<uint64_t> result{};  // a hash; none: the call is in progress
   };
   struct Cut {  // a snapshot that replaces the first calls of the journal once it is complete
-    Taken taken;
+    TakenSnapshot taken;
     size_t calls = 0;
     uint32_t apply_version = 0;
   };
 
   Status start() override;
-  Result<Word> complete(const Try& attempt) override;
-  Result<Word> run(Call* call, const raftcs_sink_t* sink);
-  Result<Word> load_image(const Image& image);
+  Result<ReceivedMessage> complete(const Try& attempt) override;
+  Result<ReceivedMessage> run(Call* call, const raftcs_sink_t* sink);
+  Result<ReceivedMessage> load_image(const Image& image);
   void trim();
   uint64_t weight_of(const Call& call) const;
 

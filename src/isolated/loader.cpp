@@ -110,10 +110,10 @@ Result<plugin::LoadedPlugin> Loader::run(Purpose purpose, const std::string& pat
   launch.blocking_query_ns = options_.blocking_query_ns;
   launch.memory_bytes = options_.memory_bytes;
 
-  const Say say = [host](int level, std::string_view text) {
+  const LogLineFn say = [host](int level, std::string_view text) {
     host->log(host, level, text.data(), text.size());
   };
-  Word word;
+  ReceivedMessage word;
   const bool inspects = purpose == Purpose::inspect;
   Launch first = launch;
   if (inspects) {  // the limits of plugin processes do not apply to a file that runs in-process
@@ -121,8 +121,8 @@ Result<plugin::LoadedPlugin> Loader::run(Purpose purpose, const std::string& pat
     first.memory_bytes = 0;
   }
   const auto running = Program::start(first, say, &word);
-  if (!running && inspects && running.status().code() != kEndedByOthers &&
-      (running.status().code() != kEndedItself || !reaches_plugin_code(launch)))
+  if (!running && inspects && running.status().code() != kProcessKilled &&
+      (running.status().code() != kProcessExited || !reaches_plugin_code(launch)))
     return Status(RAFTCS_ERR_UNSUPPORTED, running.status().text());
   if (!running) return Status(RAFTCS_ERR_PLUGIN_LOAD, running.status().text());
   const auto& hello = std::get<wire::ProgramHello>(word.message);

@@ -58,7 +58,8 @@ Status Launch::check_file() const {
 
 bool Launch::is_named() const { return plugin::mark_of(path) == mark; }
 
-Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, Word* hello) {
+Result<std::unique_ptr<Program>> Program::start(const Launch& launch, LogLineFn say,
+                                                ReceivedMessage* hello) {
   if (launch.start_embedded) return launch.start_embedded(launch, std::move(say));
   RCS_TRY(launch.check_file());
   const bool was_named = launch.is_named();
@@ -76,9 +77,9 @@ Result<std::unique_ptr<Program>> Program::start(const Launch& launch, Say say, W
   std::unique_ptr<ProcessProgram> program(new ProcessProgram(
       launch, std::move(say), std::move(process), std::move(line), std::move(activity)));
   RCS_ASSIGN(word, program->receive());
-  program->line_.take_away();
+  program->ipc_.unlink_address();
   if (was_named && !launch.is_named())  // the new file may be the one that runs
-    return Status(kEndedByOthers, program->end("started while its file was being replaced").text());
+    return Status(kProcessKilled, program->end("started while its file was being replaced").text());
   const auto* said = std::get_if<wire::ProgramHello>(&word.message);
   if (said == nullptr) return program->end("did not send hello as its first message");
   if (said->protocol != wire::kProgramProtocol)
@@ -97,36 +98,36 @@ Status ProcessProgram::end(const std::string& why) {
   process_->end();
   pass_on_output();
   output_.end_line();
-  return {kEndedItself, "the plugin process " + why};
+  return {kProcessExited, "the plugin process " + why};
 }
 
 Status ProcessProgram::ended() {
   const Status status = end(process_->how_it_ended());
-  if (process_->was_ended_by_others()) return {kEndedByOthers, status.text()};
+  if (process_->was_killed_externally()) return {kProcessKilled, status.text()};
   return {status.code(), status.text() + output_.summary()};
 }
 
 // An exiting process closes its channel just before it exits, so a failed send waits for the exit.
 Status ProcessProgram::send(const Bytes& frame) {
-  if (line_.send(frame, static_cast<int>(timeout_ns_ / kNsPerMs)).is_ok()) return Status::ok();
+  if (ipc_.send(frame, static_cast<int>(timeout_ns_ / kNsPerMs)).is_ok()) return Status::ok();
   net::Poller poller;
   poller.add(process_->end_fd());
   poller.wait(sys::mono_now() + kEndingNs);
   return process_->has_ended() ? ended() : end("closed its IPC channel or does not read it");
 }
 
-Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
+Result<ReceivedMessage> ProcessProgram::receive(DurationNs timeout_ns) {
   if (timeout_ns == 0) timeout_ns = timeout_ns_;
   Mono until = sys::mono_now() + timeout_ns;
   uint64_t heartbeats = activity()->heartbeats;
   net::Poller poller;
   for (bool has_waited = false;; has_waited = true) {
-    Word word;
-    while (line_.receive(&word.frame)) {
+    ReceivedMessage word;
+    while (ipc_.receive(&word.frame)) {
       auto message = wire::decode_program(word.frame);
       if (!message) return end("sent a malformed message: " + message.status().text());
       if (const auto* log = std::get_if<wire::ProgramLog>(&*message)) {
-        say_(log->level, log->text);
+        log_line_(log->level, log->text);
         continue;
       }
       word.message = std::move(*message);
@@ -139,7 +140,7 @@ Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
       pass_on_output();
       if (process_->has_ended()) return ended();
       if (is_cancelled_ && is_cancelled_())
-        return Status(kEndedByOthers, end("was killed because the call was cancelled").text());
+        return Status(kProcessKilled, end("was killed because the call was cancelled").text());
     }
     const Mono now = sys::mono_now();
     if (const uint64_t seen = activity()->heartbeats; std::exchange(heartbeats, seen) != seen)
@@ -148,7 +149,7 @@ Result<Word> ProcessProgram::receive(DurationNs timeout_ns) {
       return end("was killed because it had not answered for " +
                  std::to_string(timeout_ns / kNsPerMs) + " ms");
     poller.clear();
-    line_.watch(&poller);
+    ipc_.watch(&poller);
     if (has_output_) poller.add(process_->output_fd());
     poller.add(process_->end_fd());
     poller.wait(std::min(until, now + kCancelPollNs));

@@ -13,11 +13,11 @@
 namespace raftcs::isolated {
 namespace {
 
-constexpr std::ptrdiff_t kLinesMax = 4;
+constexpr std::ptrdiff_t kQueryChannelsMax = 4;
 constexpr DurationNs kLookNs = 50 * kNsPerMs;  // interval of checks for cancellation
 
-constexpr DurationNs kHoldUpNs = 2 * kNsPerMs;  // how long a query may delay those after it
-constexpr size_t kTogetherBytesMax = 64 << 10;  // fits in the channel while one query runs
+constexpr DurationNs kHoldUpNs = 2 * kNsPerMs;      // how long a query may delay those after it
+constexpr size_t kChannelBatchBytesMax = 64 << 10;  // fits in the channel while one query runs
 // A wake-up for each reply costs both sides more than a short query does. So while many replies are
 // pending, the thread sleeps for their expected duration. It does not sleep after a large reply,
 // because such replies would fill the channel.
@@ -33,7 +33,7 @@ Status too_late() { return {RAFTCS_ERR_RESOURCE_LIMIT, "the query took too long 
 size_t count_together(std::span<const Asked> all) {
   size_t count = 1;
   for (size_t bytes = all[0].query->len; count < all.size(); ++count)
-    if ((bytes += all[count].query->len) > kTogetherBytesMax) break;
+    if ((bytes += all[count].query->len) > kChannelBatchBytesMax) break;
   return count;
 }
 
@@ -75,7 +75,7 @@ QueryChannels::QueryChannels(int end_fd) : end_(::fcntl(end_fd, F_DUPFD_CLOEXEC,
 Result<std::shared_ptr<QueryChannels>> QueryChannels::listen(int end_fd,
                                                              net::IpcChannel::Kind kind) {
   std::shared_ptr<QueryChannels> lines(new QueryChannels(end_fd));
-  for (std::ptrdiff_t n = 0; n < kLinesMax; ++n) {
+  for (std::ptrdiff_t n = 0; n < kQueryChannelsMax; ++n) {
     RCS_ASSIGN(line, net::IpcChannel::listen(kind));
     lines->idle_.push_back({std::make_unique<net::IpcChannel>(std::move(line))});
   }
@@ -84,13 +84,13 @@ Result<std::shared_ptr<QueryChannels>> QueryChannels::listen(int end_fd,
 
 std::vector<std::string> QueryChannels::addresses() const {
   std::vector<std::string> all;
-  for (const Line& line : idle_) all.push_back(line.to->address());
+  for (const Channel& line : idle_) all.push_back(line.to->address());
   return all;
 }
 
 bool QueryChannels::meet(DurationNs timeout_ns) {
   const Mono until = sys::mono_now() + timeout_ns;
-  for (const Line& line : idle_) {
+  for (const Channel& line : idle_) {
     Bytes hello;
     for (net::Poller poller; !line.to->receive(&hello); poller.wait(until)) {
       if (sys::mono_now() >= until || poller.has_found(end_.get())) return false;
@@ -98,36 +98,36 @@ bool QueryChannels::meet(DurationNs timeout_ns) {
       poller.add(line.to->event_fd());
       poller.add(end_.get());
     }
-    line.to->take_away();
+    line.to->unlink_address();
   }
   return true;
 }
 
 bool QueryChannels::hangs() const {
   const std::lock_guard lock(mutex_);
-  return std::count_if(late_.begin(), late_.end(), [](const Line& line) { return line.hangs; }) ==
-         kLinesMax;
+  return std::count_if(late_.begin(), late_.end(),
+                       [](const Channel& line) { return line.hangs; }) == kQueryChannelsMax;
 }
 
-std::optional<QueryChannels::Line> QueryChannels::take() {
+std::optional<QueryChannels::Channel> QueryChannels::take() {
   const std::lock_guard lock(mutex_);
-  const auto answered = std::partition(late_.begin(), late_.end(), [](Line& line) {
+  const auto answered = std::partition(late_.begin(), late_.end(), [](Channel& line) {
     for (Bytes ignored; line.unanswered > 0 && line.to->receive(&ignored);) --line.unanswered;
     line.hangs = line.hangs && line.unanswered > 0;
     return line.unanswered > 0;
   });
   std::move(answered, late_.end(), std::back_inserter(idle_));
   late_.erase(answered, late_.end());
-  std::vector<Line>& from = idle_.empty() ? late_ : idle_;
+  std::vector<Channel>& from = idle_.empty() ? late_ : idle_;
   const auto found =
-      std::find_if(from.begin(), from.end(), [](const Line& line) { return !line.hangs; });
+      std::find_if(from.begin(), from.end(), [](const Channel& line) { return !line.hangs; });
   if (found == from.end()) return {};
-  Line line = std::move(*found);
+  Channel line = std::move(*found);
   from.erase(found);
   return line;
 }
 
-void QueryChannels::give(Line&& line) {
+void QueryChannels::give(Channel&& line) {
   const std::lock_guard lock(mutex_);
   (line.unanswered == 0 ? idle_ : late_).push_back(std::move(line));
 }
@@ -146,7 +146,7 @@ void QueryChannels::query_all(std::span<const Asked> all, const rsm::Patience& p
                               const Answered& answered) {
   const std::span<const Asked> sent = all.first(count_together(all));
   give_back(sent.size(), all.size(), answered);
-  std::optional<Line> line = ended_ ? std::nullopt : take();
+  std::optional<Channel> line = ended_ ? std::nullopt : take();
   if (line && line->to->send(frames_of(sent, patience)).is_ok())
     return await(std::move(*line), sent, patience, answered);
   if (line) ended_ = true;  // the program has closed the channel
@@ -157,7 +157,7 @@ void QueryChannels::query_all(std::span<const Asked> all, const rsm::Patience& p
 // The program replies in order. If a query is slow, the later ones are handed back for a retry on
 // another channel, and their replies on this one are ignored. Replies are forwarded in batches,
 // because each one sent alone wakes four threads.
-void QueryChannels::await(Line line, std::span<const Asked> all, const rsm::Patience& patience,
+void QueryChannels::await(Channel line, std::span<const Asked> all, const rsm::Patience& patience,
                           const Answered& answered) {
   size_t others = line.unanswered;  // replies to earlier queries, to be discarded
   line.unanswered += all.size();

@@ -29,28 +29,28 @@ class QueryChannels final : public rsm::Beside {
 
   Status query(const raftcs_query_t& query, const raftcs_sink_t& sink,
                const rsm::Patience& patience) override;
-  size_t together_max() const override { return kTogetherMax; }
+  size_t together_max() const override { return kQueriesPerBatchMax; }
   void query_all(std::span<const Asked> all, const rsm::Patience& patience,
                  const Answered& answered) override;
 
  private:
-  static constexpr size_t kTogetherMax = 128;  // queries per batch; answered in order
-  struct Line {
+  static constexpr size_t kQueriesPerBatchMax = 128;  // queries per batch; answered in order
+  struct Channel {
     std::unique_ptr<net::IpcChannel> to;
     size_t unanswered = 0;
     bool hangs = false;  // a query on this channel was abandoned
   };
   explicit QueryChannels(int end_fd);
-  std::optional<Line> take();
-  void give(Line&& line);
-  void await(Line line, std::span<const Asked> all, const rsm::Patience& patience,
+  std::optional<Channel> take();
+  void give(Channel&& line);
+  void await(Channel line, std::span<const Asked> all, const rsm::Patience& patience,
              const Answered& answered);
 
   const sys::Descriptor end_;
   std::atomic<bool> ended_{false};
   mutable std::mutex mutex_;
-  std::vector<Line> idle_;
-  std::vector<Line> late_;  // channels with pending replies that no caller waits for
+  std::vector<Channel> idle_;
+  std::vector<Channel> late_;  // channels with pending replies that no caller waits for
 };
 
 }  // namespace raftcs::isolated

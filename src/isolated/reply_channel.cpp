@@ -16,9 +16,9 @@ Bytes ReplyChannel::wait_for_query() {
   const std::lock_guard lock(mutex_);
   if (next_) return *std::exchange(next_, std::nullopt);
   Bytes frame;
-  for (net::Poller poller; !line_.receive(&frame); poller.wait(Mono::never())) {
+  for (net::Poller poller; !ipc_.receive(&frame); poller.wait(Mono::never())) {
     poller.clear();
-    poller.add(line_.event_fd());
+    poller.add(ipc_.event_fd());
   }
   return frame;
 }
@@ -27,7 +27,7 @@ bool ReplyChannel::answer(Bytes frame) {
   std::unique_lock lock(mutex_);
   held_bytes_ += frame.size();
   held_.push_back(std::move(frame));
-  if (Bytes query; line_.receive(&query)) next_ = std::move(query);
+  if (Bytes query; ipc_.receive(&query)) next_ = std::move(query);
   if (!next_ || held_bytes_ > kHeldBytesMax || !start_watching()) return send_held();
   const bool goes_on = !is_over_;
   if (held_.size() == 1) {
@@ -39,7 +39,7 @@ bool ReplyChannel::answer(Bytes frame) {
 }
 
 bool ReplyChannel::send_held() {
-  is_over_ = is_over_ || !line_.send(held_).is_ok();
+  is_over_ = is_over_ || !ipc_.send(held_).is_ok();
   if (is_over_) holds_.notify_one();
   held_.clear();
   held_bytes_ = 0;

@@ -20,7 +20,7 @@ namespace raftcs::isolated {
 
 class ReplyChannel : public std::enable_shared_from_this<ReplyChannel> {
  public:
-  explicit ReplyChannel(net::IpcChannel line) : line_(std::move(line)) {}
+  explicit ReplyChannel(net::IpcChannel line) : ipc_(std::move(line)) {}
 
   Bytes wait_for_query();
   // Replies to the latest query. Returns false if the node has closed the channel.
@@ -36,7 +36,7 @@ class ReplyChannel : public std::enable_shared_from_this<ReplyChannel> {
 
   std::mutex mutex_;  // guards the members below
   std::condition_variable holds_;
-  net::IpcChannel line_;
+  net::IpcChannel ipc_;
   std::optional<Bytes> next_;  // a query that has already been received
   std::vector<Bytes> held_;
   size_t held_bytes_ = 0;

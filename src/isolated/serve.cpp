@@ -26,7 +26,7 @@
 namespace raftcs::isolated {
 namespace {
 
-constexpr size_t kTogetherBytes = 1 << 20;     // limit of buffered replies; snapshot chunk size
+constexpr size_t kBufferedBytesMax = 1 << 20;  // limit of buffered replies; snapshot chunk size
 constexpr uint32_t kSessionsMax = 256;         // sessions fetched per round trip
 constexpr size_t kSmallReplyBytes = 64 << 10;  // every sink accepts a reply of this size
 
@@ -51,7 +51,7 @@ class Serving {
  public:
   Serving(const plugin::LoadedPlugin& plugin, net::IpcChannel line,
           std::shared_ptr<files::Activity> activity)
-      : plugin_(plugin), line_(std::move(line)), activity_(std::move(activity)) {
+      : plugin_(plugin), ipc_(std::move(line)), activity_(std::move(activity)) {
     host_.struct_size = sizeof host_;
     host_.abi_minor = RAFTCS_PLUGIN_ABI_MINOR;
     host_.ctx = this;
@@ -93,13 +93,13 @@ class Serving {
 
   Status send(const wire::ProgramMessage& message) {
     // There is no timeout: the node kills this process when it no longer needs it.
-    return line_.send(pushes_.before(wire::encode_program(message)), -1);
+    return ipc_.send(pushes_.before(wire::encode_program(message)), -1);
   }
   Bytes receive() {
     Bytes frame;
     net::Poller poller;
-    poller.add(line_.event_fd());
-    while (!line_.receive(&frame)) poller.wait(Mono::never());
+    poller.add(ipc_.event_fd());
+    while (!ipc_.receive(&frame)) poller.wait(Mono::never());
     return frame;
   }
   // Returns the node's answer, which is valid until the next request. Returns nullptr on failure or
@@ -363,7 +363,8 @@ class Serving {
     call([&](const raftcs_sm_type_t& t) -> raftcs_status_t {
       void* snapshot = nullptr;
       const raftcs_status_t begun = t.snapshot_begin(service_.sm, &snapshot);
-      return begun == RAFTCS_OK ? save_beside(t, service_.sm, snapshot, address) : begun;
+      return begun == RAFTCS_OK ? send_snapshot_concurrently(t, service_.sm, snapshot, address)
+                                : begun;
     });
   }
 
@@ -388,11 +389,11 @@ class Serving {
   raftcs_status_t write(const void* data, size_t size) {
     const char* at = static_cast<const char*>(data);
     while (size > 0) {
-      const size_t n = std::min(size, kTogetherBytes - part_.size());
+      const size_t n = std::min(size, kBufferedBytesMax - part_.size());
       part_.append(at, n);
       at += n;
       size -= n;
-      if (part_.size() < kTogetherBytes) continue;
+      if (part_.size() < kBufferedBytesMax) continue;
       if (const raftcs_status_t status = send_part(); status != RAFTCS_OK) return status;
     }
     return RAFTCS_OK;
@@ -457,7 +458,7 @@ class Serving {
     if (replied_[entry]) return RAFTCS_ERR_BAD_STATE;
     const std::string_view bytes(static_cast<const char*>(data), size);
     if (!is_query_batch_ &&
-        (size > kSmallReplyBytes || waiting_bytes_.size() + size > kTogetherBytes)) {
+        (size > kSmallReplyBytes || waiting_bytes_.size() + size > kBufferedBytesMax)) {
       const raftcs_status_t status = ask_status(wire::ProgramReply{entry, app_code, bytes});
       replied_[entry] = status == RAFTCS_OK;
       return status;
@@ -526,7 +527,7 @@ class Serving {
   }
 
   const plugin::LoadedPlugin& plugin_;
-  net::IpcChannel line_;
+  net::IpcChannel ipc_;
   const long thread_ = ::syscall(SYS_gettid);
   raftcs_host_t host_{};
   raftcs_sink_t sink_{};

@@ -14,10 +14,13 @@
 
 namespace raftcs::isolated {
 
-Result<std::shared_ptr<Saving>> Saving::begin(net::IpcChannel::Kind kind, Image about,
-                                              DurationNs timeout_ns, int end_fd) {
+Result<std::shared_ptr<SnapshotReceiver>> SnapshotReceiver::begin(net::IpcChannel::Kind kind,
+                                                                  Image about,
+                                                                  DurationNs timeout_ns,
+                                                                  int end_fd) {
   RCS_ASSIGN(line, net::IpcChannel::listen(kind));
-  std::shared_ptr<Saving> saving(new Saving(std::move(line), std::move(about), timeout_ns, end_fd));
+  std::shared_ptr<SnapshotReceiver> saving(
+      new SnapshotReceiver(std::move(line), std::move(about), timeout_ns, end_fd));
   RCS_TRY(saving->waker_.status());
   std::string what;  // creating a thread can fail
   const raftcs_status_t status = rsm::guarded(&what, [&] {
@@ -29,38 +32,39 @@ Result<std::shared_ptr<Saving>> Saving::begin(net::IpcChannel::Kind kind, Image 
   return saving;
 }
 
-Saving::Saving(net::IpcChannel line, Image about, DurationNs timeout_ns, int end_fd)
+SnapshotReceiver::SnapshotReceiver(net::IpcChannel line, Image about, DurationNs timeout_ns,
+                                   int end_fd)
     : address_(line.address()),
       timeout_ns_(timeout_ns),
-      line_(std::move(line)),
+      ipc_(std::move(line)),
       end_(::fcntl(end_fd, F_DUPFD_CLOEXEC, 0)),
       image_(std::make_shared<Image>(std::move(about))) {}
 
-Saving::~Saving() {
+SnapshotReceiver::~SnapshotReceiver() {
   if (!thread_.joinable()) return;
   give_up();
   thread_.join();
 }
 
-void Saving::give_up() {
+void SnapshotReceiver::give_up() {
   end(false);
   waker_.wake();
 }
 
-void Saving::run() {
+void SnapshotReceiver::run() {
   pthread_setname_np(pthread_self(), "rcs-saving");
   net::Poller poller;
   Mono until = sys::mono_now() + timeout_ns_;
   for (bool has_ended = false; !is_over() && sys::mono_now() < until;) {
     Bytes frame;
-    while (line_.receive(&frame)) {
-      line_.take_away();
+    while (ipc_.receive(&frame)) {
+      ipc_.unlink_address();
       if (!take(frame)) return;
       until = sys::mono_now() + timeout_ns_;
     }
     if (has_ended) break;  // nothing more will come
     poller.clear();
-    poller.add(line_.event_fd());
+    poller.add(ipc_.event_fd());
     poller.add(waker_.fd());
     if (end_.get() >= 0) poller.add(end_.get());
     poller.wait(until);
@@ -69,12 +73,12 @@ void Saving::run() {
   end(false);
 }
 
-bool Saving::take(const Bytes& frame) {
+bool SnapshotReceiver::take(const Bytes& frame) {
   const Result<wire::ProgramMessage> message = wire::decode_program(frame);
   const auto* part = message ? std::get_if<wire::ProgramWrite>(&*message) : nullptr;
   if (part == nullptr) {
     const auto* done = message ? std::get_if<wire::ProgramDone>(&*message) : nullptr;
-    (void)line_.send(wire::encode_program(wire::ProgramStatus{}));  // lets the sender close
+    (void)ipc_.send(wire::encode_program(wire::ProgramStatus{}));  // lets the sender close
     found_corruption_ = done != nullptr && done->status == RAFTCS_ERR_CORRUPT;
     if (done != nullptr && !done->reason.empty()) {
       const std::lock_guard lock(mutex_);
@@ -88,12 +92,12 @@ bool Saving::take(const Bytes& frame) {
     image_->add(Bytes(frame.owner(), part->data.data(), part->data.size()));
   }
   news_.notify_all();
-  if (line_.send(wire::encode_program(wire::ProgramStatus{})).is_ok()) return true;
+  if (ipc_.send(wire::encode_program(wire::ProgramStatus{})).is_ok()) return true;
   end(false);
   return false;
 }
 
-void Saving::end(bool complete) {
+void SnapshotReceiver::end(bool complete) {
   {
     const std::lock_guard lock(mutex_);
     if (over_) return;  // the first outcome is final: a caller may have acted on it
@@ -103,18 +107,19 @@ void Saving::end(bool complete) {
   news_.notify_all();
 }
 
-bool Saving::is_over() const {
+bool SnapshotReceiver::is_over() const {
   const std::lock_guard lock(mutex_);
   return over_;
 }
 
-std::shared_ptr<const Image> Saving::image() const {
+std::shared_ptr<const Image> SnapshotReceiver::image() const {
   const std::lock_guard lock(mutex_);
   return complete_ ? image_ : nullptr;
 }
 
-raftcs_status_t Saving::write(const raftcs_writer_t* writer,
-                              const std::function<bool()>& is_cancelled, bool keeps_parts) const {
+raftcs_status_t SnapshotReceiver::write(const raftcs_writer_t* writer,
+                                        const std::function<bool()>& is_cancelled,
+                                        bool keeps_parts) const {
   for (size_t at = 0;; ++at) {
     Bytes part;
     {

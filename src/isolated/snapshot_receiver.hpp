@@ -31,13 +31,13 @@ struct Image {
   }
 };
 
-class Saving {
+class SnapshotReceiver {
  public:
   // Each chunk must arrive within `timeout_ns`. `end_fd` becomes readable when the program's
   // process exits; it is -1 if there is no process.
-  static Result<std::shared_ptr<Saving>> begin(net::IpcChannel::Kind kind, Image about,
-                                               DurationNs timeout_ns, int end_fd);
-  ~Saving();
+  static Result<std::shared_ptr<SnapshotReceiver>> begin(net::IpcChannel::Kind kind, Image about,
+                                                         DurationNs timeout_ns, int end_fd);
+  ~SnapshotReceiver();
 
   const std::string& address() const { return address_; }  // where the program is to write it
   // Call this when the program has exited. A snapshot that is still incomplete then fails.
@@ -51,14 +51,14 @@ class Saving {
   bool found_corruption() const { return found_corruption_; }
 
  private:
-  Saving(net::IpcChannel line, Image about, DurationNs timeout_ns, int end_fd);
+  SnapshotReceiver(net::IpcChannel line, Image about, DurationNs timeout_ns, int end_fd);
   void run();
   bool take(const Bytes& frame);  // returns false after the last frame
   void end(bool complete);
 
   const std::string address_;
   const DurationNs timeout_ns_;
-  net::IpcChannel line_;
+  net::IpcChannel ipc_;
   const sys::Descriptor end_;
   net::Waker waker_;
   std::atomic<bool> found_corruption_{false};

@@ -21,7 +21,7 @@ constexpr DurationNs kAnswerNs = 60 * kNsPerSecond;  // then the snapshot is aba
 // Sends a snapshot in chunks. The node acknowledges each one, so at most one is in flight.
 class Parts {
  public:
-  explicit Parts(net::IpcChannel line) : line_(std::move(line)) {}
+  explicit Parts(net::IpcChannel line) : ipc_(std::move(line)) {}
 
   raftcs_status_t write(const void* data, size_t size) {
     const char* at = static_cast<const char*>(data);
@@ -39,28 +39,28 @@ class Parts {
     wire::ProgramDone done;
     done.status = status;
     done.reason = reason;
-    (void)line_.send(wire::encode_program(done));
+    (void)ipc_.send(wire::encode_program(done));
     (void)is_answered();  // keeps the channel open until the node has the message
   }
 
  private:
   bool send() {
-    const bool sent = line_.send(wire::encode_program(wire::ProgramWrite{part_})).is_ok();
+    const bool sent = ipc_.send(wire::encode_program(wire::ProgramWrite{part_})).is_ok();
     part_.clear();
     return sent && is_answered();
   }
   bool is_answered() {
     const Mono until = sys::mono_now() + kAnswerNs;
     Bytes frame;
-    for (net::Poller poller; !line_.receive(&frame); poller.wait(until)) {
+    for (net::Poller poller; !ipc_.receive(&frame); poller.wait(until)) {
       if (sys::mono_now() >= until) return false;
       poller.clear();
-      poller.add(line_.event_fd());
+      poller.add(ipc_.event_fd());
     }
     return true;
   }
 
-  net::IpcChannel line_;
+  net::IpcChannel ipc_;
   std::string part_;
 };
 
@@ -105,8 +105,8 @@ void write_in_thread(const raftcs_sm_type_t& type, void* sm, void* snapshot,
 
 }  // namespace
 
-raftcs_status_t save_beside(const raftcs_sm_type_t& type, void* sm, void* snapshot,
-                            const std::string& address) {
+raftcs_status_t send_snapshot_concurrently(const raftcs_sm_type_t& type, void* sm, void* snapshot,
+                                           const std::string& address) {
   std::optional<Memory> copy;
   if ((type.flags & RAFTCS_SM_CONCURRENT_SNAPSHOT) == 0) {
     const raftcs_writer_t writer = writer_to(&copy.emplace());

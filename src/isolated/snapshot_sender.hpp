@@ -9,7 +9,7 @@ namespace raftcs::isolated {
 
 // Takes ownership of a started snapshot, writes it to the Saving at `address`, and ends it. If the
 // plugin does not support concurrent snapshots, it is first written to memory.
-raftcs_status_t save_beside(const raftcs_sm_type_t& type, void* sm, void* snapshot,
-                            const std::string& address);
+raftcs_status_t send_snapshot_concurrently(const raftcs_sm_type_t& type, void* sm, void* snapshot,
+                                           const std::string& address);
 
 }  // namespace raftcs::isolated

@@ -88,14 +88,14 @@ raftcs_status_t timer(void* sm, const raftcs_timer_t* timer, const raftcs_sink_t
 }
 
 raftcs_status_t snapshot_begin(void* sm, void** out) {
-  Taken taken;
+  TakenSnapshot taken;
   const raftcs_status_t status = instance(sm).snapshot(&taken);
-  if (status == RAFTCS_OK) *out = new Taken(std::move(taken));
+  if (status == RAFTCS_OK) *out = new TakenSnapshot(std::move(taken));
   return status;
 }
 
 raftcs_status_t snapshot_write(void* sm, void* snapshot, const raftcs_writer_t* writer) {
-  return instance(sm).write(*static_cast<Taken*>(snapshot), writer);
+  return instance(sm).write(*static_cast<TakenSnapshot*>(snapshot), writer);
 }
 
 raftcs_status_t leap(void* sm, const raftcs_leap_t* to) {
@@ -175,7 +175,7 @@ Result<const raftcs_sm_type_t*> Types::add(const Launch& launch, const Bounds& b
     t.session_presence = &session_hook<wire::ProgramSessionPresence>;
   t.snapshot_begin = &snapshot_begin;
   t.snapshot_write = &snapshot_write;
-  t.snapshot_end = [](void*, void* snapshot) { delete static_cast<Taken*>(snapshot); };
+  t.snapshot_end = [](void*, void* snapshot) { delete static_cast<TakenSnapshot*>(snapshot); };
   t.restore = [](void* sm, const raftcs_snapshot_info_t* info, const raftcs_reader_t* reader) {
     return instance(sm).restore(*info, reader);
   };

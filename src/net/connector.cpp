@@ -67,7 +67,8 @@ void Connector::hear(Mono now) {
         const bool is_unexplained =
             event.what == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL && attempt.credentials == nullptr;
         dialer_.failed(
-            id, is_unexplained ? greeting_ended_ : why_refused(event, attempt.credentials), now);
+            id, is_unexplained ? handshake_closed_text_ : why_refused(event, attempt.credentials),
+            now);
         is_over = true;
       }
     }
@@ -128,7 +129,7 @@ Status Connector::open(Dialer::AttemptId id, uint32_t search, const std::string&
   if (const auto found = credentials_.find(search); found != credentials_.end()) {
     attempt.credentials = found->second;
     const std::vector<CurveKey>& servers = found->second->servers;
-    if (!found->second->without_too) attempt.untried.clear();
+    if (!found->second->allows_keyless) attempt.untried.clear();
     attempt.untried.insert(attempt.untried.end(), servers.rbegin(), servers.rend());
     if (known_.size() > kKnownMax) known_.clear();
     if (const auto known = known_.find(address); known != known_.end())

@@ -28,11 +28,11 @@ std::string why_refused(const Socket::Event& event, const CredentialsPtr& creden
 class Connector {
  public:
   using MakeSocket = std::function<Result<Socket>()>;  // returns a socket for a single connect
-  // `greeting_ended` is the reason to report when a connection without keys closes during the
-  // handshake and nothing more is known. If it is empty, that counts as no response.
-  explicit Connector(MakeSocket make, std::string greeting_ended = {})
+  // `handshake_closed_text` is the reason to report when a connection without keys closes during
+  // the handshake and nothing more is known. If it is empty, that counts as no response.
+  explicit Connector(MakeSocket make, std::string handshake_closed_text = {})
       : make_(std::move(make)),
-        greeting_ended_(std::move(greeting_ended)),
+        handshake_closed_text_(std::move(handshake_closed_text)),
         finder_([this] { names_found_.wake(); }) {}
   Status status() const { return names_found_.status(); }  // if not OK, do not use this object
 
@@ -76,7 +76,7 @@ class Connector {
   bool try_other_key(Attempt& attempt, const Socket::Event& event);
 
   MakeSocket make_;
-  const std::string greeting_ended_;
+  const std::string handshake_closed_text_;
   Dialer dialer_;
   std::map<Dialer::AttemptId, Attempt> attempts_;
   std::map<uint32_t, CredentialsPtr> credentials_;  // by search, if it has any

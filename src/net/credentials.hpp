@@ -20,7 +20,7 @@ Result<KeyPair> key_pair_of(const CurveKey& secret_key);
 struct Credentials {
   KeyPair own;
   std::vector<CurveKey> servers;  // the trusted public keys of servers
-  bool without_too = false;       // also trust servers that have no key
+  bool allows_keyless = false;    // also trust servers that have no key
   bool operator==(const Credentials&) const = default;
 };
 using CredentialsPtr = std::shared_ptr<const Credentials>;  // null: it connects without keys

@@ -18,7 +18,7 @@ bool has(const Dialer::Addresses& list, const std::string& item) {
 }
 
 // Alternates IPv4 and IPv6, so that an unreachable family costs one delay and not many.
-Dialer::Addresses in_turns(const Dialer::Addresses& found, const std::string& first) {
+Dialer::Addresses interleave_families(const Dialer::Addresses& found, const std::string& first) {
   Dialer::Addresses out;
   if (has(found, first)) out.push_back(first);
   const bool begins_v6 = !found.empty() && is_v6(found.front());
@@ -44,7 +44,7 @@ void Dialer::begin(SearchId id, const std::string& endpoint, Mono at, const std:
   s.next_at = at;
   searches_[id] = std::move(s);
   if (names_.size() > kNamesMax)
-    std::erase_if(names_, [](const auto& n) { return n.second.sought_since == Mono::never(); });
+    std::erase_if(names_, [](const auto& n) { return n.second.searching_since == Mono::never(); });
 }
 
 void Dialer::end(SearchId id) {
@@ -68,19 +68,19 @@ void Dialer::start(Search& s, Mono now) {
     return;
   }
   Name& name = names_[s.host];
-  if (now - name.told_at < kFreshNs) return offer(s);
-  if (name.sought_since == Mono::never()) {
-    name.sought_since = now;
+  if (now - name.resolved_at < kFreshNs) return offer(s);
+  if (name.searching_since == Mono::never()) {
+    name.searching_since = now;
     steps_.push_back({Do::look_up, 0, 0, s.host});
   }
   s.awaits_name = true;
-  s.next_at = std::max(now, name.sought_since + kNamePatienceNs);
+  s.next_at = std::max(now, name.searching_since + kNamePatienceNs);
 }
 
 void Dialer::offer(Search& s) const {
   const auto name = names_.find(s.host);
   if (name == names_.end()) return;
-  s.untried = in_turns(name->second.addresses, name->second.answered);
+  s.untried = interleave_families(name->second.addresses, name->second.answered);
   const auto is_current = [&](const auto& each) { return endpoint_of(each, s.port) == s.current; };
   if (std::ranges::any_of(name->second.addresses, is_current)) s.untried.clear();
   std::erase_if(s.untried, [&](const std::string& address) { return has(s.tried, address); });
@@ -88,8 +88,8 @@ void Dialer::offer(Search& s) const {
 
 void Dialer::found(const std::string& host, const Result<Addresses>& addresses, Mono now) {
   Name& name = names_[host];
-  name.sought_since = Mono::never();
-  name.told_at = now;
+  name.searching_since = Mono::never();
+  name.resolved_at = now;
   name.error = addresses ? std::string() : addresses.status().text();
   if (addresses) name.addresses = *addresses;
   for (auto it = searches_.begin(); it != searches_.end();) {
@@ -129,7 +129,7 @@ void Dialer::advance(SearchId id, Search& s, Mono now) {
   // The name server is slow, so try its previous result, which may still be valid.
   if (s.awaits_name && s.tried.empty() && s.untried.empty()) {
     offer(s);
-    if (s.untried.empty() && !std::exchange(s.told_slow, true))
+    if (s.untried.empty() && !std::exchange(s.has_reported_slow, true))
       steps_.push_back({Do::slow, id, 0,
                         "the name '" + s.host +
                             "' is still being looked up: its name server is slow or silent"});

@@ -67,11 +67,11 @@ class Dialer {
 
  private:
   struct Name {
-    Addresses addresses;                // from the last successful lookup, in resolver order
-    std::string answered;               // the address that last responded
-    std::string error;                  // of the last lookup
-    Mono told_at = Mono() + -kFreshNs;  // when the last lookup succeeded or failed
-    Mono sought_since = Mono::never();  // start of the lookup in flight; never: none
+    Addresses addresses;                    // from the last successful lookup, in resolver order
+    std::string answered;                   // the address that last responded
+    std::string error;                      // of the last lookup
+    Mono resolved_at = Mono() + -kFreshNs;  // when the last lookup succeeded or failed
+    Mono searching_since = Mono::never();   // start of the lookup in flight; never: none
   };
   struct Attempt {
     SearchId search;
@@ -83,7 +83,7 @@ class Dialer {
     bool has_name = false;
     bool has_begun = false;
     bool awaits_name = false;  // a lookup may bring more addresses
-    bool told_slow = false;
+    bool has_reported_slow = false;
     Addresses untried, tried;
     size_t running = 0;
     Mono next_at;  // when to start, or to try the next address

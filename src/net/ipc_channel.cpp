@@ -93,7 +93,7 @@ void IpcChannel::watch(Poller* poller) const {
   if (socket_) poller->add(socket_->event_fd());
 }
 
-void IpcChannel::take_away() {
+void IpcChannel::unlink_address() {
   if (directory_.empty()) return;
   ::unlink((directory_ + "/line").c_str());
   ::unlink((directory_ + "/line" + kStreamSuffix).c_str());

@@ -38,10 +38,10 @@ class IpcChannel {
         directory_(std::exchange(o.directory_, {})),
         address_(std::move(o.address_)) {}
   IpcChannel& operator=(IpcChannel&&) = delete;
-  ~IpcChannel() { take_away(); }
+  ~IpcChannel() { unlink_address(); }
 
   const std::string& address() const { return address_; }  // set only on the listener
-  void take_away();  // removes the socket files; call once the peer has connected
+  void unlink_address();  // removes the socket files; call once the peer has connected
 
   // A stream waits up to `timeout_ms` for buffer space (-1: no limit). A timeout makes it unusable.
   Status send(std::span<const Bytes> frames, int timeout_ms = 10'000);

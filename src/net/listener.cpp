@@ -24,7 +24,7 @@ namespace raftcs::net {
 namespace {
 
 constexpr DurationNs kLookForRoomNs = 500 * kNsPerMs;
-constexpr DurationNs kTryAnewNs = kNsPerMs;
+constexpr DurationNs kRebindRetryNs = kNsPerMs;
 constexpr DurationNs kReleasePortsNs = 5 * kNsPerSecond;
 
 // The sockets are dual-stack, so libzmq reports a bound IPv4 address as an IPv4-mapped one, in
@@ -45,7 +45,7 @@ std::string joined(const sys::Addresses& list) {
 }
 
 // After these errors the connection stays in the backlog, and accept() fails again and again.
-bool is_want(int error) {
+bool is_resource_shortage(int error) {
   return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
 }
 
@@ -87,7 +87,7 @@ Status Listener::open(Socket socket, const std::string& endpoint, int spare) {
   } else {
     RCS_TRY(bind(parts.host, parts.port).with_context("cannot listen on '" + endpoint + "'"));
   }
-  find_told(parts.host);
+  choose_advertised(parts.host);
   turn(sys::mono_now());  // learns the descriptors before the application can fork
   return Status::ok();
 }
@@ -107,7 +107,7 @@ Status Listener::bind(const std::string& name, const std::string& given_port) {
           "the name '" + name + "' has no address of this machine, but " + joined(*found)};
 }
 
-void Listener::find_told(const std::string& host) {
+void Listener::choose_advertised(const std::string& host) {
   const std::string port = split_endpoint(bound_.front()).port;
   told_ = plain(bound_.front());
   if (is_wildcard(split_endpoint(told_).host)) {
@@ -162,15 +162,15 @@ void Listener::close() {
   } catch (const std::bad_alloc&) {  // the ports are then free a moment later
   }
   socket_.close();
-  look_at_ = anew_at_ = Mono::never();
+  look_at_ = rebind_at_ = Mono::never();
 }
 
 bool Listener::turn(Mono now) {
   Socket::Event event;
   while (socket_.next_event(&event)) take(event, now);
   if (look_at_ <= now) look_for_room(now);
-  if (anew_at_ > now) return false;
-  bind_anew(now);
+  if (rebind_at_ > now) return false;
+  rebind_addresses(now);
   return true;
 }
 
@@ -191,7 +191,7 @@ void Listener::take(const Socket::Event& event, Mono now) {
     // libzmq closes the descriptor when it reads EOF. If another socket has reused the number by
     // now, that one is new too, or its owner sees an ordinary network failure.
     ::shutdown(event.value, SHUT_RDWR);
-  } else if (event.what == ZMQ_EVENT_ACCEPT_FAILED && is_want(event.value)) {
+  } else if (event.what == ZMQ_EVENT_ACCEPT_FAILED && is_resource_shortage(event.value)) {
     reserve_.reset();
   } else {
     return;
@@ -222,7 +222,7 @@ void Listener::look_for_room(Mono now) {
 void Listener::renew_key(const KeyPair& own, Mono now) {
   if (!socket_.set_text(ZMQ_CURVE_SECRETKEY, own.secret_key.text()).is_ok()) return;
   unbind();
-  anew_at_ = now;
+  rebind_at_ = now;
 }
 
 void Listener::unbind() {
@@ -230,12 +230,12 @@ void Listener::unbind() {
 }
 
 // libzmq releases the address asynchronously, so binding may have to be retried.
-void Listener::bind_anew(Mono now) {
-  anew_at_ = Mono::never();
+void Listener::rebind_addresses(Mono now) {
+  rebind_at_ = Mono::never();
   for (const std::string& each : bound_) {
     if (socket_.bind(each).is_ok()) continue;
     unbind();
-    anew_at_ = now + kTryAnewNs;
+    rebind_at_ = now + kRebindRetryNs;
     return;
   }
 }

@@ -46,18 +46,18 @@ class Listener {
   bool turn(Mono now);
   int frames_fd() const { return socket_.event_fd(); }
   int events_fd() const { return socket_.monitor_fd(); }
-  Mono due() const { return std::min(look_at_, anew_at_); }
+  Mono due() const { return std::min(look_at_, rebind_at_); }
 
  private:
   Status bind(const std::string& host, const std::string& port);
-  void find_told(const std::string& host);
+  void choose_advertised(const std::string& host);
   void take(const Socket::Event& event, Mono now);
   void track(const Socket::Event& event);
   void release_ports();
   bool has_reserve();
   void look_for_room(Mono now);
   void unbind();
-  void bind_anew(Mono now);
+  void rebind_addresses(Mono now);
 
   Socket socket_;
   std::vector<std::string> bound_;  // as libzmq names them
@@ -67,8 +67,8 @@ class Listener {
   int spare_ = 0;
   Status status_;
   std::unique_ptr<Waker> reserve_;
-  Mono look_at_ = Mono::never();  // next check for free descriptors; never: enough are free
-  Mono anew_at_ = Mono::never();  // next attempt to bind again; never: it is bound
+  Mono look_at_ = Mono::never();    // next check for free descriptors; never: enough are free
+  Mono rebind_at_ = Mono::never();  // next attempt to bind again; never: it is bound
 };
 
 }  // namespace raftcs::net

@@ -38,7 +38,7 @@ void PeerLinks::set(NodeId id, const std::string& address) {
   const Mono now = sys::mono_now();
   if (auto it = find(id); it != peers_.end()) {
     if (it->second.address == address) return;
-    if (it->second.is_sought()) connector_.end(it->first);
+    if (it->second.has_active_search()) connector_.end(it->first);
     peers_.erase(it);
   }
   if (!address.empty()) {
@@ -62,36 +62,36 @@ void PeerLinks::set_credentials(CredentialsPtr credentials) {
   const bool is_known_as_before = (credentials_ == nullptr) == (credentials == nullptr) &&
                                   (credentials == nullptr || credentials->own == credentials_->own);
   const Mono now = sys::mono_now();
-  const auto is_believed = [&](const CurveKey& server) {
+  const auto is_trusted_key = [&](const CurveKey& server) {
     if (credentials_ == nullptr) return server.is_none();
     const std::vector<CurveKey>& servers = credentials_->servers;
-    return server.is_none() ? credentials_->without_too
+    return server.is_none() ? credentials_->allows_keyless
                             : std::find(servers.begin(), servers.end(), server) != servers.end();
   };
   for (auto& [number, peer] : peers_) {
     if (peer.socket.handle() == nullptr) {
       connector_.end(number);
       seek(number, peer, now);
-    } else if (!is_believed(peer.server) || (!is_known_as_before && !peer.server.is_none())) {
-      seek_anew(number, peer, now);
-    } else if (peer.is_sought()) {
+    } else if (!is_trusted_key(peer.server) || (!is_known_as_before && !peer.server.is_none())) {
+      reconnect_peer(number, peer, now);
+    } else if (peer.has_active_search()) {
       connector_.end(number);
       watch_name(number, peer, now);
     }
   }
 }
 
-void PeerLinks::seek_anew(uint32_t number, Peer& peer, Mono now) {
-  if (peer.is_sought()) connector_.end(number);
+void PeerLinks::reconnect_peer(uint32_t number, Peer& peer, Mono now) {
+  if (peer.has_active_search()) connector_.end(number);
   peer.resolved.clear();
   peer.socket.close();
-  peer.sought_since = now;
+  peer.searching_since = now;
   seek(number, peer, now);
 }
 
 void PeerLinks::clear() {
   for (const auto& [number, peer] : peers_)
-    if (peer.is_sought()) connector_.end(number);
+    if (peer.has_active_search()) connector_.end(number);
   peers_.clear();
 }
 
@@ -104,15 +104,15 @@ bool PeerLinks::send(NodeId id, const Bytes& frame) {
 
 void PeerLinks::turn(Mono now) {
   take_news(now);
-  hear_of_ends(now);  // includes new connections, which Poller reports only once
+  handle_disconnects(now);  // includes new connections, which Poller reports only once
 }
 
-void PeerLinks::hear_of_ends(Mono now) {
+void PeerLinks::handle_disconnects(Mono now) {
   for (auto& [number, peer] : peers_) {
     Socket::Event event;
     if (peer.socket.handle() == nullptr || !peer.socket.next_event(&event)) continue;
     ended_.push_back(peer.id);
-    seek_anew(number, peer, now);
+    reconnect_peer(number, peer, now);
   }
 }
 
@@ -162,7 +162,8 @@ void PeerLinks::find_trouble() {
 std::vector<UnconnectedPeer> PeerLinks::unconnected() const {
   std::vector<UnconnectedPeer> all;
   for (const auto& [number, peer] : peers_)
-    if (peer.socket.handle() == nullptr) all.push_back({peer.id, peer.sought_since, peer.trouble});
+    if (peer.socket.handle() == nullptr)
+      all.push_back({peer.id, peer.searching_since, peer.trouble});
   return all;
 }
 

@@ -59,20 +59,20 @@ class PeerLinks {
     DurationNs pause;  // before the next search
     std::string trouble;
     CurveKey server;  // the peer's public key
-    Mono sought_since;
+    Mono searching_since;
     std::string resolved{};  // the numeric endpoint of a connection to a name
-    bool is_sought() const { return socket.handle() == nullptr || !resolved.empty(); }
+    bool has_active_search() const { return socket.handle() == nullptr || !resolved.empty(); }
   };
   using Peers = std::map<uint32_t, Peer>;  // by search id
 
   Peers::iterator find(NodeId peer);
   void seek(uint32_t number, Peer& peer, Mono now);
   void watch_name(uint32_t number, const Peer& peer, Mono now);
-  void hear_of_ends(Mono now);
+  void handle_disconnects(Mono now);
   void take_news(Mono now);
   void find_trouble();
 
-  void seek_anew(uint32_t number, Peer& peer, Mono now);
+  void reconnect_peer(uint32_t number, Peer& peer, Mono now);
 
   Connector connector_;
   CredentialsPtr credentials_;

@@ -14,7 +14,7 @@ namespace {
 
 constexpr DurationNs kQuietNs = 300 * kNsPerMs;  // time without a whole frame; most take less
 constexpr DurationNs kLookAgainNs = 100 * kNsPerMs;
-constexpr size_t kLinesAtOnceMax = 1'000;
+constexpr size_t kCheckedAtOnceMax = 1'000;
 constexpr uint64_t kPartBytes = 256;  // more than heartbeats account for
 
 uint64_t inode_of(int fd) {
@@ -33,7 +33,7 @@ uint64_t received_by(int fd) {
 bool IncomingLines::frame_came(uint32_t conn, Mono now) {
   const auto place = places_.find(conn);
   if (place == places_.end()) return true;
-  Line& line = lines_[place->second];
+  Line& line = tracked_[place->second];
   line.quiet_since = now;
   line.received = 0;
   return false;
@@ -42,27 +42,27 @@ bool IncomingLines::frame_came(uint32_t conn, Mono now) {
 void IncomingLines::has_descriptor(uint32_t conn, int fd, Mono now) {
   const uint64_t socket = inode_of(fd);
   if (socket == 0) return;
-  places_[conn] = lines_.size();
-  lines_.push_back({conn, fd, socket, 0, now});
+  places_[conn] = tracked_.size();
+  tracked_.push_back({conn, fd, socket, 0, now});
 }
 
 void IncomingLines::look(Mono now, std::vector<uint32_t>* moving) {
   if (now - looked_at_ < kLookAgainNs) return;
   looked_at_ = now;
-  for (size_t n = std::min(lines_.size(), kLinesAtOnceMax); n > 0 && !lines_.empty(); --n) {
-    if (next_ >= lines_.size()) next_ = 0;
-    Line& line = lines_[next_];
+  for (size_t n = std::min(tracked_.size(), kCheckedAtOnceMax); n > 0 && !tracked_.empty(); --n) {
+    if (next_ >= tracked_.size()) next_ = 0;
+    Line& line = tracked_[next_];
     if (now - line.quiet_since < kQuietNs) {
       ++next_;
       continue;
     }
     if (inode_of(line.fd) != line.socket) {  // the connection has closed
       places_.erase(line.conn);
-      if (next_ + 1 != lines_.size()) {
-        line = lines_.back();
+      if (next_ + 1 != tracked_.size()) {
+        line = tracked_.back();
         places_[line.conn] = next_;
       }
-      lines_.pop_back();
+      tracked_.pop_back();
       continue;
     }
     const uint64_t received = received_by(line.fd);

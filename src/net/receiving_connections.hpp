@@ -36,7 +36,7 @@ class IncomingLines {
     Mono quiet_since;
   };
   std::unordered_map<uint32_t, size_t> places_;
-  std::vector<Line> lines_;
+  std::vector<Line> tracked_;
   size_t next_ = 0;
   Mono looked_at_;
 };

@@ -27,7 +27,7 @@ class UnreadBytes {
     if (total == nullptr) place = total = std::make_shared<Total>(0);
     if (*total >= kUnreadBytesMax) return std::nullopt;
     *total += frame.size();
-    if (totals_.size() > 2 * lines_) forget_idle();
+    if (totals_.size() > 2 * tracked_) forget_idle();
     const auto waits = std::make_shared<const Waiting>(frame, std::move(total));
     return Bytes(waits, frame.data(), frame.size());
   }
@@ -35,7 +35,7 @@ class UnreadBytes {
  private:
   // More than the largest replies that a client requests at once.
   static constexpr uint64_t kUnreadBytesMax = 256 << 20;
-  static constexpr size_t kLinesMin = 1000;
+  static constexpr size_t kTrackedMin = 1000;
 
   using Total = std::atomic<uint64_t>;
   struct Waiting {
@@ -48,12 +48,12 @@ class UnreadBytes {
   };
   void forget_idle() {
     std::erase_if(totals_, [](const auto& each) { return each.second.expired(); });
-    lines_ = std::max(kLinesMin, totals_.size());
+    tracked_ = std::max(kTrackedMin, totals_.size());
   }
 
   // Absent or expired: nothing is queued.
   std::unordered_map<uint32_t, std::weak_ptr<Total>> totals_;
-  size_t lines_ = kLinesMin;
+  size_t tracked_ = kTrackedMin;
 };
 
 }  // namespace raftcs::net

@@ -37,7 +37,7 @@ bool has_fingerprint(std::string_view text) {
   return text.find(kFingerprint) != std::string_view::npos;
 }
 
-bool are_unlike(std::string_view library, std::string_view other) {
+bool libraries_differ(std::string_view library, std::string_view other) {
   if (library.empty() || other.empty()) return false;
   if (has_fingerprint(library) && has_fingerprint(other)) return library != other;
   return library.substr(0, library.find(kFingerprint)) != other.substr(0, other.find(kFingerprint));

@@ -31,6 +31,6 @@ bool has_fingerprint(std::string_view text);
 
 // Returns whether both name a library and these differ. Fingerprints are compared only if both have
 // one.
-bool are_unlike(std::string_view library, std::string_view other);
+bool libraries_differ(std::string_view library, std::string_view other);
 
 }  // namespace raftcs::plugin

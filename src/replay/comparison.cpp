@@ -61,7 +61,8 @@ std::vector<std::string> Comparison::shared_services() const {
   return names;
 }
 
-Comparison::Difference Comparison::compare_outputs(const Told& a, const Told& b) const {
+Comparison::Difference Comparison::compare_outputs(const AppliedEntry& a,
+                                                   const AppliedEntry& b) const {
   for (size_t i = 0; i < a.out.replies.size() && i < b.out.replies.size(); ++i) {
     const rsm::Reply &x = a.out.replies[i], &y = b.out.replies[i];
     if (x.app_code == y.app_code && x.data == y.data && x.kind == y.kind) continue;
@@ -135,7 +136,7 @@ Result<Comparison::Difference> Comparison::apply(const raft::Entry& entry, Tally
   earlier_out_.clear();
   later_out_.clear();
   RCS_TRY(earlier_.apply(entry, &earlier_out_).with_context(earlier_.file()));
-  const Told told{entry, earlier_out_, earlier_};
+  const AppliedEntry told{entry, earlier_out_, earlier_};
   if (tally != nullptr) count(told, service_, tally);
   if (const Status status = later_.apply(entry, &later_out_); !status.is_ok())
     return Difference(difference_at(entry.index, "", status.text()));
@@ -170,7 +171,7 @@ Result<Comparison::Difference> Comparison::find_first(const Source& source, Poin
       from = std::move(point);
     }
   }
-  RCS_ASSIGN(first, run_to(source, from, to));  // also leaves its replies for tell_context
+  RCS_ASSIGN(first, run_to(source, from, to));  // also leaves its replies for report_context
   if (first) return first;
   Step range = found;
   range.text +=
@@ -202,7 +203,7 @@ Status Comparison::run(Source& source, Index to, const StepFn& tell, Tally* tall
   }
   RCS_ASSIGN(difference, compare_states(begin));
   if (difference) {
-    RCS_TRY(find_in_work(source, &*difference, tell));
+    RCS_TRY(find_in_backlog(source, &*difference, tell));
     tell(*difference);
     return Status::ok();
   }
@@ -228,7 +229,7 @@ Status Comparison::run(Source& source, Index to, const StepFn& tell, Tally* tall
       RCS_ASSIGN(first, find_first(source, std::move(equal), entry.index, *found));
       found = std::move(first);
     }
-    tell_context(source, *found, tell);
+    report_context(source, *found, tell);
     tell(*found);
     return Status::ok();
   }
@@ -236,7 +237,7 @@ Status Comparison::run(Source& source, Index to, const StepFn& tell, Tally* tall
 }
 
 // Bisects the decoupled services' backlogs in the snapshot for the first diverging entry.
-Status Comparison::find_in_work(Source& source, Step* difference, const StepFn& tell) {
+Status Comparison::find_in_backlog(Source& source, Step* difference, const StepFn& tell) {
   std::vector<rsm::Work> work = earlier_.work_at_begin();
   std::stable_sort(work.begin(), work.end(), [](const rsm::Work& a, const rsm::Work& b) {
     return a.entry.index < b.entry.index;
@@ -281,10 +282,10 @@ Status Comparison::find_in_work(Source& source, Step* difference, const StepFn& 
 }
 
 // Reports the entry's commands with the earlier build's replies. One of them caused the difference.
-void Comparison::tell_context(const Source& source, const Step& difference, const StepFn& tell) {
+void Comparison::report_context(const Source& source, const Step& difference, const StepFn& tell) {
   if (difference.index <= source.begin()) return;
   const raft::Entry& entry = entry_at(source, difference.index);
-  tell_entry({entry, earlier_out_, earlier_}, difference.service, tell);
+  report_entry({entry, earlier_out_, earlier_}, difference.service, tell);
 }
 
 }  // namespace raftcs::replay

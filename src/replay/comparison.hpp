@@ -25,16 +25,16 @@ class Comparison {
   using Difference = std::optional<Step>;
 
   Result<Difference> apply(const raft::Entry& entry, Tally* tally);
-  Difference compare_outputs(const Told& earlier, const Told& later) const;
+  Difference compare_outputs(const AppliedEntry& earlier, const AppliedEntry& later) const;
   Result<Difference> compare_states(Index index);
-  Status find_in_work(Source& source, Step* difference, const StepFn& tell);
+  Status find_in_backlog(Source& source, Step* difference, const StepFn& tell);
   Difference compare_digests(const Side::Hosted& earlier, const Side::Hosted& later) const;
   Result<Point> remember(Index index);
   Status go_back(const Point& point);
   Result<Difference> find_first(const Source& source, Point from, Index to, const Step& found);
   // Replays both sides from `from`. Compares the outputs of each entry, and the final states.
   Result<Difference> run_to(const Source& source, const Point& from, Index to);
-  void tell_context(const Source& source, const Step& difference, const StepFn& tell);
+  void report_context(const Source& source, const Step& difference, const StepFn& tell);
   std::vector<std::string> shared_services() const;
 
   Side& earlier_;

@@ -48,7 +48,7 @@ const rsm::ServiceInfo* service_of(const Side& side, ServiceNum num) {
 
 // Calls `each` with every command of the entry, its service (or null) and its reply's index.
 template <class F>
-void for_each_command(const Told& told, F&& each) {
+void for_each_command(const AppliedEntry& told, F&& each) {
   if (told.entry.type != raft::EntryType::ops) return;
   rsm::OpsReader ops(told.entry.payload);
   size_t place = 0;
@@ -65,7 +65,7 @@ void for_each_command(const Told& told, F&& each) {
   }
 }
 
-Step step_of(const Told& told, const rsm::Command& command, const rsm::ServiceInfo* service,
+Step step_of(const AppliedEntry& told, const rsm::Command& command, const rsm::ServiceInfo* service,
              size_t place) {
   const rsm::Reply& reply = told.out.replies[place];
   Step step;
@@ -91,7 +91,7 @@ std::string end_text(int32_t reason) {
   return reason == RAFTCS_SESSION_END_EXPIRED ? "the session has expired" : "the session has ended";
 }
 
-Step event_step(const Told& told, std::string text) {
+Step event_step(const AppliedEntry& told, std::string text) {
   Step step;
   step.kind = StepKind::event;
   step.index = told.entry.index;
@@ -101,7 +101,7 @@ Step event_step(const Told& told, std::string text) {
 }
 
 // Reports the session events that the plugin's hooks receive.
-void tell_sessions(const Told& told, const StepFn& tell) {
+void tell_sessions(const AppliedEntry& told, const StepFn& tell) {
   const auto say = [&](SessionNum session, std::string text) {
     Step step = event_step(told, std::move(text));
     step.session = session;
@@ -114,7 +114,7 @@ void tell_sessions(const Told& told, const StepFn& tell) {
   for (const auto& s : told.out.sessions_ended) say(s.num, end_text(s.reason));
 }
 
-void tell_services(const Told& told, const std::string& only, const StepFn& tell) {
+void tell_services(const AppliedEntry& told, const std::string& only, const StepFn& tell) {
   const auto say = [&](ServiceNum num, std::string text) {
     const rsm::ServiceInfo* service = service_of(told.side, num);
     if (service == nullptr || !is_wanted(told.side, *service, only)) return;
@@ -140,7 +140,7 @@ std::string Tally::text() const {
   return text;
 }
 
-void count(const Told& told, const std::string& service, Tally* tally) {
+void count(const AppliedEntry& told, const std::string& service, Tally* tally) {
   ++tally->entries;
   for_each_command(told, [&](const rsm::Command&, const rsm::ServiceInfo* s, size_t place) {
     if (s == nullptr || !is_wanted(told.side, *s, service)) return;
@@ -152,7 +152,7 @@ void count(const Told& told, const std::string& service, Tally* tally) {
   });
 }
 
-void tell_entry(const Told& told, const std::string& service, const StepFn& tell) {
+void report_entry(const AppliedEntry& told, const std::string& service, const StepFn& tell) {
   const auto& services = told.side.services();
   const bool is_there = std::any_of(services.begin(), services.end(), [&](const auto& s) {
     return is_wanted(told.side, s, service);
@@ -176,7 +176,7 @@ void tell_entry(const Told& told, const std::string& service, const StepFn& tell
   }
 }
 
-Step command_step(const Told& told, size_t reply) {
+Step command_step(const AppliedEntry& told, size_t reply) {
   Step found;
   for_each_command(told, [&](const rsm::Command& c, const rsm::ServiceInfo* s, size_t place) {
     if (place == reply) found = step_of(told, c, s, place);

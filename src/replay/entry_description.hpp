@@ -17,16 +17,16 @@ struct Tally {
   std::string text() const;
 };
 
-struct Told {
+struct AppliedEntry {
   const raft::Entry& entry;
   const rsm::ApplyOutput& out;
   const Side& side;  // the side that applied the entry
 };
 
 // These cover the services that the plugin hosts, or only `service` if it is not empty.
-void count(const Told& told, const std::string& service, Tally* tally);
-void tell_entry(const Told& told, const std::string& service, const StepFn& tell);
+void count(const AppliedEntry& told, const std::string& service, Tally* tally);
+void report_entry(const AppliedEntry& told, const std::string& service, const StepFn& tell);
 // Describes the command that `told.out.replies[reply]` answers.
-Step command_step(const Told& told, size_t reply);
+Step command_step(const AppliedEntry& told, size_t reply);
 
 }  // namespace raftcs::replay

@@ -93,9 +93,9 @@ class Run {
       if (entry.index > to_) break;
       out.clear();
       const Status status = side.apply(entry, &out);
-      const Told told{entry, out, side};
+      const AppliedEntry told{entry, out, side};
       count(told, options_.service, &tally_);
-      tell_entry(told, options_.service, tell_);
+      report_entry(told, options_.service, tell_);
       RCS_TRY(status);
     }
     return check_hosts(side);

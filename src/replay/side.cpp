@@ -73,7 +73,7 @@ Status Side::begin(Index index, const rsm::ReadFn& snapshot, Index work_to) {
   for (const rsm::Beginning& from : machine_->beginnings()) {
     auto& apart = aparts_[from.service];
     apart = std::make_unique<rsm::Machine>(*this, rsm::Limits{}, true);
-    if (!from.base.empty()) RCS_TRY(restore_apart(from, apart.get()));
+    if (!from.base.empty()) RCS_TRY(restore_decoupled(from, apart.get()));
     for (const raft::Entry& work : from.work) {
       if (work.index > work_to) break;
       last_of_work_.clear();
@@ -84,7 +84,7 @@ Status Side::begin(Index index, const rsm::ReadFn& snapshot, Index work_to) {
   return Status::ok();
 }
 
-Status Side::restore_apart(const rsm::Beginning& from, rsm::Machine* apart) {
+Status Side::restore_decoupled(const rsm::Beginning& from, rsm::Machine* apart) {
   const auto reader = [&from] {
     return [&from, at = size_t{0}](void* to, size_t size) mutable -> Result<size_t> {
       const size_t n = std::min(size, from.base.size() - at);

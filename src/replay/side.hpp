@@ -123,7 +123,7 @@ class Side final : public rsm::TypeSource, private rsm::CallRecord {
   std::vector<rsm::Work> work_;
   rsm::ApplyOutput last_of_work_;
   Index index_;
-  Status restore_apart(const rsm::Beginning& from, rsm::Machine* apart);
+  Status restore_decoupled(const rsm::Beginning& from, rsm::Machine* apart);
   Status run_apart(const rsm::Work& work, rsm::ApplyOutput* out, size_t first_reply);
   // The machines hold instances, so they must be destroyed first.
   std::unique_ptr<rsm::Machine> machine_;

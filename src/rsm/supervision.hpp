@@ -22,7 +22,7 @@ enum class ProcessExit : uint8_t {
 struct Supervision {
   std::function<bool()> is_cancelled;  // [any thread] the host no longer waits for the instance
   // Optional. Returns whether other work waits for the running query. If not, it is not aborted.
-  std::function<bool()> is_query_in_the_way;
+  std::function<bool()> is_query_blocking;
   // Optional. [any thread] A signal has stopped or continued the process.
   std::function<void(bool is_stopped)> on_stopped;
   ProcessExit exit = ProcessExit::none;    // set by the call that fails because of it

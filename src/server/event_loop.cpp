@@ -33,7 +33,7 @@ void RealServer::start_service_lanes() {
   apply_worker_ = std::make_unique<Worker<ApplyJob>>(
       "rcs-apply", kWorkerRetryMs, false, [this](std::vector<ApplyJob>* jobs) { run_apply(jobs); },
       [this] {
-        outbox_.tell_applied();
+        outbox_.wake_if_applied();
         return apply_lane_->trim_tables();
       },
       kApplyEveryMs);
@@ -113,7 +113,7 @@ void RealServer::post_apply(std::vector<ApplyJob>&& jobs, bool awaits_applied) {
   apply_worker_->post(std::move(jobs), may_wait);
   if (!awaits_applied || awaited_before) return;
   apply_worker_->hurry();
-  outbox_.tell_applied();
+  outbox_.wake_if_applied();
 }
 
 void RealServer::read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& items, Mono now) {
@@ -167,7 +167,7 @@ void RealServer::turn(std::vector<net::ServerInput>* inputs) {
     log(RAFTCS_LOG_WARNING,
         "ignored a connection with a custom ZeroMQ identity or multipart messages");
   foreign_frames_ = sockets_->foreign_frames();
-  tell_peer_trouble(now);
+  log_peer_error(now);
   for (const net::RefusedKey& each : sockets_->take_refused_keys()) node_->key_refused(each, now);
   node_->listening(sockets_->listening());
   for (NodeId peer : sockets_->take_ended_peers()) node_->peer_connection_ended(peer, now);
@@ -184,7 +184,7 @@ void RealServer::turn(std::vector<net::ServerInput>* inputs) {
 }
 
 // Rate-limited, because a member's connection errors may alternate until their cause is fixed.
-void RealServer::tell_peer_trouble(Mono now) {
+void RealServer::log_peer_error(Mono now) {
   if (sockets_->peer_trouble() == peer_trouble_) return;
   peer_trouble_ = sockets_->peer_trouble();
   if (peer_trouble_.empty()) return;

@@ -28,7 +28,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   if (checkpoints_.may_stop() && !node_.stopping) members_.transfer.begin_stop(now);
   if (node_.can_take_part()) {
     roles_changed(now);  // before batches are proposed in a role that has ended
-    sessions_.requests.tell_doubts();
+    sessions_.requests.report_in_doubt();
     services_.replicas.turn();
     services_.table_services.step_commands();
     sessions_.propose(now);
@@ -39,7 +39,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     run_raft(now);
     members_.slow_disk.turn(now);
     sessions_.opening.decide(now);
-    upkeep_.comparison.ask_lane();
+    upkeep_.comparison.queue_hash_request();
     services_.lists.turn();
     services_.catalog.turn();
     read_indexes_.turn(now);
@@ -116,7 +116,7 @@ void Node::Impl::carry_out(raft::Effects&& e) {
     restore(*e.restore);
   }
   if (!e.apply.empty()) {
-    upkeep_.handed_to_lane(e.apply, node_.now);
+    upkeep_.handed_to_apply_thread(e.apply, node_.now);
     services_.replicas.early().committed(e.apply);
     code_changes_.committed(e.apply);
     out.apply.push_back(ApplyEntries{std::move(e.apply)});
@@ -137,7 +137,7 @@ void Node::Impl::carry_out(raft::Effects&& e) {
 
 // Requires: all earlier entries were handed to the apply thread.
 void Node::Impl::restore(const raft::SnapshotMeta& snapshot) {
-  upkeep_.handed_to_lane(snapshot, node_.now);
+  upkeep_.handed_to_apply_thread(snapshot, node_.now);
 }
 
 // --- roles --------------------------------------------------------------------------------------

@@ -57,7 +57,7 @@ void ReadIndexes::turn(Mono now) {
   if (leader_ == Leader::does_not || !requests_.may_answer_here())
     return requests_.refuse_here(questions.take_all());
   requests_.refuse_here(questions.take_late(now));
-  if (leader_ == Leader::unknown) ask_what_leader_knows(now);
+  if (leader_ == Leader::unknown) probe_leader_support(now);
   if (leader_ != Leader::answers) return questions.ask_again_at(Mono::never());
   if (const auto number = questions.ask(now, requests_.freshness.clock(now)))
     send(node_.view.leader, {false, *number, {}});
@@ -77,7 +77,7 @@ void ReadIndexes::keep_fresh(Mono now) {
 }
 
 // A leader that does not reply runs a very old release, or is temporarily unreachable.
-void ReadIndexes::ask_what_leader_knows(Mono now) {
+void ReadIndexes::probe_leader_support(Mono now) {
   leader_ = Leader::asked;
   ask_leader_at_ = now + kAskSilentAgainNs;
   offers_.ask_one(node_.view.leader, wire::kReadsOffer, node_.options.election_timeout_ns,

@@ -37,7 +37,7 @@ class ReadIndexes {
   static constexpr DurationNs kAskSilentAgainNs = 10 * kNsPerSecond;
   static constexpr int kRefreshElectionTimeouts = 2;
   void keep_fresh(Mono now);
-  void ask_what_leader_knows(Mono now);
+  void probe_leader_support(Mono now);
   void send(NodeId to, const wire::PeerRead& read);
 
   NodeState& node_;

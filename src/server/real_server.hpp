@@ -94,7 +94,7 @@ class RealServer final : public Server {
   Mono next_deadline() const;
   void turn(std::vector<net::ServerInput>* inputs);
   void hand_over(bool lane_is_busy);
-  void tell_peer_trouble(Mono now);
+  void log_peer_error(Mono now);
   void take_outbox(Mono now);
   void carry_out(NodeEffects&& effects);
   void end_core();

@@ -14,7 +14,7 @@ constexpr int64_t kPauseMs = 50;    // between commands, so that one covers many
 constexpr size_t kTablesMax = 100;  // the service's limit
 
 // Returns true for transient errors, which are retried and not reported to the application.
-bool may_pass(raftcs_status_t status) {
+bool is_transient_error(raftcs_status_t status) {
   switch (status) {
     case RAFTCS_ERR_BUSY:
     case RAFTCS_ERR_NO_SPACE:
@@ -72,7 +72,7 @@ Bytes Follower::message() const {
 }
 
 void Follower::answer(const Answer& answer, int64_t now_ms) {
-  if (!is_asked_ || may_pass(answer.status)) return;
+  if (!is_asked_ || is_transient_error(answer.status)) return;
   if (answer.status == RAFTCS_OK && answer.app_code == kLost) {
     is_asked_ = false;
     version_ = -1;  // resubscribe; the feed is complete again from the new version on

@@ -119,7 +119,7 @@ Turn Protocol::run(const Bytes& statements, const Moment& now, raftcs_sql_mode m
     return refuse(RAFTCS_SQL_MISUSE, in.failed() ? in.error_text() : "there is no statement");
   if (asked.size() == 1) return run_one(asked[0]);
   for (const Asked& one : asked)
-    if (goes_by_itself(one.statement.kind)) return refuse(RAFTCS_SQL_MISUSE, kMixedText);
+    if (is_transaction_control(one.statement.kind)) return refuse(RAFTCS_SQL_MISUSE, kMixedText);
   return transaction_ ? try_steps(asked) : run_plain(asked);
 }
 
@@ -289,17 +289,17 @@ Turn Protocol::more(uint64_t result) {
   const auto found = open_.find(result);
   more_of_ = result;
   if (found != open_.end())
-    return send(RAFTCS_SQL_NEXT_QUERY, payload(found->second), &Protocol::more_came);
+    return send(RAFTCS_SQL_NEXT_QUERY, payload(found->second), &Protocol::on_more_reply);
   const Step* const step = transaction_ ? transaction_->steps.find(result) : nullptr;
   if (step == nullptr || step->head.more.empty())
     return refuse(RAFTCS_SQL_MISUSE,
                   "this result has no more rows, or its transaction is over: read a large result "
                   "before that");
   if (transaction_->failed) return *transaction_->failed;
-  return ask_part(*step, transaction_->steps.known(), &Protocol::part_came);
+  return ask_part(*step, transaction_->steps.known(), &Protocol::on_part_reply);
 }
 
-Turn Protocol::more_came(const Answer& answer) {
+Turn Protocol::on_more_reply(const Answer& answer) {
   const auto found = open_.find(more_of_);
   if (found == open_.end()) return refuse(RAFTCS_SQL_MISUSE, "this result was given up");
   if (auto refused = refusal(answer, found->second.own)) return *refused;
@@ -444,7 +444,7 @@ Turn Protocol::tried_in_parts(const Answer& answer) {
   return take_results(is_unknown ? postponed_ : answer);
 }
 
-Turn Protocol::part_came(const Answer& answer) {
+Turn Protocol::on_part_reply(const Answer& answer) {
   if (auto refused = refusal(answer, 0)) {
     if (refused->code == RAFTCS_SQL_CONFLICT) transaction_->failed = *refused;
     return *refused;

@@ -163,7 +163,7 @@ class Protocol {
   Turn run_one(const Asked& asked);
   Turn run_plain(const std::vector<Asked>& asked);
   Turn ran(const Answer& answer);
-  Turn more_came(const Answer& answer);
+  Turn on_more_reply(const Answer& answer);
   Bytes payload(const PlainRun& run) const;
   // Reads the last `wanted` results of a reply; the final one may have more parts. Results of
   // settings precede them. With an idempotency key, those are the settings of the first sender.
@@ -179,7 +179,7 @@ class Protocol {
   Turn ask_part(const Step& step, size_t steps, Then then);
   Turn tried(const Answer& answer);
   Turn tried_in_parts(const Answer& answer);
-  Turn part_came(const Answer& answer);
+  Turn on_part_reply(const Answer& answer);
   Turn take_results(const Answer& answer);
   Turn refused_in_transaction(Turn turn, const Answer& answer);
   Turn savepoint(const Asked& asked);

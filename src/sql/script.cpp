@@ -36,7 +36,7 @@ Bytes Script::next(bool in_transaction, bool has_set_keys) {
 }
 
 size_t Script::next_control(size_t from) const {
-  while (from < statements_.size() && !goes_by_itself(statements_[from].kind)) ++from;
+  while (from < statements_.size() && !is_transaction_control(statements_[from].kind)) ++from;
   return from;
 }
 

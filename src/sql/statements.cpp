@@ -125,7 +125,7 @@ class StatementEnd {
 };
 
 // Classifies a WITH statement by its first verb outside parentheses.
-Kind kind_behind_with(Tokens& tokens) {
+Kind kind_after_with(Tokens& tokens) {
   for (int depth = 0; tokens.next();) {
     if (tokens.is('(')) ++depth;
     if (tokens.is(')')) --depth;
@@ -195,7 +195,7 @@ void read_kind(Statement& statement) {
   if (tokens.is_any({"select", "values", "explain"})) {
     statement.kind = Kind::kQuery;
   } else if (tokens.is("with")) {
-    statement.kind = kind_behind_with(tokens);
+    statement.kind = kind_after_with(tokens);
   } else if (tokens.is("pragma")) {
     read_pragma(tokens, statement);
   } else if (tokens.is("begin")) {
@@ -268,7 +268,7 @@ std::optional<Statement> whole_text(std::string_view text, bool within) {
     return [kind](const Statement& one) { return one.kind == kind; };
   };
   if (std::any_of(all.begin(), all.end(),
-                  [](const Statement& one) { return goes_by_itself(one.kind); }))
+                  [](const Statement& one) { return is_transaction_control(one.kind); }))
     return {};
   if (std::all_of(all.begin(), all.end(), is(Kind::kQuery))) whole.kind = Kind::kQuery;
   const char* const end = all.back().text.data() + all.back().text.size();

@@ -48,7 +48,7 @@ Statement first_statement(std::string_view text);
 std::optional<Statement> whole_text(std::string_view text, bool within);
 
 // True for transaction control (BEGIN, COMMIT, savepoints), which the client handles itself.
-inline bool goes_by_itself(Kind kind) { return kind >= Kind::kBegin; }
+inline bool is_transaction_control(Kind kind) { return kind >= Kind::kBegin; }
 
 // parameters_of() returns the names with their prefixes, in SQLite's order; "" for question marks.
 constexpr size_t kParametersMax = 32766;

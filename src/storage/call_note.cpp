@@ -71,14 +71,14 @@ CallNote::CallNote(sys::FileSystem& fs, const std::string& directory) : boot_(fs
 void CallNote::begins(const NotedCall& call) {
   // Applying has got past the entry that crashed.
   if (ended_in_.entry && call.entry > ended_in_.entry) ends_ = 0;
-  if (under_way_ && call.same_place(now_)) return;
+  if (is_in_call_ && call.same_place(now_)) return;
   now_ = call;
-  under_way_ = true;
+  is_in_call_ = true;
   write(true);
 }
 
 void CallNote::idle() {
-  if (!std::exchange(under_way_, false)) return;
+  if (!std::exchange(is_in_call_, false)) return;
   if (ends_ != 0 && now_.same_place(ended_in_)) ends_ = 0;
   write(false);
 }

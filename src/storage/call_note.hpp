@@ -52,7 +52,7 @@ class CallNote {
   NotedCall ended_in_;
   uint32_t ends_ = 0;
   NotedCall now_;
-  bool under_way_ = false;
+  bool is_in_call_ = false;
 };
 
 }  // namespace raftcs::storage

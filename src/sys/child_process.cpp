@@ -204,7 +204,7 @@ std::string ChildProcess::how_it_ended() const {
   return "exited with code " + std::to_string(WEXITSTATUS(state_));
 }
 
-bool ChildProcess::was_ended_by_others() const {
+bool ChildProcess::was_killed_externally() const {
   return !is_outgrown_ && WIFSIGNALED(state_) &&
          (WTERMSIG(state_) == SIGKILL || WTERMSIG(state_) == SIGTERM);
 }

@@ -52,8 +52,8 @@ class ChildProcess {
   bool fits_in_memory();
 
   // Requires: has_ended().
-  std::string how_it_ended() const;  // "was killed by signal 11 (Segmentation fault)"
-  bool was_ended_by_others() const;  // for example by an operator or the OOM killer
+  std::string how_it_ended() const;    // "was killed by signal 11 (Segmentation fault)"
+  bool was_killed_externally() const;  // for example by an operator or the OOM killer
 
  private:
   ChildProcess(int output, ChildLimits limits) : limits_(std::move(limits)), output_(output) {}

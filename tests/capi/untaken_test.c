@@ -22,7 +22,7 @@ static size_t token_length(raftcs_client_t* client) {
 }
 
 /* A reply on its way from the engine to the queue has not reached the program yet. */
-static void an_answer_under_way_to_the_queue(void** state) {
+static void an_undelivered_reply_stays_in_the_token(void** state) {
   (void)state;
   raftcs_queue_t* queue = queue_with(0);
   raftcs_client_t* client = connected(queue, NULL);
@@ -103,7 +103,7 @@ static void unknown_flags(void** state) {
 
 int main(void) {
   const struct CMUnitTest tests[] = {
-      cmocka_unit_test(an_answer_under_way_to_the_queue),
+      cmocka_unit_test(an_undelivered_reply_stays_in_the_token),
       cmocka_unit_test(who_takes_for_others_says_when_they_have_it),
       cmocka_unit_test(taken_events_are_not_outstanding),
       cmocka_unit_test(who_waits_has_it),

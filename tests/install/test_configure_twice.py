@@ -19,7 +19,7 @@ def configure(build):
 
 
 class ConfiguredTwice(unittest.TestCase):
-    def test_the_commands_stay(self):
+    def test_reconfiguring_changes_no_compile_command(self):
         with tempfile.TemporaryDirectory() as build:
             first = configure(build)
             self.assertTrue(first)

@@ -75,7 +75,7 @@ class Lines(suite.NetTest):
             fields = f.read().rsplit(')', 1)[1].split()
         return (int(fields[11]) + int(fields[12])) / 100
 
-    def test_a_long_frame_on_a_slow_line(self):  # kMovingBytes
+    def test_a_long_frame_arrives_over_a_slow_link(self):  # kMovingBytes
         cluster = self.cluster(1)
         value = 'x' * 120_000
         self.client.slow(200)  # so it takes five seconds

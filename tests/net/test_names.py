@@ -90,7 +90,7 @@ class Client(suite.NetTest):
         self.bed.names.delays[f'node1.{DOMAIN}'] = 3
         self.ask(f'node1:{CLIENT_PORT}', 12)
 
-    def test_a_name_that_is_not_there_is_named(self):
+    def test_an_unknown_host_name_is_reported(self):
         result = self.timed(4, lambda: self.one.cli('kv', 'get', 'a', timeout_ms=2000,
                                                     endpoints=f'nodeX:{CLIENT_PORT}'))
         self.assertEqual(result.returncode, 4, result)
@@ -193,14 +193,14 @@ class Servers(suite.NetTest):
             cluster.__enter__()
         self.assertIn("the name 'names' has no address of this machine", str(start.exception))
 
-    def test_a_name_that_only_leads_back_is_told(self):
+    def test_a_name_that_resolves_only_to_loopback_is_reported(self):
         host = self.bed.host('node1')
         host.knows(node1='127.0.1.1')  # as Debian's installer writes it
         cluster = self.cluster(1, listen=lambda i: 'node1')
         cluster.servers[1].says('no other machine reaches tcp://node1:', '127.0.1.1',
                                 'server.client_advertise')
 
-    def test_listening_everywhere_tells_an_address_that_others_reach(self):
+    def test_a_wildcard_listener_advertises_a_reachable_address(self):
         for everywhere in ('*', '0.0.0.0', '[::]'):
             with self.subTest(everywhere):
                 cluster = self.cluster(1, listen=lambda i, e=everywhere: e)

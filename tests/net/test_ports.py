@@ -45,7 +45,7 @@ class OwnPort(suite.NetTest):
             set_option(server, '--cluster', ','.join(members))
         return cluster
 
-    def test_a_client(self):
+    def test_a_client_leaves_the_port_of_a_stopped_server_free(self):
         cluster = self.servers(1, client=PORT)
         waiting = self.bed.start(
             self.host, suite.support.CLI, '-e', f'127.0.0.1:{PORT}', '--timeout', 60000, 'kv',
@@ -56,7 +56,7 @@ class OwnPort(suite.NetTest):
         _, said = waiting.communicate(timeout=60)
         self.assertEqual(waiting.returncode, 0, said)
 
-    def test_a_member(self):
+    def test_a_member_leaves_the_port_of_a_stopped_peer_free(self):
         cluster = self.servers(2, peer=PORT)
         cluster.servers[1].start()
         cluster.servers[1].says('has had no leader')

@@ -210,7 +210,7 @@ class WithCompiler(PlatformCase):
 
 
 class Notices(unittest.TestCase):
-    def test_every_package_has_them(self) -> None:
+    def test_every_package_has_the_license_notices(self) -> None:
         for pattern in ('*.tar.gz', '*.tgz', '*.whl', '*.jar'):
             path, = DIST.glob(pattern)
             if path.suffix.endswith('gz'):

@@ -117,36 +117,36 @@ class Aparts(suite.Suite):
         longest = self.load.finish()
         print(f'kv stood for {longest * 1000:.0f} ms at most, in {self.load.done} increments')
 
-    def test_one_that_crashes(self):
+    def test_a_crashing_service_resumes_with_a_fixed_plugin(self):
         self.trouble('die')
         self.mended(6)
 
-    def test_one_that_throws(self):
+    def test_a_throwing_service_resumes_with_a_fixed_plugin(self):
         self.trouble('throw')
         self.mended(6)
 
-    def test_one_that_hangs(self):
+    def test_a_hung_service_resumes_with_a_fixed_plugin(self):
         self.trouble('hang')
         self.mended(6)
 
-    def test_one_that_leaks(self):
+    def test_a_leaking_service_resumes_with_a_fixed_plugin(self):
         self.trouble('leak')
         self.mended(6)
 
-    def test_one_whose_command_is_refused(self):
+    def test_a_service_resumes_after_its_command_is_skipped(self):
         self.trouble('die')
         entry = re.search(r'entry (\d+)', self.health()).group(1)
         self.must('service', 'skip', 'sum', entry)
         self.assertEqual(self.ask('1'), '6')
         self.mended(7)
 
-    def test_one_that_is_dropped(self):
+    def test_dropping_a_hung_service_restores_health(self):
         self.trouble('hang')
         self.must('service', 'drop', 'sum', '--yes')
         wait_for(lambda: self.health() == 'ok', 'all to be well')
         self.finish()
 
-    def test_one_that_cannot_be_made(self):
+    def test_a_failed_or_hung_creation_leaves_no_service(self):
         refused = self.cluster.cli('service', 'create', 'more', 'org.test.unmade')
         self.assertIn('it wants no instance', refused.stderr)
         stuck = self.cluster.start_cli('service', 'create', 'more', 'org.test.stuck')
@@ -155,13 +155,13 @@ class Aparts(suite.Suite):
         self.assertNotIn('more', self.services())
         self.mended(6)
 
-    def test_one_that_is_slow(self):
+    def test_a_slow_service_does_not_delay_kv(self):
         slow = self.cluster.start_cli('-o', 'json', 'call', 'sum', 'slow')
         self.kv_goes_on_while(lambda: slow.poll() is None)
         self.assertEqual(json.loads(slow.communicate()[0])['data'], '5')
         self.mended(6)
 
-    def test_one_that_differs(self):
+    def test_divergence_is_reported_across_restarts(self):
         self.ask('differ')
 
         def found_out():
@@ -180,7 +180,7 @@ class Aparts(suite.Suite):
         wait_for(lambda: one in found_out(), 'the snapshot to reveal it without that record')
         self.finish()
 
-    def test_one_whose_plugin_is_gone(self):
+    def test_a_replica_resumes_when_its_missing_plugin_returns(self):
         path = os.path.join(self.cluster.plugins, 'trouble.so')
         os.unlink(path)
         follower = self.followers()[0]
@@ -194,7 +194,7 @@ class Aparts(suite.Suite):
 
 
 class CatchingUp(suite.Suite):
-    def test_its_work_after_a_start_takes_longer_than_it_may_be_silent(self):
+    def test_a_long_replay_is_not_reported_as_a_stall(self):
         """Replay makes progress, so no client gets an unknown outcome and no stall is reported."""
         self.cluster.add_service('sum', 'org.test.trouble', 'trouble.so')
         client, leader, slow = self.connected(), self.leader(), []

@@ -50,7 +50,7 @@ class Backup(unittest.TestCase):
             self.assertEqual(bad.returncode, 1, bad.stdout + bad.stderr)
             self.assertRegex(bad.stderr, r'bytes? \d+')
 
-    def test_a_backup_under_load_begins_a_new_cluster(self):
+    def test_a_backup_under_load_restores_as_a_new_cluster(self):
         with members.Members(5) as c:
             c.found((1, 2, 3))
             c.leader()
@@ -152,7 +152,7 @@ class Backup(unittest.TestCase):
             found = sum(c.status(node)['scrub']['found'] for node in c.servers)
             return said, json.loads(verify(archive).stdout)['gaps'], found
 
-    def test_an_entry_that_is_damaged_comes_from_another_member(self):
+    def test_a_corrupt_entry_is_archived_from_another_member(self):
         said, gaps, found = self.follow_past_damage(3, lambda leads: not leads, backups=1)
         self.assertEqual((said, gaps), ('', []))
         self.assertGreater(found, 0)

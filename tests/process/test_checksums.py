@@ -16,7 +16,7 @@ def flip_after(path: pathlib.Path, text: bytes) -> None:
 
 
 class Checksums(unittest.TestCase):
-    def test_library(self) -> None:
+    def test_a_corrupt_library_record_is_detected(self) -> None:
         cluster = self.enterContext(engine.Cluster(1))
         cluster.start(1, engine.OLD)
         cluster.sql('create table t(a); insert into t values (7)')
@@ -29,7 +29,7 @@ class Checksums(unittest.TestCase):
         cluster.start(1, engine.PATCHED)
         cluster.wait_for_health(1, 'its state here was made with SQLite 3.')
 
-    def test_skips(self) -> None:
+    def test_a_corrupt_skip_list_prevents_the_start(self) -> None:
         cluster = self.enterContext(engine.Cluster(1))
         cluster.start(1, engine.OLD)
         self.assertEqual(cluster.servers[1].stop(), 0)
@@ -41,7 +41,7 @@ class Checksums(unittest.TestCase):
         cluster.servers[1].launch().says('the list of skipped calls is corrupt')
         self.assertNotEqual(cluster.servers[1].process.wait(30), 0)
 
-    def test_votes(self) -> None:
+    def test_a_corrupt_vote_record_harms_no_other_member(self) -> None:
         cluster = self.enterContext(engine.Cluster(3))
         cluster.start(1, engine.OLD)
         for node in (2, 3):

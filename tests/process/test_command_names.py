@@ -37,7 +37,7 @@ class CommandNames(unittest.TestCase):
         self.assertEqual(self.cli(*put), self.cli(*put))
         self.assertIn('waiting\t1\n', self.cli('queue', 'stats', 'mail') + '\n')
 
-    def test_every_command_is_the_same_to_python(self):
+    def test_python_and_the_command_line_share_idempotency_keys(self):
         """Python sends strings as bytes and the command line as text, yet the commands match."""
         client = self.enterContext(suite.raftcs.Client(
             {'client.endpoints': f'tcp://{self.cluster.endpoints}'}))
@@ -58,7 +58,7 @@ class CommandNames(unittest.TestCase):
         self.assertEqual(self.cli(*put),
                          str(queue.put('post', 'letter', priority=3, command_name='letter')))
 
-    def test_names_that_cannot_be(self):
+    def test_invalid_idempotency_keys_are_refused(self):
         for name in ('', 'n' * 129):
             self.assertIn('an idempotency key has 1 to 128 bytes',
                           self.cli('kv', 'incr', 'n', '--name', name, code=2))

@@ -41,7 +41,7 @@ class CorruptReaders(unittest.TestCase):
         os.pwrite(file.fileno(), b'?', 3 * 4096)
         return lambda: os.pread(file.fileno(), 1, 3 * 4096) == b'x'
 
-    def test_a_query_on_the_leader(self) -> None:
+    def test_a_query_on_the_leader_starts_a_repair(self) -> None:
         is_repaired = self.corrupt(1)
 
         def read() -> bool:  # again if leadership has moved in between

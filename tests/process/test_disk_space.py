@@ -56,7 +56,7 @@ class DiskSpace(unittest.TestCase):
         wait_for(lambda: c.cli('kv', 'put', 'a', value).returncode == 0, 'a command is taken')
         self.assertEqual(c.cli('kv', 'get', 'a').stdout, value + '\n')
 
-    def test_one_node(self):
+    def test_a_node_with_low_space_serves_only_queries(self):
         with support.Cluster(1) as c:
             self.takes_commands(c, '1')
             restart(c.servers[1], NO_DISK)
@@ -67,13 +67,13 @@ class DiskSpace(unittest.TestCase):
             restart(c.servers[1])
             self.takes_commands(c, '2')
 
-    def test_a_first_start(self):
+    def test_a_first_start_with_low_space_serves_queries(self):
         with support.Cluster(1, settings=(NO_DISK,)) as c:
             got = c.cli('kv', 'get', 'nothing')
             self.assertEqual(got.returncode, 1, got.stderr)
             self.assertNotIn('NO_LEADER', got.stderr)
 
-    def test_three_nodes(self):
+    def test_commands_are_refused_once_a_majority_lacks_space(self):
         with support.Cluster(3) as c:
             self.takes_commands(c, '1')
             restart(c.servers[1], NO_DISK)

@@ -54,7 +54,7 @@ class EngineElection(unittest.TestCase):
         self.c.install(3, engine.OLD)
         self.c.wait('member 3 to resume', lambda: self.c.status(3)['health'] == 'ok')
 
-    def test_a_member_that_never_ran_the_service(self) -> None:
+    def test_a_leader_that_never_ran_the_service_is_outvoted(self) -> None:
         self.begin('create table t(a)', INSERT, third=engine.PATCHED)
         self.c.wait_for_health(3, 'the leader runs it with')
         self.kill_all()

@@ -14,7 +14,7 @@ class Explained(unittest.TestCase):
         self.assertEqual(result.returncode, code, result.stdout + result.stderr)
         return json.loads(result.stdout)
 
-    def test_members_that_are_lost_or_cannot_be_reached(self):
+    def test_lost_and_unreachable_members_are_explained(self):
         with support.Cluster(3, relays=True) as cluster:
             leader = cluster.leader()
             first, second = (i for i in cluster.servers if i != leader)
@@ -66,7 +66,7 @@ class Explained(unittest.TestCase):
             self.assertEqual(self.explain(cluster, code=4)['answer'],
                              'no server is reachable: 3 of 3 addresses give no answer')
 
-    def test_a_host_without_the_list_of_the_others(self):
+    def test_a_start_without_the_member_list_is_explained(self):
         cluster = support.Cluster(3)
         alone = cluster.servers[3]
         at = alone.arguments.index('--cluster')
@@ -107,7 +107,7 @@ class Explained(unittest.TestCase):
             support.wait_until(lambda: cluster.cli('status', '--check').returncode == 0,
                                'one cluster that is well')
 
-    def test_a_full_disk(self):
+    def test_a_full_disk_is_explained(self):
         with support.Cluster(1, settings=('log.disk_reserve_bytes=1024GiB',)) as cluster:
             told = self.explain(cluster, 'session')
             self.assertIn('commands fail with NO_SPACE, queries are answered', told['facts'][0])

@@ -87,28 +87,28 @@ class FailedCalls(unittest.TestCase):
         restart()
         self.assertEqual(total(), INCREMENTS + 1001)
 
-    def test_default_settings(self):
+    def test_a_failed_command_is_applied_once(self):
         self.check(nodes=3)
 
-    def test_timer(self):
+    def test_a_failed_timer_is_applied_once(self):
         self.check(call='timer')
 
-    def test_session_hook(self):
+    def test_a_failed_session_hook_is_applied_once(self):
         self.check(call='session_started')
 
-    def test_program(self):
+    def test_a_failed_command_of_a_program_is_applied_once(self):
         self.check(file='faulty.run')
 
-    def test_state_files(self):
+    def test_a_failed_command_on_state_files_is_applied_once(self):
         self.check('snapshot.entries=2', kind='org.test.faulty-files')
 
-    def test_state_files_in_process(self):
+    def test_a_failed_in_process_command_on_state_files_is_applied_once(self):
         self.check('plugins.in_node=*', kind='org.test.faulty-files')
 
-    def test_inline(self):
+    def test_a_failed_inline_command_is_applied_once(self):
         self.check('plugins.in_node=*', decoupled=False)
 
-    def test_inline_and_isolated(self):
+    def test_a_failed_isolated_inline_command_is_applied_once(self):
         self.check('plugins.in_node=*', decoupled=False, isolated_later=True)
 
 

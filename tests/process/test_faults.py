@@ -73,15 +73,15 @@ class Faults(unittest.TestCase):
                      f'member {member} is unreachable',
                      (r'not for \d+ s', member, 'silent_ms'))
 
-    def test_a_killed_follower(self):
+    def test_a_killed_follower_is_reported_everywhere(self):
         self.cluster.servers[self.follower].kill()
         self.is_lost(self.follower, self.leader)
 
-    def test_a_killed_leader(self):
+    def test_a_killed_leader_is_reported_everywhere(self):
         self.cluster.servers[self.leader].kill()
         self.is_lost(self.leader, self.cluster.leader(after=self.leader))
 
-    def test_a_cut_link(self):
+    def test_a_cut_link_is_reported_everywhere(self):
         self.cluster.network.cut_peers(self.follower)
         self.is_lost(self.follower, self.leader)
         # The member forgets its leader after its own timeout.
@@ -89,13 +89,13 @@ class Faults(unittest.TestCase):
                            'the member knows no leader')
         self.assertTrue(self.shows(self.follower, 'no leader is known|has had no leader for'))
 
-    def test_a_full_disk(self):
+    def test_a_full_disk_is_reported_everywhere(self):
         self.shims[self.follower][shim.FULL] = 1
         self.is_told(self.follower, 'raftcs_trouble{kind="no_space"}', 'log.disk_reserve_bytes',
                      f'member {self.follower}: ', ('log.disk_reserve_bytes',))
         self.assertIn('log.disk_reserve_bytes', self.cluster.check()[1])
 
-    def test_a_wrong_clock(self):
+    def test_a_wrong_clock_is_reported_everywhere(self):
         self.shims[self.follower][shim.WALL_NS] = int(AHEAD_S * 1e9)
         self.is_told(self.leader, f'raftcs_member_clock_offset_seconds{{member="{self.follower}"}}',
                      f'the clock of member {self.follower} is ',

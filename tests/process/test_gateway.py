@@ -110,7 +110,7 @@ class GatewayTest(unittest.TestCase):
 
     # --- the description
 
-    def test_each_answer_that_is_described(self):
+    def test_every_documented_response_occurs(self):
         with open(DESCRIPTION, encoding='utf-8') as file:
             paths = yaml.safe_load(file)['paths']
         described = {(path, method, int(status)) for path, methods in paths.items()
@@ -173,7 +173,7 @@ class GatewayTest(unittest.TestCase):
 
     # --- values
 
-    def test_a_read_may_be_a_little_old(self):
+    def test_reads_accept_staleness_bounds(self):
         written = self.gateway.ask('PUT', '/v1/kv/price', '5').headers['ETag'].strip('"')
         for address in (f'/v1/kv/price?min_index={written}', '/v1/kv/price?max_age_ms=60000'):
             self.assertEqual(self.gateway.ask('GET', address).body, b'5')
@@ -224,7 +224,7 @@ class GatewayTest(unittest.TestCase):
 
     # --- streams
 
-    def test_a_stream_goes_on_after_a_loss(self):
+    def test_a_stream_resumes_after_an_interruption(self):
         put = self.gateway.ask
         put('PUT', '/v1/kv/s/a', '1')
         with self.gateway.stream('/v1/kv/s/?watch=1') as events:
@@ -303,7 +303,7 @@ class GatewayTest(unittest.TestCase):
 
     # --- misbehaving clients
 
-    def test_others_are_served(self):
+    def test_misbehaving_clients_do_not_block_others(self):
         halves = []
         for _ in range(500):
             halves.append(self.gateway.connect())
@@ -328,7 +328,7 @@ class GatewayTest(unittest.TestCase):
         for each in [*halves, endless]:
             each.close()
 
-    def test_ends_when_asked_to(self):
+    def test_sigterm_stops_the_gateway_despite_an_open_stream(self):
         gateway = self.start()
         with gateway.stream('/v1/kv/colour?watch=1') as events:
             events.until('current')

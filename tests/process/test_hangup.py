@@ -28,7 +28,7 @@ class Hangup(unittest.TestCase):
     def setUp(self):
         self.folder = self.enterContext(tempfile.TemporaryDirectory(prefix='raftcs-test-'))
 
-    def test_a_server_that_starts_goes_on_and_reads_again_behind_it(self):
+    def test_sighup_during_startup_reloads_settings_afterwards(self):
         server = support.Server(os.path.join(self.folder, 'log'), [
             '--id', 2, '--data', os.path.join(self.folder, 'data'), '--client-listen',
             '127.0.0.1:0', '--peer-listen', '127.0.0.1:0', '--join', self.cluster.endpoints])
@@ -56,7 +56,7 @@ class Hangup(unittest.TestCase):
         self.assertTrue(process.stdout.readline())
         return process
 
-    def test_commands_end_in_order(self):
+    def test_sighup_stops_commands_cleanly(self):
         self.cluster.cli('queue', 'create', 'jobs')
         for command in (('queue', 'work', 'jobs'), ('backup', '--follow', self.folder)):
             with self.subTest(command):
@@ -64,7 +64,7 @@ class Hangup(unittest.TestCase):
                 process.send_signal(signal.SIGHUP)
                 self.assertEqual(process.wait(30), 0)
 
-    def test_under_nohup_they_go_on(self):
+    def test_commands_under_nohup_ignore_sighup(self):
         process = self.start('backup', '--follow', self.folder,
                              preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_IGN))
         process.send_signal(signal.SIGHUP)

@@ -78,7 +78,7 @@ class Isolated(unittest.TestCase):
             cluster.servers[1].kill()
             support.wait_until(lambda: not os.path.exists(f'/proc/{victims[0]}'), 'its end', 10)
 
-    def test_one_that_leaks_and_crashes(self):
+    def test_a_leaking_or_crashing_process_is_replaced(self):
         settings = (APART, 'plugins.memory_bytes=80000000', 'snapshot.entries=20')
         with support.Cluster(1, settings, plugins=()) as cluster:
             shutil.copy(os.path.join(HOSTILE, 'sum_leaks.so'), cluster.plugins)
@@ -94,7 +94,7 @@ class Isolated(unittest.TestCase):
                                     "service 'sum' is unhealthy on this node")
             self.assertTrue(cluster.servers[1].running())
 
-    def test_a_script_goes_with_all_that_it_has_started(self):
+    def test_a_script_is_killed_with_all_its_children(self):
         with support.Cluster(1, plugins=()) as cluster:
             started = os.path.join(cluster.folder, 'started')
             sum_1 = os.path.join(HOSTILE, 'sum_1.so')
@@ -121,7 +121,7 @@ class Isolated(unittest.TestCase):
             cluster.servers[1].kill()
             support.wait_until(lambda: not left(), 'the end of what the script has started', 10)
 
-    def test_one_in_python(self):
+    def test_a_python_program_runs_as_a_service(self):
         python = python_with('zmq', 'msgpack')
         if python is None:
             self.skipTest('no python3 with zmq and msgpack')

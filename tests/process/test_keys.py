@@ -69,7 +69,7 @@ class Keys(unittest.TestCase):
         self.assertEqual(result.returncode, exit_code, f'{result.stdout}\n{result.stderr}')
         return result.stdout if exit_code == 0 else result.stderr
 
-    def test_files(self):  # kSecretMode, kPublicMode
+    def test_keygen_sets_permissions_and_never_overwrites(self):  # kSecretMode, kPublicMode
         self.make('one')
         self.assertEqual(stat.S_IMODE(os.stat(self.path('one.key')).st_mode), 0o600)
         self.assertEqual(stat.S_IMODE(os.stat(self.path('one.pub')).st_mode), 0o644)
@@ -77,7 +77,7 @@ class Keys(unittest.TestCase):
         self.assertIn('already exists', self.done(support.cli('keygen', self.path('one')), 1))
         self.assertEqual(os.stat(self.path('one.key')), before)
 
-    def test_mistakes_are_told(self):
+    def test_mistakes_in_key_files_are_reported(self):
         """--check-config and a start both report the mistake, and both still succeed."""
         self.make('node', 'other')
         self.allow(node='peer', other='peer')
@@ -132,7 +132,7 @@ class Keys(unittest.TestCase):
             support.wait_until(lambda: any("'carol' asked for reseed_plan" in server.text()
                                            for server in cluster.servers.values()), 'the audit')
 
-    def test_roles(self):
+    def test_roles_limit_what_a_key_may_do(self):
         self.make('node', 'alice', 'bob', 'carol', 'stranger')
         self.allow(alice='read,write:kv', bob='read', carol='admin')
         cluster = support.Cluster(1)
@@ -174,7 +174,7 @@ class Keys(unittest.TestCase):
             self.be('bob', ['node'])
             self.assertEqual(self.done(cluster.cli('kv', 'get', 'a')), '3\n')
 
-    def test_who_is_turned_away_is_told_once_and_counted(self):
+    def test_rejected_keys_are_logged_once_and_counted(self):
         self.make('node', 'other', 'alice')
         self.allow(node='peer', alice='read')
         cluster = support.Cluster(3)
@@ -266,7 +266,7 @@ class Keys(unittest.TestCase):
                         pass
             self.assertEqual(self.done(cluster.cli('kv', 'get', 'a')), '1\n')
 
-    def test_who_says_nothing_is_let_go(self):  # kHandshakeMs
+    def test_silent_connections_time_out(self):  # kHandshakeMs
         """Opens as many silent connections as possible. Others are served, and these time out."""
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))

@@ -79,7 +79,7 @@ class Locks(unittest.TestCase):
         told.send_signal(signal.SIGTERM)
         self.ended(told, 3)
 
-    def test_a_terminal_is_the_commands(self):
+    def test_the_command_controls_the_terminal(self):
         pid, terminal = pty.fork()
         if pid == 0:
             os.execv(support.CLI, [support.CLI, '-e', self.cluster.endpoints, 'lock', 'terminal',
@@ -90,7 +90,7 @@ class Locks(unittest.TestCase):
                            'the end of the command')
         self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), 9)
 
-    def test_a_shell_can_stop_it_and_go_on(self):
+    def test_a_shell_can_suspend_and_resume_the_command(self):
         shell = Shell(self)
         shell.types("PS1='$ '; set -b")  # report stopped jobs at once
         shell.types(f'{support.CLI} -e {self.cluster.endpoints} lock --session-timeout '
@@ -118,7 +118,7 @@ class Locks(unittest.TestCase):
         shell.says(f'code {128 + signal.SIGINT}')
         self.ended(self.lock('shell', 'true'), 0)
 
-    def test_one_that_stands_ends_when_the_lock_is_lost(self):
+    def test_a_suspended_command_ends_when_the_lock_is_lost(self):
         shell = Shell(self)
         shell.types("PS1='$ '; set -b")
         shell.types(f'{support.CLI} -e {self.cluster.endpoints} lock --session-timeout '
@@ -137,7 +137,7 @@ class Locks(unittest.TestCase):
         shell.types('echo code $?')
         shell.says('code 125')  # kLockLost
 
-    def test_where_no_shell_could_go_on_nothing_stops(self):
+    def test_ctrl_z_is_ignored_without_job_control(self):
         pid, terminal = pty.fork()
         if pid == 0:
             os.execv(support.CLI, [support.CLI, '-e', self.cluster.endpoints, 'lock', 'alone',
@@ -154,7 +154,7 @@ class Locks(unittest.TestCase):
         reply = store.client.query('kv', msgpack.pack(['holder', name.encode()]))
         return msgpack.unpack(reply.data)[2] if reply.app_code == 0 else 0
 
-    def test_the_next_gets_the_lock_of_one_that_is_killed(self):
+    def test_the_next_waiter_gets_the_lock_of_a_killed_holder(self):
         first = self.lock('killed', 'sh', '-c', 'echo "$RAFTCS_FENCE $$"; exec sleep 1000')
         fence, pid = map(int, first.stdout.readline().split())
         second = self.lock('killed', 'sh', '-c', 'echo "$RAFTCS_FENCE"')
@@ -179,7 +179,7 @@ class Locks(unittest.TestCase):
             server.go_on()
         self.assertIn('may be lost soon', self.told)
 
-    def test_who_stood_still_is_refused_by_its_number(self):
+    def test_a_paused_holder_is_refused_by_its_fencing_token(self):
         first = self.lock('paused', 'sh', '-c', 'echo "$RAFTCS_FENCE"; exec sleep 1000')
         fence = int(first.stdout.readline())
         first.send_signal(signal.SIGSTOP)

@@ -56,7 +56,7 @@ class Log(unittest.TestCase):
             server.send_signal(signal.SIGHUP)
         self.assertRegex(text, r'warning \d+ lines are missing here')
 
-    def test_a_server_ends_though_nobody_reads(self):
+    def test_a_server_exits_although_its_log_is_not_read(self):
         _, write_end = self.full_pipe()
         server = self.start(stderr=write_end)
         self.assertTrue(server.stdout.readline().startswith('ready '))
@@ -70,7 +70,7 @@ class Log(unittest.TestCase):
         self.assertEqual(process.wait(20), code, lines)
         return lines[-1]
 
-    def test_why_a_start_failed_has_the_form_of_the_log(self):
+    def test_a_failed_start_is_reported_in_the_log_format(self):
         for arguments, code, why in (
                 (['--http-listen', '127.0.0.1:1x'], 2, 'is not HOST:PORT'),
                 (['--set', 'raft.heartbeat_ms=x'], 2, 'a whole number is expected'),

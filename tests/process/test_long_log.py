@@ -24,7 +24,7 @@ class LongLog(unittest.TestCase):
             got = cluster.cli('kv', 'get', 'n')
             self.assertEqual((got.returncode, got.stdout), (0, f'{COMMANDS}\n'), got.stderr)
 
-    def test_LR_10_who_was_paused_stores_all_and_may_lead_then(self):
+    def test_LR_10_a_paused_member_stores_all_entries_and_can_lead(self):
         with support.Cluster(3) as cluster:
             leader = cluster.leader()
             away, other = [id for id in cluster.servers if id != leader]

@@ -62,7 +62,7 @@ class LostEnd(unittest.TestCase):
                    c.status(3).get('standing') == 'voter')
             c.must('-o', 'json', 'status', '--converged', timeout_ms=60000)
 
-    def test_PS_14_a_cluster_of_one_starts_with_what_is_there_and_says_so(self):
+    def test_PS_14_a_single_node_starts_with_a_truncated_log_and_reports_it(self):
         with members.Members(1) as c:
             c.found()
             self.put_keys(c)
@@ -80,7 +80,7 @@ class LostEnd(unittest.TestCase):
             self.assertEqual(self.missing(c), [])
             self.assertEqual(c.status(1)['health'], 'ok')
 
-    def test_PS_14_a_founder_that_has_got_others_does_not_go_on_alone(self):
+    def test_PS_14_an_initial_member_that_gained_peers_does_not_serve_alone(self):
         with members.Members(2) as c:
             c.found()
             c.add_voter(2)

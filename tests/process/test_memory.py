@@ -44,7 +44,7 @@ class WhoLooksAtTheSize(unittest.TestCase):
             'sh', '-c', f'LD_PRELOAD="$0" exec "$@" {redirection}', LATE_MAIN]
         return cluster
 
-    def test_leaves_a_service_its_line_to_the_node(self):
+    def test_the_memory_monitor_leaves_a_plugin_channel_open(self):
         with self.cluster() as cluster:
             cluster.add_service('sum', 'org.test.sum', 'sum_1.so')
             for total in ('1', '2', '3'):

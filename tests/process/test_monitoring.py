@@ -72,7 +72,7 @@ class Monitoring(unittest.TestCase):
             for alert in re.findall(r'alert: (\w+)', text):
                 self.assertIn(f'\n| `{alert}` |', page)
 
-    def test_what_is_told_while_members_are_lost_and_back(self):
+    def test_all_reports_agree_while_members_fail_and_return(self):
         with Monitored(3) as cluster:
             leader = cluster.leader()
             first, second = (i for i in cluster.servers if i != leader)

@@ -88,7 +88,7 @@ class Moves(unittest.TestCase):
         put = support.cli('-e', cluster.client[node % 3 + 1], 'kv', 'put', 'a', node)
         self.assertEqual(put.returncode, 0, put.stderr)
 
-    def test_the_list_is_as_old_as_the_cluster(self):
+    def test_members_move_despite_an_outdated_member_list(self):
         with members.Members(3) as cluster:
             cluster.found((1, 2, 3))
             first = ('--cluster', self.listed(cluster))
@@ -118,7 +118,7 @@ class Moves(unittest.TestCase):
             for node in (1, 2, 3):
                 self.check_leads(cluster, node)
 
-    def test_alone_with_the_list(self):
+    def test_a_single_node_moves_despite_an_outdated_member_list(self):
         with members.Members(1) as cluster:
             listed = f'1=tcp://{cluster.peer[1]}/tcp://{cluster.client[1]}'
             cluster.servers[1] = cluster.server(1, '--cluster', listed).start()

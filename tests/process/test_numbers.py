@@ -70,7 +70,7 @@ class Numbers(unittest.TestCase):
         c.servers[1] = c.server(1, '--restore', path).start()
         c.leader()
 
-    def test_after_a_restore(self):
+    def test_no_number_is_reused_after_a_restore(self):
         c = self.cluster
         c.found()
         c.leader()
@@ -96,7 +96,7 @@ class Numbers(unittest.TestCase):
         c.leader()
         self.assertLess(self.given()['version'], third['version'] + 1000, 'it leaps once')
 
-    def test_after_the_majority_was_lost(self):
+    def test_no_number_is_reused_after_force_new_cluster(self):
         c = self.cluster
         c.found((1, 2, 3))
         c.leader()
@@ -117,7 +117,7 @@ class Numbers(unittest.TestCase):
         self.check_begins_above(known)
 
     @unittest.skipUnless(EARLIER, support.NO_EARLIER_BUILD)
-    def test_members_of_an_earlier_release_go_on_alike(self):
+    def test_members_of_an_earlier_release_reuse_no_number(self):
         c = self.cluster = self.enterContext(Mixed(3))
         c.found()
         c.leader()

@@ -70,10 +70,10 @@ class OnlyCopy(unittest.TestCase):
         verified = support.cli('-e', cluster.addresses[1], 'kv', 'verify', stdin=LINES)
         self.assertEqual(verified.returncode, 0, verified.stdout + verified.stderr)
 
-    def test_the_new_one_leads(self):
+    def test_the_only_copy_is_kept_when_the_new_member_leads(self):
         self.keep(3)
 
-    def test_the_one_with_a_lost_disk_leads(self):
+    def test_the_only_copy_is_kept_when_the_wiped_member_leads(self):
         self.keep(2)
 
 

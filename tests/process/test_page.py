@@ -36,7 +36,7 @@ class Page(unittest.TestCase):
         text = browser.visit('file://' + path, '--dump-dom')
         return re.search('<title>(.*?)</title>', text)[1]
 
-    def test_what_a_visitor_sees(self):
+    def test_the_page_shows_the_cluster_and_escapes_text(self):
         port = support.free_ports(1)[0]
         self.url = f'http://127.0.0.1:{port}/'
         with support.Cluster(3) as cluster:

@@ -74,7 +74,7 @@ class Places(unittest.TestCase):
         self.assertEqual(result.stdout, b'')
         self.assertEqual(sorted(os.listdir(self.folder)), ['pipe', 'stored'])
 
-    def test_an_open_file_is_written_to_where_it_stands(self):
+    def test_an_open_file_is_written_at_its_current_offset(self):
         path = self.here('open')
         with open(path, 'wb') as file:
             file.write(b'before')
@@ -84,7 +84,7 @@ class Places(unittest.TestCase):
             self.assertEqual(file.read(6), b'before')
             self.check(result, file.read())
 
-    def test_a_reader_that_goes_is_an_error(self):
+    def test_a_closed_pipe_is_an_error(self):
         with subprocess.Popen(['head', '-c', '10'], stdin=subprocess.PIPE,
                               stdout=subprocess.DEVNULL) as reader:
             result = self.backup('-', stdout=reader.stdin)
@@ -92,7 +92,7 @@ class Places(unittest.TestCase):
         self.assertIn(b'Broken pipe', result.stderr)
         self.assertNotIn(b'the next member', result.stderr)
 
-    def test_what_takes_no_backup_is_refused_and_left(self):  # kLinksMax
+    def test_unsuitable_targets_are_refused_and_left_unchanged(self):  # kLinksMax
         for name, kind in ((self.link('null', '/dev/null'), 'a device'),
                            (self.folder, 'a directory'),
                            (self.link('loop', 'loop'), 'a dangling symbolic link')):
@@ -119,7 +119,7 @@ class Places(unittest.TestCase):
         self.assertNotIn(b'the next member', result.stderr)
         self.assertEqual(os.listdir(self.folder), [])
 
-    def test_a_full_disk_ends_what_follows(self):
+    def test_a_full_disk_stops_the_archiver(self):
         result = self.backup('--follow', self.folder, preexec_fn=small_files)
         self.assertEqual(result.returncode, 1, result.stderr)
         self.assertIn(b'File too large', result.stderr)
@@ -143,7 +143,7 @@ class Places(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         self.assertIn('trying the next member', result.stderr)
 
-    def test_settings_that_could_not_be_printed_are_told(self):
+    def test_a_failure_to_print_settings_is_reported(self):
         for arguments in (['--print-settings'],
                           ['--check-config', '--id', '1', '--data', self.here('data')]):
             with open('/dev/full', 'wb') as full:

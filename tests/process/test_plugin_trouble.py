@@ -35,7 +35,7 @@ class PluginTrouble(unittest.TestCase):
     def health(self, node):
         return self.cluster.status(node).get('health', '')
 
-    def test_one_that_ends_the_process(self):
+    def test_a_command_that_crashes_the_node_can_be_skipped(self):
         install(self.cluster.plugins, 'dies')
         self.cluster.found(NODES)
         self.assertEqual(self.call('5')['data'], '5')
@@ -74,7 +74,7 @@ class PluginTrouble(unittest.TestCase):
         self.assertEqual(self.call('1')['data'], '7')
         self.assertEqual({self.health(n) for n in NODES}, {'ok'})
 
-    def test_ones_that_throw_and_hang(self):
+    def test_commands_that_throw_or_hang_can_be_skipped(self):
         self.cluster.found(NODES)
         self.cluster.must('service', 'list')
         shutil.copy(os.path.join(support.BUILD, 'plugins-hostile', 'trouble.so'),
@@ -95,7 +95,7 @@ class PluginTrouble(unittest.TestCase):
             self.assertEqual(self.call('1')['data'], str(total))
         self.assertEqual({self.health(n) for n in NODES}, {'ok'})
 
-    def test_one_that_rewrites_the_past(self):
+    def test_a_different_result_on_replay_is_reported(self):
         install(self.cluster.plugins, 1)
         self.cluster.found(NODES)
         for command, code in (('5', 0), ('reset', 1), ('5', 0)):

@@ -20,12 +20,12 @@ class QueriesBeside(unittest.TestCase):
         self.assertEqual(told.returncode, 0, told.stderr)
         return int(told.stdout)
 
-    def test_each_sees_what_was_acknowledged(self):
+    def test_each_query_sees_acknowledged_writes(self):
         for number in range(1, 40):
             self.assertEqual(self.call('more'), number)
             self.assertEqual(self.call('--query', ''), number)
 
-    def test_a_long_one_holds_up_nobody_and_is_ended(self):  # query_timeout_ns
+    def test_a_long_query_blocks_nothing_and_is_cancelled(self):  # query_timeout_ns
         self.assertEqual(self.call('first'), 1)
         long = [subprocess.Popen([support.CLI, '-e', self.cluster.endpoints, '--timeout', '60000',
                                   'call', 'queries', '--query', 'read'],

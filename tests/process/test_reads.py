@@ -64,7 +64,7 @@ class Reads(suite.Suite):
                 self.assertEqual((status, msgpack.unpack(result)[0]), (OK_STATUS, str(i).encode()))
                 self.assertGreaterEqual(index, version)
 
-    def test_who_is_cut_off_refuses_unless_the_bounds_hold(self):
+    def test_a_partitioned_member_answers_only_within_the_bounds(self):
         store = kv.Kv(self.connected())
         version = store.put('cut', 'a')
         node = self.followers()[0]
@@ -97,7 +97,7 @@ class Reads(suite.Suite):
         self.servers[near].go_on()
         wait_for(is_asked, 'another one')
 
-    def test_a_learner_answers_who_is_nearest_to_it(self):
+    def test_a_learner_answers_nearby_clients(self):
         learner, voter = self.followers()
         demoted = self.cluster.cli('member', 'demote', str(learner))
         self.assertEqual(demoted.returncode, 0, demoted.stderr)

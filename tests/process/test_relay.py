@@ -64,7 +64,7 @@ class Relay(unittest.TestCase):
             done = load.finish(cluster)  # each command once
             self.assertGreater(min(done), 0)
 
-    def test_it_goes_straight_as_soon_as_it_can(self):
+    def test_a_client_stops_relaying_once_the_leader_is_reachable(self):
         with support.Cluster(3, relays=True) as cluster:
             leader = cluster.leader()
             member = leader % 3 + 1

@@ -59,7 +59,7 @@ def commit_ticket(endpoint: str, ticket: int) -> None:
 
 
 class ReleasedSql(unittest.TestCase):
-    def test_what_releases_have_left(self):
+    def test_sql_databases_of_earlier_releases_still_work(self):
         samples = glob.glob(SAMPLES)
         self.assertTrue(samples)
         for sample in samples:

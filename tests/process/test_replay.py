@@ -65,7 +65,7 @@ class Replay(unittest.TestCase):
         self.assertEqual(self.running.returncode, 1)
         self.assertIn('in use by another node: stop it', self.running.stderr)
 
-    def test_commands_and_replies(self):
+    def test_replay_lists_commands_and_replies(self):
         steps = self.steps('-o', 'json')
         commands = [s for s in steps if s['step'] == 'command']
         self.assertEqual([(c['data'], c['app_code'], c['reply']) for c in commands],
@@ -80,7 +80,7 @@ class Replay(unittest.TestCase):
         self.assertRegex(text, r'entry \d+  sum  session \d+ #1  6  ->  11\n')
         self.assertNotIn('\x1b', text)
 
-    def test_the_first_difference(self):
+    def test_a_comparison_reports_the_first_difference(self):
         def by_check(new):
             return check('--against', sum_file(1), sum_file(new), '--data', self.data)
 
@@ -102,7 +102,7 @@ class Replay(unittest.TestCase):
             self.assertRegex(said, '#1  reset  ->  refused with 1'
                              + r'\nDIFFERENT at entry \d+  sum: a different state, though')
 
-    def test_a_backup(self):
+    def test_a_comparison_checks_the_state_format_of_a_backup(self):
         whole = (sum_file(1), sum_file(2), '--data', self.backup)
         code, said = check('--against', *whole)
         self.assertEqual(code, 0, said)
@@ -111,7 +111,7 @@ class Replay(unittest.TestCase):
         self.assertEqual(code, 1, said)
         self.assertIn('was saved in format 2', said)
 
-    def test_a_damaged_snapshot(self):
+    def test_replay_uses_the_log_if_the_snapshot_is_corrupt(self):
         """The log still holds the entries that the snapshot covers."""
         data = os.path.join(self.cluster.folder, 'damaged')
         shutil.copytree(self.data, data)
@@ -123,7 +123,7 @@ class Replay(unittest.TestCase):
         self.assertIn('from entry 0', result.stdout)
         self.assertIn('5  ->  5\n', result.stdout)
 
-    def test_a_crash_and_a_hang_have_names(self):
+    def test_a_crash_and_a_hang_are_identified(self):
         crashed = self.replay('--plugin', sum_file('2_dies'))
         self.assertEqual(crashed.returncode, 1)
         self.assertRegex(crashed.stderr, r'the plugin crashed \(Aborted\) in apply at entry \d+ of '
@@ -133,7 +133,7 @@ class Replay(unittest.TestCase):
         self.assertEqual(hung.returncode, 1)
         self.assertRegex(hung.stderr, r'has not returned for 1 s in apply at entry \d+ of service')
 
-    def test_usage(self):
+    def test_wrong_arguments_are_explained(self):
         missing = self.replay('--plugin', sum_file(1), data=self.cluster.folder)
         self.assertEqual(missing.returncode, 1)
         self.assertIn('holds no node', missing.stderr)

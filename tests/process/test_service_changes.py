@@ -24,7 +24,7 @@ class ServiceChanges(suite.Suite):
     def services(self):
         return [s['name'] for s in json.loads(self.must('-o', 'json', 'service', 'list'))]
 
-    def test_one_is_renamed_and_dropped(self):
+    def test_a_service_can_be_renamed_and_dropped(self):
         suite.wait_for(lambda: self.must('level', 'show') == '7\n', 'the level of a new cluster')
         self.assertIn('at level 7 already', self.must('level', 'raise'))
         self.must('service', 'create', 'notes', 'org.raftcs.kv')
@@ -51,7 +51,7 @@ class ServiceChanges(suite.Suite):
         self.assertIsNone(notes.get('k'), 'a new one has nothing of the old')
         self.assertEqual(self.services(), ['kv', 'notes'])
 
-    def test_files_of_plugins_that_nobody_uses_any_more_may_go(self):
+    def test_unused_plugin_files_can_be_removed(self):
         self.must('service', 'create', 'sum', 'org.test.sum')
         self.must('service', 'drop', 'sum', '--yes')
         for node in self.servers:

@@ -96,7 +96,7 @@ class Statements(SqlCommand):
         other = self.cluster.cli('-o', 'csv', 'kv', 'get', 'x')
         self.assertEqual(other.returncode, 2, other.stderr)
 
-    def test_refusals_have_the_words_of_sqlite(self):
+    def test_errors_have_the_messages_of_sqlite(self):
         self.sql('create table t(id integer primary key)')
         self.sql('insert into t values (1)')
         self.assertEqual(self.refusal('insert into t values (1)'),
@@ -162,13 +162,13 @@ class Scripts(SqlCommand):
                              ('\nbegin; select 1', 2)):
             self.assertIn(f'line {line}: ', self.refusal(stdin=script, code=2))
 
-    def test_what_a_connection_is_set_to_holds_to_the_end(self):
+    def test_connection_settings_last_until_the_end(self):
         self.sql(stdin='create table p(id integer primary key); create table c(p references p)')
         self.assertIn('FOREIGN KEY', self.refusal('insert into c values (1)'))
         self.sql(stdin='pragma foreign_keys = off; begin; insert into c values (1); commit;')
         self.assertEqual(self.rows('select * from c'), [(1,)])
 
-    def test_the_last_row_number_holds_over_commands(self):
+    def test_the_last_rowid_is_kept_across_commands(self):
         self.sql(stdin='create table a(id integer primary key); create table b(parent);'
                  'begin; insert into a values (7); commit;'
                  'insert into b values (last_insert_rowid());')
@@ -229,7 +229,7 @@ class Import(SqlCommand):
         self.sql('import', '--no-header', '-', 't', stdin='2,3.5\n')
         self.assertEqual(self.rows('select * from t'), [(1, 1234.5), (2, 3.5)])
 
-    def test_an_import_goes_on_where_it_was_interrupted(self):
+    def test_an_interrupted_import_resumes(self):
         count = 200_000
         path = self.file('many.csv', 'n,text\n' + ''.join(f'{i},text {i}\n' for i in range(count)))
         process = subprocess.Popen([support.CLI, '-e', self.cluster.endpoints, 'sql', '-s',
@@ -475,7 +475,7 @@ class Shell(SqlCommand):
             shell.say('rollback;')
         self.assertEqual(self.rows('select a from t'), [(1,)])
 
-    def test_the_last_row_number_holds_from_line_to_line(self):
+    def test_the_last_rowid_is_kept_across_lines(self):
         self.sql('create table a(id integer primary key); create table b(parent)')
         with Typing(self.cluster, self.service) as shell:
             shell.say('insert into a values (7);')

@@ -35,7 +35,7 @@ class Comparison(unittest.TestCase):
         return all(self.cluster.status(n).get('divergence', {}).get('wrong') == wrong
                    for n in (1, 2, 3))
 
-    def test_a_value_that_only_one_member_has(self):
+    def test_a_silently_diverged_member_is_found_and_repaired(self):
         c = self.cluster
         self.write_up_to(SAVE_ENTRIES)  # first: a new table starts the count below anew
         c.must('sql', 'create table t(a); create virtual table f using fts5(word); '

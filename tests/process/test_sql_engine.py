@@ -102,7 +102,7 @@ class Case(unittest.TestCase):
 
 
 class Moves(Case):
-    def test_a_single_node(self) -> None:
+    def test_a_single_node_moves_to_another_engine(self) -> None:
         self.begin()
         self.c.must('service', 'create', 'second', 'org.raftcs.sql')
         self.c.sql(SCHEMA, 'second')
@@ -188,7 +188,7 @@ class Moves(Case):
             self.c.install(node, PATCHED)
         self.assert_intact(engines=2)
 
-    def test_a_restored_backup(self) -> None:
+    def test_a_restored_backup_needs_no_engine_move(self) -> None:
         self.begin()
         path = os.path.join(self.c.folder, 'backup')
         self.c.must('backup', path)
@@ -214,7 +214,7 @@ class Exports(Case):
         with contextlib.closing(sqlite3.connect(path)) as copy:
             return index, copy.execute('select count(*) from t').fetchone()[0]
 
-    def test_of_a_halted_service(self) -> None:
+    def test_the_checkpoint_of_a_halted_service_can_be_exported(self) -> None:
         self.begin()
         self.c.start(1, NEW)
         self.c.wait_for_health(1, 'was made with')
@@ -231,7 +231,7 @@ class Exports(Case):
                       self.c.must('sql', 'export', '--checkpoint', path).stderr)
         self.assertEqual(self.exported('--checkpoint'), (index, 1))
 
-    def test_without_a_leader(self) -> None:
+    def test_a_checkpoint_can_be_exported_without_a_leader(self) -> None:
         self.begin(2)
         self.c.start(2, OLD)
         self.c.must('status', '--converged', timeout_ms=60000)

@@ -117,7 +117,7 @@ class Files(unittest.TestCase):
         database.close()
         return self.path(name)
 
-    def test_all_that_a_file_has_comes_back(self):
+    def test_import_and_export_preserve_all_contents(self):
         given = self.database('given.db', FEATURES)
         before = digest(given)
         self.assertEqual(self.sql('import', given), 'imported 23 rows in 12 tables\n')
@@ -146,7 +146,7 @@ class Files(unittest.TestCase):
         self.sql('export', out)
         self.assertEqual(contents(out), contents(path))
 
-    def test_what_a_program_has_not_merged_is_there_too(self):
+    def test_an_import_includes_the_write_ahead_log(self):
         path = self.path('wal.db')
         subprocess.run([sys.executable, '-c', f"""if True:
             import os, sqlite3
@@ -160,7 +160,7 @@ class Files(unittest.TestCase):
         self.assertEqual([digest(path), digest(path + '-wal')], before)
         self.assertEqual(self.sql('select a from t'), ' a\n--\n17\n')
 
-    def test_what_stands_in_the_way_is_said_first(self):
+    def test_obstacles_are_reported_before_the_import(self):
         self.sql('create table orders(a)')
         self.sql('pragma user_version = 2')
         no_function = self.path('function.db')
@@ -190,7 +190,7 @@ class Files(unittest.TestCase):
             self.assertIn(why, self.sql('import', path, code=2))
             self.assertEqual(self.sql('.tables'), 'orders\n')
 
-    def test_an_import_goes_on_where_it_was_interrupted(self):
+    def test_an_interrupted_import_resumes(self):
         count = 100_000
         path = self.database('many.db', f'''
             create table many(n integer, text text); create index i on many(n);
@@ -211,7 +211,7 @@ class Files(unittest.TestCase):
         self.sql('export', out)
         self.assertEqual(contents(out), contents(path))
 
-    def test_an_export_takes_no_other_files_place(self):
+    def test_an_export_does_not_overwrite_a_file(self):
         out = self.path('copy.db')
         self.assertIn('is empty', self.sql('export', out, code=1))
         self.sql('create table t(a)')
@@ -233,7 +233,7 @@ class Files(unittest.TestCase):
 
 
 class WhileOthersWrite(unittest.TestCase):
-    def test_a_copy_is_of_one_moment(self):
+    def test_an_export_is_a_consistent_snapshot(self):
         accounts = 500
         with support.Cluster(3, plugins=('kv.so', 'sql.so')) as cluster:
             cluster.leader()

@@ -100,7 +100,7 @@ class SqlFollow(unittest.TestCase):
         process.send_signal(support.signal.SIGINT)
         self.assertEqual(self.end(process), '')
 
-    def test_it_goes_on_from_a_version(self):
+    def test_a_change_feed_resumes_from_a_version(self):
         process = self.follow('orders', '--count', 2)
         for i in range(4):
             self.sql('insert into orders(id) values (?)', i)
@@ -111,7 +111,7 @@ class SqlFollow(unittest.TestCase):
         lost = self.sql('follow', 'orders', '--from', 1, '--count', 1)  # before the feed began
         self.assertEqual(lost.split('\t')[:3], ['lost', '-', '-'])
 
-    def test_what_stands_in_the_way(self):
+    def test_errors_of_follow_name_their_cause(self):
         self.assertEqual(self.sql('follow', 'nothing', code=1), 'raftcs: no such table: nothing\n')
         self.assertIn('only 0 changes',
                       self.sql('follow', 'orders', '--for', 0.1, '--count', 1, code=1))

@@ -94,22 +94,22 @@ class Children(Case):
                 run(db, script)
                 self.assertEqual(contents(db), contents(plain))
 
-    def test_scripts(self) -> None:
+    def test_scripts_keep_the_same_rows_as_sqlite(self) -> None:
         self.compare(lambda db, script: db.executescript(script))
 
-    def test_single_statements(self) -> None:
+    def test_single_statements_keep_the_same_rows_as_sqlite(self) -> None:
         self.compare(lambda db, script: [db.execute(one) for one in script.split(';')])
 
-    def test_the_command_line(self) -> None:
+    def test_the_command_line_keeps_the_same_rows_as_sqlite(self) -> None:
         self.compare(lambda db, script: self.cli(db, text=script))
         self.assertIn('lasts only for one', self.cli(self.create(), OFF))
 
-    def test_imports(self) -> None:
+    def test_imports_keep_the_same_rows_as_sqlite(self) -> None:
         reload = "delete from parent; insert into parent values (1, 'x'), (2, 'y');"
         self.compare(lambda db, script: self.cli(db, 'import', '-', text=script),
                      (*SCRIPTS[:7], reload))
 
-    def test_http(self) -> None:
+    def test_the_gateway_keeps_the_same_rows_as_sqlite(self) -> None:
         with Gateway(self.cluster.endpoints) as gateway:
             def post(db: Any, *texts: str) -> Any:
                 return gateway.ask('POST', f'/v1/sql/{db.service}',
@@ -234,7 +234,7 @@ class RowIds(Case):
                 self.trial(db, b'r', f'insert into t values ({far}, 0)', insert)
                 self.assertEqual([self.trial(db, name, insert) for name in (b'a', b'b')], [1, 2])
 
-    def test_nor_can_a_transaction_that_is_rolled_back(self) -> None:
+    def test_an_uncommitted_transaction_cannot_move_the_ids_of_others(self) -> None:
         db = self.create('create table t(id integer primary key, v)')
         db.execute('begin')
         db.execute(f'insert into t(id) select {2 ** 53}')

@@ -55,7 +55,7 @@ class Kills(unittest.TestCase):
         cluster.must('sql', 'create table t(n, filler)')
         return cluster
 
-    def test_between_two_exports(self):
+    def test_a_kill_between_two_exports_loses_no_row(self):
         """Each export takes a checkpoint. A snapshot references the first, so it must be kept."""
         cluster = self.cluster(1)
         insert(cluster, [1])
@@ -67,10 +67,10 @@ class Kills(unittest.TestCase):
         crash(cluster)
         self.assertEqual(rows(cluster), [1, 2])
 
-    def test_under_load_with_the_only_copy(self):
+    def test_kills_under_load_lose_no_row_on_a_single_node(self):
         self.kill_under_load(self.cluster(1, 'snapshot.entries=10'))
 
-    def test_under_load_with_three_members(self):
+    def test_kills_under_load_lose_no_row_on_three_members(self):
         self.kill_under_load(self.cluster(3, 'snapshot.entries=10'))
 
     def kill_under_load(self, cluster):

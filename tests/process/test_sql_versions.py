@@ -81,7 +81,7 @@ class Versions(unittest.TestCase):
         self.cluster.wait('the member to go on', lambda: self.health(node) == 'ok')
         self.cluster.must('status', '--converged', timeout_ms=30000)
 
-    def test_one_that_comes_back_with_another(self):
+    def test_a_follower_with_another_sqlite_halts_until_corrected(self):
         node = self.cluster.leader() % 3 + 1
         self.restart(node, other=True)
         self.sql('insert into t values (1)')
@@ -89,7 +89,7 @@ class Versions(unittest.TestCase):
         self.sql('insert into t values (2)')
         self.goes_on(node)
 
-    def test_a_leader_that_comes_back_with_another(self):
+    def test_a_leader_with_another_sqlite_halts_and_hands_over(self):
         node = self.cluster.leader()
         self.restart(node, other=True)
         self.sql('insert into t values (1)')
@@ -98,7 +98,7 @@ class Versions(unittest.TestCase):
         self.goes_on(node)
 
     @unittest.skipUnless(os.path.exists(MOVING), 'it is not built with sanitizers')
-    def test_a_second_sqlite_begins_at_an_entry(self):
+    def test_an_upgrade_switches_sqlite_once_all_members_have_it(self):
         for node in (1, 2, 3):
             early = self.cluster.cli('service', 'upgrade', 'sql', 11, '--yes')
             self.assertEqual(early.returncode, 1, early.stderr)
@@ -113,7 +113,7 @@ class Versions(unittest.TestCase):
         self.assertEqual(self.sql('select sum(a) from t').split()[-1], '10')
         self.cluster.wait('all to be well', lambda: all(self.health(n) == 'ok' for n in (1, 2, 3)))
 
-    def test_a_new_member(self):
+    def test_a_new_member_with_another_sqlite_halts_until_corrected(self):
         self.sql('insert into t values (1)')
         install(self.plugins(4), other=True)
         self.cluster.plugins = self.plugins(4)

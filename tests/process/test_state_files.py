@@ -23,7 +23,7 @@ SAMPLE_RECORDS = 130
 
 
 class Released(unittest.TestCase):
-    def test_what_releases_have_left(self):
+    def test_state_files_of_earlier_releases_still_work(self):
         """A node's directory, and a backup, with state files."""
         samples = glob.glob(SAMPLES)
         self.assertTrue(samples)
@@ -89,7 +89,7 @@ class StateFiles(unittest.TestCase):
     def told(self, member):
         return self.cluster.files_of('journal', member)
 
-    def test_kills_and_lost_files(self):
+    def test_records_survive_kills_and_lost_files(self):
         for member in (1, 2, 3):
             self.write(25)
             self.cluster.servers[member].kill()
@@ -104,7 +104,7 @@ class StateFiles(unittest.TestCase):
         self.has_all(2)
         self.cluster.converged()
 
-    def test_its_process_is_killed(self):
+    def test_records_survive_kills_of_the_plugin_process(self):
         """Kills the plugin process repeatedly between checkpoints."""
         for _ in range(12):
             self.write(7)
@@ -133,7 +133,7 @@ class StateFiles(unittest.TestCase):
         wait_until(lambda: self.read(59, endpoint) == 'record 59', 'the last record')
         self.assertEqual(cli('-e', endpoint, 'call', 'journal', 'more').stdout.strip(), '60')
 
-    def test_scrubbing_finds_a_damaged_page(self):
+    def test_scrubbing_repairs_a_corrupt_page(self):
         """The page is repaired from another member, and the node keeps serving meanwhile."""
         self.write(61)
         self.cluster.cli('call', 'journal', 'x' * 20_000).check_returncode()
@@ -162,7 +162,7 @@ class StateFiles(unittest.TestCase):
         self.has_all(2)
         self.cluster.converged()
 
-    def test_replay(self):
+    def test_replay_leaves_the_state_files_unchanged(self):
         """Replay reads the directory of a stopped node and does not modify it."""
         self.write(60)
         backup = os.path.join(self.cluster.folder, 'backup')
@@ -226,7 +226,7 @@ class ZeroedSector(unittest.TestCase):
         wait_until(lambda: (self.cluster.cli('status', '--check').returncode == 0) == is_healthy,
                    f'healthy: {is_healthy}')
 
-    def test_hashes_of_a_stopped_member(self) -> None:
+    def test_corrupt_hashes_of_a_stopped_member_are_found_and_repaired(self) -> None:
         self.begin(3)
         self.cluster.servers[1].stop()
         self.zero('hashes', 512)

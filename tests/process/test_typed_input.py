@@ -95,7 +95,7 @@ class TypedInput(unittest.TestCase):
         error = self.refused(1, 'kv', 'put', 'a', stdin=b'x' * 2_000_000)
         self.assertRegex(error, 'has 2000[0-9]* bytes, and limits.payload_bytes .* is 1048576')
 
-    def test_who_cannot_be_reached_is_told_at_once(self):  # kNamesAfterMs, kTellAfterMs
+    def test_an_unreachable_endpoint_is_reported_at_once(self):  # kNamesAfterMs, kTellAfterMs
         (port,) = support.free_ports(1)
         begun = time.monotonic()
         process = subprocess.Popen([support.CLI, '-e', f'127.0.0.1:{port}', 'kv', 'get', 'a'],
@@ -148,7 +148,7 @@ class TypedInput(unittest.TestCase):
         worker.kill()
         support.wait_until(lambda: not any(map(is_alive, running)), 'the end of its command', 10)
 
-    def test_a_worker_goes_on_after_a_long_pause(self):
+    def test_a_worker_resumes_after_a_long_pause(self):
         self.must('queue', 'create', 'paused')
         worker = self.worker('paused', '--session-timeout', '1000', '--exec', 'cat >/dev/null',
                              '--count', '1')

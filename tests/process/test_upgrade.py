@@ -88,7 +88,7 @@ class Upgrade(unittest.TestCase):
         self.assertEqual(result.returncode, 1, result.stderr)
         return result.stderr
 
-    def test_rolling_then_raised_then_joined(self):
+    def test_a_rolling_plugin_upgrade_loses_no_command(self):
         self.found()
         self.assertEqual(self.service(), (1, [(1, 1)] * 3))
         load = Adding(self.cluster.endpoints())

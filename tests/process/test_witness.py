@@ -59,7 +59,7 @@ class Witness(unittest.TestCase):
         self.assertGreater(min(load.finish(cluster)), 100)
         cluster.must('status', '--converged', timeout_ms=60000)
 
-    def test_members_of_an_earlier_level_get_one(self):
+    def test_a_cluster_of_an_earlier_feature_level_can_get_a_witness(self):
         cluster = self.members()
         support.plugins_only(cluster.plugins, ('kv.so', 'queue.so', 'counter.so'))
         sample = os.path.join(os.path.dirname(__file__), '..', 'released', 'level-3.tar.xz')
@@ -97,7 +97,7 @@ class Witness(unittest.TestCase):
             self.assertEqual(len(keys), 50)
             self.assertTrue(all(key == value for key, value in keys.items()), keys)
 
-    def test_it_is_small_whatever_the_others_hold(self):
+    def test_a_witness_stays_small_whatever_the_others_hold(self):
         cluster = self.members()
         cluster.found((1, 2, 3), witness=3)
         value = os.path.join(cluster.folder, 'value')
@@ -113,7 +113,7 @@ class Witness(unittest.TestCase):
         self.assertLess(disk, SMALL)
         self.assertLess(memory, SMALL)
 
-    def test_it_says_what_it_is(self):
+    def test_a_witness_is_shown_as_a_witness(self):
         cluster = self.members()
         cluster.found((1, 2, 3), witness=3)
         self.wait_until_any_may_be_lost(cluster)
@@ -135,7 +135,7 @@ class Witness(unittest.TestCase):
             self.assertEqual(looked.returncode, 0, looked.stderr)
             self.assertIn(said, looked.stdout + looked.stderr)
 
-    def test_no_loss_is_promised_while_it_turns_the_follower_away(self):
+    def test_no_fault_tolerance_is_claimed_while_the_witness_rejects_a_follower(self):
         cluster = self.members(3)
         key = {who: os.path.join(cluster.folder, f'key-{who}') for who in (1, 2, 3, 'alice')}
         for path in key.values():
@@ -172,7 +172,7 @@ class Witness(unittest.TestCase):
             cluster.servers[cluster.leader()].kill()
             cluster.must('kv', 'put', 'after', 'a loss', timeout_ms=20000)
 
-    def test_it_explains_why_who_was_away_does_not_lead(self):
+    def test_explain_says_why_an_outdated_member_cannot_lead(self):
         cluster = self.members()
         cluster.found((1, 2, 3), witness=3)
         self.wait_until_any_may_be_lost(cluster)
@@ -186,7 +186,7 @@ class Witness(unittest.TestCase):
         cause = f'member {3 - leader} lacks acknowledged writes'
         cluster.wait('the cause', lambda: cause in cluster.cli('explain').stdout)
 
-    def test_settings_that_make_no_sense(self):
+    def test_invalid_witness_settings_are_refused(self):
         cluster = self.members(2)
         refused = support.run_server('--id', 1, '--data', cluster.data(1), '--witness')
         self.assertEqual(refused.returncode, 1)

@@ -53,7 +53,7 @@ class Released(unittest.TestCase):
             with self.subTest(release=release):
                 self.assertEqual(list(interface.losses(recorded, present)), [])
 
-    def test_a_loss_is_found(self):
+    def test_a_removed_part_of_the_interface_is_detected(self):
         with open(os.path.join(RELEASES[0], 'interface.json'), encoding='utf-8') as f:
             text = f.read()
         for whole, less in (('"--stale": false', '"--stal": false'), ('"leader_address"', '"leader_a"'),

@@ -9,7 +9,7 @@
 namespace raftcs::sim {
 namespace {
 
-constexpr int kLooks = 4;  // checks per mean message delay
+constexpr int kChecksPerMessageDelay = 4;  // checks per mean message delay
 
 }  // namespace
 
@@ -31,7 +31,7 @@ void Cluster::first_moments() {
     if (s.role != raft::Role::leader && s.durable > Index(1)) early = n.get();
   }
   if (early == nullptr || leading_node() == nullptr) {
-    after(p_.delay_mean_ns / kLooks, [this] { first_moments(); });
+    after(p_.delay_mean_ns / kChecksPerMessageDelay, [this] { first_moments(); });
     return;
   }
   down_for(*early, 2'500, 4'000);

@@ -14,7 +14,7 @@ namespace raftcs::sim {
 namespace {
 
 constexpr uint32_t kOpsAfterLoss = 20;
-constexpr DurationNs kNobodyServesNs = 20 * kNsPerSecond;
+constexpr DurationNs kExpectedOutageNs = 20 * kNsPerSecond;
 constexpr size_t kCopyBytes = 512 << 10;  // docs/internals/storage-format.md
 constexpr uint64_t kCopyUsedBytes = 100;  // at least
 
@@ -122,7 +122,7 @@ bool Cluster::loses_the_only_copies() {
   }
   thaw();
   all_is_lost_ = true;
-  for (const Mono end = now_ + kNobodyServesNs; now_ < end && step();)
+  for (const Mono end = now_ + kExpectedOutageNs; now_ < end && step();)
     for (const auto& n : nodes_)
       if (n->up && n->node->serving() && n->node->raft().term() > term &&
           n->node->raft_status().last < last)

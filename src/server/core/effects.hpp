@@ -82,11 +82,11 @@ struct NodeEffects {
   // A caller is waiting for the committed entries to be applied. Otherwise applying may be deferred
   // briefly, to batch it.
   bool awaits_applied = false;
-  struct ApartJob {
+  struct DecoupledJob {
     ServiceNum service;
     ServiceJob job;
   };
-  std::vector<ApartJob> apart;  // a service's first job starts its worker thread
+  std::vector<DecoupledJob> apart;  // a service's first job starts its worker thread
   std::vector<WriteCheckpoint> checkpoints;
   std::vector<TableJob> tables;
   std::vector<SnapshotJob> snapshot;

@@ -39,14 +39,14 @@ EngineTally count_engine_votes(const std::vector<EngineVote>& votes, uint32_t ap
     std::pair<size_t, size_t> score;
     for (const EngineVote& vote : votes) {
       const std::string other = library_of(vote.plugin, apply_version);
-      if (other.empty() || plugin::are_unlike(engine, other)) continue;
+      if (other.empty() || plugin::libraries_differ(engine, other)) continue;
       score.first += vote.has_written;
       ++score.second;
     }
     if (score > best)
       tally = {{candidate.plugin, score.first > 0}, score.second};
     else if (score == best &&
-             plugin::are_unlike(engine, library_of(tally.winner.plugin, apply_version)))
+             plugin::libraries_differ(engine, library_of(tally.winner.plugin, apply_version)))
       tally.votes = 0;
     best = std::max(best, score);
   }
@@ -76,15 +76,17 @@ EngineVerdict judge_engine(const EnginePlan& plan, uint32_t apply_version,
   const std::string engine = library_of(own, apply_version);
   const rsm::EngineChange* change = plan.in_force();
   // A plugin with two engines switches at a behaviour version, without a change in the log.
-  const bool has_switched = change != nullptr && apply_version > change->apply_version &&
-                            plugin::are_unlike(engine, library_of(own, change->apply_version));
+  const bool has_switched =
+      change != nullptr && apply_version > change->apply_version &&
+      plugin::libraries_differ(engine, library_of(own, change->apply_version));
   const std::string writers = library_of(plan.writer, apply_version);
   if (const std::string theirs = library_of(leaders, apply_version);
-      (has_changed ? has_switched : writers.empty()) && plugin::are_unlike(engine, theirs))
+      (has_changed ? has_switched : writers.empty()) && plugin::libraries_differ(engine, theirs))
     return engine_mismatch("the leader runs it with " + theirs);
   if (change != nullptr) {
     const std::string logged = engine_of(*change, apply_version);
-    if (has_engine(own.version, *change) && (has_switched || !plugin::are_unlike(engine, logged)))
+    if (has_engine(own.version, *change) &&
+        (has_switched || !plugin::libraries_differ(engine, logged)))
       return {};
     return engine_mismatch("the service has moved to " + logged + " at log index " +
                            to_string(change->at));
@@ -92,9 +94,9 @@ EngineVerdict judge_engine(const EnginePlan& plan, uint32_t apply_version,
   if (has_changed && !record)
     return engine_mismatch("the service has moved to " + engine_of(plan.changes.back(), 0));
   const std::string recorded = record ? library_of(*record, apply_version) : "";
-  if (plugin::are_unlike(engine, recorded))
+  if (plugin::libraries_differ(engine, recorded))
     return engine_mismatch("its state here was made with " + recorded);
-  if (!has_changed && plugin::are_unlike(engine, writers))
+  if (!has_changed && plugin::libraries_differ(engine, writers))
     return engine_mismatch("the other members run it with " + writers);
   return {};
 }

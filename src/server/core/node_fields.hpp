@@ -98,8 +98,8 @@ struct FieldsOf<ServiceChanges> {
 template <>
 struct FieldsOf<Services> {
   ServiceNameSet first_services;
-  ServiceNameSet first_apart;  // new sessions do not wait for these
-  Mono first_apart_by;         // after this time, nothing waits for them
+  ServiceNameSet initial_decoupled;  // new sessions do not wait for these
+  Mono initial_decoupled_deadline;   // after this time, nothing waits for them
 };
 
 template <>

@@ -86,7 +86,7 @@ bool NodeState::should_not_lead() const {
   return draining || is_restoring() || !standstill().is_ok() || has(Trouble::quarantined);
 }
 
-bool NodeState::is_wrong(ServiceNum service) const {
+bool NodeState::has_diverged_replica(ServiceNum service) const {
   const auto fault = service_faults.find(service);
   return has(Trouble::quarantined) ||
          (fault != service_faults.end() && fault->second.code == FaultCode::diverged);
@@ -190,12 +190,12 @@ std::vector<wire::MemberInfo> NodeState::member_infos() const {
 bool NodeState::has_space(NodeId id, Mono at) const {
   if (id == identity.node) return !has(Trouble::no_space);
   const auto told = little_space.find(id);
-  return told == little_space.end() || at - told->second > kSaidForNs;
+  return told == little_space.end() || at - told->second > kReportLifetimeNs;
 }
 
 uint64_t NodeState::faulty_services_of(NodeId id, Mono at) const {
   const auto told = second_choices.find(id);
-  if (told == second_choices.end() || at - told->second.first > kSaidForNs) return 0;
+  if (told == second_choices.end() || at - told->second.first > kReportLifetimeNs) return 0;
   return told->second.second == 0 ? UINT64_MAX : told->second.second;
 }
 

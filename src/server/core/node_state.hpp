@@ -51,8 +51,8 @@ constexpr size_t kTroubles = 20;
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver
 // discards a report that was not repeated within the second.
-constexpr DurationNs kSayAgainNs = kNsPerSecond;
-constexpr DurationNs kSaidForNs = 3 * kSayAgainNs;
+constexpr DurationNs kReportIntervalNs = kNsPerSecond;
+constexpr DurationNs kReportLifetimeNs = 3 * kReportIntervalNs;
 
 struct Counters {
   uint64_t requests = 0, queries = 0, replies = 0, pushes = 0;
@@ -108,11 +108,12 @@ struct NodeState {
   bool can_take_part() const { return !has(Trouble::failed) && !finished; }
   bool serving() const;
   // Whether a new cluster is still creating this initial service. Clients may already call it.
-  bool makes_service(const std::string& name) const {
-    return serving() && (first_services.contains(name) || first_apart.contains(name));
+  bool is_creating_service(const std::string& name) const {
+    return serving() && (first_services.contains(name) || initial_decoupled.contains(name));
   }
-  bool makes_services() const {
-    return serving() && (!first_services.empty() || (!first_apart.empty() && now < first_apart_by));
+  bool is_creating_services() const {
+    return serving() && (!first_services.empty() ||
+                         (!initial_decoupled.empty() && now < initial_decoupled_deadline));
   }
   bool leads() const { return view.role == raft::Role::leader; }
   bool is_restoring() const { return applied < restoring_to; }
@@ -124,7 +125,7 @@ struct NodeState {
   // True if the node is draining, has diverged, is halted or stalled, or is restoring a snapshot.
   bool should_not_lead() const;
   // Whether this node's replica of the service is known to have diverged.
-  bool is_wrong(ServiceNum service) const;
+  bool has_diverged_replica(ServiceNum service) const;
 
   const raft::Member* self() const;
   // Returns this node and the peers that have responded recently.
@@ -189,8 +190,8 @@ struct NodeState {
   const bool& services_changed = fields_.services_changed;
   const uint64_t& services_made = fields_.services_made;
   const ServiceNameSet& first_services = fields_.first_services;
-  const ServiceNameSet& first_apart = fields_.first_apart;
-  const Mono& first_apart_by = fields_.first_apart_by;
+  const ServiceNameSet& initial_decoupled = fields_.initial_decoupled;
+  const Mono& initial_decoupled_deadline = fields_.initial_decoupled_deadline;
   const uint32_t& cluster_level = fields_.cluster_level;
   const std::map<ServiceNum, FilesState>& state_files = fields_.state_files;
   const DigestsByService& digests = fields_.digests;

@@ -34,8 +34,8 @@ struct SecurityFiles {
   std::string key;  // empty disables authentication
   std::string allow;
   std::string server_keys;
-  bool asks = true;          // false: the node only uses its key with members that require one
-  bool without_too = false;  // also accept members that require no key
+  bool asks = true;             // false: the node only uses its key with members that require one
+  bool allows_keyless = false;  // also accept members that require no key
 };
 
 struct Options {

@@ -40,9 +40,9 @@ class AnyWaitingCalls {
   const Status if_lost_;
 };
 
-struct NothingMore {};
+struct NoContext {};
 
-template <class About = NothingMore>
+template <class About = NoContext>
 class WaitingCalls final : public AnyWaitingCalls {
  public:
   struct Call {

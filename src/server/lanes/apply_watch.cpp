@@ -56,7 +56,7 @@ std::string ApplyWatch::last_end() const {
 
 std::optional<RunningCall> ApplyWatch::running() const {
   const std::lock_guard lock(mutex_);
-  if (!under_way_) return std::nullopt;
+  if (!call_in_progress_) return std::nullopt;
   return RunningCall{call_text(now_), clock_ ? clock_() - began_ : 0};
 }
 
@@ -72,7 +72,7 @@ bool ApplyWatch::stands() const {
 
 // Requires: the lock is held.
 const storage::NotedCall* ApplyWatch::place() const {
-  const storage::NotedCall& call = refused_.entry || !under_way_ ? refused_ : now_;
+  const storage::NotedCall& call = refused_.entry || !call_in_progress_ ? refused_ : now_;
   return can_be_skipped(call) ? &call : nullptr;
 }
 
@@ -146,14 +146,14 @@ Status ApplyWatch::begins(const rsm::CallPlace& place) {
 
 // Requires: the lock is held.
 void ApplyWatch::start() {
-  under_way_ = true;
+  call_in_progress_ = true;
   if (clock_) began_ = clock_();
   note_.begins(now_);
 }
 
 raftcs_status_t ApplyWatch::ends(raftcs_status_t status, std::string* what) {
   const std::lock_guard lock(mutex_);
-  under_way_ = false;
+  call_in_progress_ = false;
   if (clock_) *spent_now_ += clock_() - began_;
   const bool counts = !std::exchange(held_, false);
   if (!counts || status != RAFTCS_OK) refused_ = can_be_skipped(now_) ? now_ : refused_;

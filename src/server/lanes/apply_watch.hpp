@@ -88,7 +88,7 @@ class ApplyWatch final : public rsm::TypeSource, public CallWatch, private rsm::
   PluginTrials trials_;
   storage::NotedCall now_;
   Mono began_;
-  bool under_way_ = false;
+  bool call_in_progress_ = false;
   bool held_ = false;  // the result of the call in progress will be discarded
   std::map<std::string, DurationNs> spent_;
   DurationNs* spent_now_ = nullptr;  // the entry of spent_ for the service of now_

@@ -35,8 +35,8 @@ Status FilesReceiver::begin_copy() {
   repair_.reset();
   if (first_.keep) {
     auto beside =
-        files::Copy::begin_beside(*home_.fs, home_.where, {first_.keep.value, 0},
-                                  {first_.at.value, 0}, home_.bounds, list_, first_.doubts);
+        files::Copy::begin_preserving(*home_.fs, home_.where, {first_.keep.value, 0},
+                                      {first_.at.value, 0}, home_.bounds, list_, first_.doubts);
     if (beside) copy_ = std::move(*beside);
     if (!is_unusable(beside.status())) return beside.status();
   }
@@ -52,10 +52,10 @@ void FilesReceiver::end() {
 }
 
 // A repair that lacks a page becomes a copy of the other member's checkpoint.
-Result<files::CopyAsk> FilesReceiver::next(const std::optional<files::CopyPart>& part) {
+Result<files::CopyRequest> FilesReceiver::next(const std::optional<files::CopyPart>& part) {
   if (repair_ != nullptr) {
     const Status taken = part ? repair_->take(*part) : Status::ok();
-    Result<files::CopyAsk> ask = taken.is_ok() ? repair_->next() : taken;
+    Result<files::CopyRequest> ask = taken.is_ok() ? repair_->next() : taken;
     if (ask.status().code() != RAFTCS_ERR_NOT_FOUND) return ask;
     RCS_TRY(begin_copy());
   } else if (part) {

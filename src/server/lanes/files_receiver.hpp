@@ -23,7 +23,7 @@ class FilesReceiver {
  private:
   Status begin();
   Status begin_copy();
-  Result<files::CopyAsk> next(const std::optional<files::CopyPart>& part);
+  Result<files::CopyRequest> next(const std::optional<files::CopyPart>& part);
   Result<Bytes> go_on(const ApplyFiles& job);
 
   files::Home& home_;

@@ -71,7 +71,7 @@ Status FilesSender::answer(const FilesRead& job, FilesWereRead* done) {
     done->data = files::encode(list);
     return Status::ok();
   }
-  RCS_ASSIGN(ask, files::decode_ask(job.ask));
+  RCS_ASSIGN(ask, files::decode_copy_request(job.ask));
   RCS_ASSIGN(part, files::part_of(*store, ask, files::pages_of(job.bytes_max)));
   done->bytes_done = files::bytes_before(list, ask.file, part.next);
   done->data = files::encode(part);

@@ -59,7 +59,7 @@ class Outbox {
   }
   void wake() { wake_(); }
   // Wakes the core if results of the apply thread are pending.
-  void tell_applied() {
+  void wake_if_applied() {
     bool untold = false;
     leave([&](const Handed& handed) { untold = !handed.apply.empty(); });
     if (untold) wake_();

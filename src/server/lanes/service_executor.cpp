@@ -58,7 +58,7 @@ ServiceExecutor::ServiceExecutor(ServiceNum service, rsm::TypeSource& types,
 // A query is not to blame for the time that its process is stopped.
 void ServiceExecutor::supervise(std::function<bool()> has_jobs,
                                 std::function<void(ServiceDone&&)> notify) {
-  home_.supervision().is_query_in_the_way = [this, has_queued = std::move(has_jobs)] {
+  home_.supervision().is_query_blocking = [this, has_queued = std::move(has_jobs)] {
     return stopped_epoch_ != epoch_ && (has_later_jobs_ || has_later_queries_ || has_queued());
   };
   home_.supervision().on_stopped = [this, tell = std::move(notify)](bool is_stopped) {

@@ -15,8 +15,8 @@ void ServiceHome::begins(plugin::Edition leaders, Index stored, EnginePlan engin
   // A record that was a wrong guess would reject the right plugin for ever.
   const plugin::Edition& expected = engines_.writer.version.empty() ? leaders_ : engines_.writer;
   if (is_guess_ && recorded_ && engines_.changes.empty() &&
-      plugin::are_unlike(library_of(*recorded_, recorded_->apply_version_max),
-                         library_of(expected, recorded_->apply_version_max)))
+      plugin::libraries_differ(library_of(*recorded_, recorded_->apply_version_max),
+                               library_of(expected, recorded_->apply_version_max)))
     (void)home_.fs->remove(home_.where.path(kLibraryRecordName));
   runs_ = {};
   apply_version_ = 0;

@@ -31,19 +31,19 @@ bool is_taken(const raft::Membership& membership, const raft::Member& member) {
 
 // --- this node ----------------------------------------------------------------------------------
 
-void Moves::nobody_heard(DurationNs silent_ns, Mono now) {
+void AddressChanges::all_peers_silent(DurationNs silent_ns, Mono now) {
   const DurationNs patience = kElectionTimeoutsToSay * timeout_ns_;
   if (other_.peer_address.empty() || silent_ns < patience || now - said_since_ < patience) return;
   says_other_ = !says_other_;
   said_since_ = now;
 }
 
-bool Moves::was_told() {
+bool AddressChanges::was_told() {
   if (std::exchange(says_other_, false)) std::swap(own_, other_);
   return !std::exchange(has_moved_, true);
 }
 
-bool Moves::has_left_clients(const raft::Member& self) const {
+bool AddressChanges::has_left_clients(const raft::Member& self) const {
   return self.client_address != own_.client_address &&
          std::find(left_clients_.begin(), left_clients_.end(), self.client_address) !=
              left_clients_.end();
@@ -51,7 +51,8 @@ bool Moves::has_left_clients(const raft::Member& self) const {
 
 // --- others -------------------------------------------------------------------------------------
 
-bool Moves::said(const raft::Member& member, const Place& place, DurationNs silent_ns, Mono now) {
+bool AddressChanges::said(const raft::Member& member, const Place& place, DurationNs silent_ns,
+                          Mono now) {
   const DurationNs patience = kElectionTimeoutsToMove * timeout_ns_;
   const auto search = searches_.extract(member.id);
   const bool was_elsewhere = !search.empty() && search.mapped().is_elsewhere;
@@ -70,13 +71,13 @@ bool Moves::said(const raft::Member& member, const Place& place, DurationNs sile
   return seen.is_taken = true;
 }
 
-bool Moves::said_clients(const raft::Member& member, const std::string& address) {
+bool AddressChanges::record_client_address(const raft::Member& member, const std::string& address) {
   if (address.empty() || address == member.client_address) return false;
   std::string& known = clients_[member.id];
   return std::exchange(known, address) != address;
 }
 
-bool Moves::unheard(const raft::Member& member, DurationNs silent_ns, Mono now) {
+bool AddressChanges::unheard(const raft::Member& member, DurationNs silent_ns, Mono now) {
   const auto other = started_with_.find(member.id);
   const auto seen = seen_.find(member.id);
   if (other == started_with_.end() || other->second == member.peer_address ||
@@ -91,7 +92,7 @@ bool Moves::unheard(const raft::Member& member, DurationNs silent_ns, Mono now) 
   return true;
 }
 
-const std::string* Moves::address_of(NodeId id) const {
+const std::string* AddressChanges::address_of(NodeId id) const {
   if (const auto seen = seen_.find(id); seen != seen_.end() && seen->second.is_taken)
     return &seen->second.place.peer_address;
   return is_elsewhere(id) ? &started_with_.at(id) : nullptr;
@@ -100,7 +101,7 @@ const std::string* Moves::address_of(NodeId id) const {
 // --- the configuration --------------------------------------------------------------------------
 
 // A single-node cluster uses its own addresses, because no other member can report the move.
-Place Moves::place_of(const raft::Member& member, bool is_alone) const {
+Place AddressChanges::place_of(const raft::Member& member, bool is_alone) const {
   Place place{member.peer_address, member.client_address};
   Place known;
   if (member.id == self_) {
@@ -116,7 +117,7 @@ Place Moves::place_of(const raft::Member& member, bool is_alone) const {
   return place;
 }
 
-bool Moves::correct(raft::Membership* membership) const {
+bool AddressChanges::correct(raft::Membership* membership) const {
   const raft::Membership before = *membership;
   for (raft::Member& member : membership->members) {
     const Place place = place_of(member, membership->members.size() == 1);
@@ -135,7 +136,7 @@ bool Moves::correct(raft::Membership* membership) const {
   return !(*membership == before);
 }
 
-void Moves::forget_settled(const raft::Membership& membership) {
+void AddressChanges::forget_settled(const raft::Membership& membership) {
   std::erase_if(seen_, [&](const auto& seen) {
     const raft::Member* member = raft::find_member(membership, seen.first);
     return member == nullptr || member->peer_address == seen.second.place.peer_address;

@@ -25,12 +25,12 @@
 
 namespace raftcs::server {
 
-class Moves {
+class AddressChanges {
  public:
   // `other` is an alternative address of this node. `left_clients` are its former client addresses.
-  Moves(NodeId self, Place own, DurationNs election_timeout_ns,
-        std::map<NodeId, std::string> started_with = {}, Place other = {},
-        std::vector<std::string> left_clients = {})
+  AddressChanges(NodeId self, Place own, DurationNs election_timeout_ns,
+                 std::map<NodeId, std::string> started_with = {}, Place other = {},
+                 std::vector<std::string> left_clients = {})
       : self_(self),
         own_(std::move(own)),
         other_(std::move(other)),
@@ -44,7 +44,7 @@ class Moves {
   const Place& says() const { return says_other_ ? other_ : own_; }
   // All members have been silent for `silent_ns`. They may be replying to the other address, so the
   // announced address alternates.
-  void nobody_heard(DurationNs silent_ns, Mono now);
+  void all_peers_silent(DurationNs silent_ns, Mono now);
   // A member reaches this node at the announced address, not the configured one. Returns true if
   // the move was not known yet.
   bool was_told();
@@ -68,7 +68,7 @@ class Moves {
   // now counts as moved to `place`, or as back at its configured address.
   bool said(const raft::Member& member, const Place& place, DurationNs silent_ns, Mono now);
   // Records a member's new client address. Returns true if that was not known yet.
-  bool said_clients(const raft::Member& member, const std::string& address);
+  bool record_client_address(const raft::Member& member, const std::string& address);
   // Returns the peer address to use, or null for the configured one.
   const std::string* address_of(NodeId id) const;
 

@@ -123,7 +123,7 @@ bool Contacts::has_known_disk(const wire::PeerEnvelope& e, Mono now) {
     if (fresh && node_.leads()) bind_at_ = std::min(bind_at_, now + kBindSoonNs);
   }
   if (known == e.incarnation || RCS_MUTANT("MB-08")) return true;
-  if (is_being_taken_in()) return true;
+  if (is_being_admitted()) return true;
   auto vouched = vouched_.find(e.from);
   if (vouched != vouched_.end() && vouched->second == e.incarnation) return true;
   refuse_disk(e, now);
@@ -133,7 +133,7 @@ bool Contacts::has_known_disk(const wire::PeerEnvelope& e, Mono now) {
 // Returns whether this node has only configurations from before it was admitted. All incarnations
 // in them may have been replaced since, including the leader's, and then no member could vouch for
 // the new ones. The node does not vote yet, so it accepts frames from any incarnation.
-bool Contacts::is_being_taken_in() const {
+bool Contacts::is_being_admitted() const {
   if (node_.raft.disk_is_named()) return false;
   const raft::Member* self = node_.self();
   return node_.identity.joined || (self != nullptr && !self->incarnation.is_zero());
@@ -216,7 +216,7 @@ void Contacts::look_elsewhere(Mono now) {
     is_new |= moves_.unheard(m, silent_ns(m.id, now), now);
     all_silent_ns = std::min(all_silent_ns, silent_ns(m.id, now));
   }
-  moves_.nobody_heard(all_silent_ns, now);
+  moves_.all_peers_silent(all_silent_ns, now);
   if (is_new) update_addresses();
 }
 
@@ -272,7 +272,7 @@ void Contacts::hello(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mo
   const bool reachable = config::check_endpoint(c.address, false).is_ok();
   if (e.cluster != node_.identity.cluster) {
     admits(e, now);  // counts and logs the rejection
-    met_stranger(e, c, now);
+    met_foreign_node(e, c, now);
     if (reachable)
       refuse(e, c.address, wire::ContactReason::other_cluster,
              "this node belongs to cluster " + node_.identity.cluster.hex() + ", not to cluster " +
@@ -311,7 +311,7 @@ void Contacts::look_for_move(const raft::Member& member, const wire::PeerContact
   // Send this node's address to a member that has not heard from it: both may have moved.
   if (c.index) say_hello(id, Index());
   if (c.about == id && config::check_endpoint(c.client_address, false).is_ok() &&
-      moves_.said_clients(member, c.client_address) && node_.leads()) {
+      moves_.record_client_address(member, c.client_address) && node_.leads()) {
     node_.log_line(RAFTCS_LOG_INFO, "clients find member " + to_string(id) + " at " +
                                         c.client_address + " now, not at " + member.client_address);
     bind_at_ = std::min(bind_at_, now + kBindSoonNs);
@@ -359,7 +359,7 @@ void Contacts::was_refused(const wire::PeerEnvelope& e, const wire::PeerContact&
   if (c.reason == wire::ContactReason::not_member &&
       c.index <= node_.raft.status().membership_index)
     return;
-  if (c.reason == wire::ContactReason::other_cluster) met_stranger(e, c, now);
+  if (c.reason == wire::ContactReason::other_cluster) met_foreign_node(e, c, now);
   std::string text = "node " + to_string(e.from) + " refuses this one: " + c.text;
   if (c.reason == wire::ContactReason::not_member) text += ". Stop it, or add it again";
   if (c.reason == wire::ContactReason::other_disk) eligibility_.told_of_other_disk();
@@ -368,7 +368,7 @@ void Contacts::was_refused(const wire::PeerEnvelope& e, const wire::PeerContact&
 
 // Starting one host without the member list creates two clusters, and both serve. One has the
 // other's address, so both can detect and report this.
-void Contacts::met_stranger(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mono now) {
+void Contacts::met_foreign_node(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mono now) {
   if (!config::check_endpoint(c.address, false).is_ok()) return;
   if (!strangers_.contains(e.from) && strangers_.size() >= kStrangersMax) return;
   Stranger& stranger = strangers_[e.from];
@@ -377,11 +377,11 @@ void Contacts::met_stranger(const wire::PeerEnvelope& e, const wire::PeerContact
                      e.cluster.hex().substr(0, kIdShown);
   if (text == stranger.text) return;
   stranger.text = std::move(text);
-  tell_strangers();
+  report_foreign_nodes();
   node_.log_line(RAFTCS_LOG_WARNING, node_.why(Trouble::other_cluster).text());
 }
 
-void Contacts::tell_strangers() {
+void Contacts::report_foreign_nodes() {
   std::string text;
   for (const auto& [id, stranger] : strangers_) text += stranger.text + ", ";
   node_.set(Trouble::other_cluster);
@@ -399,7 +399,7 @@ void Contacts::tell_strangers() {
 void Contacts::sweep(Mono now) {
   if (std::erase_if(strangers_,
                     [&](const auto& s) { return now - s.second.heard > kStrangerKeptNs; }) > 0)
-    tell_strangers();
+    report_foreign_nodes();
   if (now - witness_.heard > kStrangerKeptNs) witness_ = {};
   const DurationNs kept = kGuestElectionTimeouts * node_.options.election_timeout_ns;
   const size_t gone =

@@ -80,7 +80,7 @@ class Contacts {
   void bind_disks(Mono now);
   void tell_clients_address(Mono now);
   void say_hello(NodeId peer, Index silent_ms, NodeId about = {});
-  bool is_being_taken_in() const;
+  bool is_being_admitted() const;
   bool contradicts_commit(const wire::PeerContact& known) const;
   DurationNs silent_ns(NodeId id, Mono now) const;
   void refuse_disk(const wire::PeerEnvelope& envelope, Mono now);
@@ -88,8 +88,9 @@ class Contacts {
   void disk_is_known(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mono now);
   void hello(const wire::PeerEnvelope& e, const wire::PeerContact& c, Mono now);
   void was_refused(const wire::PeerEnvelope& envelope, const wire::PeerContact& contact, Mono now);
-  void met_stranger(const wire::PeerEnvelope& envelope, const wire::PeerContact& contact, Mono now);
-  void tell_strangers();
+  void met_foreign_node(const wire::PeerEnvelope& envelope, const wire::PeerContact& contact,
+                        Mono now);
+  void report_foreign_nodes();
   void update_addresses();
   void look_for_move(const raft::Member& member, const wire::PeerContact& contact, Mono now);
   void tell_moved(NodeId peer);
@@ -98,7 +99,7 @@ class Contacts {
   NodeState& node_;
   Standing& standing_;
   Eligibility& eligibility_;
-  Moves moves_;
+  AddressChanges moves_;
   const Mono began_;
   std::map<NodeId, std::string> addresses_;  // the peers that this node connects to
   std::map<NodeId, Uuid> incarnations_;      // first seen, if the configuration has none

@@ -31,8 +31,8 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kFounderAsksNs = 100 * kNsPerMs;
-constexpr DurationNs kFounderPatienceNs = 2 * kNsPerSecond;  // then silent members count as down
+constexpr DurationNs kBootstrapGreetingNs = 100 * kNsPerMs;
+constexpr DurationNs kBootstrapWaitNs = 2 * kNsPerSecond;  // then silent members count as down
 
 bool asks_with_a_log(const raft::Message& m) {
   const auto* request = std::get_if<raft::VoteRequest>(&m.body);
@@ -110,13 +110,13 @@ Eligibility::Eligibility(NodeState& node, Mono now) : node_(node) {
     if (m.id != node_.identity.node) waits_for_.insert(m.id);
   if (waits_for_.empty()) return;
   asks_at_ = now;
-  until_ = now + kFounderPatienceNs;
+  until_ = now + kBootstrapWaitNs;
 }
 
 void Eligibility::tick(Mono now) {
-  asks_at_ = now + kFounderAsksNs;
+  asks_at_ = now + kBootstrapGreetingNs;
   if (waits_for_.empty() || other_disk_ || now >= until_ || node_.raft.status().last != Index(1)) {
-    if (!waits_for_.empty() && now >= until_ && !other_disk_) tell_unasked();
+    if (!waits_for_.empty() && now >= until_ && !other_disk_) warn_of_unreached_members();
     waits_for_.clear();
     asks_at_ = Mono::never();
     update();
@@ -128,7 +128,7 @@ void Eligibility::tick(Mono now) {
 }
 
 // Only warns: silent members may have data, but a first start must not wait for a missing machine.
-void Eligibility::tell_unasked() {
+void Eligibility::warn_of_unreached_members() {
   std::string ids;
   for (NodeId peer : waits_for_) ids += (ids.empty() ? "" : ", ") + to_string(peer);
   node_.log_line(

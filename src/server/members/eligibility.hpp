@@ -31,7 +31,7 @@ class Eligibility {
   Mono next() const { return asks_at_; }
 
  private:
-  void tell_unasked();
+  void warn_of_unreached_members();
 
   NodeState& node_;
   bool other_disk_ = false;

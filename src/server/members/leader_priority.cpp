@@ -27,7 +27,7 @@ void LeaderPriority::look(Mono now) {
 void LeaderPriority::tick(Mono now) {
   look(now);
   if (!is_) return;
-  tell_at_ = node_.can_take_part() ? now + kSayAgainNs : Mono::never();
+  tell_at_ = node_.can_take_part() ? now + kReportIntervalNs : Mono::never();
   if (node_.serving()) return hand_over_if_better(now);
   if (node_.view.leader && !node_.leads())
     node_.send_contact(node_.view.leader, node_.view.leader,
@@ -35,9 +35,9 @@ void LeaderPriority::tick(Mono now) {
                         Index(node_.service_faults.size()), ""});
 }
 
-// Waits kSaidForNs first, so that other members with the same fault have reported it.
+// Waits kReportLifetimeNs first, so that other members with the same fault have reported it.
 void LeaderPriority::hand_over_if_better(Mono now) {
-  const Mono known_at = std::max(since_, node_.serving_since) + kSaidForNs;
+  const Mono known_at = std::max(since_, node_.serving_since) + kReportLifetimeNs;
   if (!node_.has(Trouble::service) || now < std::max(known_at, again_)) return;
   if (!transfer_.may_try(now) || node_.stopping) return;
   const raft::Member* best = transfer_.best_successor();

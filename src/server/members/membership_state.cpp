@@ -110,8 +110,8 @@ void Standing::ask_to_be_taken_in(NodeId peer) {
 }
 
 void Standing::taken_in(const wire::PeerEnvelope& e) {
-  if (e.cluster != node_.identity.cluster || !node_.is_healing() || taken_in_) return;
-  taken_in_ = true;
+  if (e.cluster != node_.identity.cluster || !node_.is_healing() || is_readmitted_) return;
+  is_readmitted_ = true;
   node_.log_line(RAFTCS_LOG_INFO, "node " + to_string(e.from) +
                                       " has readmitted this node; the data comes from the leader");
   update();
@@ -120,7 +120,7 @@ void Standing::taken_in(const wire::PeerEnvelope& e) {
 std::string Standing::healing_text() const {
   std::string text = "the data of this node was corrupt (" + node_.environment.healing->damage +
                      ") and is set aside; ";
-  if (taken_in_) return text + "it was readmitted and gets its data from the leader";
+  if (is_readmitted_) return text + "it was readmitted and gets its data from the leader";
   text +=
       "it does not vote until the leader readmits it, which needs a majority of the voters without "
       "it";

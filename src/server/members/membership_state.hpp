@@ -24,7 +24,7 @@ class Standing {
   void look_at(const raft::Message& message);
 
   // A node that rejoins after corruption exchanges no Raft messages until the leader readmits it.
-  bool takes_frames() const { return !node_.is_healing() || taken_in_; }
+  bool takes_frames() const { return !node_.is_healing() || is_readmitted_; }
   void ask_to_be_taken_in(NodeId peer);
   void taken_in(const wire::PeerEnvelope& envelope);
 
@@ -36,7 +36,7 @@ class Standing {
   NodeState& node_;
   std::string name_;
   bool was_member_ = false;
-  bool taken_in_ = false;
+  bool is_readmitted_ = false;
   std::string refused_text_;  // empty unless a peer rejects this node
   wire::ContactReason refused_as_ = wire::ContactReason::hello;
   Index refused_by_;  // index of the configuration behind the rejection

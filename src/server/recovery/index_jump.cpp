@@ -133,7 +133,7 @@ Result<SqlServices> sql_services(sys::FileSystem& fs, const std::string& directo
     std::string recorded =
         record ? library_of(*record, std::min(s.apply_version, record->apply_version_max)) : "";
     if (!from.engines.empty()) recorded = engine_of(from.engines.back(), s.apply_version);
-    if (replays || !plugin::are_unlike(own, recorded))
+    if (replays || !plugin::libraries_differ(own, recorded))
       found.unchanged.push_back(s.num);
     else
       found.changed[s.num] = "service '" + s.name + "' changes from " + std::string(recorded) +
@@ -159,7 +159,7 @@ Status mark_leap(sys::FileSystem& fs, const std::string& directory, const Uuid& 
   return fs.sync_directory(directory);
 }
 
-Index leap_from(Index last, int64_t wall_ms) {
+Index index_jump_target(Index last, int64_t wall_ms) {
   const uint64_t now_ms = static_cast<uint64_t>(std::max<int64_t>(wall_ms, 0));
   const bool is_set = now_ms >= kClockMinMs && now_ms < kClockMaxMs;
   const Index now(is_set ? now_ms * kPerMs : 0);
@@ -179,7 +179,7 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
   RCS_TRY(bring_up(dir, *image, &machine)
               .with_context("applying the services' backlogs for the new cluster"));
   RCS_ASSIGN(sql, sql_services(fs, directory, types, machine));
-  const auto unaware = machine.leap(leap_from(machine.applied(), wall_ms), sql.unchanged);
+  const auto unaware = machine.leap(index_jump_target(machine.applied(), wall_ms), sql.unchanged);
   if (!unaware) return {RAFTCS_ERR_PLUGIN_LOAD, unaware.status().text()};  // not tied to an entry
   const auto snapshot = write_snapshot(dir, machine, *image);
   RCS_TRY(snapshot.status().with_context("writing the initial snapshot of the new cluster"));

@@ -27,7 +27,7 @@ Status mark_leap(sys::FileSystem& fs, const std::string& directory, const Uuid& 
                  Index last);
 
 // Returns the index to jump to, given the last log index and the wall time.
-Index leap_from(Index last, int64_t wall_ms);
+Index index_jump_target(Index last, int64_t wall_ms);
 
 // Performs the jump if there is a marker, and updates `image`, from which the node starts. Returns
 // PLUGIN_LOAD or VERSION_MISMATCH if a plugin is missing or cannot jump, and PLUGIN_FAILED if it

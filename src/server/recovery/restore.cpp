@@ -20,14 +20,14 @@ constexpr size_t kHeadBytesMax = 9 << 20;
 
 enum class Found { nothing, half, restored, other };
 
-struct FoundingPlace {
+struct RestoreDirectory {
   Found found = Found::nothing;
   std::string file;  // the name of one file in the directory
 };
 
-Result<FoundingPlace> look_at(sys::FileSystem& fs, const std::string& directory) {
+Result<RestoreDirectory> look_at(sys::FileSystem& fs, const std::string& directory) {
   RCS_ASSIGN(there, fs.exists(directory));
-  if (!there) return FoundingPlace{};
+  if (!there) return RestoreDirectory{};
   RCS_ASSIGN(names, fs.list(directory));
   std::erase_if(names, [](const std::string& name) {
     return storage::is_of_file_system(name) || storage::is_creation_leftover(name);
@@ -35,9 +35,9 @@ Result<FoundingPlace> look_at(sys::FileSystem& fs, const std::string& directory)
   auto has = [&](const char* name) {
     return std::find(names.begin(), names.end(), name) != names.end();
   };
-  if (has(kRestoringName)) return FoundingPlace{Found::half, kRestoringName};
-  if (has(kRestoredName)) return FoundingPlace{Found::restored, kRestoredName};
-  return names.empty() ? FoundingPlace{} : FoundingPlace{Found::other, names.front()};
+  if (has(kRestoringName)) return RestoreDirectory{Found::half, kRestoringName};
+  if (has(kRestoredName)) return RestoreDirectory{Found::restored, kRestoredName};
+  return names.empty() ? RestoreDirectory{} : RestoreDirectory{Found::other, names.front()};
 }
 
 // A backup file, or an archive, whose log continues after its backups.

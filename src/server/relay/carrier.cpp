@@ -9,7 +9,8 @@ namespace raftcs::server {
 namespace {
 
 constexpr DurationNs kAskSilentLeaderNs = 10 * kNsPerSecond;
-constexpr DurationNs kLastWordsNs = 500 * kNsPerMs;  // wait for a deposed leader's last frames
+constexpr DurationNs kDeposedLeaderGraceNs =
+    500 * kNsPerMs;  // wait for a deposed leader's last frames
 
 bool is_for_leader(const Bytes& frame, const wire::Limits& limits) {
   const uint32_t type = wire::peek_client_type(frame);  // 0 if only decoding shows the type
@@ -28,7 +29,7 @@ bool Carrier::takes(net::ConnId conn, const CurveKey& key, const Bytes& frame, M
       (!is_for_leader(frame, node_.wire_limits) || !begin(conn, key, now)))
     return false;
   Carried& carried = carried_.at(conn);
-  RelayLink& line = line_of(carried);
+  RelayLink& line = link_of(carried);
   if (line.waiting_bytes() + frame.size() > kRelayWaitingBytesMax) {
     end(conn, now);
     return true;
@@ -58,7 +59,7 @@ bool Carrier::begin(net::ConnId conn, const CurveKey& key, Mono now) {
 
 void Carrier::moves(net::ConnId conn) {
   if (const auto found = carried_.find(conn); found != carried_.end())
-    line_of(found->second).add(found->second.number, wire::RelayWhat::part);
+    link_of(found->second).add(found->second.number, wire::RelayWhat::part);
 }
 
 Carrier::Carried Carrier::let_go(net::ConnId conn) {
@@ -70,12 +71,12 @@ Carrier::Carried Carrier::let_go(net::ConnId conn) {
 void Carrier::gone(net::ConnId conn) {
   if (!carried_.contains(conn)) return;
   const Carried carried = let_go(conn);
-  line_of(carried).add(carried.number, wire::RelayWhat::over);
+  link_of(carried).add(carried.number, wire::RelayWhat::over);
 }
 
 void Carrier::end(net::ConnId conn, Mono now) {
   const Carried carried = let_go(conn);
-  line_of(carried).add(carried.number, wire::RelayWhat::over);
+  link_of(carried).add(carried.number, wire::RelayWhat::over);
   greet(conn, carried.key, now);
 }
 
@@ -93,8 +94,8 @@ void Carrier::greet(net::ConnId conn, const CurveKey& key, Mono now) {
   gate_.greet(c);
 }
 
-Carrier::Ups::iterator Carrier::end_line(Ups::iterator up, Mono now) {
-  send(up->first, up->second.line.last_word());
+Carrier::Ups::iterator Carrier::close_link(Ups::iterator up, Mono now) {
+  send(up->first, up->second.line.closing_frame());
   std::vector<net::ConnId> lost;
   for (const auto& [conn, carried] : carried_)
     if (carried.leader == up->first) lost.push_back(conn);
@@ -106,7 +107,7 @@ void Carrier::take(const wire::PeerEnvelope& e, const wire::PeerRelay& frame, Mo
   const auto up = ups_.find(e.from);
   if (up == ups_.end() || frame.line != up->second.line.number()) return;
   bool is_news = false;
-  if (frame.over || !up->second.line.take(frame, &is_news, now)) return void(end_line(up, now));
+  if (frame.over || !up->second.line.take(frame, &is_news, now)) return void(close_link(up, now));
   if (!is_news) return;
   for (const wire::RelayPart& part : frame.parts) {
     const auto found = conns_.find(part.connection);
@@ -122,7 +123,7 @@ void Carrier::take(const wire::PeerEnvelope& e, const wire::PeerRelay& frame, Mo
 }
 
 void Carrier::peer_connection_ended(NodeId peer, Mono now) {
-  if (const auto up = ups_.find(peer); up != ups_.end()) end_line(up, now);
+  if (const auto up = ups_.find(peer); up != ups_.end()) close_link(up, now);
 }
 
 void Carrier::turn(Mono now) {
@@ -136,9 +137,9 @@ void Carrier::turn(Mono now) {
     if (node_.view.leader == leader)
       to.ends_at = Mono::never();
     else if (to.ends_at == Mono::never())
-      to.ends_at = to.line.was_answered() ? now + kLastWordsNs : now;
+      to.ends_at = to.line.was_answered() ? now + kDeposedLeaderGraceNs : now;
     const bool is_over = is_silent || now >= to.ends_at || !node_.can_take_part();
-    up = is_over ? end_line(up, now) : std::next(up);
+    up = is_over ? close_link(up, now) : std::next(up);
   }
 }
 

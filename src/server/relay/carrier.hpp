@@ -47,10 +47,10 @@ class Carrier {
   };
 
   bool begin(net::ConnId conn, const CurveKey& key, Mono now);
-  RelayLink& line_of(const Carried& carried) { return ups_.at(carried.leader).line; }
+  RelayLink& link_of(const Carried& carried) { return ups_.at(carried.leader).line; }
   Carried let_go(net::ConnId conn);  // requires: the connection is relayed
   void end(net::ConnId conn, Mono now);
-  Ups::iterator end_line(Ups::iterator up, Mono now);
+  Ups::iterator close_link(Ups::iterator up, Mono now);
   void greet(net::ConnId conn, const CurveKey& key, Mono now);
   void send(NodeId to, const wire::PeerRelay& frame);
 

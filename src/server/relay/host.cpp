@@ -15,13 +15,13 @@ void Host::take(const wire::PeerEnvelope& e, const wire::PeerRelay& frame, Mono 
   if (member == members_.end() || member->second.line.number() != frame.line) {
     if (frame.over) return;
     if (frame.number != 1)  // the link was already closed at this end
-      return send(e.from, RelayLink(frame.line, true).last_word());
-    if (member != members_.end()) end_line(member, false);
+      return send(e.from, RelayLink(frame.line, true).closing_frame());
+    if (member != members_.end()) close_link(member, false);
     member = members_.emplace(e.from, Member{RelayLink(frame.line, true), {}}).first;
   }
   bool is_news = false;
-  if (frame.over) return void(end_line(member, false));
-  if (!member->second.line.take(frame, &is_news, now)) return void(end_line(member, true));
+  if (frame.over) return void(close_link(member, false));
+  if (!member->second.line.take(frame, &is_news, now)) return void(close_link(member, true));
   if (!is_news) return;
   for (const wire::RelayPart& part : frame.parts) take_part(member->second, e.from, part, now);
 }
@@ -66,8 +66,8 @@ void Host::end(net::ConnId conn) {
   forget(conn);
 }
 
-Host::Members::iterator Host::end_line(Members::iterator member, bool tells) {
-  if (tells) send(member->first, member->second.line.last_word());
+Host::Members::iterator Host::close_link(Members::iterator member, bool tells) {
+  if (tells) send(member->first, member->second.line.closing_frame());
   for (const auto& [number, conn] : member->second.conns) {
     carried_.erase(conn);
     gate_.ended(conn);
@@ -76,7 +76,7 @@ Host::Members::iterator Host::end_line(Members::iterator member, bool tells) {
 }
 
 void Host::peer_connection_ended(NodeId peer) {
-  if (const auto member = members_.find(peer); member != members_.end()) end_line(member, true);
+  if (const auto member = members_.find(peer); member != members_.end()) close_link(member, true);
 }
 
 void Host::access_changed() {
@@ -112,7 +112,7 @@ void Host::take_frames(Mono now) {
   for (auto member = members_.begin(); member != members_.end();) {
     RelayLink& line = member->second.line;
     while (const std::optional<wire::PeerRelay> frame = line.next(now)) send(member->first, *frame);
-    member = line.is_silent(now) ? end_line(member, true) : std::next(member);
+    member = line.is_silent(now) ? close_link(member, true) : std::next(member);
   }
 }
 

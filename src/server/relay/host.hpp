@@ -45,7 +45,7 @@ class Host {
   void open(Member& member, NodeId by, const wire::RelayPart& part, Mono now);
   void end(net::ConnId conn);  // also notifies the relaying member
   void forget(net::ConnId conn);
-  Members::iterator end_line(Members::iterator member, bool tells);
+  Members::iterator close_link(Members::iterator member, bool tells);
   void send(NodeId to, const wire::PeerRelay& frame);
 
   NodeState& node_;

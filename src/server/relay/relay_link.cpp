@@ -31,7 +31,7 @@ void RelayLink::add_frame(uint64_t connection, const Bytes& frame) {
 }
 
 std::optional<wire::PeerRelay> RelayLink::next(Mono now) {
-  const bool may_send = !waiting_.empty() && under_way_bytes_ < kWindowBytes;
+  const bool may_send = !waiting_.empty() && in_flight_bytes_ < kWindowBytes;
   const bool must_acknowledge = owed_bytes_ >= kWindowBytes / 4 || now >= owed_at_;
   if (!may_send && !must_acknowledge) return std::nullopt;
   wire::PeerRelay frame{answers_, number_, false, 0, taken_, {}};
@@ -46,16 +46,18 @@ std::optional<wire::PeerRelay> RelayLink::next(Mono now) {
   if (bytes != 0) {
     frame.number = ++last_sent_;
     waiting_bytes_ -= bytes;
-    if (under_way_.empty()) progress_ = now;
-    under_way_.push_back({frame.number, bytes});
-    under_way_bytes_ += bytes;
+    if (in_flight_.empty()) progress_ = now;
+    in_flight_.push_back({frame.number, bytes});
+    in_flight_bytes_ += bytes;
   }
   owed_bytes_ = 0;
   owed_at_ = Mono::never();
   return frame;
 }
 
-wire::PeerRelay RelayLink::last_word() const { return {answers_, number_, true, 0, taken_, {}}; }
+wire::PeerRelay RelayLink::closing_frame() const {
+  return {answers_, number_, true, 0, taken_, {}};
+}
 
 bool RelayLink::take(const wire::PeerRelay& frame, bool* is_news, Mono now) {
   *is_news = false;
@@ -64,9 +66,9 @@ bool RelayLink::take(const wire::PeerRelay& frame, bool* is_news, Mono now) {
     acknowledged_ = frame.taken;
     progress_ = now;
   }
-  while (!under_way_.empty() && under_way_.front().number <= acknowledged_) {
-    under_way_bytes_ -= under_way_.front().bytes;
-    under_way_.pop_front();
+  while (!in_flight_.empty() && in_flight_.front().number <= acknowledged_) {
+    in_flight_bytes_ -= in_flight_.front().bytes;
+    in_flight_.pop_front();
   }
   if (frame.number <= taken_) return true;  // a bare acknowledgement, or a duplicate
   if (frame.number != taken_ + 1) return false;
@@ -79,7 +81,7 @@ bool RelayLink::take(const wire::PeerRelay& frame, bool* is_news, Mono now) {
 }
 
 Mono RelayLink::silent_at() const {
-  if (under_way_.empty()) return Mono::never();
+  if (in_flight_.empty()) return Mono::never();
   return progress_ + (was_answered() ? kSilenceNs : kFirstAnswerNs);
 }
 

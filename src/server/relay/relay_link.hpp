@@ -34,7 +34,7 @@ class RelayLink {
 
   // Returns the next frame that may be sent now, if any.
   std::optional<wire::PeerRelay> next(Mono now);
-  wire::PeerRelay last_word() const;  // the frame that closes the link
+  wire::PeerRelay closing_frame() const;  // the frame that closes the link
 
   // Returns false on a gap in the sequence, which closes the link. Otherwise `is_news` says whether
   // the frame's parts are new and must be processed.
@@ -53,8 +53,8 @@ class RelayLink {
   const bool answers_;
   std::deque<wire::RelayPart> waiting_;
   uint64_t waiting_bytes_ = 0;
-  std::deque<Sent> under_way_;
-  uint64_t under_way_bytes_ = 0;
+  std::deque<Sent> in_flight_;
+  uint64_t in_flight_bytes_ = 0;
   uint64_t last_sent_ = 0, acknowledged_ = 0, taken_ = 0;
   uint64_t owed_bytes_ = 0;       // received but not yet acknowledged
   Mono owed_at_ = Mono::never();  // deadline for the acknowledgement

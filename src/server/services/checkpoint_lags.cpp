@@ -29,7 +29,8 @@ Mono CheckpointLags::tell(ServiceNum service, uint64_t kept_bytes, Mono now) {
 }
 
 ServiceNum CheckpointLags::told(NodeId from, const wire::PeerContact& contact, Mono now) {
-  std::erase_if(heard_, [now](const auto& each) { return now - each.second.at >= kSaidForNs; });
+  std::erase_if(heard_,
+                [now](const auto& each) { return now - each.second.at >= kReportLifetimeNs; });
   const char* const end = contact.text.data() + contact.text.size();
   ServiceNum service;
   uint64_t kept_bytes = 0;
@@ -47,7 +48,8 @@ ServiceNum CheckpointLags::told(NodeId from, const wire::PeerContact& contact, M
 uint64_t CheckpointLags::most_kept_bytes(ServiceNum service, Mono now) const {
   uint64_t most = 0;
   for (const auto& [of, heard] : heard_)
-    if (of.first == service && now - heard.at < kSaidForNs) most = std::max(most, heard.kept_bytes);
+    if (of.first == service && now - heard.at < kReportLifetimeNs)
+      most = std::max(most, heard.kept_bytes);
   return most;
 }
 

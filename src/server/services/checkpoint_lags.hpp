@@ -4,7 +4,8 @@
 // throttle commands (throttle.hpp), so a follower reports its backlog size while it is large, and
 // once more afterwards.
 //
-// Invariant: a report expires after kSaidForNs, so a member that is down causes no throttling.
+// Invariant: a report expires after kReportLifetimeNs, so a member that is down causes no
+// throttling.
 #pragma once
 
 #include <map>

@@ -91,7 +91,7 @@ void EarlyReplies::drop_sent(std::vector<rsm::Reply>* replies) const {
   });
 }
 
-bool EarlyReplies::may_have_left(ServiceNum service, Index entry) const {
+bool EarlyReplies::may_have_been_sent(ServiceNum service, Index entry) const {
   const auto found = services_.find(service);
   if (found == services_.end() || node_.cluster_level < rsm::kLevelEarly) return false;
   const auto& [sent, waiting] = found->second;

@@ -46,7 +46,7 @@ class EarlyReplies {
   void drop_sent(std::vector<rsm::Reply>* replies) const;
   // Whether any leader may have sent early replies for an entry whose replies are not in the log.
   // Requires: serving.
-  bool may_have_left(ServiceNum service, Index entry) const;
+  bool may_have_been_sent(ServiceNum service, Index entry) const;
 
  private:
   struct Stamp {

@@ -37,7 +37,7 @@ void FileTransfers::update_pins(Mono now) {
     return now >= hold.until || (key.kind == HoldKind::snapshot && !receivers.contains(key.reader));
   });
   if (has_ended) node_.out.snapshot.push_back(FilesSweep{});  // open layers keep their disk space
-  std::erase_if(giving_, [&](const auto& each) { return now >= each.second.until; });
+  std::erase_if(outgoing_transfers_, [&](const auto& each) { return now >= each.second.until; });
   replicas_.pin(Pin::transfer, holds_.oldest(false));
   replicas_.pin(Pin::backup, holds_.oldest(true));
 }
@@ -92,7 +92,7 @@ std::optional<Checkpoint> FileTransfers::offer(ServiceNum service, Index least) 
     const Checkpoint& own = *repair->second.own;
     if (own.at >= least && own.at == replicas_.begins_at(service)) return own;
   }
-  return replicas_.named_state(service, least);
+  return replicas_.checkpoint_covering(service, least);
 }
 
 void FileTransfers::asked(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono now) {
@@ -144,10 +144,10 @@ void FileTransfers::read(FilesWereRead&& done, Mono now) {
   answer.data = std::move(done.data);
   send(to, answer);
   if (done.status.is_ok() && done.bytes_done < done.bytes_all) {
-    giving_[{answer.service, to}] = {done.bytes_done, done.bytes_all, now + kKeptNs};
+    outgoing_transfers_[{answer.service, to}] = {done.bytes_done, done.bytes_all, now + kKeptNs};
     return;
   }
-  giving_.erase({answer.service, to});
+  outgoing_transfers_.erase({answer.service, to});
   if (!done.status.is_ok()) {
     node_.log_line(RAFTCS_LOG_WARNING, "state files of service " + to_string(answer.service) +
                                            " cannot be sent to node " + to_string(to) + ": " +

@@ -75,7 +75,7 @@ void FileTransfers::worked(ServiceNum service, const ServiceDone& done, Mono now
         wanted.again_at = now + kLaterNs;
       } else {
         wanted_.erase(it);
-        replicas_.files_are_over(service);
+        replicas_.end_file_fetch(service);
       }
     } else if (!taken.status.is_ok()) {
       node_.log_line(RAFTCS_LOG_WARNING, "requesting the state files of service " +
@@ -108,7 +108,7 @@ void FileTransfers::took(ServiceNum service, Wanted&& wanted) {
   if (install_ && --install_->lacking == 0) write_chunk(SnapshotWriteChunk(install_->last).write);
 }
 
-void FileTransfers::work_came(Mono now) {
+void FileTransfers::backlog_changed(Mono now) {
   std::erase_if(wanted_, [&](const auto& each) {  // the replica has recovered by itself
     return each.second.least && !node_.service_faults.contains(each.first);
   });
@@ -227,7 +227,7 @@ void FileTransfers::go_on(ServiceNum service, Wanted& wanted, Mono now) {
   if (wanted.is_exact) first.keep = replicas_.begins_at(service);
   if (wanted.own) first.own_digest = files_digest(wanted.own->base);
   if (first.own_digest) first.keep = wanted.own->at;
-  replicas_.files_come(service);
+  replicas_.begin_file_fetch(service);
   first.data = wanted.list;
   node_.out.apart.push_back({service, std::move(first)});
 }
@@ -277,7 +277,7 @@ void FileTransfers::end_install() {
     if (const auto wanted = wanted_.find(service);
         wanted != wanted_.end() && wanted->second.is_exact)
       wanted_.erase(wanted);
-    replicas_.files_are_over(service);
+    replicas_.end_file_fetch(service);
   }
   install_.reset();
 }
@@ -330,7 +330,7 @@ std::map<ServiceNum, FilesFacts> FileTransfers::facts(Mono now) const {
   for (const auto& [service, wanted] : wanted_)
     if (wanted.bytes_all > 0)
       all[service].copies.push_back({wanted.from, false, wanted.bytes_done, wanted.bytes_all});
-  for (const auto& [copy, giving] : giving_)
+  for (const auto& [copy, giving] : outgoing_transfers_)
     if (now < giving.until)
       all[copy.first].copies.push_back({copy.second, true, giving.bytes_done, giving.bytes_all});
   return all;

@@ -42,7 +42,7 @@ class FileTransfers {
   FileTransfers(NodeState& node, Replicas& replicas) : node_(node), replicas_(replicas) {}
 
   void worked(ServiceNum service, const ServiceDone& done, Mono now);  // a worker thread's result
-  void work_came(Mono now);  // call when a backlog may have grown
+  void backlog_changed(Mono now);  // call when a backlog may have grown
   void lost(ServiceNum service, bool is_damaged, Mono now);
   // Found by any reader. The replica is unhealthy until its files are repaired.
   void corrupt(ServiceNum service, const Status& found, Mono now);
@@ -99,7 +99,7 @@ class FileTransfers {
     wire::PeerFiles answer;
     bool must_exist = false;  // this node has offered the checkpoint
   };
-  struct Giving {
+  struct OutgoingTransfer {
     uint64_t bytes_done = 0, bytes_all = 0;
     Mono until;
   };
@@ -134,7 +134,8 @@ class FileTransfers {
   FileHolds holds_;
   Mono poll_at_ = Mono::never();      // for the end of a snapshot transfer
   std::map<uint64_t, Asker> askers_;  // reads that the snapshot thread is running
-  std::map<std::pair<ServiceNum, NodeId>, Giving> giving_;  // the progress of outgoing transfers
+  std::map<std::pair<ServiceNum, NodeId>, OutgoingTransfer>
+      outgoing_transfers_;  // the progress of outgoing transfers
 };
 
 }  // namespace raftcs::server

@@ -54,7 +54,7 @@ std::set<std::string> LeadersPlugins::types_to_compare() const {
 
 // A leader that has a verdict from its time as a follower need not wait.
 void LeadersPlugins::update_hold() {
-  replicas_.hold_saves(std::ranges::any_of(comparisons_, [this](const auto& each) {
+  replicas_.hold_checkpoints(std::ranges::any_of(comparisons_, [this](const auto& each) {
     return !node_.leads() || is_unconfirmed(each.first);
   }));
 }
@@ -168,7 +168,8 @@ std::optional<EngineVote> LeadersPlugins::overruling(const Poll& poll,
   const ServiceReplica* replica = replicas_.find(poll.service.num);
   if (tally.votes == 0 || (replica && replica->engine_changed_at())) return std::nullopt;
   const std::string library = library_of(leaders, version);
-  if (!library.empty() && !plugin::are_unlike(library, library_of(tally.winner.plugin, version)))
+  if (!library.empty() &&
+      !plugin::libraries_differ(library, library_of(tally.winner.plugin, version)))
     return std::nullopt;
   if (tally.winner.has_written) return tally.winner;
 
@@ -202,7 +203,8 @@ void LeadersPlugins::conclude(const std::string& type, const Comparison& compari
     const ServiceReplica* replica = replicas_.find(service);
     const uint32_t version = poll.service.apply_version;
     if ((replica && replica->phase() == ReplicaPhase::halted) ||
-        plugin::are_unlike(library_of(own_plugin(type), version), library_of(writer, version)))
+        plugin::libraries_differ(library_of(own_plugin(type), version),
+                                 library_of(writer, version)))
       to_restart.push_back(service);
   }
   if (is_overruled)
@@ -230,7 +232,7 @@ EngineVote LeadersPlugins::own_vote(ServiceNum service, const std::string& type,
   if (verdict != verdicts_.end() && has_commands(replica)) {
     const std::string expected = library_of(verdict->second.expected, apply_version);
     if (!expected.empty() && replica->phase() == ReplicaPhase::running &&
-        !plugin::are_unlike(expected, library_of(own, apply_version)))
+        !plugin::libraries_differ(expected, library_of(own, apply_version)))
       return {own, true};
   }
   const auto record = node_.options.known_libraries.find(service);

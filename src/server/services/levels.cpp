@@ -24,17 +24,17 @@ constexpr DurationNs kLevelPatienceNs = 4 * kNsPerSecond;  // for members to rep
 // A new cluster polls silent members again.
 constexpr DurationNs kAskSilentAgainNs = 10 * kNsPerSecond;
 
-std::string what_it_knows(const MemberOffer& m) {
+std::string describe_levels(const MemberOffer& m) {
   const std::string name = "member " + to_string(m.id);
   if (!m.told && !m.heard) return name + " is unreachable";
   if (!m.told || !m.has_type()) return name + " runs an older release of raftcs";
   return name + " supports levels up to " + std::to_string(m.max);
 }
 
-std::string who_does_not_know(const MemberOffers& offers, uint32_t level) {
+std::string members_lacking_level(const MemberOffers& offers, uint32_t level) {
   std::string text;
   for (const MemberOffer& m : offers)
-    if (!m.covers(level)) text += (text.empty() ? "" : "; ") + what_it_knows(m);
+    if (!m.covers(level)) text += (text.empty() ? "" : "; ") + describe_levels(m);
   return text;
 }
 
@@ -96,7 +96,7 @@ void Levels::told(const Call& call) {
   if (now >= rsm::kLevelMax) return answer(call, Status::ok(), now);
   const uint32_t level = highest_of_all(call.about.offers);
   if (level <= now) {
-    const std::string lacking = who_does_not_know(call.about.offers, rsm::kLevelMax);
+    const std::string lacking = members_lacking_level(call.about.offers, rsm::kLevelMax);
     return answer(call,
                   {RAFTCS_ERR_BAD_STATE, "the cluster stays at level " + std::to_string(now) +
                                              ": not every member supports level " +
@@ -120,14 +120,14 @@ void Levels::raised(const rsm::LevelRaised& raised) {
 }
 
 void Levels::answer(const Call& call, const Status& status, uint32_t level, Index index) {
-  const Wish& wish = call.about;
+  const LevelRequest& wish = call.about;
   json members = json::array();
   for (const MemberOffer& m : wish.offers) {
     json one{{"id", m.id.value}};
     if (m.told && m.has_type())
       one["max"] = m.max;
     else
-      one["error"] = what_it_knows(m);
+      one["error"] = describe_levels(m);
     members.push_back(std::move(one));
   }
   clients_.answer(

@@ -27,13 +27,13 @@ class Levels {
   Mono next() const { return ask_again_at_; }
 
  private:
-  struct Wish {
+  struct LevelRequest {
     uint32_t from = 0;
     bool dry_run = false;
     MemberOffers offers;
   };
   void ask_for_new_cluster();
-  using Call = WaitingCalls<Wish>::Call;
+  using Call = WaitingCalls<LevelRequest>::Call;
   void told(const Call& call);
   void answer(const Call& call, const Status& status, uint32_t level, Index index = {});
 
@@ -41,7 +41,7 @@ class Levels {
   Clients& clients_;
   Proposals& proposals_;
   Offers& offers_;
-  WaitingCalls<Wish> asked_, proposed_;
+  WaitingCalls<LevelRequest> asked_, proposed_;
   Mono ask_again_at_ = Mono::never();  // when to poll the members that were silent at bootstrap
 };
 

@@ -9,8 +9,8 @@ namespace {
 
 using nlohmann::json;
 
-constexpr size_t kListsWaitingMax = 256;                 // calls that wait for the apply thread
-constexpr DurationNs kTellingPatienceNs = kNsPerSecond;  // for members to report their versions
+constexpr size_t kListsWaitingMax = 256;               // calls that wait for the apply thread
+constexpr DurationNs kOffersTimeoutNs = kNsPerSecond;  // for members to report their versions
 
 }  // namespace
 
@@ -35,14 +35,14 @@ void Lists::ask(const AdminOrigin& origin, ApplyList::What what, const json& arg
   if (job.token == 0) return;
   // A user who has bootstrapped a cluster often lists its services as soon as it has a leader. The
   // list waits, so that it includes the initial services.
-  if (what == ApplyList::What::services && node_.makes_services())
+  if (what == ApplyList::What::services && node_.is_creating_services())
     early_.push_back(job);
   else
     node_.out.apply.push_back(job);
 }
 
 void Lists::turn() {
-  if (early_.empty() || node_.makes_services()) return;
+  if (early_.empty() || node_.is_creating_services()) return;
   for (const ApplyList& job : std::exchange(early_, {})) node_.out.apply.push_back(job);
 }
 
@@ -55,7 +55,7 @@ void Lists::listed(const Listed& listed) {
   std::set<std::string> types;
   for (const rsm::ServiceInfo& s : listed.services) types.insert(s.type);
   offers_.ask(
-      {types.begin(), types.end()}, kTellingPatienceNs, Offers::Absent::skip_soon,
+      {types.begin(), types.end()}, kOffersTimeoutNs, Offers::Absent::skip_soon,
       [this, token = listed.token, services = listed.services](const OffersByType& offers, Mono) {
         if (lists_.find(token) != nullptr) services_listed(token, services, offers);
       });

@@ -7,7 +7,7 @@
 namespace raftcs::server {
 namespace {
 
-std::string what_it_has(const MemberOffer& m) {
+std::string describe_offer(const MemberOffer& m) {
   const std::string name = "member " + to_string(m.id);
   if (!m.told && !m.heard) return name + " is unreachable";
   if (!m.told)
@@ -24,10 +24,10 @@ std::string what_it_has(const MemberOffer& m) {
 }
 
 template <class IsIt>
-std::string name_those(const MemberOffers& offers, IsIt&& is_it) {
+std::string describe_matching(const MemberOffers& offers, IsIt&& is_it) {
   std::string text;
   for (const MemberOffer& m : offers)
-    if (is_it(m)) text += (text.empty() ? "" : "; ") + what_it_has(m);
+    if (is_it(m)) text += (text.empty() ? "" : "; ") + describe_offer(m);
   return text;
 }
 
@@ -50,20 +50,20 @@ uint32_t highest_of_any(const MemberOffers& offers) {
 }
 
 std::string who_lacks(const MemberOffers& offers, uint32_t version) {
-  return name_those(offers, [&](const MemberOffer& m) { return !m.covers(version); });
+  return describe_matching(offers, [&](const MemberOffer& m) { return !m.covers(version); });
 }
 
 std::string who_lacks_type(const MemberOffers& offers) {
   if (highest_of_any(offers) == 0) return {};
-  return name_those(offers, [](const MemberOffer& m) { return m.told && !m.has_type(); });
+  return describe_matching(offers, [](const MemberOffer& m) { return m.told && !m.has_type(); });
 }
 
 std::string who_was_replaced(const MemberOffers& offers) {
-  return name_those(offers, [](const MemberOffer& m) { return m.replaced; });
+  return describe_matching(offers, [](const MemberOffer& m) { return m.replaced; });
 }
 
 std::string who_was_not_asked(const MemberOffers& offers) {
-  return name_those(offers, [](const MemberOffer& m) { return !m.told; });
+  return describe_matching(offers, [](const MemberOffer& m) { return !m.told; });
 }
 
 Result<uint32_t> first_version(const std::string& type, const MemberOffers& offers) {
@@ -74,7 +74,7 @@ Result<uint32_t> first_version(const std::string& type, const MemberOffers& offe
   const uint32_t highest = highest_of_all(known);
   if (highest == 0) {
     std::string text;
-    for (const MemberOffer& m : known) text += (text.empty() ? "" : "; ") + what_it_has(m);
+    for (const MemberOffer& m : known) text += (text.empty() ? "" : "; ") + describe_offer(m);
     return Status(RAFTCS_ERR_PLUGIN_LOAD,
                   "the members have no version of '" + type + "' in common: " + text);
   }
@@ -92,7 +92,7 @@ nlohmann::json offers_json(const MemberOffers& offers) {
       one["min"] = m.min;
       one["max"] = m.max;
     } else {
-      one["error"] = what_it_has(m);
+      one["error"] = describe_offer(m);
     }
     if (m.replaced) one["replaced"] = true;
     all.push_back(std::move(one));

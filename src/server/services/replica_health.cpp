@@ -8,7 +8,7 @@
 namespace raftcs::server {
 namespace {
 
-constexpr DurationNs kNoSignNs = 10 * kNsPerSecond;  // without progress, a replica is stalled
+constexpr DurationNs kStallTimeoutNs = 10 * kNsPerSecond;  // without progress, a replica is stalled
 
 std::string list_entries(const ReplyAudit::Mismatch& report) {
   std::string text;
@@ -79,7 +79,7 @@ Mono ServiceReplica::send_dissent() {
                        " diverged from the majority. Clients received wrong replies at log index " +
                        list_entries(report) + ". This member's replica agrees with the majority");
   }
-  return dissent_at_ = node_.now + kSayAgainNs;
+  return dissent_at_ = node_.now + kReportIntervalNs;
 }
 
 // For upkeep/comparison.cpp. A replica with a wrong reply needs no second verdict.
@@ -105,7 +105,8 @@ void ServiceReplica::offer_digests() {
 // --- health -------------------------------------------------------------------------------------
 
 Mono ServiceReplica::stalls_at() const {
-  return has_instance() && backlog_.lag() > 0 ? instance_.progress_at + kNoSignNs : Mono::never();
+  return has_instance() && backlog_.lag() > 0 ? instance_.progress_at + kStallTimeoutNs
+                                              : Mono::never();
 }
 
 // A long command whose plugin reports progress is not a stall.
@@ -127,12 +128,13 @@ std::optional<ServiceFault> ServiceReplica::fault() const {
     return restoring->fault;
   if (node_.now < stalls_at()) return std::nullopt;
   const Index entry = backlog_.next()->entry.index;
-  return ServiceFault{FaultCode::stalled,
-                      {RAFTCS_ERR_PLUGIN_FAILED,
-                       "a call has not returned for " + std::to_string(kNoSignNs / kNsPerSecond) +
-                           " s at entry " + to_string(entry) + " or later"},
-                      entry,
-                      instance_.call->get()};
+  return ServiceFault{
+      FaultCode::stalled,
+      {RAFTCS_ERR_PLUGIN_FAILED, "a call has not returned for " +
+                                     std::to_string(kStallTimeoutNs / kNsPerSecond) +
+                                     " s at entry " + to_string(entry) + " or later"},
+      entry,
+      instance_.call->get()};
 }
 
 ServiceFault ServiceReplica::divergence() const {

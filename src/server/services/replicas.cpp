@@ -218,12 +218,12 @@ void Replicas::leader_runs(const std::string& type, const plugin::Edition& leade
     const uint32_t version = service.apply_version;
     const plugin::Edition here{own, version};
     if (replica->phase() == ReplicaPhase::halted ||
-        plugin::are_unlike(library_of(here, version), library_of(leaders, version)))
+        plugin::libraries_differ(library_of(here, version), library_of(leaders, version)))
       restart(service.num);
   }
 }
 
-void Replicas::hold_saves(bool on) {
+void Replicas::hold_checkpoints(bool on) {
   if (std::exchange(context_.holds_checkpoints, on) != on) tick();
 }
 
@@ -254,7 +254,7 @@ bool Replicas::checkpoint(Index index, Cover cover, Mono begun) {
     if (!node_.view.leader &&
         (context_.holds_checkpoints || !replica.replies().is_settled(executed_to)))
       continue;
-    if (executed_to >= needed) (void)named_state(service, needed);
+    if (executed_to >= needed) (void)checkpoint_covering(service, needed);
     is_pending = true;
   }
   return is_pending;
@@ -303,7 +303,7 @@ std::map<ServiceNum, Index> Replicas::staying() const {
   return latest;
 }
 
-std::optional<Checkpoint> Replicas::named_state(ServiceNum service, Index at) {
+std::optional<Checkpoint> Replicas::checkpoint_covering(ServiceNum service, Index at) {
   const ServiceReplica* replica = find(service);
   if (replica == nullptr) return std::nullopt;
   // A failed call or a bad page leaves the rest of the checkpoint usable.
@@ -330,11 +330,11 @@ void Replicas::restart(ServiceNum service) {
   deliver(service, [](ServiceReplica& r) { r.restart(); });
 }
 
-void Replicas::files_come(ServiceNum service) {
+void Replicas::begin_file_fetch(ServiceNum service) {
   deliver(service, [](ServiceReplica& r) { r.begin_fetch(); });
 }
 
-void Replicas::files_are_over(ServiceNum service) {
+void Replicas::end_file_fetch(ServiceNum service) {
   deliver(service, [](ServiceReplica& r) { r.end_fetch(); });
 }
 

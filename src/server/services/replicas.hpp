@@ -40,7 +40,7 @@ class Replicas {
 
   // For leaders_plugins.hpp: no replica may run with another library than the leader's.
   void leader_runs(const std::string& type, const plugin::Edition& leaders);
-  void hold_saves(bool on);
+  void hold_checkpoints(bool on);
   // The version to report to others; empty if it names no library or a replica of it is faulty.
   std::string plugin_of(const std::string& type) const;
 
@@ -50,15 +50,15 @@ class Replicas {
   // The latest checkpoints of the replicas that can take new ones, which delete all others.
   std::map<ServiceNum, Index> staying() const;
   // The latest checkpoint, if it covers `at` and can be trusted. Otherwise requests a new one.
-  std::optional<Checkpoint> named_state(ServiceNum service, Index at);
+  std::optional<Checkpoint> checkpoint_covering(ServiceNum service, Index at);
   void pin(Pin holder, std::map<ServiceNum, Index> oldest);  // replaces the holder's pins
   bool may_be_merged(ServiceNum service, Index at) const;
   void set_corruption(ServiceNum service, const Status& found);  // OK: the files are intact
   void restart(ServiceNum service);
 
   // For incoming state files (file_transfers.hpp).
-  void files_come(ServiceNum service);
-  void files_are_over(ServiceNum service);  // the files have arrived, or will not arrive
+  void begin_file_fetch(ServiceNum service);
+  void end_file_fetch(ServiceNum service);  // the files have arrived, or will not arrive
   void took_files(ServiceNum service, Index at, Bytes base);
   std::vector<ServiceNum> overflowing() const;
   bool has_much_waiting(ServiceNum service) const;

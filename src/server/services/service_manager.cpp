@@ -62,7 +62,7 @@ void ServiceManager::applied(ApplyDone& done, Mono now) {
   for (const auto& measured : done.measured) changes.measured(measured);
   replicas.applied(done);
   table_services.applied(done);
-  transfers.work_came(now);
+  transfers.backlog_changed(now);
   if (done.snapshot) replicas.snapshot_begins(done.snapshot_bases);
   if (output.ticks > 0) sessions_.timers.ticked();
   inline_wishes_ = {done.next_timer, done.wants_presence};

@@ -76,7 +76,7 @@ Status check_service_name(const std::string& name) {
 Result<rsm::ServiceInfo> service_named(const NodeState& node, const std::string& name) {
   const auto service = node.services.find(name);
   if (service != node.services.end()) return service->second;
-  if (node.makes_service(name))
+  if (node.is_creating_service(name))
     return Status(RAFTCS_ERR_BUSY, "a new cluster is creating the service");
   return Status(RAFTCS_ERR_NOT_FOUND,
                 "there is no service '" + name + "'; see: raftcs service list");
@@ -94,7 +94,7 @@ Status check_can_skip(const rsm::ServiceInfo& service) {
 // recreated.
 void Services::try_first() {
   initial().first_services.clear();
-  initial().first_apart.clear();
+  initial().initial_decoupled.clear();
   held_.clear();
   unfinished_.reset();
   late_ = {late_.attempt + 1};
@@ -211,7 +211,7 @@ Result<uint32_t> Services::version_for(const std::string& name, const std::strin
 
 void Services::not_made(const std::string& name, const Status& why) {
   initial().first_services.erase(name);
-  initial().first_apart.erase(name);
+  initial().initial_decoupled.erase(name);
   node_.log_line(RAFTCS_LOG_WARNING, "no service is created: " + why.text());
 }
 
@@ -224,7 +224,7 @@ void Services::create(const AdminOrigin& origin, const std::string& name, const 
   const uint64_t token = creations_.add(origin, {name, type, Stage::early, {}});
   // The initial services are created only in a cluster without services, so no other service may be
   // created before them.
-  if (token == 0 || node_.makes_services()) return;
+  if (token == 0 || node_.is_creating_services()) return;
   creations_.find(token)->stage = Stage::tried;
   std::vector<std::string> types{type};
   if (is_new_cluster()) types.emplace_back(rsm::kLevelType);
@@ -263,9 +263,9 @@ Result<rsm::CreateService> Services::plan(Creation* creation, const OffersByType
 }
 
 void Services::turn() {
-  if (pending_ && !late_.is_asking && node_.serving() && !node_.makes_services())
+  if (pending_ && !late_.is_asking && node_.serving() && !node_.is_creating_services())
     await_late_members();
-  if (creations_.empty() || node_.makes_services()) return;
+  if (creations_.empty() || node_.is_creating_services()) return;
   for (const auto& [origin, asked] :
        creations_.take_if([](const Creation& c) { return c.stage == Stage::early; }))
     create(origin, asked.name, asked.type);
@@ -281,13 +281,14 @@ void Services::tried_first(ServicesTried& done) {
   }
   ApplyTryServices apart{kAutoServices, {}, true};
   for (auto& [op, status] : done.tried) {
-    if (done.in_own_process && !node_.first_apart.contains(op.name)) continue;  // an earlier term's
+    if (done.in_own_process && !node_.initial_decoupled.contains(op.name))
+      continue;  // an earlier term's
     if (status.is_ok() && first_level_ < level_needed(op)) {
       status = check_level(node_, level_needed(op));
       if (unfinished_) {
         unfinished_->insert(op.type);
         initial().first_services.erase(op.name);
-        initial().first_apart.insert(op.name);
+        initial().initial_decoupled.insert(op.name);
         node_.log_line(RAFTCS_LOG_WARNING,
                        "service '" + op.name + "' waits for all initial members to start");
         continue;
@@ -297,7 +298,7 @@ void Services::tried_first(ServicesTried& done) {
       not_made(op.name, status);
     } else if (op.apart && !done.in_own_process) {
       initial().first_services.erase(op.name);
-      initial().first_apart.insert(op.name);
+      initial().initial_decoupled.insert(op.name);
       apart.wanted.push_back(op);
     } else {
       held_.push_back(op);
@@ -305,7 +306,7 @@ void Services::tried_first(ServicesTried& done) {
   }
   if (apart.wanted.empty()) return propose_first();
   held_until_ = node_.now + kFirstHeldNs;
-  initial().first_apart_by = node_.now + kFirstPatienceNs;
+  initial().initial_decoupled_deadline = node_.now + kFirstPatienceNs;
   node_.out.apart.push_back({ServiceNum(), std::move(apart)});
 }
 
@@ -346,9 +347,9 @@ void Services::let_clients_wait(bool wait) {
   for (const std::string& type : pending_->types) {
     const std::string name = name_for(type);
     if (wait && !node_.services.contains(name))
-      initial().first_apart.insert(name);
+      initial().initial_decoupled.insert(name);
     else
-      initial().first_apart.erase(name);
+      initial().initial_decoupled.erase(name);
   }
 }
 
@@ -441,7 +442,7 @@ void Services::tried(ServicesTried&& done) {
 
 void Services::created(const rsm::ServiceCreated& created) {
   initial().first_services.erase(created.name);
-  initial().first_apart.erase(created.name);
+  initial().initial_decoupled.erase(created.name);
   const auto asked = creations_.take_if(
       [&](const Creation& c) { return c.stage == Stage::proposed && c.name == created.name; });
   if (asked.empty()) return;

@@ -64,7 +64,7 @@ void Upgrades::upgrade(const AdminOrigin& origin, const json& args) {
 }
 
 void Upgrades::told(const Call& call) {
-  const Wish& wish = call.about;
+  const UpgradeRequest& wish = call.about;
   const MemberOffers& offers = wish.offers;
   const std::string who = "service '" + wish.service.name + "'";
   const auto service = node_.services.find(wish.service.name);
@@ -96,7 +96,7 @@ void Upgrades::told(const Call& call) {
                                              std::to_string(version) + ": " + lacking},
                   now);
   if (wish.dry_run) return answer(call, Status::ok(), version);
-  Wish proposed = wish;
+  UpgradeRequest proposed = wish;
   proposed.version = version;
   if (proposed_.add(call.origin, std::move(proposed)) == 0) return;
   // In its own entry, so that a member without the version halts between two entries and not in the
@@ -112,14 +112,14 @@ void Upgrades::raised(const rsm::VersionRaised& raised) {
     node_.log_line(RAFTCS_LOG_INFO, "service '" + service->first + "' runs behaviour version " +
                                         std::to_string(raised.apply_version) + " from entry " +
                                         to_string(raised.index) + " on");
-  for (const Call& call : proposed_.take_if([&](const Wish& wish) {
+  for (const Call& call : proposed_.take_if([&](const UpgradeRequest& wish) {
          return wish.service.num == raised.service && wish.version <= raised.apply_version;
        }))
     answer(call, Status::ok(), raised.apply_version, raised.index);
 }
 
 void Upgrades::answer(const Call& call, const Status& status, uint32_t version, Index index) {
-  const Wish& wish = call.about;
+  const UpgradeRequest& wish = call.about;
   const json reply{{"name", wish.service.name},
                    {"type", wish.service.type},
                    {"from", wish.service.apply_version},

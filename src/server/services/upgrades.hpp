@@ -19,13 +19,13 @@ class Upgrades {
   void raised(const rsm::VersionRaised& raised);
 
  private:
-  struct Wish {
+  struct UpgradeRequest {
     rsm::ServiceInfo service;  // the service at the time of the request
     uint32_t version = 0;      // 0: the highest that all members have
     bool dry_run = false;
     MemberOffers offers;
   };
-  using Call = WaitingCalls<Wish>::Call;
+  using Call = WaitingCalls<UpgradeRequest>::Call;
   void told(const Call& call);
   void answer(const Call& call, const Status& status, uint32_t version, Index index = {});
 
@@ -33,7 +33,7 @@ class Upgrades {
   Clients& clients_;
   Proposals& proposals_;
   Offers& offers_;
-  WaitingCalls<Wish> asked_, proposed_;
+  WaitingCalls<UpgradeRequest> asked_, proposed_;
 };
 
 }  // namespace raftcs::server

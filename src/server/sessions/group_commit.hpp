@@ -34,30 +34,30 @@ class GroupCommit {
   // Returns when to propose the waiting operations; `now` or earlier means at once. Requires: the
   // batch is not empty, and Raft can accept another entry.
   Mono due(const Waiting& waiting, Mono now) const {
-    if (under_way_ > 0)
-      return is_worth_it(under_way_ + waiting.clients) ? last_at_ + 2 * round_ns_ : now;
+    if (uncommitted_ > 0)
+      return is_worth_it(uncommitted_ + waiting.clients) ? last_at_ + 2 * round_ns_ : now;
     if (pause_ > 0 || !is_worth_it(expected_) || has_most(waiting)) return now;
     return idle_since_ + std::min(2 * round_ns_, bounds_.gather_ns);
   }
 
   // An entry with these operations was proposed.
   void proposed(const Waiting& gone, Mono now) {
-    if (under_way_ == 0 && pause_ > 0)
+    if (uncommitted_ == 0 && pause_ > 0)
       --pause_;
-    else if (under_way_ == 0 && is_worth_it(expected_) && !has_most(gone))
+    else if (uncommitted_ == 0 && is_worth_it(expected_) && !has_most(gone))
       pause_ = bounds_.gather_pause;
-    under_way_ += gone.clients;
+    uncommitted_ += gone.clients;
     last_at_ = now;
   }
   // All proposed entries are committed.
   void committed(uint64_t waiting, Mono now) {
-    expected_ = waiting + std::exchange(under_way_, 0);
+    expected_ = waiting + std::exchange(uncommitted_, 0);
     idle_since_ = now;
     round_ns_ = now - last_at_;
   }
   // Clients were answered only now, some time after their entry was committed.
   void replied(Mono now) { idle_since_ = now; }
-  void lost() { under_way_ = expected_ = pause_ = 0; }  // this node has lost leadership
+  void lost() { uncommitted_ = expected_ = pause_ = 0; }  // this node has lost leadership
 
  private:
   bool is_worth_it(uint64_t commands) const {
@@ -68,9 +68,9 @@ class GroupCommit {
   }
 
   const Bounds& bounds_;
-  uint64_t under_way_ = 0;  // commands that are not committed
-  uint64_t expected_ = 0;   // commands that were waiting or answered at the last commit
-  uint64_t pause_ = 0;      // how many further entries are proposed without waiting
+  uint64_t uncommitted_ = 0;  // commands that are not committed
+  uint64_t expected_ = 0;     // commands that were waiting or answered at the last commit
+  uint64_t pause_ = 0;        // how many further entries are proposed without waiting
   Mono last_at_, idle_since_;
   DurationNs round_ns_ = 0;  // the commit latency of the last entry
 };

@@ -94,7 +94,7 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
     clients_.send(c, wire::RequestError{m.channel, m.id, status, retry_after_ms, text});
   };
   const auto not_now = [&](const Decision& why) {
-    refuse(RAFTCS_ERR_BUSY, why.retry_after_ms, why_not_now(why));
+    refuse(RAFTCS_ERR_BUSY, why.retry_after_ms, busy_reason(why));
     s.order.refused(m.id);
     s.refused_for = why.verdict;
   };
@@ -110,7 +110,7 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
                        ? Decision{Verdict::accepted, kRetrySoonMs}
                        : admission_.behind(s.refused_for, m.payload.size(), now));
   auto service = node_.services.find(m.service);
-  if (service == node_.services.end() && node_.makes_service(m.service))
+  if (service == node_.services.end() && node_.is_creating_service(m.service))
     return not_now({Verdict::accepted, kRetrySoonMs});
   // If services were dropped or renamed, the command may have run in an earlier service of this
   // name. Only the log can decide that.
@@ -152,7 +152,7 @@ std::optional<bool> Requests::is_subscription(Connection& c, Session& s, const w
   std::optional<bool> verdict;
   if (const auto service = node_.services.find(m.service); service != node_.services.end())
     verdict = subscribes(service->second, method_of(m.payload.view()));
-  else if (!node_.makes_service(m.service))
+  else if (!node_.is_creating_service(m.service))
     verdict = false;
   if (verdict) return verdict;
   clients_.send(c, wire::RequestError{m.channel, m.id, RAFTCS_ERR_BUSY, kRetrySoonMs,
@@ -162,9 +162,9 @@ std::optional<bool> Requests::is_subscription(Connection& c, Session& s, const w
   return std::nullopt;
 }
 
-const char* Requests::why_not_now(const Decision& decision) const {
+const char* Requests::busy_reason(const Decision& decision) const {
   if (!decision.accepted()) return busy_text(decision.verdict);
-  return node_.first_services.empty() && node_.first_apart.empty()
+  return node_.first_services.empty() && node_.initial_decoupled.empty()
              ? "a service that the session uses is catching up with earlier commands"
              : "a new cluster is creating the service";
 }
@@ -190,24 +190,24 @@ void Requests::query(Connection& c, const wire::Query& m, Mono now) {
                   "the minimum index belongs to another cluster");
   // Either the locally applied state is fresh enough, or a majority must confirm a read index
   // first.
-  const bool does = sees_enough(m);
+  const bool does = is_fresh_enough(m);
   const bool asks_leader = !does && m.channel == 0 && !node_.serving() && may_answer_here();
   const bool has_state = !node_.has(Trouble::failed) && !node_.identity.witness;
   if (!((does || asks_leader) && has_state) && !node_.serving())
     return refuse(item, node_.view.leader ? RAFTCS_ERR_NOT_LEADER : RAFTCS_ERR_NO_LEADER);
   // This server has lost the binding. Unless it says so, the client considers its session healthy.
   if (m.channel != 0 && !item.session && node_.serving()) return void(sessions_.on(c, m.channel));
-  if (!node_.standstill().is_ok()) return refuse(item, who_may_answer_instead());
+  if (!node_.standstill().is_ok()) return refuse(item, redirect_status());
   auto service = node_.services.find(m.service);
-  if (service == node_.services.end() && node_.makes_service(m.service))
+  if (service == node_.services.end() && node_.is_creating_service(m.service))
     return refuse(item, RAFTCS_ERR_BUSY, kRetrySoonMs);
   // It may exist at the read index.
   const bool is_there = service != node_.services.end() || asks_leader;
   if (!is_there && (!knows_services() || awaits_bootstrap(node_, m.service)))
     return refuse(item, RAFTCS_ERR_NO_LEADER);
   if (!is_there) return refuse(item, RAFTCS_ERR_NOT_FOUND, 0, no_service(m.service));
-  if (service != node_.services.end() && node_.is_wrong(service->second.num))
-    return refuse(item, who_may_answer_instead());
+  if (service != node_.services.end() && node_.has_diverged_replica(service->second.num))
+    return refuse(item, redirect_status());
   if (m.payload.size() > node_.options.payload_bytes_max) {
     ++node_.counters.too_large;
     return refuse(item, RAFTCS_ERR_TOO_LARGE, 0, too_large(m.payload.size()));
@@ -223,7 +223,7 @@ void Requests::query(Connection& c, const wire::Query& m, Mono now) {
     reads_.push_back(std::move(item));
 }
 
-bool Requests::sees_enough(const wire::Query& m) const {
+bool Requests::is_fresh_enough(const wire::Query& m) const {
   if (!m.has_bounds()) return m.consistency == wire::Consistency::stale;
   const auto age_ms = static_cast<DurationNs>(std::min<uint64_t>(m.max_age_ms, UINT32_MAX));
   return freshness.holds({age_ms * kNsPerMs, m.min_index}, freshness.clock(node_.now));
@@ -261,7 +261,7 @@ bool Requests::knows_services() const {
 }
 
 // This node's state machine cannot serve. The error is final only if no other node can take over.
-raftcs_status_t Requests::who_may_answer_instead() const {
+raftcs_status_t Requests::redirect_status() const {
   if (node_.view.leader && node_.view.leader != node_.identity.node) return RAFTCS_ERR_NOT_LEADER;
   return transfer_.best_successor() ? RAFTCS_ERR_NO_LEADER : RAFTCS_ERR_PLUGIN_FAILED;
 }
@@ -339,7 +339,7 @@ void Requests::answer_here(std::vector<WaitingRead>&& reads) {
                       no_service(read.service));
       continue;
     }
-    if (node_.is_wrong(service->second.num)) {  // it diverged while the query waited
+    if (node_.has_diverged_replica(service->second.num)) {  // it diverged while the query waited
       refuse_accepted(read.item, RAFTCS_ERR_NOT_LEADER);
       continue;
     }
@@ -410,7 +410,7 @@ void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
         error.text = r.data.str();
         break;
       case rsm::ReplyKind::in_doubt:
-        continue;  // see tell_doubts
+        continue;  // see report_in_doubt
       case rsm::ReplyKind::name_misuse:
         error.status = RAFTCS_ERR_MISUSE;
         error.text = "this idempotency key was used for another command";
@@ -463,8 +463,8 @@ void Requests::answer_queries(std::vector<QueryDone>& queries) {
       refuse_accepted(q.item, RAFTCS_ERR_NO_LEADER);
       continue;
     }
-    if (node_.is_wrong(q.item.service)) {  // it diverged while the query ran
-      refuse_accepted(q.item, who_may_answer_instead());
+    if (node_.has_diverged_replica(q.item.service)) {  // it diverged while the query ran
+      refuse_accepted(q.item, redirect_status());
       continue;
     }
     const raftcs_status_t code = q.result.status.code();

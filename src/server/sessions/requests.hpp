@@ -49,7 +49,7 @@ class Requests {
   // service may only be slow, or replaying its backlog after a restart. So clients are told that
   // their commands are in doubt only while a service is unhealthy on this node. Otherwise the
   // replies will still arrive.
-  void tell_doubts() {
+  void report_in_doubt() {
     if (!doubts_.empty() && node_.has(Trouble::service)) send_doubts();
   }
   void session_ended(SessionNum session);
@@ -78,16 +78,16 @@ class Requests {
     Mono asked;
     std::vector<QueryItem> items;
   };
-  bool sees_enough(const wire::Query& m) const;
+  bool is_fresh_enough(const wire::Query& m) const;
   void ask_leader(QueryItem&& item, const std::string& service, Mono now);
   bool knows_services() const;
   void send_doubts();
-  const char* why_not_now(const Decision& decision) const;
+  const char* busy_reason(const Decision& decision) const;
   Status check_name(const rsm::CommandName& name) const;
   // These two build error messages.
   std::string too_large(size_t bytes) const;
   std::string no_service(const std::string& name) const;
-  raftcs_status_t who_may_answer_instead() const;
+  raftcs_status_t redirect_status() const;
   void settle(const QueryItem& item);
   void refuse(const QueryItem& item, raftcs_status_t status, uint64_t retry_after_ms = 0,
               const std::string& text = {});

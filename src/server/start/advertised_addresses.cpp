@@ -34,12 +34,12 @@ bool is_one_host(const std::string& a, const std::string& b) {
   return net::split_endpoint(a).host == net::split_endpoint(b).host;
 }
 
-struct Habits {
-  Habit clients, peers;
-  bool operator==(const Habits&) const = default;
+struct AddressHistories {
+  AddressHistory clients, peers;
+  bool operator==(const AddressHistories&) const = default;
 };
 
-void append(const char* whose, const Habit& habit, std::string* out) {
+void append(const char* whose, const AddressHistory& habit, std::string* out) {
   const auto line = [&](const char* what, const std::string& address) {
     if (!address.empty()) *out += std::string(whose) + ' ' + what + ' ' + address + '\n';
   };
@@ -49,21 +49,21 @@ void append(const char* whose, const Habit& habit, std::string* out) {
 }
 
 // A file without the end marker is truncated, and is treated as missing.
-Habits parse(const std::string& text) {
-  Habits habits;
+AddressHistories parse(const std::string& text) {
+  AddressHistories habits;
   std::istringstream in(text);
   std::string whose, what, address;
   while (in >> whose && whose != kEnd && in >> what >> address) {
-    Habit& habit = whose == "peers" ? habits.peers : habits.clients;
+    AddressHistory& habit = whose == "peers" ? habits.peers : habits.clients;
     if (what == "given") habit.given = address;
     if (what == "listens") habit.listens = address;
     if (what == "told") habit.told.push_back(address);
   }
-  return whose == kEnd ? habits : Habits();
+  return whose == kEnd ? habits : AddressHistories();
 }
 
 // The result is empty if the node is new, only older releases have run it, or the file is corrupt.
-Result<Habits> read_habits(sys::FileSystem& fs, const std::string& directory) {
+Result<AddressHistories> read_address_histories(sys::FileSystem& fs, const std::string& directory) {
   RCS_ASSIGN(file, storage::read_text_file(fs, storage::join_path(directory, kName)));
   if (file.state != storage::TextFile::State::missing) return parse(file.text);
   const std::string damaged = storage::join_path(directory, storage::kDamagedName);
@@ -71,7 +71,8 @@ Result<Habits> read_habits(sys::FileSystem& fs, const std::string& directory) {
   return parse(aside.text);
 }
 
-Status write_habits(sys::FileSystem& fs, const std::string& directory, const Habits& habits) {
+Status write_address_histories(sys::FileSystem& fs, const std::string& directory,
+                               const AddressHistories& habits) {
   std::string text;
   append("clients", habits.clients, &text);
   append("peers", habits.peers, &text);
@@ -82,7 +83,8 @@ Status write_habits(sys::FileSystem& fs, const std::string& directory, const Hab
 
 }  // namespace
 
-std::string choose_address(const Listening& now, const std::string& configured, Habit* habit) {
+std::string choose_address(const Listening& now, const std::string& configured,
+                           AddressHistory* habit) {
   const bool is_first = habit->told.empty();
   const std::string& given = now.setting.empty() ? now.listed : now.setting;
   const bool is_news = !given.empty() && given != habit->given;
@@ -102,10 +104,10 @@ std::string choose_address(const Listening& now, const std::string& configured, 
 
 Status settle_whereabouts(sys::FileSystem& fs, const raft::BootImage& image,
                           const Listening& clients, const Listening& peers, Options* options) {
-  RCS_ASSIGN(before, read_habits(fs, options->data_dir));
+  RCS_ASSIGN(before, read_address_histories(fs, options->data_dir));
   const Place configured = configured_place(image, options->id);
   const bool has_worked = image.snapshot || image.entries.size() > 1;
-  Habits habits = before;
+  AddressHistories habits = before;
   const Place told{choose_address(peers, configured.peer_address, &habits.peers),
                    choose_address(clients, configured.client_address, &habits.clients)};
   options->peer_advertise = told.peer_address;
@@ -117,7 +119,7 @@ Status settle_whereabouts(sys::FileSystem& fs, const raft::BootImage& image,
   else if (before.peers.told.empty() && has_worked && peers.bound != told.peer_address)
     options->other_place = {peers.bound, clients.bound};
   if (options->other_place.peer_address.empty()) options->other_place = {};
-  return habits == before ? Status::ok() : write_habits(fs, options->data_dir, habits);
+  return habits == before ? Status::ok() : write_address_histories(fs, options->data_dir, habits);
 }
 
 }  // namespace raftcs::server

@@ -30,14 +30,15 @@ struct Listening {
   std::string bound;    // `listens` in a form that others can connect to
 };
 
-struct Habit {                 // the address history of one socket, kept across restarts
+struct AddressHistory {        // the address history of one socket, kept across restarts
   std::string given, listens;  // last address from a setting or list; listen address at that time
   std::vector<std::string> told;  // advertised addresses, the latest first
-  bool operator==(const Habit&) const = default;
+  bool operator==(const AddressHistory&) const = default;
 };
 
 // Returns the address to advertise. `configured` is from the latest local configuration, or empty.
-std::string choose_address(const Listening& now, const std::string& configured, Habit* habit);
+std::string choose_address(const Listening& now, const std::string& configured,
+                           AddressHistory* habit);
 
 // Chooses and records the advertised addresses of a node that starts from `image`. A failure does
 // not keep the node from running.

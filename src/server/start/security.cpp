@@ -9,8 +9,8 @@ namespace raftcs::server {
 namespace {
 
 // Returns a warning if members that have the same list would reject this server; otherwise "".
-std::string doubt_of_own_key(const Options& o, const net::KeyPair& own,
-                             const config::AllowList& list) {
+std::string own_key_warning(const Options& o, const net::KeyPair& own,
+                            const config::AllowList& list) {
   const auto found = list.find(own.public_key);
   if (found != list.end() && found->second.has(config::Role::peer)) return "";
   if (found == list.end() && (list.contains(own.secret_key) || o.security.key.ends_with(".pub")))
@@ -28,16 +28,16 @@ std::string doubt_of_own_key(const Options& o, const net::KeyPair& own,
          own.public_key.text() + " node" + to_string(o.id) + " peer";
 }
 
-std::vector<std::string> doubts_of(const Options& o, const net::KeyPair& own,
-                                   const config::AllowList& list) {
+std::vector<std::string> security_warnings(const Options& o, const net::KeyPair& own,
+                                           const config::AllowList& list) {
   std::vector<std::string> doubts;
-  if (std::string doubt = doubt_of_own_key(o, own, list); !doubt.empty())
+  if (std::string doubt = own_key_warning(o, own, list); !doubt.empty())
     doubts.push_back(std::move(doubt));
   const std::string &key = o.security.key, &allow = o.security.allow;
-  if (config::everybody_may(S_IROTH, key))
+  if (config::is_world_accessible(S_IROTH, key))
     doubts.push_back("security.key: every user on this machine may read " + key +
                      ", which is secret: chmod o= " + key);
-  if (config::everybody_may(S_IWOTH, allow))
+  if (config::is_world_accessible(S_IWOTH, allow))
     doubts.push_back("security.allow: every user on this machine may write to " + allow +
                      ", and so become an administrator: chmod o-w " + allow);
   return doubts;
@@ -63,8 +63,8 @@ Result<Security> read_security(const Options& options) {
   const std::set<CurveKey> peers = config::peers_of(list);
   servers.insert(servers.end(), peers.begin(), peers.end());
   out.to_peers = std::make_shared<const net::Credentials>(
-      net::Credentials{*own, std::move(servers), files.without_too});
-  out.doubts = doubts_of(options, *own, list);
+      net::Credentials{*own, std::move(servers), files.allows_keyless});
+  out.doubts = security_warnings(options, *own, list);
   if (!files.asks) return out;
   out.keys = net::ServerKeys{*own, config::keys_of(list), peers};
   out.allows = std::make_shared<const config::AllowList>(std::move(list));

@@ -12,7 +12,7 @@ namespace {
 using TableRole = tables::BatchJob::Role;
 
 // A leader without code first tries to transfer leadership (members/leader_priority.hpp).
-constexpr DurationNs kTransferPatienceNs = kSaidForNs + 2 * kNsPerSecond;
+constexpr DurationNs kTransferPatienceNs = kReportLifetimeNs + 2 * kNsPerSecond;
 
 // One frame must hold a full append, followed by an entry with a full batch and a transaction.
 tables::Limits table_limits(const Options& o) {

@@ -144,7 +144,7 @@ void Backups::list_files(const AdminOrigin& origin, const json& args, Replicas& 
   const auto given = replicas.given(service->num);
   if (!given) return clients_.answer(origin, given.status());
   const Index least = args.contains("index") ? Index(number_arg(args, "index")) : *given;
-  const auto state = replicas.named_state(service->num, least);
+  const auto state = replicas.checkpoint_covering(service->num, least);
   if (!state) return clients_.answer(origin, Status::ok(), text_of(json{{"index", least.value}}));
   job.index = state->at;
   ask(origin, args, job);

@@ -106,7 +106,7 @@ void Comparison::take(const wire::PeerEnvelope& e, const wire::PeerCheck& c, Mon
 }
 
 // Call this after handing over committed entries, so that the job follows the entry it asks about.
-void Comparison::ask_lane() {
+void Comparison::queue_hash_request() {
   if (!asked_.second || node_.raft.commit_index() < asked_.second) return;
   if (!node_.standstill().is_ok()) return void(asked_ = {});  // else requests would pile up
   node_.out.apply.push_back(ApplyHash{asked_.first, asked_.second});
@@ -237,7 +237,7 @@ void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
                                          at +
                                          " and no majority of the voters agrees: the correct state "
                                          "is unknown, so all keep serving");
-  tell_whole_cluster(verdict);
+  report_undecided_divergence(verdict);
   const bool is_named = verdict.condemns(node_.identity.node);
   const bool may_clear = answered_.index == verdict.index && verdict.decided;
   if (is_named && verdict.service) {
@@ -267,7 +267,7 @@ void Comparison::take_verdict(const CheckVerdict& verdict, Mono now) {
 }
 
 // Reports divergence without a majority. This is the worst case: replies depend on the member.
-void Comparison::tell_whole_cluster(const CheckVerdict& verdict) {
+void Comparison::report_undecided_divergence(const CheckVerdict& verdict) {
   const bool differ = !verdict.decided && !verdict.wrong.empty();
   if (differ == node_.has(Trouble::diverged)) return;
   node_.set(Trouble::diverged);

@@ -29,7 +29,7 @@ class Comparison {
   void take(const wire::PeerEnvelope& envelope, const wire::PeerCheck& check, Mono now);
   // Queues the pending hash request. Call this after handing committed entries to the apply thread,
   // so that the job follows the entry that it asks about.
-  void ask_lane();
+  void queue_hash_request();
   void hash_found(const HashFound& found, Mono now);
   nlohmann::json to_json() const;
   // Reports that only this decoupled service has diverged on this member. Service 0 clears that.
@@ -45,7 +45,7 @@ class Comparison {
   void are_equal(const wire::ReplicaHash& states);
   std::string in_service(const CheckVerdict& verdict) const;
   void take_verdict(const CheckVerdict& verdict, Mono now);
-  void tell_whole_cluster(const CheckVerdict& verdict);
+  void report_undecided_divergence(const CheckVerdict& verdict);
 
   NodeState& node_;
   Eligibility& eligibility_;

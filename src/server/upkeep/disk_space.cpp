@@ -20,12 +20,12 @@ namespace raftcs::server {
 namespace {
 
 // Polling interval while there is space, for an idle node whose writes cannot reveal a shortage.
-constexpr DurationNs kLookNowAndThenNs = 10 * kNsPerSecond;
+constexpr DurationNs kIdleSpaceCheckNs = 10 * kNsPerSecond;
 
 }  // namespace
 
 DiskSpace::DiskSpace(NodeState& node, LeadershipTransfer& transfer)
-    : node_(node), transfer_(transfer), look_at_(node.now + kLookNowAndThenNs) {}
+    : node_(node), transfer_(transfer), look_at_(node.now + kIdleSpaceCheckNs) {}
 
 void DiskSpace::told(const Status& space, bool writes_wait, Mono now) {
   if (space.is_ok() == !node_.has(Trouble::no_space) && writes_wait == writes_wait_) return;
@@ -42,14 +42,14 @@ void DiskSpace::told(const Status& space, bool writes_wait, Mono now) {
                                  " until there is space; the node resumes automatically"});
     node_.log_line(RAFTCS_LOG_ERROR, node_.why(Trouble::no_space).text());
   }
-  look_at_ = space.is_ok() ? now + kLookNowAndThenNs : now;
+  look_at_ = space.is_ok() ? now + kIdleSpaceCheckNs : now;
   node_.update_health();
 }
 
 void DiskSpace::tick(Mono now) {
   const bool has_space = !node_.has(Trouble::no_space);
-  look_at_ =
-      node_.can_take_part() ? now + (has_space ? kLookNowAndThenNs : kSayAgainNs) : Mono::never();
+  look_at_ = node_.can_take_part() ? now + (has_space ? kIdleSpaceCheckNs : kReportIntervalNs)
+                                   : Mono::never();
   if (!node_.can_take_part()) return;
   if (!writes_wait_) node_.out.log.push_back(LogJob());  // an empty job reports the space
   if (has_space) return;
@@ -60,7 +60,7 @@ void DiskSpace::tick(Mono now) {
     return;
   }
   // Disks often fill up together, so wait for the reports of the others.
-  if (now - std::max(low_since_, node_.serving_since) < kSayAgainNs) return;
+  if (now - std::max(low_since_, node_.serving_since) < kReportIntervalNs) return;
   const std::set<NodeId> up = node_.members_up();
   const auto can_store = [&](NodeId id) { return up.contains(id) && node_.has_space(id, now); };
   const raft::Member* next = transfer_.best_successor();

@@ -49,7 +49,7 @@ bool FilesScrubbing::is_missing(const FilesScrubbed& done) {
     return false;
   not_found_ = slice;
   if (before.service != slice.service || before.at != slice.at) return false;
-  const auto current = replicas_.named_state(slice.service, slice.at);
+  const auto current = replicas_.checkpoint_covering(slice.service, slice.at);
   return current && current->at == slice.at && references_files(current->base);
 }
 

@@ -44,7 +44,7 @@ uint64_t Snapshots::log_bytes_due() const {
   return grown(o.snapshot_log_bytes, o.snapshot_log_bytes_grow ? bytes_ : 0, o.bounds);
 }
 
-void Snapshots::handed_to_lane(const std::vector<raft::Entry>& entries) {
+void Snapshots::handed_to_apply_thread(const std::vector<raft::Entry>& entries) {
   for (const raft::Entry& entry : entries) {
     if (entry.type != raft::EntryType::config) continue;
     if (auto membership = raft::decode_membership(entry.payload))

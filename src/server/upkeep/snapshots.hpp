@@ -32,8 +32,10 @@ class Snapshots {
   uint64_t log_bytes_since() const;
   void found_at_start(const raft::SnapshotMeta& snapshot) { bytes_ = snapshot.size; }
   uint64_t bytes() const { return bytes_; }  // size of the newest snapshot
-  void handed_to_lane(const std::vector<raft::Entry>& entries);
-  void handed_to_lane(const raft::SnapshotMeta& snapshot) { membership_ = snapshot.membership; }
+  void handed_to_apply_thread(const std::vector<raft::Entry>& entries);
+  void handed_to_apply_thread(const raft::SnapshotMeta& snapshot) {
+    membership_ = snapshot.membership;
+  }
 
  private:
   uint64_t entries_due() const;

@@ -53,7 +53,7 @@ std::string StallDetector::way_past() const {
 }
 
 // Reports a slow call, which blocks all inline services. Returns the time of the next check.
-Mono StallDetector::name_slow(Mono since, Mono now) {
+Mono StallDetector::report_slow_call(Mono since, Mono now) {
   if (node_.environment.calls == nullptr || !slow_.empty()) return since + bound();
   if (now < since + kSlowCallNs) return since + kSlowCallNs;
   const std::optional<RunningCall> call = node_.environment.calls->running();
@@ -121,7 +121,7 @@ bool StallDetector::tick(Mono now) {
   look_at_ = handed_ > node_.applied ? std::max(now, since) + bound() : Mono::never();
   if (!waits || node_.has(Trouble::halted) || node_.has(Trouble::stalled)) return false;
   if (now < since + bound()) {
-    look_at_ = name_slow(since, now);
+    look_at_ = report_slow_call(since, now);
     return false;
   }
   not_slow(now);

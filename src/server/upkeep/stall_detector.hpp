@@ -27,7 +27,7 @@ class StallDetector {
  private:
   DurationNs bound() const;
   std::string way_past() const;
-  Mono name_slow(Mono since, Mono now);
+  Mono report_slow_call(Mono since, Mono now);
   void not_slow(Mono now);
   void changed(Mono now);
 

@@ -31,12 +31,12 @@ struct Upkeep {
   Mono next() const;
 
   // Records what was handed to the apply thread.
-  void handed_to_lane(const std::vector<raft::Entry>& entries, Mono now) {
-    snapshots.handed_to_lane(entries);
+  void handed_to_apply_thread(const std::vector<raft::Entry>& entries, Mono now) {
+    snapshots.handed_to_apply_thread(entries);
     stalls.handed(entries.back().index, now);
   }
-  void handed_to_lane(const raft::SnapshotMeta& snapshot, Mono now) {
-    snapshots.handed_to_lane(snapshot);
+  void handed_to_apply_thread(const raft::SnapshotMeta& snapshot, Mono now) {
+    snapshots.handed_to_apply_thread(snapshot);
     stalls.restoring(snapshot, now);
   }
   // Fails if too many entries wait for a halted or stalled apply thread.

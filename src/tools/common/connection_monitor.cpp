@@ -60,7 +60,7 @@ void Lookout::end() {
 
 void Lookout::check_hope() {
   end();
-  if (!hopeless_.empty()) throw Failure(kUnavailable, hopeless_);
+  if (!unresolvable_reason_.empty()) throw Failure(kUnavailable, unresolvable_reason_);
 }
 
 // Returns false if the monitor must stop.
@@ -92,7 +92,7 @@ void Lookout::run() {
     if (none && silent.size() == endpoints_.size()) {
       std::lock_guard hold(lock_);
       if (ending_) return;
-      hopeless_ = join(silent, "; ");
+      unresolvable_reason_ = join(silent, "; ");
       client_.close();
       return;
     }

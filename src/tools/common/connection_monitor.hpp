@@ -40,7 +40,7 @@ class Lookout {
   std::mutex lock_;
   std::condition_variable changed_;
   bool ending_ = false;
-  std::string hopeless_;
+  std::string unresolvable_reason_;
   std::thread thread_;
 };
 

@@ -11,13 +11,13 @@ namespace tools {
 
 namespace {
 
-struct Rehearser {
+struct ReplayRunner {
   const PrintStep& print;
   Whereabouts& place;
   bool differs = false;
 };
 
-Rehearser* child = nullptr;  // the process has only this one thing to do
+ReplayRunner* child = nullptr;  // the process has only this one thing to do
 
 void on_step(uint64_t, const raftcs_replay_step_t* step) {
   if (step->kind == RAFTCS_REPLAY_CALL) {
@@ -64,7 +64,7 @@ std::string difference_text(const raftcs_replay_step_t& s) {
 
 int rehearse(const Rehearsal& what, const PrintStep& print) {
   const Ending ending = run_apart(what.call_timeout_ms, [&](Whereabouts& place, const Say& say) {
-    Rehearser only{print, place};
+    ReplayRunner only{print, place};
     child = &only;
     raftcs_replay_options_t options{};
     options.struct_size = sizeof options;

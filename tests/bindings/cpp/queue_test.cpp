@@ -84,7 +84,7 @@ TEST(Queue, WhatOperatorsDo) {
   EXPECT_TRUE(jobs.queues().empty());
 }
 
-TEST(Queue, WhatFailsIsADeadLetterThatCanComeBack) {  // kReasonBytesMax
+TEST(Queue, AFailedJobBecomesADeadLetterAndCanBeRequeued) {  // kReasonBytesMax
   Program program;
   Jobs::Settings once;
   once.attempts_max = 1;
@@ -134,7 +134,7 @@ TEST(Queue, ASlowJobCostsItsNeighboursNoAttempt) {
   EXPECT_EQ(stats.timed_out, 0u);
 }
 
-TEST(Queue, WhatComesMeanwhileIsExtendedInItsOwnTime) {
+TEST(Queue, AWaitingJobIsExtendedAtItsOwnQueuesInterval) {
   Program program;
   Jobs::Settings brief;
   brief.visibility = Milliseconds{600};
@@ -153,7 +153,7 @@ TEST(Queue, WhatComesMeanwhileIsExtendedInItsOwnTime) {
   EXPECT_EQ(attempt, 1u);
 }
 
-TEST(Queue, WhatIsTakenAwayIsNotBegunAndWhoRunsItLearnsIt) {
+TEST(Queue, ARevokedJobIsNotStartedAndItsHandlerIsNotified) {
   Program program;
   Jobs::Settings brief;
   brief.visibility = Milliseconds{600};
@@ -187,7 +187,7 @@ void nap(unsigned seconds) {
   waitpid(waker, nullptr, 0);
 }
 
-TEST(Queue, AWorkerGoesOnInANewSessionAndEndsWhenItIsTold) {
+TEST(Queue, AWorkerContinuesInANewSessionUntilItIsStopped) {
   Program program;
   program.jobs.create("lost");
   program.jobs.put("lost", "x");
@@ -205,7 +205,7 @@ TEST(Queue, AWorkerGoesOnInANewSessionAndEndsWhenItIsTold) {
   EXPECT_FALSE(worker.next());
 }
 
-TEST(Queue, AWorkerWhoseSessionIsAnothersEnds) {
+TEST(Queue, AWorkerStopsWhenItsSessionIsTakenOver) {
   Program program;
   program.jobs.create("theirs");
   program.jobs.put("theirs", "x");

@@ -28,7 +28,7 @@ def functions(name, value):
 
 
 class Docstrings(unittest.TestCase):
-    def test_all_have_one(self):
+    def test_every_public_name_has_a_docstring(self):
         modules = [raftcs] + [importlib.import_module(module.name)
                               for module in pkgutil.iter_modules(raftcs.__path__, "raftcs.")
                               if not module.name.startswith("raftcs._")]

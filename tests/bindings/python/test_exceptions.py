@@ -59,7 +59,7 @@ class Exceptions(unittest.TestCase):
                 self.assert_same(copy.copy(error), error)
                 self.assert_same(copy.deepcopy(error), error)
 
-    def test_what_may_have_happened_survives_too(self):
+    def test_an_unknown_outcome_survives_pickle_and_copy(self):
         for status in (*errors.BY_STATUS, -399, -9999):
             error = errors.make(status, "a sentence", raftcs.UNKNOWN, 5, 6)
             self.assertIsInstance(error, raftcs.OutcomeUnknown)

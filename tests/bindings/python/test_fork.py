@@ -90,7 +90,7 @@ class ForkedChild(OneCluster, unittest.TestCase):
         self.run_program("import raftcs; from raftcs import kv\n"
                          "with raftcs.Client() as c: kv.Kv(c).delete('forks')")
 
-    def test_below_a_client_and_a_lock(self):
+    def test_a_child_exit_leaves_the_client_and_lock_intact(self):
         self.assertEqual(self.run_program(BLOCKING),
                          "child 7 True\nreplied 0 held True\ncounted 2 True\n")
 
@@ -98,11 +98,11 @@ class ForkedChild(OneCluster, unittest.TestCase):
         self.assertEqual(self.run_program(HANDLER), 10 * "child 7 True\n" + "counted 1\n")
 
     @unittest.skipIf(sys.version_info >= (3, 14), "asyncio resumes no task in a forked child")
-    def test_below_an_asyncio_client(self):
+    def test_a_child_exit_leaves_the_asyncio_client_intact(self):
         self.assertEqual(self.run_program(ASYNCIO),
                          "child 7 True\nreplied 0 held True\ncounted 2 True\n")
 
-    def test_below_a_server(self):
+    def test_a_child_exit_leaves_the_server_intact(self):
         addresses = [f"tcp://127.0.0.1:{port}" for port in free_ports(2)]
         said = self.run_program(SERVER, os.path.join(self.cluster.folder, "embedded"),
                                 os.environ["RAFTCS_PLUGINS_DIR"], *addresses)

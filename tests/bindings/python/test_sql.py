@@ -20,7 +20,7 @@ class Statements(OneServer, unittest.TestCase):
         with self.db:
             self.db.executemany("insert into stock values (?, ?)", rows)
 
-    def test_the_module_is_one_of_pep_249(self):
+    def test_the_module_conforms_to_pep_249(self):
         self.assertEqual((sql.apilevel, sql.paramstyle, sql.threadsafety), ("2.0", "qmark", 1))
         for name in ("Warning", "Error", "InterfaceError", "DatabaseError", "InternalError",
                      "OperationalError", "ProgrammingError", "IntegrityError", "DataError",
@@ -89,7 +89,7 @@ class Statements(OneServer, unittest.TestCase):
         self.assertEqual([column[0] for column in cursor.description], ["item", "id"])
         self.assertEqual(cursor.fetchall(), [("rice", 3)])
 
-    def test_a_statement_with_a_name_runs_once(self):
+    def test_a_statement_with_an_idempotency_key_runs_once(self):
         other = self.connect(self.db.service)
         for db, statement in ((self.db, "insert into stock values (?, random())"),
                               (other, " insert into stock values (?, random()) ; -- again"),
@@ -106,7 +106,7 @@ class Statements(OneServer, unittest.TestCase):
             other.execute("delete from stock", name="tea-1")
         self.assertEqual(raised.exception.name, "MISUSE")
 
-    def test_a_script_with_a_name_runs_once(self):
+    def test_a_script_with_an_idempotency_key_runs_once(self):
         other = self.connect(self.db.service)
         script = "insert into stock values ('a;b', 1); update stock set n = n + 1"
         for db, same in ((self.db, script), (other, f" {script}; -- again"),
@@ -121,7 +121,7 @@ class Statements(OneServer, unittest.TestCase):
                                    self.db.executescript, script, name="script-2")
         self.assertEqual(len(other.execute("select * from stock").fetchall()), 1)
 
-    def test_what_cannot_have_a_name(self):
+    def test_unsupported_uses_of_an_idempotency_key_are_refused(self):
         self.db.execute("delete from stock")
         for statement in ("insert into stock values ('tea', 1)", "commit"):
             self.assertRaisesRegex(sql.ProgrammingError, "outside of a transaction",
@@ -145,7 +145,7 @@ class Statements(OneServer, unittest.TestCase):
         self.assertRaises(OverflowError, self.db.execute, "select ?", [1 << 63])
         self.assertRaises(TypeError, self.db.execute, b"select 1")
 
-    def test_values_are_the_same_again(self):
+    def test_values_survive_a_round_trip(self):
         values = [0, -1, 127, 128, 65536, (1 << 63) - 1, -1 << 63, 0.1, -1e300, math.inf, "", "tea",
                   "茶" * 100, "x" * 70000, "nul\0", b"", bytes(range(256)) * 300, None]
         for value in values:
@@ -285,7 +285,7 @@ class Statements(OneServer, unittest.TestCase):
         self.connect(self.db.service, isolation_level=None).execute("delete from stock where n = 5")
         self.assertIn(("0" * 499 + "5", 5), cursor.fetchall())  # one consistent state
 
-    def test_what_is_closed_or_of_another_thread(self):
+    def test_use_after_close_or_from_another_thread_is_refused(self):
         cursor = self.db.execute("select 1")
         raised = []
 

@@ -38,7 +38,7 @@ class Asyncio(OneServer, unittest.IsolatedAsyncioTestCase):
         async with self.db.execute("values (1), (null), (3)") as cursor:
             self.assertEqual([row async for row in cursor], [1, None, 3])
 
-    async def test_a_statement_with_a_name_runs_once(self):
+    async def test_a_statement_with_an_idempotency_key_runs_once(self):
         for db in (self.db, await self.open()):
             await db.execute("insert into stock values (?, 1)", ["rice"], name="rice-1")
             await db.executemany("update stock set n = n + ?", [[1], [2]], name="more-1")

@@ -59,7 +59,7 @@ class Commits(OneServer, unittest.TestCase):
         self.assert_lost()
         self.assertEqual(self.rows("parent"), [])
 
-    def test_nor_can_one_that_lacked_a_parent(self) -> None:
+    def test_a_transaction_that_lacked_a_parent_cannot_continue(self) -> None:
         self.fail_on_the_key()
         self.db.execute("select * from parent")
         self.db.execute("insert into parent values (1)")

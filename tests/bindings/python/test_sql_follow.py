@@ -48,7 +48,7 @@ class Follow(OneServer, unittest.TestCase):
         self.db.executescript("create table orders(id integer primary key, item, n int);"
                               "create table log(text)")
 
-    def test_it_waits_while_the_disks_are_full(self) -> None:
+    def test_a_change_feed_waits_while_the_disks_are_full(self) -> None:
         with sql.Follower(self.cluster.endpoints, "log", service=self.service) as changes:
             self.db.execute("insert into log values (1)")
             self.assertEqual(len(take(changes, 1)), 1)
@@ -64,7 +64,7 @@ class Follow(OneServer, unittest.TestCase):
         self.addCleanup(changes.close)
         return changes
 
-    def test_what_others_commit(self):
+    def test_a_change_feed_delivers_the_commits_of_others(self):
         changes = self.follow("orders")
         self.db.execute("insert into log values ('begin')")
         with sql.connect(self.cluster.endpoints, self.service) as other:
@@ -89,7 +89,7 @@ class Follow(OneServer, unittest.TestCase):
                          [versions[1]] * 2 + [versions[3]] * 2)
         self.assertIsNone(changes.next(0.2))
 
-    def test_it_goes_on_from_a_version(self):
+    def test_a_change_feed_resumes_from_a_version(self):
         changes = self.follow()
         for n in range(5):
             self.db.execute("insert into log values (?)", [n])
@@ -101,7 +101,7 @@ class Follow(OneServer, unittest.TestCase):
         self.assertIsNone(later.next(0.2))
         self.assertEqual(self.follow("log", since=later.version).next(0.2), None)
 
-    def test_a_loss_is_told(self):
+    def test_a_change_feed_reports_lost_changes(self):
         changes = self.follow("log", since=1)  # before the feed began
         self.assertEqual(changes.next(5).kind, "lost")
         self.db.execute("insert into log values ('next')")
@@ -118,7 +118,7 @@ class Follow(OneServer, unittest.TestCase):
         self.assertEqual([change.row["id"] for change in take(changes, 100_000)],
                          list(range(1, 100_001)))
 
-    def test_what_cannot_be_followed(self):
+    def test_invalid_subscriptions_are_refused(self):
         with self.assertRaises(sql.OperationalError) as raised:
             self.db.follow("nothing")
         self.assertEqual(str(raised.exception), "no such table: nothing")

@@ -45,7 +45,7 @@ class Locks(OneServer, unittest.TestCase):
             self.assertIn("database is locked", str(raised.exception))
             self.assertFalse(third.in_transaction)
 
-    def test_nobody_is_disturbed(self):
+    def test_transactions_with_the_lock_never_conflict(self):
         failures = []
 
         def work(isolation_level):
@@ -69,7 +69,7 @@ class Locks(OneServer, unittest.TestCase):
             thread.join()
         self.assertEqual((failures, self.counted()), ([], 40))
 
-    def test_it_is_free_after_each_end(self):
+    def test_the_lock_is_free_after_each_transaction(self):
         for end in ("commit", "rollback"):
             for use in (lambda: None, lambda: add_one(self.db),
                         lambda: self.db.execute("select n from counter").fetchall()):
@@ -125,7 +125,7 @@ class Locks(OneServer, unittest.TestCase):
             self.assertRaises(sql.Conflict, self.other.commit)
         self.assertEqual(self.counted(), 1)
 
-    def test_a_transaction_that_is_often_disturbed_takes_it(self):
+    def test_a_transaction_takes_the_lock_after_repeated_conflicts(self):
         locked = []
 
         def disturbed(db):
@@ -143,7 +143,7 @@ class Locks(OneServer, unittest.TestCase):
         self.assertEqual((locked, self.counted()), ([False, False, False, True], 4))
         self.assert_locked(False)
 
-    def test_a_transaction_goes_on_without_it(self):
+    def test_a_transaction_continues_without_the_lock(self):
         self.db = self.connect(self.db.service, lock_timeout=0.01)
         attempts = []
 
@@ -160,7 +160,7 @@ class Locks(OneServer, unittest.TestCase):
         self.db.transaction(disturbed)
         self.assertEqual((len(attempts), self.counted()), (5, 5))
 
-    def test_a_service_of_before_has_no_lock(self):
+    def test_an_older_behaviour_version_has_no_lock(self):
         unknown = Reply(b"\x91\xb8there is no such command", 4, 1, 1)
         with mock.patch.object(self.db, "_send", return_value=unknown):
             self.db.execute("begin immediate")

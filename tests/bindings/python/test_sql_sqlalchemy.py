@@ -34,7 +34,7 @@ class Suite(OneServer, unittest.TestCase):
     def address(self):
         return f"raftcs://{self.cluster.endpoints.replace('tcp://', '')}/{self.create()}"
 
-    def test_its_own_tests(self):
+    def test_the_dialect_suite_passes_as_on_sqlite3(self):
         on_sqlite3, here = self.passed("sqlite:///plain.db"), self.passed(self.address())
         print(f"SQLAlchemy's tests: {on_sqlite3} passed on sqlite3, {here} on raftcs")
         self.assertGreaterEqual(here, on_sqlite3)

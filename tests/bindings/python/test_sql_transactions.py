@@ -69,7 +69,7 @@ class Transactions(OneServer, unittest.TestCase):
         self.assertFalse(self.db.in_transaction)
         self.assertEqual(self.stock()["tea"], 9)
 
-    def test_a_transaction_with_a_conflict_cannot_go_on(self):
+    def test_a_transaction_with_a_conflict_cannot_continue(self):
         self.db.execute("begin")
         self.db.execute("select n from stock where item = 'tea'").fetchone()
         self.other.execute("update stock set n = 9 where item = 'tea'")
@@ -80,7 +80,7 @@ class Transactions(OneServer, unittest.TestCase):
         self.assertRaisesRegex(sql.OperationalError, "earlier commit failed", self.db.commit)
         self.assertEqual(self.stock(), {"tea": 9, "milk": 7})
 
-    def test_what_was_not_read_is_none(self):
+    def test_a_change_to_unread_rows_is_no_conflict(self):
         self.db.execute("begin")
         cursor = self.db.execute("select item from stock order by item")
         self.assertEqual(cursor.fetchone(), ("milk",))  # and not what follows
@@ -261,7 +261,7 @@ class Transactions(OneServer, unittest.TestCase):
         self.db.commit()
         self.assertEqual(self.stock(), {"tea": 1, "milk": 1})
 
-    def test_time_and_chance_are_the_same_at_the_end(self):
+    def test_time_and_random_values_are_the_same_at_commit(self):
         self.db.execute("begin")
         values = self.db.execute("select random(), strftime('%f', 'now')").fetchone()
         self.db.execute("insert into log(text) select random()")
@@ -306,7 +306,7 @@ class Transactions(OneServer, unittest.TestCase):
         self.assertRaises(sql.IntegrityError, late.commit)
         self.assertEqual(self.stock()["tea"], 0)
 
-    def test_nothing_is_sent_for_what_has_only_read(self):
+    def test_a_read_only_transaction_sends_no_command(self):
         self.db.execute("begin")
         self.db.execute("select * from stock").fetchall()
         self.assertEqual(self.messages(self.db.commit), 0)
@@ -331,7 +331,7 @@ class Transactions(OneServer, unittest.TestCase):
         self.assertEqual(sorted(found), list(range(7, 107)))
         self.assertEqual(self.stock()["milk"], 107)
 
-    def test_they_are_not_tried_without_end(self):  # ATTEMPTS
+    def test_retries_of_conflicts_are_limited(self):  # ATTEMPTS
         calls = []
 
         def disturbed(db):
@@ -363,7 +363,7 @@ class Transactions(OneServer, unittest.TestCase):
 
 
 class Unknown(OneServer, unittest.TestCase):
-    def test_what_may_have_happened_is_never_to_be_run_again(self):
+    def test_a_commit_with_an_unknown_outcome_is_never_run_again(self):
         service = self.create()
         with raftcs.Client(self.cluster.endpoints) as client:
             db = sql.connect(client, service, timeout=1)

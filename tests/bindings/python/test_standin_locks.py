@@ -35,7 +35,7 @@ class AsyncLosesTheFirstGrant(AsyncClient):
 
 @mock.patch("raftcs.locks.Client", LosesTheFirstGrant)
 class Locks(unittest.TestCase):
-    def test_a_grant_that_went_with_its_session_is_asked_for_again(self):
+    def test_a_grant_lost_with_its_session_is_requested_again(self):
         lock = kv.Lock(CONFIG, "door")
         self.assertEqual(lock.acquire(), 2)
         self.assertTrue(lock.held())
@@ -46,7 +46,7 @@ class Locks(unittest.TestCase):
 
 @mock.patch("raftcs.aio_locks.AsyncClient", AsyncLosesTheFirstGrant)
 class AsyncLocks(unittest.IsolatedAsyncioTestCase):
-    async def test_a_grant_that_went_with_its_session_is_asked_for_again(self):
+    async def test_a_grant_lost_with_its_session_is_requested_again(self):
         lock = kv.AsyncLock(CONFIG, "door")
         self.assertEqual(await lock.acquire(), 2)
         self.assertTrue(lock.held())

@@ -16,7 +16,7 @@ class Untaken(OneCluster, unittest.IsolatedAsyncioTestCase):
     def named(self, client):
         return (len(client.export_session()) - self.none) // ENTRY
 
-    def test_what_another_thread_took(self):
+    def test_a_reply_dequeued_by_another_thread_stays_in_the_token(self):
         with raftcs.Client(self.cluster.endpoints) as client:
             client.wait_connected()
             self.none = len(client.export_session())

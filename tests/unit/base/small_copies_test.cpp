@@ -12,7 +12,7 @@ namespace raftcs::TEST_FILE {
 namespace {
 
 // The copies have every size up to twice kSmallBytesMax, and total far more than kBlockBytes.
-TEST(SmallCopies, StayAsTheyWereAndOutliveWhoMadeThem) {
+TEST(SmallCopies, KeepTheirContentsAndOutliveTheAllocator) {
   std::mt19937_64 random(1);
   std::vector<std::pair<Bytes, std::string>> all;
   {
@@ -27,7 +27,7 @@ TEST(SmallCopies, StayAsTheyWereAndOutliveWhoMadeThem) {
   for (const auto& [copy, text] : all) ASSERT_EQ(copy.view(), text);
 }
 
-TEST(SmallCopies, ShareABlockThatGoesWithTheLastOfThem) {
+TEST(SmallCopies, ShareABlockThatIsFreedWithTheLastCopy) {
   SmallCopies copies;
   Bytes first = copies.copy("abc", 3), second = copies.copy("de", 2);
   EXPECT_EQ(first.owner(), second.owner());

@@ -9,7 +9,7 @@
 namespace raftcs::client::testing::TEST_FILE {
 
 // Id 1 stays unanswered. Later commands continue until the ids span kSpanFactor windows.
-TEST(ClientLimits, OneOldCommandDoesNotLetTheIdsRunAway) {
+TEST(ClientLimits, AnUnansweredCommandBoundsTheSpanOfRequestIds) {
   SessionOptions o = options_for({kA});
   o.window_max = 2;
   Bound w(o);
@@ -25,7 +25,7 @@ TEST(ClientLimits, OneOldCommandDoesNotLetTheIdsRunAway) {
   EXPECT_EQ(w.get<wire::Request>(w.link)->id, RequestId(highest + 1));
 }
 
-TEST(ClientLimits, AServerMayNotSendAClientAwayForLong) {  // kRetryAfterMsMax
+TEST(ClientLimits, TheRetryDelayFromAServerIsCapped) {  // kRetryAfterMsMax
   World w;
   const SessionHandle s = w.engine.add(options_for({kA}));
   w.engine.open(s, w.now);
@@ -46,7 +46,7 @@ TEST(ClientLimits, AServerMayNotSendAClientAwayForLong) {  // kRetryAfterMsMax
 }
 
 // A timeout that a server reports must not overflow 64 bits.
-TEST(ClientLimits, ASessionMayHaveAnyTimeout) {
+TEST(ClientLimits, TheLargestSessionTimeoutDoesNotOverflow) {
   Token token;
   token.session = uuid_of(7);
   token.proof = uuid_of(8);
@@ -69,7 +69,7 @@ TEST(ClientLimits, ASessionMayHaveAnyTimeout) {
 
 // With a wide window, more than kFreshGapMin ids can be in flight. A reused id would give a command
 // the reply of another command.
-TEST(ClientLimits, FreshIdsBeginBehindAllThatMayBeOnTheirWay) {
+TEST(ClientLimits, IdsAfterAResumeStartAboveAllThatMayBeInFlight) {
   for (const uint32_t window : {1u, 1'024u, 4'096u, 1'000'000u}) {
     Bound first;
     const auto token = first.engine.export_session(first.s);
@@ -103,7 +103,7 @@ TEST(ClientLimits, EachOfManyServersIsTried) {
   EXPECT_EQ(tried.size(), endpoints.size());
 }
 
-TEST(ClientLimits, FormerMembersAreForgottenInTheEnd) {  // kFormerMax
+TEST(ClientLimits, OnlyTheLatestSixteenFormerMembersAreRemembered) {  // kFormerMax
   Cluster cluster;
   for (uint64_t i = 1; i <= 40; ++i) {
     wire::MemberInfo member;
@@ -117,7 +117,7 @@ TEST(ClientLimits, FormerMembersAreForgottenInTheEnd) {  // kFormerMax
 }
 
 // An emptied ring frees its slots beyond kSlotsKept, and the ids continue.
-TEST(ClientLimits, IdsGoOnWhenARingHasBeenEmptied) {
+TEST(ClientLimits, IdsContinueAfterTheRingIsEmptied) {
   CommandRing ring;
   for (int round = 0; round < 2; ++round) {
     for (uint64_t id = ring.end(), end = id + 1'000; id < end; ++id) {
@@ -132,7 +132,7 @@ TEST(ClientLimits, IdsGoOnWhenARingHasBeenEmptied) {
   EXPECT_EQ(ring.end(), 2'001u);
 }
 
-TEST(ClientLimits, ATokenTellsOfSoManyCommands) {
+TEST(ClientLimits, ATokenListsABoundedNumberOfCommands) {
   SessionOptions o = options_for({kA});
   o.outstanding_max = UINT32_MAX;
   Bound w(o);

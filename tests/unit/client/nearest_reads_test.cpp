@@ -74,7 +74,7 @@ TEST(Nearby, QueriesGoToTheNearestMemberOutsideOfTheSession) {
   EXPECT_TRUE(w.get<wire::Request>(w.link));
 }
 
-TEST(Nearby, WhoServesTheSessionMayBeTheNearest) {
+TEST(Nearby, QueriesUseTheSessionWhenTheLeaderIsNearest) {
   Near w;
   w.meet(1 * kMs, 20 * kMs, 5 * kMs);
   w.query(w.s, 2);
@@ -82,7 +82,7 @@ TEST(Nearby, WhoServesTheSessionMayBeTheNearest) {
   EXPECT_NE(w.last.channel, 0u);
 }
 
-TEST(Nearby, AMemberThatRefusesIsLeftAloneForAWhile) {
+TEST(Nearby, AMemberThatRejectsAQueryIsAvoidedForASecond) {
   Near w;
   w.meet(30 * kMs, 20 * kMs, 5 * kMs);
   w.query(w.s, 2);
@@ -90,7 +90,7 @@ TEST(Nearby, AMemberThatRefusesIsLeftAloneForAWhile) {
   ASSERT_TRUE(w.answer(w.link_to(kB), RAFTCS_ERR_NO_LEADER));
   ASSERT_TRUE(w.answer(w.link));
   EXPECT_NE(w.last.channel, 0u);
-  w.now = w.now + 1'001 * kMs;  // kLeftAloneNs
+  w.now = w.now + 1'001 * kMs;  // kAvoidMemberNs
   w.query(w.s, 3);
   EXPECT_TRUE(w.answer(w.link_to(kC)));
   EXPECT_EQ(w.count_events(EventKind::query_reply), 3u);
@@ -105,7 +105,7 @@ TEST(Nearby, AMemberWhoseConnectionIsLostIsReplacedAtOnce) {
   EXPECT_TRUE(w.answer(w.link_to(kB)));
 }
 
-TEST(Nearby, AMemberThatSaysNothingIsReplacedSoon) {
+TEST(Nearby, AnUnresponsiveMemberIsReplacedAfterATimeout) {
   Near w;
   w.meet(30 * kMs, 20 * kMs, 5 * kMs);
   w.query(w.s, 2);
@@ -170,7 +170,7 @@ TEST(Nearby, AQueryThatFailsInThePluginGoesToOneMoreMember) {
   EXPECT_EQ(w.count_events(EventKind::query_reply), 2u);
 }
 
-TEST(Leaderless, StaleQueriesDoNotWaitForTheSearch) {
+TEST(Leaderless, StaleQueriesDoNotWaitForLeaderDiscovery) {
   for (uint64_t seed = 1; seed <= 6; ++seed) {  // the search begins at any endpoint
     World w(seed);
     const SessionHandle s = w.engine.add(options_for({kA, kB, kC}));
@@ -208,7 +208,7 @@ TEST(Leaderless, ARefusedQueryTriesEachMemberAndDelaysNoOther) {
   EXPECT_TRUE(w.answer(first));
 }
 
-TEST(Nearby, BoundsCountAsLinearizableForServersThatKnowNone) {
+TEST(Nearby, BoundedQueriesAreSentAsLinearizableForOlderServers) {
   Bound w;
   Engine::Call call;
   call.session = w.s;
@@ -227,7 +227,7 @@ TEST(Nearby, BoundsCountAsLinearizableForServersThatKnowNone) {
   EXPECT_EQ(asked->cluster, kCluster);
 }
 
-TEST(Nearby, OnlySoManyMembersAreMeasured) {  // kNearbyMax = 16
+TEST(Nearby, AtMostSixteenMembersAreProbed) {  // kNearbyMax = 16
   Near w(20);
   w.query(w.s, 1);
   EXPECT_EQ(w.opened.size(), 16u);

@@ -24,14 +24,14 @@ TEST(PayloadCopies, ShareABlockIfManyShortOnesWait) {  // kBlockPayloads, kShari
   EXPECT_EQ(all[0].owner().use_count(), 32);
 }
 
-TEST(PayloadCopies, KeepNoBlockThemselves) {
+TEST(PayloadCopies, DoNotKeepABlockAliveAfterItsLastCopy) {
   PayloadCopies copies;
   const std::weak_ptr<const void> block = copy_of(copies, "one").owner();
   EXPECT_TRUE(block.expired());
   EXPECT_EQ(copy_of(copies, "two").str(), "two");
 }
 
-TEST(PayloadCopies, OfAllSizesStayAsTheyWere) {
+TEST(PayloadCopies, KeepTheirContentsAtAllSizes) {
   const auto text = [](size_t i) {
     return std::string(1 + i * 37 % 1'024, static_cast<char>('a' + i % 26));
   };

@@ -6,13 +6,13 @@ namespace raftcs::client::testing::TEST_FILE {
 namespace {
 
 // The client knows only B. The leader is A, which does not answer.
-struct BehindWall : World {
-  BehindWall() {
+struct UnreachableLeader : World {
+  UnreachableLeader() {
     members = {{NodeId(1), kA, true}, {NodeId(2), kB, true}};
     s = engine.add(options_for({kB}));
     engine.open(s, now);
-    straight_to_b = last_link();
-    give(straight_to_b, welcome_of(straight_to_b, 1));
+    direct_to_b = last_link();
+    give(direct_to_b, welcome_of(direct_to_b, 1));
   }
   wire::Welcome relayed_welcome(LinkId link) {
     wire::Welcome w = welcome_of(link, 1);
@@ -24,21 +24,21 @@ struct BehindWall : World {
   void go_through_b() {
     run(1'200 * kMs);
     relay = link_to(kB);
-    ASSERT_NE(relay, straight_to_b);
+    ASSERT_NE(relay, direct_to_b);
     const auto hello = get<wire::Hello>(relay);
     ASSERT_TRUE(hello && hello->for_leader);
     give(relay, relayed_welcome(relay));
     channel = serve(relay);
   }
   SessionHandle s = 0;
-  LinkId straight_to_b = 0, relay = 0;
+  LinkId direct_to_b = 0, relay = 0;
   wire::Channel channel = 0;
 };
 
 }  // namespace
 
-TEST(Detours, ThroughTheMemberThatIsReached) {
-  BehindWall w;
+TEST(Detours, AClientRelaysThroughAMemberWhenTheLeaderIsUnreachable) {
+  UnreachableLeader w;
   EXPECT_EQ(w.endpoint_of[w.last_link()], kA) << "the leader itself comes first";
   EXPECT_FALSE(w.get<wire::Hello>(w.last_link())->for_leader);
   w.submit(w.s, 1);
@@ -58,8 +58,8 @@ TEST(Detours, ThroughTheMemberThatIsReached) {
   EXPECT_EQ(w.count<wire::Admin>(w.relay), 0u) << "what names a server goes to that one only";
 }
 
-TEST(Detours, StraightAgainAsSoonAsTheLeaderAnswers) {
-  BehindWall w;
+TEST(Detours, AClientStopsRelayingAsSoonAsTheLeaderAnswers) {
+  UnreachableLeader w;
   w.go_through_b();
   w.submit(w.s, 1);
   const size_t before = w.opened.size();
@@ -72,8 +72,8 @@ TEST(Detours, StraightAgainAsSoonAsTheLeaderAnswers) {
   EXPECT_EQ(again->id, RequestId(1));
 }
 
-TEST(Detours, AMemberThatLosesTheLeaderSaysSo) {
-  BehindWall w;
+TEST(Detours, AClientReconnectsWhenItsRelayLosesTheLeader) {
+  UnreachableLeader w;
   w.go_through_b();
   w.submit(w.s, 1);
   w.admin(w.s, 2, "");
@@ -91,12 +91,12 @@ TEST(Detours, AMemberThatLosesTheLeaderSaysSo) {
 }
 
 // The relay may be the only reachable member, and an attempt at any other costs seconds.
-TEST(Detours, TheMemberIsTriedEveryOtherTimeAfterItsConnectionIsLost) {
-  BehindWall w;
+TEST(Detours, ALostRelayIsRetriedOnEverySecondAttempt) {
+  UnreachableLeader w;
   for (uint64_t id = 3; id <= 7; ++id)
     w.members.push_back({NodeId(id), "tcp://silent:" + std::to_string(id), true});
   w.go_through_b();
-  w.engine.link_down(w.straight_to_b, w.now);
+  w.engine.link_down(w.direct_to_b, w.now);
   for (int lost = 0; lost < 3; ++lost) {
     w.engine.link_down(w.relay, w.now);
     const uint64_t before = w.engine.info(w.s).attempts;
@@ -108,7 +108,7 @@ TEST(Detours, TheMemberIsTriedEveryOtherTimeAfterItsConnectionIsLost) {
 }
 
 // `raftcs status` asks the servers one by one, and then the leader.
-TEST(Detours, ThroughAMemberThatWasOnlyAskedByName) {
+TEST(Detours, AMemberFirstContactedByAnAdminCallCanRelay) {
   World w;
   w.members = {{NodeId(1), kA, true}, {NodeId(2), kB, true}};
   const SessionHandle s = w.engine.add(options_for({kB}));
@@ -124,23 +124,23 @@ TEST(Detours, ThroughAMemberThatWasOnlyAskedByName) {
 }
 
 // Such an address may be on another network, which this client's commands must not use.
-TEST(Detours, NotThroughAnAddressThatOnlyACallNames) {
+TEST(Detours, AnAddressKnownOnlyFromAnAdminCallIsNotUsedAsARelay) {
   const std::string elsewhere = "tcp://elsewhere:2";
-  BehindWall w;
+  UnreachableLeader w;
   w.admin(w.s, 1, elsewhere);
   const LinkId named = w.last_link();
   ASSERT_EQ(w.endpoint_of[named], elsewhere);
   wire::Welcome welcome = w.welcome_of(named, 1);
   welcome.node = NodeId(2);
   w.give(named, welcome);
-  w.engine.link_down(w.straight_to_b, w.now);
+  w.engine.link_down(w.direct_to_b, w.now);
   w.run(5 * kNsPerSecond);
   for (const LinkId link : w.opened) EXPECT_TRUE(link == named || w.endpoint_of[link] != elsewhere);
 }
 
 // The member sends its own Welcome, so the client behaves as if there were no relay.
-TEST(Detours, AMemberOfAnOlderReleasePassesNothingOn) {
-  BehindWall w;
+TEST(Detours, AMemberOfAnOlderReleaseDoesNotRelay) {
+  UnreachableLeader w;
   w.submit(w.s, 1, "x", w.now + 8 * kNsPerSecond);
   for (int i = 0; i < 90; ++i) {
     w.run(100 * kMs);

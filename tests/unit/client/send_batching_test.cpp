@@ -10,7 +10,7 @@ constexpr Mono kBegin{kNsPerSecond};
 
 bool waits(const Returns& returns) { return !returns.are_enough(1); }
 
-TEST(Returns, AreAwaitedIfTheyAreNeitherFewNorMany) {  // kReturnsMin, kReturnsMax
+TEST(Returns, SendingWaitsOnlyAfterEightTo256Replies) {  // kReturnsMin, kReturnsMax
   for (const size_t commands : {0, 1, 7, 8, 64, 256, 257}) {
     Returns returns;
     returns.answered(commands, kBegin);
@@ -21,7 +21,7 @@ TEST(Returns, AreAwaitedIfTheyAreNeitherFewNorMany) {  // kReturnsMin, kReturnsM
   }
 }
 
-TEST(Returns, ThoseThatLeaveWithAnotherTurnAreNotAwaitedAnyMore) {
+TEST(Returns, CommandsAlreadyTakenAreNoLongerAwaited) {
   Returns returns;
   returns.answered(64, kBegin);
   EXPECT_FALSE(returns.are_enough(63));
@@ -41,7 +41,7 @@ TEST(Returns, AnyOtherCallEndsTheWait) {
   EXPECT_FALSE(waits(returns));
 }
 
-TEST(Returns, ThatDoNotComeAreGivenUpForAWhile) {  // kReturnNs, kPausedTurns
+TEST(Returns, BatchingPausesAfterAWaitTimesOut) {  // kReturnNs, kPausedIterations
   Returns returns;
   returns.answered(64, kBegin);
   returns.answered(64, kBegin + kNsPerMs / 2);  // further replies do not extend the wait

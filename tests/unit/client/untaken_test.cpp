@@ -50,7 +50,7 @@ using Ids = std::vector<uint64_t>;
 }  // namespace
 
 // The program may crash before it takes the reply, and would then submit the command again.
-TEST(ClientUntaken, AnAnsweredCommandIsNamedUntilItsEventIsTaken) {
+TEST(ClientUntaken, AnAnsweredCommandStaysInTheTokenUntilItsEventIsTaken) {
   Program w;
   w.submit(w.s, 1, "incr");
   w.submit(w.s, 2, "incr");
@@ -64,7 +64,7 @@ TEST(ClientUntaken, AnAnsweredCommandIsNamedUntilItsEventIsTaken) {
   EXPECT_EQ(w.named(), Ids{});
 }
 
-TEST(ClientUntaken, WhoeverResumesCollectsAnAnswerThatNobodyTook) {
+TEST(ClientUntaken, AResumedSessionCollectsAReplyThatWasNeverTaken) {
   Program w;
   w.submit(w.s, 1, "incr");
   w.answer(1);
@@ -78,7 +78,7 @@ TEST(ClientUntaken, WhoeverResumesCollectsAnAnswerThatNobodyTook) {
   EXPECT_EQ(x.get<wire::Request>(x.last_link())->id, RequestId(1));
 }
 
-TEST(ClientUntaken, AnUnknownOutcomeIsNamedAndOneThatWasNotAppliedIsNot) {
+TEST(ClientUntaken, TheTokenListsUnknownOutcomesButNotUnappliedCommands) {
   Program w(1);
   w.submit(w.s, 1, "left");
   w.submit(w.s, 2, "waits");
@@ -91,7 +91,7 @@ TEST(ClientUntaken, AnUnknownOutcomeIsNamedAndOneThatWasNotAppliedIsNot) {
 }
 
 // An event of an ended session must not release an id of the next session.
-TEST(ClientUntaken, AnEventOfALostSessionIsNoneOfTheNextOne) {
+TEST(ClientUntaken, AnEventOfALostSessionDoesNotAffectTheNextSession) {
   Program w;
   w.submit(w.s, 1, "first");
   w.answer(1);
@@ -107,7 +107,7 @@ TEST(ClientUntaken, AnEventOfALostSessionIsNoneOfTheNextOne) {
 }
 
 // The servers keep the replies that the newest token lists, while later commands continue.
-TEST(ClientUntaken, TheNewestTokenKeepsItsReplies) {
+TEST(ClientUntaken, ServersKeepTheRepliesThatTheNewestTokenLists) {
   Program w(1);
   for (uint64_t op = 1; op <= 3; ++op) w.submit(w.s, op, "p" + std::to_string(op));
   EXPECT_EQ(w.named(), (Ids{1, 2, 3}));
@@ -136,7 +136,7 @@ TEST(ClientUntaken, ATokenCanBeUsedAgainAfterItWasUsed) {
 }
 
 // Replies that are kept only for a later resume must never block the program.
-TEST(ClientUntaken, ServersWithoutRoomAreRelievedAtOnce) {
+TEST(ClientUntaken, RepliesKeptForATokenAreReleasedWhenTheServerIsFull) {
   Program w;
   w.submit(w.s, 1, "p1");
   w.named();
@@ -158,7 +158,7 @@ TEST(ClientUntaken, ServersWithoutRoomAreRelievedAtOnce) {
 }
 
 // A resuming program already has the replies of most commands that it does not submit again.
-TEST(ClientUntaken, AnAnswerThatIsNotCollectedHoldsUpNobody) {
+TEST(ClientUntaken, AnUncollectedReplyDoesNotBlockNewCommands) {
   Program first;
   first.submit(first.s, 1, "answered after the export");
   const auto token = first.engine.export_session(first.s);
@@ -184,7 +184,7 @@ TEST(ClientUntaken, AnAnswerThatIsNotCollectedHoldsUpNobody) {
 
 // Blocking calls overtake an event that is never taken. The token eventually omits that command;
 // otherwise the session could no longer be exported.
-TEST(ClientUntaken, AnEventThatIsNeverTakenIsLeftBehind) {
+TEST(ClientUntaken, AnEventThatIsNeverTakenIsEventuallyDroppedFromTheToken) {
   Program w(1);
   w.submit(w.s, 1, "forgotten");
   w.answer(1);

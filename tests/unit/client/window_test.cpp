@@ -10,7 +10,7 @@ namespace {
 using Requests = std::vector<wire::Request>;
 
 // A session, and others on its link.
-struct ConnectionLimiter : Bound {
+struct SharedLink : Bound {
   // Adds sessions that submit commands. Returns how many commands the added sessions have sent.
   size_t add(size_t sessions, uint64_t commands_of_each) {
     for (size_t i = 0; i < sessions; ++i) {
@@ -56,7 +56,7 @@ struct ConnectionLimiter : Bound {
 
 TEST(ClientWindow, ABurstWaitsOnlyOnACrowdedLink) {  // kAllowedAtFirst, kCrowdedFrom
   for (const size_t others : {0, 4'095, 4'096}) {
-    ConnectionLimiter w;
+    SharedLink w;
     w.add(others / 1'000, 1'000);
     ASSERT_EQ(w.add(1, others % 1'000), others);
     EXPECT_EQ(w.burst(900).size(), others < 4'096 ? 900u : 16u) << others;
@@ -64,12 +64,12 @@ TEST(ClientWindow, ABurstWaitsOnlyOnACrowdedLink) {  // kAllowedAtFirst, kCrowde
 }
 
 TEST(ClientWindow, ManySessionsThatBurstAtOnceSendLittleEach) {
-  ConnectionLimiter w;
+  SharedLink w;
   EXPECT_EQ(w.add(200, 300), 14 * 300 + 186 * 16u);
 }
 
 TEST(ClientWindow, ASlowStartDoublesWithEachRoundTripAndKeepsTheOrder) {
-  ConnectionLimiter w;
+  SharedLink w;
   w.crowd();
   std::vector<size_t> rounds;
   uint64_t next_id = 1;
@@ -81,22 +81,22 @@ TEST(ClientWindow, ASlowStartDoublesWithEachRoundTripAndKeepsTheOrder) {
 }
 
 TEST(ClientWindow, GrowsOnlyWhileItIsUsed) {
-  ConnectionLimiter w;
+  SharedLink w;
   w.crowd();
   for (int round = 0; round < 200; ++round) w.answer(w.burst(12));
   EXPECT_EQ(w.burst(900).size(), 24u);
 }
 
-TEST(ClientWindow, IsWideAgainWhenTheCrowdIsGone) {
-  ConnectionLimiter w;
+TEST(ClientWindow, OpensFullyWhenTheLinkIsNoLongerCongested) {
+  SharedLink w;
   w.crowd();
   const Requests first = w.burst(900);
   w.answer(w.of_others);
   EXPECT_EQ(w.answer(first).size(), 900 - first.size());
 }
 
-TEST(ClientWindow, CommandsThatStandHoldUpOthersOnlyForAWhile) {  // kWidenAfterNs
-  ConnectionLimiter w;
+TEST(ClientWindow, StalledCommandsDelayOtherSessionsOnlyTemporarily) {  // kWidenAfterNs
+  SharedLink w;
   w.crowd();
   ASSERT_EQ(w.burst(900).size(), 16u);
   EXPECT_EQ(w.wait(900 * kMs).size(), 0u);
@@ -107,7 +107,7 @@ TEST(ClientWindow, CommandsThatStandHoldUpOthersOnlyForAWhile) {  // kWidenAfter
 }
 
 TEST(ClientWindow, ARefusalEndsTheSlowStart) {
-  ConnectionLimiter w;
+  SharedLink w;
   w.crowd();
   const Requests second = w.answer(w.burst(900));
   ASSERT_EQ(second.size(), 32u);
@@ -120,8 +120,8 @@ TEST(ClientWindow, ARefusalEndsTheSlowStart) {
 }
 
 // A new cluster may reject its first command in this way.
-TEST(ClientWindow, ARefusalIsForgottenWhenLittleIsSent) {
-  ConnectionLimiter w;
+TEST(ClientWindow, RecoversFromARejectionUnderLightLoad) {
+  SharedLink w;
   const wire::Request first = w.burst(1).at(0);
   w.give(w.link, wire::RequestError{first.channel, first.id, RAFTCS_ERR_BUSY, 20, ""});
   w.answer(w.wait(100 * kMs));
@@ -129,8 +129,8 @@ TEST(ClientWindow, ARefusalIsForgottenWhenLittleIsSent) {
   EXPECT_EQ(w.burst(900).size(), 900u);
 }
 
-TEST(ClientWindow, AnswersToWhatWentBeforeARefusalDoNotUndoIt) {
-  ConnectionLimiter w;
+TEST(ClientWindow, RepliesToEarlierCommandsDoNotUndoABackoff) {
+  SharedLink w;
   Requests accepted = w.burst(3'000);
   const wire::Request last = accepted.back();
   accepted.pop_back();
@@ -139,7 +139,7 @@ TEST(ClientWindow, AnswersToWhatWentBeforeARefusalDoNotUndoIt) {
   EXPECT_EQ(w.wait(100 * kMs).size(), 501u);
 }
 
-TEST(ClientWindow, ThoseThatWaitEndOnceAndTheOthersKeepTheirOrder) {
+TEST(ClientWindow, QueuedCommandsExpireOnceAndTheRestKeepTheirOrder) {
   SessionOptions options = options_for({kA});
   options.window_max = 1;
   Bound w(options);

@@ -40,7 +40,7 @@ bool is_end(const Event& e) {
          e.kind == EventKind::admin_reply;
 }
 
-void expect_true_ends(World& w) {
+void expect_correct_outcomes(World& w) {
   std::map<uint64_t, int> ends;
   for (const Event& e : w.events) {
     if (!is_end(e)) continue;
@@ -71,7 +71,7 @@ void expect_closed(World& w) {
   ASSERT_EQ(count(w, EventKind::closed), 1U);
   EXPECT_EQ(w.events.back().kind, EventKind::closed);
   EXPECT_TRUE(w.links.empty());
-  expect_true_ends(w);
+  expect_correct_outcomes(w);
 }
 
 void expect_service(World& w) {
@@ -83,7 +83,7 @@ void expect_service(World& w) {
   const auto is_answer = [](const Event& e) { return is_end(e) && e.status == RAFTCS_OK; };
   const auto since = w.events.begin() + static_cast<ptrdiff_t>(before);
   EXPECT_EQ(std::count_if(since, w.events.end(), is_answer), 3);
-  expect_true_ends(w);
+  expect_correct_outcomes(w);
   expect_pushes(w);
   w.post(QueuedCall::Kind::close);
   expect_closed(w);
@@ -130,17 +130,17 @@ bool work_then_expect_service(World& w, const SessionOptions& o) {
   return has_failed;
 }
 
-TEST(ClientShortage, AnswersRefusalsDeadlinesAndALostLink) {
+TEST(ClientShortage, EachCallCompletesOnceAcrossRejectionsTimeoutsAndDisconnects) {
   with_each_failure([](World& w) { return work_then_expect_service(w, options()); });
 }
 
-TEST(ClientShortage, TheSameWithQueriesAtTheNearestMember) {
+TEST(ClientShortage, EachCallCompletesOnceWithQueriesAtTheNearestMember) {
   SessionOptions o = options();
   o.reads_nearest = true;
   with_each_failure([&](World& w) { return work_then_expect_service(w, o); });
 }
 
-TEST(ClientShortage, ASessionThatExpires) {
+TEST(ClientShortage, SessionExpiryIsReportedOnce) {
   for (const bool renews : {false, true}) {
     SessionOptions o = options();
     o.renew_on_expiry = renews;
@@ -161,7 +161,7 @@ TEST(ClientShortage, ASessionThatExpires) {
   }
 }
 
-TEST(ClientShortage, CloseEndsAllThatWaits) {
+TEST(ClientShortage, CloseCompletesAllPendingCalls) {
   for (const bool keep : {false, true}) {
     with_each_failure([&](World& w) {
       open(w, options());
@@ -175,7 +175,7 @@ TEST(ClientShortage, CloseEndsAllThatWaits) {
   }
 }
 
-TEST(ClientShortage, WhoResumesRunsNothingTwice) {
+TEST(ClientShortage, AResumedSessionRunsNoCommandTwice) {
   with_each_failure([](World& w) {
     const auto submit_all = [&w] {
       for (int i = 0; i < 12; ++i)

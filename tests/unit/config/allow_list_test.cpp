@@ -15,7 +15,7 @@ CurveKey key(const std::string& text) {
   return key;
 }
 
-TEST(AllowList, NamesAndRoles) {
+TEST(AllowList, ParsesNamesAndRoles) {
   const auto list = parse_allow_list("# who may come\n\n" + kAlice + " alice read,write:kv\n" +
                                      kBob + "\tbob\tadmin,peer\n");
   ASSERT_TRUE(list) << list.status().text();
@@ -31,7 +31,7 @@ TEST(AllowList, NamesAndRoles) {
   EXPECT_EQ(keys_of(*list).size(), 2u);
 }
 
-TEST(AllowList, AsEditorsAndSpreadsheetsSaveIt) {
+TEST(AllowList, AcceptsByteOrderMarksCrLfAndExtraWhitespace) {
   const std::string plain = kAlice + " alice read,write\n" + kBob + " bob admin";
   const auto wanted = parse_allow_list(plain);
   ASSERT_TRUE(wanted);
@@ -78,7 +78,7 @@ TEST(AllowList, ErrorsNameTheLineAndTheCause) {  // kNameBytesMax
   EXPECT_TRUE(parse_allow_list(kAlice + " " + std::string(255, 'a') + " read"));
 }
 
-TEST(CurveKey, WhatIsNone) {
+TEST(CurveKey, RejectsInvalidEncodings) {
   CurveKey out;
   EXPECT_FALSE(CurveKey::parse(std::string(40, '#'), &out));  // over 32 bits
   EXPECT_FALSE(CurveKey::parse(std::string(41, '1'), &out));

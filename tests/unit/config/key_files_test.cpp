@@ -11,7 +11,7 @@
 namespace raftcs::config::TEST_FILE {
 namespace {
 
-TEST(KeyFiles, AreAPairOrNone) {
+TEST(KeyFiles, AreWrittenAsAPairOrNotAtAll) {
   const std::string path = testing::TempDir() + "key_files_" + std::to_string(::getpid());
   std::filesystem::create_symlink("nowhere", path + ".pub");  // a dangling link
   EXPECT_FALSE(write_keys(path, {}, {}).is_ok());
@@ -23,7 +23,7 @@ TEST(KeyFiles, AreAPairOrNone) {
 }
 
 // This happens when root creates a key for a service that runs as another user.
-TEST(KeyFiles, OneThatMayNotBeRead) {
+TEST(KeyFiles, AnUnreadableKeyIsReportedWithARemedy) {
   if (::geteuid() != 0) GTEST_SKIP() << "only root can be somebody else";
   std::string folder = testing::TempDir() + "key_files_XXXXXX";
   ASSERT_NE(::mkdtemp(folder.data()), nullptr);
@@ -42,8 +42,8 @@ TEST(KeyFiles, OneThatMayNotBeRead) {
                                      "nogroup " + key + " && chmod 640 " + key);
   ::chmod(folder.c_str(), 0700);
   EXPECT_NE(said_to_nobody(key).find("may not access a parent directory"), std::string::npos);
-  EXPECT_FALSE(everybody_may(S_IROTH, key));
-  EXPECT_TRUE(everybody_may(S_IROTH, path + ".pub"));
+  EXPECT_FALSE(is_world_accessible(S_IROTH, key));
+  EXPECT_TRUE(is_world_accessible(S_IROTH, path + ".pub"));
   std::filesystem::remove_all(folder);
 }
 

@@ -6,7 +6,7 @@
 namespace raftcs::config::TEST_FILE {
 namespace {
 
-TEST(Moment, IsAnEntryOrATime) {
+TEST(Moment, ParsesALogIndexOrATimestamp) {
   const int64_t afternoon = 1'797'775'390'000;  // date -d '2026-12-20 14:03:10 UTC' +%s
   EXPECT_EQ(*parse_moment("48211"), (Moment{48211, 0}));
   EXPECT_EQ(*parse_moment(""), Moment());
@@ -19,7 +19,7 @@ TEST(Moment, IsAnEntryOrATime) {
   EXPECT_EQ(time_text(afternoon), "2026-12-20 14:03:10 UTC");
 }
 
-TEST(Moment, IsNothingElse) {
+TEST(Moment, RejectsMalformedIndexesAndTimes) {
   for (const char* text :
        {"0", "-1", "yesterday", "2026-12-20", "2026-02-29 10:00", "2026-13-01 10:00",
         "2026-12-20 24:00", "2026-12-20 14:60", "2026-12-20 14:03:10 CET", "20.12.2026 14:03",

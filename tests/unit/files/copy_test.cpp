@@ -43,7 +43,7 @@ bool carry(Store& from, Copy& copy, int parts_max = INT32_MAX) {
     EXPECT_TRUE(ask) << ask.status().text();
     if (!ask || ask->count == 0) return ask.is_ok();
     if (parts_max-- == 0) return false;
-    const auto part = part_of(from, *decode_ask(encode(*ask)));
+    const auto part = part_of(from, *decode_copy_request(encode(*ask)));
     EXPECT_TRUE(part) << part.status().text();
     const Status taken = copy.take(*decode_part(encode(*part)));
     EXPECT_TRUE(taken.is_ok()) << taken.text();
@@ -51,7 +51,7 @@ bool carry(Store& from, Copy& copy, int parts_max = INT32_MAX) {
   }
 }
 
-TEST(Copy, BringsWhatDiffers) {
+TEST(Copy, TransfersOnlyThePagesThatDiffer) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     sim::SimDisk disk;
@@ -85,7 +85,7 @@ TEST(Copy, BringsWhatDiffers) {
   }
 }
 
-TEST(Copy, GoesOnWhereItWasInterrupted) {  // kSavedBytes
+TEST(Copy, ResumesAfterAnInterruption) {  // kSavedBytes
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     sim::SimDisk disk;
@@ -161,7 +161,7 @@ TEST(Copy, IsDurableAlsoIfItsProcessWasKilledBefore) {
 }
 
 // The local checkpoint may be earlier or later than the copied one. Both can be opened afterwards.
-TEST(Copy, IsMadeBesideWhatIsHere) {
+TEST(Copy, PreservesTheExistingLocalCheckpoint) {
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     SCOPED_TRACE(seed);
     sim::SimDisk disk;
@@ -184,7 +184,7 @@ TEST(Copy, IsMadeBesideWhatIsHere) {
       name(*store, {9});
     }
     auto from = Store::open_to_read(disk, kFrom, {5});
-    auto copy = Copy::begin_beside(disk, kTo, {kept}, {5}, {}, list_of(**from));
+    auto copy = Copy::begin_preserving(disk, kTo, {kept}, {5}, {}, list_of(**from));
     ASSERT_TRUE(copy) << copy.status().text();
     ASSERT_TRUE(carry(**from, **copy));
     ASSERT_TRUE((*copy)->finish({5}).is_ok());
@@ -207,7 +207,7 @@ TEST(Copy, IsMadeBesideWhatIsHere) {
 }
 
 // The service continues from the earlier checkpoint, and writes a new one at an index used before.
-TEST(Copy, MayLeadToAStateThatWasHereBefore) {
+TEST(Copy, AllowsANewCheckpointAtAPreviouslyUsedIndex) {
   sim::SimDisk disk;
   Prng prng(1);
   auto theirs = opened(disk, kFrom, {}), mine = opened(disk, kTo, {});
@@ -216,7 +216,7 @@ TEST(Copy, MayLeadToAStateThatWasHereBefore) {
   write_some(*mine, prng, 30);
   name(*mine, {7});
   mine.reset();
-  auto copy = Copy::begin_beside(disk, kTo, {7}, {5}, {}, list_of(*theirs));
+  auto copy = Copy::begin_preserving(disk, kTo, {7}, {5}, {}, list_of(*theirs));
   ASSERT_TRUE(copy && carry(*theirs, **copy) && (*copy)->finish({5}).is_ok());
   copy->reset();
   mine = opened(disk, kTo, {5});
@@ -229,7 +229,7 @@ TEST(Copy, MayLeadToAStateThatWasHereBefore) {
   }
 }
 
-TEST(Copy, MendsADamagedPage) {
+TEST(Copy, RepairsCorruptPages) {
   sim::SimDisk disk;
   Prng prng(1);
   for (const Where& where : {kFrom, kTo}) {
@@ -272,13 +272,13 @@ TEST(Copy, ReadsWhileOthersWriteAndMerge) {  // an earlier state, up to which al
   EXPECT_EQ(opened(disk, kTo, {4})->digest(), digest);
 }
 
-TEST(Copy, RefusesWhatIsNoPart) {
+TEST(Copy, RejectsMalformedMessages) {
   EXPECT_EQ(decode_list(Bytes::copy("x")).status().code(), RAFTCS_ERR_MALFORMED);
-  CopyAsk ask;
+  CopyRequest ask;
   ask.hashes.resize(kAskedHashesMax + 1);
-  EXPECT_EQ(decode_ask(encode(ask)).status().code(), RAFTCS_ERR_MALFORMED);
+  EXPECT_EQ(decode_copy_request(encode(ask)).status().code(), RAFTCS_ERR_MALFORMED);
   ask = {0, 0, kAskedPagesMax + 1, {}};
-  EXPECT_EQ(decode_ask(encode(ask)).status().code(), RAFTCS_ERR_MALFORMED);
+  EXPECT_EQ(decode_copy_request(encode(ask)).status().code(), RAFTCS_ERR_MALFORMED);
   CopyPart part;
   part.pages.resize(kCopiedPagesMax + 1);
   EXPECT_EQ(decode_part(encode(part)).status().code(), RAFTCS_ERR_MALFORMED);

@@ -126,7 +126,7 @@ class Machine {
   }
 };
 
-TEST(Store, IsAsItWasAtEachStateThatWasNamed) {
+TEST(Store, ReopensAtEachCommittedCheckpoint) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     Machine machine(seed);
@@ -222,7 +222,7 @@ TEST(Store, SurvivesAPowerCutAfterItsProcessWasKilled) {
 }
 
 // After a process restart without a power cut, uncommitted checkpoints can be opened too.
-TEST(Store, OpensEachStateThatWasSaved) {
+TEST(Store, OpensEachCheckpointThatWasSaved) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     Machine machine(seed);
@@ -254,7 +254,7 @@ TEST(Store, AFullDiskStopsNoCommand) {
   machine.open(machine.states_.rbegin()->first);
 }
 
-TEST(Store, ADamagedPageIsNeverBelieved) {
+TEST(Store, ReadingACorruptPageFails) {
   Machine machine(1);
   const auto file = machine.store_->open_file("a", true);
   const std::string text(3 * kPageBytes, 't');
@@ -271,7 +271,7 @@ TEST(Store, ADamagedPageIsNeverBelieved) {
 }
 
 // The file belongs to the merged state. Treating it as empty would turn all pages into zeros.
-TEST(Store, MissesAFileThatIsGone) {
+TEST(Store, ReportsAMissingFileAsCorruption) {
   for (const char* name : {"pages-0", "hashes-0"}) {
     Machine machine(1);
     const auto file = machine.store_->open_file("a", true);
@@ -283,12 +283,12 @@ TEST(Store, MissesAFileThatIsGone) {
     const auto opened = Store::open(machine.disk_, kWhere, {1}, {});
     EXPECT_EQ(opened.status().code(), RAFTCS_ERR_CORRUPT);
     EXPECT_EQ(opened.status().text(), kWhere.path(name) + " is missing");
-    EXPECT_TRUE(Store::open_to_remake(machine.disk_, kWhere, {}));
+    EXPECT_TRUE(Store::open_for_transfer(machine.disk_, kWhere, {}));
   }
 }
 
 // Pages without hashes would be read as zeros.
-TEST(Store, MissesHashesThatWereCutOff) {
+TEST(Store, ReportsTruncatedHashesAsCorruption) {
   const std::string path = kWhere.path("hashes-0");
   for (const uint64_t pages : {uint64_t{1}, kPagesMax}) {
     Machine machine(1);
@@ -306,7 +306,7 @@ TEST(Store, MissesHashesThatWereCutOff) {
     EXPECT_EQ(opened.status().code(), RAFTCS_ERR_CORRUPT);
     EXPECT_EQ(opened.status().text(),
               "the page hashes in /files/x-hashes-* are corrupt: they do not match their checksum");
-    EXPECT_TRUE(Store::open_to_remake(machine.disk_, kWhere, {}));
+    EXPECT_TRUE(Store::open_for_transfer(machine.disk_, kWhere, {}));
   }
 }
 
@@ -358,7 +358,7 @@ TEST(Store, NoZeroedOrFlippedSectorGivesWrongData) {
 
 // A sync of the log waits for everything that one call sends to the disk. Most pages are evicted
 // from memory before the checkpoint is written.
-TEST(Store, SendsLittleToASharedDiskAtOnce) {  // kRunPages
+TEST(Store, LimitsWriteBurstsOnASharedDisk) {  // kRunPages
   sim::SimDisk disk;
   Bounds bounds;
   bounds.pages_in_memory = 2 * kRunBytes / kPageBytes;
@@ -382,7 +382,7 @@ TEST(Store, SendsLittleToASharedDiskAtOnce) {  // kRunPages
   EXPECT_TRUE(found == bytes);
 }
 
-TEST(Store, HurriesWhenALayerHasGrownTooLarge) {  // pages_behind, kHurriedRuns
+TEST(Store, MergesWithFewerSyncsWhenALayerIsTooLarge) {  // pages_behind, kHurriedRuns
   sim::SimDisk disk;
   Bounds bounds;
   bounds.pages_in_memory = 8;
@@ -407,7 +407,7 @@ TEST(Store, HurriesWhenALayerHasGrownTooLarge) {  // pages_behind, kHurriedRuns
 }
 
 // This test needs the locks of a real disk. A backup or a file transfer can read for a long time.
-TEST(Store, LeavesAMergedLayerToWhoStillReadsIt) {
+TEST(Store, KeepsAMergedLayerReadableForOpenReaders) {
   std::string directory = testing::TempDir() + "store_XXXXXX";
   ASSERT_NE(::mkdtemp(directory.data()), nullptr);
   const Where where{directory, "x-"};
@@ -432,7 +432,7 @@ TEST(Store, LeavesAMergedLayerToWhoStillReadsIt) {
 }
 
 // After a failed sync, the kernel considers the dirty pages written (PS-02).
-TEST(Store, WritesAllAgainAfterASyncHasFailed) {
+TEST(Store, RewritesAllPagesAfterAFailedSync) {
   Machine machine(1);
   const auto file = machine.store_->open_file("a", true);
   const std::string bytes(kPagesMax * kPageBytes, 'x');  // most pages are evicted at once
@@ -446,7 +446,7 @@ TEST(Store, WritesAllAgainAfterASyncHasFailed) {
   machine.open({1});
 }
 
-TEST(Store, HasItsBounds) {  // kFilesMax, kNameBytesMax
+TEST(Store, LimitsFileCountNameLengthAndOffset) {  // kFilesMax, kNameBytesMax
   Machine machine(1);
   for (size_t n = 0; n < kFilesMax; ++n)
     ASSERT_TRUE(machine.store_->open_file(std::to_string(n), true));

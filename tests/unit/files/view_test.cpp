@@ -98,7 +98,7 @@ class Writer {
   uint64_t index_ = 0;
 };
 
-TEST(View, HasTheFilesAsTheyWere) {
+TEST(View, ShowsTheFilesAsOfItsCreation) {
   for (uint64_t seed = 1; seed <= 30 && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(seed);
     sim::SimDisk disk;
@@ -125,7 +125,7 @@ TEST(View, HasTheFilesAsTheyWere) {
   }
 }
 
-TEST(View, ShowsWhatItsReaderHasWrittenToItAlone) {
+TEST(View, KeepsAReadersWritesPrivate) {
   sim::SimDisk disk;
   Writer writer(disk, 1, {});
   const auto file = writer.store_->open_file("a", true);
@@ -145,7 +145,7 @@ TEST(View, ShowsWhatItsReaderHasWrittenToItAlone) {
   EXPECT_EQ(contents(*reader, "a"), "before");
 }
 
-TEST(View, EndsWhenTooMuchHasChanged) {  // pages_for_views
+TEST(View, IsCancelledWhenTooManyPagesHaveChanged) {  // pages_for_views
   sim::SimDisk disk;
   Bounds bounds;
   bounds.pages_for_views = 5;
@@ -171,7 +171,7 @@ TEST(View, EndsWhenTooMuchHasChanged) {  // pages_for_views
 }
 
 // Each call writes its number to every page, so all pages of a view must have the same number.
-TEST(View, IsOfOneMomentWhileOthersWriteAndMerge) {
+TEST(View, StaysConsistentDuringConcurrentWritesAndMerges) {
   const auto disk = sys::posix_file_system();
   std::string directory = testing::TempDir() + "view_XXXXXX";
   ASSERT_NE(::mkdtemp(directory.data()), nullptr);

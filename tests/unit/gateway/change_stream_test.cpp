@@ -60,7 +60,7 @@ ChangeStream begun() {
   return stream;
 }
 
-TEST(ChangeStreams, BeginWithWhatThereIs) {
+TEST(ChangeStreams, StartWithAListingOfTheExistingKeys) {
   ChangeStream stream = begun();
   EXPECT_EQ(told(stream), "put s/a=1 @listing;put s/b=2 @listing;current @7.0;");
   put(stream, "s/b", "old", 8);
@@ -70,7 +70,7 @@ TEST(ChangeStreams, BeginWithWhatThereIs) {
   EXPECT_EQ(told(stream), "put s/b=3 @10.1;delete s/b @10.2;");
 }
 
-TEST(ChangeStreams, GoOnWithinAVersion) {
+TEST(ChangeStreams, ResumeWithinAVersion) {
   ChangeStream stream("k", false, ChangeStream::place_of("10.1"));
   EXPECT_EQ(asked(stream), R"(["watch","k",false,10])");
   put(stream, "k", "first", 10);  // may come before the answer to the watch
@@ -84,7 +84,7 @@ TEST(ChangeStreams, GoOnWithinAVersion) {
   EXPECT_EQ(told(stream), "put k=third @10.3;");
 }
 
-TEST(ChangeStreams, SayWhatIsForgotten) {
+TEST(ChangeStreams, SendAResetWhenTheHistoryWasCompacted) {
   ChangeStream stream("k", false, Place{3, 0});
   EXPECT_FALSE(stream.answered({.app_code = 8, .data = packed(100, 200)}));
   EXPECT_EQ(asked(stream), R"(["range","k","k\u0000",1000])");
@@ -92,7 +92,7 @@ TEST(ChangeStreams, SayWhatIsForgotten) {
   EXPECT_EQ(told(stream), "reset @listing;current @200.0;");
 }
 
-TEST(ChangeStreams, ASlowReaderCostsNoMoreThanItsPlace) {
+TEST(ChangeStreams, ASlowReaderPausesTheWatchAndResumesAtItsPosition) {
   ChangeStream stream("k", false, Place{3, 0});
   accept(stream);
   const std::string large(70 << 10, 'x');
@@ -106,13 +106,13 @@ TEST(ChangeStreams, ASlowReaderCostsNoMoreThanItsPlace) {
   EXPECT_EQ(asked(stream), R"(["watch","k",false,5])");
 }
 
-TEST(ChangeStreams, ARefusalIsAnAnswer) {
+TEST(ChangeStreams, AServiceErrorBecomesAnHttpError) {
   ChangeStream stream("k", false, std::nullopt);
   EXPECT_EQ(summary(*stream.answered({.app_code = 4})), "409 refused");
   EXPECT_EQ(summary(*stream.answered({.app_code = 8, .data = "odd"})), "500 refused");
 }
 
-TEST(ChangeStreams, AnIdIsAPlace) {
+TEST(ChangeStreams, AnEventIdEncodesTheStreamPosition) {
   EXPECT_EQ(ChangeStream::place_of("12.3")->version, 12u);
   EXPECT_EQ(ChangeStream::place_of("12.3")->told, 3u);
   EXPECT_EQ(ChangeStream::place_of("12")->told, 0u);

@@ -15,7 +15,7 @@ struct Guest : ConnectionLimiter::Member {
   std::string& ended_;
 };
 
-TEST(Crowds, WhoWasServedLongestAgoMakesRoom) {
+TEST(Crowds, TheLeastRecentlyServedConnectionIsEvicted) {
   std::string ended;
   Guest a('a', ended), b('b', ended), c('c', ended), d('d', ended);
   ConnectionLimiter crowd(3, 100);
@@ -30,7 +30,7 @@ TEST(Crowds, WhoWasServedLongestAgoMakesRoom) {
   EXPECT_EQ(ended, "b") << "it has left already";
 }
 
-TEST(Crowds, OnlyThoseThatHoldMemoryGiveItBack) {
+TEST(Crowds, OnlyConnectionsThatHoldMemoryAreEvictedForMemory) {
   std::string ended;
   Guest a('a', ended), b('b', ended), c('c', ended);
   ConnectionLimiter crowd(10, 100);
@@ -47,7 +47,7 @@ TEST(Crowds, OnlyThoseThatHoldMemoryGiveItBack) {
   EXPECT_EQ(ended, "ba") << "one alone can be too much, too";
 }
 
-TEST(Crowds, EachHasItsTime) {
+TEST(Crowds, EachConnectionIsClosedAtItsDeadline) {
   std::string ended;
   Guest a('a', ended), b('b', ended), c('c', ended);
   ConnectionLimiter crowd(10, 100);

@@ -48,7 +48,7 @@ Answer answered(Method method, std::string_view target, const std::string& data,
                    as_json);
 }
 
-TEST(KvAnswers, ValuesAreBytesAndJsonWhereAskedFor) {
+TEST(KvAnswers, ValuesAreRawBytesUnlessJsonIsRequested) {
   const std::string value("\xff\0", 2);
   const Answer raw = answered(Method::get, "/v1/kv/a", packed(value, 7), false);
   EXPECT_EQ(raw.body, value);
@@ -61,7 +61,7 @@ TEST(KvAnswers, ValuesAreBytesAndJsonWhereAskedFor) {
             "{\"keys\":[{\"key\":\"k\",\"value\":\"v\",\"version\":8}],\"more\":true}\n");
 }
 
-TEST(KvAnswers, NumbersAreWhole) {
+TEST(KvAnswers, LargeIntegersAreNotRounded) {
   const std::string reply = packed(int64_t{9007199254740993}, 8);
   EXPECT_EQ(answered(Method::post, "/v1/kv/a/incr", reply, false).body, "9007199254740993");
   EXPECT_EQ(answered(Method::post, "/v1/kv/a/incr", reply, true).body,

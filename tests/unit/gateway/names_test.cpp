@@ -27,7 +27,7 @@ TEST(IdempotencyKeys, AreStringsWithOrWithoutQuotes) {
   EXPECT_EQ(std::get<std::string>(idempotency_key_of({})), "");
 }
 
-TEST(CommandNames, OfDifferentOwnersNeverMeetAndAreNeverTooLong) {
+TEST(CommandNames, AreUniquePerOwnerAndBoundedInLength) {
   EXPECT_NE(command_name("a", "b c"), command_name("a b", "c"));
   EXPECT_NE(command_name("", "a"), command_name("a", ""));
   const std::string owner(kOwnerBytesMax, 'o');
@@ -59,7 +59,7 @@ TEST(Tokens, HaveRolesForAllOrForOneService) {
     EXPECT_EQ(tokens.find(wrong), nullptr) << wrong;
 }
 
-TEST(Tokens, AWrongLineIsNamed) {
+TEST(Tokens, AnInvalidLineIsReportedWithItsNumber) {
   const auto complaint = [](std::string_view text) {
     const auto parsed = Tokens::parse(text);
     const auto* sentence = std::get_if<std::string>(&parsed);

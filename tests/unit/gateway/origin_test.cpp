@@ -13,7 +13,7 @@ std::string refused(const Head& head, const std::vector<std::string>& names = {"
   return answer ? summary(*answer) : "";
 }
 
-TEST(Origins, TheGatewayHasItsNamesAndAddresses) {
+TEST(Origins, OnlyKnownHostNamesAndIpAddressesAreAccepted) {
   for (const char* host : {"127.0.0.1:7080", "10.0.0.1", "[::1]:7080", "localhost:7080",
                            "LOCALHOST", "a.localhost", "api.example.com", "API.example.com:443"})
     EXPECT_EQ(refused({.host = host}), "") << host;
@@ -23,7 +23,7 @@ TEST(Origins, TheGatewayHasItsNamesAndAddresses) {
   EXPECT_EQ(refused({}), "400 refused");
 }
 
-TEST(Origins, OnlyItsOwnPagesMayAsk) {
+TEST(Origins, CrossOriginRequestsAreRejected) {
   EXPECT_EQ(refused({.host = "localhost:7080", .origin = "http://localhost:7080"}), "");
   EXPECT_EQ(refused({.host = "api.example.com", .origin = "https://api.example.com"}), "");
   EXPECT_EQ(refused({.host = "api.example.com:443", .origin = "https://api.example.com"}), "");
@@ -32,7 +32,7 @@ TEST(Origins, OnlyItsOwnPagesMayAsk) {
     EXPECT_EQ(refused({.host = "localhost:7080", .origin = origin}), "403 refused") << origin;
 }
 
-TEST(Origins, ABrowserSaysSoWhereThereIsNoOrigin) {
+TEST(Origins, SecFetchSiteIsCheckedWhenThereIsNoOrigin) {
   const auto from = [](std::string_view site) {
     return refused({.host = "localhost", .fetch_site = site});
   };

@@ -14,7 +14,7 @@ Reply reply(raftcs_status_t status, Outcome outcome) {
   return {.status = status, .outcome = outcome};
 }
 
-TEST(Outcomes, EachHasAnAnswerOfItsOwn) {
+TEST(Outcomes, EachOutcomeMapsToItsOwnHttpStatus) {
   const auto answer = [](raftcs_status_t status, Outcome outcome, Repetition repetition) {
     return summary(failure(reply(status, outcome), repetition));
   };
@@ -32,7 +32,7 @@ TEST(Outcomes, EachHasAnAnswerOfItsOwn) {
   EXPECT_EQ(answer(RAFTCS_ERR_EVICTED, Outcome::kUnknown, Repetition::named), "504 unknown");
 }
 
-TEST(Outcomes, OnlyThoseWithAKeyAreToldToAskAgainUnseen) {
+TEST(Outcomes, RetryIsAdvisedOnlyWithAnIdempotencyKey) {
   const Reply late = reply(RAFTCS_ERR_TIMED_OUT, Outcome::kUnknown);
   const std::string advice = "with the same Idempotency-Key";
   EXPECT_NE(failure(late, Repetition::named).body.find(advice), std::string::npos);
@@ -49,14 +49,14 @@ TEST(Outcomes, OnlyWhatCannotTakeEffectTwiceIsRepeated) {
   EXPECT_FALSE(may_repeat(reply(RAFTCS_OK, Outcome::kApplied), Repetition::harmless));
 }
 
-TEST(Outcomes, APauseIsRoundedUp) {
+TEST(Outcomes, RetryAfterIsRoundedUpToSeconds) {
   Reply busy = reply(RAFTCS_ERR_BUSY, Outcome::kNotApplied);
   EXPECT_EQ(failure(busy, Repetition::doubled).retry_after_s, 1);
   busy.retry_after_ms = 2001;
   EXPECT_EQ(failure(busy, Repetition::doubled).retry_after_s, 3);
 }
 
-TEST(Outcomes, ARefusalHasTheServicesCodeAndWords) {
+TEST(Outcomes, ARefusalCarriesTheServicesCodeAndReply) {
   const Json json = Json::parse(refusal(409, "no", 7, "\xff").body);
   EXPECT_EQ(json["code"], 7);
   EXPECT_EQ(json["reply"], "/w==");

@@ -24,7 +24,7 @@ TEST(Routing, KeysAreBytesAndMayHaveSlashes) {
   EXPECT_EQ(route(Method::get, "/v1/kv/a?service=other%20one").service, "other one");
 }
 
-TEST(Routing, ASlashAtTheEndMeansAllThatBeginSo) {
+TEST(Routing, ATrailingSlashSelectsAPrefix) {
   const Route some = route(Method::get, "/v1/kv/settings/?limit=7&after=settings%2Fa");
   EXPECT_EQ(some.action, Action::list);
   EXPECT_EQ(some.key, "settings/");
@@ -52,7 +52,7 @@ TEST(Routing, ReadsMayHaveBounds) {
   EXPECT_EQ(summary(route_of(Method::get, "/v1/kv/a?max_age_ms=0")), "400 refused");
 }
 
-TEST(Routing, OnlyWhatWritesNeedsTheRole) {
+TEST(Routing, OnlyWritingRoutesNeedTheWriteRole) {
   const Route increment = route(Method::post, "/v1/kv/a/b/incr?by=-5");
   EXPECT_EQ(increment.action, Action::increment);
   EXPECT_EQ(increment.key, "a/b");
@@ -63,7 +63,7 @@ TEST(Routing, OnlyWhatWritesNeedsTheRole) {
   EXPECT_FALSE(route(Method::get, "/openapi.yaml").writes());
 }
 
-TEST(Routing, WhatIsWrongIsSaid) {
+TEST(Routing, InvalidRequestsGetTheMatchingHttpError) {
   const auto refused = [](Method method, std::string_view target) {
     return summary(route_of(method, target));
   };

@@ -22,7 +22,7 @@ std::string begun(std::string_view body) {
          tools::json_of_msgpack(message.payload, tools::BytesAs::object)->at(1).dump();
 }
 
-TEST(SqlRequests, AreStatementsWithWholeValues) {
+TEST(SqlRequests, BecomeStatementsWithExactParameterValues) {
   EXPECT_EQ(begun(R"!({"sql":"insert into t values (?,?,?,?,?)",
                        "args":[9007199254740993,-1.5,"ä",{"base64":"/wA="},true]})!"),
             R"!([["insert into t values (?,?,?,?,?)",)!"
@@ -32,7 +32,7 @@ TEST(SqlRequests, AreStatementsWithWholeValues) {
             R"([["delete from t",[]],["select 1",[]]])");
 }
 
-TEST(SqlRequests, AreTheSameLater) {
+TEST(SqlRequests, EqualRequestsHaveEqualFingerprints) {
   const auto same = [](std::string_view body) {
     SqlExchange exchange;
     return std::get<Message>(exchange.begin(body, Repetition::named)).same;
@@ -41,7 +41,7 @@ TEST(SqlRequests, AreTheSameLater) {
   EXPECT_NE(same(R"({"sql":"delete from t"})"), same(R"({"sql":"delete from u"})"));
 }
 
-TEST(SqlRequests, WhatIsWrongIsSaid) {
+TEST(SqlRequests, InvalidBodiesAreRejected) {
   for (const char* body :
        {"", "select 1", "[]", "{}", "[1]", R"({"sql":1})", R"({"sql":"select 1","arg":[]})",
         R"({"sql":"select ?","args":1})", R"({"sql":"select ?","args":[[1]]})",
@@ -87,7 +87,7 @@ TEST(SqlAnswers, HaveColumnsAndRows) {
       "\"changes\":0,\"last_id\":0}\n");
 }
 
-TEST(SqlAnswers, ALargeResultComesInPartsAndHasAnEnd) {
+TEST(SqlAnswers, ALargeResultIsFetchedInPartsUpToALimit) {
   const auto row = [](const std::string& text) {
     std::string rows;
     tools::put_array(rows, 1);
@@ -111,7 +111,7 @@ TEST(SqlAnswers, ALargeResultComesInPartsAndHasAnEnd) {
   EXPECT_EQ(summary(endless.answered({.data = part})), "413 refused");  // kResultBytesMax
 }
 
-TEST(SqlAnswers, EachOutcomeHasItsOwn) {
+TEST(SqlAnswers, EachSqlOutcomeMapsToItsOwnHttpStatus) {
   const auto answered = [](const Reply& reply) {
     SqlExchange exchange;
     exchange.begin(R"({"sql":"delete from t"})", Repetition::doubled);

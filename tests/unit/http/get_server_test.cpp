@@ -64,7 +64,7 @@ TEST(GetServer, AnswersOneRequestOfEachConnection) {
   EXPECT_TRUE(Client(at).ask("DELETE /a").starts_with("HTTP/1.1 405 "));
 }
 
-TEST(GetServer, EveryAddressIsOfBothFamilies) {
+TEST(GetServer, AWildcardAddressListensOnIpv4AndIpv6) {
   for (const char* everywhere : {"*:0", "[::]:0"}) {
     auto server = GetServer::listen(everywhere, echo);
     ASSERT_TRUE(server) << server.status().text();
@@ -94,7 +94,7 @@ TEST(GetServer, SaysWhyItCannotListen) {
 }
 
 // kHeaderBytesMax
-TEST(GetServer, TakesNoEndlessHeader) {
+TEST(GetServer, RejectsAnOversizedHeader) {
   auto server = GetServer::listen("127.0.0.1:0", echo);
   ASSERT_TRUE(server);
   Client client((*server)->address());
@@ -104,7 +104,7 @@ TEST(GetServer, TakesNoEndlessHeader) {
 }
 
 // kConnectionsMax idle clients delay other clients until the request timeout expires.
-TEST(GetServer, SilentClientsAreSentAwayAndOthersServed) {
+TEST(GetServer, IdleClientsTimeOutAndOthersAreServed) {
   auto server = GetServer::listen("127.0.0.1:0", echo);
   ASSERT_TRUE(server);
   std::vector<std::unique_ptr<Client>> silent;
@@ -119,7 +119,7 @@ TEST(GetServer, SilentClientsAreSentAwayAndOthersServed) {
   EXPECT_EQ(silent.front()->rest(), "");
 }
 
-TEST(GetServer, EndsWhileSomebodyIsConnected) {
+TEST(GetServer, ShutsDownWhileAClientIsConnected) {
   auto server = GetServer::listen("127.0.0.1:0", echo);
   ASSERT_TRUE(server);
   Client client((*server)->address());

@@ -13,7 +13,7 @@ Message decoded(const Bytes& frame) {
 }
 
 // Each list fills the windows: the first by count, the second by size.
-TEST(Batching, PushesAreRefusedExactlyAsInTheNode) {
+TEST(Batching, PushesAreRefusedExactlyAsInProcess) {
   using Commands = std::vector<std::string>;
   for (const Commands& commands :
        {Commands{"1 0", "7 9", "40100 0", "9 0"}, Commands{"2 17000000", "900 300000", "9 0"}}) {

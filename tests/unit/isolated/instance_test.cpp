@@ -41,8 +41,8 @@ void expect_equal(Node& a, Node& b) {
 
 // Runs every kind of call on both nodes: commands, refusals, pushes, timers, session ends and
 // iteration over sessions.
-void same_life(const std::string& plugin, Node& inside, Node& apart,
-               const std::function<void()>& more) {
+void run_same_workload(const std::string& plugin, Node& inside, Node& apart,
+                       const std::function<void()>& more) {
   std::mt19937 random(7);
   const std::vector<std::string> commands = samples(plugin);
   ASSERT_FALSE(commands.empty());
@@ -71,12 +71,12 @@ void same_life(const std::string& plugin, Node& inside, Node& apart,
 
 }  // namespace
 
-TEST(Instance, DoesWhatOneInTheNodeDoes) {
+TEST(Instance, BehavesLikeAnInProcessStateMachine) {
   for (const std::string plugin : {"counter", "kv", "queue"}) {
     Node inside(built("plugins-out/" + plugin + ".so"), {}, false);
     Node apart(built("plugins-out/" + plugin + ".so"), Apart());
     EXPECT_TRUE(children().empty()) << "who told what is in the file is gone";
-    same_life(plugin, inside, apart, [] {});
+    run_same_workload(plugin, inside, apart, [] {});
     EXPECT_EQ(children().size(), 1u);
     Node restored(built("plugins-out/" + plugin + ".so"), Apart());
     ASSERT_TRUE(restored.restore(inside.snapshot()).is_ok());
@@ -87,11 +87,11 @@ TEST(Instance, DoesWhatOneInTheNodeDoes) {
 }
 
 // The timer must be right whichever call finds that the process has died.
-TEST(Instance, KnowsItsTimerAfterEachEnd) {
+TEST(Instance, KeepsItsTimerAcrossProcessKills) {
   Node inside(built("plugins-out/queue.so"), {}, false);
   Node apart(built("plugins-out/queue.so"), Apart());
   int entries = 0, with_timer = 0;
-  same_life("queue", inside, apart, [&] {
+  run_same_workload("queue", inside, apart, [&] {
     if (++entries % 5 != 0) return;
     with_timer += inside.machine.next_timer() != LogTime::never() ? 1 : 0;
     kill_children();
@@ -120,7 +120,7 @@ TEST(Instance, LosesNothingAndDoublesNothingWhenItsProcessIsKilled) {
         ++kills;
       }
     });
-    same_life(plugin, inside, apart, [&] {
+    run_same_workload(plugin, inside, apart, [&] {
       ++entries;
       while (kills * 10 < entries) std::this_thread::yield();
     });
@@ -131,8 +131,8 @@ TEST(Instance, LosesNothingAndDoublesNothingWhenItsProcessIsKilled) {
   }
 }
 
-// The state is transferred in parts of kPartBytes and kTogetherBytes.
-TEST(Instance, OfMuchState) {
+// The state is transferred in parts of kPartBytes and kBufferedBytesMax.
+TEST(Instance, SnapshotsAndRestoresALargeState) {
   Node inside(built("plugins-out/kv.so"), {}, false);
   Node apart(built("plugins-out/kv.so"), Apart());
   for (Node* node : {&inside, &apart}) {
@@ -154,7 +154,7 @@ TEST(Instance, OfMuchState) {
 }
 
 // The snapshot arrives in parts of kSavedPartBytes, and holds the state as of its start.
-TEST(Instance, WritesASnapshotBesideFurtherCalls) {
+TEST(Instance, WritesASnapshotConcurrentlyWithLaterCalls) {
   for (const std::string plugin : {"plugins-out/kv.so", "plugins-hostile/sum_1.so"}) {
     const bool is_kv = plugin == "plugins-out/kv.so";  // sum's snapshots are not concurrent
     const auto command = [&](int i) {
@@ -183,7 +183,7 @@ TEST(Instance, WritesASnapshotBesideFurtherCalls) {
   }
 }
 
-TEST(Instance, OneWhoseProcessEndsLosesOnlyTheSnapshot) {
+TEST(Instance, AKillDuringASnapshotLosesOnlyTheSnapshot) {
   Node node(sum("1"), Apart());
   node.begin("org.test.sum");
   EXPECT_EQ(node.call("5"), "5");
@@ -199,8 +199,8 @@ TEST(Instance, OneWhoseProcessEndsLosesOnlyTheSnapshot) {
   EXPECT_FALSE(node.snapshot().empty());
 }
 
-// Replies over kSmallReplyBytes, or over kTogetherBytes in total, are sent before the call ends.
-TEST(Instance, OfLongReplies) {
+// Replies over kSmallReplyBytes, or over kBufferedBytesMax in total, are sent before the call ends.
+TEST(Instance, ReturnsLargeReplies) {
   Node inside(sum("leaks"), {}, false);
   Node apart(sum("leaks"), Apart());
   for (Node* node : {&inside, &apart}) {
@@ -233,7 +233,7 @@ TEST(Instance, WalksOverManySessions) {
   EXPECT_EQ(node.call("who"), "602");
 }
 
-// Tests kForeignEndsMax. Bounds::pause_ms is 0 to keep the test fast.
+// Tests kExternalKillsMax. Bounds::pause_ms is 0 to keep the test fast.
 TEST(Instance, ACallWhoseProcessIsAlwaysKilledFails) {
   Apart options;
   options.bounds.pause_ms = 0;
@@ -250,8 +250,8 @@ TEST(Instance, ACallWhoseProcessIsAlwaysKilledFails) {
       << said;
 }
 
-// kOwnEndsMax
-TEST(Instance, ACommandThatEndsItsProcessTwiceFails) {
+// kOwnCrashesMax
+TEST(Instance, ACommandThatCrashesItsProcessTwiceFails) {
   Node node(sum("dies"), Apart());
   node.begin("org.test.sum");
   EXPECT_EQ(node.call("5"), "5");
@@ -264,7 +264,7 @@ TEST(Instance, ACommandThatEndsItsProcessTwiceFails) {
   EXPECT_NE(node.log.find("a new process replays 4 calls"), std::string::npos) << node.log;
 }
 
-TEST(Instance, ACallThatNeverEndsIsEnded) {
+TEST(Instance, AHungCallTimesOut) {
   Apart options;
   options.timeout_ns = 1500 * kNsPerMs;  // enough for each start on a busy machine
   Node node(sum("2_hangs"), options);
@@ -282,7 +282,7 @@ TEST(Instance, ATypeMayAskForLessTime) {  // call_timeout_ms
   EXPECT_NE(said.find("had not answered for 2000 ms"), std::string::npos) << said;
 }
 
-TEST(Instance, AQueryMayFailAndTheServiceGoesOn) {
+TEST(Instance, ContinuesWhenItsProcessIsKilledAroundAQuery) {
   Node node(sum("1"), Apart());
   node.begin("org.test.sum");
   EXPECT_EQ(node.call("5"), "5");
@@ -321,7 +321,7 @@ TEST(Instance, AnswersABatchOfQueriesUpToOneThatFails) {
 }
 
 // Concurrent queries reach the plugin process on separate IPC channels.
-TEST(Instance, AnswersQueriesBesideItsCalls) {
+TEST(Instance, AnswersConcurrentQueries) {
   Node apart(built("plugins-hostile/queries.so"), Apart());
   apart.begin("org.test.queries");
   const auto begin = [&](const std::string& text) {
@@ -389,7 +389,7 @@ TEST(Instance, AnswersSeveralQueriesTogether) {
   answered(10);
 }
 
-TEST(Instance, PassesAnswersOnBeforeALongQueryEnds) {  // kNapsFrom, kShortQueryNs
+TEST(Instance, DeliversEarlierResultsBeforeASlowQueryFinishes) {  // kNapsFrom, kShortQueryNs
   Node apart(built("plugins-hostile/queries.so"), Apart());
   apart.begin("org.test.queries");
   const auto query = [&](const char* text) {
@@ -420,7 +420,7 @@ TEST(Instance, PassesAnswersOnBeforeALongQueryEnds) {  // kNapsFrom, kShortQuery
 
 // Each query exceeds the channel's buffer, so the plugin answers the first while the others are
 // still being sent.
-TEST(Instance, LargeQueriesAndAnswersDoNotWaitForEachOther) {  // kTogetherBytesMax
+TEST(Instance, LargeQueriesAndAnswersDoNotWaitForEachOther) {  // kChannelBatchBytesMax
   Node apart(built("plugins-hostile/queries.so"), Apart());
   apart.begin("org.test.queries");
   const std::string large(2 << 20, 'x');

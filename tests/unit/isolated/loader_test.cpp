@@ -47,7 +47,7 @@ void expect_part(const std::string& text, const std::string& part) {
 
 }  // namespace
 
-TEST(Loader, TakesWhatTheSettingNamesAndAllPrograms) {
+TEST(Loader, IsolatesConfiguredFilesAndAllExecutables) {
   Options options;
   EXPECT_FALSE(Loader(options).takes("a.so"));
   EXPECT_TRUE(Loader(options).takes("a.run"));
@@ -86,7 +86,7 @@ TEST(Loader, AProgramThatFailedIsNotRunAgainAtOnce) {
   EXPECT_EQ(runs(), 2u);
 }
 
-TEST(Loader, FilesOfTheOtherKindAreRefusedInTheirOwnWords) {
+TEST(Loader, ALibraryThatIsNotAPluginIsRejectedWithTheReason) {
   Node node(built("plugins-hostile/sum_1.so"));
   Options options;
   options.files = {"*"};
@@ -97,7 +97,7 @@ TEST(Loader, FilesOfTheOtherKindAreRefusedInTheirOwnWords) {
   expect_part(loaded.status().text(), "does not carry the mark of a raftcs plugin");
 }
 
-TEST(Loader, FilesFindWhatLiesBesideThem) {
+TEST(Loader, PluginsFindFilesInTheirOwnDirectory) {
   Options options;
   options.files = {"*"};
   for (const bool apart : {false, true})
@@ -128,7 +128,7 @@ TEST(Loader, AFileThatWasWrittenToIsNotRunAgain) {
 }
 
 // kTypesMax
-TEST(Types, AreBoundedAndGivenBack) {
+TEST(Types, AreLimitedAndReleased) {
   for (int round = 0; round < 2; ++round) {
     Types types;
     wire::ProgramType told;
@@ -138,7 +138,7 @@ TEST(Types, AreBoundedAndGivenBack) {
   }
 }
 
-TEST(Loader, AFileOfTheNodeRunsInAProcessForServicesApart) {
+TEST(Loader, AnInProcessPluginIsIsolatedForDecoupledServices) {
   Scripts s;
   const auto put = [&](const char* name) {
     std::filesystem::copy_file(built("plugins-hostile") + "/" + name, s.path / "new");

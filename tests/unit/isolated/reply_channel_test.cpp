@@ -20,7 +20,7 @@ std::string receive(net::IpcChannel& line, int64_t within_ms) {
   return frame.str();
 }
 
-TEST(ReplyChannel, HoldsAnswersForAMomentOnly) {  // kHeldNs, kHeldBytesMax
+TEST(ReplyChannel, BatchesRepliesOnlyBriefly) {  // kHeldNs, kHeldBytesMax
   net::IpcChannel node = net::IpcChannel::listen(net::IpcChannel::Kind::kStream).value();
   const auto line =
       std::make_shared<ReplyChannel>(net::IpcChannel::connect(node.address()).value());

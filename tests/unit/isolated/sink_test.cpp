@@ -32,7 +32,7 @@ TEST(Sink, SaysWhyAReplyIsRefused) {
   EXPECT_EQ(refusal(RAFTCS_ERR_NO_MEMORY, {3, 0, ""}), begin + "status -100");
 }
 
-TEST(Sink, NamesWhatHasNoPlaceInACall) {
+TEST(Sink, NamesAMessageThatIsNotAllowedInACall) {
   EXPECT_EQ(ask_sink(nullptr, wire::ProgramPush{}).status().text(),
             "the plugin sent 'push', which is not allowed in this call");
   EXPECT_EQ(ask_sink(nullptr, wire::ProgramRead{}).status().text(),

@@ -86,7 +86,7 @@ class FilesOfAProcess : public testing::Test {
   int count_ = 0;
 };
 
-TEST_F(FilesOfAProcess, GoOnWhenItEndsDuringASave) {
+TEST_F(FilesOfAProcess, RecoverWhenTheProcessIsKilledDuringACheckpoint) {
   const Save named = save();
   add();
   Save lost = begin_save();
@@ -97,7 +97,7 @@ TEST_F(FilesOfAProcess, GoOnWhenItEndsDuringASave) {
   restart_at(save());
 }
 
-TEST_F(FilesOfAProcess, KeepAStateThatWasSavedJustBeforeItEnded) {
+TEST_F(FilesOfAProcess, KeepACheckpointWrittenJustBeforeAKill) {
   const Save named = save();
   kill_process();
   restart_at(named);
@@ -114,7 +114,7 @@ TEST_F(FilesOfAProcess, AreReportedCorruptByAMergeWithoutAnotherCall) {
 }
 
 // This happens when an upgrade takes a snapshot while a checkpoint is in progress.
-TEST_F(FilesOfAProcess, KeepAStateWhenALaterSaveIsLost) {
+TEST_F(FilesOfAProcess, KeepACheckpointWhenALaterOneIsLost) {
   Save named = begin_save();
   add();
   Save lost = begin_save();
@@ -126,7 +126,7 @@ TEST_F(FilesOfAProcess, KeepAStateWhenALaterSaveIsLost) {
   restart_at(named);
 }
 
-TEST_F(FilesOfAProcess, GoOnWhenSavesCompleteOutOfOrder) {
+TEST_F(FilesOfAProcess, RecoverWhenCheckpointsCompleteOutOfOrder) {
   Save first = begin_save();
   add();
   Save second = begin_save();
@@ -141,7 +141,7 @@ TEST_F(FilesOfAProcess, GoOnWhenSavesCompleteOutOfOrder) {
 }
 
 // The kill races with the checkpoint. Either outcome is right if the node and the files agree.
-TEST_F(FilesOfAProcess, KeepTheNamedStateWheneverItEnds) {
+TEST_F(FilesOfAProcess, KeepTheCommittedCheckpointWheneverTheProcessIsKilled) {
   std::mt19937 random(3);
   Save named = save();
   for (int round = 0; round < 30 && !HasFailure(); ++round) {
@@ -165,14 +165,14 @@ class JournaledFiles : public FilesOfAProcess {
   files::Home* home() override { return nullptr; }
 };
 
-TEST_F(JournaledFiles, GoOnWhenItEndsAfterAQueryThatWrote) {
+TEST_F(JournaledFiles, RecoverFromAKillAfterAQueryThatWrote) {
   ask();
   add();
   kill_children();
   add();
 }
 
-TEST_F(JournaledFiles, AFailureOfARepeatedCallIsToldAsItIs) {
+TEST_F(JournaledFiles, AFailureDuringReplayIsReportedWithItsCause) {
   tell("fail");
   kill_children();
   const rsm::QueryResult result = node_->machine.query(ServiceNum(1), SessionNum(), {});
@@ -183,7 +183,7 @@ TEST_F(JournaledFiles, AFailureOfARepeatedCallIsToldAsItIs) {
   add();
 }
 
-TEST_F(JournaledFiles, AreNotSavedByOneThatLacksCalls) {
+TEST_F(JournaledFiles, AreNotSnapshottedAfterAnIncompleteReplay) {
   tell("fail");
   kill_children();
   EXPECT_FALSE(node_->machine.begin_snapshot().is_ok());
@@ -191,7 +191,7 @@ TEST_F(JournaledFiles, AreNotSavedByOneThatLacksCalls) {
   add();
 }
 
-TEST_F(JournaledFiles, AreNotReadByOneThatLacksCalls) {
+TEST_F(JournaledFiles, AreNotQueriedAfterAnIncompleteReplay) {
   tell("fail");
   kill_children();
   EXPECT_FALSE(node_->machine.query_beside(ServiceNum(1), SessionNum(1), {}));
@@ -202,7 +202,7 @@ TEST_F(JournaledFiles, AreNotReadByOneThatLacksCalls) {
 
 class RepeatedCall : public JournaledFiles, public testing::WithParamInterface<std::string> {};
 
-TEST_P(RepeatedCall, ThatDiffersStopsTheService) {
+TEST_P(RepeatedCall, ADifferentResultHaltsTheService) {
   tell(GetParam());
   kill_children();
   const std::string said = node_->call("add");

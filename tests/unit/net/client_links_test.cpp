@@ -60,7 +60,7 @@ class PendingLink : public testing::TestWithParam<std::pair<const char*, Leave>>
 
 // libzmq has one thread for all connections of the process. The test runs longer than a link
 // lingers (kLingerMs), and longer than one connection attempt (kConnectTimeoutMs).
-TEST_P(PendingLink, IsLeftWithoutHarmToOthers) {
+TEST_P(PendingLink, AbandoningItDoesNotBlockOtherConnections) {
   const Silent silent;
   ServerSockets::Options options;
   options.client_listen = options.peer_listen = "tcp://127.0.0.1:*";
@@ -96,7 +96,7 @@ TEST_P(PendingLink, IsLeftWithoutHarmToOthers) {
 }
 
 // The new object may be allocated at the addresses of the previous one.
-TEST(ClientLinks, AnotherOwnerMayFollowAtOnce) {
+TEST(ClientLinks, CanBeRecreatedImmediatelyWithAPendingLink) {
   const Silent silent;
   auto keep = ClientLinks::create(1 << 20);  // the context
   ASSERT_TRUE(keep);
@@ -152,7 +152,7 @@ TEST_P(AddressesInNumbers, ManyFramesArriveInOrder) {
 
 // A client that reads after the connection has closed gets all frames, and then the disconnect. The
 // server's socket closes after the last frame is sent (kClientLingerMs).
-TEST(ClientLinks, WhatArrivedBeforeTheEndIsRead) {
+TEST(ClientLinks, FramesReceivedBeforeADisconnectAreDelivered) {
   ServerSockets::Options options;
   options.client_listen = options.peer_listen = "tcp://127.0.0.1:*";
   auto server = ServerSockets::bind(options);
@@ -215,7 +215,7 @@ class Talk : public testing::Test {
   ConnId conn_ = 0;
 };
 
-TEST_F(Talk, WhoAsksOnlyLinksWithNewsMissesNoFrameAndNoEnd) {
+TEST_F(Talk, PollingOnlySignalledLinksMissesNoFrameOrDisconnect) {
   for (int n = 0; n < 200; ++n) {
     ASSERT_TRUE(server_->send_client(conn_, Bytes::copy("answer")));
     // The pause lets the answer arrive first. A send then consumes the descriptor's signal.
@@ -337,7 +337,8 @@ TEST(ClientLinks, AFrameLargerThanAClientTakesEndsItsConnection) {  // kLastFram
 }
 
 // Frames for an address that does not answer must not fill the memory.
-TEST(ClientLinks, WhatWaitsForAConnectionIsBounded) {  // kQueueFramesMax, kWaitingFramesMax
+TEST(ClientLinks,
+     TheSendQueueOfAPendingConnectionIsBounded) {  // kQueueFramesMax, kWaitingFramesMax
   const Silent silent;
   auto links = ClientLinks::create(1 << 20);
   ASSERT_TRUE(links);

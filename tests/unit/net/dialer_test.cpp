@@ -32,7 +32,7 @@ class DialerTest : public testing::Test {
   Dialer dialer;
 };
 
-TEST_F(DialerTest, ANumberIsTriedAsItStands) {
+TEST_F(DialerTest, ANumericAddressIsDialledWithoutALookup) {
   dialer.begin(1, "tcp://10.0.0.1:7", at(0));
   EXPECT_EQ(steps(0), "open tcp://10.0.0.1:7");
   dialer.answered(1);
@@ -40,7 +40,7 @@ TEST_F(DialerTest, ANumberIsTriedAsItStands) {
   EXPECT_EQ(dialer.due(), Mono::never());
 }
 
-TEST_F(DialerTest, NothingIsDoneBeforeItsTime) {
+TEST_F(DialerTest, DialingWaitsForItsStartTime) {
   dialer.begin(1, "tcp://10.0.0.1:7", at(200));
   EXPECT_EQ(steps(199), "");
   EXPECT_EQ(dialer.due(), at(200));
@@ -59,7 +59,7 @@ TEST_F(DialerTest, AConnectionIsReplacedOnlyWhenItsNameHasLostTheAddress) {
   EXPECT_EQ(check(10000, Dialer::Addresses{"10.0.0.2"}), "open tcp://10.0.0.2:7");
 }
 
-TEST_F(DialerTest, FamiliesTakeTurnsAndTheNextBeginsSoon) {  // kNextAddressNs
+TEST_F(DialerTest, AddressFamiliesAlternateWithAShortDelay) {  // kNextAddressNs
   dialer.begin(1, "tcp://host:7", at(0));
   EXPECT_EQ(steps(0), "look_up host");
   found(5, {"::1", "::2", "10.0.0.1"});
@@ -88,7 +88,7 @@ TEST_F(DialerTest, TheAddressThatAnsweredComesFirstTheNextTime) {
   EXPECT_EQ(steps(2000), "look_up host");
 }
 
-TEST_F(DialerTest, WhatASilentNameServerSaidBeforeIsTried) {  // kNamePatienceNs
+TEST_F(DialerTest, CachedAddressesAreTriedWhileALookupIsPending) {  // kNamePatienceNs
   dialer.begin(1, "tcp://host:7", at(0));
   steps(0);
   found(1, {"10.0.0.1"});
@@ -101,7 +101,7 @@ TEST_F(DialerTest, WhatASilentNameServerSaidBeforeIsTried) {  // kNamePatienceNs
   EXPECT_EQ(steps(5300), "open tcp://10.0.0.1:7");
 }
 
-TEST_F(DialerTest, ASlowNameServerIsToldOnceAndWaitedFor) {
+TEST_F(DialerTest, ASlowLookupIsReportedOnceAndAwaited) {
   dialer.begin(1, "tcp://host:7", at(0));
   steps(0);
   EXPECT_NE(steps(300).find("slow the name 'host' is still being looked up"), std::string::npos);
@@ -110,7 +110,7 @@ TEST_F(DialerTest, ASlowNameServerIsToldOnceAndWaitedFor) {
   EXPECT_EQ(steps(20'001), "open tcp://10.0.0.1:7");
 }
 
-TEST_F(DialerTest, AFailureSaysWhatItWas) {
+TEST_F(DialerTest, AFailureReportsItsCause) {
   dialer.begin(1, "tcp://host:7", at(0));
   steps(0);
   dialer.found("host", Status(RAFTCS_ERR_UNREACHABLE, "unknown"), at(1));
@@ -134,7 +134,7 @@ TEST_F(DialerTest, AnAddressThatNeverAnswersIsGivenUp) {  // kAnswerNs
   EXPECT_EQ(steps(5000), "close 1; failed");
 }
 
-TEST_F(DialerTest, SoManyAddressesOfANameAreTried) {  // kAddressesMax
+TEST_F(DialerTest, AtMostSixteenAddressesOfANameAreTried) {  // kAddressesMax
   dialer.begin(1, "tcp://host:7", at(0));
   steps(0);
   Dialer::Addresses many;
@@ -145,7 +145,7 @@ TEST_F(DialerTest, SoManyAddressesOfANameAreTried) {  // kAddressesMax
   EXPECT_EQ(opened, 16);
 }
 
-TEST_F(DialerTest, NamesThatNobodyWaitsForAreForgotten) {  // kNamesMax
+TEST_F(DialerTest, UnusedNamesAreEvictedFromTheCache) {  // kNamesMax
   for (uint32_t id = 1; id <= 1100; ++id) {
     const std::string name = "host" + std::to_string(id);
     dialer.begin(id, "tcp://" + name + ":7", at(0));

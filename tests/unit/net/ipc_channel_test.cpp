@@ -40,14 +40,14 @@ TEST(IpcChannel, IsForThisUserOnlyAndLeavesNothing) {
   ASSERT_TRUE(there.is_ok()) << there.status().text();
   ASSERT_TRUE(there->send(Bytes::copy("hello")).is_ok());
   EXPECT_EQ(next(*here).view(), "hello");
-  here->take_away();
+  here->unlink_address();
   EXPECT_NE(stat(folder.c_str(), &st), 0);
   const std::string large(20 << 20, 'x');
   ASSERT_TRUE(here->send(Bytes::copy(large)).is_ok());
   EXPECT_EQ(next(*there).view(), large);
 }
 
-TEST(IpcChannel, AsAStream) {
+TEST(IpcChannel, AStreamCarriesFramesOfAnySizeAndDetectsAClose) {
   auto here = IpcChannel::listen(IpcChannel::Kind::kStream);
   ASSERT_TRUE(here.is_ok()) << here.status().text();
   auto there = IpcChannel::connect(here->address());
@@ -56,7 +56,7 @@ TEST(IpcChannel, AsAStream) {
     ASSERT_TRUE(there->send(Bytes::copy(text)).is_ok());
   for (const char* text : {"hello", "", "again"}) EXPECT_EQ(next(*here).view(), text);
   const std::string path = here->address().substr(std::string("unix://").size());
-  here->take_away();
+  here->unlink_address();
   struct stat st;
   EXPECT_NE(stat(path.c_str(), &st), 0);
 

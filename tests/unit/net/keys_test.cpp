@@ -30,8 +30,10 @@ struct KeysTest : testing::Test {
     ASSERT_TRUE(bound) << bound.status().text();
     sockets = std::move(*bound);
   }
-  CredentialsPtr with(const KeyPair& own, std::vector<CurveKey> servers, bool without_too = false) {
-    return std::make_shared<const Credentials>(Credentials{own, std::move(servers), without_too});
+  CredentialsPtr with(const KeyPair& own, std::vector<CurveKey> servers,
+                      bool allows_keyless = false) {
+    return std::make_shared<const Credentials>(
+        Credentials{own, std::move(servers), allows_keyless});
   }
   // Polls both sides until `is_so` holds. It may have side effects, so it is not called after that.
   bool wait(const std::function<bool()>& is_so) {
@@ -76,7 +78,7 @@ struct KeysTest : testing::Test {
   uint32_t last_link = 0;
 };
 
-TEST_F(KeysTest, WhoComesWithAKeyIsKnownByIt) {
+TEST_F(KeysTest, AFrameCarriesTheKeyOfItsSender) {
   listen(true);
   const ServerInput* input = say(with(client, {server.public_key}));
   ASSERT_NE(input, nullptr) << trouble;
@@ -93,7 +95,7 @@ TEST_F(KeysTest, TheKeyOfAServerIsFoundAmongSeveral) {
   EXPECT_NE(trouble.find("none of the keys"), std::string::npos) << trouble;
 }
 
-TEST_F(KeysTest, StrangersAreToldWhyTheyStayOutside) {
+TEST_F(KeysTest, RejectedClientsLearnTheReason) {
   listen(true);
   EXPECT_EQ(say(with(stranger, {server.public_key})), nullptr);
   EXPECT_NE(trouble.find("does not allow the key " + stranger.public_key.text()), std::string::npos)
@@ -103,7 +105,7 @@ TEST_F(KeysTest, StrangersAreToldWhyTheyStayOutside) {
 }
 
 // libzmq may report a disconnect before it has read the reason.
-TEST_F(KeysTest, WhoHasNoKeyIsToldSoWhateverTheServerIsCalled) {
+TEST_F(KeysTest, AClientWithoutAKeyLearnsWhyWithAHostNameOrAnAddress) {
   listen(true);
   for (int i = 0; i < 30; ++i) {
     EXPECT_EQ(say(nullptr, i % 2 == 0 ? "localhost" : ""), nullptr);
@@ -111,7 +113,7 @@ TEST_F(KeysTest, WhoHasNoKeyIsToldSoWhateverTheServerIsCalled) {
   }
 }
 
-TEST(AllowedKeys, StrangersAreCountedAndSomeAreNamed) {  // kRefusedKeysMax
+TEST(AllowedKeys, RefusedKeysAreCountedAndSixteenAreListed) {  // kRefusedKeysMax
   const auto key = [](int i) {
     CurveKey made;
     EXPECT_TRUE(CurveKey::parse(std::string(38, '0') + std::to_string(10 + i), &made));
@@ -131,7 +133,7 @@ TEST(AllowedKeys, StrangersAreCountedAndSomeAreNamed) {  // kRefusedKeysMax
   EXPECT_TRUE(keys.take_refused().empty());
 }
 
-TEST_F(KeysTest, AServerWithoutAKeyIsBelievedOnlyWhereThatIsSaid) {
+TEST_F(KeysTest, AServerWithoutAKeyIsAcceptedOnlyIfConfigured) {
   listen(false);
   EXPECT_EQ(say(with(client, {server.public_key})), nullptr);
   EXPECT_NE(trouble.find("has no key"), std::string::npos) << trouble;
@@ -143,7 +145,7 @@ TEST_F(KeysTest, AServerWithoutAKeyIsBelievedOnlyWhereThatIsSaid) {
   EXPECT_NE(say(with(client, {server.public_key}, true)), nullptr) << trouble;
 }
 
-TEST_F(KeysTest, KeysChangeWhileOthersStayConnected) {  // kTryAnewNs
+TEST_F(KeysTest, KeysChangeWhileOthersStayConnected) {  // kRebindRetryNs
   listen(true);
   ASSERT_TRUE(links->open(1, sockets->client_address(), with(client, {server.public_key})));
   last_link = 1;
@@ -168,7 +170,7 @@ TEST_F(KeysTest, KeysChangeWhileOthersStayConnected) {  // kTryAnewNs
 }
 
 // The frames of a connected member are dropped once its key is removed from the list.
-TEST_F(KeysTest, MembersAreHeardWhileTheirKeyIsAllowed) {
+TEST_F(KeysTest, PeerFramesAreDroppedOnceTheKeyIsRevoked) {
   listen(true);
   ServerSockets::Options options;
   options.client_listen = options.peer_listen = "tcp://127.0.0.1:0";

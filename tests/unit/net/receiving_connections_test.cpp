@@ -66,7 +66,7 @@ TEST_F(IncomingLinesTest, BytesWithoutAFrameAreASignOfLife) {
   EXPECT_TRUE(lines_.frame_came(7, now_)) << "it was forgotten";
 }
 
-TEST_F(IncomingLinesTest, SoManyAreLookedAtAtOnce) {  // kLinesAtOnceMax
+TEST_F(IncomingLinesTest, AtMostAThousandConnectionsAreCheckedPerPass) {  // kCheckedAtOnceMax
   connect_line();
   for (uint32_t conn = 1; conn <= 2'500; ++conn) lines_.has_descriptor(conn, here_, now_);
   bring(10);

@@ -10,7 +10,7 @@
 namespace raftcs::net::TEST_FILE {
 namespace {
 
-TEST(SourcePort, IsNamedTowardsThisMachine) {
+TEST(SourcePort, IsExplicitForLocalDestinations) {
   for (const std::string host : {"127.0.0.1", "127.0.0.2", "[::1]", "[::ffff:127.0.0.1]"}) {
     const std::string endpoint = "tcp://" + host + ":7001";
     const auto way = with_source_port(endpoint);
@@ -25,7 +25,7 @@ TEST(SourcePort, IsNamedTowardsThisMachine) {
   }
 }
 
-TEST(SourcePort, OthersStayAsTheyAre) {
+TEST(SourcePort, IsNotSetForOtherDestinations) {
   for (const std::string endpoint :
        {"tcp://192.0.2.1:7001", "tcp://[2001:db8::1]:7001", "tcp://name:7001",
         "tcp://127.0.0.1:5000;127.0.0.1:7001", "inproc://a", "ipc:///tmp/a", ""}) {

@@ -54,7 +54,7 @@ void expect_found(const Map& map, const Model& model, const std::string& key) {
 }
 
 // The order is that of std::string, for any bytes and any length of common prefix.
-TEST(CowMap, TextsAreInTheOrderOfTheirBytes) {
+TEST(CowMap, StringKeysAreOrderedBytewise) {
   std::mt19937_64 random(7);
   const auto text = [&random] {
     std::string bytes(random() % 20, '\0');
@@ -75,7 +75,7 @@ TEST(CowMap, TextsAreInTheOrderOfTheirBytes) {
 
 // The keys of a node share a prefix of several words or none, end within a word, or have zeros
 // where others end. Some lookups use a key that lacks the node's prefix.
-TEST(CowMap, FindsTextsHoweverMuchOfThemIsEqual) {
+TEST(CowMap, FindsStringKeysWithCommonPrefixes) {
   for (uint64_t seed = 1; seed <= 30; ++seed) {
     SCOPED_TRACE(seed);
     std::mt19937_64 random(seed);
@@ -108,7 +108,7 @@ TEST(CowMap, FindsTextsHoweverMuchOfThemIsEqual) {
   }
 }
 
-TEST(CowMap, TextsMayBeGivenAsLiterals) {
+TEST(CowMap, AcceptsStringLiteralsAsKeys) {
   Map map;
   for (const char* key : {"b", "a", "c"}) map[key] = 1;
   EXPECT_NE(map.find(std::string_view("a")), nullptr);
@@ -129,7 +129,7 @@ TEST(CowMap, KeysMayHaveAnOrderOfTheirOwn) {
 }
 
 // Grows and shrinks, in random, ascending and descending order; copies live on meanwhile.
-TEST(CowMap, IsAMapAndItsCopiesStayAsTheyWere) {  // kLeafMax
+TEST(CowMap, MatchesStdMapAndCopiesAreUnaffectedByChanges) {  // kLeafMax
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     std::mt19937_64 random(seed);
@@ -174,7 +174,7 @@ TEST(CowMap, IsAMapAndItsCopiesStayAsTheyWere) {  // kLeafMax
 }
 
 // Covers duplicate keys, new keys in one leaf, leaf splits, and copies that share leaves.
-TEST(CowMap, ChangesManyKeysAsOneAfterTheOther) {  // kAtOnceMax
+TEST(CowMap, ChangeEachEqualsSequentialChanges) {  // kAtOnceMax
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
     std::mt19937_64 random(seed);
@@ -203,7 +203,7 @@ TEST(CowMap, ChangesManyKeysAsOneAfterTheOther) {  // kAtOnceMax
 }
 
 // A snapshot thread can destroy its copy at any time. Here that happens at each key lookup in turn.
-TEST(CowMap, ACopyMayEndWhileManyKeysAreChanged) {
+TEST(CowMap, ACopyMayBeDestroyedDuringChangeEach) {
   const std::vector<uint64_t> keys = {9, 10, 11, 12, 9, 13, 14, 8};
   for (size_t ends_at = 0; ends_at < 3 * keys.size(); ++ends_at) {
     CowMap<uint64_t, uint64_t, 6> map;
@@ -221,7 +221,7 @@ TEST(CowMap, ACopyMayEndWhileManyKeysAreChanged) {
 }
 
 // A value is freed exactly when neither the map nor a copy refers to it.
-TEST(CowMap, HoldsWhatItAndItsCopiesHave) {
+TEST(CowMap, FreesValuesThatNoCopyReferences) {
   CowMap<uint64_t, std::shared_ptr<int>, 6> map;
   std::vector<std::weak_ptr<int>> values;
   for (uint64_t n = 0; n < 1000; ++n) {

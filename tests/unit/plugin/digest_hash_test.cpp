@@ -23,7 +23,7 @@ uint64_t plain_hash(uint64_t h, const std::string& bytes) {
   return h;
 }
 
-TEST(DigestHash, IsThePlainOneForEachSize) {
+TEST(DigestHash, MatchesTheReferenceImplementationAtEachSize) {
   std::mt19937_64 random(1);
   for (size_t n = 0; n < 3000; ++n) {
     std::string bytes(n % 300, '\0');

@@ -134,7 +134,7 @@ struct Replica {
   uint64_t index = 0, request = 0;
 };
 
-TEST(FilesType, AQueryWritesForItselfAlone) {
+TEST(FilesType, WritesOfAQueryAreDiscarded) {
   Host host;
   Replica one(host);
   ASSERT_TRUE(one.apply("").is_ok());
@@ -147,7 +147,7 @@ TEST(FilesType, AQueryWritesForItselfAlone) {
   EXPECT_EQ(one.ask(""), "0 ab");
 }
 
-TEST(FilesType, ANewClusterGoesOnWithHigherNumbers) {
+TEST(FilesType, ForwardsAnIndexJumpToTheStateMachine) {
   Host host;
   const raftcs_sm_type_t* type = host.find("org.test.notes");
   raftcs_sm_args_t args{};
@@ -167,7 +167,7 @@ TEST(FilesType, ANewClusterGoesOnWithHigherNumbers) {
   type->destroy(sm);
 }
 
-TEST(FilesType, WithoutAPlaceTheSnapshotHasTheFiles) {
+TEST(FilesType, WithoutADirectoryTheSnapshotContainsTheFiles) {
   Host host;
   Replica one(host), two(host);
   ASSERT_TRUE(one.apply("").is_ok());
@@ -183,7 +183,7 @@ TEST(FilesType, WithoutAPlaceTheSnapshotHasTheFiles) {
   EXPECT_EQ(two.ask(""), size + one.ask("").substr(1));
 }
 
-TEST(FilesType, WithAPlaceTheSnapshotNamesAState) {
+TEST(FilesType, WithADirectoryTheSnapshotReferencesACheckpoint) {
   sim::SimDisk disk;
   Host host;
   host.give_disk(disk);
@@ -215,7 +215,7 @@ TEST(FilesType, WithAPlaceTheSnapshotNamesAState) {
   EXPECT_EQ(host.home->lost, files::Lost::absent);
 }
 
-TEST(FilesType, ADamagedPageIsNoReply) {
+TEST(FilesType, ACorruptPageFailsTheCall) {
   sim::SimDisk disk;
   Host host;
   host.give_disk(disk);
@@ -232,7 +232,7 @@ TEST(FilesType, ADamagedPageIsNoReply) {
 }
 
 // A snapshot from before the type had state files reaches its restore() unchanged.
-TEST(FilesType, AnOlderStateBecomesFiles) {
+TEST(FilesType, RestoresASnapshotFromBeforeTheTypeHadFiles) {
   Host host;
   const raftcs_sm_type_t* type = host.find("org.test.notes");
   void* sm = nullptr;
@@ -266,7 +266,7 @@ TEST(FilesType, AnOlderStateBecomesFiles) {
   type->destroy(sm);
 }
 
-TEST(FilesType, AreBounded) {  // kTypesWithFilesMax
+TEST(FilesType, AtMost256TypesHaveStateFiles) {  // kTypesWithFilesMax
   static std::array<raftcs_sm_type_t, 257> types;
   types.fill(*raftcs_sm::type_of<Notes>());
   size_t taken = 0;

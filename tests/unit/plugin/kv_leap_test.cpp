@@ -33,7 +33,7 @@ struct LeapNode : Node {
 
 }  // namespace
 
-TEST(KvLeap, FencingNumbersGoOnAboveAllThatWereGiven) {  // kFar
+TEST(KvLeap, FencingNumbersContinueAboveAllEarlierOnes) {  // kFar
   for (uint32_t version : {2u, 3u}) {
     LeapNode n(version);
     const int64_t before = n.lock(1, "a");
@@ -53,7 +53,7 @@ TEST(KvLeap, FencingNumbersGoOnAboveAllThatWereGiven) {  // kFar
   EXPECT_GT(fresh.lock(1, "a"), kTo);
 }
 
-TEST(KvLeap, AWatchFromBeforeIsToldThatItCannotBeComplete) {
+TEST(KvLeap, AWatchFromBeforeTheJumpIsRejectedAsCompacted) {
   LeapNode n(3), copy(3);
   n.put(1, "a", "old");
   const int64_t known = n.now();
@@ -76,7 +76,7 @@ TEST(KvLeap, AWatchFromBeforeIsToldThatItCannotBeComplete) {
 }
 
 // Older plugins must still read the state, and version 1 has no field for the jump.
-TEST(KvLeap, Version1StaysAsItIs) {
+TEST(KvLeap, Version1StateIsUnchangedByTheJump) {
   LeapNode n(1), plain(1);
   for (LeapNode* node : {&n, &plain}) node->put(1, "a", "old");
   const auto digest = n.machine.digest();

@@ -55,7 +55,7 @@ struct KvNode : Node {
   }
 };
 
-TEST(KvLocks, GoInTurnWithHigherNumbers) {
+TEST(KvLocks, AreGrantedInOrderWithIncreasingFencingNumbers) {
   KvNode n;
   const int64_t first = n.lock(1, "a");
   EXPECT_GT(first, 0);
@@ -79,7 +79,7 @@ TEST(KvLocks, GoInTurnWithHigherNumbers) {
   EXPECT_GT(n.lock(1, "a"), second) << "also when nobody held it in between";
 }
 
-TEST(KvLocks, EndWithTheirSessionAndSoDoPlacesInTheQueue) {
+TEST(KvLocks, ClosingASessionReleasesItsLocksAndQueuePositions) {
   KvNode n;
   const int64_t first = n.lock(1, "a");
   n.lock(2, "a");
@@ -113,7 +113,7 @@ TEST(KvLocks, ElectionsHaveAValueThatOthersReadAndWatch) {
   EXPECT_EQ(n.campaign(2, "taken", ""), -7);
 }
 
-TEST(KvLocks, KeysGoWithTheirSessionOrAtTheirTime) {
+TEST(KvLocks, KeysExpireWithTheirSessionOrTtl) {
   KvNode n;
   n.watch(3, "", true);
   n.bound(1, "session", true, 0);
@@ -136,7 +136,7 @@ TEST(KvLocks, KeysGoWithTheirSessionOrAtTheirTime) {
   EXPECT_EQ(n.bound(2, "x", false, INT64_MAX).app_code, 5);
 }
 
-TEST(KvLocks, APrefixIsDeletedButForItsElections) {
+TEST(KvLocks, DeletingAPrefixKeepsElectionKeys) {
   KvNode n;
   for (const char* key : {"a", "b", "b/1", "b/2", "c"}) n.put(1, key, key);
   n.campaign(1, "b/leader", "one");
@@ -179,7 +179,7 @@ TEST(KvLocks, TransactionsChangeAllOrNothing) {
   EXPECT_EQ(n.get("x"), "second");
 }
 
-TEST(KvLocks, WordOfAGrantWaitsForRoomInTheWindow) {  // kTellAgainNs
+TEST(KvLocks, AGrantNotificationWaitsForRoomInThePushWindow) {  // kTellAgainNs
   rsm::Limits limits;
   limits.pushes_max = 1;
   KvNode n(limits);
@@ -204,7 +204,7 @@ TEST(KvLocks, WordOfAGrantWaitsForRoomInTheWindow) {  // kTellAgainNs
   EXPECT_EQ(copy.snapshot(), n.snapshot());
 }
 
-TEST(KvLocks, ASnapshotHasThemAll) {
+TEST(KvLocks, ASnapshotPreservesLocksAndExpiringKeys) {
   KvNode n, copy;
   n.lock(1, "a");
   n.lock(2, "a");
@@ -224,7 +224,7 @@ TEST(KvLocks, ASnapshotHasThemAll) {
   EXPECT_EQ(copy.snapshot(), n.snapshot());
 }
 
-TEST(KvLocks, VersionOneHasNoneOfItAndItsSnapshotsAreAsTheyWere) {
+TEST(KvLocks, Version1RejectsTheNewCommandsAndKeepsItsSnapshotFormat) {
   KvNode n({}, 1);
   EXPECT_EQ(n.lock(1, "a"), -4);
   EXPECT_EQ(n.campaign(1, "a", "v"), -4);
@@ -260,7 +260,7 @@ TEST(KvLocks, VersionOneHasNoneOfItAndItsSnapshotsAreAsTheyWere) {
 }
 
 // kBoundKeysMax, kClaimsMax, kEndedAtOnceMax, kDeletedAtOnceMax, kTransactionMax
-TEST(KvLocks, AreBounded) {
+TEST(KvLocks, KeysLocksDeletionsAndTransactionsAreLimited) {
   KvNode n;
   for (int i = 0; i < 10'000; ++i) {
     ASSERT_EQ(n.bound(1, "k" + std::to_string(i), true, 1000).app_code, 0);

@@ -46,7 +46,7 @@ std::string written(rsm::Snapshot& snapshot) {
   return bytes;
 }
 
-TEST(KvPuts, TogetherAreAsOneByOne) {  // kPutsAtOnceMax, kSparesMax, kSpareBytesMax
+TEST(KvPuts, BatchedPutsEqualSinglePuts) {  // kPutsAtOnceMax, kSparesMax, kSpareBytesMax
   rsm::Limits limits;
   limits.pushes_max = 30;  // watches get lost
   for (uint32_t version = 1; version <= 4; ++version) {

@@ -108,7 +108,7 @@ Writer some_change(Numbers& numbers) {
 
 }  // namespace
 
-TEST(KvReplay, FromEachVersionTellsAllChangesSinceAndGoesOn) {
+TEST(KvReplay, AWatchFromAnyVersionReplaysLaterChangesAndContinues) {
   for (uint64_t seed = 1; seed <= 5; ++seed) {
     SCOPED_TRACE(seed);
     Numbers numbers(seed);
@@ -162,7 +162,8 @@ TEST(KvReplay, FromEachVersionTellsAllChangesSinceAndGoesOn) {
   }
 }
 
-TEST(KvReplay, OfWhatIsForgottenSaysWhatCanBeHad) {  // kRememberedBytesMax, kChangeBytes
+TEST(KvReplay,
+     ACompactedVersionIsRejectedWithTheAvailableRange) {  // kRememberedBytesMax, kChangeBytes
   ReplayNode n;
   n.put(1, "a", "first");
   const int64_t first = n.now();
@@ -228,7 +229,7 @@ TEST(KvReplay, ComesInPartsAndInOrder) {  // kReplayedMax, kReplayedBytesMax, kL
   EXPECT_EQ(n.events().size(), 4u);
 }
 
-TEST(KvReplay, IsTheSameWhateverASnapshotShares) {  // kBlockChangesMax, kBlockBytesMax
+TEST(KvReplay, IsUnaffectedByTakingSnapshots) {  // kBlockChangesMax, kBlockBytesMax
   ReplayNode plain, taken;
   int64_t version = 0;
   std::string early;
@@ -255,7 +256,7 @@ TEST(KvReplay, IsTheSameWhateverASnapshotShares) {  // kBlockChangesMax, kBlockB
   EXPECT_EQ(copy.events().size(), 51u) << "those up to the snapshot";
 }
 
-TEST(KvReplay, IsLostWhenWhatItHasToTellIsForgotten) {
+TEST(KvReplay, IsLostWhenItsPendingChangesAreCompacted) {
   ReplayNode n;
   n.put_many("k", 20'000, 1);
   n.watch_from(2, "k", false, n.now());

@@ -101,15 +101,15 @@ Outcome run(uint32_t version) {
 }  // namespace
 
 // The values were recorded from the plugin before the next behaviour version was added.
-TEST(KvVersion1, IsAsItAlwaysWas) {
+TEST(KvVersion1, MatchesItsRecordedResults) {
   EXPECT_EQ(run(1), (Outcome{10762997186172364461u, 301981950631153540u, 4990560237117448579u,
                              15908211525785167698u}));
 }
-TEST(KvVersion2, IsAsItAlwaysWas) {
+TEST(KvVersion2, MatchesItsRecordedResults) {
   EXPECT_EQ(run(2), (Outcome{10782547087515760812u, 3701265737224908000u, 2986057714644384257u,
                              7382712639753946641u}));
 }
-TEST(KvVersion3, IsAsItAlwaysWas) {
+TEST(KvVersion3, MatchesItsRecordedResults) {
   EXPECT_EQ(run(3), (Outcome{10782547087515760812u, 3701265737224908000u, 6011886825654961544u,
                              18323370123345423695u}));
 }

@@ -113,7 +113,7 @@ TEST(KvWatch, IsLostWhenTooMuchHasChangedMeanwhile) {  // kBehindMax
 }
 
 // Without further writes, a watcher that has lost changes would take an old value as current.
-TEST(KvWatch, ThatIsLostIsToldInTimeSinceVersion4) {  // kTellLostEveryNs
+TEST(KvWatch, ALostWatchIsReportedByATimerSinceVersion4) {  // kTellLostEveryNs
   rsm::Limits limits;
   limits.pushes_max = 2;
   for (const uint32_t version : {3, 4}) {

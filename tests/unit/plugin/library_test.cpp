@@ -17,7 +17,7 @@ TEST(Library, IsNamedInTheVersion) {
   EXPECT_EQ(library("1.1.0 (SQLite 3.40.1)", 4), "") << "it does not have this behaviour version";
 }
 
-TEST(Library, MayBeAnotherOneFromABehaviourVersionOn) {  // plugins/sql/two_engines.cpp
+TEST(Library, CanDependOnTheBehaviourVersion) {  // plugins/sql/two_engines.cpp
   const std::string moving = "1.1.0 (SQLite 3.53.2), before version 3 1.0.0 (SQLite 3.40.1)";
   EXPECT_EQ(library(moving, 1), "SQLite 3.40.1");
   EXPECT_EQ(library(moving, 2), "SQLite 3.40.1");
@@ -28,19 +28,19 @@ TEST(Library, HasAFingerprintFromVersion6On) {
   const std::string version = "1.4.0 (SQLite 3.40.1) fingerprint 0123abcd";
   EXPECT_EQ(library(version, 5, 6), "SQLite 3.40.1");
   EXPECT_EQ(library(version, 6, 6), "SQLite 3.40.1 fingerprint 0123abcd");
-  EXPECT_TRUE(are_unlike(library(version, 6, 6), "SQLite 3.40.1 fingerprint 0123abce"));
-  EXPECT_FALSE(are_unlike(library(version, 6, 6), "SQLite 3.40.1"));
-  EXPECT_TRUE(are_unlike(library(version, 6, 6), "SQLite 3.40.11"));
+  EXPECT_TRUE(libraries_differ(library(version, 6, 6), "SQLite 3.40.1 fingerprint 0123abce"));
+  EXPECT_FALSE(libraries_differ(library(version, 6, 6), "SQLite 3.40.1"));
+  EXPECT_TRUE(libraries_differ(library(version, 6, 6), "SQLite 3.40.11"));
 }
 
-TEST(Library, AreUnlikeOnlyWhereBothAreNamed) {
-  EXPECT_TRUE(are_unlike("SQLite 3.40.1", "SQLite 3.53.2"));
-  EXPECT_FALSE(are_unlike("SQLite 3.40.1", "SQLite 3.40.1"));
-  EXPECT_FALSE(are_unlike("", "SQLite 3.40.1"));
-  EXPECT_FALSE(are_unlike("SQLite 3.40.1", ""));
+TEST(Library, DiffersOnlyIfBothVersionsNameOne) {
+  EXPECT_TRUE(libraries_differ("SQLite 3.40.1", "SQLite 3.53.2"));
+  EXPECT_FALSE(libraries_differ("SQLite 3.40.1", "SQLite 3.40.1"));
+  EXPECT_FALSE(libraries_differ("", "SQLite 3.40.1"));
+  EXPECT_FALSE(libraries_differ("SQLite 3.40.1", ""));
 }
 
-TEST(Library, TextsThatAreNoVersionNameNone) {  // kVersionBytesMax
+TEST(Library, OnlyAWellFormedVersionNamesALibrary) {  // kVersionBytesMax
   EXPECT_TRUE(names_library("1.1.0 (SQLite 3.40.1)"));
   EXPECT_FALSE(names_library("1.1.0"));
   EXPECT_FALSE(names_library("1.1.0 (SQLite 3.40.1)" + std::string(300, ' ')));

@@ -4,7 +4,7 @@
 namespace raftcs::plugin::queue_test::TEST_FILE {
 
 // kDurationMsMax, kJobsMaxLimit, kNameBytesMax, kQueuesMax
-TEST(QueueLimits, OfQueues) {
+TEST(QueueLimits, QueueSettingsNamesAndCountAreLimited) {
   Rig r;
   Rig::Settings most;
   most.visibility_ms = most.grace_ms = 7ll * 24 * 3600 * 1000;
@@ -25,7 +25,7 @@ TEST(QueueLimits, OfQueues) {
 }
 
 // kPayloadBytesMax, kPriorityMax, kReasonBytesMax, kCapacityMax
-TEST(QueueLimits, OfJobsAndWorkers) {
+TEST(QueueLimits, PayloadPriorityReasonAndCapacityAreLimited) {
   Rig r;
   r.create("q");
   r.worker("q", "10000");
@@ -52,7 +52,7 @@ TEST(QueueLimits, OfJobsAndWorkers) {
 }
 
 // A queue is limited in bytes as well as in jobs.
-TEST(QueueLimits, OfTheBytesOfAQueue) {  // kQueueBytesMax
+TEST(QueueLimits, TheBytesOfAQueueAreLimited) {  // kQueueBytesMax
   Rig r;
   r.create("q");
   const std::string largest(1 << 20, 'p');
@@ -63,7 +63,7 @@ TEST(QueueLimits, OfTheBytesOfAQueue) {  // kQueueBytesMax
 }
 
 // More jobs than one timer handles come back at one moment.
-TEST(QueueLimits, OfATimer) {  // kDuePerTimer
+TEST(QueueLimits, MoreJobsThanOneTimerHandlesCanBecomeDueAtOnce) {  // kDuePerTimer
   Rig r;
   Rig::Settings many;
   many.jobs_max = 5'000;
@@ -85,7 +85,7 @@ std::pair<uint32_t, bool> page(Rig& r, const Writer& query) {
   return {in.array(), more};
 }
 
-TEST(QueueLimits, OfLists) {  // kRowsMax, kRowsBytesMax
+TEST(QueueLimits, JobListsArePagedByCountAndBytes) {  // kRowsMax, kRowsBytesMax
   Rig r;
   Rig::Settings many;
   many.jobs_max = 5'000;
@@ -104,7 +104,7 @@ TEST(QueueLimits, OfLists) {  // kRowsMax, kRowsBytesMax
 }
 
 // Checks the defaults of visibility_ms, grace_ms, attempts_max and jobs_max.
-TEST(QueueLimits, ThatNobodyGave) {
+TEST(QueueLimits, DefaultsApplyToAQueueWithoutSettings) {
   Rig r;
   Writer create;
   create.array(7).text("create").bytes("q").nil().nil().nil().nil().nil();

@@ -112,7 +112,7 @@ TEST(Readers, SeeTheLastCommandAndLeaveNothingBehind) {
   EXPECT_EQ(served.ask(""), "3");
 }
 
-TEST(Readers, SeeOneMomentWhileCommandsRun) {
+TEST(Readers, SeeAConsistentStateWhileCommandsRun) {
   Served served;
   std::atomic<bool> over{false};
   std::atomic<int> reads{0};
@@ -133,7 +133,7 @@ TEST(Readers, SeeOneMomentWhileCommandsRun) {
   for (std::thread& thread : threads) thread.join();
 }
 
-TEST(Readers, EndWithThePatienceOfWhoAsks) {
+TEST(Readers, AreCancelledWhenTheCallerGivesUp) {
   Served served;
   int asked = 0;
   const rsm::QueryResult result = served.begin("waits")({0, [&] { return ++asked > 50; }});
@@ -142,7 +142,7 @@ TEST(Readers, EndWithThePatienceOfWhoAsks) {
   EXPECT_EQ(served.ask(""), "2");
 }
 
-TEST(Readers, AreCallsAgainWhenTheServiceHasGone) {
+TEST(Readers, ReturnBusyWhenTheServiceIsGone) {
   Served served;
   const rsm::QueryBeside before = served.begin("");
   served.machine.clear();

@@ -70,7 +70,7 @@ class Followed : public Database {
   }
 };
 
-TEST(SqlFollow, EachRowIsToldOnceWithItsColumnsAndKeys) {
+TEST(SqlFollow, EachChangedRowIsReportedOnceWithItsColumnsAndKeys) {
   Followed db;
   db.run({"create table orders(id integer primary key, item, n int)"});
   EXPECT_EQ(db.follow({"ORDERS"}), "[2, 0]");
@@ -86,7 +86,7 @@ TEST(SqlFollow, EachRowIsToldOnceWithItsColumnsAndKeys) {
   EXPECT_EQ(db.changes({"orders"}, 7), "[7, 0, []]");
 }
 
-TEST(SqlFollow, TheKeyIsTheOneThatTheTableHas) {
+TEST(SqlFollow, ChangesUseThePrimaryKeyOrRowidOfTheTable) {
   Followed db;
   db.run({"create table text(a, k text primary key)",
           "create table two(a, b, c, primary key(c, a))", "create table none(a, rowid)",
@@ -109,7 +109,7 @@ TEST(SqlFollow, TheKeyIsTheOneThatTheTableHas) {
   EXPECT_EQ(db.told({"delete from made"}), "'made': delete [1]");
 }
 
-TEST(SqlFollow, OnlyWhatHasTakenEffectIsTold) {
+TEST(SqlFollow, OnlyCommittedChangesAreReported) {
   Followed db;
   db.run(
       {"create table t(id integer primary key, a unique)", "insert into t values (1, 1), (2, 2)"});
@@ -132,7 +132,7 @@ TEST(SqlFollow, OnlyWhatHasTakenEffectIsTold) {
   EXPECT_EQ(db.changes({}, version), "[" + std::to_string(version) + ", 0, []]");
 }
 
-TEST(SqlFollow, WhatStatementsDoByTheWayIsToldToo) {
+TEST(SqlFollow, ChangesByTriggersAndCascadesAreReported) {
   Followed db;
   db.run({"create table p(id integer primary key)",
           "create table c(id integer primary key, p references p on delete cascade)",
@@ -149,7 +149,7 @@ TEST(SqlFollow, WhatStatementsDoByTheWayIsToldToo) {
             "'later': insert [2, 6]");
 }
 
-TEST(SqlFollow, WhatCannotBeToldRowByRowIsALoss) {  // kRecordedBytesMax, kRowBytesMax
+TEST(SqlFollow, SchemaChangesAndHugeChangesAreReportedAsALoss) {  // kRecordedBytesMax, kRowBytesMax
   Followed db;
   db.run({"create table t(id integer primary key, a)", "insert into t values (1, 1)"});
   for (const char* harmless :
@@ -169,7 +169,7 @@ TEST(SqlFollow, WhatCannotBeToldRowByRowIsALoss) {  // kRecordedBytesMax, kRowBy
   EXPECT_EQ(db.told({"update t set a = 1 where id = 1"}), "'t': update [1, 1]");
 }
 
-TEST(SqlFollow, ANameThatHasNoRowsOfItsOwnIsRefused) {
+TEST(SqlFollow, ViewsVirtualTablesAndTablesWithoutRowidsAreRefused) {
   Followed db;
   db.run({"create table t(a)", "create view v as select * from t",
           "create table w(a primary key) without rowid", "create virtual table f using fts5(x)",
@@ -180,7 +180,7 @@ TEST(SqlFollow, ANameThatHasNoRowsOfItsOwnIsRefused) {
   EXPECT_EQ(db.told({"insert into w values (1)", "insert into h values (1, 2, 3)"}), "");
 }
 
-TEST(SqlFollow, WhoWaitsIsToldOnce) {
+TEST(SqlFollow, AWaitingSubscriberIsNotifiedOnce) {
   Followed db;
   db.run({"create table a(x)", "create table b(x)"});
   const auto news = [&] {
@@ -216,7 +216,7 @@ TEST(SqlFollow, WhoWaitsIsToldOnce) {
   EXPECT_EQ(news(), "");
 }
 
-TEST(SqlFollow, AVersionOfNowhereIsLost) {
+TEST(SqlFollow, AVersionOutsideTheHistoryIsReportedAsLost) {
   Followed db;
   db.run({"create table a(x)", "create table b(x)"});
   EXPECT_EQ(db.changes({"a"}, 1), "8 []");
@@ -270,7 +270,7 @@ TEST(SqlFollow,
   EXPECT_EQ(db.changes({}, db.last_version() - 600).substr(0, 1), "[");
 }
 
-TEST(SqlFollow, EndsWhenNobodyAsksForADay) {  // kFollowedNs
+TEST(SqlFollow, RecordingStopsAfterADayWithoutSubscribers) {  // kFollowedNs
   Followed db;
   db.run({"create table t(a)", "create table u(a)"});
   db.follow({"t"});
@@ -290,7 +290,7 @@ TEST(SqlFollow, EndsWhenNobodyAsksForADay) {  // kFollowedNs
   EXPECT_EQ(db.changes({"u"}, 4), "8 []");
 }
 
-TEST(SqlFollow, ManyMayWait) {  // kFollowersMax, kWaitingNs, kFollowedMax
+TEST(SqlFollow, UpToTenThousandSubscribersMayWait) {  // kFollowersMax, kWaitingNs, kFollowedMax
   Followed db;
   db.run({"create table t(a)"});
   EXPECT_EQ(db.follow(Statements(101, "t")).substr(0, 3), "4 [");
@@ -307,7 +307,7 @@ TEST(SqlFollow, ManyMayWait) {  // kFollowersMax, kWaitingNs, kFollowedMax
 }
 
 // This includes the commands that start and stop the recording of changes.
-TEST(SqlFollow, AMemberThatIsNewGoesOnAlike) {
+TEST(SqlFollow, ARestartedReplicaRecordsTheSameChanges) {
   Followed db;
   const Statements all = {
       "create table t(a, b)",
@@ -334,7 +334,7 @@ TEST(SqlFollow, AMemberThatIsNewGoesOnAlike) {
   }
 }
 
-TEST(SqlFollow, CostsNothingWhereNobodyDoes) {
+TEST(SqlFollow, CostsNoWritesForTablesWithoutSubscribers) {
   Followed plain, followed;
   uint64_t writes[2] = {};
   for (Followed* db : {&plain, &followed}) {

@@ -8,7 +8,7 @@ namespace {
 
 using sql_rig::Database;
 
-TEST(SqlFunctions, GiveWhatProgramsExpect) {
+TEST(SqlFunctions, ReturnTheExpectedValues) {
   Database db;
   const std::pair<const char*, const char*> all[] = {
       {"'green tea' regexp '^g.*\\bt[aeiou]+$'", "1"},

@@ -20,7 +20,7 @@ Database::Contents with_tables() {
 
 // An overflow page starts with the number of the next page. From kCleanedPagesMax on, its first
 // byte can look like that of a b-tree page, whose free space is filled with zeros.
-TEST(SqlLarge, LongValuesStayWhole) {
+TEST(SqlLarge, LongValuesStayIntactAtHighPageNumbers) {
   for (const uint32_t first_byte : {1u, 2u, 5u, 10u, 13u}) {
     Database::Contents contents = with_tables();
     const Hole hole = enlarge(&contents, first_byte << 24);
@@ -32,7 +32,7 @@ TEST(SqlLarge, LongValuesStayWhole) {
 }
 
 // The free space of a page in SQLite's cache can differ from that in the file.
-TEST(SqlLarge, MembersAgreeAcrossThatSizeWhateverTheyHaveInMemory) {
+TEST(SqlLarge, WarmAndRestartedReplicasAgreeAcrossThePageCleaningLimit) {
   Database::Contents contents = with_tables();
   const Hole hole = enlarge(&contents, (1u << 25) - 3 * 65'536 - 100);
   Database warm(contents, hole);

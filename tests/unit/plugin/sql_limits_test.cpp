@@ -101,7 +101,7 @@ TEST(SqlLimits, ChangeOnlyWithACommandThatSucceeds) {
   EXPECT_EQ(db.rows("pragma raftcs_max_rows"), "[[20000000]]");
 }
 
-TEST(SqlLimits, Version5HasNoneOfThis) {
+TEST(SqlLimits, Version5HasNoLimitsVacuumOrWriteLock) {
   Database db;
   db.apply_version = 5;
   db.run({"create table t(a unique)"});

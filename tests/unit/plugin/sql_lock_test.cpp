@@ -46,7 +46,7 @@ class Locked : public Database {
   }
 };
 
-TEST(SqlLock, IsHadByOneAfterTheOther) {
+TEST(SqlLock, IsGrantedInRequestOrder) {
   Locked db;
   EXPECT_EQ(db.ask(1), "[1, 1000]");
   db.time_ns += 400 * kMs;
@@ -65,7 +65,7 @@ TEST(SqlLock, IsHadByOneAfterTheOther) {
   EXPECT_EQ(db.files.contents()["lock"], "");
 }
 
-TEST(SqlLock, GoesOnWhenTheHolderHasHadItsTime) {
+TEST(SqlLock, PassesToTheNextWaiterWhenTheLeaseExpires) {
   Locked db;
   db.ask(1);
   db.ask(2, 1'500);
@@ -82,7 +82,7 @@ TEST(SqlLock, GoesOnWhenTheHolderHasHadItsTime) {
   EXPECT_EQ(db.look(3), "[1, 1000]");
 }
 
-TEST(SqlLock, PassesOverWhoNoLongerAsks) {
+TEST(SqlLock, SkipsWaitersThatHaveTimedOut) {
   Locked db;
   db.ask(1);
   db.ask(2, 300);
@@ -97,7 +97,7 @@ TEST(SqlLock, PassesOverWhoNoLongerAsks) {
   EXPECT_EQ(db.ask(4, 0), "[1, 1000]");  // a free lock needs no wait
 }
 
-TEST(SqlLock, IsGivenUpByACommitWhateverBecomesOfIt) {
+TEST(SqlLock, IsReleasedByACommitWhetherItSucceedsOrFails) {
   Locked db;
   db.run({"create table t(a not null)"});
   db.ask(1);
@@ -110,7 +110,7 @@ TEST(SqlLock, IsGivenUpByACommitWhateverBecomesOfIt) {
   EXPECT_EQ(db.look(1), "[0, 0]");
 }
 
-TEST(SqlLock, HasBounds) {  // kPlacesMax, kWaitMsMax, kHoldMsMax
+TEST(SqlLock, LeaseWaitAndQueueLengthAreLimited) {  // kPlacesMax, kWaitMsMax, kHoldMsMax
   Locked db;
   EXPECT_EQ(db.ask(0, 1, INT64_MAX), "[1, 60000]");
   for (int n = 1; n < 1'000; ++n) ASSERT_EQ(db.ask(n, INT64_MAX), "[0, 60000]");

@@ -16,7 +16,7 @@ using sql_rig::shown;
 
 const std::string kMoving = std::string(RAFTCS_BINARY_DIR) + "/plugins-moving/sql_moving.so";
 
-TEST(SqlMoving, GoesOnWithTheSameFiles) {  // kNextFrom
+TEST(SqlMoving, SwitchingTheSqliteVersionKeepsTheFilesIdentical) {  // kNextFrom
   Database plain;
   Machine moving(kMoving);
   const auto run = [&](const std::string& statement) {
@@ -40,7 +40,7 @@ TEST(SqlMoving, GoesOnWithTheSameFiles) {  // kNextFrom
 }
 
 // This happens when a member restarts, or answers a query on an earlier state.
-TEST(SqlMoving, BeginsWithTheVersionInForce) {
+TEST(SqlMoving, ARestartedInstanceUsesTheCurrentBehaviourVersion) {
   Machine moving(kMoving);
   moving.apply_version = 11;
   moving.apply(command("run", {"create table t(a)", "insert into t values (5)"}));

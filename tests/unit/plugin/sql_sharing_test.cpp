@@ -37,7 +37,7 @@ class Twins {
     return apply(Commands(times, command("run", {sql})));
   }
   // Sharing pauses after a failed attempt. This runs enough commands to end the pause.
-  void let_it_try_again() { repeat(512, "select 1"); }
+  void resume_sharing() { repeat(512, "select 1"); }
 
   Database together, alone;
   size_t refused = 0;
@@ -60,7 +60,7 @@ TEST(SqlSharing, SmallCommandsShareUntilOneFails) {
   EXPECT_EQ(db.together.rows("select n from t"), "[[870]]");
 }
 
-TEST(SqlSharing, ATryThatFailsHasDrawnNoRandomNumbers) {
+TEST(SqlSharing, AFailedSharedTransactionConsumesNoRandomNumbers) {
   Twins db;
   Commands commands(200, command("run", {"select random()"}));
   commands[150] = command("run", {"select nothing"});
@@ -103,7 +103,7 @@ TEST(SqlSharing, LargeWorkIsDoneAlone) {
   EXPECT_EQ(db.repeat(4, add + " where (with recursive c(i) as (select 1 union all select i + 1 "
                                "from c where i < 5000) select count(*) from c)"),
             8u);
-  db.let_it_try_again();
+  db.resume_sharing();
   db.repeat(12, "insert into long values (randomblob(900000))");
   db.repeat(12, "select randomblob(900000)");
   EXPECT_EQ(db.repeat(4, add), 2u) << "these have ended their transactions in time";
@@ -111,7 +111,7 @@ TEST(SqlSharing, LargeWorkIsDoneAlone) {
                           "insert into long select randomblob(3000000) from long limit 5"}) {
     db.apply({command("run", {add}), command("run", {sql})});
     EXPECT_EQ(db.repeat(4, add), 8u) << sql;
-    db.let_it_try_again();
+    db.resume_sharing();
   }
   EXPECT_EQ(db.refused, 0u);
 }
@@ -148,7 +148,7 @@ TEST(SqlSharing, WhatHappensAtACommitHappensAfterEachCommand) {
   words.repeat(50, "insert into f values (hex(randomblob(9)))");
 }
 
-TEST(SqlSharing, AnEmptyDatabaseAndABrokenDisk) {
+TEST(SqlSharing, WorksOnAnEmptyDatabaseAndFailsOnABrokenDisk) {
   Twins db;
   db.repeat(3, "select random()");
   db.repeat(1, "create table t (n)");
@@ -228,7 +228,7 @@ TEST(SqlSharing, RandomCommandsLeaveTheSameBytes) {
       if (writes < db.alone.files.writes - before)
         ++shared;
       else
-        db.let_it_try_again();
+        db.resume_sharing();
       if (draw() % 4 != 0) continue;
       const Statements tried{"insert into t (v) values (zeroblob(9000))", "select count(*) from t"};
       EXPECT_EQ(db.together.ask(tried), db.alone.ask(tried));

@@ -92,7 +92,7 @@ TEST_F(SqlSteps, CommitIfTheProgramWouldReadTheSame) {
   EXPECT_EQ(commit(of_two), "2 [0]");
 }
 
-TEST_F(SqlSteps, WhatWasNotLookedAtMayDiffer) {
+TEST_F(SqlSteps, UnreadResultsMayDifferAtCommit) {
   const Answer counted = tried({{"update t set n = n + 1 where n > 15"}});
   const std::string sql = "update t set n = n + 1 where n > 15";
   db.run({"insert into t(n) values (90)"});
@@ -101,7 +101,7 @@ TEST_F(SqlSteps, WhatWasNotLookedAtMayDiffer) {
   EXPECT_EQ(commit({{sql, kNothing}, {sql}}), "[6, 0]");
 }
 
-TEST_F(SqlSteps, RefusalsAreSeenToo) {
+TEST_F(SqlSteps, StatementErrorsAreValidatedAtCommit) {
   const std::string again = "insert into t(n) values (10)";
   EXPECT_EQ(shown(tried({{again}})), "1 [0, 2067, 'UNIQUE constraint failed: t.n']");
   const Steps steps = {{again, refused(2067)}, {"insert into t(n) values (50)"}};
@@ -126,7 +126,7 @@ TEST_F(SqlSteps, SavepointsAreSteps) {
   EXPECT_EQ(db.rows("select count(*) from t"), "[[4]]");
 }
 
-TEST_F(SqlSteps, TheTimeAndRandomNumbersAreThoseOfTheTrial) {
+TEST_F(SqlSteps, ACommitUsesTheTimeAndRandomNumbersOfTheTrialRun) {
   const std::string sql = "select random(), datetime('now')";
   const Answer first = tried({{sql, "", 77}});
   db.run({"insert into t(n) values (60)"});
@@ -135,7 +135,7 @@ TEST_F(SqlSteps, TheTimeAndRandomNumbersAreThoseOfTheTrial) {
   EXPECT_EQ(commit({{sql, seen(first, 1, true), 78}}), "2 [0]");
 }
 
-TEST_F(SqlSteps, NewRowsKeepTheNumbersThatWereUsed) {  // kGap
+TEST_F(SqlSteps, InsertedRowsKeepTheIdsOfTheTrialRun) {  // kGap
   const std::string add = "INSERT INTO t /* , ( */ (n) VALUES (abs(-70)) RETURNING id -- (";
   const std::string other = "insert into main.\"t\" (\"n\") values (80)";
   const Answer one = tried({{add, "", 1}}), two = tried({{other, "", 2}});
@@ -152,7 +152,7 @@ TEST_F(SqlSteps, NewRowsKeepTheNumbersThatWereUsed) {  // kGap
             "[[[[], [], 1, 23], blob of 8]]");
 }
 
-TEST_F(SqlSteps, ARowThatWasUpdatedInsteadHasNoNewNumber) {
+TEST_F(SqlSteps, AnUpsertThatUpdatesGetsNoNewRowId) {
   const std::string put =
       "insert into t(n) values (20) on conflict(n) do update set n = 25 returning n";
   const Answer tried_once = tried({{put}});
@@ -161,7 +161,7 @@ TEST_F(SqlSteps, ARowThatWasUpdatedInsteadHasNoNewNumber) {
   EXPECT_EQ(db.rows("select id, n from t"), "[[1, 10], [2, 25], [3, 30]]");
 }
 
-TEST_F(SqlSteps, TheMemberKeepsWhatStepsHaveDone) {
+TEST_F(SqlSteps, AMemberCachesTheEffectsOfEarlierSteps) {
   const auto go_on = [&](const Steps& steps, int64_t before, const char* name = "mine") {
     return shown(db.query(packed("try", steps, name, before)));
   };
@@ -188,7 +188,7 @@ TEST_F(SqlSteps, TheMemberKeepsWhatStepsHaveDone) {
   EXPECT_EQ(db.rows(count), "[[3]]");
 }
 
-TEST_F(SqlSteps, OfWhichAMemberKeepsAFew) {  // kMost, kForgottenNs
+TEST_F(SqlSteps, AMemberCachesFewTransactionsForAMinute) {  // kMost, kForgottenNs
   const std::string count = "select count(*) from t";
   const auto begins = [&](const std::string& name) {
     return shown(db.query(packed("try", {{count}}, name, 0)));
@@ -205,7 +205,7 @@ TEST_F(SqlSteps, OfWhichAMemberKeepsAFew) {  // kMost, kForgottenNs
   EXPECT_TRUE(goes_on("new"));
 }
 
-TEST_F(SqlSteps, HoldNumbersForAWhile) {  // kOwnedNs, kOwnersMax
+TEST_F(SqlSteps, RowIdsAreReservedTemporarily) {  // kOwnedNs, kOwnersMax
   const std::string add = "insert into t(n) values (99)";
   const auto number = [&](int64_t seed) {
     const Answer answer = tried({{add, "", seed}});
@@ -225,7 +225,7 @@ TEST_F(SqlSteps, HoldNumbersForAWhile) {  // kOwnedNs, kOwnersMax
   EXPECT_EQ(number(1'004), 5);
 }
 
-TEST_F(SqlSteps, AreNotWithoutEnd) {  // kStepsOfOneMax
+TEST_F(SqlSteps, ATransactionHasAtMost65536Steps) {  // kStepsOfOneMax
   const Steps many(65'537, Step{"select"});
   EXPECT_EQ(shown(tried(many)), "4 ['there are more than 65536 steps']");
   EXPECT_EQ(shown(tried(Steps(65'536, Step{"select"}))).substr(0, 5), "1 [0,");

@@ -30,7 +30,7 @@ TEST(Sql, ACommandIsATransaction) {
   EXPECT_EQ(db.rows("select * from t"), "[[1, 'x', nil], [2, 'y', 1.500000], [3, 'z', nil]]");
 }
 
-TEST(Sql, WhatAQueryWritesItAloneSees) {
+TEST(Sql, WritesOfAQueryAreVisibleOnlyToThatQuery) {
   Database db;
   db.run({"create table t(a)"});
   const Database::Contents before = db.files.contents();
@@ -42,7 +42,7 @@ TEST(Sql, WhatAQueryWritesItAloneSees) {
   EXPECT_EQ(db.files.contents(), before);
 }
 
-TEST(Sql, SeveralStatementsAreOneTextToo) {
+TEST(Sql, OneStringMayContainSeveralStatements) {
   Database db;
   EXPECT_EQ(db.run({"create table t(a); insert into t values (7); select a from t; -- the end"}),
             "[[[['a', nil]], [[7]], 0, 1]]");
@@ -52,7 +52,7 @@ TEST(Sql, SeveralStatementsAreOneTextToo) {
   EXPECT_EQ(db.rows("select a from t"), "[[7]]");
 }
 
-TEST(Sql, WhatAConnectionWouldKeepBeginsAnew) {
+TEST(Sql, ConnectionCountersAreResetForEachCommand) {
   Database db;
   db.run({"create table t(a)", "create table log(a)",
           "create trigger g after insert on t begin insert into log values (changes()); end"});
@@ -67,7 +67,7 @@ TEST(Sql, WhatAConnectionWouldKeepBeginsAnew) {
   EXPECT_EQ(db.rows("select a from log"), "[[0], [0], [0]]");
 }
 
-TEST(Sql, SettingsHoldUntilTheEnd) {
+TEST(Sql, PragmasLastUntilTheEndOfTheCommand) {
   Database db;
   db.run({"create table p(id integer primary key)", "create table c(p references p)"});
   const char* const child = "insert into c values (5)";
@@ -81,7 +81,7 @@ TEST(Sql, SettingsHoldUntilTheEnd) {
             "[[[], [], 0, 17], [[['last_insert_rowid()', nil]], [[17]], 0, 17]]");
 }
 
-TEST(Sql, WhatCannotBeIsRefusedByName) {
+TEST(Sql, UnsupportedStatementsAreRefusedWithTheReason) {
   Database db;
   db.run({"create table t(id integer primary key)"});
   const std::pair<const char*, const char*> all[] = {
@@ -132,7 +132,7 @@ TEST(Sql, EarlierVersionsAnswerAsTheyDid) {  // kStrictFrom
   }
 }
 
-TEST(Sql, NumbersOfRowsMayRunOut) {
+TEST(Sql, RunningOutOfRowIdsIsAnError) {
   Database db;
   db.run({"create table t(id integer primary key autoincrement)", "insert into t values (1)",
           "update sqlite_sequence set seq = 9223372036854775807"});
@@ -179,7 +179,7 @@ TEST(Sql, ServicesOfOneProcessMakeTheSameBytes) {
 }
 
 // SQLite uses random numbers to name the sixth duplicate column, and from 3.47 on to tag a locale.
-TEST(Sql, SqliteItselfDrawsNoNumbers) {
+TEST(Sql, SqlitesOwnRandomGeneratorDoesNotAffectResults) {
   Database one, other;
   for (const char* statement :
        {"create table t as select 1 a, 2 a, 3 a, 4 a, 5 a, 6 a, 7 a",
@@ -193,7 +193,7 @@ TEST(Sql, SqliteItselfDrawsNoNumbers) {
 }
 
 // Some builds of SQLite have these tables. They expose cached pages and memory addresses.
-TEST(Sql, TablesThatShowAMembersMemoryAreNotThere) {
+TEST(Sql, TablesThatExposeProcessMemoryAreUnavailable) {
   Database db;
   for (const std::string name : {"sqlite_dbpage", "bytecode"}) {
     EXPECT_EQ(db.run({"select count(*) from " + name}), "1 [0, 1, 'no such table: " + name + "']");
@@ -203,7 +203,7 @@ TEST(Sql, TablesThatShowAMembersMemoryAreNotThere) {
 }
 
 // SQLite's cached schema and statistics must not depend on when the member was started.
-TEST(Sql, AMemberThatIsNewGoesOnAlike) {
+TEST(Sql, ARestartedReplicaProducesTheSameRepliesAndFiles) {
   Database db;
   const Statements all = {
       "create table t(a, b, c)",
@@ -235,7 +235,7 @@ TEST(Sql, AMemberThatIsNewGoesOnAlike) {
 }
 
 // This is the case for an instance that only answers queries.
-TEST(Sql, TheFilesMayBeOfAnotherMomentForEachQuery) {
+TEST(Sql, EachQueryMaySeeADifferentVersionOfTheFiles) {
   Database db, reader;
   const auto ask = [&](const std::string& sql) {
     reader.files.set(db.files.contents());
@@ -280,7 +280,7 @@ TEST(Sql, NewStatisticsCountAtOnceEverywhere) {
   }
 }
 
-TEST(Sql, ParametersAreValues) {
+TEST(Sql, BindsNamedAndPositionalParameters) {
   Database db;
   const auto ask = [&](const std::string& sql, auto add) {
     Packer out;
@@ -413,7 +413,7 @@ TEST(Sql, LargeResultsComeInParts) {  // kResultPartBytes, kAheadBytes, kKeptByt
   EXPECT_EQ(db.ask({"select a from t", "select 1"}).substr(0, 1), "5");  // kResultBytesMax
 }
 
-TEST(Sql, WorkHasAnEnd) {  // kLimitsBeforeVersion6
+TEST(Sql, Version5LimitsStepsAndChangedRows) {  // kLimitsBeforeVersion6
   Database db;
   db.apply_version = 5;
   db.run({"create table t(a)"});
@@ -430,7 +430,8 @@ TEST(Sql, WorkHasAnEnd) {  // kLimitsBeforeVersion6
   EXPECT_EQ(db.run({numbers + "200000) insert into t select i from n"}).front(), '[');
 }
 
-TEST(Sql, APathThroughACycleHasAnEnd) {  // kRecursiveByteSteps, kRecursiveLookSteps, kValueBytesMax
+TEST(Sql, ARecursiveQueryOverACycleIsAborted) {  // kRecursiveByteSteps, kRecursiveLookSteps,
+                                                 // kValueBytesMax
   Database db;
   const std::string paths =
       "with recursive p(id, path) as (select 1, '' union all "
@@ -446,7 +447,7 @@ TEST(Sql, APathThroughACycleHasAnEnd) {  // kRecursiveByteSteps, kRecursiveLookS
 
 // SQLite accumulates the steps of BEGIN and COMMIT over all commands since the member started. They
 // must not count against the remaining limit of the last statement.
-TEST(Sql, TheLimitOfWorkEndsWithItsStatement) {
+TEST(Sql, TheStepLimitDoesNotCarryOverToLaterCommands) {
   Database db;
   db.run({"pragma raftcs_max_steps = 50000000"});
   const auto count_to = [](int n) {
@@ -463,7 +464,7 @@ TEST(Sql, TheLimitOfWorkEndsWithItsStatement) {
   for (int n = 0; n < 50'000; ++n) ASSERT_EQ(db.run({}), "[]") << n;
 }
 
-TEST(Sql, WhatIsSortedOrChangedMayBeMoreThanMemory) {  // kInMemoryMax
+TEST(Sql, SortsAndUpdatesMayExceedTheCache) {  // kInMemoryMax
   Database db;
   const std::string many =
       "(with recursive n(i) as (select 1 union all select i + 1 from n limit 30000) select i from "
@@ -481,7 +482,7 @@ TEST(Sql, WhatIsSortedOrChangedMayBeMoreThanMemory) {  // kInMemoryMax
   EXPECT_EQ(db.files.contents().size(), 1u);  // the temporary files are gone
 }
 
-TEST(Sql, CommandsHaveBounds) {  // kStatementsMax, kParametersMax
+TEST(Sql, StatementAndParameterCountsAreLimited) {  // kStatementsMax, kParametersMax
   Database db;
   const Statements many(65'536, "select");  // each is refused when it runs
   EXPECT_EQ(db.run(many).substr(0, 5), "1 [0,");
@@ -504,7 +505,7 @@ TEST(Sql, CommandsHaveBounds) {  // kStatementsMax, kParametersMax
   EXPECT_EQ(with_parameters(32'767).substr(0, 5), "1 [0,");
 }
 
-TEST(Sql, StatementsAreKeptWithinBounds) {  // kKeptMax, kKeptBytesMax
+TEST(Sql, MoreStatementsThanTheCacheHoldsRunCorrectly) {  // kKeptMax, kKeptBytesMax
   Database db;
   for (int round = 0; round < 2; ++round) {
     for (int i = 0; i < 120; ++i) {
@@ -541,7 +542,7 @@ TEST(Sql, AnIndexThatIsOutOfDateStopsNoService) {
   EXPECT_EQ(db.run(remove), "[[[], [], 1, 0]]");
 }
 
-TEST(Sql, ADiskThatFailsIsNoReply) {
+TEST(Sql, AnIoErrorFailsTheCall) {
   Database db;
   db.run({"create table t(a)"});
   db.files.broken = true;

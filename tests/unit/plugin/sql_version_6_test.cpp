@@ -235,7 +235,7 @@ TEST(SqlVersion6, CleaningPagesKeepsKeysOfAllSizes) {
   }
 }
 
-TEST(SqlVersion6, ABadArgumentIsNoShortageOfMemory) {
+TEST(SqlVersion6, ABadArgumentIsNotReportedAsOutOfMemory) {
   for (const uint32_t version : {4, 6}) {
     Database db;
     db.apply_version = version;

@@ -34,7 +34,7 @@ std::string local_time_of_host(const std::string& plugin) {
   return found;
 }
 
-TEST(SqliteZone, OnlyServicesHaveUtc) {
+TEST(SqliteZone, OnlyServiceConnectionsUseUtcAsLocalTime) {
   const std::string plugin = std::string(RAFTCS_BINARY_DIR) + "/plugins-hostile/tables.so";
   const std::string copy = testing::TempDir() + "tables-" + std::to_string(getpid()) + ".so";
   std::filesystem::copy_file(plugin, copy, std::filesystem::copy_options::overwrite_existing);

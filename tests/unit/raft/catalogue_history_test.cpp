@@ -27,7 +27,7 @@ class History : public Catalogue {
   }
 };
 
-TEST_F(History, CM_04_WhatIsCommittedIsWrittenWithTheNextEntries) {
+TEST_F(History, CM_04_TheCommitIndexIsPersistedWithTheNextEntries) {
   Effects e = get(2, 1, append(1, 1, 1, {entry(2, 1)}));
   EXPECT_EQ(e.commit, Index(1));
   persist();
@@ -46,7 +46,7 @@ TEST_F(History, CM_04_ARestartedNodeAppliesWhatItKnowsToBeCommitted) {
 }
 
 // Two of three members bootstrapped the cluster again while the third was down.
-TEST_F(History, CM_04_ALeaderOfAnotherHistoryTakesNothing) {
+TEST_F(History, CM_04_ALeaderWithAConflictingHistoryCannotTruncateTheLog) {
   restart(9, 6);
   flush();
   // The leader first probes at the end of its log, as with any follower.
@@ -82,7 +82,7 @@ TEST_F(History, CM_04_ASnapshotThatIsOlderThanWhatItWouldReplaceIsNotInstalled) 
   EXPECT_EQ(get(2, 6, chunk).write_chunks.size(), 1u);
 }
 
-TEST_F(History, MB_08_TheFirstLeaderNamesTheDisksInItsFirstEntry) {
+TEST_F(History, MB_08_TheFirstLeaderRecordsIncarnationsInItsFirstEntry) {
   options_.incarnation = disk(1);
   boot({1});
   node_->know_disk(NodeId(2), disk(2));

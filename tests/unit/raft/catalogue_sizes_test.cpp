@@ -14,7 +14,7 @@ void expect_whole(const std::vector<Entry>& entries, uint64_t first, uint64_t la
 }
 
 // After a restart, the whole log is committed at once with the first entry of the new term.
-TEST_F(Catalogue, CM_09_WhatIsCommittedAtOnceIsAllApplied) {
+TEST_F(Catalogue, CM_09_AllEntriesOfALargeCommitAreApplied) {
   boot(terms_of(kMany));
   expect_whole(get(2, 2, append(kMany, 1, kMany)).apply, 1, kMany);
   expect_whole(get(2, 2, append(kMany, 1, kMany + 1, {entry(kMany + 1, 2)})).apply, kMany + 1,
@@ -22,7 +22,7 @@ TEST_F(Catalogue, CM_09_WhatIsCommittedAtOnceIsAllApplied) {
 }
 
 // A follower that was paused receives many appends at once, and acknowledges them all.
-TEST_F(Catalogue, LR_10_WhatIsAcknowledgedIsAllWritten) {
+TEST_F(Catalogue, LR_10_AllAcknowledgedEntriesAreWritten) {
   const uint64_t part = options_.append_entries_max;
   uint64_t last = 1;
   while (last < kMany) {
@@ -43,7 +43,7 @@ TEST_F(Catalogue, LR_10_WhatIsAcknowledgedIsAllWritten) {
 }
 
 // A peer refuses frames of more than 65,536 entries.
-TEST_F(Catalogue, TR_08_AnAppendHoldsOnlySoManyEntries) {
+TEST_F(Catalogue, TR_08_AnAppendHasABoundedNumberOfEntries) {
   boot(terms_of(kMany));
   lead();
   AppendResponse behind;

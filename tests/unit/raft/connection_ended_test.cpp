@@ -15,7 +15,7 @@ class ConnectionEnded : public Catalogue {
   DurationNs patience() { return node_->next_deadline() - now_; }
 };
 
-TEST_F(ConnectionEnded, ToTheLeaderTheOthersAreAskedAtOnce) {
+TEST_F(ConnectionEnded, LosingTheLeadersConnectionStartsAPreVoteAtOnce) {
   follow();
   EXPECT_GE(patience(), options_.election_timeout_ns);
   node_->connection_ended(NodeId(2), now_);
@@ -28,7 +28,7 @@ TEST_F(ConnectionEnded, ToTheLeaderTheOthersAreAskedAtOnce) {
   EXPECT_TRUE(asks->pre_vote);
 }
 
-TEST_F(ConnectionEnded, WhereOneLineIsCutTheLeaderStays) {
+TEST_F(ConnectionEnded, OneBrokenConnectionDoesNotDeposeTheLeader) {
   follow();
   node_->connection_ended(NodeId(2), now_);
   tick_election();
@@ -40,7 +40,7 @@ TEST_F(ConnectionEnded, WhereOneLineIsCutTheLeaderStays) {
   EXPECT_GE(patience(), options_.election_timeout_ns);
 }
 
-TEST_F(ConnectionEnded, WhoStillHearsTheLeaderRefuses) {
+TEST_F(ConnectionEnded, AFollowerStillConnectedToTheLeaderRejectsPreVotes) {
   follow();
   const VoteRequest asks{true, false, Index(9), Term(2)};
   EXPECT_FALSE(only<VoteResponse>(get(3, 3, asks))->granted);
@@ -50,7 +50,7 @@ TEST_F(ConnectionEnded, WhoStillHearsTheLeaderRefuses) {
   EXPECT_TRUE(only<VoteResponse>(get(3, 3, asks))->granted);
 }
 
-TEST_F(ConnectionEnded, NobodyWaitsForOneThatLacksEntries) {  // kMoments
+TEST_F(ConnectionEnded, ANodeCampaignsAtOnceIfTheEarlierCandidateLacksEntries) {  // kMoments
   options_.id = NodeId(3);
   BootImage image;
   image.hard_state.term = Term(2);
@@ -70,7 +70,7 @@ TEST_F(ConnectionEnded, NobodyWaitsForOneThatLacksEntries) {  // kMoments
 }
 
 // The node waits only as long as the write takes, not for an election timeout.
-TEST_F(ConnectionEnded, WhatIsBeingWrittenIsWaitedFor) {
+TEST_F(ConnectionEnded, ThePreVoteWaitsForPendingWrites) {
   follow();
   get(2, 2, append(1, 1, 1, {entry(2, 2, "x")}));
   node_->connection_ended(NodeId(2), now_);

@@ -140,7 +140,7 @@ TEST_F(SparesTest, NobodyIsSpareWhileTheLeadersDiskIsTheSlowest) {
   EXPECT_EQ(write(), (Sent{{3, 1}}));
 }
 
-TEST_F(SparesTest, ARoundOfReadsGoesToThoseThatAreNeeded) {
+TEST_F(SparesTest, AReadRoundGoesOnlyToTheVotersThatTheQuorumNeeds) {
   begin();
   settle();
   EXPECT_EQ(read(), Asked{2});
@@ -159,7 +159,7 @@ TEST_F(SparesTest, OnlyTheFirstReadWaitsForAVoterThatIsGone) {
   EXPECT_EQ(read(), (Asked{2, 3}));
 }
 
-TEST_F(SparesTest, NothingWaitsForOneThatReadsOrIsToLead) {
+TEST_F(SparesTest, AReaderOrTransferTargetGetsItsEntriesAtOnce) {
   begin();
   write();
   persist();
@@ -173,7 +173,7 @@ TEST_F(SparesTest, NothingWaitsForOneThatReadsOrIsToLead) {
   EXPECT_EQ(entries_of(flush()), (Sent{{3, 1}}));
 }
 
-TEST_F(SparesTest, WhoCatchesUpDoesNotWaitBetweenAppends) {
+TEST_F(SparesTest, ALaggingSpareDoesNotWaitBetweenAppends) {
   options_.append_entries_max = options_.inflight_appends_max = 1;
   begin();
   for (int n = 0; n < 3; ++n) write();
@@ -183,7 +183,7 @@ TEST_F(SparesTest, WhoCatchesUpDoesNotWaitBetweenAppends) {
   EXPECT_EQ(entries_of(get(3, 2, ack(4))), (Sent{{3, 1}}));
 }
 
-TEST_F(SparesTest, OfFiveTwoAreSpareAndALearnerNever) {
+TEST_F(SparesTest, TwoOfFiveVotersAreSparesAndALearnerNeverIs) {
   begin(with(5, 1));
   EXPECT_EQ(write(), (Sent{{2, 1}, {3, 1}, {6, 1}}));
   EXPECT_EQ(at_the_deadline(), (Sent{{4, 1}, {5, 1}}));

@@ -59,7 +59,7 @@ class WitnessTest : public Catalogue {
 
 // --- the leader -------------------------------------------------------------------------
 
-TEST_F(WitnessTest, WT_01_ItIsToldWhenTheOtherMemberHasHadItsTime) {
+TEST_F(WitnessTest, WT_01_ThePositionIsSentAfterTheDataMemberTimesOut) {
   lead_with_both();
   write();
   persist();
@@ -75,7 +75,7 @@ TEST_F(WitnessTest, WT_01_ItIsToldWhenTheOtherMemberHasHadItsTime) {
   EXPECT_EQ(status().commit, Index(3));
 }
 
-TEST_F(WitnessTest, WT_02_ItIsNotToldWhatTheLeaderMayLose) {
+TEST_F(WitnessTest, WT_02_OnlyAPositionDurableOnTheLeaderIsSent) {
   lead_with_both();
   write();
   EXPECT_FALSE(wait(3 * kSecond)) << "its own disk does not have it";
@@ -83,7 +83,7 @@ TEST_F(WitnessTest, WT_02_ItIsNotToldWhatTheLeaderMayLose) {
   EXPECT_TRUE(only<SnapshotChunk>(flush()));
 }
 
-TEST_F(WitnessTest, WT_03_TellingEndsWhenTheOtherMemberKeepsPace) {
+TEST_F(WitnessTest, WT_03_UpdatesStopWhenTheDataMemberKeepsPace) {
   lead_with_both();
   write();
   persist();
@@ -123,7 +123,7 @@ TEST_F(WitnessTest, MB_07_ItGetsTheConfigurationWhenThatIsCommitted) {
   EXPECT_EQ(told->meta.membership, two_and_a_witness());
 }
 
-TEST_F(WitnessTest, WT_04_AMinorityMayFailWhenTheMembersWithDataHaveAllThatWasTold) {
+TEST_F(WitnessTest, WT_04_AMinorityMayFailOnlyWhenDataMembersReachTheWitnessPosition) {
   lead_with_both();
   EXPECT_TRUE(status().minority_may_fail);
   write();
@@ -144,7 +144,7 @@ TEST_F(WitnessTest, WT_04_AMinorityMayFailWhenTheMembersWithDataHaveAllThatWasTo
 
 // A witness gets no position before its incarnation is recorded, so no change that needs its vote
 // may start until then.
-TEST_F(WitnessTest, MB_08_OtherVotersChangeWhenItsDiskIsNamed) {
+TEST_F(WitnessTest, MB_08_VoterChangesWaitUntilTheWitnessIncarnationIsRecorded) {
   Membership members = two_and_a_witness();
   for (uint8_t id : {1, 2}) members.members[id - 1u].incarnation.bytes[0] = id;
   options_ = Options();
@@ -225,14 +225,14 @@ TEST_F(WitnessTest, S17_ItNeverLeadsAndTakesNoEntries) {
 
 // --- configurations ---------------------------------------------------------------------
 
-TEST(WitnessMembership, IsKeptInItsBytes) {
+TEST(WitnessMembership, SurvivesEncodingAndDecoding) {
   const Membership m = two_and_a_witness();
   EXPECT_EQ(*decode_membership(encode_membership(m)), m);
   EXPECT_EQ(encode_membership(m)[0], 4);
   EXPECT_EQ(encode_membership(three())[0], 1) << "others stay readable to earlier releases";
 }
 
-TEST(WitnessMembership, HasOneWitnessBesideMembersWithData) {
+TEST(WitnessMembership, AllowsOneWitnessAndRequiresADataMember) {
   Membership two = three();
   two.members.pop_back();
   EXPECT_TRUE(is_valid_change(two, two_and_a_witness()));

@@ -93,7 +93,7 @@ class Replay : public testing::Test {
   std::vector<Step> steps_;
 };
 
-TEST_F(Replay, TellsEveryCommandAndItsReply) {
+TEST_F(Replay, ReportsEveryCommandAndItsReply) {
   command("5");
   command("reset");
   command("x", ServiceNum(9));
@@ -121,7 +121,7 @@ TEST_F(Replay, TellsEveryCommandAndItsReply) {
   EXPECT_EQ(run("sum_1").code(), RAFTCS_ERR_NOT_FOUND);
 }
 
-TEST_F(Replay, LeavesOutWhatTheClusterDid) {
+TEST_F(Replay, OmitsCommandsThatTheClusterSkipped) {
   command("5");
   const Index skipped = command("100");
   command("6");
@@ -136,7 +136,7 @@ TEST_F(Replay, LeavesOutWhatTheClusterDid) {
   EXPECT_EQ(difference("sum_1").text, "");
 }
 
-TEST_F(Replay, ServicesOfOtherPluginsNeedNone) {
+TEST_F(Replay, NeedsNoPluginForServicesOfOtherTypes) {
   add(rsm::CreateService{"jobs", "org.example.elsewhere", 3});
   command("x", ServiceNum(2));
   command("5");
@@ -191,7 +191,7 @@ TEST_F(Replay, ComparesMoreThanReplies) {
   EXPECT_EQ(wakes.text, "a different timer deadline");
 }
 
-TEST_F(Replay, SaysWhatMayNotBeCommitted) {
+TEST_F(Replay, ReportsEntriesThatMayBeUncommitted) {
   command("5");
   store();
   ASSERT_TRUE(run("sum_1").is_ok());
@@ -205,7 +205,7 @@ TEST_F(Replay, SaysWhatMayNotBeCommitted) {
   EXPECT_EQ(of(StepKind::note).front().index, Index(3));
 }
 
-TEST_F(Replay, SaysWhatTheNewFileLacks) {
+TEST_F(Replay, ReportsABehaviourVersionThatThePluginLacks) {
   command("5");
   add(rsm::RaiseVersion{ServiceNum(1), 2});
   store();
@@ -235,7 +235,7 @@ TEST_F(Replay, LeavesTheDirectoryAsItIs) {
   EXPECT_TRUE(before == after);
 }
 
-TEST_F(Replay, ADamagedEndIsTold) {
+TEST_F(Replay, ReportsACorruptLogAndReplaysTheEntriesBeforeIt) {
   for (int i = 0; i < 50; ++i) command(std::string(600, 'x'));
   store();
   ASSERT_TRUE(open()->write({}).is_ok());  // a later durable write rules out a torn tail
@@ -253,7 +253,7 @@ TEST_F(Replay, ADamagedEndIsTold) {
   EXPECT_LT(commands, 50u);
 }
 
-TEST_F(Replay, NothingThere) {
+TEST_F(Replay, FailsWithoutADataDirectory) {
   options_.data = directory_ + "/nowhere";
   const auto ignore = [](const Step&) {};
   EXPECT_EQ(replay::run(*fs_, options_, ignore).code(), RAFTCS_ERR_NOT_FOUND);

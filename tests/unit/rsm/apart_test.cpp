@@ -19,7 +19,7 @@ raftcs_status_t or_failure(raftcs_status_t status) {
 const raftcs_sm_type_t* clock_type() { return raftcs_sm::type_of<Alarm>(); }
 
 // The alarm type, wrapped so that any call can fail.
-const raftcs_sm_type_t* frail_clock() {
+const raftcs_sm_type_t* failing_alarm_type() {
   static const raftcs_sm_type_t type = [] {
     raftcs_sm_type_t t = *clock_type();
     t.apply = [](void* sm, const raftcs_apply_batch_t* batch, const raftcs_sink_t* sink) {
@@ -45,7 +45,7 @@ const raftcs_sm_type_t* frail_clock() {
 // A member's replica of the service, with its backlog.
 struct Copy {
   explicit Copy(const Beginning& from) : machine(types, {}, true), service(from.service) {
-    types.add(frail_clock());
+    types.add(failing_alarm_type());
     restart(from);
   }
   void restart(const Beginning& from) {
@@ -122,7 +122,7 @@ Op some_op(Random* r, std::map<uint64_t, uint64_t>* ids) {
 
 }  // namespace
 
-RC_GTEST_PROP(Apart, AnswersAsItWouldWithTheOthers, (uint64_t seed)) {
+RC_GTEST_PROP(Apart, GivesTheSameRepliesAsAnInlineService, (uint64_t seed)) {
   Random random(seed);
   Rig log, together;
   log.apply({RaiseLevel{3}, CreateService{"clock", "org.test.alarm", 1, true}});

@@ -20,7 +20,7 @@ uint64_t plain_hash(uint64_t seed, const std::vector<uint8_t>& bytes) {
   return mix(h, 0x589965CC75374CC3ULL);
 }
 
-TEST(Hash, IsThePlainOneForEachSize) {
+TEST(Hash, MatchesTheReferenceHashAtEachSize) {
   std::mt19937_64 random(1);
   for (size_t n = 0; n < 3000; ++n) {
     std::vector<uint8_t> bytes(n % 300);

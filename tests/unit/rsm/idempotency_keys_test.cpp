@@ -36,7 +36,7 @@ const std::string kMisuse = "kind 10", kTooMany = "kind 11";
 
 }  // namespace
 
-TEST(Names, ACommandRunsOnceWhoeverSendsIt) {
+TEST(Names, ACommandRunsOncePerKeyAcrossSessions) {
   NamesRig rig;
   EXPECT_EQ(rig.told(named(cmd(1, 1, "a"), "pay")), "4:a");
   EXPECT_EQ(rig.told(named(cmd(2, 1, "a"), "pay")), "4:a");
@@ -50,7 +50,7 @@ TEST(Names, ACommandRunsOnceWhoeverSendsIt) {
   EXPECT_EQ(rig.told(named(cmd(3, 3, "a", 1, 2), "pay")), "3:a") << "another service";
 }
 
-TEST(Names, CopiesInOneEntryRunOnce) {
+TEST(Names, DuplicatesInOneEntryRunOnce) {
   NamesRig rig;
   rig.apply({named(cmd(1, 1, "a"), "pay"), cmd(1, 2, "b"), named(cmd(2, 1, "a"), "pay"),
              named(cmd(1, 3, "no thanks"), "refused"), named(cmd(2, 2, "no thanks"), "refused")});
@@ -60,7 +60,7 @@ TEST(Names, CopiesInOneEntryRunOnce) {
   EXPECT_EQ(all, "04:a 05:b 04:a 7refused 7refused ");
 }
 
-TEST(Names, AnotherCommandUnderANameIsRefusedForEver) {
+TEST(Names, ADifferentCommandWithTheSameKeyIsRefusedPermanently) {
   NamesRig rig;
   EXPECT_EQ(rig.told(named(cmd(1, 1, "a"), "pay", 0, 1000)), "4:a");
   EXPECT_EQ(rig.told(named(cmd(2, 1, "b"), "pay")), kMisuse);
@@ -73,7 +73,7 @@ TEST(Names, AnotherCommandUnderANameIsRefusedForEver) {
   EXPECT_EQ(rig.told(named(cmd(2, 4, "c"), "what", 6)), kMisuse);
 }
 
-TEST(Names, AreKnownAsLongAsWasSaid) {
+TEST(Names, KeysExpireAfterTheirRetentionTime) {
   NamesRig rig;
   EXPECT_EQ(rig.told(named(cmd(1, 1, "a"), "short", 0, 10)), "4:a");
   EXPECT_EQ(rig.told(named(cmd(1, 2, "b"), "long", 0, UINT64_MAX)), "5:b");
@@ -89,7 +89,7 @@ TEST(Names, AreKnownAsLongAsWasSaid) {
 }
 
 // kNamedBytes
-TEST(Names, HaveBounds) {
+TEST(Names, KeysAreLimitedInCountAndBytes) {
   Limits few;
   few.names_max = 2;
   NamesRig rig(few);
@@ -138,14 +138,14 @@ TEST(Names, ASnapshotHasWhatWasKnownWhenItBegan) {
             ReplyKind::duplicate);
 }
 
-TEST(Names, OfARefusedCommandAreFree) {
+TEST(Names, ARefusedCommandDoesNotConsumeItsKey) {
   NamesRig rig;
   EXPECT_EQ(rig.one(named(cmd(1, 1, "a", 1, 9), "pay")).kind, ReplyKind::unknown_service);
   EXPECT_EQ(rig.machine.names().count, 0u);
   EXPECT_EQ(rig.told(named(cmd(1, 2, "a"), "pay")), "4:a");
 }
 
-TEST(Names, AreNotTakenByWhatAServiceThatStandsIsAsked) {
+TEST(Names, ACommandForAStalledServiceDoesNotConsumeItsKey) {
   NamesRig rig;
   rig.apply({CreateService{"apart", "org.test.scribe", 1, true}});
   rig.apply({cmd(1, 1, "a", 1, 2)});

@@ -41,7 +41,7 @@ struct NumbersRig : Rig {
 
 }  // namespace
 
-TEST(Leap, IndexesSessionsAndServicesGoOnThere) {
+TEST(Leap, IndexesSessionNumbersAndServicesContinueAfterTheJump) {
   NumbersRig rig, copy;
   rig.begin_both();
   EXPECT_EQ(rig.one(cmd(1, 1, "", 1, 2)).data.str(), "1");
@@ -66,7 +66,7 @@ TEST(Leap, IndexesSessionsAndServicesGoOnThere) {
 }
 
 // Each replica jumps when it reaches that point in its backlog.
-TEST(Leap, AServiceApartGoesOnThereToo) {
+TEST(Leap, ADecoupledServiceJumpsToo) {
   NumbersRig rig;
   rig.begin(2);
   rig.apply({RaiseLevel{kLevelMax}});
@@ -90,7 +90,7 @@ TEST(Leap, AServiceApartGoesOnThereToo) {
   EXPECT_EQ(out.replies[1].data.str(), std::to_string(kTo + 1));
 }
 
-TEST(Leap, OneThatFailsIsToldWithTheServiceAndTheEntry) {
+TEST(Leap, AFailureNamesTheServiceAndTheEntry) {
   NumbersRig rig;
   rig.begin_both();
   const Status failed = rig.machine.leap(Index(kTo + 1)).status();
@@ -100,7 +100,7 @@ TEST(Leap, OneThatFailsIsToldWithTheServiceAndTheEntry) {
       << failed.text();
 }
 
-TEST(Leap, NotWithinAnEntry) {
+TEST(Leap, IsRejectedInTheMiddleOfAnEntry) {
   NumbersRig rig;
   rig.begin(1);
   rig.types.remove("org.test.alarm");

@@ -8,7 +8,7 @@
 namespace raftcs::rsm::testing::TEST_FILE {
 
 // The servers' settings are below these limits, so only a client that ignores them gets this far.
-TEST(Limits, OfANewSession) {
+TEST(Limits, SessionTimeoutAndCapabilitiesAreLimited) {
   EXPECT_EQ(refusal_of(new_session(1, kTimeoutMsMax)), "");
   EXPECT_EQ(refusal_of(new_session(1, kTimeoutMsMax + 1)), "the session timeout is over 366 days");
   Capabilities many;
@@ -23,7 +23,7 @@ TEST(Limits, OfANewSession) {
               "a capability is longer than 4096 bytes");
 }
 
-TEST(Limits, ASessionLivesAsLongAsItMay) {
+TEST(Limits, ASessionWithTheLongestTimeoutExpiresOnTime) {
   Rig rig;
   rig.apply({new_session(1, kTimeoutMsMax)});
   rig.now_ms = kTimeoutMsMax - 1;
@@ -34,14 +34,14 @@ TEST(Limits, ASessionLivesAsLongAsItMay) {
   EXPECT_EQ(rig.out.sessions_ended.size(), 1u);
 }
 
-TEST(Limits, OfNames) {
+TEST(Limits, ServiceNamesAndTypeIdsAreLimitedInLength) {
   const std::string longest(kNameBytesMax, 'n');
   EXPECT_TRUE(is_service_name(longest) && is_type_id(longest));
   EXPECT_FALSE(is_service_name(longest + "n") || is_type_id(longest + "n"));
 }
 
 // The test also checks that all services survive a snapshot.
-TEST(Limits, OfServices) {
+TEST(Limits, TheNumberOfServicesIsLimited) {
   Rig rig;
   std::vector<Op> all;
   for (size_t i = 1; i <= kServicesMax; ++i)
@@ -59,7 +59,7 @@ TEST(Limits, OfServices) {
 }
 
 // Above the total limit, only each session's lowest pending id runs, until replies are released.
-TEST(Limits, OfTheRepliesOfAllSessions) {
+TEST(Limits, CachedRepliesOfAllSessionsAreLimited) {
   Limits limits;
   limits.all_reply_bytes_max = 100;
   Rig rig(limits), other(limits);
@@ -85,7 +85,7 @@ TEST(Limits, OfTheRepliesOfAllSessions) {
 }
 
 // A service must tolerate clients that do not acknowledge its pushes.
-TEST(Limits, OfAServicesPushesToAllSessions) {
+TEST(Limits, StoredPushesOfAServiceAreLimited) {
   Limits limits;
   limits.service_push_bytes_max = 10;
   Rig rig(limits), other(limits);
@@ -109,7 +109,7 @@ TEST(Limits, OfAServicesPushesToAllSessions) {
 }
 
 // An id must be less than replies_max above the lowest pending id.
-TEST(Limits, OfOpenIds) {
+TEST(Limits, TheSpanOfPendingIdsIsLimited) {
   Rig rig;
   rig.begin(1);
   const uint64_t replies_max = Limits().replies_max;
@@ -138,7 +138,7 @@ TEST(Limits, SnapshotsHaveManyChunks) {
 }
 
 // A ring that grew beyond kKeep frees its block when it is empty, and stays usable.
-TEST(Limits, ARingThatWasEmptied) {
+TEST(Limits, ARingIsReusableAfterItIsEmptied) {
   Ring<int> ring;
   for (int round = 0; round < 2; ++round) {
     for (int i = 0; i < 200; ++i) ring.push_back(i);

@@ -56,7 +56,7 @@ struct GrownRig : Rig {
   }
 };
 
-TEST(NewerFile, AServiceGoesOnWithItInTheMiddleOfTheEntry) {
+TEST(NewerFile, AServiceResumesMidEntryWithTheNewerPlugin) {
   GrownRig rig;
   EXPECT_EQ(rig.try_apply(rig.raise()).text(),
             "service 's' runs behaviour version 2 of 'org.test.grown', but the plugin on this node "
@@ -76,7 +76,7 @@ TEST(NewerFile, AServiceGoesOnWithItInTheMiddleOfTheEntry) {
 }
 
 // The new plugin must support the current behaviour version, and read the old plugin's snapshot.
-TEST(NewerFile, OneThatHasForgottenTheOldVersionIsOfNoUse) {
+TEST(NewerFile, APluginWithoutTheCurrentVersionIsRejected) {
   GrownRig rig;
   rig.types.add(raftcs_sm::type_of<Grown<2, 2>>());
   const std::string why = rig.try_apply(rig.raise()).text();
@@ -85,7 +85,7 @@ TEST(NewerFile, OneThatHasForgottenTheOldVersionIsOfNoUse) {
   EXPECT_EQ(rig.lines(), "1a 1b by 1");
 }
 
-TEST(NewerFile, ASnapshotOfALaterFormatWaitsForIt) {
+TEST(NewerFile, ASnapshotOfALaterFormatNeedsTheNewerPlugin) {
   GrownRig later;
   later.types.add(raftcs_sm::type_of<Grown<2>>());
   later.apply(later.raise());

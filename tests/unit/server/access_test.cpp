@@ -70,7 +70,7 @@ TEST(Access, ARestartedNodeKnowsWhoOwnsASession) {
   EXPECT_TRUE(w.alice.resume(1, session, 7));
 }
 
-TEST(Access, RightsAreThoseOfNow) {
+TEST(Access, PermissionChangesApplyImmediately) {
   Scene w;
   ASSERT_TRUE(w.bob.create(1, 8));
   w.bob.command(1, 1);
@@ -94,7 +94,7 @@ TEST(Access, RightsAreThoseOfNow) {
   EXPECT_EQ(w.cluster.ledger(1).ops.size(), 1u);
 }
 
-TEST(Access, NamesOfCommandsBelongToTheNameOfAKey) {
+TEST(Access, IdempotencyKeysAreScopedToTheNameOfTheClientKey) {
   Scene w;
   ASSERT_TRUE(w.alice_later.create(1, 8) && w.bob.create(1, 9));
   const auto position = [&](TestClient& client, uint64_t what) {
@@ -111,7 +111,7 @@ TEST(Access, NamesOfCommandsBelongToTheNameOfAKey) {
   EXPECT_EQ(position(w.bob, 3), 2u);
 }
 
-TEST(Access, WhoMayAdminister) {
+TEST(Access, OnlyAdminsMayCallAdministrativeVerbs) {
   Scene w;
   const auto status_of = [&](TestClient& c, const char* verb) {
     c.clear();
@@ -127,7 +127,7 @@ TEST(Access, WhoMayAdminister) {
   EXPECT_NE(w.bob.last<wire::AdminReply>()->json.find(R"("permission":1)"), std::string::npos);
 }
 
-TEST(Access, RefusalsOfOneNameAreToldNowAndThen) {
+TEST(Access, RefusalsAreLoggedOncePerNameEveryTenSeconds) {
   server::Access access;
   access.set(list(line('a', "alice read") + line('b', "bob read")));
   const Mono start{kNsPerSecond};
@@ -143,7 +143,7 @@ TEST(Access, RefusalsOfOneNameAreToldNowAndThen) {
   EXPECT_TRUE(access.take_line(start + 99 * kNsPerSecond).empty());
 }
 
-TEST(Audit, SaysWhoDidWhatAndWhatCameOfIt) {  // kArgsBytesMax, kAskedMax
+TEST(Audit, RecordsCallerVerbAndOutcome) {  // kArgsBytesMax, kAskedMax
   server::Audit audit;
   const uint64_t first = audit.begin("alice", "transfer", R"({"to":2})");
   const uint64_t second = audit.begin("", "drain", std::string(500, 'x'));

@@ -24,8 +24,9 @@ raft::Membership two() {
   return m;
 }
 
-TEST(Moves, WhoHearsNothingAtItsAddressHasMoved) {  // kElectionTimeoutsToMove
-  Moves moves(NodeId(1), kOwn, kTimeoutNs);
+TEST(AddressChanges,
+     AMemberThatReceivesNothingAtItsAddressCountsAsMoved) {  // kElectionTimeoutsToMove
+  AddressChanges moves(NodeId(1), kOwn, kTimeoutNs);
   raft::Membership m = two();
   const raft::Member& other = m.members[1];
   const Mono start{kNsPerSecond};
@@ -46,8 +47,8 @@ TEST(Moves, WhoHearsNothingAtItsAddressHasMoved) {  // kElectionTimeoutsToMove
   EXPECT_FALSE(moves.correct(&m));
 }
 
-TEST(Moves, WhoComesBackIsWhereItWas) {
-  Moves moves(NodeId(1), kOwn, kTimeoutNs);
+TEST(AddressChanges, AMemberThatReturnsToItsAddressIsNotMoved) {
+  AddressChanges moves(NodeId(1), kOwn, kTimeoutNs);
   raft::Membership m = two();
   const Mono start{kNsPerSecond};
   moves.said(m.members[1], kNew, kPatienceNs, start);
@@ -58,9 +59,10 @@ TEST(Moves, WhoComesBackIsWhereItWas) {
   EXPECT_FALSE(moves.correct(&m));
 }
 
-TEST(Moves, ASilentMemberIsTriedWhereTheStartSaysByTurns) {  // kElectionTimeoutsToSearch
+TEST(AddressChanges,
+     ASilentMemberIsTriedAlternatelyAtItsStartupAddress) {  // kElectionTimeoutsToSearch
   constexpr DurationNs kTurnNs = 6 * kTimeoutNs;
-  Moves moves(NodeId(1), kOwn, kTimeoutNs, {{NodeId(2), kNew.peer_address}});
+  AddressChanges moves(NodeId(1), kOwn, kTimeoutNs, {{NodeId(2), kNew.peer_address}});
   raft::Membership m = two();
   const raft::Member& other = m.members[1];
   const Mono start{kNsPerSecond};
@@ -80,8 +82,8 @@ TEST(Moves, ASilentMemberIsTriedWhereTheStartSaysByTurns) {  // kElectionTimeout
   EXPECT_EQ(m.members[1].client_address, kNew.client_address);
 }
 
-TEST(Moves, AnOldAddressOfTheStartDoesNoHarm) {
-  Moves moves(NodeId(1), kOwn, kTimeoutNs, {{NodeId(2), "tcp://long:ago"}});
+TEST(AddressChanges, AnOutdatedStartupAddressIsHarmless) {
+  AddressChanges moves(NodeId(1), kOwn, kTimeoutNs, {{NodeId(2), "tcp://long:ago"}});
   raft::Membership m = two();
   const Mono start{kNsPerSecond};
   ASSERT_TRUE(moves.unheard(m.members[1], kPatienceNs, start + kPatienceNs));
@@ -91,8 +93,8 @@ TEST(Moves, AnOldAddressOfTheStartDoesNoHarm) {
   EXPECT_FALSE(moves.correct(&m));
 }
 
-TEST(Moves, ANodeMovesWhenItIsTold) {
-  Moves moves(NodeId(1), kOwn, kTimeoutNs);
+TEST(AddressChanges, ANodeUpdatesItsOwnAddressOnceAPeerConfirmsTheMove) {
+  AddressChanges moves(NodeId(1), kOwn, kTimeoutNs);
   raft::Membership m = two();
   EXPECT_FALSE(moves.correct(&m));
   EXPECT_TRUE(moves.was_told());
@@ -101,11 +103,11 @@ TEST(Moves, ANodeMovesWhenItIsTold) {
   EXPECT_EQ(m.members[0].client_address, kOwn.client_address);
   m.members.pop_back();  // a single member needs no confirmation
   m.members[0].peer_address = "tcp://old:10";
-  EXPECT_TRUE(Moves(NodeId(1), kOwn, kTimeoutNs).correct(&m));
+  EXPECT_TRUE(AddressChanges(NodeId(1), kOwn, kTimeoutNs).correct(&m));
 }
 
-TEST(Moves, TwoMembersNeverGetOneAddress) {
-  Moves moves(NodeId(1), kOwn, kTimeoutNs);
+TEST(AddressChanges, TwoMembersNeverGetOneAddress) {
+  AddressChanges moves(NodeId(1), kOwn, kTimeoutNs);
   raft::Membership m = two();
   const Place first{m.members[0].peer_address, "tcp://new:2"};
   moves.said(m.members[1], first, kPatienceNs, Mono{kNsPerSecond});
@@ -113,19 +115,20 @@ TEST(Moves, TwoMembersNeverGetOneAddress) {
   EXPECT_FALSE(moves.correct(&m));
 }
 
-TEST(Moves, WhoMayBeAtTwoPlacesSaysBothByTurns) {  // kElectionTimeoutsToSay
+TEST(AddressChanges,
+     ANodeWithTwoPossibleAddressesAnnouncesThemAlternately) {  // kElectionTimeoutsToSay
   constexpr DurationNs kTurnNs = 12 * kTimeoutNs;
-  Moves moves(NodeId(1), kOwn, kTimeoutNs, {}, kNew);
+  AddressChanges moves(NodeId(1), kOwn, kTimeoutNs, {}, kNew);
   const Mono start{kNsPerSecond};
-  moves.nobody_heard(kTurnNs - 1, start + kTurnNs);
+  moves.all_peers_silent(kTurnNs - 1, start + kTurnNs);
   EXPECT_EQ(moves.says(), kOwn);
   for (int turn = 1; turn <= 4; ++turn) {
-    moves.nobody_heard(kTurnNs, start + turn * kTurnNs);
-    moves.nobody_heard(kTurnNs, start + ((turn + 1) * kTurnNs - 1));
+    moves.all_peers_silent(kTurnNs, start + turn * kTurnNs);
+    moves.all_peers_silent(kTurnNs, start + ((turn + 1) * kTurnNs - 1));
     EXPECT_EQ(moves.says(), turn % 2 == 1 ? kNew : kOwn);
     EXPECT_EQ(moves.own(), kOwn) << "it is not known yet";
   }
-  moves.nobody_heard(kTurnNs, start + 5 * kTurnNs);
+  moves.all_peers_silent(kTurnNs, start + 5 * kTurnNs);
   EXPECT_TRUE(moves.was_told());
   EXPECT_EQ(moves.own(), kNew);
   EXPECT_EQ(moves.says(), kNew);
@@ -134,9 +137,9 @@ TEST(Moves, WhoMayBeAtTwoPlacesSaysBothByTurns) {  // kElectionTimeoutsToSay
   EXPECT_EQ(m.members[0].peer_address, kNew.peer_address);
 }
 
-TEST(Moves, TheConfigurationSaysWhereThisNodeIs) {
-  Moves moves(NodeId(1), kOwn, kTimeoutNs, {}, kNew);
-  moves.nobody_heard(kNsPerSecond * 9, Mono{kNsPerSecond * 9});
+TEST(AddressChanges, TheConfigurationSettlesTheNodesOwnAddress) {
+  AddressChanges moves(NodeId(1), kOwn, kTimeoutNs, {}, kNew);
+  moves.all_peers_silent(kNsPerSecond * 9, Mono{kNsPerSecond * 9});
   raft::Membership m = two();
   m.members[0].peer_address = kNew.peer_address;
   moves.forget_settled(m);
@@ -144,10 +147,10 @@ TEST(Moves, TheConfigurationSaysWhereThisNodeIs) {
   EXPECT_FALSE(moves.correct(&m)) << "nobody said that clients are to go elsewhere";
 }
 
-TEST(Moves, OnlyTheMemberKnowsThatItsClientsGoElsewhere) {
+TEST(AddressChanges, OnlyTheMemberItselfCanReportANewClientAddress) {
   raft::Membership m = two();
   const Place own{m.members[0].peer_address, "tcp://new:2"};
-  Moves self(NodeId(1), own, kTimeoutNs, {}, {}, {m.members[0].client_address});
+  AddressChanges self(NodeId(1), own, kTimeoutNs, {}, {}, {m.members[0].client_address});
   EXPECT_TRUE(self.has_left_clients(m.members[0]));
   EXPECT_FALSE(self.has_left_clients(m.members[1])) << "it never told that one";
   raft::Membership corrected = m;
@@ -155,25 +158,25 @@ TEST(Moves, OnlyTheMemberKnowsThatItsClientsGoElsewhere) {
   EXPECT_EQ(corrected.members[0].client_address, "tcp://new:2");
   EXPECT_FALSE(self.has_left_clients(corrected.members[0]));
 
-  Moves leader(NodeId(2), kOwn, kTimeoutNs);
+  AddressChanges leader(NodeId(2), kOwn, kTimeoutNs);
   EXPECT_FALSE(leader.said(m.members[0], own, 0, Mono{kNsPerSecond}));
   EXPECT_FALSE(leader.correct(&m)) << "an older release says it, wrong or not";
-  EXPECT_TRUE(leader.said_clients(m.members[0], own.client_address));
-  EXPECT_FALSE(leader.said_clients(m.members[0], own.client_address));
+  EXPECT_TRUE(leader.record_client_address(m.members[0], own.client_address));
+  EXPECT_FALSE(leader.record_client_address(m.members[0], own.client_address));
   ASSERT_TRUE(leader.correct(&m));
   EXPECT_EQ(m, corrected);
   leader.forget_settled(m);
   EXPECT_FALSE(leader.correct(&m));
 }
 
-TEST(Moves, MembersMayChangePlaces) {
-  Moves moves(NodeId(3), kOwn, kTimeoutNs);
+TEST(AddressChanges, MembersMaySwapAddresses) {
+  AddressChanges moves(NodeId(3), kOwn, kTimeoutNs);
   raft::Membership m = two();
   const std::string first = m.members[0].client_address, second = m.members[1].client_address;
-  moves.said_clients(m.members[0], second);
+  moves.record_client_address(m.members[0], second);
   raft::Membership corrected = m;
   EXPECT_FALSE(moves.correct(&corrected)) << "the other one is there";
-  moves.said_clients(m.members[1], first);
+  moves.record_client_address(m.members[1], first);
   ASSERT_TRUE(moves.correct(&corrected));
   EXPECT_EQ(corrected.members[0].client_address, second);
   EXPECT_EQ(corrected.members[1].client_address, first);
@@ -185,7 +188,7 @@ TEST(Moves, MembersMayChangePlaces) {
 namespace raftcs::test::TEST_FILE {
 
 // Members must meet whatever the order in which they try each other's addresses.
-TEST(Moves, AllFindOneAnotherWheneverTheyStart) {
+TEST(AddressChanges, AllFindOneAnotherWheneverTheyStart) {
   NodeHarness cluster(3);
   ASSERT_NE(cluster.wait_for_leader(), 0u);
   Prng random(1);
@@ -208,7 +211,7 @@ TEST(Moves, AllFindOneAnotherWheneverTheyStart) {
   }
 }
 
-TEST(Leaderless, TheMembersThatAreNotHeardAreNamed) {  // kTellAfterNs
+TEST(Leaderless, HealthNamesTheUnreachableMembers) {  // kTellAfterNs
   NodeHarness cluster(3);
   const uint64_t leader = cluster.wait_for_leader();
   const uint64_t last = leader % 3 + 1;

@@ -23,11 +23,11 @@ struct Starts {
   bool has_left(const std::string& address) const {
     return std::find(habit.told.begin() + 1, habit.told.end(), address) != habit.told.end();
   }
-  Habit habit;
+  AddressHistory habit;
   std::string configured, told;
 };
 
-TEST(Whereabouts, AnEntryOfTheListStandsForOnePlace) {
+TEST(Whereabouts, AnOutdatedClusterListEntryYieldsToTheListenAddress) {
   Starts node(kOld);
   EXPECT_EQ(node.start(kOld, kOld), kOld);
   EXPECT_EQ(node.start(kNew, kOld), kNew) << "the list is out of date";
@@ -41,7 +41,7 @@ TEST(Whereabouts, AnEntryOfTheListStandsForOnePlace) {
   EXPECT_FALSE(node.has_left(kOld));
 }
 
-TEST(Whereabouts, BehindMappedPortsTheEntryStays) {
+TEST(Whereabouts, TheListedAddressIsKeptBehindPortMapping) {
   Starts node(kName);
   EXPECT_EQ(node.start(kOld, kName), kName);
   EXPECT_EQ(node.start(kOld, kName), kName);
@@ -51,7 +51,7 @@ TEST(Whereabouts, BehindMappedPortsTheEntryStays) {
   EXPECT_TRUE(node.has_left(kName));
 }
 
-TEST(Whereabouts, WhatAnOperatorHasGivenItIsNoAddressThatItLeft) {
+TEST(Whereabouts, AnAddressSetByAnOperatorDoesNotCountAsAFormerAddress) {
   Starts node;
   EXPECT_EQ(node.start(kOld), kOld);
   node.configured = kName;  // raftcs member add
@@ -60,7 +60,7 @@ TEST(Whereabouts, WhatAnOperatorHasGivenItIsNoAddressThatItLeft) {
   EXPECT_FALSE(node.has_left(kName));
 }
 
-TEST(Whereabouts, SomeOfTheAddressesThatItLeftAreKept) {  // kLeftAddressesMax
+TEST(Whereabouts, OnlyTheLatestFormerAddressesAreKept) {  // kLeftAddressesMax
   Starts node;
   for (int port = 1; port <= 8; ++port) node.start("tcp://h:" + std::to_string(port));
   EXPECT_TRUE(node.has_left("tcp://h:1"));
@@ -69,7 +69,7 @@ TEST(Whereabouts, SomeOfTheAddressesThatItLeftAreKept) {  // kLeftAddressesMax
   EXPECT_TRUE(node.has_left("tcp://h:2"));
 }
 
-TEST(Whereabouts, ADirectoryOfAnOlderRelease) {
+TEST(Whereabouts, ADirectoryOfAnOlderReleaseInfersMovesFromTheConfiguration) {
   Starts moved(kOld);
   EXPECT_EQ(moved.start(kNew), kNew);
   EXPECT_TRUE(moved.has_left(kOld)) << "the same host";
@@ -117,7 +117,7 @@ class WhereaboutsFile : public testing::Test {
   Options options_;
 };
 
-TEST_F(WhereaboutsFile, RemembersFromStartToStart) {
+TEST_F(WhereaboutsFile, RemembersAddressesAcrossRestarts) {
   start("tcp://h:10", "tcp://h:11");
   EXPECT_EQ(options_.other_place, Place());
   EXPECT_TRUE(options_.left_clients.empty());
@@ -130,7 +130,7 @@ TEST_F(WhereaboutsFile, RemembersFromStartToStart) {
   EXPECT_EQ(options_.other_place, (Place{"tcp://h:10", "tcp://h:21"})) << "both are tried";
 }
 
-TEST_F(WhereaboutsFile, WithoutOneBothPlacesAreTried) {
+TEST_F(WhereaboutsFile, WithoutTheFileBothAddressesAreTried) {
   start("tcp://h:20", "tcp://h:21");
   EXPECT_EQ(options_.peer_advertise, "tcp://h:10");
   EXPECT_EQ(options_.other_place, (Place{"tcp://h:20", "tcp://h:21"}));

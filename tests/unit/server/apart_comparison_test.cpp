@@ -66,7 +66,7 @@ class ApartComparison : public MembershipTest {
   uint64_t leader_ = 0, id_ = 0;
 };
 
-TEST_F(ApartComparison, AFollowerThatDiffersIsNamedWithItsServiceAndAnswersNobody) {
+TEST_F(ApartComparison, ADivergedFollowerIsReportedAndRejectsQueries) {
   found(16);
   stores_wrongly = {follower()};
   say("a", 20);
@@ -81,7 +81,7 @@ TEST_F(ApartComparison, AFollowerThatDiffersIsNamedWithItsServiceAndAnswersNobod
   EXPECT_NE(health(follower()).find("in service 'apart'"), std::string::npos) << health(follower());
 }
 
-TEST_F(ApartComparison, ALeaderThatDiffersLeadsNoMore) {
+TEST_F(ApartComparison, ADivergedLeaderStepsDown) {
   found(16);
   stores_wrongly = {leader_};
   say("odd");
@@ -91,7 +91,7 @@ TEST_F(ApartComparison, ALeaderThatDiffersLeadsNoMore) {
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(wrong(id), json::array({leader_})) << id;
 }
 
-TEST_F(ApartComparison, WithoutAMajorityAllSaySoAndServeOn) {
+TEST_F(ApartComparison, WithoutAMajorityAllMembersReportItAndKeepServing) {
   found(16);
   stores_wrongly = {1, 2, 3};
   say("odd");
@@ -117,7 +117,7 @@ TEST_F(ApartComparison, AServiceWithFewCommandsIsComparedEachMinute) {  // kMark
   EXPECT_EQ(wrong(leader_), json::array({follower()}));
 }
 
-TEST_F(ApartComparison, OneThatIsAMarkBehindStaysNamed) {  // kDigestsKept
+TEST_F(ApartComparison, ADivergedReplicaStaysReportedWhileItLags) {  // kDigestsKept
   found(1);
   stores_wrongly = fails = {follower()};
   say("odd");
@@ -130,7 +130,7 @@ TEST_F(ApartComparison, OneThatIsAMarkBehindStaysNamed) {  // kDigestsKept
 
 // A member with a lowered election priority is notified of checks that found all replicas equal. A
 // check from before its divergence must not clear it.
-TEST_F(ApartComparison, OneThatDiffersIsNotToldOfAnEarlierAgreement) {
+TEST_F(ApartComparison, AnEarlierAgreementDoesNotClearADivergence) {
   found(1);
   c().run(3 * kNsPerSecond);
   stores_wrongly = fails = {follower()};
@@ -142,7 +142,7 @@ TEST_F(ApartComparison, OneThatDiffersIsNotToldOfAnEarlierAgreement) {
     EXPECT_EQ(line.find("agree again"), std::string::npos) << line;
 }
 
-TEST_F(ApartComparison, OneWithTheStateOfTheOthersIsRightAgain) {
+TEST_F(ApartComparison, ADivergenceClearsWhenTheStateMatchesAgain) {
   found(16);
   stores_wrongly = {follower()};
   say("odd");
@@ -161,7 +161,7 @@ TEST_F(ApartComparison, OneWithTheStateOfTheOthersIsRightAgain) {
   }
 }
 
-TEST_F(ApartComparison, OneThatComesToItsMarkLateIsComparedThoughNothingHappens) {
+TEST_F(ApartComparison, ALaggingReplicaIsComparedWithoutFurtherCommands) {
   found(1);
   stores_wrongly = {follower()};
   c().run(kNsPerSecond);

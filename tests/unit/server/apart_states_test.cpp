@@ -68,7 +68,7 @@ class ApartStates : public testing::Test {
   server::Replicas replicas_{part_.node, proposals_};
 };
 
-TEST_F(ApartStates, AStateIsNamedWhenTheLogHasAllItsAnswers) {
+TEST_F(ApartStates, ACheckpointIsCommittedWhenAllItsRepliesAreLogged) {
   work(2);
   work(3);
   saved(3);
@@ -79,7 +79,7 @@ TEST_F(ApartStates, AStateIsNamedWhenTheLogHasAllItsAnswers) {
 }
 
 // A follower, or a member that replays its log, runs a command before it learns of the skip.
-TEST_F(ApartStates, AStateWithARefusedCommandIsNeverNamed) {
+TEST_F(ApartStates, ACheckpointWithASkippedCommandIsNeverCommitted) {
   work(2);
   work(3);
   saved(3);
@@ -89,7 +89,7 @@ TEST_F(ApartStates, AStateWithARefusedCommandIsNeverNamed) {
 }
 
 // Other members have not run that command, and would seem to have diverged.
-TEST_F(ApartStates, AStateWithARefusedCommandIsNeverCompared) {
+TEST_F(ApartStates, AStateWithASkippedCommandIsNeverCompared) {
   work(2);
   work(3);
   work(4);
@@ -102,13 +102,13 @@ TEST_F(ApartStates, AStateWithARefusedCommandIsNeverCompared) {
 }
 
 // This way only the service becomes unavailable, and not the whole node.
-TEST_F(ApartStates, AStateBehindAWrongAnswerIsNeverCompared) {
+TEST_F(ApartStates, AStateAfterADivergentReplyIsNeverCompared) {
   work(2);
   taken(2, Log::differs);
   EXPECT_EQ(offered(), 0u);
 }
 
-TEST_F(ApartStates, WhatFollowsARefusedCommandIsNotBlamedOnThePlugin) {
+TEST_F(ApartStates, RepliesAfterASkippedCommandDoNotCountAsDivergence) {
   work(2);
   work(3);
   taken(2, Log::refuses);
@@ -117,7 +117,7 @@ TEST_F(ApartStates, WhatFollowsARefusedCommandIsNotBlamedOnThePlugin) {
 }
 
 // A restart would begin at that checkpoint, and nothing would reveal the divergence.
-TEST_F(ApartStates, AStateThatDiffersIsNeverNamed) {
+TEST_F(ApartStates, ADivergedCheckpointIsNeverCommitted) {
   work(2);
   saved(2);
   taken(2, Log::differs);
@@ -126,7 +126,7 @@ TEST_F(ApartStates, AStateThatDiffersIsNeverNamed) {
 
 // The plugin was too old for the leader's checkpoint. A diverged replica has the same fault code,
 // but keeps its fault.
-TEST_F(ApartStates, OneThatCouldNotReadItsStateIsWellAgainWhenItGoesOn) {
+TEST_F(ApartStates, ARestoreFaultClearsWhenTheReplicaMakesProgress) {
   work(2);
   server::ServiceDone done;
   done.epoch = epoch();
@@ -157,20 +157,20 @@ TEST_F(ApartStates, ACheckpointOfADiscardedInstanceIsIgnored) {
 }
 
 // A checkpoint was in progress. The fetched files are built next to the last committed checkpoint.
-TEST_F(ApartStates, NoStateIsNamedAndNothingBeginsWhileFilesCome) {
+TEST_F(ApartStates, NoCheckpointIsCommittedAndNoInstanceStartsWhileFetchingFiles) {
   work(2);
   taken(2, Log::agrees);
-  replicas_.files_come(kApart);
+  replicas_.begin_file_fetch(kApart);
   replicas_.restart(kApart);
   saved(2);
   EXPECT_EQ(named(), 0u);
   EXPECT_EQ(epoch(), 1u);
-  replicas_.files_are_over(kApart);
+  replicas_.end_file_fetch(kApart);
   EXPECT_GT(epoch(), 1u);
 }
 
 // The snapshot is already on disk, and a checkpoint could remove files that it references.
-TEST_F(ApartStates, NoSaveBeginsWhileASnapshotIsRestored) {
+TEST_F(ApartStates, NoCheckpointStartsWhileASnapshotIsRestored) {
   const auto saves = [this] {
     return std::count_if(
         part_.node.out.apart.begin(), part_.node.out.apart.end(),

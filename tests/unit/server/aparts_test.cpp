@@ -87,7 +87,7 @@ class ApartsTest : public testing::Test {
     const auto found = client.last<wire::QueryResponse>();
     return found ? found->result.str() : "no answer";
   }
-  bool others_go_on() {
+  bool others_make_progress() {
     client_->command(1, ++ledger_id_);
     c_.run(50 * kMs);
     return answer(ledger_id_) != "nothing";
@@ -101,7 +101,7 @@ class ApartsTest : public testing::Test {
 
 // A snapshot that started together with the checkpoint would reference the previous checkpoint, and
 // a restart would replay the whole backlog.
-TEST(Replicas, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
+TEST(Replicas, ASnapshotIsRequestedAfterALargeStateFileCheckpoint) {
   server::Part part;
   part.lead();
   server::Admission admission{{}};
@@ -126,7 +126,7 @@ TEST(Replicas, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
     aparts.checkpoint_written(std::move(done));
   };
   work(2, 1);
-  EXPECT_FALSE(aparts.named_state(apart, Index(2)));  // this requests a checkpoint
+  EXPECT_FALSE(aparts.checkpoint_covering(apart, Index(2)));  // this requests a checkpoint
   saved(2);
   EXPECT_FALSE(aparts.wants_snapshot());
   work(3, part.node.options.bounds.changed_bytes + 1);
@@ -136,7 +136,7 @@ TEST(Replicas, ASnapshotIsWantedWhenMuchOfFilesHasBeenSaved) {
 }
 
 // Later replies do not count without these, so the service would stall until another member leads.
-TEST(Replicas, WhatWasAnsweredWhileTheLeaderWaitedForAPluginIsProposedAfterwards) {
+TEST(Replicas, RepliesProducedWhileTheLeaderLackedAPluginAreProposedLater) {
   server::Part part;
   part.lead();
   part.edit().view.term = part.node.raft.term();
@@ -162,7 +162,7 @@ TEST(Replicas, WhatWasAnsweredWhileTheLeaderWaitedForAPluginIsProposedAfterwards
 }
 
 // The apply thread would only forward them.
-TEST(Replicas, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
+TEST(Replicas, QueriesBypassTheApplyThreadWhenAllEntriesAreApplied) {
   server::Part part;
   part.lead();
   server::Admission admission{{}};
@@ -206,14 +206,14 @@ TEST(Replicas, QueriesGoToTheirServiceAtOnceWhereNothingIsToBeAppliedBefore) {
   EXPECT_EQ(ask(), Found(1, 3));
 }
 
-TEST_F(ApartsTest, OneThatFailsStandsAloneAndGoesOnWhenItCan) {
+TEST_F(ApartsTest, AFailingServiceHaltsAloneAndResumesWhenFixed) {
   ask(1, "a");
   EXPECT_EQ(answer(1), "a;");
   broken = true;
   ask(2, "bad");
   ask(3, "b");
   EXPECT_EQ(answer(2), "nothing");
-  EXPECT_TRUE(others_go_on());
+  EXPECT_TRUE(others_make_progress());
   EXPECT_EQ(status(leader_)["troubles"][0]["kind"], "service");
   EXPECT_NE(status(leader_)["health"].get<std::string>().find("failed in apply"), std::string::npos)
       << status(leader_)["health"];
@@ -225,7 +225,7 @@ TEST_F(ApartsTest, OneThatFailsStandsAloneAndGoesOnWhenItCan) {
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(notes(id), "a;bad;b;");
 }
 
-TEST_F(ApartsTest, TheStatusTellsOfOneThatIsLate) {
+TEST_F(ApartsTest, TheStatusReportsALaggingReplica) {
   const uint64_t other = leader_ % 3 + 1;
   const auto is_behind = [&] { return status(other)["services"][0].contains("behind"); };
   EXPECT_FALSE(is_behind());
@@ -237,12 +237,12 @@ TEST_F(ApartsTest, TheStatusTellsOfOneThatIsLate) {
   EXPECT_FALSE(is_behind());
 }
 
-TEST_F(ApartsTest, OneThatStandsForLongSaysSoToItsClients) {  // kStandsAfterNs
+TEST_F(ApartsTest, ClientsGetErrorsWhenAServiceStaysHalted) {  // kStandsAfterNs
   broken = true;
   ask(1, "bad");
   for (int i = 0; i < 12; ++i) {
     c_.run(kNsPerSecond);
-    EXPECT_TRUE(others_go_on());
+    EXPECT_TRUE(others_make_progress());
   }
   EXPECT_EQ(answer(1), "status " + std::to_string(RAFTCS_ERR_EVICTED)) << "it may still run";
   ask(2, "b");
@@ -253,7 +253,7 @@ TEST_F(ApartsTest, OneThatStandsForLongSaysSoToItsClients) {  // kStandsAfterNs
   EXPECT_EQ(answer(3), "bad;c;");
 }
 
-TEST_F(ApartsTest, OnlyBusySessionsWaitForASaveThatLags) {  // kSeldomNs
+TEST_F(ApartsTest, OnlyBusySessionsWaitForALaggingCheckpoint) {  // kSeldomNs
   ask(1, "a");
   const json services = json::parse(c_.admin(leader_, "services").json);
   const auto apart = std::find_if(services.begin(), services.end(),
@@ -303,12 +303,12 @@ class SlowApartsTest : public ApartsTest {
   }
 };
 
-TEST_F(SlowApartsTest, OneThatGetsOnAnswersHoweverLongItTakes) {
+TEST_F(SlowApartsTest, ASlowServiceThatMakesProgressAnswersEveryCommand) {
   slow_down(4 * kNsPerSecond);
   for (uint64_t id = 1; id <= 6; ++id) ask(id, "a");
   for (int i = 0; i < 25; ++i) {
     c_.run(kNsPerSecond);
-    EXPECT_TRUE(others_go_on());  // these commands advance cluster time
+    EXPECT_TRUE(others_make_progress());  // these commands advance cluster time
     EXPECT_EQ(status(leader_)["health"], "ok");
   }
   EXPECT_EQ(answer(6), "a;a;a;a;a;a;");
@@ -320,7 +320,7 @@ TEST_F(SlowApartsTest, NewCommandsWaitWhileItCatchesUp) {  // kBehindNs
   for (uint64_t id = 1; id <= 6; ++id) ask(id, "a");
   for (int i = 0; i < 12; ++i) {
     c_.run(kNsPerSecond);
-    EXPECT_TRUE(others_go_on());
+    EXPECT_TRUE(others_make_progress());
   }
   client_->clear();
   ask(1, "a");
@@ -333,14 +333,14 @@ TEST_F(SlowApartsTest, NewCommandsWaitWhileItCatchesUp) {  // kBehindNs
   EXPECT_EQ(insist(ledger_id_, "b"), "a;a;a;a;a;a;b;");
 }
 
-TEST_F(SlowApartsTest, DoubtsAreToldWhenItGetsOnNoMore) {
+TEST_F(SlowApartsTest, UnknownOutcomesAreReportedWhenProgressStops) {
   slow_down(4 * kNsPerSecond);
   for (uint64_t id = 1; id <= 4; ++id) ask(id, "a");
   ask(5, "bad");
   broken = true;
   for (int i = 0; i < 13; ++i) {
     c_.run(kNsPerSecond);
-    EXPECT_TRUE(others_go_on());
+    EXPECT_TRUE(others_make_progress());
   }
   EXPECT_EQ(answer(5), "nothing");
   c_.run(4 * kNsPerSecond);
@@ -349,7 +349,7 @@ TEST_F(SlowApartsTest, DoubtsAreToldWhenItGetsOnNoMore) {
   EXPECT_EQ(client_->all<wire::RequestError>().size(), 1u) << "not of what has its answer by now";
 }
 
-TEST_F(SlowApartsTest, OneThatHangsIsFoundOutAfterTenSeconds) {  // kNoSignNs
+TEST_F(SlowApartsTest, AHungServiceIsDetectedAfterTenSeconds) {  // kStallTimeoutNs
   ask(1, "a");
   c_.run(4 * kNsPerSecond);
   slow_down(600 * kNsPerSecond);
@@ -358,7 +358,7 @@ TEST_F(SlowApartsTest, OneThatHangsIsFoundOutAfterTenSeconds) {  // kNoSignNs
   c_.run(9 * kNsPerSecond);
   EXPECT_EQ(status(leader_)["health"], "ok");
   c_.run(kNsPerSecond + 100 * kMs);
-  EXPECT_TRUE(others_go_on());
+  EXPECT_TRUE(others_make_progress());
   EXPECT_NE(status(leader_)["health"].get<std::string>().find("has not returned for 10 s"),
             std::string::npos);
   EXPECT_EQ(status(leader_)["health"].get<std::string>().find("service skip"), std::string::npos)
@@ -367,7 +367,7 @@ TEST_F(SlowApartsTest, OneThatHangsIsFoundOutAfterTenSeconds) {  // kNoSignNs
   EXPECT_EQ(insist(4, "d"), "status " + std::to_string(RAFTCS_ERR_PLUGIN_FAILED));
 }
 
-TEST_F(ApartsTest, WhatItCannotRunIsRefusedOnAllMembers) {
+TEST_F(ApartsTest, AFailingCommandIsSkippedOnAllMembers) {
   ask(1, "a");
   broken = true;
   ask(2, "bad");
@@ -382,7 +382,7 @@ TEST_F(ApartsTest, WhatItCannotRunIsRefusedOnAllMembers) {
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(notes(id), "a;b;");
 }
 
-TEST_F(ApartsTest, OneWhoseStateCannotBeSavedGoesOn) {
+TEST_F(ApartsTest, AServiceContinuesWhenItsCheckpointsFail) {
   unsaved = true;
   for (uint64_t id = 1; id <= 20; ++id) ask(id, std::string(30, 'a'));  // apart_work_bytes
   EXPECT_EQ(status(leader_)["troubles"][0]["code"], "checkpoint_failed");
@@ -402,7 +402,7 @@ TEST_F(ApartsTest, OneWhoseStateCannotBeSavedGoesOn) {
   }
 }
 
-TEST_F(ApartsTest, WhoseCopyStandsHandsOverToWhomItDoesNot) {
+TEST_F(ApartsTest, ALeaderWithAHaltedReplicaHandsOverToAHealthyMember) {
   const uint64_t was = broken_on = leader_;
   ask(1, "bad");
   ASSERT_TRUE(c_.run_until([&] { return c_.wait_for_leader() != was; }, 6 * kNsPerSecond));
@@ -416,7 +416,7 @@ TEST_F(ApartsTest, WhoseCopyStandsHandsOverToWhomItDoesNot) {
   EXPECT_EQ(c_.node(leader_).raft().term(), term);
 }
 
-TEST_F(ApartsTest, WhereAllCopiesStandTheLeaderStays) {
+TEST_F(ApartsTest, TheLeaderStaysWhenAllReplicasHaveHalted) {
   broken = true;
   const Term term = c_.node(leader_).raft().term();
   ask(1, "bad");
@@ -447,7 +447,7 @@ TEST_F(ApartsTest, RestartsSnapshotsAndOtherLeadersLoseAndDoubleNothing) {
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_EQ(notes(id), all);
 }
 
-TEST_F(ApartsTest, OneThatIsNotDeterministicIsFoundOutAtOnce) {
+TEST_F(ApartsTest, ANondeterministicServiceIsDetectedAtOnce) {
   different = true;
   ask(1, "a");
   c_.run(kNsPerSecond);
@@ -456,10 +456,10 @@ TEST_F(ApartsTest, OneThatIsNotDeterministicIsFoundOutAtOnce) {
     told +=
         status(id)["health"].get<std::string>().find("is not deterministic") != std::string::npos;
   EXPECT_EQ(told, 2u) << "the others than the leader";
-  EXPECT_TRUE(others_go_on());
+  EXPECT_TRUE(others_make_progress());
 }
 
-TEST_F(ApartsTest, ACopyThatDiffersAnswersNobodyAlsoIfItsNodeLeads) {
+TEST_F(ApartsTest, ADivergedReplicaAnswersNothingEvenOnTheLeader) {
   const uint64_t wrong = leader_ % 3 + 1, third = 6 - leader_ - wrong;
   different_on = wrong;
   ask(1, "a");

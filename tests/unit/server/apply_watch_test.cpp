@@ -99,7 +99,7 @@ class ApplyWatchTest : public testing::Test {
   std::optional<ApplyLane> lane_;
 };
 
-TEST_F(ApplyWatchTest, AnotherPastIsNotServed) {
+TEST_F(ApplyWatchTest, AReplayWithDifferentResultsHaltsTheNode) {
   EXPECT_TRUE(apply(1, 5).halted.is_ok());
   start();
   EXPECT_TRUE(apply(1, 3).halted.is_ok()) << "the same past";
@@ -133,7 +133,7 @@ TEST_F(ApplyWatchTest, AnotherPastIsNotServed) {
   EXPECT_TRUE(apply(1, 7).halted.is_ok());
 }
 
-TEST_F(ApplyWatchTest, OnlyTheLastEntriesAreKnown) {
+TEST_F(ApplyWatchTest, OnlyTheLatestEntriesAreComparedOnReplay) {
   EXPECT_TRUE(apply(1, 20).halted.is_ok());
   answer = 'b';
   start();
@@ -141,7 +141,7 @@ TEST_F(ApplyWatchTest, OnlyTheLastEntriesAreKnown) {
   EXPECT_EQ(said.find("entry 13 gives a different result"), 0u) << said;
 }
 
-TEST_F(ApplyWatchTest, AnotherEntryInItsPlaceIsAnotherPast) {
+TEST_F(ApplyWatchTest, AnEntryOfAnotherTermIsNotComparedWithTheOldResult) {
   EXPECT_TRUE(apply(1, 5).halted.is_ok());
   answer = 'b';
   start();
@@ -152,7 +152,7 @@ TEST_F(ApplyWatchTest, AnotherEntryInItsPlaceIsAnotherPast) {
   EXPECT_TRUE(apply(2, 5, 2).halted.is_ok()) << "the new one is known from then on";
 }
 
-TEST_F(ApplyWatchTest, TheCallThatTheProcessEndedInIsNamed) {
+TEST_F(ApplyWatchTest, TheCallThatCrashedTheProcessIsReported) {
   EXPECT_TRUE(apply(1, 3).halted.is_ok());
   start();
   EXPECT_EQ(watch_->last_end(), "") << "it ended elsewhere";
@@ -170,7 +170,7 @@ TEST_F(ApplyWatchTest, TheCallThatTheProcessEndedInIsNamed) {
   EXPECT_NE(watch_->last_end().find("2 times in a row"), std::string::npos);
 }
 
-TEST_F(ApplyWatchTest, AfterTwoEndsTheCallIsNotMade) {
+TEST_F(ApplyWatchTest, ACallIsNotRetriedAfterTwoCrashes) {
   for (int i = 0; i < 2; ++i) {  // kEndsMax
     ASSERT_TRUE(calls().begins(place("apply", 4)).is_ok());
     start();
@@ -189,14 +189,14 @@ TEST_F(ApplyWatchTest, AfterTwoEndsTheCallIsNotMade) {
   EXPECT_EQ(watch_->last_end(), "") << "it got past that place";
 }
 
-TEST_F(ApplyWatchTest, AMachineWithoutPowerIsNoDoingOfAPlugin) {
+TEST_F(ApplyWatchTest, APowerLossIsNotBlamedOnThePlugin) {
   ASSERT_TRUE(calls().begins(place("apply", 4)).is_ok());
   disk_.crash(std::vector<sim::Fate>(disk_.pending_count(), sim::Fate::kept));
   start();
   EXPECT_EQ(watch_->last_end(), "");
 }
 
-TEST_F(ApplyWatchTest, DamagedFilesAreNone) {
+TEST_F(ApplyWatchTest, CorruptHistoryFilesAreIgnored) {
   EXPECT_TRUE(apply(1, 5).halted.is_ok());
   for (const char* file : {"/data/history", "/data/running"}) {
     auto opened = disk_.open(file, sys::OpenMode::read_write);
@@ -211,7 +211,7 @@ TEST_F(ApplyWatchTest, DamagedFilesAreNone) {
 }
 
 // A skip (storage/skips.hpp) holds on every node alike, for this process and later ones.
-TEST_F(ApplyWatchTest, ACallThatEndsTheProcessCanBeSkipped) {
+TEST_F(ApplyWatchTest, ACallThatCrashesTheProcessCanBeSkipped) {
   EXPECT_TRUE(apply(1, 2).halted.is_ok());
   for (int end = 0; end < 2; ++end) {
     EXPECT_TRUE(calls().begins(place("apply", 3)).is_ok());
@@ -257,7 +257,7 @@ TEST_F(ApplyWatchTest, ACommandThatFailsCanBeSkipped) {
 }
 
 // A hung call may return on one member and not on another.
-TEST_F(ApplyWatchTest, ACallThatWasGivenUpDoesNotCount) {
+TEST_F(ApplyWatchTest, AHungCallThatWasAbandonedFailsWhenItReturns) {
   EXPECT_TRUE(apply(1, 2).halted.is_ok());
   ASSERT_TRUE(calls().begins(place("apply", 3)).is_ok());
   EXPECT_EQ(watch_->skip("talker", Index(3), {}).code(), RAFTCS_ERR_BAD_STATE) << "it only works";
@@ -278,7 +278,7 @@ TEST_F(ApplyWatchTest, ACallThatWasGivenUpDoesNotCount) {
   EXPECT_EQ(done.output.replies[1].kind, rsm::ReplyKind::unknown_service);
 }
 
-TEST_F(ApplyWatchTest, WhatHasNoStateWithoutItIsNotSkipped) {
+TEST_F(ApplyWatchTest, CreateSnapshotAndQueryCallsCannotBeSkipped) {
   ASSERT_TRUE(storage::write_skips(disk_, "/data", {{Index(3), "talker"}}).is_ok());
   start();
   EXPECT_TRUE(calls().begins(place("create", 3)).is_ok()) << "from a snapshot at that entry";
@@ -322,7 +322,7 @@ TEST_F(ApplyWatchTest, TheTrialOfAnIdleFileWaitsForItsFirstCommand) {
   EXPECT_FALSE(watch_->any_on_trial());
 }
 
-TEST_F(ApplyWatchTest, OnlySomeFilesAreKnownToHavePassed) {
+TEST_F(ApplyWatchTest, TheListOfPluginFilesThatPassedTheirTrialIsBounded) {
   for (uint64_t file = 1; file <= 1001; ++file) {  // kPassedMax
     watch_->has_state(file);
     watch_->agreed(file);

@@ -115,7 +115,7 @@ class ArchiveTest : public testing::Test {
   std::vector<std::string> notes_;
 };
 
-TEST_F(ArchiveTest, EachMomentCanBeReached) {
+TEST_F(ArchiveTest, EachIndexAndTimeCanBeRestored) {
   SimDisk disk;
   const uint64_t begin = back_up(disk);
   write(15);
@@ -176,7 +176,7 @@ TEST_F(ArchiveTest, ANewClusterHasTheStateOfThatMoment) {
   EXPECT_EQ(fresh.wait_for_leader(), 1u);
 }
 
-TEST_F(ArchiveTest, MissingEntriesAreTold) {
+TEST_F(ArchiveTest, MissingEntriesAreReported) {
   SimDisk disk;
   const uint64_t begin = back_up(disk);
   write(5);
@@ -207,7 +207,7 @@ TEST_F(ArchiveTest, MissingEntriesAreTold) {
   expect_refused(restore(disk, {0, in_gap_ms}), "lacks the entries");
 }
 
-TEST_F(ArchiveTest, EntriesThatAreMissingBehindTheFirstBackupAreTold) {
+TEST_F(ArchiveTest, EntriesMissingAfterTheFirstBackupAreReported) {
   SimDisk disk;
   const uint64_t begin = back_up(disk);
   write(5);
@@ -252,7 +252,7 @@ TEST_F(ArchiveTest, TimestampsDateOnlyTheirOwnTerm) {
   EXPECT_EQ(entries_until(995'000), 6u) << "a dated entry brings all earlier ones";
 }
 
-TEST_F(ArchiveTest, AnOlderBackupLeadsPastADamagedOne) {
+TEST_F(ArchiveTest, AnOlderBackupReplacesACorruptOne) {
   SimDisk disk;
   back_up(disk);
   write(5);
@@ -308,7 +308,7 @@ TEST_F(ArchiveTest, EachCutAndEachChangedByteIsSeen) {
 }
 
 // kReaderSilentNs
-TEST_F(ArchiveTest, SnapshotsLeaveTheLogForWhoReadsIt) {
+TEST_F(ArchiveTest, SnapshotsKeepTheLogForAnActiveReader) {
   const auto go_on = [&] {
     for (int i = 0; i < 5; ++i) client_->command(1, ++written_);
     cluster_.run(100 * kNsPerMs);

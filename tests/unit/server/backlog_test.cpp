@@ -93,7 +93,7 @@ TEST_F(Backlogs, AReplayFromASnapshotIsChecked) {
   EXPECT_EQ(service(1)["fault"]["entry"], changed.value);
 }
 
-TEST_F(Backlogs, ASnapshotNamesTheHaltedServiceThatKeepsOne) {
+TEST_F(Backlogs, ASnapshotReportsTheHaltedServiceThatKeepsABacklog) {
   start(1);
   submit();
   EXPECT_EQ(json::parse(c().admin(1, "snapshot").json)["needs_replay"], false);

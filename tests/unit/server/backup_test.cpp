@@ -65,7 +65,7 @@ class BackupTest : public testing::Test {
   size_t ops_ = 0;
 };
 
-TEST_F(BackupTest, SaysOfWhatItIs) {
+TEST_F(BackupTest, DescribesItsClusterIndexAndServices) {
   SimDisk disk;
   put(disk, kFile, bytes_);
   auto checked = check_backup(disk, kFile);
@@ -116,7 +116,7 @@ TEST_F(BackupTest, TheSnapshotStaysWhileItIsRead) {
   EXPECT_EQ(read_backup(cluster_, lead_, begun_), bytes_);
 }
 
-TEST_F(BackupTest, ManyAreReadByTurns) {  // kOpenedMax
+TEST_F(BackupTest, OnlyTheLatestSixteenBackupsStayOpen) {  // kOpenedMax
   std::vector<json> begun;
   for (uint64_t i = 0; i < 17; ++i) {
     write(10 + i, 1);
@@ -142,7 +142,7 @@ TEST_F(BackupTest, WhatCannotBeReadIsRefused) {
   EXPECT_EQ(code(behind.dump().c_str()), RAFTCS_ERR_INVALID_ARGUMENT);
 }
 
-TEST_F(BackupTest, SoManyPartsWaitForTheSnapshotLane) {  // kPartsWaitingMax
+TEST_F(BackupTest, AtMostSixteenReadsWaitForTheSnapshotThread) {  // kPartsWaitingMax
   TestClient client(cluster_, lead_);
   const std::string args = json{{"index", begun_["index"]}}.dump();
   std::vector<wire::ClientMessage> one_turn;
@@ -155,7 +155,7 @@ TEST_F(BackupTest, SoManyPartsWaitForTheSnapshotLane) {  // kPartsWaitingMax
 }
 
 // The header lists the members with their addresses (kBackupDescriptionBytesMax, kHeadBytesMax).
-TEST_F(BackupTest, OneOfTheLargestClusterIsReadAgain) {
+TEST_F(BackupTest, ABackupOfTheLargestClusterCanBeRead) {
   raft::SnapshotMeta meta;
   meta.index = Index(1);
   meta.term = Term(1);
@@ -174,7 +174,7 @@ TEST_F(BackupTest, OneOfTheLargestClusterIsReadAgain) {
   EXPECT_EQ(backup->snapshot.meta, meta);
 }
 
-TEST_F(BackupTest, ANewClusterBeginsWithIt) {
+TEST_F(BackupTest, RestoresIntoANewCluster) {
   NodeHarness fresh(1);
   fresh.kill(1);
   fresh.wipe(1);
@@ -231,7 +231,7 @@ TEST_F(BackupTest, ADirectoryThatIsNotEmptyStaysAsItIs) {
   EXPECT_EQ(disk.contents("/data/identity"), identity);
 }
 
-TEST_F(BackupTest, AfterACrashItBeginsAgainOrIsDone) {
+TEST_F(BackupTest, ARestoreRestartsOrIsCompleteAfterACrash) {
   SimDisk before;
   put(before, kFile, bytes_);
   bool done = false;

@@ -18,7 +18,7 @@ size_t lines_with(NodeHarness& c, uint64_t id, const std::string& text) {
   return count;
 }
 
-TEST(ClocksTest, TheOneThatDiffersFromTheOthersIsNamed) {
+TEST(ClocksTest, TheMemberWithTheDeviatingClockIsReported) {
   for (const bool is_leader : {false, true}) {
     NodeHarness c(3);
     const uint64_t leader = c.wait_for_leader();
@@ -44,7 +44,7 @@ TEST(ClocksTest, TheOneThatDiffersFromTheOthersIsNamed) {
 }
 
 // Without a majority, the leader's clock is the reference.
-TEST(ClocksTest, OfTwoTheOtherIsNamed) {
+TEST(ClocksTest, InAClusterOfTwoTheFollowerIsReported) {
   NodeHarness c(2);
   const uint64_t leader = c.wait_for_leader();
   ASSERT_NE(leader, 0u);
@@ -56,7 +56,7 @@ TEST(ClocksTest, OfTwoTheOtherIsNamed) {
             1u);
 }
 
-TEST(ClocksTest, TwoSecondsAreTold) {  // kClockOffMs
+TEST(ClocksTest, ASkewOfTwoSecondsIsReported) {  // kClockOffMs
   NodeHarness c(3);
   const uint64_t leader = c.wait_for_leader();
   ASSERT_NE(leader, 0u);
@@ -68,7 +68,7 @@ TEST(ClocksTest, TwoSecondsAreTold) {  // kClockOffMs
   EXPECT_EQ(lines_with(c, leader, " is 2 s ahead of those of the others"), 1u);
 }
 
-TEST(ClocksTest, AFrameThatWasHeldUpIsNoWrongClock) {
+TEST(ClocksTest, ADelayedFrameIsNotReportedAsClockSkew) {
   NodeHarness c(3);
   const uint64_t leader = c.wait_for_leader();
   ASSERT_NE(leader, 0u);
@@ -80,7 +80,7 @@ TEST(ClocksTest, AFrameThatWasHeldUpIsNoWrongClock) {
   EXPECT_EQ(lines_with(c, leader, "the clock of member"), 0u);
 }
 
-TEST(ClocksTest, WhatIsNoTimeIsIgnored) {  // kDigitsMax
+TEST(ClocksTest, MalformedTimesAreIgnored) {  // kDigitsMax
   NodeHarness c(2);
   const uint64_t leader = c.wait_for_leader();
   ASSERT_NE(leader, 0u);

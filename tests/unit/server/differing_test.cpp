@@ -70,7 +70,7 @@ class Differing : public testing::Test {
     client_->send(wire::Request{1, id, id, "apart", Bytes::copy(word)});
     c_.run(50 * kMs);
   }
-  void say_until_it_is_saved() {
+  void write_until_checkpoint() {
     for (int i = 0; i < 3; ++i) say(std::string(200, 'x'));
   }
   static std::string told(TestClient& client) {
@@ -83,7 +83,7 @@ class Differing : public testing::Test {
     c_.run(50 * kMs);
     return told(client);
   }
-  void restart_behind_a_snapshot() {
+  void restart_after_a_snapshot() {
     ASSERT_TRUE(c_.admin(one_, "snapshot", R"({"checkpoint":false})").status.is_ok());
     c_.kill(one_);
     c_.start(one_);
@@ -100,18 +100,18 @@ class Differing : public testing::Test {
   uint64_t leader_ = 0, one_ = 0, id_ = 0;
 };
 
-TEST_F(Differing, ARestartDoesNotMakeItLookSound) {
+TEST_F(Differing, DivergenceSurvivesARestart) {
   say("odd");
   say("b");
   for (int i = 0; i < 2; ++i) {
-    restart_behind_a_snapshot();
+    restart_after_a_snapshot();
     EXPECT_EQ(words(one_), kRefused);
     EXPECT_NE(health().find("its reply differs from the leader's"), std::string::npos) << health();
   }
   EXPECT_EQ(words(leader_), "a;odd;b;");
 }
 
-TEST_F(Differing, NorDoesARefusedCommand) {
+TEST_F(Differing, DivergenceSurvivesASkippedCommand) {
   say("odd");
   fails = true;
   say("bad");
@@ -123,7 +123,7 @@ TEST_F(Differing, NorDoesARefusedCommand) {
   EXPECT_EQ(words(one_), kRefused);
 }
 
-TEST_F(Differing, AQueryThatWaitsForItsWorkGetsNothingOfItsState) {
+TEST_F(Differing, AQueryThatWaitsForReplayDoesNotSeeTheDivergedState) {
   say("odd");
   ASSERT_TRUE(c_.admin(one_, "snapshot").status.is_ok());
   c_.kill(one_);
@@ -138,32 +138,32 @@ TEST_F(Differing, AQueryThatWaitsForItsWorkGetsNothingOfItsState) {
   EXPECT_EQ(told(client), kRefused);
 }
 
-TEST_F(Differing, WithTheRightPluginItGoesOn) {
+TEST_F(Differing, AReplicaRecoversWithTheRightPlugin) {
   say("odd");
   EXPECT_TRUE(has_note());
   wrong_on = 0;
-  restart_behind_a_snapshot();
+  restart_after_a_snapshot();
   EXPECT_EQ(words(one_), "a;odd;");
   EXPECT_EQ(health(), "ok");
-  say_until_it_is_saved();
-  restart_behind_a_snapshot();
+  write_until_checkpoint();
+  restart_after_a_snapshot();
   EXPECT_FALSE(has_note());
 }
 
 // The replica may compute the right reply once, and the wrong one at its next start.
-TEST_F(Differing, ItIsComparedForAsLongAsTheCommandRunsAgain) {
+TEST_F(Differing, TheReplyIsComparedOnEveryReplay) {
   say("odd");
   wrong_on = 0;
-  restart_behind_a_snapshot();
+  restart_after_a_snapshot();
   wrong_on = one_;
-  restart_behind_a_snapshot();
+  restart_after_a_snapshot();
   EXPECT_EQ(words(one_), kRefused);
 }
 
-TEST_F(Differing, WithTheLeadersStateItGoesOn) {
+TEST_F(Differing, AReplicaRecoversWithTheLeadersState) {
   say("odd");
   c_.kill(one_);
-  say_until_it_is_saved();
+  write_until_checkpoint();
   ASSERT_TRUE(c_.admin(leader_, "snapshot").status.is_ok());
   c_.start(one_);
   c_.run(3 * kNsPerSecond);
@@ -173,7 +173,7 @@ TEST_F(Differing, WithTheLeadersStateItGoesOn) {
 }
 
 // A replaced plugin file is not tried without a restart, because the state is already wrong.
-TEST_F(Differing, ItSaysOnceWhereItBeganAndWhatHelps) {
+TEST_F(Differing, TheFirstDivergenceIsLoggedOnceWithARemedy) {
   say("odd");
   const std::string first = health();
   EXPECT_NE(first.find("restart this member"), std::string::npos) << first;

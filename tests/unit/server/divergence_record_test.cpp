@@ -77,7 +77,7 @@ TEST_F(DivergenceRecord, CorruptVotesLoseTheVerdictsAndKeepTheDivergence) {
   EXPECT_EQ(after_a_power_cut().value(), rest);
 }
 
-TEST_F(DivergenceRecord, ADamagedOneIsNotTakenForNone) {
+TEST_F(DivergenceRecord, ACorruptRecordIsNotTreatedAsAbsent) {
   note_.write();
   ASSERT_TRUE(disk_.cut(where_.path("differs"), 3));
   ASSERT_TRUE(disk_.cut(where_.path("votes"), 3));

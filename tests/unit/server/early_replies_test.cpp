@@ -112,7 +112,7 @@ class EarlyReplies : public testing::Test {
     follow_leader();
     c_.run(50 * kMs);
   }
-  void others_go_on_for(DurationNs time) {
+  void run_other_service_for(DurationNs time) {
     c_.run(time);
     client_->command(1, ++ledger_id_);
     c_.run(10 * kMs);
@@ -165,12 +165,12 @@ TEST_F(EarlyReplies, ACommandFromBeforeASwitchToLoggedMayHaveBeenAnswered) {
       << skipped.text();
 }
 
-TEST_F(EarlyReplies, OtherTypesAreNotTrustedSoFar) {
+TEST_F(EarlyReplies, TypesWithoutTheFlagWaitForTheLog) {
   EXPECT_EQ(ask(1, "a", "foreignapart"), 2u);
   EXPECT_EQ(answers(1), once("a;"));
 }
 
-TEST_F(EarlyReplies, ACopyOfTheCommandIsAnsweredToo) {
+TEST_F(EarlyReplies, ARetriedCommandIsAnsweredToo) {
   ask(1, "a");
   client_->clear();
   send(1, "a");
@@ -178,7 +178,7 @@ TEST_F(EarlyReplies, ACopyOfTheCommandIsAnsweredToo) {
   EXPECT_EQ(answers(1), once("a;"));
 }
 
-TEST_F(EarlyReplies, TheNextLeaderFindsTheSame) {
+TEST_F(EarlyReplies, TheNextLeaderGivesTheSameReply) {
   ask(1, "a");
   lose_leader();
   ask(1, "a");
@@ -188,7 +188,7 @@ TEST_F(EarlyReplies, TheNextLeaderFindsTheSame) {
   EXPECT_EQ(answers(2), once("a;b;"));
 }
 
-TEST_F(EarlyReplies, TheNextLeaderRefusesSuchACommandOnlyByForce) {
+TEST_F(EarlyReplies, TheNextLeaderSkipsAPossiblyAnsweredCommandOnlyByForce) {
   broken_on = {1, 2, 3};
   broken_on.erase(leader_);
   ask(1, "bad");
@@ -206,12 +206,12 @@ TEST_F(EarlyReplies, TheNextLeaderRefusesSuchACommandOnlyByForce) {
   EXPECT_EQ(answers(2), once("b;"));
 }
 
-TEST_F(EarlyReplies, WhatStoodUnderItsOwnLeaderIsRefusedByAnyOther) {
+TEST_F(EarlyReplies, ACommandThatStalledUnderItsLeaderCanBeSkippedByTheNext) {
   broken_on = {1, 2, 3};
   send(1, "bad");
   c_.run(10 * kMs);
   const Index entry = committed();
-  others_go_on_for(server::kEarlyNs);
+  run_other_service_for(server::kEarlyNs);
   // The former leader stays up: a skip asks every member about its queries.
   ASSERT_TRUE(c_.admin(leader_, "transfer", json{{"to", leader_ % 3 + 1}}.dump()).status.is_ok());
   follow_leader();
@@ -222,14 +222,14 @@ TEST_F(EarlyReplies, WhatStoodUnderItsOwnLeaderIsRefusedByAnyOther) {
   EXPECT_EQ(answers(1), refused());
 }
 
-TEST_F(EarlyReplies, AreLateAfterHalfASecondOfTheLog) {  // kEarlyNs
+TEST_F(EarlyReplies, RepliesWaitForTheLogAfterHalfASecondOfClusterTime) {  // kEarlyNs
   for (const bool is_late : {false, true}) {
     const uint64_t id = is_late ? 3 : 1;
     c_.slow_aparts(leader_, server::kEarlyNs + 100 * kMs);
     ask(id, "a");  // the service's thread pauses after this command
     c_.slow_aparts(leader_, 0);
     send(id + 1, "b");
-    others_go_on_for(server::kEarlyNs + (is_late ? 10 : -10) * kMs);
+    run_other_service_for(server::kEarlyNs + (is_late ? 10 : -10) * kMs);
     for (uint64_t other = 1; other <= 3; ++other) c_.hold_log(other);
     c_.run(200 * kMs);
     EXPECT_EQ(answers(id + 1).size(), is_late ? 0u : 1u);
@@ -262,7 +262,7 @@ class RefusedAtTheLastMoment : public EarlyReplies,
   }
 };
 
-TEST_P(RefusedAtTheLastMoment, LaterRepliesDoNotRestOnIt) {
+TEST_P(RefusedAtTheLastMoment, LaterRepliesDoNotDependOnTheSkippedCommand) {
   refuse_command(1);
   EXPECT_EQ(answers(1), refused());
   EXPECT_EQ(answers(2), once("b;"));

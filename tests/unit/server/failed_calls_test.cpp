@@ -33,9 +33,11 @@ class FailedCalls : public FaultyCluster {
   }
 };
 
-TEST_F(FailedCalls, InMemory) { fail_each_kind_of_call(raftcs_sm::type_of<Counter>()); }
+TEST_F(FailedCalls, LeaveNoEffectOnStateInMemory) {
+  fail_each_kind_of_call(raftcs_sm::type_of<Counter>());
+}
 
-TEST_F(FailedCalls, WithStateFiles) {
+TEST_F(FailedCalls, LeaveNoEffectOnStateFiles) {
   fail_each_kind_of_call(*plugin::with_files(raftcs_sm::type_of<WithFiles>()));
 }
 

@@ -10,7 +10,7 @@
 namespace raftcs::server::TEST_FILE {
 namespace {
 
-TEST(FilesSender, ReadsOfMoreServicesThanItHasOpen) {  // kOpenMax
+TEST(FilesSender, ServesMoreServicesThanItKeepsOpen) {  // kOpenMax
   constexpr uint64_t kServices = 6;
   sim::SimDisk disk;
   for (uint64_t n = 1; n <= kServices; ++n) {
@@ -29,7 +29,7 @@ TEST(FilesSender, ReadsOfMoreServicesThanItHasOpen) {  // kOpenMax
     job.token = i;
     job.service = ServiceNum(n);
     job.at = Index(n);
-    job.ask = files::encode(files::CopyAsk{0, 0, 1, {}});
+    job.ask = files::encode(files::CopyRequest{0, 0, 1, {}});
     const FilesWereRead read = giver.read(job);
     EXPECT_EQ(read.token, i);
     const auto part = files::decode_part(read.data);

@@ -39,7 +39,7 @@ class FoundingTest : public MembershipTest {
 // first member while the other is down.
 class FirstMoments : public FoundingTest, public testing::WithParamInterface<uint64_t> {};
 
-TEST_P(FirstMoments, MB_08_WhatWasDoneIsKeptWhoeverComesBackFirst) {
+TEST_P(FirstMoments, MB_08_CommittedEntriesSurviveAnyRestartOrder) {
   found(3);
   ASSERT_TRUE(c().run_until([&] { return elected() != 0; }, 10 * kNsPerSecond));
   const uint64_t a = elected(), early = a % 3 + 1, lost = early % 3 + 1;
@@ -107,7 +107,7 @@ class FoundedTwice : public FoundingTest, public testing::WithParamInterface<int
   }
 };
 
-TEST_P(FoundedTwice, CM_04_WhoHasTheOnlyCopyKeepsItAndSaysSo) {
+TEST_P(FoundedTwice, CM_04_TheOnlyMemberWithTheDataKeepsItAndReportsTheConflict) {
   found(3);
   c().kill(3);
   c().wipe(3);
@@ -150,7 +150,7 @@ TEST_P(FoundedTwice, CM_04_WhoHasTheOnlyCopyKeepsItAndSaysSo) {
 INSTANTIATE_TEST_SUITE_P(Elections, FoundedTwice, testing::Values(0, 1, 2));
 
 // Member 3 started after the first election, and the others went down before recording its disk.
-TEST_F(FoundingTest, WhoseDiskNobodyHasNamedSaysWhyItDoesNotVote) {
+TEST_F(FoundingTest, AMemberWithAnUnrecordedDiskReportsWhyItDoesNotVote) {
   found(3);
   c().kill(3);
   ASSERT_NE(leader(), 0u);
@@ -166,7 +166,7 @@ TEST_F(FoundingTest, WhoseDiskNobodyHasNamedSaysWhyItDoesNotVote) {
 
 // The leader crashes before any member has its first entry. The others have only the first
 // configuration, as wiped disks would, but the leader recognises their incarnations.
-TEST_F(FoundingTest, AFoundingThatACrashInterruptsGoesOn) {
+TEST_F(FoundingTest, ABootstrapContinuesAfterACrash) {
   found(3);
   ASSERT_TRUE(c().run_until([&] { return elected() != 0; }, 10 * kNsPerSecond));
   const uint64_t first = elected();
@@ -184,7 +184,7 @@ TEST_F(FoundingTest, AFoundingThatACrashInterruptsGoesOn) {
 }
 
 // Logs of 6d39920 may hold more than the first configuration, but record no incarnations.
-TEST_F(FoundingTest, MB_08_WhoHasNothingDoesNotVoteForWhoHasALogUntilItsDiskIsNamed) {
+TEST_F(FoundingTest, MB_08_AnEmptyMemberDoesNotVoteForALogUntilItsDiskIsRecorded) {
   found(3);
   for (uint64_t id = 1; id <= 3; ++id) c().kill(id);
   write_log_without_disks(1);

@@ -24,14 +24,14 @@ struct Entries {
   Mono now{kNsPerSecond};
 };
 
-TEST(GroupCommit, TheFirstCommandWaitsForNobody) {
+TEST(GroupCommit, TheFirstCommandIsProposedAtOnce) {
   Entries entries;
   EXPECT_TRUE(entries.goes(1));
   entries.round(1, 0);
   EXPECT_TRUE(entries.goes(1));
 }
 
-TEST(GroupCommit, FewCommandsWaitForNobody) {
+TEST(GroupCommit, ALoneCommandDoesNotWaitForAnotherLoneCommand) {
   Entries entries;
   entries.round(1, 0);
   entries.gathering.proposed({1}, entries.now);
@@ -39,7 +39,7 @@ TEST(GroupCommit, FewCommandsWaitForNobody) {
   EXPECT_FALSE(entries.goes(2));
 }
 
-TEST(GroupCommit, HalvesThatCameByTurnsComeTogether) {
+TEST(GroupCommit, TwoAlternatingGroupsOfClientsMergeIntoOne) {
   Entries entries;
   entries.round(32, 32);
   EXPECT_FALSE(entries.goes(32));
@@ -59,7 +59,7 @@ TEST(GroupCommit, TheNextEntryWaitsForTheLastUnlessThatTakesLong) {
   EXPECT_TRUE(entries.goes(5));
 }
 
-TEST(GroupCommit, WhoDoesNotComeBackIsNotWaitedForAgainSoon) {
+TEST(GroupCommit, WaitingPausesAfterClientsFailToReturn) {
   Entries entries;
   entries.bounds.gather_pause = 3;
   entries.round(20, 5);
@@ -74,7 +74,7 @@ TEST(GroupCommit, WhoDoesNotComeBackIsNotWaitedForAgainSoon) {
   EXPECT_FALSE(entries.goes(2));
 }
 
-TEST(GroupCommit, ASlowRoundIsNotWaitedForAsLong) {
+TEST(GroupCommit, TheWaitIsCappedAfterASlowRound) {
   Entries entries;
   entries.gathering.proposed({10}, entries.now);
   entries.now = entries.now + kNsPerSecond;
@@ -82,7 +82,7 @@ TEST(GroupCommit, ASlowRoundIsNotWaitedForAsLong) {
   EXPECT_EQ(entries.wait(5), entries.bounds.gather_ns);
 }
 
-TEST(GroupCommit, ManyCommandsGoAsTheyCome) {
+TEST(GroupCommit, LargeBatchesAreProposedAtOnce) {
   Entries entries;
   entries.round(entries.bounds.gather_max, 1);
   EXPECT_TRUE(entries.goes(1));
@@ -91,7 +91,7 @@ TEST(GroupCommit, ManyCommandsGoAsTheyCome) {
 }
 
 // Each command takes two entries, and its client gets the reply with the second one.
-TEST(GroupCommit, AnswersOfAServiceApartWaitForNobodyAndTheirClientsComeTogether) {
+TEST(GroupCommit, DecoupledRepliesAreProposedAtOnceAndTheirClientsAreBatched) {
   Entries entries;
   const Waiting answers{64, true};
   for (int n = 0; n < 3; ++n) {
@@ -106,7 +106,7 @@ TEST(GroupCommit, AnswersOfAServiceApartWaitForNobodyAndTheirClientsComeTogether
   }
 }
 
-TEST(GroupCommit, ANewLeaderWaitsForNobody) {
+TEST(GroupCommit, ANewLeaderProposesAtOnce) {
   Entries entries;
   entries.round(20, 5);
   EXPECT_FALSE(entries.goes(5));

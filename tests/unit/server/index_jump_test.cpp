@@ -86,22 +86,23 @@ class LeapTest : public testing::Test {
   Index last_;
 };
 
-TEST(LeapFrom, IsTheTimeOrWhereThatIsWrongFarAhead) {  // kPerMs, kClockMinMs, kClockMaxMs, kFar
-  EXPECT_EQ(leap_from(Index(10), kWallMs), kThen);
-  EXPECT_EQ(leap_from(Index(kThen.value - 1), kWallMs), kThen);
+TEST(LeapFrom,
+     UsesTheWallClockOrALargeStepIfTheClockIsWrong) {  // kPerMs, kClockMinMs, kClockMaxMs, kFar
+  EXPECT_EQ(index_jump_target(Index(10), kWallMs), kThen);
+  EXPECT_EQ(index_jump_target(Index(kThen.value - 1), kWallMs), kThen);
   // The index may be ahead of the clock after an earlier jump, or the clock was never set.
-  EXPECT_EQ(leap_from(kThen, kWallMs), Index(1802 * kFar));
+  EXPECT_EQ(index_jump_target(kThen, kWallMs), Index(1802 * kFar));
   // The wrong backup was restored a moment ago.
-  EXPECT_EQ(leap_from(Index(10), kWallMs + 1), Index(kThen.value + 1000));
+  EXPECT_EQ(index_jump_target(Index(10), kWallMs + 1), Index(kThen.value + 1000));
   for (const int64_t wall_ms :
        {int64_t{-5}, int64_t{0}, int64_t{999'999'999'999}, int64_t{1} << 42, INT64_MAX}) {
-    EXPECT_EQ(leap_from(Index(10), wall_ms), Index(2 * kFar)) << wall_ms;
-    EXPECT_EQ(leap_from(Index(kFar - 1), wall_ms), Index(2 * kFar)) << wall_ms;
-    EXPECT_EQ(leap_from(Index(kFar), wall_ms), Index(3 * kFar)) << wall_ms;
+    EXPECT_EQ(index_jump_target(Index(10), wall_ms), Index(2 * kFar)) << wall_ms;
+    EXPECT_EQ(index_jump_target(Index(kFar - 1), wall_ms), Index(2 * kFar)) << wall_ms;
+    EXPECT_EQ(index_jump_target(Index(kFar), wall_ms), Index(3 * kFar)) << wall_ms;
   }
 }
 
-TEST_F(LeapTest, ANewClusterGoesOnThereOnceAndItsMembersWithIt) {
+TEST_F(LeapTest, ANewClusterJumpsOnlyOnce) {
   cluster_.start(1);
   ASSERT_EQ(cluster_.wait_for_leader(), 1u);
   EXPECT_EQ(cluster_.ledger(1).ops.size(), ops_);
@@ -149,7 +150,7 @@ TEST_F(LeapTest, ACrashAnywhereLeavesTheOldLogOrTheNewOne) {
 }
 
 // An earlier release has run on the directory, so clients have already seen the later indexes.
-TEST_F(LeapTest, WhatHasAnsweredClientsSinceStaysAsItIs) {
+TEST_F(LeapTest, ALogWithLaterOperationsDoesNotJump) {
   rsm::OpsWriter ops;
   ops.add(rsm::Tick{});
   append(disk(), raft::EntryType::ops, ops.take());
@@ -159,7 +160,7 @@ TEST_F(LeapTest, WhatHasAnsweredClientsSinceStaysAsItIs) {
   EXPECT_FALSE(is_marked(disk()));
 }
 
-TEST_F(LeapTest, AMarkOfAnotherClusterCountsForNothing) {
+TEST_F(LeapTest, AMarkerOfAnotherClusterIsIgnored) {
   ASSERT_TRUE(mark_leap(disk(), kData, random_.uuid(), last_).is_ok());
   EXPECT_EQ(start(disk(), types_).image.entries.back().index, last_);
   EXPECT_FALSE(is_marked(disk()));
@@ -170,7 +171,7 @@ TEST_F(LeapTest, AMarkOfAnotherClusterCountsForNothing) {
   EXPECT_FALSE(is_marked(disk()));
 }
 
-TEST_F(LeapTest, WithoutAPluginNothingBegins) {
+TEST_F(LeapTest, TheJumpWaitsForAMissingPlugin) {
   struct None final : rsm::TypeSource {
     const raftcs_sm_type_t* find(const std::string&) override { return nullptr; }
     const raftcs_host_t* host() override { return nullptr; }
@@ -184,7 +185,7 @@ TEST_F(LeapTest, WithoutAPluginNothingBegins) {
 }
 
 // A node that halts at its first start still writes a leader's no-op and a configuration entry.
-TEST_F(LeapTest, AfterAStateMachineThatFailedALaterStartDoesIt) {
+TEST_F(LeapTest, TheJumpIsRetriedAfterAStateMachineFailure) {
   types_.faults().applies = 1;
   const Start failed = start(disk(), types_);
   EXPECT_EQ(failed.status.code(), RAFTCS_ERR_PLUGIN_FAILED);

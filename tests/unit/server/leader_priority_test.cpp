@@ -32,7 +32,7 @@ class SecondChoiceTest : public testing::Test {
   std::unique_ptr<TestClient> client_;
 };
 
-TEST_F(SecondChoiceTest, AFileThatNeverRanHereLetsOthersLead) {
+TEST_F(SecondChoiceTest, AMemberWithAnUntriedPluginLetsOthersLead) {
   for (int time = 0; time < 20; ++time) {  // one round could pass by chance
     const uint64_t fresh = lead_ % 3 + 1;
     replace(fresh);
@@ -48,7 +48,7 @@ TEST_F(SecondChoiceTest, AFileThatNeverRanHereLetsOthersLead) {
   }
 }
 
-TEST_F(SecondChoiceTest, OneThatWasComparedLeadsLikeTheOthers) {
+TEST_F(SecondChoiceTest, AMemberWhosePluginWasComparedLeadsLikeTheOthers) {
   int led = 0;
   for (int time = 0; time < 20; ++time) {
     const uint64_t fresh = lead_ % 3 + 1;

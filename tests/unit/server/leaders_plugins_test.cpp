@@ -45,7 +45,7 @@ class LeadersPlugins : public StateFilesTest {
   uint64_t secrets_ = 100, id_in_session_ = 0;
 };
 
-TEST_F(LeadersPlugins, OtherWordsOfAVersionSayNothing) {
+TEST_F(LeadersPlugins, OnlyTheLibraryPartOfAVersionIsCompared) {
   const uint64_t one = follower();
   restart_with({one}, "9.0.0 (SQLite 3.40.1)");
   ask(20);
@@ -53,7 +53,7 @@ TEST_F(LeadersPlugins, OtherWordsOfAVersionSayNothing) {
   EXPECT_EQ(health(one), "ok");
 }
 
-TEST_F(LeadersPlugins, OneWithAnotherLibraryStandsUntilItHasTheRightOne) {
+TEST_F(LeadersPlugins, AReplicaWithAnotherLibraryHaltsUntilItHasTheRightOne) {
   ask(3);  // there is no checkpoint, so all commands are in the log
   const uint64_t one = follower();
   restart_with({one}, kNew);
@@ -91,7 +91,7 @@ TEST_F(LeadersPlugins, ALeaderWithAnotherLibraryHandsOver) {
 }
 
 // No member has the old library, so only the stored state records which one was used.
-TEST_F(LeadersPlugins, AllAtOnceStandToo) {
+TEST_F(LeadersPlugins, AllReplicasHaltIfAllChangeTheLibraryAtOnce) {
   ask(40);
   snapshots();
   c().run(kNsPerSecond);

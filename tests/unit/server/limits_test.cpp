@@ -28,7 +28,7 @@ uint64_t busy_of(NodeHarness& cluster, uint64_t id, const char* verb, const json
 }
 
 // kListsWaitingMax, kPluginListsMax, kSnapshotsWaitingMax, kServicesWaitingMax
-TEST(Limits, OfCallsThatWaitForTheApplyLane) {
+TEST(Limits, CallsWaitingForTheApplyThreadAreLimited) {
   for (const char* verb : {"sessions", "services", "plugins", "snapshot", "service_create"}) {
     NodeHarness cluster;
     ASSERT_EQ(cluster.wait_for_leader(), 1u);
@@ -41,7 +41,7 @@ TEST(Limits, OfCallsThatWaitForTheApplyLane) {
 }
 
 // kDrainsMax, kTransfersWaitingMax
-TEST(Limits, OfCallsThatWaitForAnotherLeader) {
+TEST(Limits, CallsWaitingForALeadershipTransferAreLimited) {
   for (const bool drain : {true, false}) {
     NodeHarness cluster(3);
     const uint64_t lead = cluster.wait_for_leader();
@@ -52,7 +52,7 @@ TEST(Limits, OfCallsThatWaitForAnotherLeader) {
   }
 }
 
-TEST(Limits, OfCallsThatWaitForTheSnapshotLane) {  // kReseedsWaitingMax
+TEST(Limits, CallsWaitingForTheSnapshotThreadAreLimited) {  // kReseedsWaitingMax
   NodeHarness cluster;
   ASSERT_EQ(cluster.wait_for_leader(), 1u);
   TestClient client(cluster, 1);
@@ -66,7 +66,7 @@ TEST(Limits, OfCallsThatWaitForTheSnapshotLane) {  // kReseedsWaitingMax
   EXPECT_EQ(done, 16u);
 }
 
-TEST(Limits, OfOneChangeOfTheMembers) {  // kChangesMax
+TEST(Limits, AMembershipChangeHasAtMost256Steps) {  // kChangesMax
   NodeHarness cluster;
   ASSERT_EQ(cluster.wait_for_leader(), 1u);
   json changes = json::array();
@@ -80,7 +80,7 @@ TEST(Limits, OfOneChangeOfTheMembers) {  // kChangesMax
 }
 
 // kChangeTimeoutMsMax, kTransferTimeoutMsMax: a deadline that overflows would expire at once.
-TEST_F(MembershipTest, TheLongestTimeoutIsLong) {
+TEST_F(MembershipTest, TheLargestTimeoutDoesNotOverflow) {
   found(3);
   const uint64_t lead = leader();
   const uint64_t other = follower();
@@ -96,7 +96,7 @@ TEST_F(MembershipTest, TheLongestTimeoutIsLong) {
   EXPECT_EQ(json::parse(c().admin(other, "member_status").json)["state"], "catching_up");
 }
 
-TEST(Limits, OfConnections) {
+TEST(Limits, ConnectionsAreLimitedAndIdleOnesExpire) {
   NodeHarness cluster;
   ASSERT_EQ(cluster.wait_for_leader(), 1u);
   const uint64_t most = server::Bounds().connections_max;
@@ -117,7 +117,7 @@ TEST(Limits, OfConnections) {
   EXPECT_TRUE(greets());
 }
 
-TEST(Limits, OfABatch) {
+TEST(Limits, AFullBatchStartsANewEntry) {
   NodeHarness cluster(1, [](server::Options& o) { o.requests_per_session_max = 10'000; });
   ASSERT_EQ(cluster.wait_for_leader(), 1u);
   TestClient client(cluster, 1);
@@ -130,7 +130,7 @@ TEST(Limits, OfABatch) {
 }
 
 // kDefaultSessionTimeoutMs
-TEST(Limits, OfSessionTimeouts) {
+TEST(Limits, SessionTimeoutsAreClamped) {
   NodeHarness cluster;
   ASSERT_EQ(cluster.wait_for_leader(), 1u);
   TestClient client(cluster, 1);
@@ -149,7 +149,7 @@ TEST(Limits, OfSessionTimeouts) {
 }
 
 // A page of the list of sessions ends early where the rows are large.
-TEST(Limits, OfAPageInBytes) {  // kPageBytesMax
+TEST(Limits, APageOfTheSessionListIsLimitedInBytes) {  // kPageBytesMax
   NodeHarness cluster;
   ASSERT_EQ(cluster.wait_for_leader(), 1u);
   TestClient client(cluster, 1);
@@ -195,7 +195,7 @@ class Strangers : public testing::Test {
 };
 
 // Frames of a node that is not a guest are dropped and counted as foreign.
-TEST_F(Strangers, AreGuestsUpToANumber) {  // kGuestsMax
+TEST_F(Strangers, AtMost64AreAdmittedAsGuests) {  // kGuestsMax
   for (uint64_t from = 100; from < 200; ++from) contact(from, cluster_, wire::ContactReason::hello);
   const uint64_t before = status()["counters"]["foreign_peer_frames"];
   for (uint64_t from = 100; from < 200; ++from)
@@ -212,7 +212,8 @@ TEST_F(Strangers, AreGuestsUpToANumber) {  // kGuestsMax
 }
 
 // Each notification needs a separate connection.
-TEST_F(Strangers, AreToldWhyUpToANumber) {  // kRefusalsMax, kRefusalKeptNs, kStrangersMax
+TEST_F(Strangers,
+       AtMostEightOfAnotherClusterAreNotified) {  // kRefusalsMax, kRefusalKeptNs, kStrangersMax
   const auto named = [&] {
     const std::string text = c_.admin(1, "status").json;
     size_t count = 0;
@@ -236,7 +237,7 @@ TEST_F(Strangers, AreToldWhyUpToANumber) {  // kRefusalsMax, kRefusalKeptNs, kSt
 
 // Leadership is offered with a growing backoff, up to kPreferMaxNs, to a member that keeps
 // returning it.
-TEST_F(MembershipTest, AHighPriorityThatIsNoUseCostsFewElections) {
+TEST_F(MembershipTest, APreferredMemberThatKeepsDrainingCausesFewElections) {
   found(3);
   const uint64_t better = follower();
   json change = one("priority", better);

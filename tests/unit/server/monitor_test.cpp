@@ -54,7 +54,7 @@ TEST(Metrics, AHistogramCountsUpToAndIncludingItsBounds) {
   EXPECT_EQ(h.count(), 5u);
 }
 
-TEST(Metrics, QuantilesAreOfWhatCameBetween) {
+TEST(Metrics, QuantilesCoverOnlyTheIntervalBetweenTwoSamples) {
   Histogram before, now;
   before.add(60 * kNsPerSecond, 1000);
   now = before;
@@ -66,7 +66,7 @@ TEST(Metrics, QuantilesAreOfWhatCameBetween) {
 }
 
 // Every series exists from the start, whether or not its event has happened.
-TEST(Metrics, TheSameSeriesFromTheStartAndForEver) {
+TEST(Metrics, TheSetOfSeriesIsStableFromTheStart) {
   NodeHarness cluster(3);
   const std::set<std::string> fresh = series_of(metrics(cluster, 1));
   const uint64_t leader = cluster.wait_for_leader();
@@ -133,7 +133,7 @@ TEST(Probes, ALostMajorityIsAliveAndNotReady) {
 }
 
 // kStandsAfterNs
-TEST(Probes, ALoopThatStandsIsDeadAndALogThatIsReadIsNot) {
+TEST(Probes, AStalledLoopIsNotLiveButAStartingNodeIs) {
   Facts facts;
   facts.leader = NodeId(1);
   facts.is_caught_up = true;
@@ -148,7 +148,7 @@ TEST(Probes, ALoopThatStandsIsDeadAndALogThatIsReadIsNot) {
 }
 
 // kLostElectionTimeouts
-TEST(UnreachableMembers, TheLeaderSaysWhoIsLostAndBack) {
+TEST(UnreachableMembers, TheLeaderLogsWhenAMemberIsLostAndReturns) {
   NodeHarness cluster(3);
   const uint64_t leader = cluster.wait_for_leader();
   const uint64_t other = leader % 3 + 1, third = other % 3 + 1;
@@ -170,7 +170,7 @@ TEST(UnreachableMembers, TheLeaderSaysWhoIsLostAndBack) {
 }
 
 // A long-serving leader remembers the last contact with a member, however long ago it was.
-TEST(UnreachableMembers, LongOnesAreToldAsLongAsTheyAre) {
+TEST(UnreachableMembers, ALongSilenceIsReportedWithItsFullDuration) {
   NodeHarness cluster(3);
   const uint64_t leader = cluster.wait_for_leader();
   const uint64_t other = leader % 3 + 1;
@@ -194,7 +194,7 @@ TEST(History, KeepsFiveMinutesOfSeconds) {
   EXPECT_NEAR(history.points().back().entries_per_s, 10, 1e-9);
 }
 
-TEST(Page, WhatItShowsIsOneDocument) {
+TEST(Page, TheStateIsValidJsonAndIsNotInsertedAsHtml) {
   Facts facts;
   facts.services = {{"<b>\xff", "type"}};
   const auto state = nlohmann::json::parse(page_json(facts, {true, "ready"}, {}));

@@ -22,7 +22,7 @@ struct Leading : Part {
   uint64_t before = 0;
 };
 
-TEST(Proposals, OfATurnAreOneEntry) {
+TEST(Proposals, OperationsOfOneIterationShareAnEntry) {
   Leading part;
   for (uint64_t n = 1; n <= 5; ++n) part.proposals.add(rsm::CloseSession{SessionNum(n)});
   part.proposals.flush(part.now);
@@ -30,7 +30,7 @@ TEST(Proposals, OfATurnAreOneEntry) {
   EXPECT_TRUE(part.proposals.empty());
 }
 
-TEST(Proposals, FurtherOnesGatherWhileSomeAreNotCommitted) {
+TEST(Proposals, OperationsAreBatchedWhileThePipelineIsFull) {
   Options options;
   options.bounds.pipelined_batches = 2;
   Leading part(options);
@@ -56,7 +56,7 @@ TEST(Proposals, AFullBatchDoesNotWait) {
   EXPECT_FALSE(part.proposals.empty());
 }
 
-TEST(Proposals, AreBilledWhenTheyAreAppliedOrLost) {
+TEST(Proposals, ReleaseTheirAdmissionBudgetWhenAppliedOrLost) {
   for (const bool lost : {false, true}) {
     Leading part;
     wire::Request request{1, RequestId(1), RequestId(1), "kv", Bytes::copy("x", 1)};

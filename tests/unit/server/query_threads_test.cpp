@@ -58,7 +58,7 @@ struct Asking : testing::Test {
                        }};
 };
 
-TEST_F(Asking, EachIsAnsweredOnce) {
+TEST_F(Asking, EachQueryIsAnsweredOnce) {
   const auto service = std::make_shared<Service>(32);
   for (uint64_t n = 1; n < 1000; n += 37) threads.post(queries(service, n, n + 37));
   threads.stop();
@@ -68,7 +68,7 @@ TEST_F(Asking, EachIsAnsweredOnce) {
 }
 
 // Another thread helps after kLateNs.
-TEST_F(Asking, OneThatTakesLongHoldsUpNoOther) {
+TEST_F(Asking, ASlowQueryDoesNotBlockOthers) {
   const auto service = std::make_shared<Service>(1);
   is_blocked = true;
   threads.post(queries(service, 0, 1));
@@ -83,7 +83,7 @@ TEST_F(Asking, OneThatTakesLongHoldsUpNoOther) {
   wait_for(100);
 }
 
-TEST_F(Asking, WhatComesBackIsAskedAgain) {
+TEST_F(Asking, AReturnedQueryIsRunAgain) {
   const auto service = std::make_shared<Service>(1);
   threads.post(queries(service, 1, 2));
   wait_for(1);

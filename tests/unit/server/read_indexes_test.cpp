@@ -35,7 +35,7 @@ class Questions : public testing::Test {
 };
 using Expected = std::vector<uint64_t>;
 
-TEST_F(Questions, AllOfATurnShareOneAndWaitUntilTheIndexIsApplied) {
+TEST_F(Questions, ReadsOfOneIterationShareARequestAndWaitForItsIndex) {
   questions_.add(waiting_read(1));
   questions_.add(waiting_read(2));
   const uint64_t number = ask();
@@ -47,7 +47,7 @@ TEST_F(Questions, AllOfATurnShareOneAndWaitUntilTheIndexIsApplied) {
   EXPECT_TRUE(questions_.empty());
 }
 
-TEST_F(Questions, RD_05_AnAnswerIsNoneToWhatCameAfterItsQuestion) {
+TEST_F(Questions, RD_05_AReadIndexDoesNotCoverReadsThatArrivedAfterItsRequest) {
   questions_.add(waiting_read(1));
   const uint64_t first = ask();
   questions_.add(waiting_read(2));
@@ -61,7 +61,7 @@ TEST_F(Questions, RD_05_AnAnswerIsNoneToWhatCameAfterItsQuestion) {
   EXPECT_EQ(applied(100), Expected{2});
 }
 
-TEST_F(Questions, AnAnswerHoldsForLowerNumbersAlsoWhenItComesLate) {
+TEST_F(Questions, ALateResponseCoversAllEarlierRequests) {
   questions_.add(waiting_read(1));
   const uint64_t first = ask();
   now_ = now_ + 100 * kMs;
@@ -76,7 +76,7 @@ TEST_F(Questions, AnAnswerHoldsForLowerNumbersAlsoWhenItComesLate) {
   EXPECT_EQ(applied(4), (Expected{2, 3}));
 }
 
-TEST_F(Questions, AnswersToAnEarlierProcessCountForNothing) {
+TEST_F(Questions, ResponsesToAnEarlierProcessAreIgnored) {
   questions_.add(waiting_read(1));
   const uint64_t number = ask();
   for (const uint64_t other : {uint64_t{0}, uint64_t{200}, number + 1, UINT64_MAX})
@@ -84,7 +84,7 @@ TEST_F(Questions, AnswersToAnEarlierProcessCountForNothing) {
   EXPECT_EQ(applied(100), Expected{});
 }
 
-TEST_F(Questions, NothingWaitsForEver) {
+TEST_F(Questions, WaitingReadsTimeOut) {
   questions_.add(waiting_read(1, now_ + 50 * kMs));
   questions_.answered(ask(), Index(9));
   questions_.add(waiting_read(2, now_ + 60 * kMs));
@@ -94,7 +94,7 @@ TEST_F(Questions, NothingWaitsForEver) {
   EXPECT_EQ(questions_.next(), Mono::never());
 }
 
-TEST_F(Questions, AFewAreOutAtOnce) {  // kUnansweredMax = 64
+TEST_F(Questions, AtMost64RequestsAreInFlight) {  // kUnansweredMax = 64
   uint64_t last = 0;
   for (uint64_t i = 1; i <= 70; ++i) {
     questions_.add(waiting_read(i));
@@ -105,7 +105,7 @@ TEST_F(Questions, AFewAreOutAtOnce) {  // kUnansweredMax = 64
   EXPECT_GT(ask(), last);
 }
 
-TEST(Fresh, RD_07_AgeCountsFromWhenTheQuestionWasSent) {
+TEST(Fresh, RD_07_AgeCountsFromWhenTheRequestWasSent) {
   server::Freshness fresh;
   const Mono asked{kNsPerSecond};
   const server::ReadBounds young{50 * kMs, Index()};
@@ -121,7 +121,7 @@ TEST(Fresh, RD_07_AgeCountsFromWhenTheQuestionWasSent) {
   EXPECT_FALSE(fresh.holds({50 * kMs, Index(6)}, asked));
 }
 
-TEST(Fresh, MoreThanSoManyPointsAheadAreForgotten) {  // kAheadMax = 1024
+TEST(Fresh, UnappliedConfirmationsAreBounded) {  // kAheadMax = 1024
   server::Freshness fresh;
   for (int i = 1; i <= 1025; ++i) fresh.confirmed(Mono{i * kMs}, Index(5));
   fresh.applied(Index(5));
@@ -175,7 +175,7 @@ class MemberReads : public testing::Test {
   uint64_t last_ = 0;
 };
 
-TEST_F(MemberReads, AFollowerAnswersWithAllThatEndedBefore) {
+TEST_F(MemberReads, AFollowerReadSeesAllCompletedWrites) {
   for (int i = 0; i < 5; ++i) {
     const Index written = write();
     const wire::QueryResponse answer = ask(other_);
@@ -204,7 +204,7 @@ TEST(SpareReads, AMemberThatReadsWaitsForNoBatch) {
 }
 
 // Otherwise a query would wait until the apply thread next reports its progress.
-TEST_F(MemberReads, AFollowerHurriesItsLaneOnlyWhileAQueryWaits) {
+TEST_F(MemberReads, AFollowerHurriesItsApplyThreadOnlyWhileAQueryWaits) {
   write();
   EXPECT_TRUE(cluster_.awaits_applied(leader_));
   cluster_.hold_apply(other_);
@@ -222,7 +222,7 @@ TEST_F(MemberReads, AFollowerHurriesItsLaneOnlyWhileAQueryWaits) {
 }
 
 // These members have not received a query before.
-TEST_F(MemberReads, WhoIsCutOffKnowsHowOldItsStateIs) {  // kRefreshElectionTimeouts
+TEST_F(MemberReads, AnIsolatedMemberKnowsTheAgeOfItsState) {  // kRefreshElectionTimeouts
   ASSERT_TRUE(cluster_.admin(leader_, "level_raise").status.is_ok());
   const Index written = write();
   const DurationNs timeout_ns = cluster_.options(other_).election_timeout_ns;
@@ -238,7 +238,7 @@ TEST_F(MemberReads, WhoIsCutOffKnowsHowOldItsStateIs) {  // kRefreshElectionTime
 }
 
 // Only the leader and the member that gets the query remain of five.
-TEST_F(MemberReads, RD_06_ALeaderThatNoMajorityFollowsAnswersNoQuestion) {
+TEST_F(MemberReads, RD_06_ALeaderWithoutAQuorumGivesNoReadIndex) {
   write();
   ASSERT_EQ(ask(other_).status, RAFTCS_OK);
   for (uint64_t id = 1; id <= cluster_.size(); ++id)
@@ -247,7 +247,7 @@ TEST_F(MemberReads, RD_06_ALeaderThatNoMajorityFollowsAnswersNoQuestion) {
   EXPECT_TRUE(answer.status == RAFTCS_ERR_NO_LEADER || answer.status == RAFTCS_ERR_NOT_LEADER);
 }
 
-TEST_F(MemberReads, WhoCannotReachTheLeaderSendsItsClientElsewhere) {
+TEST_F(MemberReads, AMemberThatCannotReachTheLeaderRedirectsItsClient) {
   write();
   ASSERT_EQ(ask(other_).status, RAFTCS_OK);
   cluster_.isolate(other_);
@@ -273,7 +273,7 @@ TEST_F(MemberReads, BoundsThatHoldNeedNoLeader) {
   EXPECT_NE(ask(other_, 0, written.next()).status, RAFTCS_OK);
 }
 
-TEST_F(MemberReads, RD_07_AnOldStateIsAsOldAsItsQuestion) {
+TEST_F(MemberReads, RD_07_StalenessCountsFromTheReadIndexRequest) {
   write();
   ASSERT_EQ(ask(other_).status, RAFTCS_OK);  // the leader is known to answer from now on
   const Mono asked = cluster_.now();
@@ -306,7 +306,7 @@ TEST_F(MemberReads, AnIndexOfAnotherClusterIsRefused) {
   EXPECT_EQ(client.last<wire::QueryResponse>()->status, RAFTCS_ERR_WRONG_CLUSTER);
 }
 
-TEST_F(MemberReads, AServiceThatIsNotThereIsToldSoByAnyMember) {
+TEST_F(MemberReads, AnyMemberReportsAnUnknownService) {
   TestClient client(cluster_, other_);
   client.send(wire::Query{0, 1, "legder", Bytes()});
   ASSERT_TRUE(

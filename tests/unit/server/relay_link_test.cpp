@@ -23,7 +23,7 @@ Bytes frame_of(size_t size, char with) { return Bytes::copy(std::string(size, wi
 }  // namespace
 
 // The frames exceed kPartBytes, kFrameBytes and kWindowBytes.
-TEST(RelayLink, LongFramesComeInPartsAndWhole) {
+TEST(RelayLink, LongFramesAreSplitAndReassembled) {
   Ends ends;
   const std::vector<Bytes> frames = {frame_of(0, ' '), frame_of(10, 'a'), frame_of(5'000'000, 'b'),
                                      frame_of(65'536, 'c'), frame_of(65'537, 'd')};
@@ -51,7 +51,7 @@ TEST(RelayLink, LongFramesComeInPartsAndWhole) {
   EXPECT_EQ(ends.here.waiting_bytes(), 0u);
 }
 
-TEST(RelayLink, WhatComesTwiceCountsOnceAndAGapIsTheEnd) {
+TEST(RelayLink, DuplicatesAreIgnoredAndAGapEndsTheLink) {
   Ends ends;
   std::vector<wire::PeerRelay> sent;
   for (int i = 0; i < 3; ++i) {
@@ -63,7 +63,7 @@ TEST(RelayLink, WhatComesTwiceCountsOnceAndAGapIsTheEnd) {
   EXPECT_FALSE(ends.there.take(sent[2], &ends.is_news, kStart));
 }
 
-TEST(RelayLink, SilenceIsTheEnd) {
+TEST(RelayLink, AMissingAcknowledgementEndsTheLink) {
   Ends ends;
   EXPECT_EQ(ends.here.due(), Mono::never());
   ends.here.add_frame(1, frame_of(10, 'a'));

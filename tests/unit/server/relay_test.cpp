@@ -65,7 +65,7 @@ TEST(Relay, AMemberPassesEverythingOnToTheLeader) {
   EXPECT_GT(facts.counters.relayed_bytes, size);
 }
 
-TEST(Relay, TheLeaderAnswersItselfAndSoDoesWhoHasNone) {
+TEST(Relay, TheLeaderAnswersARelayHelloItself) {
   Scene w;
   TestClient client(w.cluster, w.leader);
   client.send(for_leader());
@@ -75,7 +75,7 @@ TEST(Relay, TheLeaderAnswersItselfAndSoDoesWhoHasNone) {
   EXPECT_EQ(welcome->relayed_by, NodeId());
 }
 
-TEST(Relay, WhenTheLeaderChangesTheConnectionIsToldAndTheSessionGoesOn) {
+TEST(Relay, ALeaderChangeNotifiesTheClientAndTheSessionContinues) {
   Scene w;
   TestClient client(w.cluster, w.member);
   client.send(for_leader());
@@ -101,7 +101,7 @@ TEST(Relay, WhenTheLeaderChangesTheConnectionIsToldAndTheSessionGoesOn) {
 }
 
 // A leader of an older release behaves this way, because it drops relay frames.
-TEST(Relay, WhereTheLeaderDoesNotAnswerTheMemberGreetsSoon) {
+TEST(Relay, TheMemberSendsItsOwnWelcomeIfTheLeaderIsSilent) {
   Scene w;
   w.cluster.isolate(w.leader);
   TestClient client(w.cluster, w.member);
@@ -124,7 +124,7 @@ TEST(Relay, AClientThatHasGoneIsForgottenAtTheLeader) {
   EXPECT_EQ(w.connections_of(w.member), 0u);
 }
 
-TEST(Relay, AConnectionWithoutASessionOrAWordIsForgottenByBoth) {
+TEST(Relay, AnIdleConnectionWithoutASessionExpiresOnBothMembers) {
   Scene w;
   TestClient client(w.cluster, w.member);
   client.send(for_leader());
@@ -135,7 +135,7 @@ TEST(Relay, AConnectionWithoutASessionOrAWordIsForgottenByBoth) {
 }
 
 // All frames share one buffer, so the test needs little memory.
-TEST(Relay, WhoBringsMoreThanTheLeaderTakesIsGivenUp) {
+TEST(Relay, RelayingStopsWhenTheQueueToTheLeaderOverflows) {
   Scene w;
   TestClient client(w.cluster, w.member);
   client.send(for_leader());
@@ -152,7 +152,7 @@ TEST(Relay, WhoBringsMoreThanTheLeaderTakesIsGivenUp) {
   EXPECT_EQ(welcome->node, NodeId(w.member));
 }
 
-TEST(Relay, WhatAKeyMayDoIsAskedAtTheLeader) {
+TEST(Relay, PermissionsAreCheckedAtTheLeader) {
   Scene w;
   const std::string a(40, 'a'), b(40, 'b');
   auto rights = config::parse_allow_list(a + " alice read,write\n" + b + " bob read\n");

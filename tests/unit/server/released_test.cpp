@@ -76,7 +76,7 @@ TEST_F(Released, MembersInStepKeepLittleAndReadNothing) {
   EXPECT_EQ(entries_read(), 0u);
 }
 
-TEST_F(Released, WhatIsNotAppliedOrNotDurableStays) {
+TEST_F(Released, UnappliedOrUnsyncedEntriesStayInMemory) {
   const uint64_t other = 6 - lead_ - late_;
   c_.hold_apply(late_);
   write(30);
@@ -87,7 +87,7 @@ TEST_F(Released, WhatIsNotAppliedOrNotDurableStays) {
   EXPECT_GT(memory_bytes(other), 28 * kCommandBytes);
 }
 
-TEST_F(Released, WhoWasAwayGetsThemFromTheDisk) {
+TEST_F(Released, AMemberThatWasDownGetsEntriesFromTheDisk) {
   write_without_late(100);
   EXPECT_LE(memory_bytes(lead_), kMemoryBytes + 2 * kCommandBytes);
   c_.start(late_);
@@ -97,7 +97,7 @@ TEST_F(Released, WhoWasAwayGetsThemFromTheDisk) {
   EXPECT_EQ(status(late_)["snapshot_index"], 0);
 }
 
-TEST_F(Released, TheyStayForAMemberThatIsSlow) {
+TEST_F(Released, EntriesStayInMemoryForASlowMember) {
   c_.hold_log(late_);
   write(400);  // exceeds the unanswered appends, at one per interval of a spare
   EXPECT_GT(memory_bytes(lead_), 20 * kCommandBytes);
@@ -107,7 +107,7 @@ TEST_F(Released, TheyStayForAMemberThatIsSlow) {
   EXPECT_LE(memory_bytes(lead_), kMemoryBytes);
 }
 
-TEST_F(Released, WhoCatchesUpLeavesTheDiskThoughWritesGoOn) {
+TEST_F(Released, DiskReadsEndOnceAMemberCatchesUpUnderLoad) {
   write_without_late(100);
   c_.slow_log(lead_, 3 * kMs);
   c_.start(late_);
@@ -128,7 +128,7 @@ TEST_F(Released, AReadThatFailsForNowIsTriedAgain) {
   EXPECT_FALSE(has_said("corrupt"));
 }
 
-TEST_F(Released, ASnapshotTakesThePlaceOfWhatTheDiskHasLost) {
+TEST_F(Released, ASnapshotIsSentInsteadOfCorruptEntries) {
   write_without_late(100);
   const Term term = c_.node(lead_).raft().term();
   damage_leaders_log();
@@ -140,7 +140,7 @@ TEST_F(Released, ASnapshotTakesThePlaceOfWhatTheDiskHasLost) {
   EXPECT_EQ(c_.node(lead_).raft().term(), term);
 }
 
-TEST_F(Released, AReaderOfTheLogGetsThemOrHearsThatTheyAreGone) {
+TEST_F(Released, ALogReaderGetsReleasedEntriesOrACompactedError) {
   const Index first = commit();
   write(100);
   const auto ask = [&](uint64_t after) {

@@ -9,7 +9,7 @@ namespace {
 Mono at(int64_t seconds) { return Mono{} + (1'000'000 + seconds) * kNsPerSecond; }
 
 // kRepeatPauseNs, kRepeatPauseGrows, kRepeatPauseMaxNs
-TEST(Repeats, AreToldOnceAndThenCounted) {
+TEST(Repeats, AreLoggedOnceAndThenCounted) {
   Repeats repeats;
   EXPECT_EQ(repeats.tell("a", "a cannot", at(0)), "a cannot");
   EXPECT_EQ(repeats.tell("b", "b cannot", at(1)), "b cannot");
@@ -22,14 +22,14 @@ TEST(Repeats, AreToldOnceAndThenCounted) {
   EXPECT_EQ(lines, 26);  // after 1, 6 and 36 minutes, then each hour
 }
 
-TEST(Repeats, WhatHasNotHappenedForLongIsNew) {  // kForgottenNs
+TEST(Repeats, AnEventCountsAsNewAfterTenQuietMinutes) {  // kForgottenNs
   Repeats repeats;
   repeats.tell("a", "a cannot", at(0));
   EXPECT_EQ(repeats.tell("a", "a cannot", at(599)), "a cannot (1 times in 599 s)");
   EXPECT_EQ(repeats.tell("a", "a cannot", at(599 + 600)), "a cannot");
 }
 
-TEST(Repeats, AreOfABoundedNumber) {  // kToldMax
+TEST(Repeats, AtMost64EventsAreTracked) {  // kToldMax
   Repeats repeats;
   for (int i = 0; i < 64; ++i) EXPECT_NE(repeats.tell(std::to_string(i), "x", at(0)), "");
   EXPECT_EQ(repeats.tell("another", "x", at(9)), "");

@@ -79,7 +79,7 @@ TEST_P(Replays, ARestartRunsSecondsOfWorkAgainAndNotMinutes) {  // snapshot_work
   EXPECT_LE(commands_run, 5);
 }
 
-TEST_P(Replays, ALargeStateIsSavedLessOften) {  // kWorkPerSave
+TEST_P(Replays, ALargeStateIsCheckpointedLessOften) {  // kWorkPerSave
   work(4 * kNsPerSecond);
   EXPECT_EQ(snapshots_taken, 3) << "after 6, 47 and 88";
 }

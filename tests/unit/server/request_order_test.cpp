@@ -54,7 +54,7 @@ struct Line {
 
 }  // namespace
 
-TEST(RequestOrder, X11_NothingOvertakesWhatWasRefused) {
+TEST(RequestOrder, X11_NoCommandOvertakesARejectedOne) {
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     SCOPED_TRACE(seed);
     Line line(seed);
@@ -69,7 +69,7 @@ TEST(RequestOrder, X11_NothingOvertakesWhatWasRefused) {
   }
 }
 
-TEST(RequestOrder, HasBounds) {  // kRefusedMax
+TEST(RequestOrder, TracksABoundedNumberOfRejectedIds) {  // kRefusedMax
   RequestOrder order;
   for (uint64_t id = 1; id <= kRefusedMax; ++id) order.refused(RequestId(id));
   EXPECT_FALSE(order.lets(RequestId(kRefusedMax + 1)));

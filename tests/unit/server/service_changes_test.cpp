@@ -37,7 +37,7 @@ class ServiceChangesTest : public testing::Test {
   uint64_t leader_ = 0;
 };
 
-TEST_F(ServiceChangesTest, OneIsRenamedAndDroppedOnAllMembersAndOverRestarts) {
+TEST_F(ServiceChangesTest, ARenameOrDropAppliesOnAllMembersAndSurvivesRestarts) {
   ASSERT_TRUE(create("old").status.is_ok());
   const auto renamed = ask("service_rename", {{"name", "old"}, {"to", "new"}});
   ASSERT_TRUE(renamed.status.is_ok()) << renamed.status.text();
@@ -64,7 +64,7 @@ TEST_F(ServiceChangesTest, OneIsRenamedAndDroppedOnAllMembersAndOverRestarts) {
 }
 
 // A service that a new cluster creates automatically is not created again (0017).
-TEST_F(ServiceChangesTest, TheLastOneStaysAway) {
+TEST_F(ServiceChangesTest, ADroppedDefaultServiceIsNotRecreated) {
   ASSERT_TRUE(ask("service_drop", {{"name", "ledger"}}).status.is_ok());
   restart_all();
   EXPECT_EQ(services(leader_), "");
@@ -75,7 +75,7 @@ TEST_F(ServiceChangesTest, TheLastOneStaysAway) {
 }
 
 // Of two concurrent changes, each gets one outcome, even if the service is gone by then.
-TEST_F(ServiceChangesTest, WhoComesSecondIsTold) {
+TEST_F(ServiceChangesTest, TheSecondOfTwoConflictingChangesFails) {
   ASSERT_TRUE(create("x").status.is_ok());
   TestClient first(c_, leader_), second(c_, leader_);
   first.send(wire::Admin{1, "service_drop", R"({"name":"x"})"});
@@ -86,7 +86,7 @@ TEST_F(ServiceChangesTest, WhoComesSecondIsTold) {
   EXPECT_EQ(second.last<wire::AdminReply>()->status, RAFTCS_ERR_NOT_FOUND);
 }
 
-TEST_F(ServiceChangesTest, OnlySoManyWait) {  // kChangesMax, kRaisesMax
+TEST_F(ServiceChangesTest, PendingDropsAndLevelRaisesAreLimited) {  // kChangesMax, kRaisesMax
   c_.hold_apply(leader_);
   const auto refused = [&](const char* verb, const char* args, uint64_t calls) {
     TestClient client(c_, leader_);
@@ -111,7 +111,7 @@ struct Decoupled : raftcs_sm::StateMachine {
   void restore(uint32_t, raftcs_sm::Reader&) override {}
 };
 
-TEST(LevelsTest, ANewClusterGetsItWhenItsLastMemberIsThere) {
+TEST(LevelsTest, ANewClusterRaisesItsLevelWhenItsLastMemberStarts) {
   NodeHarness c(3, [](server::Options& o) { o.auto_services = true; });
   c.kill(3);
   const uint64_t leader = c.wait_for_leader();
@@ -163,7 +163,7 @@ TEST(LevelsTest, AnyLeaderFinishesTheBootstrapAndClientsLearnWhyItWaits) {
 }
 
 // A new cluster creates its default services only while it has no service.
-TEST(FirstServicesTest, ComeBeforeOneThatIsAskedForMeanwhile) {
+TEST(FirstServicesTest, AreCreatedBeforeAConcurrentlyRequestedService) {
   NodeHarness c(3, [](server::Options& o) { o.auto_services = true; });
   c.kill(3);  // the leader waits for member 3, which leaves time for the request
   ASSERT_TRUE(

@@ -78,7 +78,7 @@ TEST(SessionRows, ARowHasWhatTheCoreAndTheLogKnow) {
 }
 
 // At the session limit, the cost of closing one session must not grow with the number of sessions.
-TEST(SessionRows, AsManyAsThereMayBeEndTogether) {
+TEST(SessionRows, TheMaximumNumberOfSessionsCanCloseAtOnce) {
   NodeHarness cluster;
   ASSERT_EQ(cluster.wait_for_leader(), 1u);
   TestClient client(cluster, 1);

@@ -32,7 +32,7 @@ TEST(SessionTable, ASessionIsBoundToOneChannel) {
   EXPECT_GT(s.epoch, epoch);
 }
 
-TEST(SessionTable, WhatHasEndedIsFoundByNothing) {
+TEST(SessionTable, AnErasedSessionIsRemovedFromAllIndexes) {
   Table t;
   Session& s = t.add(1);
   const Uuid id = s.id, proof = s.proof;

@@ -29,7 +29,7 @@ class Skips : public FaultyCluster {
   Index entry_;
 };
 
-TEST_F(Skips, NotAfterAFollowerHasServedARead) {
+TEST_F(Skips, NeedForceAfterAFollowerHasServedARead) {
   fail_on({first_});
   ASSERT_EQ(total(second_, wire::Consistency::linearizable), "1002");
   expect_needs_force(member(second_) + " has answered a query");
@@ -37,7 +37,7 @@ TEST_F(Skips, NotAfterAFollowerHasServedARead) {
   expect_healthy({second_, third_}, "1002");
 }
 
-TEST_F(Skips, ByForceAfterARead) {
+TEST_F(Skips, SucceedByForceAfterARead) {
   fail_on({first_});
   ASSERT_EQ(total(second_), "1002");
   expect_needs_force(member(second_));
@@ -57,7 +57,7 @@ TEST_F(Skips, NoReadSeesTheCommandWhileTheSkipIsInFlight) {
   expect_healthy({1, 2, 3}, "1");
 }
 
-TEST_F(Skips, NotWhileAMemberIsUnreachable) {
+TEST_F(Skips, NeedForceWhileAMemberIsUnreachable) {
   fail_on({1, 2, 3});
   c().isolate(third_);
   expect_needs_force(member(third_) + " is unreachable");
@@ -65,7 +65,7 @@ TEST_F(Skips, NotWhileAMemberIsUnreachable) {
   EXPECT_TRUE(skip().is_ok());
 }
 
-TEST_F(Skips, NotAfterAMemberHasForgottenItsReads) {
+TEST_F(Skips, NeedForceAfterAMemberHasRestarted) {
   fail_on({first_, third_});
   ASSERT_EQ(total(second_), "1002");
   buggy_.insert(second_);
@@ -73,7 +73,7 @@ TEST_F(Skips, NotAfterAMemberHasForgottenItsReads) {
   expect_needs_force(member(second_) + " has restarted");
 }
 
-TEST_F(Skips, NotAfterAMemberWasRemoved) {
+TEST_F(Skips, NeedForceAfterAMemberWasRemoved) {
   fail_on({first_, third_});
   ASSERT_EQ(total(second_), "1002");
   must({one("remove", second_)});

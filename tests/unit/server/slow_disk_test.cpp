@@ -60,7 +60,7 @@ TEST(SlowDisk, TheLeaderHandsOverOnceAndComesBackWhenItIsQuick) {
           .status.is_ok());
 }
 
-TEST(SlowDisk, WhereAllAreSlowWhoLeadsStays) {
+TEST(SlowDisk, TheLeaderStaysWhenAllDisksAreSlow) {
   NodeHarness cluster(3);
   for (uint64_t id = 1; id <= 3; ++id) cluster.slow_log(id, 100 * kMs);
   ASSERT_NE(cluster.wait_for_leader(), 0u);
@@ -68,7 +68,7 @@ TEST(SlowDisk, WhereAllAreSlowWhoLeadsStays) {
 }
 
 // Commands wait during a transfer that fails, so attempts back off up to kPauseMaxNs.
-TEST(SlowDisk, WhereNobodyTakesOverItIsTriedSeldom) {
+TEST(SlowDisk, FailedTransfersAreRetriedWithBackoff) {
   NodeHarness cluster(3);
   const uint64_t slow = cluster.wait_for_leader();
   for (uint64_t id = 1; id <= 3; ++id) {
@@ -129,7 +129,7 @@ void follow(StorageLatency& pace, int count, const std::map<NodeId, DurationNs>&
   }
 }
 
-TEST(StorageLatency, KnowsNobodyAtFirst) {  // kSamples
+TEST(StorageLatency, NeedsEnoughSamplesToCallAMemberSlow) {  // kSamples
   StorageLatency pace;
   Mono now{kNsPerSecond};
   EXPECT_FALSE(pace.is_slow(kA));
@@ -142,7 +142,7 @@ TEST(StorageLatency, KnowsNobodyAtFirst) {  // kSamples
   EXPECT_EQ(pace.quickest(), kB);
 }
 
-TEST(StorageLatency, LooksAtTheMedianAndAtWhatMatters) {  // kSlowTimes, kSlowNs
+TEST(StorageLatency, UsesTheMedianAndIgnoresSmallLatencies) {  // kSlowTimes, kSlowNs
   StorageLatency pace;
   Mono now{kNsPerSecond};
   follow(pace, 16, {{kA, kMs}, {kB, kMs}, {kC, 90 * kMs}}, &now);
@@ -156,7 +156,7 @@ TEST(StorageLatency, LooksAtTheMedianAndAtWhatMatters) {  // kSlowTimes, kSlowNs
 }
 
 // Such an entry may be stored everywhere already, and would seem to have taken no time.
-TEST(StorageLatency, AnEntryOfAnEarlierTurnIsNotFollowed) {
+TEST(StorageLatency, AnEntryOfAnEarlierIterationIsNotSampled) {
   StorageLatency pace;
   Mono now{kNsPerSecond};
   follow(pace, 1, {{kA, kMs}}, &now);
@@ -166,7 +166,7 @@ TEST(StorageLatency, AnEntryOfAnEarlierTurnIsNotFollowed) {
   EXPECT_TRUE(pace.wants(next.next(), now + kNsPerSecond));
 }
 
-TEST(StorageLatency, WhoDoesNotAnswerIsSlowAndHoldsUpNobody) {
+TEST(StorageLatency, ASilentMemberCountsAsSlowAndDoesNotBlockSampling) {
   StorageLatency pace;
   Mono now{kNsPerSecond};
   for (uint64_t i = 1; i <= StorageLatency::kSamples; ++i) {

@@ -31,7 +31,7 @@ class FilesBackupTest : public StateFilesTest {
   }
 };
 
-TEST_F(FilesBackupTest, HaveThemAsTheyWereWhileTheServiceGoesOn) {
+TEST_F(FilesBackupTest, ABackupIsConsistentWhileTheServiceKeepsWriting) {
   for (int i = 0; i < 4; ++i) {  // so that some pages are merged
     note(12);
     snapshots();
@@ -62,7 +62,7 @@ TEST_F(FilesBackupTest, HaveThemAsTheyWereWhileTheServiceGoesOn) {
 }
 
 // The test exports the fixture's file `notes`, which is listed first.
-TEST_F(FilesBackupTest, OneServiceIsReadAloneWithAllUntilThen) {
+TEST_F(FilesBackupTest, AnExportOfOneServiceIncludesAllEarlierCommands) {
   note(3);
   const uint64_t from = follower();
   const auto ask = [&](const char* verb, const json& args) {
@@ -103,7 +103,7 @@ TEST_F(FilesBackupTest, OneServiceIsReadAloneWithAllUntilThen) {
   EXPECT_LT(texts.size(), all_.size());
 }
 
-TEST_F(FilesBackupTest, WhatHasNoFilesSaysSo) {
+TEST_F(FilesBackupTest, AnUnknownServiceOrExportIsNotFound) {
   const auto code = [&](const char* args) {
     return c().admin(follower(), "service_files", args).status.code();
   };
@@ -114,7 +114,7 @@ TEST_F(FilesBackupTest, WhatHasNoFilesSaysSo) {
       RAFTCS_ERR_NOT_FOUND);
 }
 
-TEST_F(FilesBackupTest, WhoeverStopsReadingBeginsAnew) {
+TEST_F(FilesBackupTest, AnAbandonedBackupExpires) {
   note(48);
   const uint64_t from = follower();
   ASSERT_TRUE(c().admin(from, "snapshot").status.is_ok());
@@ -130,7 +130,7 @@ TEST_F(FilesBackupTest, WhoeverStopsReadingBeginsAnew) {
   EXPECT_EQ(late.code(), RAFTCS_ERR_BAD_STATE) << late.text();
 }
 
-TEST_F(FilesBackupTest, DamageIsFoundInThemToo) {
+TEST_F(FilesBackupTest, CorruptionOfStateFilesInABackupIsDetected) {
   note(45);
   const uint64_t from = follower();
   ASSERT_TRUE(c().admin(from, "snapshot").status.is_ok());
@@ -147,7 +147,7 @@ TEST_F(FilesBackupTest, DamageIsFoundInThemToo) {
   EXPECT_EQ(server::check_backup(disk, "/kept/cut").status().code(), RAFTCS_ERR_CORRUPT);
 }
 
-TEST_F(FilesBackupTest, OneMemberAloneGoesOnWithThem) {
+TEST_F(FilesBackupTest, ForceNewClusterKeepsTheStateFiles) {
   note(45);
   snapshots();
   note(5);

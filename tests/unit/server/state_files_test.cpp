@@ -8,7 +8,7 @@
 namespace raftcs::test::TEST_FILE {
 namespace {
 
-TEST_F(StateFilesTest, AreAsTheLogSaysAfterRestarts) {
+TEST_F(StateFilesTest, MatchTheLogAfterRestarts) {
   note(10);
   snapshots();
   note(10);
@@ -24,7 +24,7 @@ TEST_F(StateFilesTest, AreAsTheLogSaysAfterRestarts) {
   expect_all_the_same();
 }
 
-TEST_F(StateFilesTest, ComeFromAnotherMemberWhereTheyAreGoneOrDamaged) {
+TEST_F(StateFilesTest, AreFetchedFromAnotherMemberWhenMissingOrCorrupt) {
   note(20);
   snapshots();
   note(10);
@@ -48,7 +48,7 @@ TEST_F(StateFilesTest, ComeFromAnotherMemberWhereTheyAreGoneOrDamaged) {
   expect_all_the_same();
 }
 
-TEST_F(StateFilesTest, ThatAreGoneAreToldOfInFewLinesAndWithoutBlamingThePlugin) {
+TEST_F(StateFilesTest, MissingFilesAreLoggedBrieflyWithoutBlamingThePlugin) {
   note(450);  // several parts
   snapshots();
   const uint64_t lost = follower();
@@ -65,7 +65,7 @@ TEST_F(StateFilesTest, ThatAreGoneAreToldOfInFewLinesAndWithoutBlamingThePlugin)
   EXPECT_TRUE(told[1].ends_with("fetching its state files from another member")) << told[1];
 }
 
-TEST_F(StateFilesTest, ComeAfterARestartWithALongLog) {
+TEST_F(StateFilesTest, AreFetchedAfterARestartWithALongLog) {
   note(40);
   snapshots();
   note(100, 10 * kMs, 1'000);
@@ -80,7 +80,7 @@ TEST_F(StateFilesTest, ComeAfterARestartWithALongLog) {
 }
 
 // More commands arrive than may wait in memory.
-TEST_F(StateFilesTest, ComeWhileCommandsGoOn) {
+TEST_F(StateFilesTest, AreFetchedWhileCommandsContinue) {
   note(2000, 10 * kMs);
   snapshots();
   const uint64_t lost = follower();
@@ -97,7 +97,7 @@ TEST_F(StateFilesTest, ComeWhileCommandsGoOn) {
 }
 
 // The client library retries after BUSY, on this member or another.
-TEST_F(StateFilesTest, ThatAreOnTheirWayMakeQueriesWaitAndNotFail) {
+TEST_F(StateFilesTest, QueriesGetBusyWhileFilesAreFetched) {
   note(450);
   snapshots();
   const uint64_t lost = follower();
@@ -117,7 +117,7 @@ TEST_F(StateFilesTest, ThatAreOnTheirWayMakeQueriesWaitAndNotFail) {
   EXPECT_EQ(statuses, (std::set<raftcs_status_t>{RAFTCS_ERR_BUSY, RAFTCS_OK}));
 }
 
-TEST_F(StateFilesTest, ComeToWhoWasAwayAndToWhoIsNew) {
+TEST_F(StateFilesTest, AreSentToReturningAndNewMembers) {
   note(10);
   snapshots();
   const uint64_t away = follower();
@@ -141,7 +141,7 @@ TEST_F(StateFilesTest, ComeToWhoWasAwayAndToWhoIsNew) {
 class StateFilesAtTheStart : public StateFilesTest,
                              public testing::WithParamInterface<std::tuple<int, bool>> {};
 
-TEST_P(StateFilesAtTheStart, ComeWheneverTheServiceBegins) {
+TEST_P(StateFilesAtTheStart, AreFetchedWheneverTheServiceStarts) {
   const auto [late_ms, has_snapshot] = GetParam();
   note(30);
   if (has_snapshot) snapshots();
@@ -199,7 +199,7 @@ TEST_F(StateFilesTest, StayUntilThoseOfASnapshotAreHere) {
 }
 
 // The member reads the received chunks to learn which files it needs.
-TEST_F(StateFilesTest, ComeBeforeASnapshotAlsoIfThatCannotBeReadOnce) {
+TEST_F(StateFilesTest, AreFetchedBeforeASnapshotIsInstalledDespiteAReadError) {
   const uint64_t away = follower(), first = leader();
   c().kill(first);
   c().options(first).bounds.snapshot_chunk_bytes = 100;
@@ -224,7 +224,7 @@ TEST_F(StateFilesTest, ComeBeforeASnapshotAlsoIfThatCannotBeReadOnce) {
 
 // The leader's snapshot references a checkpoint that this member still has, while a local
 // checkpoint is in progress that would merge a later state over it.
-TEST_F(StateFilesTest, ThatASnapshotFindsHereStayHere) {
+TEST_F(StateFilesTest, LocalFilesThatAnIncomingSnapshotReferencesAreKept) {
   note(30);
   snapshots();
   const uint64_t away = follower();
@@ -276,8 +276,8 @@ TEST_F(StateFilesTest, AreThereAsTheLastSnapshotNamesThem) {
   expect_all_the_same();
 }
 
-TEST_F(StateFilesTest, AreToldOf) {  // in `status`, and to monitoring systems
-  for (int i = 0; i < 3; ++i) {      // so that some pages are merged
+TEST_F(StateFilesTest, AreReportedInStatusAndMetrics) {  // in `status`, and to monitoring systems
+  for (int i = 0; i < 3; ++i) {                          // so that some pages are merged
     note(25);
     snapshots();
   }
@@ -319,7 +319,7 @@ TEST_F(StateFilesTest, AreToldOf) {  // in `status`, and to monitoring systems
   EXPECT_TRUE(copies.empty());
 }
 
-TEST_F(StateFilesTest, ComeFromTheNextLeaderIfTheFirstIsGone) {  // kUnansweredMax
+TEST_F(StateFilesTest, AreFetchedFromTheNextLeaderIfTheFirstFails) {  // kUnansweredMax
   for (DurationNs time = 40 * kMs; time < 100 * kMs; time += 7 * kMs) {
     const uint64_t lead = leader(), away = follower();
     connect(lead);
@@ -339,7 +339,7 @@ TEST_F(StateFilesTest, ComeFromTheNextLeaderIfTheFirstIsGone) {  // kUnansweredM
   }
 }
 
-TEST_F(StateFilesTest, GoWithTheirService) {
+TEST_F(StateFilesTest, AreDeletedWithTheirService) {
   note(40);
   EXPECT_FALSE(file_names(1).empty());
   const server::AdminResult dropped =
@@ -350,7 +350,7 @@ TEST_F(StateFilesTest, GoWithTheirService) {
 }
 
 // The fetched files belong to a later checkpoint than the member's last snapshot references.
-TEST_F(StateFilesTest, ThatHaveComeCanBeGivenOnWithASnapshot) {
+TEST_F(StateFilesTest, FetchedFilesCanBeSentOnWithASnapshot) {
   const uint64_t mended = follower(), away = 6 - leader() - mended;
   c().kill(away);
   note(30);
@@ -378,7 +378,8 @@ TEST_F(StateFilesTest, OfADroppedServiceAreNotWaitedFor) {
   EXPECT_EQ(status(away).at("applied"), status(leader()).at("applied"));
 }
 
-TEST_F(StateFilesTest, OfADroppedServiceGoAtTheNextStart) {  // the process had ended too early
+TEST_F(StateFilesTest,
+       FilesOfADroppedServiceAreDeletedAtTheNextStart) {  // the process had ended too early
   note(40);
   snapshots();
   c().kill(1);
@@ -414,7 +415,7 @@ TEST_F(StateFilesTest, AreCheckedWithTheLog) {  // raftcs log verify
 }
 
 // For an inline service, every node snapshot would have to contain all the files.
-TEST(StateFiles, NeedAServiceApart) {
+TEST(StateFiles, RequireTheFeatureLevelOfDecoupledServices) {
   NodeHarness cluster(
       3, [](server::Options& o) { o.auto_services = true; }, StateFilesTest::types());
   cluster.kill(3);  // so that the level stays at 1
@@ -437,7 +438,7 @@ TEST(StateFiles, NeedAServiceApart) {
 }
 
 // Repeated requests must not fill the memory of the member that answers them.
-TEST_F(StateFilesTest, OnlySoManyQuestionsWait) {  // kFilesAskersMax
+TEST_F(StateFilesTest, AtMost64FileRequestsAreQueued) {  // kFilesAskersMax
   note(40);
   const uint64_t asked = leader(), asks = follower();
   wire::PeerEnvelope envelope{{}, NodeId(asks), NodeId(asked), {}};

@@ -9,7 +9,7 @@
 namespace raftcs::test::TEST_FILE {
 namespace {
 
-TEST(Throttle, WaitsTheLongerTheMoreHasChanged) {  // kSlope, kMaxNs
+TEST(Throttle, TheDelayGrowsWithTheChangedBytes) {  // kSlope, kMaxNs
   const Mono now{kNsPerSecond};
   const auto wait_ms = [now](uint64_t changed_bytes, int pieces = 1) {
     server::Throttle throttle(100);
@@ -24,7 +24,7 @@ TEST(Throttle, WaitsTheLongerTheMoreHasChanged) {  // kSlope, kMaxNs
   EXPECT_EQ(wait_ms(UINT64_MAX), 5000);
 }
 
-TEST(Throttle, LetsTheFewerBytesInTheMoreAreKept) {
+TEST(Throttle, TheDelayGrowsWithTheBacklog) {
   const Mono now{kNsPerSecond};
   const auto wait_ms = [now](uint64_t kept_mib) {
     server::Throttle throttle(256 << 20);
@@ -88,7 +88,7 @@ class ThrottledService : public testing::Test {
 };
 
 // Commands stay in memory until a checkpoint covers them.
-TEST_F(ThrottledService, CommandsThatCameDuringASaveCountForTheNextOne) {
+TEST_F(ThrottledService, CommandsDuringACheckpointCountForTheNextOne) {
   EXPECT_FALSE(is_throttled_after(500, 0));  // starts a checkpoint
   EXPECT_FALSE(is_throttled_after(500, 0));
   EXPECT_TRUE(is_throttled_after(300, 0));
@@ -112,7 +112,7 @@ class ThrottledByFollower : public ThrottledService {
   }
 };
 
-TEST_F(ThrottledByFollower, UntilItsSaveHasEnded) {
+TEST_F(ThrottledByFollower, EndsWhenTheFollowersCheckpointCompletes) {
   hear("2 3000");
   EXPECT_TRUE(is_throttled_after(10, 0));
   hear("2 0");
@@ -120,22 +120,22 @@ TEST_F(ThrottledByFollower, UntilItsSaveHasEnded) {
   EXPECT_FALSE(is_throttled_after(10, 0));
 }
 
-TEST_F(ThrottledByFollower, NotWhenItHasFallenSilent) {
+TEST_F(ThrottledByFollower, EndsWhenTheFollowerFallsSilent) {
   hear("2 3000");
-  part_.now = part_.now + (server::kSaidForNs - 1);
+  part_.now = part_.now + (server::kReportLifetimeNs - 1);
   EXPECT_TRUE(is_throttled_after(1, 0));
   part_.now = part_.now + 10 * kNsPerMs;
   EXPECT_FALSE(is_throttled_after(10, 0));
 }
 
-TEST_F(ThrottledByFollower, NotByStrangersOrNonsense) {
+TEST_F(ThrottledByFollower, IgnoresNonMembersAndMalformedReports) {
   hear("2 3000", NodeId(9));
   for (const char* text : {"", "2", "2 ", "3 3000", "x 3000", "2 -1", "2 99999999999999999999"})
     hear(text);
   EXPECT_FALSE(is_throttled_after(10, 0));
 }
 
-TEST_F(ThrottledService, AFollowerTellsItsLeaderWhileItKeepsMuch) {  // kTellLagNs
+TEST_F(ThrottledService, AFollowerReportsALargeBacklogToItsLeader) {  // kTellLagNs
   part_.edit().view.role = raft::Role::follower;
   part_.edit().view.leader = NodeId(2);
   const auto told = [this] {
@@ -174,7 +174,7 @@ TEST_F(ThrottledService, AFollowerTellsItsLeaderWhileItKeepsMuch) {  // kTellLag
   EXPECT_EQ(told(), "2 0;");
 }
 
-TEST_F(ThrottledService, ChangedPagesCountWhileItsSaveLags) {
+TEST_F(ThrottledService, ChangedPagesCountWhileACheckpointLags) {
   EXPECT_FALSE(is_throttled_after(0, 9 * kDueBytes)) << "no save was under way";
   EXPECT_FALSE(is_throttled_after(0, 2 * kDueBytes));
   EXPECT_TRUE(is_throttled_after(0, 3 * kDueBytes));

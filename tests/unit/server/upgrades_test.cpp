@@ -71,7 +71,7 @@ TEST_F(UpgradesTest, IsRefusedUntilEveryMemberHasTheVersionAndDoneOnceThen) {
   EXPECT_TRUE(says(upgrade(), "member 1 has 1 to 2")) << "member 2 has version 3";
 }
 
-TEST_F(UpgradesTest, WhoIsAwayBlocksUntilItIsRemoved) {
+TEST_F(UpgradesTest, AnUnreachableMemberBlocksTheUpgradeUntilItIsRemoved) {
   for (uint64_t id = 1; id <= 3; ++id) restart_with(id, 2);
   const uint64_t away = leader_ % 3 + 1;
   c_.kill(away);
@@ -87,7 +87,7 @@ TEST_F(UpgradesTest, WhoIsAwayBlocksUntilItIsRemoved) {
 }
 
 // Members of a release that predates this request behave this way.
-TEST_F(UpgradesTest, WhoIsThereAndTellsNothingBlocksToo) {
+TEST_F(UpgradesTest, AMemberThatReportsNoVersionsBlocksTheUpgrade) {
   for (uint64_t id = 1; id <= 3; ++id) restart_with(id, 2);
   const uint64_t silent = leader_ % 3 + 1;
   c_.hold_apply(silent);
@@ -119,7 +119,7 @@ TEST_F(UpgradesTest, AChangeOfLeaderInTheMiddleLosesNothing) {
 
 // A joiner with an older plugin stalls at the upgrade, but keeps storing and acknowledging entries.
 // It resumes without a restart when the plugin file is replaced.
-TEST_F(UpgradesTest, WhoJoinsWithAnOlderFileWaitsForTheNewerOne) {
+TEST_F(UpgradesTest, AJoinerWithAnOlderPluginWaitsForTheNewerOne) {
   for (uint64_t id = 1; id <= 3; ++id) restart_with(id, 2);
   ASSERT_TRUE(upgrade().status.is_ok());
   TestClient client(c_, leader_);
@@ -153,13 +153,13 @@ TEST_F(UpgradesTest, WhoJoinsWithAnOlderFileWaitsForTheNewerOne) {
   }
 }
 
-TEST_F(UpgradesTest, WhatIsAskedWronglyIsRefused) {
+TEST_F(UpgradesTest, InvalidUpgradeArgumentsAreRejected) {
   EXPECT_EQ(upgrade({{"name", "none"}}).status.code(), RAFTCS_ERR_NOT_FOUND);
   for (const json& version : {json(0), json(-1), json("2"), json(uint64_t{1} << 32)})
     EXPECT_EQ(upgrade({{"version", version}}).status.code(), RAFTCS_ERR_INVALID_ARGUMENT);
 }
 
-TEST_F(UpgradesTest, OnlySoManyWait) {  // kUpgradesMax
+TEST_F(UpgradesTest, AtMost64UpgradesArePending) {  // kUpgradesMax
   c_.hold_apply(leader_);
   TestClient client(c_, leader_);
   for (uint64_t i = 1; i <= 70; ++i) {
@@ -171,7 +171,7 @@ TEST_F(UpgradesTest, OnlySoManyWait) {  // kUpgradesMax
   EXPECT_EQ(busy, 6u);
 }
 
-TEST_F(UpgradesTest, TheListSaysWhatMembersHave) {
+TEST_F(UpgradesTest, TheServiceListShowsTheVersionsOfEachMember) {
   restart_with(2, 3);
   for (const uint64_t asked : {leader_, leader_ % 3 + 1}) {
     const auto all = c_.admin(asked, "services", R"({"members":true})");
@@ -189,7 +189,7 @@ server::MemberOffer offer(uint64_t id, uint32_t min, uint32_t max) {
   return {NodeId(id), true, true, min, max, false};
 }
 
-TEST(MemberOffers, ANewServiceBeginsWithTheHighestOfAll) {
+TEST(MemberOffers, ANewServiceStartsAtTheHighestCommonVersion) {
   const auto first = [](const server::MemberOffers& all) {
     return server::first_version("t", all).value();
   };

@@ -21,16 +21,16 @@ class WitnessJoinsTest : public MembershipTest {
     ASSERT_EQ(c().start_joiner(true), id);
     must({witness(id)});
   }
-  bool bears_a_loss() {
+  bool tolerates_a_loss() {
     return c().run_until([this] { return status(leader()).value("minority_may_fail", false); },
                          20 * kNsPerSecond);
   }
   void lose(uint64_t id) { c().kill(id), c().wipe(id); }
 };
 
-TEST_F(WitnessJoinsTest, MembersThatRunGetOne) {
+TEST_F(WitnessJoinsTest, AWitnessCanJoinARunningCluster) {
   add_witness(3);
-  ASSERT_TRUE(bears_a_loss());
+  ASSERT_TRUE(tolerates_a_loss());
   EXPECT_EQ(standing(3), "voter");
   EXPECT_TRUE(status(3)["witness"]);
   EXPECT_EQ(status(3)["health"], "ok");
@@ -40,23 +40,23 @@ TEST_F(WitnessJoinsTest, MembersThatRunGetOne) {
   c().start(lost);
   must({replace(lost, lost)});
   EXPECT_EQ(voters(), (std::vector<uint64_t>{1, 2, 3}));
-  ASSERT_TRUE(bears_a_loss());
+  ASSERT_TRUE(tolerates_a_loss());
 }
 
 TEST_F(WitnessJoinsTest, ItsLostDiskIsReplaced) {
   add_witness(3);
-  ASSERT_TRUE(bears_a_loss());
+  ASSERT_TRUE(tolerates_a_loss());
   lose(3);
   c().start(3);
   c().run(2 * kNsPerSecond);
   EXPECT_EQ(standing(3), "refused");
   must({replace(3, 3)});
-  ASSERT_TRUE(bears_a_loss());
+  ASSERT_TRUE(tolerates_a_loss());
   lose(leader());
   EXPECT_NE(leader(), 0u) << "the new disk votes";
 }
 
-TEST_F(WitnessJoinsTest, AnotherTakesItsPlace) {
+TEST_F(WitnessJoinsTest, AWitnessCanBeReplacedByAnother) {
   add_witness(3);
   lose(3);
   ASSERT_EQ(c().start_joiner(true), 4u);
@@ -64,7 +64,7 @@ TEST_F(WitnessJoinsTest, AnotherTakesItsPlace) {
   change["witness"] = true;
   must({change});
   EXPECT_EQ(voters(), (std::vector<uint64_t>{1, 2, 4}));
-  ASSERT_TRUE(bears_a_loss());
+  ASSERT_TRUE(tolerates_a_loss());
 }
 
 TEST_F(WitnessJoinsTest, AFullMemberTakesItsPlace) {
@@ -76,7 +76,7 @@ TEST_F(WitnessJoinsTest, AFullMemberTakesItsPlace) {
 }
 
 // A change that cannot be completed is not started.
-TEST_F(WitnessJoinsTest, IsNotRemovedForOneWithoutAnAddress) {
+TEST_F(WitnessJoinsTest, AWitnessIsNotReplacedByOneWithoutAnAddress) {
   add_witness(3);
   json change = replace(3, 4);
   change["witness"] = true;
@@ -84,7 +84,7 @@ TEST_F(WitnessJoinsTest, IsNotRemovedForOneWithoutAnAddress) {
   EXPECT_EQ(voters(), (std::vector<uint64_t>{1, 2, 3}));
 }
 
-TEST_F(WitnessJoinsTest, ANodeOfTheOtherKindSaysSo) {
+TEST_F(WitnessJoinsTest, ANodeAddedAsTheWrongKindReportsIt) {
   ASSERT_EQ(c().start_joiner(), 3u);
   must({witness(3)});
   c().run(2 * kNsPerSecond);
@@ -98,7 +98,7 @@ TEST_F(WitnessJoinsTest, ANodeOfTheOtherKindSaysSo) {
       << status(4)["health"];
 }
 
-TEST_F(WitnessJoinsTest, HasNothingForVerbsThatNeedData) {
+TEST_F(WitnessJoinsTest, AWitnessRejectsVerbsThatNeedData) {
   add_witness(3);
   for (const char* verb : {"snapshot", "backup", "log_read", "services", "sessions", "plugins"}) {
     const server::AdminResult told = c().admin(3, verb);
@@ -114,7 +114,7 @@ TEST_F(WitnessJoinsTest, HasNothingForVerbsThatNeedData) {
 }
 
 // A member that does not understand such a configuration would stall at it.
-TEST(WitnessLevelTest, NoneIsAddedBeforeAllMembersKnowIt) {
+TEST(WitnessLevelTest, NoWitnessIsAddedBelowItsFeatureLevel) {
   NodeHarness c(3);
   c.kill(3);
   const uint64_t leader = c.wait_for_leader();
@@ -126,7 +126,7 @@ TEST(WitnessLevelTest, NoneIsAddedBeforeAllMembersKnowIt) {
 }
 
 // Every member of such a cluster understands its first configuration, so none needs to be asked.
-TEST(WitnessLevelTest, AClusterThatBeginsWithOneNeedsNoAnswersForItsLevel) {
+TEST(WitnessLevelTest, AClusterBootstrappedWithAWitnessStartsAtTheWitnessLevel) {
   NodeHarness c(3, [](server::Options& options) { options.cluster.at(2).witness = true; });
   c.kill(2);
   ASSERT_EQ(c.wait_for_leader(), 1u);

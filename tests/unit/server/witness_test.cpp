@@ -15,7 +15,7 @@ class WitnessClusterTest : public testing::Test {
     for (server::ClusterMember& m : options.cluster) m.witness = m.id == NodeId(kWitness);
   }
   NodeHarness& c() { return cluster_; }
-  bool bears_a_loss() {
+  bool tolerates_a_loss() {
     const uint64_t lead = c().wait_for_leader();
     return lead != 0 &&
            c().run_until([this, lead] { return c().node(lead).raft_status().minority_may_fail; },
@@ -48,9 +48,9 @@ class WitnessClusterTest : public testing::Test {
   Uuid session_;
 };
 
-TEST_F(WitnessClusterTest, GoesOnWithoutTheMemberThatLeads) {
+TEST_F(WitnessClusterTest, SurvivesTheLossOfTheLeader) {
   ASSERT_EQ(write(1, 10), 10u);
-  ASSERT_TRUE(bears_a_loss());
+  ASSERT_TRUE(tolerates_a_loss());
   const uint64_t lost = c().wait_for_leader(), left = 3 - lost;
   lose(lost);
   ASSERT_EQ(c().wait_for_leader(), left);
@@ -59,9 +59,9 @@ TEST_F(WitnessClusterTest, GoesOnWithoutTheMemberThatLeads) {
   EXPECT_FALSE(c().node(left).raft_status().minority_may_fail) << "there is one copy";
 }
 
-TEST_F(WitnessClusterTest, GoesOnWithoutTheMemberThatFollows) {
+TEST_F(WitnessClusterTest, SurvivesTheLossOfTheFollower) {
   ASSERT_EQ(write(1, 10), 10u);
-  ASSERT_TRUE(bears_a_loss());
+  ASSERT_TRUE(tolerates_a_loss());
   const uint64_t left = c().wait_for_leader();
   lose(3 - left);
   EXPECT_EQ(write(11, 10), 10u);
@@ -69,9 +69,9 @@ TEST_F(WitnessClusterTest, GoesOnWithoutTheMemberThatFollows) {
   EXPECT_FALSE(c().node(left).raft_status().minority_may_fail) << "there is one copy";
 }
 
-TEST_F(WitnessClusterTest, GoesOnWithoutTheWitness) {
+TEST_F(WitnessClusterTest, SurvivesTheLossOfTheWitness) {
   ASSERT_EQ(write(1, 10), 10u);
-  ASSERT_TRUE(bears_a_loss());
+  ASSERT_TRUE(tolerates_a_loss());
   const uint64_t lead = c().wait_for_leader();
   lose(kWitness);
   EXPECT_EQ(write(11, 10), 10u);
@@ -80,13 +80,13 @@ TEST_F(WitnessClusterTest, GoesOnWithoutTheWitness) {
 }
 
 // A member that was down catches up, and then any other member may be lost.
-TEST_F(WitnessClusterTest, BearsALossAgainWhenTheOtherMemberIsBack) {
+TEST_F(WitnessClusterTest, ToleratesALossAgainWhenTheOtherMemberReturns) {
   ASSERT_EQ(write(1, 10), 10u);
   const uint64_t lead = c().wait_for_leader(), away = 3 - lead;
   c().kill(away);
   ASSERT_EQ(write(11, 10), 10u);
   c().start(away);
-  ASSERT_TRUE(bears_a_loss());
+  ASSERT_TRUE(tolerates_a_loss());
   lose(lead);
   ASSERT_EQ(c().wait_for_leader(), away);
   EXPECT_EQ(ops(away), 20u);
@@ -94,7 +94,7 @@ TEST_F(WitnessClusterTest, BearsALossAgainWhenTheOtherMemberIsBack) {
 }
 
 // A member that lacks committed entries does not lead, even after the witness has restarted.
-TEST_F(WitnessClusterTest, NobodyLeadsWithoutWhatWasConfirmed) {
+TEST_F(WitnessClusterTest, AMemberThatLacksCommittedEntriesCannotLead) {
   ASSERT_EQ(write(1, 10), 10u);
   const uint64_t lead = c().wait_for_leader(), away = 3 - lead;
   c().kill(away);
@@ -166,7 +166,7 @@ class WitnessFaultsTest : public WitnessClusterTest, public testing::WithParamIn
   size_t answered_ = 0;
 };
 
-TEST_P(WitnessFaultsTest, LosesNothingAndBearsALossWhenItSaysSo) {
+TEST_P(WitnessFaultsTest, LosesNoWriteAndToleratesALossWhenItReportsSo) {
   Prng prng(GetParam());
   ASSERT_EQ(write(1, 1), 1u);
   for (int step = 0; step < 40; ++step) {
@@ -174,10 +174,10 @@ TEST_P(WitnessFaultsTest, LosesNothingAndBearsALossWhenItSaysSo) {
     try_to_write(3);
   }
   for (uint64_t id = 1; id <= 3; ++id) heal(id);
-  ASSERT_TRUE(bears_a_loss());
+  ASSERT_TRUE(tolerates_a_loss());
   try_to_write(3);
   const uint64_t lost = prng.below(3) + 1;
-  ASSERT_TRUE(bears_a_loss());
+  ASSERT_TRUE(tolerates_a_loss());
   lose(lost);
   const uint64_t lead = c().wait_for_leader();
   ASSERT_TRUE(lead == 1 || lead == 2) << "lost " << lost;
@@ -190,7 +190,7 @@ INSTANTIATE_TEST_SUITE_P(Seeds, WitnessFaultsTest, testing::Range<uint64_t>(1, 1
 
 // Persisting the witness's vote takes longer than an election timeout.
 TEST_F(WitnessClusterTest, ItsDiskMayBeSlowerThanAnElection) {  // kQuickElections, kDoublingsMax
-  ASSERT_TRUE(bears_a_loss());
+  ASSERT_TRUE(tolerates_a_loss());
   ASSERT_EQ(write(1, 3), 3u);
   c().slow_log(kWitness, 3 * c().options(kWitness).election_timeout_ns);
   const uint64_t lead = c().wait_for_leader(), left = 3 - lead;

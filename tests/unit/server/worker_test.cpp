@@ -14,7 +14,7 @@ namespace {
 using Done = std::promise<void>;
 
 // The pauses are both shorter and longer than the thread's sleep (kQuietMs).
-TEST(Worker, AJobThatMayWaitIsNeverForgotten) {
+TEST(Worker, ADeferredJobAlwaysRuns) {
   const auto run = [](std::vector<Done>* jobs) {
     for (Done& job : *jobs) job.set_value();
     jobs->clear();

@@ -63,7 +63,7 @@ struct Follow : testing::Test {
   }
 };
 
-TEST_F(Follow, BeginsNowAndReadsWhatItIsToldOf) {
+TEST_F(Follow, StartsAtTheCurrentVersionAndReadsChangesWhenNotified) {
   EXPECT_EQ(next(), "['follow',['orders']]");
   EXPECT_FALSE(follower.has_begun());
   EXPECT_EQ(follower.version(), -1);
@@ -83,7 +83,7 @@ TEST_F(Follow, BeginsNowAndReadsWhatItIsToldOf) {
   EXPECT_EQ(next(), "wait 60000");
 }
 
-TEST_F(Follow, GoesOnFromAVersion) {
+TEST_F(Follow, ResumesFromAVersion) {
   Follower all("shop", {}, 3);
   EXPECT_EQ(shown(all.next(now_ms).data), "['follow',nil,3]");
   EXPECT_EQ(all.version(), 3);
@@ -128,7 +128,7 @@ TEST_F(Follow, AsksAgainAfterAMinuteWithoutNews) {  // kAskAgainMs
   EXPECT_EQ(next(), "['changes',['orders'],1]");
 }
 
-TEST_F(Follow, TakesAnEarlyWordForWhatItIs) {
+TEST_F(Follow, HandlesANotificationThatOvertakesTheReply) {
   next();
   follower.heard();  // overtakes the reply
   begin(1);
@@ -140,7 +140,7 @@ TEST_F(Follow, TakesAnEarlyWordForWhatItIs) {
   EXPECT_EQ(next(), "wait 60000");
 }
 
-TEST_F(Follow, ALostSessionIsNotTold) {
+TEST_F(Follow, ResubscribesSilentlyAfterALostSession) {
   next();
   begin(1);
   follower.lost();
@@ -152,7 +152,7 @@ TEST_F(Follow, ALostSessionIsNotTold) {
   EXPECT_EQ(next(), "wait 60000");
 }
 
-TEST_F(Follow, TellsOfALossBeforeAllThatComesAfterIt) {
+TEST_F(Follow, ReportsALossBeforeAnyLaterChange) {
   next();
   begin(1);
   follower.heard();
@@ -173,7 +173,7 @@ TEST_F(Follow, TellsOfALossBeforeAllThatComesAfterIt) {
   EXPECT_EQ(next(), "[[4,'',21,21,[],[]]]");
 }
 
-TEST_F(Follow, GoesOnAfterWhatPasses) {
+TEST_F(Follow, RetriesAfterTransientErrors) {
   const std::string asked = next();
   EXPECT_EQ(next(), asked);  // no answer has come
   EXPECT_EQ(step.wait_ms, 50);
@@ -188,7 +188,7 @@ TEST_F(Follow, GoesOnAfterWhatPasses) {
   EXPECT_EQ(follower.version(), 1);
 }
 
-TEST_F(Follow, SaysWhatStandsInTheWayAndAsksAgain) {
+TEST_F(Follow, ReportsPermanentErrorsAndRetries) {
   const std::string asked = next();
   fail(RAFTCS_ERR_NOT_FOUND);
   EXPECT_EQ(next(), "-9 why");
@@ -208,7 +208,7 @@ TEST_F(Follow, SaysWhatStandsInTheWayAndAsksAgain) {
   EXPECT_EQ(next(), "-403 cannot decode the reply: is the service of type org.raftcs.sql?");
 }
 
-TEST_F(Follow, NamesThatCannotBeHaveTheServicesWords) {  // more than kTablesMax
+TEST_F(Follow, InvalidTableNamesReturnTheServicesError) {  // more than kTablesMax
   Follower many("shop", std::vector<std::string>(101, "t"), -1);
   many.next(now_ms);
   many.answer({RAFTCS_OK, RAFTCS_OUTCOME_APPLIED, kMalformed,

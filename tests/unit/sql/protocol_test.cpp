@@ -42,7 +42,7 @@ struct Talk : testing::Test {
   }
 };
 
-TEST_F(Talk, WhatOnlyReadsIsAQuery) {
+TEST_F(Talk, AReadOnlyStatementIsSentAsAQuery) {
   const Turn turn = run("select 1;");
   EXPECT_EQ(turn.next, RAFTCS_SQL_NEXT_QUERY);
   EXPECT_EQ(shown(turn.data), "['run',[['select 1',[]]],nil,5,7]");
@@ -109,7 +109,7 @@ TEST_F(Talk, AConnectionKeepsItsSettingsAndItsLastId) {
             "['select LAST_insert_rowid()',[]]],nil,5,7]");
 }
 
-TEST_F(Talk, ACommandWithANameIsTheSameWithAllSettings) {
+TEST_F(Talk, TheIdempotencyFingerprintIgnoresConnectionSettings) {
   const std::string same = shown(run("insert into t values (1)").same);
   EXPECT_EQ(same, "['insert into t values (1)',[]]");
   reply(0, [](Message& out) { empty_result(out.array(1), 1, 42); });
@@ -120,7 +120,7 @@ TEST_F(Talk, ACommandWithANameIsTheSameWithAllSettings) {
   EXPECT_EQ(shown(end.data), "[[],[],1,42]");
 }
 
-TEST_F(Talk, ACommandIsTheSameInAllLanguages) {
+TEST_F(Talk, TheFingerprintIgnoresHowValuesAreEncoded) {
   const auto same = [this](const std::string& values) {
     const std::string sql = "insert into t values (?)";
     const Turn turn =
@@ -142,7 +142,7 @@ TEST_F(Talk, ACommandIsTheSameInAllLanguages) {
   EXPECT_EQ(Message().real(2).take().view(), "\xcb\x40\x00\x00\x00\x00\x00\x00\x00"s);
 }
 
-TEST_F(Talk, SeveralStatementsInATextAreOneCommand) {
+TEST_F(Talk, SeveralStatementsInAStringAreOneCommand) {
   const Turn turn = run("BEGIN; delete from a; select 1; COMMIT;");
   EXPECT_EQ(turn.next, RAFTCS_SQL_NEXT_COMMAND);
   EXPECT_EQ(shown(turn.data), "['run',[['delete from a; select 1']],nil,5,7]");
@@ -189,7 +189,7 @@ TEST_F(Talk, ManyLargeResultsThatNobodyClosesAreForgotten) {  // more than kOpen
   EXPECT_EQ(protocol.more(results[1]).next, RAFTCS_SQL_NEXT_QUERY);
 }
 
-TEST_F(Talk, ATransactionSaysWhatTheProgramHasSeen) {
+TEST_F(Talk, ATransactionSendsDigestsOfTheRowsThatWereRead) {
   EXPECT_EQ(run("begin").next, RAFTCS_SQL_NEXT_DONE);
   EXPECT_TRUE(protocol.in_transaction());
   Turn turn = run("select n from t");
@@ -218,7 +218,7 @@ TEST_F(Talk, ATransactionSaysWhatTheProgramHasSeen) {
   EXPECT_EQ(shown(turn.data), "[[],[],0,18]");
 }
 
-TEST_F(Talk, WhatOnlyReadsNeedsNoCommit) {
+TEST_F(Talk, AReadOnlyTransactionSendsNoCommit) {
   run("begin");
   run("select n from t");
   tried(1);
@@ -275,7 +275,7 @@ TEST_F(Talk, AfterAConflictNothingMoreIsDone) {
   EXPECT_FALSE(protocol.in_transaction());
 }
 
-TEST_F(Talk, AStatementThatNobodyAnsweredCanBeSaidAgain) {
+TEST_F(Talk, AnUnansweredStatementIsNotAppliedAndCanBeRetried) {
   run("begin");
   run("insert into t values (1)");
   const Turn lost = protocol.answer(
@@ -296,7 +296,7 @@ TEST_F(Talk, ATransactionIsSpentOnceCommitIsSent) {
   EXPECT_FALSE(protocol.in_transaction());
 }
 
-TEST_F(Talk, Savepoints) {
+TEST_F(Talk, SavepointsNestAndTheOutermostReleaseCommits) {
   EXPECT_EQ(run("release a").text, "no such savepoint: a");
   run("savepoint a");
   EXPECT_TRUE(protocol.in_transaction());
@@ -350,7 +350,7 @@ TEST_F(Talk, BeginImmediateGivesUp) {
   EXPECT_FALSE(protocol.in_transaction());
 }
 
-TEST_F(Talk, WhoNoLongerWaitsForTheLockGivesItUp) {
+TEST_F(Talk, ACancelledLockWaitSendsAnUnlock) {
   run("begin immediate");
   Turn turn = protocol.answer(
       {RAFTCS_ERR_CANCELLED, RAFTCS_OUTCOME_UNKNOWN, 0, {}, "the program has given up"}, now);
@@ -360,7 +360,7 @@ TEST_F(Talk, WhoNoLongerWaitsForTheLockGivesItUp) {
   EXPECT_EQ(turn.outcome, RAFTCS_OUTCOME_NOT_APPLIED);
 }
 
-TEST_F(Talk, AServiceWithoutLocksBeginsAsWithoutOne) {
+TEST_F(Talk, BeginImmediateSucceedsOnAServiceWithoutLocks) {
   run("begin immediate");
   const auto unknown = [](Message& out) { out.array(1).text("there is no such command"); };
   EXPECT_EQ(shown(reply(4, unknown).data), "['lock',<me>,1000,500]");
@@ -387,7 +387,7 @@ TEST_F(Talk, AnOlderServiceRefusesALargeStatementAsBefore) {
   EXPECT_EQ(run("commit").next, RAFTCS_SQL_NEXT_DONE);
 }
 
-TEST_F(Talk, ATextThatComesAgainIsLeftOut) {
+TEST_F(Talk, ARepeatedStatementIsSentOnce) {
   const Turn turn = protocol.run(Message()
                                      .array(2)
                                      .array(2)
@@ -403,7 +403,7 @@ TEST_F(Talk, ATextThatComesAgainIsLeftOut) {
   EXPECT_EQ(shown(turn.data), "['run',[['insert into t values (?)',[1]],[nil,[2]]],nil,5,7]");
 }
 
-TEST_F(Talk, AnswersOfAnotherService) {
+TEST_F(Talk, RepliesOfAnotherServiceTypeAreMalformed) {
   for (const char* sql : {"select 1", "insert into t values (1)"}) {
     run(sql);
     EXPECT_EQ(reply(Bytes::copy("hello")).code, RAFTCS_ERR_MALFORMED);

@@ -25,7 +25,7 @@ TEST(Statements, EndAtSemicolons) {
   EXPECT_TRUE(first_statement("").text.empty());
 }
 
-TEST(Statements, HaveKinds) {
+TEST(Statements, AreClassifiedByKind) {
   EXPECT_EQ(kind_of("-- why\nSELECT 1"), Kind::kQuery);
   EXPECT_EQ(kind_of("explain query plan delete from a"), Kind::kQuery);
   EXPECT_EQ(kind_of("with a(n) as (select 1) select * from a"), Kind::kQuery);
@@ -48,7 +48,7 @@ TEST(Statements, HaveKinds) {
   EXPECT_EQ(first_statement("release savepoint savepoint").name, "savepoint");
 }
 
-TEST(Statements, SeveralAreOne) {
+TEST(Statements, SeveralStatementsAreClassifiedAsOne) {
   EXPECT_EQ(whole_text("select 1; select 2", false)->kind, Kind::kQuery);
   EXPECT_EQ(whole_text("select 1; delete from a;", false)->kind, Kind::kCommand);
   EXPECT_EQ(whole_text("begin; select 1; delete from a; end;", false)->text,
@@ -59,7 +59,7 @@ TEST(Statements, SeveralAreOne) {
   EXPECT_EQ(whole_text("begin", true)->kind, Kind::kBegin);
 }
 
-TEST(Statements, HaveParameters) {
+TEST(Statements, ParametersAreListedByPositionAndName) {
   using Names = std::vector<std::string>;
   EXPECT_EQ(parameters_of("select ?, '?', ? -- ?"), (Names{"", ""}));
   EXPECT_EQ(parameters_of("select ?3, ?"), (Names{"", "", "", ""}));

@@ -10,7 +10,7 @@ namespace {
 
 using ReadAgain = OnSimDisk;
 
-TEST_F(ReadAgain, AfterTruncationsResetsAndRestarts) {  // kGapBytesMax
+TEST_F(ReadAgain, EntriesMatchAfterTruncationsResetsAndRestarts) {  // kGapBytesMax
   Prng random(5);
   std::vector<raft::Entry> log;
   uint64_t first = 1, term = 1;
@@ -44,7 +44,7 @@ TEST_F(ReadAgain, AfterTruncationsResetsAndRestarts) {  // kGapBytesMax
   EXPECT_EQ(dir_->read(Index(5001), Index(5002)).entries, reset.append);
 }
 
-TEST_F(ReadAgain, NotFromASegmentThatWasRecycled) {
+TEST_F(ReadAgain, EntriesOfARecycledSegmentAreReportedAsCompacted) {
   for (uint64_t i = 1; i <= 60; ++i) ASSERT_OK(dir_->write(append_batch(i, 1, 1, 900)));
   auto writer = dir_->begin_snapshot(make_meta(50, 1));
   ASSERT_OK(writer);
@@ -56,7 +56,7 @@ TEST_F(ReadAgain, NotFromASegmentThatWasRecycled) {
   EXPECT_EQ(dir_->read(Index(51), Index(60)).entries.size(), 10u);
 }
 
-TEST_F(ReadAgain, DamageIsNamedAndNeverGiven) {
+TEST_F(ReadAgain, CorruptEntriesAreReportedAndNeverReturned) {
   const WriteBatch batch = append_batch(1, 3, 1, 100);
   ASSERT_OK(dir_->write(batch));
   const std::string path = join_path(kPath, segment_name(1));

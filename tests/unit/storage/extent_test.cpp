@@ -95,7 +95,7 @@ TEST_F(ExtentTest, PS_14_TheReportNamesFileLengthsAndEntry) {
 }
 
 // None of the remaining files mentions an entry of the missing one.
-TEST_F(ExtentTest, PS_14_ANewestFileThatIsGoneIsMissed) {
+TEST_F(ExtentTest, PS_14_AMissingNewestSegmentIsDetected) {
   uint64_t gone = 0;
   for (uint64_t index = 1; index <= 60; ++index) {
     write(index, 700);
@@ -113,7 +113,7 @@ TEST_F(ExtentTest, PS_14_ANewestFileThatIsGoneIsMissed) {
   EXPECT_GT(gone, 40u);
 }
 
-TEST_F(ExtentTest, PS_14_WhoAcceptsItGetsWhatIsThereAndIsToldOnce) {
+TEST_F(ExtentTest, PS_14_AnAcceptedTruncationKeepsTheRestAndIsReportedOnce) {
   for (uint64_t index = 1; index <= 30; ++index) write(index, 900);
   const ScrubTarget last = dir_->segments().back();
   auto disk = stopped();
@@ -146,7 +146,7 @@ TEST_F(ExtentTest, AWriteIsOneSyncAlsoWhereASegmentBegins) {
   EXPECT_GT(dir_->segments().back().segment, 10u);
 }
 
-TEST_F(ExtentTest, PS_14_OtherDamageIsNotAccepted) {
+TEST_F(ExtentTest, PS_14_OtherCorruptionIsNotAccepted) {
   for (uint64_t index = 1; index <= 6; ++index) write(index, 900);
   auto disk = stopped();
   ASSERT_TRUE(disk->cut(path_of(1), dir_->segments().back().end - 700));
@@ -189,7 +189,7 @@ class OldLog : public ExtentTest {
   static constexpr uint64_t kEntries = 6;
 };
 
-TEST_F(OldLog, ThatWasCutOpensAsItDid) {
+TEST_F(OldLog, ATruncatedLogOfAnOldReleaseStillOpens) {
   for (uint64_t entries = 0; entries <= kEntries; ++entries) {
     auto disk = stopped();
     const uint64_t size = 512 + entries * 512;
@@ -231,7 +231,7 @@ TEST_F(OldLog, OpensOnAFullDiskAndIsGuardedWhenThereIsRoom) {
 }
 
 // The disk fills up at any point, and votes and restarts follow.
-TEST_F(ExtentTest, PS_14_AFullDiskIsNoDamageAndHidesNone) {
+TEST_F(ExtentTest, PS_14_AFullDiskIsNotCorruptionAndHidesNone) {
   uint64_t refused = 0, cuts = 0;
   for (uint64_t room = 0; room < (20 << 10) && !HasFatalFailure(); room += 1111) {
     disk_.wipe();

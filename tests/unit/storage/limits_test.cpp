@@ -32,7 +32,7 @@ class Limits : public OnSimDisk {
 };
 
 // A node can vote on a full disk, in space that entries must leave free (kVoteReserveBytes).
-TEST_F(Limits, VotesGoOnOnAFullDisk) {
+TEST_F(Limits, VotesAreWrittenOnAFullDisk) {
   open_with(1 << 20);
   leave_free(100 << 10);
   uint64_t next = 1;
@@ -46,7 +46,7 @@ TEST_F(Limits, VotesGoOnOnAFullDisk) {
 }
 
 // However large the reserve is, only kLeftMax of it is kept for snapshots.
-TEST_F(Limits, EntriesMayUseWhatIsOverTheLastMebibytes) {
+TEST_F(Limits, EntriesMayUseAllButTheLast16MiB) {
   open_with(16 << 10, 64 << 20);
   const WriteBatch batch = append_batch(1, 1, 1, 20 << 10);
   leave_free((16 << 20) - 1);
@@ -116,7 +116,7 @@ TEST_F(Limits, ASnapshotOfTheLargestClusterIsReadAgain) {
 }
 
 // The description of the corruption can exceed kTextBytesMax.
-TEST_F(Limits, ALongNoteOfAHealingIsCut) {
+TEST_F(Limits, ALongCorruptionNoteIsTruncated) {
   dir_.reset();
   Healing healing;
   healing.fresh = make_identity();

@@ -57,7 +57,7 @@ TEST_F(WitnessDirTest, ThePositionOfTheLargestClusterFits) {
   EXPECT_EQ(image_.snapshot, large.reset_log);
 }
 
-TEST_F(WitnessDirTest, D7_APowerCutTakesNothingThatWasPromised) {
+TEST_F(WitnessDirTest, D7_APowerCutLosesNoAcknowledgedWrite) {
   Prng prng(1);
   uint64_t promised = 0;
   for (uint64_t n = 1; n <= 200; ++n) {
@@ -77,7 +77,7 @@ TEST_F(WitnessDirTest, D7_APowerCutTakesNothingThatWasPromised) {
   }
 }
 
-TEST_F(WitnessDirTest, W7_ACopyThatRotsIsMendedAndTwoAreDamage) {
+TEST_F(WitnessDirTest, W7_OneCorruptCopyIsRepairedAndTwoAreFatal) {
   ASSERT_OK(dir_->write(batch(4)));
   for (const size_t copy : {size_t{0}, kPositionCopyBytes}) {
     for (uint64_t offset = 0; offset < 100; ++offset) {
@@ -95,7 +95,7 @@ TEST_F(WitnessDirTest, W7_ACopyThatRotsIsMendedAndTwoAreDamage) {
   EXPECT_EQ(DataDir::open(disk_, kPath, options_, nullptr).status().code(), RAFTCS_ERR_CORRUPT);
 }
 
-TEST_F(WitnessDirTest, ItIsReadWithoutBeingOpened) {
+TEST_F(WitnessDirTest, CanBeVerifiedAndDumpedWithoutOpening) {
   ASSERT_OK(dir_->write(batch(4)));
   dir_.reset();
   const auto look = [this] {
@@ -118,7 +118,7 @@ TEST_F(WitnessDirTest, ItIsReadWithoutBeingOpened) {
   EXPECT_TRUE(look()[0].damage);
 }
 
-TEST_F(WitnessDirTest, RC_01_APositionThatIsMissingIsDamage) {
+TEST_F(WitnessDirTest, RC_01_AMissingPositionFileIsCorruption) {
   dir_.reset();
   ASSERT_TRUE(disk_.lose(file()));
   EXPECT_EQ(DataDir::open(disk_, kPath, options_, nullptr).status().code(), RAFTCS_ERR_CORRUPT);

@@ -29,29 +29,29 @@ std::string output_of(ChildProcess& child) {
 
 }  // namespace
 
-TEST(ChildProcess, TellsHowItEnded) {
+TEST(ChildProcess, ReportsItsExitCodeOrSignal) {
   const auto left = shell("echo to one; echo to two >&2; exit 7");
   EXPECT_EQ(output_of(*left), "to one\nto two\n");
   EXPECT_EQ(left->how_it_ended(), "exited with code 7");
-  EXPECT_FALSE(left->was_ended_by_others());
+  EXPECT_FALSE(left->was_killed_externally());
   const auto crashed = shell("kill -SEGV $$");
   output_of(*crashed);
   EXPECT_EQ(crashed->how_it_ended(), "was killed by signal 11 (Segmentation fault)");
-  EXPECT_FALSE(crashed->was_ended_by_others());
+  EXPECT_FALSE(crashed->was_killed_externally());
   const auto killed = shell("sleep 100");
   kill(killed->pid(), SIGKILL);
   output_of(*killed);
-  EXPECT_TRUE(killed->was_ended_by_others());
+  EXPECT_TRUE(killed->was_killed_externally());
 }
 
-TEST(ChildProcess, HasItsFileAndNoneOfThisProcess) {
+TEST(ChildProcess, InheritsOnlyTheGivenDescriptor) {
   const Descriptor other(::open("/dev/zero", O_RDONLY | O_CLOEXEC));
   const auto child = shell("ls -l /proc/$$/fd | grep -c zero; head -c 4 <&3 | wc -c");
   EXPECT_EQ(output_of(*child), "0\n4\n");
 }
 
 // The child's mask is empty even if the parent blocks all signals. raftcs's threads block most.
-TEST(ChildProcess, HasSignalsOfItsOwn) {
+TEST(ChildProcess, StartsWithNoBlockedSignalsInItsOwnProcessGroup) {
   sigset_t all, before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
@@ -61,7 +61,7 @@ TEST(ChildProcess, HasSignalsOfItsOwn) {
   EXPECT_NE(getpgid(0), child->pid());
 }
 
-TEST(ChildProcess, GoesWithItsHandle) {
+TEST(ChildProcess, IsKilledWhenItsHandleIsDestroyed) {
   pid_t pid = 0;
   {
     const auto child = shell("sleep 100");
@@ -79,7 +79,7 @@ void expect_silence(const ChildProcess& child) {
   EXPECT_EQ(read(child.output_fd(), &byte, 1), 0);
 }
 
-TEST(ChildProcess, TakesAlongWhatItHasStarted) {
+TEST(ChildProcess, ItsDescendantsAreKilledWithIt) {
   const std::string wrapper = "sleep 100 & (sleep 100 & sleep 100) & ";
   const auto ended = shell(wrapper + "wait");
   ended->end();
@@ -91,7 +91,7 @@ TEST(ChildProcess, TakesAlongWhatItHasStarted) {
 }
 
 // With SIGCHLD ignored, the kernel reaps the children of this process.
-TEST(ChildProcess, TakesItAlongThoughNobodyWaits) {
+TEST(ChildProcess, ItsDescendantsAreKilledWhenSigchldIsIgnored) {
   const auto before = signal(SIGCHLD, SIG_IGN);
   const auto left = shell("sleep 100 & wait");
   kill(left->pid(), SIGKILL);
@@ -104,10 +104,10 @@ TEST(ChildProcess, IsKilledWhenItStaysStopped) {
   const auto stopped = shell("kill -STOP $$");
   output_of(*stopped);
   EXPECT_EQ(stopped->how_it_ended(), "was killed because a signal had stopped it");
-  EXPECT_TRUE(stopped->was_ended_by_others());
+  EXPECT_TRUE(stopped->was_killed_externally());
 }
 
-TEST(ChildProcess, AProgramThatIsNotThere) {
+TEST(ChildProcess, AMissingProgramFailsToStart) {
   const auto child = ChildProcess::start({"/no/such/program"}, 0);
   EXPECT_EQ(child.status().text(), "cannot start /no/such/program: No such file or directory");
 }

@@ -20,7 +20,7 @@ void expect_known_in_child(pid_t child) {
   EXPECT_EQ(status, 0);
 }
 
-TEST(ProcessId, IsThatOfAChildToo) {
+TEST(ProcessId, IsCorrectInAForkedChild) {
   EXPECT_EQ(process_id(), getpid());
   expect_known_in_child(fork());
   expect_known_in_child(static_cast<pid_t>(syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0)));

@@ -29,7 +29,7 @@ bool comes_true(Condition&& condition) {
   return condition();
 }
 
-TEST(Names, EachLookupHasAThreadUpToAPoint) {  // kThreadsMax
+TEST(Names, AtMost32LookupsRunConcurrently) {  // kThreadsMax
   g_asked = 0;
   g_answers = false;
   std::atomic<int> wakes{0};
@@ -47,7 +47,7 @@ TEST(Names, EachLookupHasAThreadUpToAPoint) {  // kThreadsMax
     EXPECT_EQ(each.addresses->front(), "address of " + each.host);
 }
 
-TEST(Names, NobodyWaitsForALookupThatIsNotNeededAnyMore) {
+TEST(Names, DestroyingTheResolverDoesNotWaitForLookups) {
   g_asked = 0;
   g_answers = false;
   std::atomic<int> wakes{0};
@@ -61,7 +61,7 @@ TEST(Names, NobodyWaitsForALookupThatIsNotNeededAnyMore) {
   EXPECT_EQ(wakes, 0);
 }
 
-TEST(Names, LocalhostIsHere) {
+TEST(Names, LocalhostResolvesToLoopbackAddresses) {
   const auto found = find_addresses("localhost");
   ASSERT_TRUE(found) << found.status().text();
   ASSERT_FALSE(found->empty());

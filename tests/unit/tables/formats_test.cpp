@@ -137,7 +137,7 @@ TEST(Formats, PreserveUnknownFieldsOfARecordInATuple) {
   EXPECT_EQ(rig.get("1"), V("{_0:{a:3,b:2},_1:y}"));
 }
 
-TEST(Formats, AreDescribedBesideTheirBasicTypes) {
+TEST(Formats, AreDescribedAlongWithTheirBasicTypes) {
   const Definition definition =
       parse_definition(
           "query q(at: set[date] @\"when\") -> (enum[1], bytes[2]) @\"what\"\n"

@@ -123,7 +123,7 @@ TEST(CsvTable, DecimalCommasAreReadWhenAskedFor) {
   EXPECT_EQ(types_of(text, options), "price REAL|n INTEGER|2:1234.50|1|3:-3.5|2|");
 }
 
-TEST(CsvTable, WhatCannotBeMeantIsRefusedWithItsLine) {
+TEST(CsvTable, InvalidInputIsRefusedWithItsLineNumber) {
   const std::pair<const char*, const char*> all[] = {
       {"", "no rows"},
       {"a,b\n1,2\n3,4,5\n", "line 3 has 3 values for 2 columns"},
@@ -138,7 +138,7 @@ TEST(CsvTable, WhatCannotBeMeantIsRefusedWithItsLine) {
   EXPECT_EQ(table.notes().size(), 1U);
 }
 
-TEST(CsvTable, FitsATableThatIsThere) {
+TEST(CsvTable, IsMatchedToAnExistingTable) {
   const std::vector<TableColumn> columns{
       {"id", "INTEGER"}, {"Item", "varchar(20)", true}, {"price", "real"}};
   CsvTable table = table_of("item,ID\n,1\ntea,2\n");
@@ -158,7 +158,7 @@ TEST(CsvTable, FitsATableThatIsThere) {
   EXPECT_EQ(text_of(plain.rows()), "1:1|tea|2:2|coffee|");
 }
 
-TEST(CsvTable, WhatKeptASpreadsheetFromRunningACellIsTakenOff) {
+TEST(CsvTable, TheFormulaEscapePrefixIsRemoved) {
   EXPECT_EQ(text_of(table_of("a\n'=1+1\n''=1\n'-5\n'tis\n").rows()), "2:=1+1|3:'=1|4:'-5|5:'tis|");
 }
 

@@ -55,7 +55,7 @@ std::string all_of(const Explanation& e) {
   return text + "\ndo " + e.where + ": " + e.command;
 }
 
-TEST(Explanation, NothingIsWrong) {
+TEST(Explanation, ReportsAHealthyCluster) {
   Facts facts = facts_of(cluster());
   facts.session_try = SessionTry{true, 12, "", ""};
   const Explanation e = what_is_wrong(facts);
@@ -66,7 +66,7 @@ TEST(Explanation, NothingIsWrong) {
   EXPECT_EQ(why_session_waits(facts).answer, "nothing blocks sessions: a new one opened in 12 ms");
 }
 
-TEST(Explanation, NoServerAnswers) {
+TEST(Explanation, SuggestsARemedyWhenNoServerAnswers) {
   struct Case {
     const char* why;
     const char* command;
@@ -97,7 +97,7 @@ TEST(Explanation, NoServerAnswers) {
   }
 }
 
-TEST(Explanation, TooFewVoters) {
+TEST(Explanation, ReportsTooFewVoters) {
   auto nodes = cluster();
   silence(nodes[0]);
   silence(nodes[2]);
@@ -113,7 +113,7 @@ TEST(Explanation, TooFewVoters) {
   EXPECT_EQ(e.where, "member 1");
 }
 
-TEST(Explanation, ALeaderThatCannotBeReachedFromHere) {
+TEST(Explanation, ReportsALeaderThatIsUnreachableFromHere) {
   auto nodes = cluster();
   silence(nodes[0]);
   for (const Explanation& e : {why_no_leader(facts_of(nodes)), what_is_wrong(facts_of(nodes))}) {
@@ -123,7 +123,7 @@ TEST(Explanation, ALeaderThatCannotBeReachedFromHere) {
   }
 }
 
-TEST(Explanation, ALeaderThatIsReachedThroughAnotherMember) {
+TEST(Explanation, ReportsALeaderThatIsReachedThroughARelay) {
   auto nodes = cluster();
   nodes[0].relayed = true;
   nodes[0].error = "does not answer";
@@ -139,7 +139,7 @@ TEST(Explanation, ALeaderThatIsReachedThroughAnotherMember) {
   EXPECT_EQ(command_at(ClusterView(nodes), "status"), "raftcs -e 127.0.0.1:7002 status");
 }
 
-TEST(Explanation, ElectionsInVain) {
+TEST(Explanation, ReportsRepeatedFailedElections) {
   Facts facts = facts_of(cluster());
   for (auto* nodes : {&facts.before, &facts.nodes})
     for (NodeAnswer& node : *nodes) {
@@ -153,7 +153,7 @@ TEST(Explanation, ElectionsInVain) {
   EXPECT_EQ(e.command, "nc -vz 10.0.0.1 7101");
 }
 
-TEST(Explanation, AWitnessThatKnowsOfMoreWrites) {
+TEST(Explanation, ReportsAMemberThatLacksWritesKnownToTheWitness) {
   auto nodes = cluster();
   for (NodeAnswer& node : nodes) {
     node.status["members"][2]["witness"] = true;
@@ -175,7 +175,7 @@ TEST(Explanation, AWitnessThatKnowsOfMoreWrites) {
   EXPECT_EQ(what_is_wrong(facts_of(nodes)).answer, e.answer);
 }
 
-TEST(Explanation, FollowersThatCannotConnect) {
+TEST(Explanation, NamesFollowersThatCannotConnect) {
   auto nodes = cluster();
   nodes[1].status["unconnected"] = {{{"id", 3}, {"for_ms", 9'000}, {"why", ""}}};
   const Explanation e = what_is_wrong(facts_of(nodes));
@@ -184,7 +184,7 @@ TEST(Explanation, FollowersThatCannotConnect) {
   EXPECT_EQ(e.command, "nc -vz 10.0.0.3 7101");
 }
 
-TEST(Explanation, AnotherClusterAtAnAddress) {
+TEST(Explanation, ReportsAnotherClusterAtAnAddress) {
   auto nodes = cluster();
   nodes[2].status["cluster"] = "fedcba9876543210";
   nodes[2].status["role"] = "leader";
@@ -197,7 +197,7 @@ TEST(Explanation, AnotherClusterAtAnAddress) {
   }
 }
 
-TEST(Explanation, FullDisks) {
+TEST(Explanation, ReportsFullDisks) {
   auto alone = cluster();
   alone.resize(1);
   alone[0].status["members"].erase(1);
@@ -217,7 +217,7 @@ TEST(Explanation, FullDisks) {
   EXPECT_EQ(what_is_wrong(facts_of(one_of_three)).where, "member 3");
 }
 
-TEST(Explanation, StateMachinesThatStand) {
+TEST(Explanation, ReportsHaltedAndStalledStateMachines) {
   for (const char* kind : {"halted", "stalled"}) {
     auto nodes = cluster();
     nodes[0].status["serving"] = false;
@@ -248,7 +248,7 @@ TEST(Explanation, StateMachinesThatStand) {
             "apt install raftcs-server  # the release that the others run");
 }
 
-TEST(Explanation, AFullTableOfSessions) {
+TEST(Explanation, ReportsTheSessionLimit) {
   auto nodes = cluster();
   for (NodeAnswer& node : nodes) node.status["sessions"] = 100;
   Facts facts = facts_of(nodes);
@@ -262,7 +262,7 @@ TEST(Explanation, AFullTableOfSessions) {
 }
 
 // One silent address can use up a try that --timeout has shortened.
-TEST(Explanation, ATryThatWasHurriedBlamesNobody) {
+TEST(Explanation, AnAttemptShortenedByTheTimeoutIsNotAFault) {
   Facts facts = facts_of(cluster());
   for (const char* status : {"", "UNREACHABLE"}) {
     facts.session_try = SessionTry{false, 655, status, "", true};
@@ -279,7 +279,7 @@ TEST(Explanation, ATryThatWasHurriedBlamesNobody) {
   EXPECT_FALSE(what_is_wrong(facts).is_well);
 }
 
-TEST(Explanation, ASessionWithoutItsClient) {
+TEST(Explanation, ReportsASessionWithoutItsClient) {
   Facts facts = facts_of(cluster());
   facts.session = Json{{"number", 4},
                        {"connected_here", false},
@@ -306,7 +306,7 @@ TEST(Explanation, Overload) {
       << all_of(e);
 }
 
-TEST(Explanation, AMemberThatIsBehind) {  // kLagNone
+TEST(Explanation, EstimatesWhenALaggingMemberCatchesUp) {  // kLagNone
   Facts facts = facts_of(cluster());
   const auto progress = [](std::vector<NodeAnswer>& nodes, int match, int last) {
     nodes[0].status["last_index"] = last;
@@ -322,7 +322,7 @@ TEST(Explanation, AMemberThatIsBehind) {  // kLagNone
   EXPECT_TRUE(why_member_lags(facts, 2).facts[0].starts_with("it lacks 5000"));
 }
 
-TEST(Explanation, AMemberWithASlowDisk) {  // kSlowTimes, kSlowUs
+TEST(Explanation, ReportsAMemberWithASlowDisk) {  // kSlowTimes, kSlowUs
   auto nodes = cluster();
   nodes[0].status["store_us"] = 1'200;
   nodes[0].status["peers"][1]["store_us"] = 9'000;
@@ -333,7 +333,7 @@ TEST(Explanation, AMemberWithASlowDisk) {  // kSlowTimes, kSlowUs
   EXPECT_EQ(e.command, "iostat -x 1 5");
 }
 
-TEST(Explanation, AMemberThatGetsStateFiles) {
+TEST(Explanation, ReportsTheProgressOfAStateFileTransfer) {
   auto nodes = cluster();
   const auto files = [&](int id, const Json& told) {
     nodes[static_cast<size_t>(id - 1)].status["services"] =
@@ -365,7 +365,7 @@ TEST(Explanation, AMemberThatGetsStateFiles) {
                    "its disk also merges state files of service shop: 4.1 of 90.0 kB"));
 }
 
-TEST(Explanation, ASnapshotAgainAndAgain) {  // kSnapshotsMany
+TEST(Explanation, ReportsRepeatedSnapshotTransfers) {  // kSnapshotsMany
   auto nodes = cluster();
   Json& peer = nodes[0].status["peers"][1];
   peer["match"] = 100;
@@ -377,7 +377,7 @@ TEST(Explanation, ASnapshotAgainAndAgain) {  // kSnapshotsMany
   EXPECT_EQ(e.command, "raftcs-server --set snapshot.trailing_entries=100000 ...");
 }
 
-TEST(Explanation, AMemberThatIsNotHeard) {
+TEST(Explanation, ReportsAnUnreachableMember) {
   auto nodes = cluster();
   nodes[0].status["peers"][1]["silent_ms"] = 12'000;
   Explanation e = why_member_lags(facts_of(nodes), 3);
@@ -391,7 +391,7 @@ TEST(Explanation, AMemberThatIsNotHeard) {
   EXPECT_EQ(why_member_lags(facts_of(nodes), 9).answer, "no member has the id 9");
 }
 
-TEST(Explanation, AMemberThatLostItsDisk) {
+TEST(Explanation, ReportsAMemberThatLostItsDisk) {
   auto nodes = cluster();
   nodes[0].status["peers"][1]["silent_ms"] = 12'000;
   trouble(nodes[2], "standing", 2,
@@ -416,7 +416,7 @@ TEST(Explanation, AMemberThatIsDownIsNotSlow) {
   EXPECT_EQ(e.command, "systemctl start raftcs-server");
 }
 
-TEST(Explanation, ALeaderThatHasJustBegunKnowsNoProgress) {
+TEST(Explanation, UsesTheMembersOwnProgressUnderANewLeader) {
   auto nodes = cluster();
   nodes[0].status["peers"][1]["match"] = 0;
   EXPECT_TRUE(why_member_lags(facts_of(nodes), 3).is_well);
@@ -424,7 +424,7 @@ TEST(Explanation, ALeaderThatHasJustBegunKnowsNoProgress) {
   EXPECT_TRUE(says(why_member_lags(facts_of(nodes), 3), "it lacks 2000 of 5000 entries"));
 }
 
-TEST(Explanation, DataThatDiffersComesFirst) {
+TEST(Explanation, ReportsDivergenceFirst) {
   auto nodes = cluster();
   for (NodeAnswer& node : nodes)
     trouble(node, "diverged", 2, "the states of members 1, 2, 3 differ");
@@ -436,7 +436,7 @@ TEST(Explanation, DataThatDiffersComesFirst) {
   EXPECT_TRUE(why_session_waits(facts_of(nodes)).is_well);
 }
 
-TEST(Explanation, AServerOfAnEarlierRelease) {
+TEST(Explanation, UnderstandsTheStatusOfAnEarlierRelease) {
   auto nodes = healthy(3);
   for (NodeAnswer& node : nodes) node.status["leader"] = 1;
   EXPECT_TRUE(what_is_wrong(facts_of(nodes)).is_well);
@@ -445,7 +445,7 @@ TEST(Explanation, AServerOfAnEarlierRelease) {
 }
 
 // The cluster was bootstrapped again without this member's data. An older release does not notice.
-TEST(Explanation, TheOnlyCopyIsNeverGivenUp) {
+TEST(Explanation, NeverSuggestsReseedingTheOnlyMemberWithTheData) {
   auto nodes = cluster();
   for (const bool says_so : {true, false}) {
     Facts facts = facts_of(nodes);

@@ -9,7 +9,7 @@
 namespace tools::TEST_FILE {
 namespace {
 
-TEST(Apart, ComesToItsEnd) {
+TEST(Apart, ReturnsTheExitCodeAndOutput) {
   const Ending ending = run_apart(10'000, [](Whereabouts& place, const Say& say) {
     place.enter("apply", "at entry 7");
     place.leave();
@@ -37,7 +37,7 @@ TEST(Apart, NamesACrashAnExitAndAHang) {
   EXPECT_EQ(in("timer", 300, [] { pause(); }), "has not returned for 300 ms in timer at entry 7");
 }
 
-TEST(Apart, OnlyTheForeignPartHasALimit) {
+TEST(Apart, TheTimeoutAppliesOnlyToEachPluginCall) {
   const Ending ending = run_apart(500, [](Whereabouts& place, const Say&) {
     for (int i = 0; i < 6; ++i) {  // together, the calls exceed the timeout
       place.enter("apply", "");

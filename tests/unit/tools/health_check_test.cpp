@@ -8,13 +8,13 @@
 namespace tools::TEST_FILE {
 namespace {
 
-TEST(Judgement, AllIsWell) {
+TEST(Judgement, AHealthyClusterIsOk) {
   EXPECT_EQ(judge(healthy(3)).line(), "OK: 3 of 3 voters, member 1 leads in term 4");
   EXPECT_EQ(judge(healthy(1)).level, Level::good);
   EXPECT_EQ(judge(healthy(2)).level, Level::good);
 }
 
-TEST(Judgement, AMemberThatIsNotHeard) {
+TEST(Judgement, AnUnreachableMemberIsAWarning) {
   auto nodes = healthy(5);
   lose(nodes, 3, 12'500);
   EXPECT_EQ(judge(nodes).line(), "WARNING: member 3 is unreachable from the leader for 12 s");
@@ -25,7 +25,7 @@ TEST(Judgement, AMemberThatIsNotHeard) {
       "leader; 3 of 5 voters are healthy: one more loss stops the cluster");
 }
 
-TEST(Judgement, AClusterWithAWitness) {
+TEST(Judgement, ReportsWhetherAClusterWithAWitnessToleratesALoss) {
   auto nodes = healthy(3);
   for (NodeAnswer& node : nodes) node.status["members"][2]["witness"] = true;
   nodes[0].status["minority_may_fail"] = true;
@@ -41,7 +41,7 @@ TEST(Judgement, AClusterWithAWitness) {
 }
 
 // The leader reaches both followers, but they could not elect its successor.
-TEST(Judgement, FollowersThatCannotConnect) {  // kCutMs
+TEST(Judgement, FollowersThatCannotConnectAreAWarning) {  // kCutMs
   auto nodes = healthy(3);
   nodes[0].status["members"][2]["peer_address"] = "tcp://c:7101";
   nodes[1].status["unconnected"] = {{{"id", 3}, {"for_ms", 2'999}, {"why", "no key"}}};
@@ -55,7 +55,7 @@ TEST(Judgement, FollowersThatCannotConnect) {  // kCutMs
   EXPECT_EQ(judge(nodes).line().find("cannot connect"), std::string::npos) << "it is down";
 }
 
-TEST(Judgement, NoLossIsPromisedOnTheWordOfTheLeaderAlone) {
+TEST(Judgement, FaultToleranceIsNotTakenFromTheLeaderAlone) {
   const auto said = [](const auto& change) {
     auto nodes = healthy(3);
     nodes[0].status["minority_may_fail"] = true;
@@ -82,7 +82,7 @@ TEST(Judgement, FourVotersAndAWitnessHaveMoreThanOneCopy) {
             "a member is missing or catching up: another loss may stop the cluster");
 }
 
-TEST(Judgement, TwoLeadersAndTwoClusters) {
+TEST(Judgement, TwoLeadersOrTwoClustersAreCritical) {
   auto nodes = healthy(3);
   nodes[1].status["role"] = "leader";
   nodes[1].status["serving"] = true;
@@ -100,7 +100,7 @@ TEST(Judgement, TwoLeadersAndTwoClusters) {
   EXPECT_EQ(judge(nodes).level, Level::good);
 }
 
-TEST(Judgement, NobodyLeadsOrAnswers) {
+TEST(Judgement, NoLeaderOrNoAnswerIsCritical) {
   auto nodes = healthy(3);
   nodes[0] = {address(1), false, "no answer", Json::object(), false};
   Judgement found = judge(nodes);
@@ -110,7 +110,7 @@ TEST(Judgement, NobodyLeadsOrAnswers) {
   EXPECT_EQ(judge(nodes).line(), "CRITICAL: no server answers");
 }
 
-TEST(Judgement, ALeaderThatDoesNotAnswerHere) {
+TEST(Judgement, ALeaderThatIsUnreachableFromHereIsCritical) {
   auto nodes = healthy(3);
   nodes[0] = {address(1), false, "no answer", Json::object(), false};
   nodes[1].status["leader"] = nodes[2].status["leader"] = 1;
@@ -119,7 +119,7 @@ TEST(Judgement, ALeaderThatDoesNotAnswerHere) {
             "tcp://127.0.0.1:7001 does not answer");
 }
 
-TEST(Judgement, ALeaderThatIsReachedThroughAnotherMember) {
+TEST(Judgement, ARelayedLeaderIsAWarning) {
   auto nodes = healthy(3);
   nodes[0].relayed = true;
   EXPECT_EQ(judge(nodes).line(),
@@ -127,7 +127,7 @@ TEST(Judgement, ALeaderThatIsReachedThroughAnotherMember) {
             "(tcp://127.0.0.1:7001) does not answer here");
 }
 
-TEST(Judgement, AFullDisk) {
+TEST(Judgement, AFullDiskIsAWarningAndAFullMajorityIsCritical) {
   auto nodes = healthy(3);
   nodes[2].status["health"] = "/data has 5 bytes free\nand more";
   nodes[2].status["health_level"] = 2;
@@ -160,7 +160,7 @@ TEST(Judgement, AHaltedServiceIsNoLostQuorum) {
             "member 1 leads and has a quorum, but has halted and serves nothing");
 }
 
-TEST(Judgement, AServerOfAnEarlierRelease) {
+TEST(Judgement, JudgesTheStatusOfAnEarlierRelease) {
   auto nodes = healthy(3);
   for (NodeAnswer& node : nodes) node.status.erase("health_level");
   EXPECT_EQ(judge(nodes).level, Level::good);
@@ -171,7 +171,7 @@ TEST(Judgement, AServerOfAnEarlierRelease) {
 }
 
 // Rolling restarts wait for this condition.
-TEST(Converged, UnderOneLeaderThatServes) {
+TEST(Converged, RequiresAServingLeaderAndEqualHealthyMembers) {
   auto good = healthy(3);
   for (NodeAnswer& node : good) {
     node.status["leader"] = 1;

@@ -32,7 +32,7 @@ TEST(PairLines, AFileIsReadAlikeHoweverItWasSaved) {
   }
 }
 
-TEST(PairLines, WhatCannotBeMeantIsRefusedWithItsLine) {
+TEST(PairLines, InvalidLinesAreRefusedWithTheirNumber) {
   for (const auto& [text, line, cause] :
        std::vector<std::tuple<std::string, int, std::string>>{{"a\t1\nb\t2\t3\n", 2, "second tab"},
                                                               {"a\t1\n\n\t\r\n", 3, "tab only"},
@@ -60,7 +60,7 @@ TEST(PairLines, WhatCannotBeMeantIsRefusedWithItsLine) {
   }
 }
 
-TEST(PairLines, WhatMayBeMeantOtherwiseIsKeptAndTold) {
+TEST(PairLines, AmbiguousLinesAreKeptWithANote) {
   const PairLines read = read_pair_lines(
       "a\t\"x, y\"\nb\t\"say \"\"hi\"\"\"\nc\tM\xfcnchen\nd\t\"plain\"\ne\t\"\n f\t \n");
   EXPECT_EQ(read.pairs[0].second, "\"x, y\"");
@@ -74,7 +74,7 @@ TEST(PairLines, WhatMayBeMeantOtherwiseIsKeptAndTold) {
   EXPECT_TRUE(read_pair_lines("a\tM\xc3\xbcnchen \xf0\x9f\x98\x80\n").notes.empty());
 }
 
-TEST(PairLines, EveryDumpIsReadAsWhatWasThere) {
+TEST(PairLines, EveryDumpReadsBackUnchanged) {
   Pairs all{{"\xef\xbb\xbfkey", "\xef\xbb\xbfvalue"}, {"", "of no key"}, {"of no value", ""}};
   std::string every;
   for (int c = 0; c < 256; ++c) every += static_cast<char>(c);

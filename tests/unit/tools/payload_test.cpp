@@ -13,7 +13,7 @@ namespace {
 
 using std::literals::operator""sv;
 
-TEST(Payload, TextMsgpackAndTheRest) {  // kShownMax
+TEST(Payload, IsShownAsAStringJsonOrHex) {  // kShownMax
   EXPECT_EQ(payload_text("reset"), "reset");
   EXPECT_EQ(payload_text("Grüße, 世界"), "Grüße, 世界");
   EXPECT_EQ(payload_text(""), "\"\"");

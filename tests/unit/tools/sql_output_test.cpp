@@ -16,7 +16,7 @@ Json rows_of(const char* text) { return Json::parse(text); }
 
 const std::vector<std::string> kColumns{"id", "item", "x", "n", "b"};
 
-TEST(SqlOutput, ATableForPeople) {
+TEST(SqlOutput, ATableIsAlignedAndEscaped) {
   EXPECT_EQ(SqlOutput("table", kColumns).add(rows_with_everything()),
             " id  item               x  n     b\n"
             "---  ---------------  ---  ----  -------\n"

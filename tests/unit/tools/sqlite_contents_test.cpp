@@ -76,7 +76,7 @@ TEST_F(SqliteContents, RowNumbersTravelUnderAFreeName) {
                     }));
 }
 
-TEST_F(SqliteContents, StatementsCanBeHadAgain) {
+TEST_F(SqliteContents, StatementsCanBeReadInAnyOrder) {
   write(
       "create table none(a); create table t(a integer primary key, b);"
       "insert into t values (-300, 'x'), (5, x'00'), (6, 9e999), (7, null)");
@@ -135,7 +135,7 @@ TEST_F(SqliteContents, VirtualTablesAreFilledThroughThemselves) {
       << refusal();
 }
 
-TEST_F(SqliteContents, WhatCannotBeReadSaysWhatToDo) {
+TEST_F(SqliteContents, ACorruptFileIsReportedWithARemedy) {
   write("create table t(a); insert into t select value from json_each('[1,2,3]')");
   std::FILE* file = std::fopen(path_.c_str(), "r+b");
   ASSERT_NE(file, nullptr);

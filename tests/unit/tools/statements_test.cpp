@@ -37,7 +37,7 @@ TEST(Statements, EndWhereSqliteEndsThem) {
   EXPECT_EQ(script.rest.line, 7U);
 }
 
-TEST(Statements, WhatIsNotFinishedIsTheRest) {
+TEST(Statements, AnIncompleteStatementIsReturnedAsTheRest) {
   for (const char* text : {"select 'a;", "select \"a;", "create trigger r begin select 1;",
                            "explain create trigger r begin select 1;", "select 1 /* ; "})
     EXPECT_TRUE(split_statements(text).statements.empty()) << text;

@@ -15,7 +15,7 @@ std::string said(const std::string& command) {
 }
 
 // Idempotency keys are stored with a hash of these bytes, so they never change.
-TEST(Comparable, IsWhatReleasedProgramsWrote) {
+TEST(Comparable, MatchesTheBytesOfReleasedClients) {
   const auto expect = [](const std::string& command, const std::string& released) {
     EXPECT_EQ(said(command), released);
     EXPECT_EQ(said(released), released);
@@ -33,7 +33,7 @@ TEST(Comparable, IsWhatReleasedProgramsWrote) {
   expect(raftcs::pack("keys", std::vector<std::string>(20, "key")), keys);
 }
 
-TEST(Comparable, OtherLanguagesSayTheSame) {
+TEST(Comparable, IgnoresHowALanguageEncodesAValue) {
   const std::string incr = "\x93\xa4incr\xc6\0\0\0\1n\xd3\0\0\0\0\0\0\0\xc8"s;
   EXPECT_EQ(said("\x93\xa4incr\xa1n\xcc\xc8"s), incr);
   EXPECT_EQ(said("\x93\xc4\x04incr\xc4\x01n\xd1\x00\xc8"s), incr);
@@ -43,7 +43,7 @@ TEST(Comparable, OtherLanguagesSayTheSame) {
   EXPECT_EQ(said("\x93\xa4incr\xa1n\xd0\x05"s), said(raftcs::pack("incr", "n", 5)));
 }
 
-TEST(Comparable, OtherValuesStayApart) {
+TEST(Comparable, KeepsDifferentValuesDistinct) {
   const std::string highest = "\x91\xcf\xff\xff\xff\xff\xff\xff\xff\xff"s;
   EXPECT_EQ(said(highest), highest);
   EXPECT_NE(said("\x91\xff"s), highest);
@@ -51,7 +51,7 @@ TEST(Comparable, OtherValuesStayApart) {
   EXPECT_EQ(said(others), others);
 }
 
-TEST(Comparable, WhatIsNoArrayIsItself) {
+TEST(Comparable, LeavesAnythingButAValidArrayUnchanged) {
   for (const std::string& command : {""s, "5"s, "\xa3tea"s, "\x92\x01"s, "\x91\x01\x02"s,
                                      "\x91\xcf\x01"s, std::string(100, '\x91')})
     EXPECT_EQ(said(command), "itself");

@@ -55,7 +55,7 @@ TEST(Offers, EveryDamagedBitAndEveryCutIsRefused) {
 }
 
 // A node that does not know the type drops the frame, and is recognised by its silence.
-TEST(Offers, AreNoOtherFrame) {
+TEST(Offers, AreAnUnknownTypeToTheRaftDecoder) {
   PeerEnvelope from;
   std::vector<raft::Message> messages;
   DecodeError error;

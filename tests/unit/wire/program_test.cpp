@@ -52,7 +52,7 @@ std::string refusal(const std::string& hex) {
 
 }  // namespace
 
-TEST(Program, TheExamplesOfTheDocumentation) {
+TEST(Program, TheDocumentedExamplesMatchTheCodec) {
   const std::vector<Bytes> all = examples();
   ASSERT_EQ(all.size(), 2u);
   EXPECT_EQ(all[0], encode_program(ProgramApply{1, 1'000'000'000, {{7, 3, "tea"}}}));
@@ -64,7 +64,7 @@ TEST(Program, TheExamplesOfTheDocumentation) {
   EXPECT_EQ(done.next_timer_ns, INT64_MAX);
 }
 
-TEST(Program, WhatIsWrittenIsRead) {
+TEST(Program, MessagesRoundTrip) {
   ProgramSessionEnded ended;
   ended.apply_version = 3;
   ended.time_ns = -5;
@@ -104,7 +104,7 @@ TEST(Program, FieldsMayBeMissingAtTheEndOrBeNew) {
 }
 
 // ["done", 0, [], next timer, digest]: the bytes are those of msgpackr and @msgpack/msgpack.
-TEST(Program, NumbersOfLanguagesThatHaveOnlyFloats) {
+TEST(Program, AcceptsFloatsAsIntegers) {
   const auto done = [](const std::string& timer, const std::string& digest = "00") {
     return read<ProgramDone>(bytes_of("95 a4 64 6f 6e 65 00 90 " + timer + " " + digest));
   };
@@ -128,7 +128,7 @@ TEST(Program, NumbersOfLanguagesThatHaveOnlyFloats) {
   EXPECT_EQ(read<ProgramReply>(reply).app_code, 3);
 }
 
-TEST(Program, TextsAndBytesOfLanguagesThatHaveOneTypeForBoth) {
+TEST(Program, AcceptsStringsAndBytesInterchangeably) {
   const Bytes reply = bytes_of("94 a5 72 65 70 6c 79 00 00 a2 6f 6b");
   EXPECT_EQ(read<ProgramReply>(reply).data, "ok");
   const Bytes log = bytes_of("93 a3 6c 6f 67 01 c4 02 6f 6b");
@@ -137,7 +137,7 @@ TEST(Program, TextsAndBytesOfLanguagesThatHaveOneTypeForBoth) {
   EXPECT_TRUE(read<ProgramDone>(done).replies.empty());
 }
 
-TEST(Program, AWrongValueIsNamedWithWhatIsDue) {
+TEST(Program, AWrongValueIsReportedWithTheExpectedType) {
   const std::string done = "95 a4 64 6f 6e 65 00 90 ";
   EXPECT_EQ(refusal(done + "cb 7f f8 00 00 00 00 00 00 00"),
             "done: `next_timer_ns` is a float that is not a whole number of 64 bits (byte 17)");
@@ -158,7 +158,7 @@ TEST(Program, AWrongValueIsNamedWithWhatIsDue) {
             "done: `status` is cut off by the end of the frame (byte 6)");
 }
 
-TEST(Program, WhatIsNoMessageIsRefused) {
+TEST(Program, MalformedMessagesAreRejected) {
   EXPECT_NE(refusal("").find("is missing"), std::string::npos);
   EXPECT_NE(refusal("90").find("is empty"), std::string::npos);
   EXPECT_EQ(refusal("91 a3 66 6f 6f"), "there is no message 'foo'");

@@ -9,7 +9,7 @@ namespace {
 
 const ReplyDigest kLargest{Term(UINT64_MAX), Index(UINT64_MAX - 1), UINT32_MAX, UINT64_MAX - 2};
 
-TEST(ReplicaFrames, Dissent) {
+TEST(ReplicaFrames, ADissentRoundTripsAndRejectsCorruption) {
   for (const PeerDissent& sent :
        {PeerDissent{}, PeerDissent{ServiceNum(2), kLargest, {{}, kLargest}}}) {
     const Bytes frame = encode_peer_dissent(some_envelope(), sent);
@@ -28,7 +28,7 @@ TEST(ReplicaFrames, VerdictsAreBounded) {
   }
 }
 
-TEST(ReplicaFrames, Skip) {
+TEST(ReplicaFrames, ASkipRoundTripsAndRejectsCorruption) {
   const PeerSkip sent{PeerSkip::Kind::restarted, UINT64_MAX, ServiceNum(2), Index(3)};
   const Bytes frame = encode_peer_skip(some_envelope(), sent);
   PeerSkip received;

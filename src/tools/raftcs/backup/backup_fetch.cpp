@@ -31,8 +31,8 @@ Json status_of(const Context& context, const std::string& member) {
 }
 
 // For slow calls. After each timeout it checks that the member is alive, and doubles the wait.
-Json ask_patiently(const Context& context, const std::string& member, const std::string& verb,
-                   const std::string& args = "{}") {
+Json ask_with_backoff(const Context& context, const std::string& member, const std::string& verb,
+                      const std::string& args = "{}") {
   for (int64_t patience_ms = context.timeout_ms;; patience_ms *= 2) {
     const raftcs::Event reply =
         Session(context.endpoint_list(), patience_ms).admin(member, verb, args);
@@ -55,7 +55,7 @@ void take_snapshot(const Context& context, const std::string& source, uint64_t l
                    bool must_be_healthy) {
   for (int asked = 0; asked < kAskedMax; ++asked, usleep(kPauseMs * 1'000)) {
     if (status_of(context, source).value("applied", uint64_t{0}) < least) continue;
-    const Json taken = ask_patiently(context, source, "snapshot", R"({"checkpoint":true})");
+    const Json taken = ask_with_backoff(context, source, "snapshot", R"({"checkpoint":true})");
     if (taken.value("index", uint64_t{0}) < least) continue;  // one was under way already
     if (must_be_healthy && taken.value("unhealthy", 0) > 0) throw UnhealthySource(source);
     if (taken.value("needs_replay", false))
@@ -168,7 +168,7 @@ Json fetch(const Context& context, const std::string& source, BackupTarget& targ
   const int64_t now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(since_1970).count();
   SourceHold hold(context, source);
   const Json args{{"wall_time_ms", now_ms}, {"reader", hold.id()}, {"libraries", true}};
-  const Json begun = ask_patiently(context, source, "backup", args.dump());
+  const Json begun = ask_with_backoff(context, source, "backup", args.dump());
   const std::string head = from_base64(begun.value("head", "")).value_or("");
   target.write(head);
   const uint64_t size = begun.value("size", uint64_t{0});
@@ -189,7 +189,7 @@ Json state_of(const Context& context, const std::string& source, const std::stri
   Json which{{"name", service}, {"reader", hold.id()}};
   for (const int64_t end_ms = mono_ms() + kPatienceMs; mono_ms() < end_ms;) {
     end_if_interrupted();
-    Json state = ask_patiently(context, source, "service_files", which.dump());
+    Json state = ask_with_backoff(context, source, "service_files", which.dump());
     if (state.contains("files") || state["index"] == 0) return state;
     which["index"] = state["index"];
     usleep(kPauseMs * 1'000);
@@ -337,7 +337,7 @@ Json fetch_checkpoint_file(const Context& context, const std::string& source,
                            BackupTarget& target) {
   SourceHold hold(context, source);
   const Json which{{"name", service}, {"reader", hold.id()}, {"checkpoint", true}};
-  const Json state = ask_patiently(context, source, "service_files", which.dump());
+  const Json state = ask_with_backoff(context, source, "service_files", which.dump());
   return read_state_file(context, source, service, state, name, hold, target);
 }
 

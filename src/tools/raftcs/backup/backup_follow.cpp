@@ -222,14 +222,14 @@ class Follower {
     cluster_ = cluster;
     const std::string data = from_base64(part.value("data", "")).value_or("");
     if (!data.empty()) {
-      if (log_fd_ < 0 || begins_anew_)
+      if (log_fd_ < 0 || starts_new_file_)
         begin_log(last_ + 1, from_base64(part.value("head", "")).value_or(""));
       append(data);
       news_ms_ = mono_ms();
       said_.clear();
       asked_.clear();
     }
-    begins_anew_ = begins_anew_ || last_ == 0;
+    starts_new_file_ = starts_new_file_ || last_ == 0;
     last_ = part.value("last_index", uint64_t{0});
     return last_ >= part.value("commit", uint64_t{0});
   }
@@ -259,7 +259,7 @@ class Follower {
     const std::string path = path_of("log", first);
     log_fd_ = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (log_fd_ < 0) fail("cannot create " + path);
-    begins_anew_ = false;
+    starts_new_file_ = false;
     append(head);
     sync();
     sync_directory_of(path);
@@ -289,11 +289,11 @@ class Follower {
     if (is_over_) {
       backup_.join();
       is_over_ = false;
-      if (is_local_trouble_) throw Final(backup_trouble_);
-      if (backup_trouble_.empty()) {
+      if (is_local_trouble_) throw Final(backup_error_);
+      if (backup_error_.empty()) {
         forget_old();
       } else {
-        say("there is no new backup: " + backup_trouble_);
+        say("there is no new backup: " + backup_error_);
         backup_due_ = true;
         again_ms_ = mono_ms() + kTryAgainMs;
       }
@@ -303,7 +303,7 @@ class Follower {
     if (backup_.joinable() || !(backup_due_ || is_long) || mono_ms() < again_ms_) return;
     backup_due_ = false;
     log_bytes_ = 0;
-    begins_anew_ = true;  // so that older log files can be deleted later
+    starts_new_file_ = true;  // so that older log files can be deleted later
     backup_ = std::thread([this] { take_backup(); });
   }
 
@@ -320,7 +320,7 @@ class Follower {
   }
 
   void take_backup() {  // a thread of its own
-    backup_trouble_.clear();
+    backup_error_.clear();
     try {
       const Context now = context_;
       NewFile file(options_.directory + "/backup.part");
@@ -332,7 +332,7 @@ class Follower {
       write_out("backup at entry " + std::to_string(index) + ", " +
                 time_text(backup.value("wall_time_ms", int64_t{0})) + "\n");
     } catch (const std::exception& e) {
-      backup_trouble_ = e.what();
+      backup_error_ = e.what();
       is_local_trouble_ = dynamic_cast<const LocalFailure*>(&e) != nullptr;
     }
     is_over_ = true;
@@ -350,14 +350,14 @@ class Follower {
   int64_t news_ms_ = 0;
 
   int log_fd_ = -1;
-  bool begins_anew_ = false;  // the next entries go into a new file
+  bool starts_new_file_ = false;  // the next entries go into a new file
   uint64_t unsynced_ = 0;
   uint64_t log_bytes_ = 0;  // since the last backup was begun
 
   bool backup_due_ = false;
   int64_t again_ms_ = 0;
   std::thread backup_;
-  std::string backup_trouble_;  // this and the next field belong to a running backup thread
+  std::string backup_error_;  // this and the next field belong to a running backup thread
   bool is_local_trouble_ = false;
   std::atomic<uint64_t> backup_bytes_{0};
   std::atomic<bool> is_over_{false};

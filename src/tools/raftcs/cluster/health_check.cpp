@@ -57,7 +57,7 @@ const NodeAnswer* answer_of(const std::vector<NodeAnswer>& nodes, const Json& le
 bool votes(const Json& member) { return field_or<std::string>(member, "role", "") == "voter"; }
 
 // The voters that follow this leader and that it can reach, by id.
-std::map<uint64_t, const Json*> heard_voters(const Json& leader) {
+std::map<uint64_t, const Json*> reachable_voters(const Json& leader) {
   std::map<uint64_t, const Json*> heard;
   if (!leader.contains("members") || !leader.contains("peers")) return heard;
   for (const Json& member : leader["members"])
@@ -283,7 +283,7 @@ std::string Judgement::line() const {
 
 std::vector<CutLink> cut_links(const std::vector<NodeAnswer>& nodes, const Json& leader) {
   std::vector<CutLink> all;
-  const auto heard = heard_voters(leader);
+  const auto heard = reachable_voters(leader);
   for (const auto& [from, member] : heard) {
     const NodeAnswer* node = answer_of(nodes, leader, from);
     if (node == nullptr || !node->status.contains("unconnected")) continue;

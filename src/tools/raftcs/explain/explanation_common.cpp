@@ -100,10 +100,10 @@ void add_strangers(Explanation& e, const ClusterView& view) {
   suggest(e, "systemctl stop raftcs-server", view.strange.front()->endpoint);
 }
 
-void add_troubles(Explanation& e, const ClusterView& view, const MemberView& member,
-                  int level_min) {
+void add_reported_faults(Explanation& e, const ClusterView& view, const MemberView& member,
+                         int level_min) {
   if (!member.answers()) return;
-  for (const NodeTrouble& trouble : troubles_of(*member.asked)) {
+  for (const NodeFault& trouble : faults_of(*member.asked)) {
     if (trouble.level < level_min) continue;
     std::string fact = say(member.name(), ": ", trouble.text);
     if (std::find(e.facts.begin(), e.facts.end(), fact) == e.facts.end())
@@ -112,7 +112,7 @@ void add_troubles(Explanation& e, const ClusterView& view, const MemberView& mem
   }
 }
 
-std::string files_on_their_way(const ClusterView& view, const MemberView& member) {
+std::string incoming_files_text(const ClusterView& view, const MemberView& member) {
   if (member.answers()) return copies_text(*member.asked, "from", 0, member);
   std::string text;
   for (const NodeAnswer* node : view.here)

@@ -38,10 +38,11 @@ uint64_t per_second(const Facts& facts, const NodeAnswer& node, const char* name
 Explanation explain_silence(const Facts& facts);  // nobody answers
 void add_strangers(Explanation& e, const ClusterView& view);
 // Adds the health conditions that the member reports, from this severity on.
-void add_troubles(Explanation& e, const ClusterView& view, const MemberView& member, int level_min);
+void add_reported_faults(Explanation& e, const ClusterView& view, const MemberView& member,
+                         int level_min);
 
 // "member 3 gets the state files of service shop: 1.2 of 5.0 GB"; empty: none come.
-std::string files_on_their_way(const ClusterView& view, const MemberView& member);
+std::string incoming_files_text(const ClusterView& view, const MemberView& member);
 void add_merges(Explanation& e, const MemberView& member);  // of state files, by its disk
 
 }  // namespace tools

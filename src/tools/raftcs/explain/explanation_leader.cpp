@@ -22,7 +22,7 @@ void add_silent_voters(Explanation& e, const ClusterView& view) {
 }
 
 // Enough voters are up but none leads: they cannot reach each other, or may not vote.
-void add_vain_elections(Explanation& e, const Facts& facts, const ClusterView& view) {
+void add_failed_elections(Explanation& e, const Facts& facts, const ClusterView& view) {
   for (const NodeAnswer* node : view.here)
     if (const uint64_t terms = per_second(facts, *node, "term"); terms > 0)
       e.facts.push_back(say("member ", id_of(node->status), " is in term ",
@@ -68,7 +68,7 @@ bool add_missing_writes(Explanation& e, const ClusterView& view) {
 }
 
 // Relaying is not a fault: the cluster serves, but more slowly.
-void add_detour(Explanation& e, const NodeAnswer& leader) {
+void add_relay_note(Explanation& e, const NodeAnswer& leader) {
   e.answer += ", and commands from here reach it through another member";
   e.facts.push_back(say(cause_of(leader, Others::answer)));
   e.facts.push_back(
@@ -96,7 +96,7 @@ Explanation why_no_leader(const Facts& facts) {
         e.answer += say("; ", voters - 1, " voters keep the data, and ", endurance);
       if (!e.is_well) e.answer = "these servers are not one cluster; " + e.answer;
       add_strangers(e, view);
-      if (view.leader->relayed) add_detour(e, *view.leader);
+      if (view.leader->relayed) add_relay_note(e, *view.leader);
       return e;
     }
     e.answer =
@@ -104,7 +104,7 @@ Explanation why_no_leader(const Facts& facts) {
     e.facts.push_back(say("it has applied ", number(status, "applied"), " of ",
                           number(status, "commit"), " entries, ",
                           per_second(facts, *view.leader, "applied"), " in the last second"));
-    if (const MemberView* leader = view.find(id)) add_troubles(e, view, *leader, 1);
+    if (const MemberView* leader = view.find(id)) add_reported_faults(e, view, *leader, 1);
     suggest(e, command_at(view, "status"));
     return e;
   }
@@ -130,8 +130,8 @@ Explanation why_no_leader(const Facts& facts) {
   add_strangers(e, view);
   if (answering >= view.needed() && add_missing_writes(e, view)) return e;
   if (answering < view.needed()) add_silent_voters(e, view);
-  for (const MemberView& member : view.members) add_troubles(e, view, member, 1);
-  if (answering >= view.needed()) add_vain_elections(e, facts, view);
+  for (const MemberView& member : view.members) add_reported_faults(e, view, member, 1);
+  if (answering >= view.needed()) add_failed_elections(e, facts, view);
   return e;
 }
 
@@ -142,7 +142,7 @@ Explanation explain_divergence(const ClusterView& view) {
   Explanation e;
   for (const MemberView& member : view.members) {
     if (!member.answers()) continue;
-    for (const NodeTrouble& trouble : troubles_of(*member.asked)) {
+    for (const NodeFault& trouble : faults_of(*member.asked)) {
       if (trouble.kind != "diverged" || !e.facts.empty()) continue;
       e.answer = "the members have different data, and none is known to be right";
       e.facts.push_back(say(trouble.text));

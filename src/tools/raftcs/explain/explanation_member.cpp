@@ -75,7 +75,7 @@ void add_applying(Explanation& e, const Facts& facts, const ClusterView& view,
 // to be committed earlier.
 bool has_what_others_lack(const Facts& facts, const ClusterView& view, const MemberView& member) {
   if (!member.answers()) return false;
-  for (const NodeTrouble& trouble : troubles_of(*member.asked))
+  for (const NodeFault& trouble : faults_of(*member.asked))
     if (trouble.kind == "contradicted") return true;
   const NodeAnswer* before = find_before(facts, *member.asked);
   return before != nullptr && view.leader != nullptr &&
@@ -87,7 +87,7 @@ bool has_what_others_lack(const Facts& facts, const ClusterView& view, const Mem
 Explanation explain_only_copy(const ClusterView& view, const MemberView& member) {
   Explanation e;
   e.answer = say(member.name(), " has committed entries that the others never had");
-  for (const NodeTrouble& trouble : troubles_of(*member.asked))
+  for (const NodeFault& trouble : faults_of(*member.asked))
     if (trouble.kind == "contradicted") e.facts.push_back(say(member.name(), ": ", trouble.text));
   if (e.facts.empty())
     e.facts.push_back(
@@ -110,16 +110,16 @@ void add_reason_for_silence(Explanation& e, const ClusterView& view, const Membe
     }
     return suggest(e, "systemctl start raftcs-server", member.name());
   }
-  const std::vector<NodeTrouble> troubles = troubles_of(*member.asked);
+  const std::vector<NodeFault> troubles = faults_of(*member.asked);
   const bool is_refused = std::any_of(troubles.begin(), troubles.end(),
                                       [](const auto& each) { return each.kind == "standing"; });
   if (is_refused) {
     e.facts.push_back("it is running, but the others reject its messages");
-    return add_troubles(e, view, member, 1);
+    return add_reported_faults(e, view, member, 1);
   }
   e.facts.push_back(
       say("it is running, so check the network path from the leader to ", member.peer_address));
-  add_troubles(e, view, member, 1);
+  add_reported_faults(e, view, member, 1);
   suggest(e, "nc -vz " + host_and_port(member.peer_address),
           say("member ", id_of(view.leader->status)));
 }
@@ -150,10 +150,10 @@ Explanation why_member_lags(const Facts& facts, uint64_t id) {
     e.answer = say(member->name(), " receives no new entries: ", e.answer);
     return e;
   }
-  const std::string files = files_on_their_way(view, *member);
+  const std::string files = incoming_files_text(view, *member);
   if (id == id_of(view.leader->status)) {
     add_applying(e, facts, view, *member);
-    add_troubles(e, view, *member, 1);
+    add_reported_faults(e, view, *member, 1);
     e.is_well = e.facts.empty() && files.empty();
     e.answer = say(member->name(), e.is_well ? " leads: the others catch up with it"
                                              : " leads, but is lagging or unhealthy");
@@ -170,7 +170,7 @@ Explanation why_member_lags(const Facts& facts, uint64_t id) {
                           ", has had no contact with it for ", seconds_text(silent_ms)));
     add_reason_for_silence(e, view, *member);
   }
-  add_troubles(e, view, *member, 1);
+  add_reported_faults(e, view, *member, 1);
   // The leader's progress for an unreachable member is stale, or predates its leadership.
   if (member->progress != nullptr && silent_ms == 0 && !member->witness)
     add_progress(e, facts, view, *member);

@@ -14,7 +14,7 @@ void add_full_disks(Explanation& e, const ClusterView& view) {
   Explanation disks;
   for (const MemberView& member : view.members) {
     if (!member.votes || !member.answers()) continue;
-    for (const NodeTrouble& trouble : troubles_of(*member.asked)) {
+    for (const NodeFault& trouble : faults_of(*member.asked)) {
       if (trouble.kind != "no_space") continue;
       ++full;
       disks.facts.push_back(say(member.name(), ": ", trouble.text));
@@ -109,9 +109,9 @@ Explanation why_session_waits(const Facts& facts) {
   add_full_disks(e, view);
   const MemberView* leader = view.find(id_of(view.leader->status));
   if (leader != nullptr && leader->answers())
-    for (const NodeTrouble& trouble : troubles_of(*leader->asked))
+    for (const NodeFault& trouble : faults_of(*leader->asked))
       if (trouble.level >= 2 && trouble.kind != "diverged") {  // which holds nobody up
-        add_troubles(e, view, *leader, 2);
+        add_reported_faults(e, view, *leader, 2);
         break;
       }
   add_write_locks(e, facts, view);

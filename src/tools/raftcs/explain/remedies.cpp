@@ -70,8 +70,8 @@ std::string bare(const std::string& endpoint) {
 
 }  // namespace
 
-std::vector<NodeTrouble> troubles_of(const NodeAnswer& node) {
-  std::vector<NodeTrouble> troubles;
+std::vector<NodeFault> faults_of(const NodeAnswer& node) {
+  std::vector<NodeFault> troubles;
   const auto list = node.status.find("troubles");
   if (list != node.status.end() && list->is_array()) {
     for (const ordered_json& each : *list)
@@ -101,7 +101,7 @@ void suggest(Explanation& explanation, const std::string& command, const std::st
   explanation.where = where;
 }
 
-void suggest_for(Explanation& explanation, const NodeTrouble& trouble, const ClusterView& view,
+void suggest_for(Explanation& explanation, const NodeFault& trouble, const ClusterView& view,
                  uint64_t member) {
   // A restart would replay a command that hangs. The fault's text has the right advice.
   if (trouble.code == "stalled") return;

@@ -175,7 +175,7 @@ void add_lock_command(CLI::App& app, Context& context) {
   command->callback([&context, lock] {
     context.action = [&context, lock] {
       const bool in_terminal = isatty(STDIN_FILENO) != 0;
-      if (in_terminal) go_on_behind_job();
+      if (in_terminal) fork_behind_shell_job();
       catch_signals();
       return Holder(context, *lock, in_terminal).run();
     };

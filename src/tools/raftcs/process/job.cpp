@@ -17,7 +17,7 @@ namespace {
 volatile pid_t g_behind = 0;
 }
 
-void go_on_behind_job() {
+void fork_behind_shell_job() {
   const pid_t job = getpid();
   const pid_t child = fork();
   if (child < 0) throw Failure(kFailed, std::string("fork: ") + strerror(errno));

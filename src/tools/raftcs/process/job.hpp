@@ -9,6 +9,6 @@ namespace tools {
 // Call it before starting any thread. It returns in a child, which dies with this process. This
 // process only stops and continues for the shell, forwards signals, and exits as the child does.
 // Ctrl-Z reaches the child as well, until it ignores SIGTSTP.
-void go_on_behind_job();
+void fork_behind_shell_job();
 
 }  // namespace tools

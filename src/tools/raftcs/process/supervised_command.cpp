@@ -68,7 +68,7 @@ void continue_command(int) {
 
 // Ctrl-Z has stopped the command. The shell watches only its own job, which is this group, so this
 // group stops too until the shell continues it.
-void stand_with_command(int signal_number) {
+void stop_with_command(int signal_number) {
   const sig_atomic_t foreground = g_foreground;
   if (signal_number == SIGSTOP && foreground == 0) return;  // sent by a process, not by Ctrl-Z
   g_continued = 0;
@@ -98,7 +98,7 @@ void stand_with_command(int signal_number) {
   for (;;) {
     const pid_t who = waitpid(command, &status, WUNTRACED);
     if (who == command && WIFSTOPPED(status))
-      stand_with_command(WSTOPSIG(status));
+      stop_with_command(WSTOPSIG(status));
     else if (who >= 0 || errno != EINTR)
       break;
   }

@@ -29,7 +29,7 @@ namespace {
 
 }  // namespace
 
-void tell_note(const std::string& note) {
+void print_import_note(const std::string& note) {
   if (!note.empty()) std::fprintf(stderr, "raftcs: %s\n", note.c_str());
 }
 
@@ -42,9 +42,9 @@ void send_import(SqlService& service, const ImportSource& source) {
   if (begin == 0 && source.check) source.check();
   if (source.on_done) source.on_done(0, begin);
   if (begin == source.count)
-    tell_note("an interrupted import had already imported everything");
+    print_import_note("an interrupted import had already imported everything");
   else if (begin > 0)
-    tell_note("resuming at " + source.place(begin) + ", where this import was interrupted");
+    print_import_note("resuming at " + source.place(begin) + ", where this import was interrupted");
   SqlBatches batches(service);
   try {
     Progress bar("importing", source.count);

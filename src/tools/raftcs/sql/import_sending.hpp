@@ -28,6 +28,6 @@ struct ImportSource {
 void send_import(SqlService& service, const ImportSource& source);
 
 // Notes are for people, on stderr.
-void tell_note(const std::string& note);
+void print_import_note(const std::string& note);
 
 }  // namespace tools

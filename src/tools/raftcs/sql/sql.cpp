@@ -53,7 +53,7 @@ int run_sql(const Context& context, const SqlOptions& options) {
     return isatty(STDIN_FILENO) == 1 ? run_sql_shell(context, service)
                                      : run_script(context, service);
   if (options.sql.starts_with('.')) {
-    run_point_command(service, options.sql);
+    run_dot_command(service, options.sql);
     return kDone;
   }
   const std::vector<Statement> statements = statements_of(options.sql);

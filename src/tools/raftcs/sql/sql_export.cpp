@@ -24,7 +24,7 @@ namespace fs = std::filesystem;
 constexpr const char* kSqlType = "org.raftcs.sql";
 
 // Rejects a leftover WAL or journal, which SQLite would apply to the new file.
-void check_beside(const std::string& path) {
+void check_no_journal(const std::string& path) {
   std::error_code none;
   for (const char* ending : {"-wal", "-journal"})
     if (const std::string beside = path + ending;
@@ -170,7 +170,7 @@ int export_service(const Context& context, const std::string& service,
   if (to.stream >= 0)
     throw Failure(kUsage, "an export needs the name of a new file, not a pipe or standard output");
   check_free(to.path, options.replaces);
-  check_beside(to.path);
+  check_no_journal(to.path);
   if (!options.takes_checkpoint && !options.salvages) check_type(context, service);
   NewFile file(to.path + ".part");
   const Json got = options.salvages           ? export_salvaged(context, service, file)
@@ -180,7 +180,7 @@ int export_service(const Context& context, const std::string& service,
     throw Failure(kFailed, "service " + service + " is empty: it has had no command yet");
   file.sync();
   check_free(to.path, options.replaces);
-  check_beside(to.path);
+  check_no_journal(to.path);
   file.publish(to.path);
   Json report{{"file", options.file}, {"bytes", got["bytes"]}, {"index", got["index"]}};
   report.update(got);

@@ -240,7 +240,7 @@ void import_csv(const Context& context, SqlService& service, const std::string& 
     csv.choose_types();
   else
     csv.fit(existing);
-  for (const std::string& note : csv.notes()) tell_note(note);
+  for (const std::string& note : csv.notes()) print_import_note(note);
   std::string names, marks;
   for (const TableColumn& column : csv.columns()) {
     names += (names.empty() ? "" : ",") + quoted_name(column.name);
@@ -267,7 +267,7 @@ void import_csv(const Context& context, SqlService& service, const std::string& 
     return i > 1 ? pack_sql({}, all[i - 1].cells) : pack_sql(insert, all[0].cells);
   };
   send_import(service, source);
-  if (existing.empty()) tell_note("created the table " + made);
+  if (existing.empty()) print_import_note("created the table " + made);
   if (context.json())
     print_json({{"table", table}, {"rows", all.size()}, {"created", existing.empty()}},
                After::kDoing);
@@ -308,7 +308,7 @@ int import_file(const Context& context, SqlService& service, const ImportOptions
     throw Failure(kUsage, "this is an SQLite file: give its name instead of - or a pipe");
   std::string note;
   const std::string text = utf8_of(bytes, options.encoding, &note);
-  tell_note(note);
+  print_import_note(note);
   if (options.separator.empty() && (is_json(text) || is_markup(text)))
     throw Failure(kUsage, std::string("the input is ") +
                               (is_markup(text) ? "XML or HTML" : "JSON") +
@@ -328,7 +328,7 @@ int import_file(const Context& context, SqlService& service, const ImportOptions
   const char separator = options.separator.empty() ? csv_separator(text, options.csv, &notes)
                                                    : named_separator(options.separator);
   std::vector<CsvRow> rows = read_csv(text, separator, options.csv, &notes);
-  for (const std::string& guess : notes) tell_note(guess);
+  for (const std::string& guess : notes) print_import_note(guess);
   CsvOptions csv = options.csv;
   csv.has_semicolons = separator == ';';
   import_csv(context, service, options.table.empty() ? stem_of(options.file) : options.table,

@@ -63,7 +63,7 @@ std::string history_file() {
   return home == nullptr ? "" : std::string(home) + "/.raftcs_sql_history";
 }
 
-bool run_point_command(const Ask& ask, const std::string& line) {
+bool run_dot_command(const Ask& ask, const std::string& line) {
   std::istringstream words(line);
   std::string command, argument;
   words >> command >> argument;
@@ -99,7 +99,7 @@ class SqlShell {
   // False: the shell is to end.
   bool take(const std::string& line) {
     if (typed_.empty() && line.starts_with('.'))
-      return run_point_command([this](const std::string& sql) { return rows_of(sql); }, line);
+      return run_dot_command([this](const std::string& sql) { return rows_of(sql); }, line);
     typed_ += line + "\n";
     const Script script = split_statements(typed_);
     if (!script.rest.text.empty()) return true;
@@ -177,8 +177,8 @@ class SqlShell {
 
 }  // namespace
 
-bool run_point_command(SqlService& service, const std::string& line) {
-  return run_point_command([&](const std::string& sql) { return service.rows_of(sql); }, line);
+bool run_dot_command(SqlService& service, const std::string& line) {
+  return run_dot_command([&](const std::string& sql) { return service.rows_of(sql); }, line);
 }
 
 int run_sql_shell(const Context& context, SqlService& service) {

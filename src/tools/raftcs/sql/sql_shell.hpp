@@ -10,6 +10,6 @@ namespace tools {
 int run_sql_shell(const Context& context, SqlService& service);
 
 // .tables and the like; false: the shell is to end.
-bool run_point_command(SqlService& service, const std::string& line);
+bool run_dot_command(SqlService& service, const std::string& line);
 
 }  // namespace tools

@@ -73,7 +73,7 @@ std::string wide_encoding(std::string_view bytes) {
 
 // Finds the first invalid byte in text whose non-ASCII characters are mostly valid UTF-8, which is
 // rare in other encodings. Returns the size if the text is not corrupt UTF-8.
-size_t damage_in(std::string_view bytes) {
+size_t first_corrupt_byte(std::string_view bytes) {
   size_t good = 0, bad = 0, first = bytes.size();
   for (size_t at = 0; at < bytes.size(); ++at) {
     if ((bytes[at] & 0x80) == 0) continue;
@@ -107,7 +107,7 @@ std::string utf8_of(std::string_view bytes, const std::string& encoding, std::st
     throw Failure(kUsage,
                   "the input is not text: save a spreadsheet as CSV, decompress a compressed file, "
                   "and copy an encrypted database without encryption");
-  if (const size_t at = damage_in(bytes); at < bytes.size())
+  if (const size_t at = first_corrupt_byte(bytes); at < bytes.size())
     throw Failure(kUsage, "line " + std::to_string(line_at(bytes, at)) +
                               " has a byte that is not UTF-8, and the rest is: correct it, or "
                               "import the file with --encoding");

@@ -141,7 +141,7 @@ class MinimalRoot(PlatformCase):
         for modules in ('zmq, sqlite3, raftcs', 'raftcs, zmq, sqlite3'):
             self.assertEqual(self.execute('python', '-c', PYTHON_HOST.format(modules=modules)),
                              'ann 2')
-        self.check_programs('--nodes', '1', '--set', 'plugins.isolated=sql')
+        self.check_programs('--nodes', '1', '--set', 'plugins.isolated=sql.so')
 
     def test_npm_package(self) -> None:
         self.environment['PATH'] = f'/data/node_modules/.bin:{RUNTIMES}/bin'

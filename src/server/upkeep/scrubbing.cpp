@@ -77,8 +77,8 @@ void Scrubbing::files_repaired(ServiceNum service) {
 }
 
 const char* Scrubbing::files_remedy() const {
-  return node_.is_alone() ? "; no other member has these state files: restore a backup, or save the "
-                            "intact SQL tables with `raftcs sql export --salvage`"
+  return node_.is_alone() ? "; no other member has these state files: restore a backup, or save "
+                            "the intact SQL tables with `raftcs sql export --salvage`"
                           : "; fetching the state files from another member";
 }
 

@@ -128,12 +128,10 @@ TEST_P(AddressesInNumbers, ManyFramesArriveInOrder) {
   for (size_t n = 0; n < kFrames; ++n) ASSERT_TRUE((*links)->send(1, frame(n)));
   const Mono end = sys::mono_now() + 20 * kNsPerSecond;
   while (asked.size() < kFrames && sys::mono_now() < end) {
-    const size_t before = asked.size();
     std::vector<ServerInput> some;
     (*server)->poll(end, &some);
     EXPECT_LE(some.size(), 4'096u) << "timers get their turn";
     for (ServerInput& input : some) asked.push_back(std::move(input));
-    if (asked.size() == before) continue;
   }
   ASSERT_EQ(asked.size(), kFrames);
   for (size_t n = 0; n < kFrames; ++n) {

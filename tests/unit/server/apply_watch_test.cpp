@@ -77,8 +77,6 @@ class ApplyWatchTest : public testing::Test {
     for (uint64_t i = first; i <= last; ++i) job.entries.push_back(entry(i, term));
     std::vector<ApplyJob> jobs;
     jobs.emplace_back(std::move(job));
-    QueryItem query;
-    query.service = ServiceNum(1);
     ApplyDone done;
     lane_->run(&jobs, &done);
     return done;

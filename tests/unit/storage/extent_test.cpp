@@ -232,7 +232,7 @@ TEST_F(OldLog, OpensOnAFullDiskAndIsGuardedWhenThereIsRoom) {
 
 // The disk fills up at any point, and votes and restarts follow.
 TEST_F(ExtentTest, PS_14_AFullDiskIsNotCorruptionAndHidesNone) {
-  uint64_t refused = 0, cuts = 0;
+  uint64_t cuts = 0;
   for (uint64_t room = 0; room < (20 << 10) && !HasFatalFailure(); room += 1111) {
     disk_.wipe();
     ASSERT_OK(DataDir::create(disk_, kPath, make_identity()));
@@ -241,7 +241,7 @@ TEST_F(ExtentTest, PS_14_AFullDiskIsNotCorruptionAndHidesNone) {
     disk_.set_capacity(disk_.used_bytes() + room);
     uint64_t next = 1;
     while (dir_->write(append_batch(next, 1, 1, 700)).is_ok()) ++next;
-    ++refused;
+    EXPECT_EQ(dir_->write(append_batch(next, 1, 1, 700)).code(), RAFTCS_ERR_NO_SPACE);
     for (uint64_t term = 2; term < 4; ++term) {
       WriteBatch vote;
       vote.hard_state = raft::HardState{Term(term), NodeId(2)};
@@ -253,7 +253,6 @@ TEST_F(ExtentTest, PS_14_AFullDiskIsNotCorruptionAndHidesNone) {
     open();
     EXPECT_EQ(image_.entries.size(), next - 1);
   }
-  EXPECT_GT(refused, 10u);
   EXPECT_GT(cuts, 300u);
 }
 

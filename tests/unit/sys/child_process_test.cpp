@@ -58,7 +58,9 @@ TEST(ChildProcess, StartsWithNoBlockedSignalsInItsOwnProcessGroup) {
   const auto child = shell("grep SigBlk /proc/self/status");
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   EXPECT_EQ(output_of(*child), "SigBlk:\t0000000000000000\n");
-  EXPECT_NE(getpgid(0), child->pid());
+  const auto group = shell("cut -d' ' -f5 /proc/$$/stat");
+  const std::string pid = std::to_string(group->pid());
+  EXPECT_EQ(output_of(*group), pid + "\n");
 }
 
 TEST(ChildProcess, IsKilledWhenItsHandleIsDestroyed) {

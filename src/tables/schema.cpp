@@ -127,27 +127,51 @@ class TableBinder {
   bool has_unknown_choices_ = false;
 };
 
-// List items have no identity. A new item continues an old one that looks the same to this code,
-// or else the one at its place if the length is unchanged.
+// Empty if the canonical value is not a record with fields.
+std::string_view first_field(const Type& type, std::string_view value) {
+  if (type.kind != Type::Kind::record || type.fields.empty()) return {};
+  In in(value);
+  in.map();
+  in.text();
+  return in.value();
+}
+
+// List items have no identity. A new item continues an old one that looks the same to this code, or
+// else the only one with the same first field, which is usually its name. If no item has moved and
+// the length is unchanged, the others continue the items at their places.
 std::vector<std::string_view> match_items(const Type& item,
                                           const std::vector<std::string_view>& values,
                                           std::vector<std::string_view> old) {
-  std::multimap<std::string, size_t, std::less<>> by_value;
+  std::vector<std::string> seen(old.size());
+  std::multimap<std::string_view, size_t> by_value;
+  std::map<std::string_view, std::optional<size_t>> by_first_field;  // nothing: several have it
   for (size_t i = 0; i < old.size(); ++i) {
-    std::string seen;
-    Out out(&seen);
+    Out out(&seen[i]);
     from_stored(item, old[i], &out);
-    by_value.emplace(std::move(seen), i);
+    by_value.emplace(seen[i], i);
+    if (const std::string_view first = first_field(item, seen[i]); !first.empty())
+      if (const auto [known, is_new] = by_first_field.emplace(first, i); !is_new)
+        known->second.reset();
   }
   std::vector<std::string_view> matched(values.size());
-  for (size_t i = 0; i < values.size(); ++i) {
-    const auto same = by_value.lower_bound(values[i]);
-    if (same == by_value.end() || same->first != values[i]) continue;
-    matched[i] = std::exchange(old[same->second], {});
-    by_value.erase(same);
-  }
+  bool are_in_place = values.size() == old.size();
+  const auto match = [&](size_t i, size_t before) {
+    if (!matched[i].empty() || old[before].empty()) return;
+    matched[i] = std::exchange(old[before], {});
+    are_in_place = are_in_place && i == before;
+  };
   for (size_t i = 0; i < values.size() && values.size() == old.size(); ++i)
-    if (matched[i].empty()) matched[i] = old[i];
+    if (seen[i] == values[i]) match(i, i);
+  for (size_t i = 0; i < values.size(); ++i)
+    for (auto same = by_value.lower_bound(values[i]);
+         matched[i].empty() && same != by_value.end() && same->first == values[i];
+         same = by_value.erase(same))
+      match(i, same->second);
+  for (size_t i = 0; i < values.size(); ++i)
+    if (const auto same = by_first_field.find(first_field(item, values[i]));
+        same != by_first_field.end() && same->second)
+      match(i, *same->second);
+  for (size_t i = 0; i < values.size() && are_in_place; ++i) match(i, i);
   return matched;
 }
 

@@ -38,6 +38,26 @@ TEST(Schema, OlderCodePreservesFieldsThatItDoesNotKnowAtAnyDepth) {
                             "by:{y:{a:1,b:0},x:{a:0,b:10}}}"));
 }
 
+TEST(Schema, AnUnknownFieldStaysWithItsItemWhenOlderCodeMovesAndChangesIt) {
+  const char* older = "t: int -> list[{id: str, n: int}]";
+  const char* newer = "t: int -> list[{id: str, n: int, note: str = \"none\"}]";
+  const std::pair<const char*, const char*> edits[] = {
+      {"[{id:b,n:3},{id:c,n:9}]", "[{id:b,n:3,note:y},{id:c,n:9,note:none}]"},
+      {"[{id:b,n:3},{id:a,n:2}]", "[{id:b,n:3,note:y},{id:a,n:2,note:x}]"},
+      {"[{id:a,n:2},{id:b,n:2},{id:c,n:9}]",
+       "[{id:a,n:2,note:x},{id:b,n:2,note:y},{id:c,n:9,note:none}]"},
+      {"[{id:c,n:1},{id:b,n:2}]", "[{id:c,n:1,note:x},{id:b,n:2,note:y}]"}};
+  for (const auto& [written, expected] : edits) {
+    Rig rig;
+    ASSERT_TRUE(rig.deploy({newer}));
+    ASSERT_EQ(rig.failure_of_put("1", "[{id:a,n:1,note:x},{id:b,n:2,note:y}]"), "");
+    ASSERT_TRUE(rig.deploy({older}));
+    ASSERT_EQ(rig.failure_of_put("1", written), "");
+    ASSERT_TRUE(rig.deploy({newer}));
+    EXPECT_EQ(rig.get("1"), V(expected)) << written;
+  }
+}
+
 TEST(Schema, AFieldCanBeRenamedRolledBackAndRemoved) {
   Rig rig;
   ASSERT_TRUE(rig.deploy({"t: int -> {owner: str, n: int}"}));

@@ -250,6 +250,14 @@ class Harness(unittest.TestCase):
             rig.harness.advance(1)
         self.assertEqual(caught.exception.outcome, raftcs.NOT_APPLIED)
 
+    def test_a_delay_may_be_a_timedelta_and_a_wrong_time_is_explained(self) -> None:
+        rig = Rig(datetime)
+        rig.typed.run('ctx.after(timedelta(seconds=1.0005), "ctx.push(1, \'at\', ctx.now_ms)")')
+        rig.harness.advance(2000)
+        self.assertEqual(rig.harness.pushes(), [(1, 'at', [1001])])
+        self.assertRaisesRegex(PluginFailed, 'not a date', rig.typed.run, 'ctx.at(NOON.date(), "")')
+        self.assertRaisesRegex(raftcs.Refused, 'time zone', rig.typed.put, 'k', datetime.now())
+
     def test_mistakes(self) -> None:
         rig = Rig(int)
         rig.typed.put('k', 1)

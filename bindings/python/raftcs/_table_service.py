@@ -14,7 +14,7 @@ from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
 from ._table_values import TableValue, doc_bytes
 from ._typed_definition import Definition, Refused
-from ._typed_replica import DEADLINE_MAX_MS, Context
+from ._typed_replica import DEADLINE_MAX_MS, Context, milliseconds
 from ._typed_values import NIL, ValueType, parse, type_of
 from .msgpack import pack
 
@@ -45,14 +45,16 @@ class TableContext(Context):
         check(self._call.functions.set_timer(txn, raw, len(raw), clock,
                                              int(max(0, min(ms, DEADLINE_MAX_MS)))))
 
-    def after(self, delay_ms: int, name: str) -> None:
-        self._set_timer(name, _table_ffi.TIMER_AFTER, delay_ms)
+    def after(self, delay_ms: Union[datetime.timedelta, int], name: str) -> None:
+        self._set_timer(name, _table_ffi.TIMER_AFTER, milliseconds(delay_ms))
 
     def at(self, when: Union[datetime.datetime, float], name: str) -> None:
         if isinstance(when, datetime.datetime):
             if when.tzinfo is None:
                 raise ValueError("at() needs a time zone, because the members' own may differ")
             when = when.timestamp()
+        elif isinstance(when, datetime.date):
+            raise TypeError("at() needs a datetime with a time zone, not a date")
         self._set_timer(name, _table_ffi.TIMER_AT, when * 1000 + 0.999)
 
     def cancel(self, name: str) -> None:

@@ -67,7 +67,10 @@ def _declared(name: str, method: Method) -> Stub:
                 values = bound.args
             return pack([name, *(write(value) for write, value in zip(method.writers, values))])
         except (TypeError, ValueError) as error:
-            raise Refused(Refused.WRONG_ARGUMENTS, method.wrong_arguments) from error
+            # A deterministic service's text is exact, because replicas compare it.
+            why = f": {error}; " if method.has_tables else ": "
+            raise Refused(Refused.WRONG_ARGUMENTS,
+                          method.wrong_arguments.replace(": ", why, 1)) from error
 
     def decode(raw: bytes) -> Any:
         value = parse(raw)

@@ -61,6 +61,7 @@ class Method:
         if not {"return", *self.parameters.parameters} <= hints.keys():
             raise TypeError("annotate every argument and the result; write -> None for no result")
         has_result = hints["return"] not in (None, type(None))
+        self.has_tables = has_tables
         if has_tables:
             self._declare(checked_name(name), hints_of(function, extras=True), has_result)
         else:

@@ -44,6 +44,13 @@ class Timers:
         return self._heap[0] if self._heap else None
 
 
+def milliseconds(delay: Union[datetime.timedelta, int]) -> int:
+    """Rounds up, so that no timer is early."""
+    if isinstance(delay, datetime.timedelta):
+        return -(-delay // datetime.timedelta(milliseconds=1))
+    return delay
+
+
 class Context:
     """What a command or a hook knows and may do. Valid during that call only.
 
@@ -61,11 +68,12 @@ class Context:
         self.session = session
         self.index = index
 
-    def after(self, delay_ms: int, name: str) -> None:
+    def after(self, delay_ms: Union[datetime.timedelta, int], name: str) -> None:
         """Sets or replaces a timer: on_timer(ctx, name) runs after the delay."""
         if type(name) is not str or not hasattr(self._replica.state, "on_timer"):
             raise TypeError("after() needs a string as the name, and a method on_timer(ctx, name)")
-        self._replica.timers.set(name, int(min(self.now_ms + max(delay_ms, 1), DEADLINE_MAX_MS)))
+        deadline_ms = self.now_ms + max(milliseconds(delay_ms), 1)
+        self._replica.timers.set(name, int(min(deadline_ms, DEADLINE_MAX_MS)))
 
     def at(self, when: Union[datetime.datetime, float], name: str) -> None:
         """As after(), for a datetime with a time zone, or a Unix time. Table services only."""

@@ -13,6 +13,7 @@ using nlohmann::ordered_json;
 constexpr const char* kStart = "systemctl start raftcs-server";
 constexpr const char* kRestart = "systemctl restart raftcs-server";
 constexpr const char* kReplacePlugin = "mv PLUGIN.so PLUGINS_DIRECTORY/";
+constexpr const char* kDeploy = "install CORRECTED_FILE PLUGINS_DIRECTORY/  # on every member";
 
 struct Remedy {
   std::string_view kind;          // or the code of a service's fault
@@ -36,8 +37,8 @@ constexpr Remedy kRemedies[] = {
     {"call_failed", kReplacePlugin, nullptr},
     {"process_crashed", kReplacePlugin, nullptr},
     {"plugin_unavailable", kReplacePlugin, nullptr},
-    {"deployment_refused", kReplacePlugin, nullptr},
-    {"timer_failing", kReplacePlugin, nullptr},
+    {"deployment_refused", kDeploy, nullptr},
+    {"timer_failing", kDeploy, nullptr},
     {"engine_mismatch", kReplacePlugin, nullptr},
     {"service", kReplacePlugin, nullptr, "Rename a file of its plugin"},
     {"no_newcomers", "systemctl edit raftcs-server  # [Service] LimitNOFILE=65536", nullptr},

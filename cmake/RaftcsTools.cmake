@@ -64,9 +64,9 @@ foreach(path ${project_files})
   string(REGEX REPLACE "^([^/]+)/(.+)[.]in$" "\"\\1\", \"\\2\"" names ${path})
   string(APPEND project_texts "{${names}, R\"project(${text})project\"},\n")
 endforeach()
-file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/raftcs-new/projects.inc
-  CONTENT "@project_texts@" @ONLY)
-target_include_directories(raftcs-cli PRIVATE ${PROJECT_BINARY_DIR}/generated)
+configure_file(${projects}/../project_files.cpp.in
+  ${PROJECT_BINARY_DIR}/raftcs-new/project_files.cpp @ONLY)
+target_sources(raftcs-cli PRIVATE ${PROJECT_BINARY_DIR}/raftcs-new/project_files.cpp)
 rcs_precompile(raftcs-cli <CLI/CLI.hpp> <nlohmann/json.hpp>)
 # It reads SQLite files where SQLite can be linked, as the plugin "sql" finds it. Elsewhere it says
 # that it cannot.

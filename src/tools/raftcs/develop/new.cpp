@@ -8,19 +8,11 @@
 #include <utility>
 
 #include "raftcs/context.hpp"
+#include "raftcs/develop/project_files.hpp"
 
 namespace tools {
 
 namespace {
-
-struct ProjectFile {
-  std::string_view language, name, text;
-};
-
-// The files under projects/. %name% is the name of the service, and %Class% that of its class.
-constexpr ProjectFile kProjectFiles[] = {
-#include "raftcs-new/projects.inc"
-};
 
 bool is_project_name(const std::string& name) {
   constexpr size_t kLengthMax = 32;
@@ -57,7 +49,7 @@ int create_project(const Context& context, const std::filesystem::path& director
     throw Failure(kFailed, std::string("cannot create ") + directory.c_str() + ": " +
                                (error ? error.message() : "it exists; choose another name"));
   std::string advice = std::string("Created ") + directory.c_str() + ". ";
-  for (const ProjectFile& file : kProjectFiles) {
+  for (const ProjectFile& file : project_files()) {
     if (file.language != language) continue;
     const std::string text = fill_template(std::string(file.text), name);
     const std::string path = directory / fill_template(std::string(file.name), name);
@@ -79,7 +71,7 @@ void add_new_command(CLI::App& app, Context& context) {
   CLI::App* command = app.add_subcommand("new", "create a project with a table service and a test");
   auto directory = std::make_shared<std::string>(), language = std::make_shared<std::string>();
   std::set<std::string> languages;
-  for (const ProjectFile& file : kProjectFiles) languages.emplace(file.language);
+  for (const ProjectFile& file : project_files()) languages.emplace(file.language);
   command->add_option("NAME", *directory, "a new directory; its last part names the service")
       ->required();
   command->add_option("--language", *language, "the language of the service")

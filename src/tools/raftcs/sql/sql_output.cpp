@@ -103,8 +103,7 @@ bool is_decimal(std::string_view text) {
 }
 
 bool looks_like_formula(std::string_view cell) {
-  // ASkipRoundTripsAndRejectsCorruption leading apostrophes: such a cell is escaped again, so that
-  // it reads back unchanged.
+  // Skip leading apostrophes: such a cell is escaped again, so that it reads back unchanged.
   cell.remove_prefix(std::min(cell.find_first_not_of('\''), cell.size()));
   return !cell.empty() && std::string_view("=+-@\t\r").find(cell[0]) != std::string_view::npos &&
          !is_decimal(cell);

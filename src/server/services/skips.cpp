@@ -18,7 +18,7 @@ Skips::Skips(NodeState& node, Clients& clients, Replicas& replicas)
       replicas_(replicas),
       waiting_(clients, AnsweredBy::leader, kSkipsMax, "too many skips are in progress") {}
 
-Status Skips::ASkipRoundTripsAndRejectsCorruption::needs_force(const std::string& reason) const {
+Status Skips::Skip::needs_force(const std::string& reason) const {
   return {RAFTCS_ERR_BAD_STATE,
           "entry " + to_string(entry) + " was not skipped, because a client may have seen its " +
               "effects: " + reason + ". If service '" + name + "' is healthy on a member, make " +
@@ -26,7 +26,7 @@ Status Skips::ASkipRoundTripsAndRejectsCorruption::needs_force(const std::string
               "--force " + name + " " + to_string(entry)};
 }
 
-Status Skips::check(const ASkipRoundTripsAndRejectsCorruption& skip, bool force) const {
+Status Skips::check(const Skip& skip, bool force) const {
   RCS_TRY(replicas_.check_skip(skip.service, skip.entry));
   if (force) return Status::ok();
   if (replicas_.early().may_have_been_sent(skip.service, skip.entry))
@@ -41,9 +41,8 @@ void Skips::request(const AdminOrigin& origin, const nlohmann::json& args) {
   if (!service) return clients_.answer(origin, service.status());
   if (const Status can = check_can_skip(*service); !can.is_ok())
     return clients_.answer(origin, can);
-  ASkipRoundTripsAndRejectsCorruption skip{service->name, service->num,
-                                           Index(number_arg(args, "index")),
-                                           node_.peers_with_state(), node_.now + kSkipTimeoutNs};
+  Skip skip{service->name, service->num, Index(number_arg(args, "index")), node_.peers_with_state(),
+            node_.now + kSkipTimeoutNs};
   if (flag_arg(args, "force")) return finish(origin, skip, true);
   if (const Status possible = check(skip, false); !possible.is_ok())
     return clients_.answer(origin, possible);
@@ -62,7 +61,7 @@ void Skips::receive(NodeId from, const wire::PeerSkip& message) {
   const auto [kind, token, service, entry] = message;
   if (kind == Kind::request)
     return send(from, {replicas_.fence_reads(service, entry), token, service, entry});
-  ASkipRoundTripsAndRejectsCorruption* skip = waiting_.find(token);
+  Skip* skip = waiting_.find(token);
   if (skip == nullptr || skip->service != service || skip->entry != entry) return;
   std::erase(skip->awaited, from);
   if (kind == Kind::unread && !skip->awaited.empty()) return;
@@ -74,16 +73,15 @@ void Skips::receive(NodeId from, const wire::PeerSkip& message) {
   clients_.answer(call.origin, call.about.needs_force("member " + to_string(from) + reason));
 }
 
-void Skips::finish(const AdminOrigin& origin, const ASkipRoundTripsAndRejectsCorruption& skip,
-                   bool force) {
+void Skips::finish(const AdminOrigin& origin, const Skip& skip, bool force) {
   const Status possible = check(skip, force);  // the replica may have resumed meanwhile
   if (possible.is_ok()) replicas_.propose_skip(skip.service, skip.entry);
   clients_.answer(origin, possible, "{}");
 }
 
 void Skips::tick(Mono now) {
-  for (const auto& [origin, skip] : waiting_.take_if(
-           [now](const ASkipRoundTripsAndRejectsCorruption& each) { return now >= each.deadline; }))
+  for (const auto& [origin, skip] :
+       waiting_.take_if([now](const Skip& each) { return now >= each.deadline; }))
     clients_.answer(origin, skip.needs_force("member " + to_string(skip.awaited.front()) +
                                              " is unreachable or runs an earlier release"));
   poll_at_ = waiting_.empty() ? Mono::never() : now + kSkipPollNs;

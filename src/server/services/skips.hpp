@@ -27,7 +27,7 @@ class Skips {
   Mono next() const { return poll_at_; }
 
  private:
-  struct ASkipRoundTripsAndRejectsCorruption {
+  struct Skip {
     std::string name;
     ServiceNum service;
     Index entry;
@@ -35,15 +35,14 @@ class Skips {
     Mono deadline;
     Status needs_force(const std::string& reason) const;
   };
-  Status check(const ASkipRoundTripsAndRejectsCorruption& skip, bool force) const;
-  void finish(const AdminOrigin& origin, const ASkipRoundTripsAndRejectsCorruption& skip,
-              bool force);
+  Status check(const Skip& skip, bool force) const;
+  void finish(const AdminOrigin& origin, const Skip& skip, bool force);
   void send(NodeId to, const wire::PeerSkip& message);
 
   NodeState& node_;
   Clients& clients_;
   Replicas& replicas_;
-  WaitingCalls<ASkipRoundTripsAndRejectsCorruption> waiting_;
+  WaitingCalls<Skip> waiting_;
   Mono poll_at_ = Mono::never();
 };
 

@@ -68,6 +68,9 @@ def _lazy(raw: bytes, at: int) -> Any:
 
 def name_of_call(raw: bytes) -> Optional[bytes]:
     """Reads only the beginning. None: it is not an array that begins with a string."""
+    if len(raw) > 1 and 0x90 < raw[0] < 0xA0 and 0xA0 <= raw[1] < 0xC0:  # nearly every call
+        end = 2 + (raw[1] & 0x1F)
+        return raw[2:end] if end <= len(raw) else None
     try:
         count, at = _open(raw, 0) if raw[0] in _ARRAYS else (0, 0)
         name = parse_items(raw, at, 1, 0, False)[0][0] if count else None

@@ -38,7 +38,7 @@ class Protocol(unittest.TestCase):
 
     def test_a_server_takes_the_example(self):
         with support.Cluster(1) as cluster:
-            cluster.leader()
+            cluster.await_sessions()
             dealer = zmtp.Dealer(cluster.client_ports[1], timeout=60)
             self.addCleanup(dealer.close)
             hello = bytes.fromhex(read('tests', 'fixtures', 'hello_any_cluster.hex'))

@@ -74,6 +74,8 @@ class Suite(unittest.TestCase):
         cls.servers = cls.cluster.servers
         cls.administrator = raftcs.Client(cls.config(), open=False)
         cls.addClassCleanup(cls.administrator.close)
+        # A new cluster serves before it accepts sessions, and Raw.create() does not retry.
+        raftcs.Client(cls.config()).wait_connected(WAIT_S).close()
 
     def setUp(self):
         self.network.heal()

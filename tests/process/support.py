@@ -282,6 +282,12 @@ class Cluster:
             time.sleep(0.1)
         raise AssertionError('no leader: ' + result.stderr)
 
+    def await_sessions(self):
+        """A new cluster has a leader before it accepts sessions. Raw frames are not retried."""
+        result = self.cli('kv', 'put', 'sessions', 'accepted', timeout_ms=60000)
+        if result.returncode != 0:
+            raise AssertionError('no session: ' + result.stderr)
+
     def converged(self):
         result = self.cli('-o', 'json', 'status', '--converged', timeout_ms=60000)
         if result.returncode != 0:

@@ -28,6 +28,7 @@ RELEASES = sorted(os.path.dirname(x) for x in glob.glob(os.path.join(HERE, '*/co
 # The fields of a reply that are the same for every run of the request.
 SAME = {WELCOME: (0, 1, 2, 4), CREATED: (0, 1, 3), CONTINUED: (0, 1, 2, 3), CLOSED: (0, 1),
         ALIVE: (0, 1), RESPONSE: (0, 1, 2), RESULT: (0, 1, 2, 3), PUSH: (0, 1), REPLY: (0, 1, 2)}
+SESSION_TIMEOUT_AT = {CREATE: 3, CREATED: 3, CONTINUED: 2}
 
 
 def read(release):
@@ -113,14 +114,15 @@ class Mixed(unittest.TestCase):
     def test_a_client_of_the_release_at_the_present_server(self):
         self.assertTrue(RELEASES, 'no release has a conversation')
         for release in RELEASES:
-            with self.subTest(release), support.Cluster(
-                    1, ('session.timeout_min_ms=200',)) as cluster:
-                cluster.leader()
+            with self.subTest(release), support.Cluster(1) as cluster:
+                cluster.await_sessions()
                 self.replay(read(release), cluster.client_ports[1])
 
     def replay(self, messages, port):
         dealer, waiting, session, answered = None, [], None, 0
         for who, kind, fields in messages:
+            if kind in SESSION_TIMEOUT_AT:  # the recorded 1.5 s could pass on a loaded machine
+                fields[SESSION_TIMEOUT_AT[kind]] = 120_000
             if who == 'client':
                 if kind == HELLO:
                     if dealer:
@@ -135,6 +137,7 @@ class Mixed(unittest.TestCase):
                 continue
             while not any(each == kind for each, _ in waiting):
                 _, _, found, items = msgpack.unpack(dealer.receive_message())[:4]
+                self.assertNotIn(found, {REJECTED, ERROR, CLOSED} - {kind}, items)
                 waiting += [(found, item) for item in items]
             at = next(i for i, (each, _) in enumerate(waiting) if each == kind)
             told = waiting.pop(at)[1]

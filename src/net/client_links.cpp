@@ -13,6 +13,7 @@
 #include "net/connector.hpp"
 #include "net/context.hpp"
 #include "net/endpoint.hpp"
+#include "net/local_link.hpp"
 #include "net/poller.hpp"
 #include "sys/clock.hpp"
 
@@ -33,7 +34,7 @@ constexpr const char* kGreetingEnded =
 
 struct Link {
   Socket socket;
-  std::optional<LocalRoutes::Route> route;  // then it has no monitor
+  std::unique_ptr<LocalLink> local;  // then it has no socket
   int fd = -1;
   int monitor_fd = -1;
   Mono ends_at = Mono::never();  // its connection is gone; the last frames come until then
@@ -93,6 +94,7 @@ class ZmqClientLinks final : public ClientLinks {
   bool send(uint32_t id, const Bytes& frame) override {
     auto it = links_.find(id);
     if (it == links_.end() || it->second.dead) return false;
+    if (it->second.local) return it->second.local->send(frame);
     drained_ = false;
     if (it->second.sought) {
       it->second.waiting.push_back(frame);
@@ -109,18 +111,18 @@ class ZmqClientLinks final : public ClientLinks {
     if (!connector_.idle()) follow_searches(out);
     for (auto& [id, link] : links_) {
       if (link.dead || link.sought) continue;
+      if (link.local) {
+        collect_local(id, link, out);
+        continue;
+      }
       const bool may_end = news == nullptr || link.is_new || link.ends_at != Mono::never() ||
                            news->has_found(link.monitor_fd);
       if (!may_end && !link.is_dirty && !news->has_found(link.fd)) continue;
       // All frames first: what arrived before the connection went is still good.
       link.is_dirty = true;
-      if (may_end && !link.route) drain_monitor(link);
+      if (may_end) drain_monitor(link);
       link.is_new = false;
       link.is_dirty = !drain_frames(id, link, out);
-      if (link.route && link.route->expired()) {  // its last frames may have come just now
-        link.ends_at = Mono();
-        link.is_dirty = !drain_frames(id, link, out);
-      }
       if (link.is_dirty) {
         drained_ = false;
       } else if (link.ends_at != Mono::never() && link.ends_at <= sys::mono_now()) {
@@ -139,7 +141,7 @@ class ZmqClientLinks final : public ClientLinks {
     for (auto& [id, link] : links_) {
       if (link.dead || link.sought) continue;
       poller->add(link.fd);
-      if (!link.route) poller->add(link.monitor_fd);
+      if (!link.local) poller->add(link.monitor_fd);
     }
   }
 
@@ -178,20 +180,27 @@ class ZmqClientLinks final : public ClientLinks {
   }
 
   bool open_local(uint32_t id, const std::string& endpoint) {
-    bool is_open = false;
-    context_->local_routes().with_route(endpoint, [&](const auto& route) {
-      Result<Socket> socket = make_socket();
-      is_open = socket && socket->connect(*route).is_ok();
-      if (!is_open) return;
-      links_[id].route = route;
-      install(&links_[id], std::move(*socket));
-    });
-    return is_open;
+    std::shared_ptr<LocalListener> listener = context_->local_routes().find(endpoint);
+    std::unique_ptr<LocalLink> local = listener ? LocalLink::connect(std::move(listener)) : nullptr;
+    if (local == nullptr) return false;
+    Link& link = links_[id];
+    link.fd = local->fd();
+    link.local = std::move(local);
+    return true;
+  }
+
+  static void collect_local(uint32_t id, Link& link, std::vector<LinkInput>* out) {
+    std::vector<Bytes> frames;
+    const bool is_open = link.local->receive(&frames);
+    for (Bytes& frame : frames) out->push_back({id, false, std::move(frame), {}});
+    if (is_open) return;
+    link.dead = true;
+    out->push_back({id, true, {}, {}});
   }
 
   static void install(Link* link, Socket socket) {
     link->fd = socket.event_fd();
-    if (!link->route) link->monitor_fd = socket.monitor_fd();
+    link->monitor_fd = socket.monitor_fd();
     link->socket = std::move(socket);
     link->sought = false;
     link->is_new = true;

@@ -1,8 +1,7 @@
 // local_routes.hpp: servers of this process that its clients reach without TCP.
 //
-// A server without keys also listens at an inproc address, which bypasses the kernel and libzmq's
-// I/O thread. Clients use it once the server has been asked for a local client. A server with keys
-// has no route, because inproc connections are not authenticated.
+// A server without keys also has a LocalListener. Clients use it once the server has been asked for
+// a local client. A server with keys has no route, because local links are not authenticated.
 //
 // Threads: any.
 #pragma once
@@ -14,16 +13,15 @@
 
 namespace raftcs::net {
 
+class LocalListener;
+
 class LocalRoutes {
  public:
-  // The inproc address. libzmq reports no disconnect on inproc, so the route expires instead.
-  using Route = std::weak_ptr<const std::string>;
-
-  void add(const std::string& endpoint, const std::string& inproc) {
+  void add(const std::string& endpoint, std::shared_ptr<LocalListener> listener) {
     const std::lock_guard lock(mutex_);
-    routes_[endpoint] = {std::make_shared<const std::string>(inproc), false};
+    routes_[endpoint] = {std::move(listener), false};
   }
-  void remove(const std::string& endpoint) {  // before the server's socket closes
+  void remove(const std::string& endpoint) {
     const std::lock_guard lock(mutex_);
     routes_.erase(endpoint);
   }
@@ -32,17 +30,16 @@ class LocalRoutes {
     if (const auto found = routes_.find(endpoint); found != routes_.end())
       found->second.is_enabled = true;
   }
-  // Calls `connect(route)` while the server cannot close, if there is an enabled route.
-  template <class Connect>
-  void with_route(const std::string& endpoint, const Connect& connect) {
+  // Returns null unless the endpoint has an enabled route.
+  std::shared_ptr<LocalListener> find(const std::string& endpoint) {
     const std::lock_guard lock(mutex_);
     const auto found = routes_.find(endpoint);
-    if (found != routes_.end() && found->second.is_enabled) connect(found->second.inproc);
+    return found != routes_.end() && found->second.is_enabled ? found->second.listener : nullptr;
   }
 
  private:
   struct Entry {
-    std::shared_ptr<const std::string> inproc;
+    std::shared_ptr<LocalListener> listener;
     bool is_enabled = false;
   };
   std::mutex mutex_;

@@ -86,6 +86,7 @@ class ZmqServerSockets final : public ServerSockets {
   }
 
   bool send_client(ConnId id, const Bytes& frame) override {
+    if (id >= kLocalConnMin) return local_->send(id, frame);
     const auto conn = static_cast<uint32_t>(id);
     clients_dirty_ = true;
     // The number of small ones is bounded.
@@ -127,6 +128,14 @@ class ZmqServerSockets final : public ServerSockets {
     look_at_lines(poller_.readable_from(3));
   }
 
+  LocalListener& local() override { return *local_; }
+  void take_local(std::vector<ServerInput>* out) override {
+    std::vector<LocalListener::Frame> frames;
+    if (local_->receive(kDrainBytesMax, &frames)) wake();
+    for (LocalListener::Frame& each : frames)
+      out->push_back({false, each.conn, std::move(each.bytes), {}});
+  }
+
   // Sending may have taken the edge of a frame that arrived meanwhile.
   bool may_sleep_on(Mono deadline) override {
     if (clients_dirty_) clients_dirty_ = has_frame(clients_.handle());
@@ -155,15 +164,15 @@ class ZmqServerSockets final : public ServerSockets {
  private:
   Status add_local_route() {
     RCS_ASSIGN(context, Context::get());
-    const std::string address = "inproc://clients-" + std::to_string(context->next_number());
-    if (zmq_bind(clients_.handle(), address.c_str()) != 0) return Status::ok();  // TCP remains
-    context->local_routes().add(clients_.told(), address);
+    context->local_routes().add(clients_.told(), local_);
     routed_in_ = std::move(context);
     return Status::ok();
   }
   void remove_local_route() {
     const std::shared_ptr<Context> context = std::exchange(routed_in_, nullptr);
-    if (context && context->is_of_this_process()) context->local_routes().remove(clients_.told());
+    if (context == nullptr || !context->is_of_this_process()) return;
+    context->local_routes().remove(clients_.told());
+    local_->close();
   }
 
   Status ask_for_keys(const ServerKeys& keys, Socket* clients, Socket* peers) {
@@ -236,6 +245,7 @@ class ZmqServerSockets final : public ServerSockets {
 
   const uint64_t frame_bytes_max_;
   std::shared_ptr<Context> routed_in_;
+  const std::shared_ptr<LocalListener> local_ = std::make_shared<LocalListener>();
   Waker waker_;
   Listener clients_;
   Listener peers_in_;

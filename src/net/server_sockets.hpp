@@ -24,6 +24,7 @@
 #include "net/authenticator.hpp"
 #include "net/credentials.hpp"
 #include "net/listener.hpp"
+#include "net/local_link.hpp"
 
 namespace raftcs::net {
 
@@ -90,6 +91,9 @@ class ServerSockets {
   // After such a use. False: the poll() that waits must be woken, or it would miss a frame, a
   // connection or `deadline`.
   virtual bool may_sleep_on(Mono deadline) = 0;
+  // Frames of clients in this process do not end a poll(), and only take_local() returns them.
+  virtual LocalListener& local() = 0;
+  virtual void take_local(std::vector<ServerInput>* out) = 0;
   virtual void wake() = 0;
   virtual void close() = 0;  // frees the addresses; only wake() may be called afterwards
   virtual uint64_t foreign_frames() const = 0;  // dropped: own identity, several parts

@@ -10,6 +10,7 @@ namespace {
 constexpr int kWorkerRetryMs = 500;            // a full disk, a missing plugin
 constexpr int kApplyEveryMs = 10;              // the apply interval while no caller is waiting
 constexpr DurationNs kTellNs = 50 * kNsPerMs;  // busy workers report results this often
+constexpr size_t kLocalTurnBytesMax = 4096;
 
 }  // namespace
 
@@ -128,6 +129,10 @@ void RealServer::read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& item
 
 void RealServer::run_core() {
   std::unique_lock lock(turn_mutex_);
+  // A local client handles a small frame itself. Under load, the core works in parallel with it.
+  sockets_->local().set_on_frame(
+      [this](size_t bytes) noexcept { hand_over(bytes > kLocalTurnBytesMax); });
+  sockets_->wake();  // for frames that came earlier
   std::vector<net::ServerInput> inputs;
   while (!finished_) {
     inputs.clear();
@@ -144,9 +149,9 @@ Mono RealServer::next_deadline() const {
   return monitor_ ? std::min(deadline, monitor_->next()) : deadline;
 }
 
-// [a worker thread, between jobs] Call after leaving results in the outbox. Waking the core costs
-// more than an iteration, so an idle worker runs the iteration itself. Timers that are due are left
-// to the core, which reads its frames first.
+// [a worker thread, between jobs, or a local client] Call after leaving results in the outbox, or a
+// frame. Waking the core costs more than an iteration, so an idle worker runs the iteration itself.
+// Timers that are due are left to the core, which reads its frames first.
 void RealServer::hand_over(bool lane_is_busy) {
   std::unique_lock lock(turn_mutex_, std::defer_lock);
   if (!lane_is_busy && lock.try_lock() && !finished_ && sys::mono_now() < next_deadline()) {
@@ -163,6 +168,7 @@ void RealServer::turn(std::vector<net::ServerInput>* inputs) {
   Mono now = sys::mono_now();
   node_->read_clock(sys::boot_now());
   take_outbox(now);
+  sockets_->take_local(inputs);
   if (foreign_frames_ == 0 && sockets_->foreign_frames() != 0)
     log(RAFTCS_LOG_WARNING,
         "ignored a connection with a custom ZeroMQ identity or multipart messages");

@@ -98,7 +98,7 @@ void Host::take_frames(Mono now) {
   if (members_.empty()) return;
   std::vector<NodeEffects::ClientFrame> own;
   for (NodeEffects::ClientFrame& f : std::exchange(node_.out.client_frames, {})) {
-    if (f.conn <= kSocketConnMax) {
+    if (f.conn <= kSocketConnMax || f.conn >= net::kLocalConnMin) {
       own.push_back(std::move(f));
       continue;
     }

@@ -14,7 +14,7 @@
 
 namespace raftcs::server {
 
-constexpr net::ConnId kSocketConnMax = UINT32_MAX;  // higher ids are relayed connections
+constexpr net::ConnId kSocketConnMax = UINT32_MAX;  // relayed connections have the next ids
 
 class Host {
  public:

@@ -91,6 +91,12 @@ int Link::take_descriptor() {
   return taken == nullptr ? -1 : ::fcntl(taken->get(), F_DUPFD_CLOEXEC, 0);
 }
 
+// Written, not truncated: a store into a hole of a full disk would kill the process.
+bool clear_progress(int fd) {
+  const char zeros[sizeof(Progress)] = {};
+  return fd >= 0 && ::write(fd, zeros, sizeof zeros) == sizeof zeros;
+}
+
 Result<std::shared_ptr<Progress>> map_progress(int fd) {
   void* page = ::mmap(nullptr, sizeof(Progress), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
   if (page == MAP_FAILED)

@@ -40,6 +40,7 @@ struct Progress {
   std::atomic<uint64_t> fingerprint;
   std::atomic<uint64_t> checksum;  // the fingerprint's complement, while a call runs
 };
+bool clear_progress(int fd);  // makes an empty file ready for map_progress()
 Result<std::shared_ptr<Progress>> map_progress(int fd);
 
 }  // namespace raftcs::tables

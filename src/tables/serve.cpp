@@ -4,7 +4,6 @@
 #include <fcntl.h>
 
 #include "sys/clock.hpp"
-#include "tables/runtime.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -21,22 +20,34 @@ Status serve_batches(Link& link, Runtime& runtime, Progress& progress) {
     if (!decode(Bytes::borrow(message.data(), message.size()), &batch) || memory == nullptr)
       return {RAFTCS_ERR_MALFORMED, "the worker has received a malformed batch"};
     RCS_TRY(memory->map_segments(batch.segments));
-    const Mono until = sys::mono_now() + kBatchSliceNs;
-    const auto may_start = [&](size_t i) {
-      if (i > 0 && sys::mono_now() >= until) return false;
-      progress.fingerprint.store(batch.calls[i].fingerprint, std::memory_order_relaxed);
-      progress.checksum.store(~batch.calls[i].fingerprint, std::memory_order_relaxed);
-      progress.call.store(i + 1, std::memory_order_relaxed);
-      return true;
-    };
-    const Bytes results = encode(runtime.run(batch, {*memory, batch.root}, may_start));
-    progress.call = 0;
-    if (!link.send(results)) break;
+    if (!link.send(encode(run_batch(runtime, batch, {*memory, batch.root}, progress)))) break;
   }
   return link_closed();
 }
 
 }  // namespace
+
+Hello make_hello(const raftcs_table_service_t& service, const std::string& version) {
+  Hello hello{kWorkerProtocol, check_service(service).text(), version};
+  if (!hello.error.empty()) return hello;
+  hello.definition = definition_text(service);
+  hello.timeout_ms = service.timeout_ms != 0 ? service.timeout_ms : kDefaultTimeoutMs;
+  return hello;
+}
+
+std::vector<CallResult> run_batch(Runtime& runtime, const Batch& batch, const store::Tree& applied,
+                                  Progress& progress) {
+  const Mono until = sys::mono_now() + kBatchSliceNs;
+  std::vector<CallResult> results = runtime.run(batch, applied, [&](size_t i) {
+    if (i > 0 && sys::mono_now() >= until) return false;
+    progress.fingerprint.store(batch.calls[i].fingerprint, std::memory_order_relaxed);
+    progress.checksum.store(~batch.calls[i].fingerprint, std::memory_order_relaxed);
+    progress.call.store(i + 1, std::memory_order_relaxed);
+    return true;
+  });
+  progress.call = 0;
+  return results;
+}
 
 Status serve(Link& link, std::span<const raftcs_sm_type_t* const> types,
              const std::string& version) {
@@ -48,15 +59,14 @@ Status serve(Link& link, std::span<const raftcs_sm_type_t* const> types,
   const raftcs_table_service_t* service = nullptr;
   for (const raftcs_sm_type_t* type : types)
     if (type_id.view() == type->id) service = service_of(*type);
-  Hello hello{kWorkerProtocol, {}, version};
-  hello.error = service != nullptr ? check_service(*service).text()
-                                   : "it has no table service of type '" + type_id.str() + "'";
+  const Hello hello =
+      service != nullptr
+          ? make_hello(*service, version)
+          : Hello{kWorkerProtocol, "it has no table service of type '" + type_id.str() + "'"};
   if (service == nullptr || !hello.error.empty()) {
     link.send(encode(hello));
     return {RAFTCS_ERR_PLUGIN_ABI, hello.error};
   }
-  hello.definition = definition_text(*service);
-  hello.timeout_ms = service->timeout_ms != 0 ? service->timeout_ms : kDefaultTimeoutMs;
   Runtime runtime(type_id.str(), *service);
   return link.send(encode(hello)) ? serve_batches(link, runtime, *progress) : link_closed();
 }

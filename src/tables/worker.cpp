@@ -3,7 +3,8 @@
 
 namespace raftcs::tables {
 
-std::optional<BatchResult> WorkerSlot::run(const BatchJob& job) {
+std::optional<BatchResult> WorkerSlot::run(const BatchJob& job,
+                                           const std::function<BatchResult(Worker&)>& run_batch) {
   if (job.code != code_) worker_.reset();
   code_ = job.code;
   if (code_ == nullptr) return std::nullopt;
@@ -16,7 +17,8 @@ std::optional<BatchResult> WorkerSlot::run(const BatchJob& job) {
       result = {{}, BatchResult::Loss::no_start, started.status().text()};
   }
   if (job.batch.calls.empty()) return std::nullopt;
-  if (worker_ != nullptr) result = worker_->run(job.batch, job.tables);
+  if (worker_ != nullptr)
+    result = run_batch ? run_batch(*worker_) : worker_->run(job.batch, job.tables);
   if (result.loss != BatchResult::Loss::none) worker_.reset();
   return result;
 }

@@ -1,6 +1,7 @@
 // worker.hpp: loaded code and its workers, as the node sees them.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,8 +26,8 @@ struct BatchResult {
 
 class Worker {
  public:
-  virtual ~Worker() = default;  // kills a process; abandons a thread
-  // Returns within the deadline of one call. After a loss the worker is of no further use.
+  virtual ~Worker() = default;  // kills its process, if it has one
+  // After a loss the worker is of no further use.
   virtual BatchResult run(const Batch& batch, const Pinned& tables) = 0;
 };
 
@@ -51,7 +52,9 @@ struct BatchJob {
 // Keeps one worker of the latest code, for one role.
 class WorkerSlot {
  public:
-  std::optional<BatchResult> run(const BatchJob& job);
+  // `run_batch`, if given, is called in the place of Worker::run().
+  std::optional<BatchResult> run(const BatchJob& job,
+                                 const std::function<BatchResult(Worker&)>& run_batch = nullptr);
 
  private:
   std::shared_ptr<Code> code_;

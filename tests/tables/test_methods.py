@@ -170,6 +170,8 @@ class Methods(unittest.TestCase):
         with self.fails('deadline of 1500 ms'):
             self.shop.look('RELEASE.wait()')
         self.shop.run('self.words["next"] = 1')
+        with self.fails('deadline of 1500 ms'):  # the thread that took over is watched too
+            self.shop.run('RELEASE.wait(); self.words["later"] = 1')
         RELEASE.set()
         self.assertEqual(self.look('list(self.words)'), ['next'])
 

@@ -1,4 +1,4 @@
-// linked_worker.hpp: the node's end of a worker (tables/serve.hpp): a process or a thread.
+// linked_worker.hpp: the node's end of a worker process (tables/serve.hpp).
 #pragma once
 
 #include <atomic>
@@ -8,9 +8,8 @@
 #include <vector>
 
 #include "isolated/program_output.hpp"
+#include "server/table_workers/starting_worker.hpp"
 #include "sys/child_process.hpp"
-#include "tables/link.hpp"
-#include "tables/worker.hpp"
 
 namespace raftcs::server {
 
@@ -21,29 +20,18 @@ struct WorkerSetup {  // shared by all workers of a service
   std::function<void(const std::string& line)> log_output;
 };
 
-class LinkedWorker final : public tables::Worker {
+class LinkedWorker final : public StartingWorker {
  public:
   // `arguments` and `file` are those of sys::ChildProcess.
-  static Result<std::unique_ptr<LinkedWorker>> start_process(
-      const WorkerSetup& setup, const std::vector<std::string>& arguments, int file,
-      uint64_t memory_bytes = 0);
-  // The file `note` holds the progress, so that it outlasts a crash of this process.
-  static Result<std::unique_ptr<LinkedWorker>> start_thread(const WorkerSetup& setup,
-                                                            const raftcs_sm_type_t& type,
-                                                            const std::string& version,
-                                                            const std::string& note);
-  ~LinkedWorker() override;
+  static Result<std::unique_ptr<StartingWorker>> start(const WorkerSetup& setup,
+                                                       const std::vector<std::string>& arguments,
+                                                       int file, uint64_t memory_bytes);
 
-  // Once, before the first batch. It gives up early if `is_wanted` returns false.
-  Result<tables::Hello> await_hello(const std::function<bool()>& is_wanted);
+  Result<tables::Hello> await_hello(const std::function<bool()>& is_wanted) override;
   tables::BatchResult run(const tables::Batch& batch, const tables::Pinned& applied) override;
 
  private:
-  struct Thread;
-
   LinkedWorker(const WorkerSetup& setup, int socket);
-  static Result<std::unique_ptr<LinkedWorker>> connect(const WorkerSetup& setup, int page,
-                                                       sys::Descriptor* other_end);
   bool wait(short events, Mono until);
   void read_output();
   std::string how_it_ended();
@@ -57,7 +45,6 @@ class LinkedWorker final : public tables::Worker {
   std::unique_ptr<sys::ChildProcess> process_;
   bool has_output_ = true;
   isolated::ProgramOutput output_{setup_.log_output};
-  std::unique_ptr<Thread> thread_;
 };
 
 }  // namespace raftcs::server

@@ -11,6 +11,7 @@
 
 #include "isolated/program.hpp"
 #include "plugin/directory.hpp"
+#include "server/table_workers/embedded_worker.hpp"
 #include "tables/serve.hpp"
 
 namespace raftcs::server {
@@ -64,12 +65,12 @@ class FileCode final : public LoadedCode {
 
  private:
   bool is_replaced() const override { return plugin::mark_of(path_) != mark_; }
-  Result<std::unique_ptr<LinkedWorker>> spawn() override {
+  Result<std::unique_ptr<StartingWorker>> spawn() override {
     const bool uses_copy = prefers_copy_ || is_replaced();
-    return LinkedWorker::start_process(setup_,
-                                       {host_, std::string(tables::kWorkerAddress), path_,
-                                        std::to_string(::getpid()), std::to_string(memory_bytes_)},
-                                       (uses_copy ? copy_ : file_).get(), memory_bytes_);
+    return LinkedWorker::start(setup_,
+                               {host_, std::string(tables::kWorkerAddress), path_,
+                                std::to_string(::getpid()), std::to_string(memory_bytes_)},
+                               (uses_copy ? copy_ : file_).get(), memory_bytes_);
   }
 
   const WorkerSetup setup_;
@@ -88,8 +89,8 @@ class EmbeddedCode final : public LoadedCode {
       : setup_(setup), type_(type), version_(version), notes_(notes) {}
 
  private:
-  Result<std::unique_ptr<LinkedWorker>> spawn() override {
-    return LinkedWorker::start_thread(setup_, type_, version_, notes_ + std::to_string(++count_));
+  Result<std::unique_ptr<StartingWorker>> spawn() override {
+    return EmbeddedWorker::start(type_, version_, notes_ + std::to_string(++count_));
   }
 
   const WorkerSetup setup_;
@@ -122,7 +123,7 @@ Result<std::unique_ptr<tables::Worker>> LoadedCode::start_worker() {
     spares_.pop_back();
     return spare;
   }
-  Result<std::unique_ptr<LinkedWorker>> worker = spawn();
+  Result<std::unique_ptr<StartingWorker>> worker = spawn();
   const Result<tables::Hello> hello =
       worker ? (*worker)->await_hello([] { return true; }) : worker.status();
   if (!hello) return hello.status().with_context("a worker of " + label + " did not start");

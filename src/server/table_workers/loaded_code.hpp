@@ -21,12 +21,12 @@ class LoadedCode : public tables::Code {
   Status load(const std::string& name);
 
  private:
-  virtual Result<std::unique_ptr<LinkedWorker>> spawn() = 0;
+  virtual Result<std::unique_ptr<StartingWorker>> spawn() = 0;
   virtual bool is_replaced() const { return false; }
 
   std::atomic<bool> is_outdated_{false};
   std::mutex mutex_;
-  std::vector<std::unique_ptr<LinkedWorker>> spares_;
+  std::vector<std::unique_ptr<StartingWorker>> spares_;
 };
 
 Result<std::shared_ptr<LoadedCode>> load_code_file(const WorkerSetup& setup,

@@ -8,6 +8,7 @@
 
 #include "server/lanes/worker.hpp"
 #include "server/table_workers/loaded_code.hpp"
+#include "server/table_workers/worker_driver.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -139,38 +140,28 @@ class TableThreads::Service {
   }
 
   void post(RunTables&& run) {
-    std::vector<std::optional<RunTables>> jobs(1);
-    const bool is_query = run.job.role == tables::BatchJob::Role::queries;
-    jobs[0] = std::move(run);
-    (is_query ? queries_ : commands_).post(std::move(jobs));
+    (run.job.role == tables::BatchJob::Role::queries ? queries_ : commands_).post(std::move(run));
   }
   void close() {
     if (is_cancelled_->exchange(true)) return;
     loader_.post({false});
-    for (auto* driver : {&commands_, &queries_})
-      driver->post(std::vector<std::optional<RunTables>>(1));
+    commands_.close();
+    queries_.close();
   }
-  bool is_closed() const { return open_threads_ == 0; }
+  bool is_closed() const {
+    return is_loader_closed_ && commands_.is_closed() && queries_.is_closed();
+  }
 
  private:
-  // An empty job is the last one.
-  void drive(tables::WorkerSlot* slot, std::vector<std::optional<RunTables>>* jobs) {
-    for (std::optional<RunTables>& run : std::exchange(*jobs, {})) {
-      if (!run) {
-        *slot = {};
-        --open_threads_;
-      } else if (!*is_cancelled_) {
-        crashes_.fail_culprits(&run->job.batch);
-        std::optional<tables::BatchResult> result = slot->run(run->job);
-        run->job.tables.reset();
-        if (result && !*is_cancelled_)
-          environment_.report({num_, TablesRan{run->epoch, run->job.role, std::move(*result)}});
-      }
-    }
+  WorkerDriver::Callbacks driver_callbacks() {
+    return {[this](tables::Batch* batch) { crashes_.fail_culprits(batch); },
+            [this](TablesRan&& ran) {
+              if (!*is_cancelled_) environment_.report({num_, std::move(ran)});
+            }};
   }
   void open_or_close(std::vector<char>* jobs) {
     for (const char opens : std::exchange(*jobs, {})) {
-      if (opens == 0) return void(--open_threads_);
+      if (opens == 0) return void(is_loader_closed_ = true);
       crashes_.read(environment_.fs, environment_.options.data_dir, note_prefix_);
       watch();
     }
@@ -189,10 +180,9 @@ class TableThreads::Service {
   const ServiceNum num_;
   const std::string note_prefix_;
   const std::shared_ptr<std::atomic<bool>> is_cancelled_ = std::make_shared<std::atomic<bool>>();
-  std::atomic<int> open_threads_{3};
+  std::atomic<bool> is_loader_closed_{false};
   CodeWatcher watcher_;
   CrashNotes crashes_;
-  tables::WorkerSlot command_slot_, query_slot_;
   // Last, so that the threads end first.
   Worker<char> loader_{"rcs-deploy",
                        0,
@@ -200,10 +190,8 @@ class TableThreads::Service {
                        [this](auto* jobs) { open_or_close(jobs); },
                        [this] { return watch(); },
                        kWatchFileMs};
-  Worker<std::optional<RunTables>> commands_{"rcs-commands", 0, false,
-                                             [this](auto* jobs) { drive(&command_slot_, jobs); }};
-  Worker<std::optional<RunTables>> queries_{"rcs-queries", 0, false,
-                                            [this](auto* jobs) { drive(&query_slot_, jobs); }};
+  WorkerDriver commands_{"rcs-commands", driver_callbacks()};
+  WorkerDriver queries_{"rcs-queries", driver_callbacks()};
 };
 
 TableThreads::TableThreads(Environment environment) : environment_(std::move(environment)) {}

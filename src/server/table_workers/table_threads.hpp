@@ -1,7 +1,7 @@
 // table_threads.hpp: the threads of this node's table services.
 //
 // Each service has three: one drives its command worker, one its query worker, and one watches its
-// plugin file and loads new code. None of them runs the user's code.
+// plugin file and loads new code. Embedded code runs on the first two (worker_driver.hpp).
 //
 // Threads: the one that runs the event loop.
 #pragma once

@@ -278,7 +278,7 @@ enum raftcs_consistency {
  * security.allow has names of commands of its own. */
 typedef struct raftcs_call_options {
     uint32_t struct_size;
-    uint32_t flags;        /* 0 */
+    uint32_t flags;        /* 0, or RAFTCS_CALL_ON_CALLER */
     int64_t timeout_ms;    /* 0: the setting client.request.timeout_ms; -1: none */
     int32_t consistency;   /* queries: raftcs_consistency */
     int32_t reserved;      /* 0 */
@@ -293,6 +293,10 @@ typedef struct raftcs_call_options {
     int64_t max_age_ms;
     uint64_t min_index;
 } raftcs_call_options_t;
+
+/* For raftcs_client_query_wait: return UNSUPPORTED instead of sending a query that cannot run on
+ * the calling thread. The call then waits for at most one election timeout, besides the method. */
+#define RAFTCS_CALL_ON_CALLER 1u
 
 /* Checks the settings (client.endpoints is needed) and makes the object; connects nothing. `tag`
  * marks the events that belong to no operation. Without a queue (NULL) only the *_wait functions
@@ -334,6 +338,8 @@ RAFTCS_API raftcs_status_t raftcs_client_submit_wait(raftcs_client_t *client, co
                                                      const void *command, size_t len,
                                                      const raftcs_call_options_t *options,
                                                      raftcs_event_t **out_event);
+/* [waits] With a client of raftcs_server_client, a query of an embedded table service may run on
+ * the calling thread: see RAFTCS_TABLES_QUERY_ON_CALLER in raftcs_tables.h. */
 RAFTCS_API raftcs_status_t raftcs_client_query_wait(raftcs_client_t *client, const char *service,
                                                     const void *query, size_t len,
                                                     const raftcs_call_options_t *options,

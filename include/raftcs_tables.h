@@ -107,6 +107,10 @@ typedef struct raftcs_table_method {
   raftcs_status_t (*run)(raftcs_txn_t* txn);
 } raftcs_table_method_t;
 
+/* Queries may run on any thread, and on several at once. If the service is embedded, a local
+ * client's raftcs_client_query_wait then runs the method itself, which is much faster. */
+#define RAFTCS_TABLES_QUERY_ON_CALLER 1u
+
 /* It and all that it points to must stay valid as long as the process runs. */
 typedef struct raftcs_table_service {
   uint32_t struct_size;
@@ -115,6 +119,7 @@ typedef struct raftcs_table_service {
   const raftcs_table_method_t* methods; /* ends with a NULL declaration */
   void* context;
   const char* doc; /* optional: a description for the service's users, in UTF-8 */
+  uint64_t flags;  /* 0, or RAFTCS_TABLES_QUERY_ON_CALLER */
 } raftcs_table_service_t;
 
 /* Scalars for methods that have no MessagePack library. ---------------------------------------- */

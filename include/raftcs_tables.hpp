@@ -396,8 +396,9 @@ class __attribute__((visibility("hidden"))) TableService {
         methods.push_back({"session_end", &run<&T::on_session_end>});
       tables.push_back(nullptr);
       methods.push_back({nullptr, nullptr});
-      service = {sizeof service, T::kService.timeout_ms, tables.data(), methods.data(),
-                 nullptr,        T::kService.doc};
+      service = {
+          sizeof service,  T::kService.timeout_ms,       tables.data(), methods.data(), nullptr,
+          T::kService.doc, RAFTCS_TABLES_QUERY_ON_CALLER};
     }
 
     // The name of an argument may be followed by its default and doc comment: "limit = 10".

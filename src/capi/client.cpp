@@ -21,9 +21,9 @@ constexpr size_t kNameBytesMax = 255;
 constexpr uint64_t kFrameOverheadBytes = 16 << 10;  // of a frame around its payload
 
 raftcs_status_t read_options(const raftcs_call_options_t* in, bool may_be_stale,
-                             raftcs_call_options_t* out) {
+                             uint32_t known_flags, raftcs_call_options_t* out) {
   if (auto bad = read_struct(in, kCallOptionsFirst, out)) return bad;
-  if (out->flags != 0 || out->reserved != 0) return RAFTCS_ERR_UNSUPPORTED;
+  if ((out->flags & ~known_flags) != 0 || out->reserved != 0) return RAFTCS_ERR_UNSUPPORTED;
   if (out->timeout_ms < -1) return RAFTCS_ERR_INVALID_ARGUMENT;
   int32_t highest = may_be_stale ? RAFTCS_STALE : RAFTCS_LINEARIZABLE;
   if (out->consistency < 0 || out->consistency > highest) return RAFTCS_ERR_INVALID_ARGUMENT;
@@ -52,18 +52,18 @@ uint64_t hash_of_same(const raftcs_call_options_t& o, const Bytes& payload) {
   return said ? rsm::hash64(0, said->data(), said->size()) : 0;
 }
 
-// Everything but the ids: checked, and the payload copied once.
-raftcs_status_t make_call(ClientCore& core, Call::Kind kind, const char* name, uint64_t tag,
-                          const void* data, size_t len, const raftcs_call_options_t* options,
-                          Call* out) {
+// Everything but the ids, checked. The payload is still the caller's.
+raftcs_status_t check_call(ClientCore& core, Call::Kind kind, const char* name, uint64_t tag,
+                           const void* data, size_t len, const raftcs_call_options_t* options,
+                           uint32_t known_flags, Call* out) {
   raftcs_call_options_t o;
-  if (auto bad = read_options(options, kind == Call::Kind::query, &o)) return bad;
+  if (auto bad = read_options(options, kind == Call::Kind::query, known_flags, &o)) return bad;
   if (!is_name(name) || (!data && len > 0)) return RAFTCS_ERR_INVALID_ARGUMENT;
   if (len > core.limits().payload_bytes_max) return RAFTCS_ERR_TOO_LARGE;
   out->kind = kind;
   out->tag = tag;
   out->service = name;
-  out->payload = core.copy(data, len);
+  out->payload = Bytes::borrow(data, len);
   if (o.name != nullptr) {
     if (kind != Call::Kind::submit || !is_command_name(o)) return RAFTCS_ERR_INVALID_ARGUMENT;
     out->service = wire::join_name(name, hash_of_same(o, out->payload), o.name);
@@ -75,6 +75,14 @@ raftcs_status_t make_call(ClientCore& core, Call::Kind kind, const char* name, u
   if (timeout_ms > 0) {
     out->deadline = sys::mono_in_ms(timeout_ms);
   }
+  return RAFTCS_OK;
+}
+
+raftcs_status_t make_call(ClientCore& core, Call::Kind kind, const char* name, uint64_t tag,
+                          const void* data, size_t len, const raftcs_call_options_t* options,
+                          Call* out) {
+  if (auto bad = check_call(core, kind, name, tag, data, len, options, 0, out)) return bad;
+  out->payload = core.copy(data, len);
   return RAFTCS_OK;
 }
 
@@ -99,12 +107,20 @@ raftcs_status_t call_wait(raftcs_client_t* client, Call::Kind kind, const char* 
     if (auto bad = check_handle(client)) return bad;
     if (in_callback) return RAFTCS_ERR_WRONG_THREAD;
     if (!out_event) return RAFTCS_ERR_INVALID_ARGUMENT;
+    const bool is_query = kind == Call::Kind::query;
+    const uint32_t flags = is_query ? RAFTCS_CALL_ON_CALLER : 0;
     Call op;
-    if (auto bad = make_call(*client->core, kind, service, 0, data, len, options, &op)) {
+    if (auto bad = check_call(*client->core, kind, service, 0, data, len, options, flags, &op)) {
       return bad;
     }
     auto core = client->core;  // another thread may destroy the handle while this one waits
     auto runtime = client->runtime;
+    if (auto event = is_query ? core->query_here(*runtime, op) : nullptr) {
+      *out_event = event.release();
+      return RAFTCS_OK;
+    }
+    if (options != nullptr && options->flags != 0) return RAFTCS_ERR_UNSUPPORTED;
+    op.payload = core->copy(data, len);
     return core->post_and_wait(*runtime, std::move(op), out_event);
   });
 }
@@ -132,7 +148,8 @@ Status create(const raftcs_config& config, raftcs_queue_t* queue, uint64_t tag,
   handle->runtime = std::move(runtime);
   handle->settings = values;
   handle->core = std::make_shared<ClientCore>(queue ? queue->queue : nullptr, tag, limits,
-                                              values.text("client.push.ack") == "auto");
+                                              values.text("client.push.ack") == "auto",
+                                              LocalReader::find(options));
   handle->core->bind(handle->runtime, handle->runtime->add(options, handle->core));
   *out_client = handle.release();
   return {};

@@ -102,11 +102,12 @@ void Account::ack(client::Runtime& runtime, PushId up_to) {
 // ---- operations ----------------------------------------------------------------------
 
 ClientCore::ClientCore(std::shared_ptr<Queue> queue, uint64_t tag, const ClientLimits& limits,
-                       bool acks_when_taken)
+                       bool acks_when_taken, std::unique_ptr<LocalReader> local)
     : queue_(std::move(queue)),
       tag_(tag),
       limits_(limits),
-      account_(std::make_shared<Account>(acks_when_taken)) {}
+      account_(std::make_shared<Account>(acks_when_taken)),
+      local_(std::move(local)) {}
 
 void ClientCore::bind(const std::shared_ptr<client::Runtime>& runtime,
                       client::SessionHandle session) {
@@ -204,6 +205,24 @@ raftcs_status_t ClientCore::post_and_wait(client::Runtime& runtime, Call&& call,
   return RAFTCS_OK;
 }
 
+// It holds no event that could pile up, so it respects the limit of operations without counting.
+std::unique_ptr<raftcs_event> ClientCore::query_here(client::Runtime& runtime, const Call& call) {
+  if (local_ == nullptr || account_->untaken() >= limits_.outstanding_max) return nullptr;
+  std::optional<server::LocalAnswer> answer = local_->run(runtime, session_, call);
+  if (!answer) return nullptr;
+  auto e = std::make_unique<raftcs_event>();
+  e->kind = RAFTCS_EVENT_QUERY_REPLY;
+  e->status = answer->status;
+  e->outcome = answer->status == RAFTCS_OK ? RAFTCS_OUTCOME_APPLIED : RAFTCS_OUTCOME_NOT_APPLIED;
+  e->app_code = answer->app_code;
+  e->op_id = next_op_id_++;
+  e->index = answer->index.value;
+  if (answer->status != RAFTCS_OK) e->text = answer->data.str();
+  e->data = std::move(answer->data);
+  local_queries_.fetch_add(1, std::memory_order_relaxed);
+  return e;
+}
+
 raftcs_status_t ClientCore::ack(client::Runtime& runtime, uint64_t id) {
   std::lock_guard hold(gate_);
   if (closing_) return RAFTCS_ERR_CLOSED;
@@ -244,6 +263,7 @@ void ClientCore::close(client::Runtime& runtime, bool keep) {
   if (closing_) return;
   runtime.close(session_, keep);
   closing_ = true;  // if nothing was thrown
+  if (local_) local_->close();
 }
 
 void ClientCore::wait_closed() {
@@ -262,7 +282,13 @@ void ClientCore::forget_when_closed(std::shared_ptr<client::Runtime> runtime) {
   runtime->forget(session_);
 }
 
-client::SessionInfo ClientCore::info(client::Runtime& runtime) { return runtime.info(session_); }
+client::SessionInfo ClientCore::info(client::Runtime& runtime) {
+  client::SessionInfo all = runtime.info(session_);
+  const uint64_t local = local_queries_.load(std::memory_order_relaxed);
+  all.submitted += local;
+  all.completed += local;
+  return all;
+}
 
 // ---- events --------------------------------------------------------------------------
 
@@ -299,11 +325,13 @@ void ClientCore::note(const client::Event& event) {
     return;
   std::lock_guard hold(lock_);
   if (event.kind == client::EventKind::session_lost) {
+    if (local_) local_->session_lost();
     lost_ = event.status;
     state_ = client::SessionState::disconnected;
   } else {
     state_ = static_cast<client::SessionState>(event.app_code);
     if (state_ != client::SessionState::disconnected) lost_ = RAFTCS_OK;
+    if (local_ && state_ == client::SessionState::connected) local_->connected();
   }
   changed_.notify_all();
 }

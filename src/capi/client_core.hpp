@@ -22,6 +22,7 @@
 #include <mutex>
 #include <unordered_map>
 
+#include "capi/client_local.hpp"
 #include "capi/event.hpp"
 #include "capi/queue.hpp"
 #include "client/payload_copies.hpp"
@@ -69,7 +70,7 @@ using Call = client::Engine::Call;
 class ClientCore final : public client::Receiver {
  public:
   ClientCore(std::shared_ptr<Queue> queue, uint64_t tag, const ClientLimits& limits,
-             bool acks_when_taken);
+             bool acks_when_taken, std::unique_ptr<LocalReader> local = nullptr);
 
   const ClientLimits& limits() const { return limits_; }
   bool has_queue() const { return queue_ != nullptr; }
@@ -81,6 +82,8 @@ class ClientCore final : public client::Receiver {
   raftcs_status_t post(client::Runtime& runtime, Call&& call, uint64_t* out_op_id);
   // Waits for the operation's own event.
   raftcs_status_t post_and_wait(client::Runtime& runtime, Call&& call, raftcs_event** out_event);
+  // Runs the query on this thread. Null: that is not possible, and it has to be posted.
+  std::unique_ptr<raftcs_event> query_here(client::Runtime& runtime, const Call& call);
   raftcs_status_t ack(client::Runtime& runtime, uint64_t id);
   raftcs_status_t wait_connected(client::Runtime& runtime, int64_t timeout_ms);
   void close(client::Runtime& runtime, bool keep);
@@ -112,6 +115,8 @@ class ClientCore final : public client::Receiver {
   const uint64_t tag_;
   const ClientLimits limits_;
   const std::shared_ptr<Account> account_;
+  const std::unique_ptr<LocalReader> local_;  // null unless this is a local client
+  std::atomic<uint64_t> local_queries_{0};
   client::SessionHandle session_ = 0;
 
   std::mutex payloads_lock_;
@@ -120,7 +125,7 @@ class ClientCore final : public client::Receiver {
   std::mutex gate_;  // orders open, resume, submit and close
   bool opened_ = false;
   bool closing_ = false;
-  uint64_t next_op_id_ = 1;
+  std::atomic<uint64_t> next_op_id_{1};
 
   std::mutex lock_;  // what receive() changes and others wait for
   std::condition_variable changed_;

@@ -15,6 +15,7 @@
 #include <system_error>
 #include <thread>
 
+#include "capi/client_local.hpp"
 #include "capi/config.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
@@ -158,6 +159,8 @@ class ServerCore final : public server::Observer {
     RCS_TRY(check_running());
     RCS_ASSIGN(settings, local_client_settings(own ? *own : settings_, options_, client_address_));
     if (!is_witness_) RCS_TRY(settings.set("client.reads_from", client_address_));
+    std::lock_guard hold(lock_);
+    if (server_) LocalReader::offer(client_address_, server_->local_queries());
     return settings;
   }
 

@@ -136,6 +136,9 @@ void RealServer::run_core() {
     if (service_threads_) service_threads_->sweep();  // joins threads, so only the core may call it
     if (table_threads_) table_threads_->sweep();
   }
+  lock.unlock();  // a caller that the board waits for may need it
+  board_->close();
+  lock.lock();
   end_core();
 }
 
@@ -179,7 +182,9 @@ void RealServer::turn(std::vector<net::ServerInput>* inputs) {
       node_->client_frame(input.conn, input.frame, now, input.key);
   }
   if (now >= node_->next_deadline()) node_->tick(now);
-  carry_out(node_->take_effects(now));
+  NodeEffects effects = node_->take_effects(now);
+  board_->publish(*node_, now);
+  carry_out(std::move(effects));
   if (monitor_ && now >= monitor_->next()) monitor_->publish(node_->facts(now));
 }
 
@@ -194,6 +199,7 @@ void RealServer::log_peer_error(Mono now) {
 
 void RealServer::take_outbox(Mono now) {
   Handed box = outbox_.take();
+  board_->collect(*node_, now);  // after that, so that `status` counts all queries before it
   for (const LogDone& done : box.log) node_->log_done(done, now);
   for (ApplyDone& done : box.apply) node_->apply_done(std::move(done), now);
   for (auto& [service, done] : box.services) {

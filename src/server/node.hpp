@@ -27,6 +27,9 @@
 
 namespace raftcs::server {
 
+struct LocalNews;
+struct LocalView;
+
 class Node {
  public:
   Node(const Options& options, const storage::Identity& identity, raft::BootImage image,
@@ -55,6 +58,11 @@ class Node {
   void read_clock(Mono reading);
   void begin_stop(Mono now);
   void tick(Mono now);
+
+  // Queries on their callers' threads (local_node.cpp). Update the view after take_effects().
+  void local_news(const LocalNews& news, Mono now);
+  void update_view(LocalView* view, Mono now) const;
+  SessionNum session_of(const Uuid& id);  // 0: unknown
 
   NodeEffects take_effects(Mono now);
   Mono next_deadline() const;

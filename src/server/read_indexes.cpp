@@ -51,6 +51,7 @@ void ReadIndexes::round_ready(uint64_t token, Index index) {
 void ReadIndexes::turn(Mono now) {
   ReadRequests& questions = requests_.questions;
   requests_.freshness.applied(node_.applied);
+  requests_.tickets.applied(node_.applied);
   if (questions.empty()) return keep_fresh(now);
   if (now >= ask_leader_at_) leader_changed(now);
   requests_.answer_here(questions.take_applied(node_.applied));

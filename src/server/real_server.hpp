@@ -26,6 +26,7 @@
 #include "server/lanes/worker.hpp"
 #include "server/monitor/monitor.hpp"
 #include "server/node.hpp"
+#include "server/query_board.hpp"
 #include "server/server.hpp"
 #include "server/start/advertised_addresses.hpp"
 #include "server/start/plugins.hpp"
@@ -60,6 +61,7 @@ class RealServer final : public Server {
     std::lock_guard lock(info_mutex_);
     return info_;
   }
+  std::shared_ptr<LocalQueries> local_queries() const override { return board_; }
   Status reload() override {
     RCS_ASSIGN(security, read_security(options_));
     warn_of(security);
@@ -88,6 +90,7 @@ class RealServer final : public Server {
   Status find_cluster();
   Status watch_calls(NodeEnvironment* environment, raft::BootImage* image);
   Status leap(int64_t wall_ms, raft::BootImage* image);
+  void open_board();
   void start_lanes();
   void start_service_lanes();
   void run_core();
@@ -112,6 +115,7 @@ class RealServer final : public Server {
   Listening clients_, peers_;  // the requested listeners
   std::unique_ptr<storage::DataDir> dir_;
   std::unique_ptr<Node> node_;
+  std::shared_ptr<QueryBoard> board_;
   bool runs_services_ = true;  // false on a witness, which has only the log worker
   std::unique_ptr<LogLane> log_lane_;
   std::unique_ptr<ApplyWatch> apply_watch_;

@@ -168,6 +168,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   info_ = node_->info();
   info_.client_address = sockets_->client_address();
   info_.peer_address = sockets_->peer_address();
+  open_board();
   const sys::BlockedSignals blocked;
   start_lanes();
   core_ = std::thread([this] {
@@ -175,6 +176,20 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
     run_core();
   });
   return Status::ok();
+}
+
+// A caller runs an iteration as a worker does: with signals blocked, because a handler that stops
+// the server would wait for it, and without a way to leave it half done.
+void RealServer::open_board() {
+  const auto run_iteration = [this]() noexcept {
+    const sys::BlockedSignals blocked;
+    hand_over(false);
+  };
+  const auto session_of = [this](const Uuid& id) {
+    const std::lock_guard lock(turn_mutex_);
+    return node_->session_of(id);
+  };
+  board_ = std::make_shared<QueryBoard>(options_, QueryBoard::Host{run_iteration, session_of});
 }
 
 Status RealServer::watch_calls(NodeEnvironment* environment, raft::BootImage* image) {

@@ -25,6 +25,8 @@ namespace raftcs::server {
 // Accompanies NOT_LEADER when a local admin call did nothing because its verb needs the leader.
 constexpr char kNeedsLeaderJson[] = R"({"needs_leader":true})";
 
+class LocalQueries;
+
 class Observer {
  public:
   virtual ~Observer() = default;
@@ -43,6 +45,7 @@ class Server {
   virtual void begin_stop() = 0;
   virtual void join() = 0;
   virtual Info info() const = 0;
+  virtual std::shared_ptr<LocalQueries> local_queries() const = 0;
   // Reads keys and the allow-list again. Not OK: those before stay in force.
   virtual Status reload() = 0;
   virtual void admin(const std::string& verb, const std::string& args_json,

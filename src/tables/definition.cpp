@@ -345,6 +345,11 @@ std::string definition_text(const raftcs_table_service_t& service) {
   return text;
 }
 
+uint32_t timeout_ms_of(const raftcs_table_service_t& service) {
+  constexpr uint32_t kWithoutOwnMs = 2000;
+  return service.timeout_ms != 0 ? service.timeout_ms : kWithoutOwnMs;
+}
+
 Status check_service(const raftcs_table_service_t& service) {
   constexpr size_t kFirstSize = offsetof(raftcs_table_service_t, context) + sizeof(void*);
   if (service.struct_size < kFirstSize || service.tables == nullptr || service.methods == nullptr)

@@ -54,6 +54,7 @@ Result<std::vector<Table>> parse_schema(std::string_view text);
 // type that another process has loaded.
 const raftcs_table_service_t* service_of(const raftcs_sm_type_t& type);
 std::string definition_text(const raftcs_table_service_t& service);
+uint32_t timeout_ms_of(const raftcs_table_service_t& service);
 Status check_service(const raftcs_table_service_t& service);
 
 }  // namespace raftcs::tables

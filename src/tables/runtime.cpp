@@ -7,7 +7,6 @@
 namespace raftcs::tables {
 namespace {
 
-constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;
 constexpr uint64_t kResultBytesMax = 4 << 20;  // a batch ends early beyond this
 constexpr size_t kWritesBytesExpected = 160;   // of a call; only for reserving
 
@@ -59,6 +58,15 @@ std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& appl
   for (size_t i = 0, begin = 0; i < results.size(); begin = ends[i++])
     if (ends[i] != begin) results[i].writes = block.slice(begin, ends[i] - begin);
   return results;
+}
+
+CallResult Runtime::run_query(const Batch& batch, const store::Tree& applied, const Call& call,
+                              CallDeadline deadline) {
+  tables_.rebase(applied, batch.head);
+  if (query_head_ != batch.head) bind_schema();
+  query_head_ = batch.head;
+  deadline_ = deadline;
+  return run_call(batch, call, 0);
 }
 
 CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t number) {
@@ -151,7 +159,7 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.argument_count = arguments_.size();
   txn.arguments = arguments_.data();
   txn.argument_array = {argument_array_.data(), argument_array_.size()};
-  CallResult result = Transaction(definition_, method, batch, tables_, buffers_)
+  CallResult result = Transaction(definition_, method, batch, tables_, buffers_, deadline_)
                           .run(txn, service_.methods[txn.method].run);
   if (result.has_failed || result.app_code != 0) tables_.roll_back();
   return result;

@@ -14,6 +14,8 @@
 
 namespace raftcs::tables {
 
+constexpr int32_t kNoSuchMethod = 1'000'001, kWrongArguments = 1'000'002;
+
 class Runtime {
  public:
   // Requires: check_service() has passed.
@@ -22,6 +24,9 @@ class Runtime {
   // Asks `may_start` before each call, and returns the results of those that ran.
   std::vector<CallResult> run(const Batch& batch, const store::Tree& applied,
                               const std::function<bool(size_t call)>& may_start);
+  // One query, without the costs of a batch. `batch` has no calls. Do not mix this with run().
+  CallResult run_query(const Batch& batch, const store::Tree& applied, const Call& call,
+                       CallDeadline deadline);
 
  private:
   void bind_schema();
@@ -36,6 +41,8 @@ class Runtime {
   Definition definition_;
   std::optional<std::string> schema_;  // that `definition_` is bound to
   Status binding_;
+  std::optional<uint64_t> query_head_;  // of the tables that the last query read
+  CallDeadline deadline_;
   Overlay tables_;
   Transaction::Buffers buffers_;
   std::string argument_array_;

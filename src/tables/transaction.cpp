@@ -98,6 +98,7 @@ CallResult Transaction::run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs
 }
 
 Result<const Table*> Transaction::table_at(uint32_t index) const {
+  if (deadline_.has_passed()) return {RAFTCS_ERR_TIMED_OUT, "its deadline has passed"};
   if (index < definition_.tables.size()) return &definition_.tables[index];
   return {RAFTCS_ERR_INVALID_ARGUMENT, "there is no table number " + std::to_string(index)};
 }

@@ -11,6 +11,13 @@
 
 namespace raftcs::tables {
 
+// For a call whose thread cannot be abandoned. A worker's deadline is kept by the node.
+struct CallDeadline {
+  Mono at = Mono::never();
+  Mono (*clock)() = nullptr;
+  bool has_passed() const { return clock != nullptr && clock() >= at; }
+};
+
 class Transaction {
  public:
   // They outlive a transaction only so that the next one need not allocate them.
@@ -21,12 +28,13 @@ class Transaction {
 
   // Requires: `definition` is bound.
   Transaction(const Definition& definition, const Method& method, const Batch& batch,
-              Overlay& tables, Buffers& buffers)
+              Overlay& tables, Buffers& buffers, CallDeadline deadline)
       : definition_(definition),
         method_(method),
         batch_(batch),
         tables_(tables),
-        buffers_(buffers) {}
+        buffers_(buffers),
+        deadline_(deadline) {}
 
   // `txn` has the arguments and the context. Unless the result is a plain reply, the caller must
   // roll the overlay back.
@@ -60,6 +68,7 @@ class Transaction {
   const Batch& batch_;
   Overlay& tables_;
   Buffers& buffers_;
+  const CallDeadline deadline_;
 
   // Deleted rows that may have fields which this code does not know, for a put of the same key.
   std::map<std::string, std::string, std::less<>> erased_;

@@ -30,14 +30,17 @@ class Worker {
   virtual BatchResult run(const Batch& batch, const Pinned& tables) = 0;
 };
 
+class CallerCode;
+
 // One version of a service's code.
 class Code {
  public:
   virtual ~Code() = default;
   virtual Result<std::unique_ptr<Worker>> start_worker() = 0;  // [any thread]
 
-  Definition definition;  // not bound
-  std::string label;      // its file and version, for messages
+  Definition definition;                    // not bound
+  std::string label;                        // its file and version, for messages
+  std::shared_ptr<CallerCode> for_callers;  // null if only workers may run it
 };
 
 struct BatchJob {

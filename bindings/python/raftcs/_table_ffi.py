@@ -5,6 +5,7 @@ from ctypes import (CFUNCTYPE, POINTER, PYFUNCTYPE, Structure, c_char_p, c_int32
                     c_uint32, c_uint64, c_void_p)
 
 SM_TABLES = 64
+QUERY_ON_CALLER = 1
 EXTENSION = b"raftcs.tables/1"
 TIMER_AFTER, TIMER_AT = 0, 1
 
@@ -55,7 +56,8 @@ class TableMethod(Structure):
 
 class TableService(Structure):
     _fields_ = [("struct_size", c_uint32), ("timeout_ms", c_uint32), ("tables", POINTER(c_char_p)),
-                ("methods", POINTER(TableMethod)), ("context", c_void_p), ("doc", c_char_p)]
+                ("methods", POINTER(TableMethod)), ("context", c_void_p), ("doc", c_char_p),
+                ("flags", c_uint64)]
 
 
 class SmType(Structure):

@@ -120,7 +120,8 @@ class TableType:
         self._service = TableService(
             sizeof(TableService), definition.timeout_ms, (c_char_p * (len(tables) + 1))(*tables),
             (TableMethod * (len(methods) + 1))(*methods), None,
-            doc_bytes(inspect.cleandoc(definition.cls.__doc__ or "")) or None)
+            doc_bytes(inspect.cleandoc(definition.cls.__doc__ or "")) or None,
+            _table_ffi.QUERY_ON_CALLER)
         self._type = SmType(
             sizeof(SmType), _table_ffi.SM_TABLES, definition.id.encode(), (1, 1), (1, 1),
             extension=_table_ffi.Extension(

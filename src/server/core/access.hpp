@@ -19,6 +19,7 @@ class Access {
  public:
   using List = std::shared_ptr<const config::AllowList>;
   void set(List list) { list_ = std::move(list); }  // null allows every request
+  const List& list() const { return list_; }
 
   bool is_known(const CurveKey& key) const;  // false if the key was revoked
   // Returns the key's name, or an empty string if authentication is off.

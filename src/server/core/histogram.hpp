@@ -19,9 +19,12 @@ class Histogram {
       1'000'000'000, 2'500'000'000, 5'000'000'000, 10'000'000'000, 30'000'000'000, 120'000'000'000};
   using Counts = std::array<uint64_t, kBounds.size() + 1>;
 
-  void add(DurationNs took, uint64_t times = 1) {
+  static size_t bucket_of(DurationNs took) {
     const auto at = std::lower_bound(kBounds.begin(), kBounds.end(), took);
-    counts_[static_cast<size_t>(at - kBounds.begin())] += times;
+    return static_cast<size_t>(at - kBounds.begin());
+  }
+  void add(DurationNs took, uint64_t times = 1) {
+    counts_[bucket_of(took)] += times;
     count_ += times;
     sum_seconds_ +=
         static_cast<double>(took) / static_cast<double>(kNsPerSecond) * static_cast<double>(times);

@@ -18,6 +18,12 @@ namespace raftcs::server {
 struct ReadBounds {
   DurationNs max_age_ns = 0;  // 0: any
   Index min_index;            // 0: any
+
+  // Everything committed by `as_of` is among the applied entries.
+  bool are_met(Index applied, std::optional<Mono> as_of, Mono now) const {
+    if (applied < min_index) return false;
+    return max_age_ns == 0 || (as_of && now - *as_of <= max_age_ns);
+  }
 };
 
 class Freshness {
@@ -36,9 +42,9 @@ class Freshness {
   // Whether the applied state satisfies the bounds. Requires: a bound is set. All times come from
   // clock().
   bool holds(const ReadBounds& bounds, Mono now) const {
-    if (applied_ < bounds.min_index) return false;
-    return bounds.max_age_ns == 0 || (as_of_ && now - *as_of_ <= bounds.max_age_ns);
+    return bounds.are_met(applied_, as_of_, now);
   }
+  std::optional<Mono> as_of() const { return as_of_; }
 
  private:
   static constexpr size_t kAheadMax = 1024;  // further points are dropped; new ones follow

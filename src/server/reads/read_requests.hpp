@@ -24,6 +24,7 @@ struct WaitingRead {
   Mono until;           // at this time the client is redirected
   uint64_t number = 0;  // the first request sent after the query arrived; 0: none yet
   Index index = {};     // the read index, which must be applied before the query runs
+  uint64_t ticket = 0;  // if not 0, it stands for callers' threads, and has no item
 };
 
 class ReadRequests {

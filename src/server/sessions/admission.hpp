@@ -123,6 +123,10 @@ class Admission {
 
   Decision query(Asker who, uint64_t bytes, Mono now);
   void answered(Asker who, uint64_t bytes, Mono since, Mono now);  // an accepted query has ended
+  // Queries on their callers' threads need no admission, because nothing of them waits here.
+  void count_queries(uint64_t count) {
+    query_counts_[static_cast<size_t>(Verdict::accepted)] += count;
+  }
 
   Decision session(size_t pending, Mono now);
   void forget(Asker who);  // the session has ended

@@ -33,13 +33,13 @@ class CallMeter {
   explicit CallMeter(NodeState& node) : node_(node) {}
 
   // Equal calls in a row are counted together. flush() must follow before the time changes.
-  void ended(const AdmittedCall& call, const CallEnding& ending) {
+  void ended(const AdmittedCall& call, const CallEnding& ending, uint64_t times = 1) {
     if (count_ == 0 || call != call_ || ending != ending_) {
       flush();
       call_ = call;
       ending_ = ending;
     }
-    ++count_;
+    count_ += times;
   }
   void flush();
 

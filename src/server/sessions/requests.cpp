@@ -268,23 +268,34 @@ raftcs_status_t Requests::redirect_status() const {
 
 // --- read rounds --------------------------------------------------------------------------------
 
+void Requests::want_read_index(uint64_t ticket, Mono now) {
+  if (node_.serving()) return void(next_ticket_ = ticket);
+  if (!may_answer_here()) return tickets.refuse(ticket);
+  begin_questions();
+  questions.add({{}, {}, now + node_.options.election_timeout_ns, 0, {}, ticket});
+}
+
 // A round that runs only for other members also bounds the staleness of the local state.
 void Requests::round_begins(uint64_t token) {
-  waiting_[token] = {freshness.clock(node_.now), std::exchange(reads_, {})};
+  waiting_[token] = {freshness.clock(node_.now), std::exchange(reads_, {}),
+                     std::exchange(next_ticket_, 0)};
 }
 
 void Requests::round_ready(uint64_t token, Index index) {
   auto round = waiting_.extract(token);
   if (!round) return;
   freshness.confirmed(round.mapped().asked, index);
+  tickets.confirm(round.mapped().ticket, index);
   std::vector<QueryItem>& items = round.mapped().items;
   std::erase_if(items, [&](const QueryItem& item) { return !sees_index(item, index); });
   if (!items.empty()) node_.out.apply.push_back(ApplyQueries{std::move(items)});
 }
 
 void Requests::round_failed(uint64_t token) {
-  if (auto round = waiting_.extract(token))
-    for (const QueryItem& item : round.mapped().items) refuse_accepted(item, RAFTCS_ERR_NOT_LEADER);
+  const auto round = waiting_.extract(token);
+  if (!round) return;
+  tickets.refuse(round.mapped().ticket);
+  for (const QueryItem& item : round.mapped().items) refuse_accepted(item, RAFTCS_ERR_NOT_LEADER);
 }
 
 // Any index that this cluster has returned to a client is committed, so a higher minimum index is
@@ -299,13 +310,16 @@ bool Requests::sees_index(const QueryItem& item, Index committed) {
 }
 
 void Requests::refuse_reads() {
+  tickets.refuse(std::exchange(next_ticket_, 0));
   for (const QueryItem& item : std::exchange(reads_, {}))
     refuse_accepted(item, RAFTCS_ERR_NOT_LEADER);
 }
 
 void Requests::refuse_rounds() {
-  for (auto& [token, round] : std::exchange(waiting_, {}))
+  for (auto& [token, round] : std::exchange(waiting_, {})) {
+    tickets.refuse(round.ticket);
     for (const QueryItem& item : round.items) refuse_accepted(item, RAFTCS_ERR_NO_LEADER);
+  }
   refuse_here(questions.take_all());
 }
 
@@ -331,6 +345,11 @@ void Requests::ask_leader(QueryItem&& item, const std::string& service, Mono now
 void Requests::answer_here(std::vector<WaitingRead>&& reads) {
   ApplyQueries job;
   for (WaitingRead& read : reads) {
+    if (read.ticket != 0) {
+      tickets.confirm(read.ticket, read.index);
+      tickets.applied(node_.applied);
+      continue;
+    }
     if (!sees_index(read.item, read.index)) continue;
     const auto service = node_.services.find(read.service);
     if (service == node_.services.end()) {
@@ -350,7 +369,12 @@ void Requests::answer_here(std::vector<WaitingRead>&& reads) {
 }
 
 void Requests::refuse_here(std::vector<WaitingRead>&& reads) {
-  for (const WaitingRead& read : reads) refuse_accepted(read.item, RAFTCS_ERR_NOT_LEADER);
+  for (const WaitingRead& read : reads) {
+    if (read.ticket != 0)
+      tickets.refuse(read.ticket);
+    else
+      refuse_accepted(read.item, RAFTCS_ERR_NOT_LEADER);
+  }
 }
 
 // --- answers ------------------------------------------------------------------------------------

@@ -10,6 +10,7 @@
 
 #include "server/members/leadership_transfer.hpp"
 #include "server/reads/read_requests.hpp"
+#include "server/reads/read_tickets.hpp"
 #include "server/sessions/admission.hpp"
 #include "server/sessions/call_meter.hpp"
 #include "server/sessions/proposals.hpp"
@@ -55,8 +56,12 @@ class Requests {
   void session_ended(SessionNum session);
   void lost_leadership();
 
+  // For queries on their callers' threads. `tickets` reports the result.
+  void want_read_index(uint64_t ticket, Mono now);
+  ReadTickets tickets;
+
   // Linearizable queries wait for a read round.
-  bool want_round() const { return !reads_.empty(); }
+  bool want_round() const { return !reads_.empty() || next_ticket_ != 0; }
   void round_begins(uint64_t token);
   void round_ready(uint64_t token, Index index);
   void round_failed(uint64_t token);
@@ -77,6 +82,7 @@ class Requests {
   struct Round {
     Mono asked;
     std::vector<QueryItem> items;
+    uint64_t ticket = 0;
   };
   bool is_fresh_enough(const wire::Query& m) const;
   void ask_leader(QueryItem&& item, const std::string& service, Mono now);
@@ -103,6 +109,7 @@ class Requests {
   Admission& admission_;
   const Index log_at_start_;
   std::vector<QueryItem> reads_;                       // for the next round
+  uint64_t next_ticket_ = 0;                           // for the next round; 0: none
   std::map<uint64_t, Round> waiting_;                  // by token
   std::set<std::pair<SessionNum, RequestId>> doubts_;  // in-doubt commands not reported yet
 };

@@ -11,6 +11,7 @@
 
 #include "isolated/program.hpp"
 #include "plugin/directory.hpp"
+#include "tables/caller_code.hpp"
 #include "tables/serve.hpp"
 
 namespace raftcs::server {
@@ -160,6 +161,7 @@ Result<std::shared_ptr<LoadedCode>> load_embedded_code(const WorkerSetup& setup,
                                                        const std::string& notes) {
   const auto code = std::make_shared<EmbeddedCode>(setup, type, version, notes);
   RCS_TRY(code->load("the code in the node's process"));
+  code->for_callers = tables::CallerCode::of(type);
   return std::shared_ptr<LoadedCode>(code);
 }
 

@@ -37,6 +37,11 @@ class TableService {
   void step_queries();
   Mono next() const;
 
+  void log_failure(const std::string& reason);
+
+  const tables::Pinned& applied() const { return tables_; }
+  const tables::Code* code() const { return code_.get(); }
+  const tables::Limits& limits() const { return limits_; }
   bool has_timers() const { return has_timers_; }
   uint64_t bytes() const { return tables_->bytes; }
   bool has_code() const { return code_ != nullptr; }
@@ -50,7 +55,6 @@ class TableService {
   std::string why_no_code() const;
   Mono fails_calls_at() const;
   void publish_health();
-  void log_failure(const std::string& reason);
   void refuse_queries(const Status& why);
   void post(uint64_t epoch, tables::BatchJob&& job);
   tables::Clocks clocks() const;

@@ -79,6 +79,11 @@ void TableServices::done(TableDone&& done) {
     at->second.ran(std::move(std::get<TablesRan>(done.what)));
 }
 
+void TableServices::log_failure(ServiceNum service, const std::string& reason) {
+  if (const auto at = services_.find(service); at != services_.end())
+    at->second.log_failure(reason);
+}
+
 void TableServices::began_serving() {
   is_leading_ = true;
   for (auto& [num, service] : services_) service.begin_leading();

@@ -25,6 +25,7 @@ class TableServices {
 
   void applied(ApplyDone& done);  // after NodeState::services is up to date
   void done(TableDone&& done);
+  void log_failure(ServiceNum service, const std::string& reason);
   void began_serving();
   void lost_leadership();
   void step_commands();  // before the iteration's proposals leave

@@ -131,7 +131,7 @@ class ChainCode final : public tables::Code, public std::enable_shared_from_this
   Prng& random_;
   const double& trouble_;
   const char* const tables_[2];
-  const raftcs_table_service_t service_{sizeof service_, 0, tables_, kMethods, this, nullptr};
+  const raftcs_table_service_t service_{sizeof service_, 0, tables_, kMethods, this, nullptr, 0};
   BatchResult::Loss loss_ = BatchResult::Loss::none;
 };
 

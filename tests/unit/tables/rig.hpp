@@ -50,8 +50,8 @@ class Rig {
                        return (*static_cast<Body*>(txn->context))(txn), RAFTCS_OK;
                      }});
     all.push_back({nullptr, nullptr});
-    const raftcs_table_service_t service{sizeof service, 0,      tables.data(),
-                                         all.data(),     &body_, nullptr};
+    const raftcs_table_service_t service{sizeof service, 0, tables.data(), all.data(), &body_,
+                                         nullptr,        0};
     RCS_TRY(check_service(service));
     Definition definition = parse_definition(definition_text(service)).value();
     RCS_ASSIGN(schema, bind(store->tree().get(store::kSchemaKey).value_or(""), &definition));

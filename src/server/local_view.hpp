@@ -1,0 +1,56 @@
+// local_view.hpp: what a node and the queries on callers' threads exchange (query_board.hpp).
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "server/core/access.hpp"
+#include "server/reads/freshness.hpp"
+#include "server/sessions/call_meter.hpp"
+#include "tables/worker.hpp"
+
+namespace raftcs::server {
+
+// The node after an event-loop iteration. It shares the pins that the node holds anyway, so the
+// store copies no further page for it.
+struct LocalView {
+  struct Service {
+    std::string name;
+    ServiceNum num;
+    tables::Pinned tables;
+    std::shared_ptr<tables::CallerCode> code;
+    tables::Limits limits;
+  };
+  std::vector<Service> services;  // only those that callers may read now
+  Access::List access;
+  uint64_t result_bytes_max = 0;
+  bool is_serving = false;
+  Index applied;
+  std::optional<Mono> fresh_as_of;    // see Freshness
+  uint64_t granted = 0, refused = 0;  // see ReadTickets
+  // Cluster time at `at`. It runs on from there, up to the second value.
+  Mono at;
+  int64_t cluster_ns = 0, cluster_max_ns = 0;
+};
+
+// What callers have done since the previous iteration.
+struct LocalNews {
+  struct Tally {  // of equal calls whose durations fall into one bucket of a histogram
+    ServiceNum service;
+    MethodName method;
+    CallEnding ending;
+    size_t bucket = 0;
+    uint64_t count = 0;
+    DurationNs total_ns = 0;
+  };
+  struct Failure {
+    ServiceNum service;
+    std::string reason;
+  };
+  std::vector<Tally> tallies;
+  std::vector<Failure> failures;
+  uint64_t ticket = 0;  // the highest one that was drawn; 0: none
+};
+
+}  // namespace raftcs::server

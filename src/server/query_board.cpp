@@ -1,0 +1,218 @@
+// query_board.cpp: see query_board.hpp.
+#include "server/query_board.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "sys/clock.hpp"
+#include "tables/caller_code.hpp"
+#include "tables/tool_calls.hpp"
+
+namespace raftcs::server {
+namespace {
+
+constexpr size_t kLocalFailuresMax = 64;  // between two iterations; the log drops repeats anyway
+
+LocalAnswer local_failure(raftcs_status_t status, const std::string& reason) {
+  return {status, 0, Bytes::copy(reason)};
+}
+
+}  // namespace
+
+// Releases the lock for a scope, and counts the thread meanwhile, so that close() can wait for it.
+class QueryBoard::Unlocked {
+ public:
+  Unlocked(QueryBoard& board, Lock& lock, size_t& threads)
+      : board_(board), lock_(lock), threads_(threads) {
+    ++threads_;
+    lock_.unlock();
+  }
+  ~Unlocked() {
+    lock_.lock();
+    if (--threads_ == 0 && board_.is_closed_) board_.changed_.notify_all();
+  }
+  Unlocked(const Unlocked&) = delete;
+  Unlocked& operator=(const Unlocked&) = delete;
+
+ private:
+  QueryBoard& board_;
+  Lock& lock_;
+  size_t& threads_;
+};
+
+QueryBoard::QueryBoard(const Options& options, Host host)
+    : payload_bytes_max_(options.payload_bytes_max),
+      patience_ns_(options.election_timeout_ns),
+      host_(std::move(host)) {}
+
+// --- the event loop -----------------------------------------------------------------------------
+
+void QueryBoard::collect(Node& node, Mono now) {
+  if (!has_news_) return;
+  Lock lock(mutex_);
+  has_news_ = false;
+  const LocalNews news = std::exchange(news_, {});
+  lock.unlock();
+  node.local_news(news, now);
+}
+
+void QueryBoard::publish(const Node& node, Mono now) {
+  Lock lock(mutex_);
+  const std::pair before(view_.granted, view_.refused);
+  node.update_view(&view_, now);
+  if (before == std::pair(view_.granted, view_.refused)) return;
+  lock.unlock();
+  changed_.notify_all();
+}
+
+void QueryBoard::close() {
+  Lock lock(mutex_);
+  is_closed_ = true;
+  view_.services.clear();
+  changed_.notify_all();
+  changed_.wait(lock, [this] { return in_host_ == 0; });
+  changed_.wait_for(lock, std::chrono::nanoseconds(methods_until_ - sys::mono_now()),
+                    [this] { return in_methods_ == 0; });
+}
+
+// --- callers ------------------------------------------------------------------------------------
+
+const LocalView::Service* QueryBoard::find(std::string_view service) const {
+  for (const LocalView::Service& each : view_.services)
+    if (each.name == service) return &each;
+  return nullptr;
+}
+
+bool QueryBoard::offers(std::string_view service) {
+  const Lock lock(mutex_);
+  return find(service) != nullptr;
+}
+
+SessionNum QueryBoard::session_of(const Uuid& id) {
+  Lock lock(mutex_);
+  if (is_closed_) return {};
+  const Unlocked unlocked(*this, lock, in_host_);
+  return host_.session_of(id);
+}
+
+void QueryBoard::interrupt() {
+  const Lock lock(mutex_);
+  changed_.notify_all();
+}
+
+// Null if the query must go the usual way. `grant` stays null without keys.
+const LocalView::Service* QueryBoard::admit(const LocalQuery& query,
+                                            const config::Grant** grant) const {
+  if (view_.is_serving && !query.session) return nullptr;
+  if (view_.access != nullptr) {
+    const auto found = view_.access->find(query.key);
+    if (found == view_.access->end() || !found->second.has(config::Role::read, query.service))
+      return nullptr;
+    *grant = &found->second;
+  }
+  return find(query.service);
+}
+
+bool QueryBoard::is_fresh_enough(const LocalQuery& query) const {
+  const ReadBounds& bounds = query.bounds;
+  if (bounds.max_age_ns == 0 && !bounds.min_index) return query.is_stale;
+  const Mono clock = bounds.max_age_ns == 0 ? Mono() : sys::boot_now();
+  return bounds.are_met(view_.applied, view_.fresh_as_of, clock);
+}
+
+bool QueryBoard::await_read_index(const LocalQuery& query, Mono until, Lock& lock) {
+  const uint64_t ticket = ++tickets_;
+  has_news_ = true;
+  if (std::exchange(news_.ticket, ticket) == 0) {  // otherwise an iteration is already due
+    const Unlocked unlocked(*this, lock, in_host_);
+    host_.run_iteration();
+  }
+  changed_.wait_for(lock, std::chrono::nanoseconds(until - sys::mono_now()), [&] {
+    return std::max(view_.granted, view_.refused) >= ticket || is_closed_ || query.is_closed;
+  });
+  return view_.granted >= ticket && view_.applied >= query.bounds.min_index && !query.is_closed;
+}
+
+std::optional<LocalAnswer> QueryBoard::run(const LocalQuery& query) {
+  if (query.payload.size() > payload_bytes_max_ || tables::is_tool_call(query.payload))
+    return std::nullopt;
+  const Mono since = sys::mono_now();
+  Lock lock(mutex_);
+  if (is_fresh_enough(query)) return evaluate(query, since, since, lock);
+  const config::Grant* grant = nullptr;
+  if (admit(query, &grant) == nullptr ||
+      !await_read_index(query, std::min(query.deadline, since + patience_ns_), lock))
+    return std::nullopt;
+  return evaluate(query, since, sys::mono_now(), lock);
+}
+
+std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono since, Mono now,
+                                                Lock& lock) {
+  const config::Grant* grant = nullptr;
+  const LocalView::Service* service = admit(query, &grant);
+  if (service == nullptr) return std::nullopt;
+  const ServiceNum num = service->num;
+  const Index index = view_.applied;
+  const std::shared_ptr<tables::CallerCode> code = service->code;
+  const tables::Pinned pinned = service->tables;
+  const Access::List names = view_.access;  // keeps the caller's name alive
+  tables::Batch batch;
+  batch.head = pinned->head;
+  batch.limits = service->limits;
+  batch.now.cluster_ms =
+      std::min(view_.cluster_ns + std::max<DurationNs>(now - view_.at, 0), view_.cluster_max_ns) /
+      kNsPerMs;
+  // On a follower, queries travel outside of their session.
+  const tables::Call call{
+      tables::Call::Kind::query, view_.is_serving ? query.session : SessionNum(),
+      grant != nullptr ? Bytes::borrow(grant->name.data(), grant->name.size()) : Bytes(),
+      Bytes::borrow(query.payload.data(), query.payload.size())};
+  const Mono until = std::min(query.deadline, now + code->timeout_ns());
+  methods_until_ = std::max(methods_until_, now + code->timeout_ns());
+
+  std::unique_ptr<tables::Runtime> runtime = code->take_idle();
+  tables::CallResult result;
+  {
+    const Unlocked unlocked(*this, lock, in_methods_);
+    if (runtime == nullptr) runtime = code->make_runtime();
+    result = runtime->run_query(batch, pinned->tree(), call, {until, &sys::mono_now});
+    now = sys::mono_now();
+  }
+  code->put_back(std::move(runtime));
+
+  if (result.reply.size() > view_.result_bytes_max && now < until) return std::nullopt;
+  LocalAnswer answer{result.has_failed ? RAFTCS_ERR_PLUGIN_FAILED : RAFTCS_OK, result.app_code,
+                     std::move(result.reply)};
+  if (now >= until && until == query.deadline)
+    answer = local_failure(RAFTCS_ERR_TIMED_OUT, "the query did not finish within its timeout");
+  else if (now >= until)
+    answer = local_failure(RAFTCS_ERR_PLUGIN_FAILED, code->deadline_missed());
+  answer.index = index;
+  count(num, query, answer, now - since);
+  return answer;
+}
+
+void QueryBoard::count(ServiceNum service, const LocalQuery& query, const LocalAnswer& answer,
+                       DurationNs took) {
+  // Unknown names and the codes of refusals are not told apart, so that there are few tallies.
+  const bool is_known = answer.app_code != tables::kNoSuchMethod;
+  const MethodName method(is_known ? method_of(query.payload) : std::string_view());
+  const CallEnding ending = answer.status == RAFTCS_OK
+                                ? CallEnding::replied(true, answer.app_code != 0 ? 1 : 0)
+                                : CallEnding{.is_query = true, .has_run = true};
+  const size_t bucket = Histogram::bucket_of(took);
+  auto tally = std::find_if(news_.tallies.begin(), news_.tallies.end(), [&](const auto& each) {
+    return each.service == service && each.bucket == bucket && each.ending == ending &&
+           each.method.view() == method.view();
+  });
+  if (tally == news_.tallies.end())
+    tally = news_.tallies.insert(tally, {service, method, ending, bucket});
+  ++tally->count;
+  tally->total_ns += took;
+  if (answer.status == RAFTCS_ERR_PLUGIN_FAILED && news_.failures.size() < kLocalFailuresMax)
+    news_.failures.push_back({service, answer.data.str()});
+  has_news_.store(true, std::memory_order_release);
+}
+
+}  // namespace raftcs::server

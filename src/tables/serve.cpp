@@ -8,8 +8,6 @@
 namespace raftcs::tables {
 namespace {
 
-constexpr uint32_t kDefaultTimeoutMs = 2000;
-
 Status link_closed() { return {RAFTCS_ERR_CLOSED, "the node has closed the worker's connection"}; }
 
 Status serve_batches(Link& link, Runtime& runtime, Progress& progress) {
@@ -31,7 +29,7 @@ Hello make_hello(const raftcs_table_service_t& service, const std::string& versi
   Hello hello{kWorkerProtocol, check_service(service).text(), version};
   if (!hello.error.empty()) return hello;
   hello.definition = definition_text(service);
-  hello.timeout_ms = service.timeout_ms != 0 ? service.timeout_ms : kDefaultTimeoutMs;
+  hello.timeout_ms = timeout_ms_of(service);
   return hello;
 }
 

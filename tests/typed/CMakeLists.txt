@@ -35,6 +35,23 @@ endforeach()
 rcs_typed_test(python)
 rcs_typed_test(builds)
 rcs_typed_test(large_calls)
+rcs_typed_test(codec)
+# Debian's python3-msgpack is for Debian's Python, which need not be the first in PATH.
+function(rcs_codec_extension_test)
+  foreach(python ${Python3_EXECUTABLE} /usr/bin/python3)
+    execute_process(COMMAND ${python} -c "import msgpack._cmsgpack"
+                    RESULT_VARIABLE missing OUTPUT_QUIET ERROR_QUIET)
+    if(NOT missing)
+      add_test(NAME typed_codec_extension
+               COMMAND ${python} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_codec.py extension)
+      set_tests_properties(typed_codec_extension PROPERTIES TIMEOUT 300 ENVIRONMENT
+                           RAFTCS_BUILD_DIR=${PROJECT_BINARY_DIR})
+      return()
+    endif()
+  endforeach()
+  rcs_skip(typed_codec_extension "needs Python's msgpack with its C extension")
+endfunction()
+rcs_codec_extension_test()
 if(TARGET raftcs-gateway)
   rcs_typed_test(tools)
   rcs_typed_test(calls)

@@ -21,6 +21,7 @@ from typing import (Any, Callable, Dict, Mapping, NamedTuple, NoReturn, Optional
                     Union)
 
 from . import _ffi, errors
+from ._direct import word
 from ._events import Event, Life, Queue, Reply, ServerRequest, milliseconds, sweep
 from ._library import api, c_text
 from .config import Config, Settings, raise_error
@@ -87,7 +88,7 @@ def reply_of(event: Event) -> Reply:
     _, status, _, app_code, _, _, op_id, index, data, _ = event
     if status != _ffi.OK:
         raise event.error() or AssertionError(event)
-    return Reply(data, app_code, index, op_id)
+    return tuple.__new__(Reply, (data, app_code, index, op_id))  # Reply() takes twice as long
 
 
 def document_of(event: Event) -> Any:
@@ -213,13 +214,14 @@ class BaseClient:
 
     def _start_bytes(self, call: Callable[..., int], pending: Dict[int, Any], entry: Any,
                      service: str, payload: Bytes, options: _ffi.CallOptions) -> int:
-        """Makes one call that ends with an event for `entry`; the operation's number."""
-        raw, name = payload_of(payload), name_of(service)
+        """Makes one call that ends with an event for `entry`; the operation's number. `call` is a
+        function of _direct."""
+        raw, name = payload if type(payload) is bytes else payload_of(payload), name_of(service)
         tag, op_id = next(self._tags), c_uint64()
         handle = self._handle()
         pending[tag] = entry
-        status = call(handle, name, tag, raw, len(raw), byref(options), byref(op_id))
-        return op_id.value if status == _ffi.OK else self._refused(pending, tag, status)
+        status = call(handle, name, word(tag), raw, word(len(raw)), byref(options), byref(op_id))
+        return self._refused(pending, tag, status) if status else op_id.value
 
     def _start_admin(self, pending: Dict[int, Any], entry: Any, verb: str,
                      arguments: Optional[Mapping[str, Any]], endpoint: Optional[str],

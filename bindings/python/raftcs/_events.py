@@ -21,10 +21,12 @@ import struct
 import threading
 import time
 from collections import deque
-from ctypes import byref, c_int, c_size_t, c_void_p, sizeof, string_at
+from ctypes import byref, c_int, c_size_t, c_void_p, sizeof
 from typing import Any, Callable, Deque, Dict, List, NamedTuple, Optional, TypeVar
 
 from . import _ffi, errors
+from ._callback import is_in_signal_handler
+from ._direct import MEMORY, event_info, word
 from ._fork import HasLock
 from ._library import api, text
 
@@ -92,24 +94,23 @@ class StateEvent(NamedTuple):
 
 
 # The fields of raftcs_event_info_t: all at once, as each by ctypes costs as much.
-_fields_of = struct.Struct("@I5i3QPNP").unpack_from
+fields_of = struct.Struct("@I5i3QPNP").unpack_from
 _make = tuple.__new__  # without the detour through Event.__new__
 
 
 def copy_event(handle: Any, info: _ffi.EventInfo) -> Event:
-    """`info` is room for the call."""
-    info.struct_size = _INFO_BYTES
-    status = api.raftcs_event_info(handle, byref(info))
-    if status != _ffi.OK:
+    """`handle` is a c_void_p or a word(). `info` is room for the call."""
+    info.struct_size = INFO_BYTES
+    status = event_info(handle, byref(info))
+    if status:
         errors.check(status)
     (_, kind, status, outcome, app_code, retry_after_ms, tag, op_id, index, data, data_len,
-     _) = _fields_of(info)
+     _) = fields_of(info)
     return _make(Event, (kind, status, outcome, app_code, retry_after_ms, tag, op_id, index,
-                         string_at(data, data_len) if data_len else b"",
-                         text(info.text) if status != _ffi.OK else ""))
+                         MEMORY[data:data + data_len], text(info.text) if status else ""))
 
 
-_INFO_BYTES = sizeof(_ffi.EventInfo)
+INFO_BYTES = sizeof(_ffi.EventInfo)
 
 
 class Queue:
@@ -121,7 +122,7 @@ class Queue:
         options.struct_size = sizeof(options)
         options.flags = _ffi.QUEUE_GIVEN_WHEN_DESTROYED
         errors.check(api.raftcs_queue_create(byref(options), byref(self.handle)))
-        self._events = (c_void_p * BATCH)()
+        self._events: Any = (c_void_p * BATCH)()
         self._given: Deque[int] = deque()
         self._count = c_size_t()
         self._done = 0
@@ -140,13 +141,18 @@ class Queue:
     def fetch(self, timeout_ms: int) -> None:
         if self._count.value == 0:
             self.settle()
-            errors.check(api.raftcs_queue_next_batch(self.handle, timeout_ms, self._events, BATCH,
-                                                     byref(self._count)))
+            status = api.raftcs_queue_next_batch(self.handle, timeout_ms, self._events, BATCH,
+                                                 byref(self._count))
+            if status == _ffi.ERR_WRONG_THREAD and is_in_signal_handler():
+                # It has interrupted a query's method, inside which the library only polls.
+                time.sleep(0.001)
+                return self.fetch(0)
+            errors.check(status)
 
     def hand_on(self, handler: Callable[[Event], None]) -> int:
         count = self._count.value
-        while self._done < count:
-            event = copy_event(self._events[self._done], self._info)
+        for handle in self._events[self._done:count]:
+            event = copy_event(word(handle), self._info)
             self._done += 1
             handler(event)
         self._count.value = 0
@@ -157,7 +163,8 @@ class Queue:
 
     def keep(self) -> int:
         """For a handler: the handle of its event, which give() is to be told of."""
-        handle, self._events[self._done - 1] = self._events[self._done - 1], None
+        events, at = self._events, self._done - 1
+        handle, events[at] = events[at], None
         return handle or 0
 
     def give(self, handle: int, size: int) -> None:

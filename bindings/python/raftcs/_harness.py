@@ -9,6 +9,7 @@ from ctypes import (CFUNCTYPE, byref, c_char_p, c_int32, c_int64, c_size_t, c_ui
 from typing import Any, List, NamedTuple, Optional, Union
 
 from . import _ffi, errors
+from ._callback import raise_escaped
 from ._events import Reply
 from ._library import api, c_text
 from ._table_service import TableType
@@ -124,6 +125,7 @@ class Harness(BlockingServices):
         try:
             raise_error(_function(name)(self._open_handle(), *arguments, byref(error)), error)
         except errors.PluginFailed as failure:
+            raise_escaped()
             failure.outcome = _ffi.OUTCOME_NOT_APPLIED  # as a node reports it
             raise
 

@@ -3,16 +3,17 @@ from __future__ import annotations
 
 import dataclasses
 import typing
-from ctypes import c_uint64, sizeof, string_at
+from ctypes import byref, c_uint64, sizeof
 from threading import get_ident
 from typing import (Any, Callable, Dict, ItemsView, Iterator, MutableMapping, Optional, Tuple, Type,
                     TypeVar, ValuesView, overload)
 
 from . import _ffi
+from ._direct import MEMORY, word
 from ._table_ffi import Packed, Range, Txn
 from ._table_values import FORMER_NAMES, table_key, table_value
-from ._typed_values import checked_name, parse
-from .msgpack import pack
+from ._typed_codec import decoder_of, encoder_of
+from ._typed_values import checked_name
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -38,23 +39,24 @@ class Call:
     """The call that one instance of a service is running."""
 
     def __init__(self) -> None:
-        self.address: Optional[int] = None  # of its raftcs_txn_t
+        self.address: Any = None  # of its raftcs_txn_t, as a word()
         # Rows that the method may have changed in place: each object, and its stored encoding.
         self.tracked: Optional[Dict[Tuple[int, bytes], Tuple[Table[Any, Any], Any, bytes]]] = None
-        self.thread = 0  # another one could outlive the call, and write into the next
+        # 0 between calls. Any other thread could outlive the call, and write into the next.
+        self.thread = 0
         self.key, self.row = Packed(), Packed()
+        self.row_pointer = byref(self.row)
         self.functions: Any = None
 
-    def begin(self, txn: Txn, address: int, is_query: bool) -> None:
-        if self.functions is None:  # they are the same in every call
-            copy = Txn.from_buffer_copy(txn)
-            self.functions = type("Functions", (), {
-                name: staticmethod(getattr(copy, name)) for name, *_ in Txn._fields_[12:]})
-        self.address, self.thread = address, get_ident()
-        self.tracked = None if is_query else {}
+    def copy_functions(self, txn: Txn) -> Any:
+        """They are the same in every call."""
+        copy = Txn.from_buffer_copy(txn)
+        self.functions = type("Functions", (), {
+            name: getattr(copy, name) for name, *_ in Txn._fields_[12:]})
+        return self.functions
 
-    def txn(self) -> int:
-        if self.address is None or self.thread != get_ident():
+    def txn(self) -> Any:
+        if self.thread != get_ident():
             raise RuntimeError("tables and the context work only inside a method of their service, "
                                "on the thread that runs it")
         return self.address
@@ -84,11 +86,16 @@ class Table(MutableMapping[K, V]):
     def __init__(self, key: Any, row: Any) -> None:
         self._key = table_key(key)
         self._row = table_value(row, is_stored=True)
+        self._key_encoder, self._row_encoder = map(encoder_of, (self._key.write, self._row.write))
+        self._key_decoder, self._row_decoder = map(decoder_of, (self._key.read, self._row.read))
+        self._is_mutable = self._row.is_mutable
         self._name, self._number, self._call = "", 0, Call()
 
     def _bound(self, name: str, number: int, call: Call) -> Table[K, V]:
         table: Table[K, V] = object.__new__(type(self))
-        table.__dict__.update(self.__dict__, _name=name, _number=number, _call=call)
+        for attribute, value in vars(self).items():  # faster to read than an updated __dict__
+            setattr(table, attribute, value)
+        table._name, table._number, table._call = name, number, call
         return table
 
     def _declaration(self, name: str) -> str:
@@ -96,28 +103,33 @@ class Table(MutableMapping[K, V]):
 
     def _encode_key(self, key: Any) -> bytes:
         try:
-            return pack(self._key.write(key))
+            return self._key_encoder(key)
         except ValueError as error:
             raise TypeError(f"a key of table '{self._name}' must be of type {self._key.text}, "
                             f"not {key!r}: {error}") from None
 
     def _encode_row(self, row: Any) -> bytes:
         try:
-            return pack(self._row.write(row))
+            return self._row_encoder(row)
         except ValueError as error:
             raise TypeError(f"a row of table '{self._name}': {error}") from None
 
     def _put(self, key: bytes, row: bytes) -> None:
-        txn = self._call.txn()
-        check(self._call.functions.put(txn, self._number, key, len(key), row, len(row)))
+        call = self._call
+        txn = call.txn()
+        if status := call.functions.put(txn, self._number, key, word(len(key)), row,
+                                        word(len(row))):
+            check(status)
 
     def _read(self, key: bytes) -> Any:
         """The row that the library has just given out, or the object that stands for it."""
-        tracked = self._call.tracked if self._row.is_mutable else None
+        tracked = self._call.tracked if self._is_mutable else None
         if tracked is not None and (self._number, key) in tracked:
             return tracked[self._number, key][1]
-        stored = string_at(self._call.row.data, self._call.row.len)
-        row = self._row.read(parse(stored))
+        packed = self._call.row
+        start = packed.data
+        stored = MEMORY[start:start + packed.len]
+        row = self._row_decoder(stored)
         if tracked is not None:
             tracked[self._number, key] = (self, row, stored)
         return row
@@ -125,18 +137,20 @@ class Table(MutableMapping[K, V]):
     def __getitem__(self, key: K) -> V:
         call, raw = self._call, self._encode_key(key)
         txn = call.txn()
-        if not check(call.functions.get(txn, self._number, raw, len(raw), call.row)):
+        if status := call.functions.get(txn, self._number, raw, word(len(raw)), call.row_pointer):
+            check(status)
             raise KeyError(key)
-        return typing.cast(V, self._read(raw))
+        row: V = self._read(raw)
+        return row
 
     def __contains__(self, key: object) -> bool:
         txn, raw = self._call.txn(), self._encode_key(key)
-        return check(self._call.functions.get(txn, self._number, raw, len(raw), None))
+        return check(self._call.functions.get(txn, self._number, raw, word(len(raw)), None))
 
     def __setitem__(self, key: K, row: V) -> None:
         raw, encoded = self._encode_key(key), self._encode_row(row)
         self._put(raw, encoded)
-        if self._row.is_mutable and self._call.tracked is not None:
+        if self._is_mutable and self._call.tracked is not None:
             self._call.tracked[self._number, raw] = (self, row, encoded)
 
     def __delitem__(self, key: K) -> None:
@@ -158,8 +172,8 @@ class Table(MutableMapping[K, V]):
             if not check(call.functions.scan(txn, self._number, wanted, key or None, len(key),
                                              call.key, call.row if with_rows else None)):
                 return
-            key = string_at(call.key.data, call.key.len)
-            yield self._key.read(parse(key)), self._read(key) if with_rows else None
+            key = MEMORY[call.key.data:call.key.data + call.key.len]
+            yield self._key_decoder(key), self._read(key) if with_rows else None
 
     def scan(self, start: Any = None, stop: Any = None, *, prefix: Any = None,
              reverse: bool = False) -> Iterator[Tuple[K, V]]:

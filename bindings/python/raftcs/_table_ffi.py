@@ -5,6 +5,7 @@ from ctypes import (CFUNCTYPE, POINTER, PYFUNCTYPE, Structure, c_char_p, c_int32
                     c_uint32, c_uint64, c_void_p)
 
 SM_TABLES = 64
+QUERY_ON_CALLER = 1
 EXTENSION = b"raftcs.tables/1"
 TIMER_AFTER, TIMER_AT = 0, 1
 
@@ -21,6 +22,7 @@ class Range(Structure):
 
 
 _KEY = (c_int32, c_void_p, c_uint32, c_char_p, c_size_t)
+_DIRECT = PYFUNCTYPE(c_int32)  # takes its arguments as the functions of _direct.py do
 
 
 # The functions never block, so they keep the interpreter's lock.
@@ -30,8 +32,8 @@ class Txn(Structure):
         ("index", c_uint64), ("session", c_uint64), ("now_ms", c_int64), ("caller", c_char_p),
         ("argument_count", c_size_t), ("arguments", c_void_p),
         ("argument_array", c_void_p), ("argument_array_len", c_size_t),
-        ("get", PYFUNCTYPE(*_KEY, POINTER(Packed))),
-        ("put", PYFUNCTYPE(*_KEY, c_char_p, c_size_t)),
+        ("get", _DIRECT),
+        ("put", _DIRECT),
         ("erase", PYFUNCTYPE(*_KEY)),
         ("count", PYFUNCTYPE(c_int32, c_void_p, c_uint32, POINTER(c_uint64))),
         ("scan", PYFUNCTYPE(c_int32, c_void_p, c_uint32, POINTER(Range), c_char_p, c_size_t,
@@ -39,7 +41,7 @@ class Txn(Structure):
         ("set_timer", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t, c_int32, c_int64)),
         ("cancel_timer", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
         ("push", PYFUNCTYPE(c_int32, c_void_p, c_uint64, c_char_p, c_size_t)),
-        ("reply", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
+        ("reply", _DIRECT),
         ("refuse", PYFUNCTYPE(c_int32, c_void_p, c_int32, c_char_p, c_size_t)),
         ("fail", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
     ]
@@ -55,7 +57,8 @@ class TableMethod(Structure):
 
 class TableService(Structure):
     _fields_ = [("struct_size", c_uint32), ("timeout_ms", c_uint32), ("tables", POINTER(c_char_p)),
-                ("methods", POINTER(TableMethod)), ("context", c_void_p), ("doc", c_char_p)]
+                ("methods", POINTER(TableMethod)), ("context", c_void_p), ("doc", c_char_p),
+                ("flags", c_uint64)]
 
 
 class SmType(Structure):

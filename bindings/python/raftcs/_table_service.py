@@ -3,22 +3,28 @@ from __future__ import annotations
 
 import datetime
 import inspect
+import struct
 import traceback
-from ctypes import addressof, c_char_p, sizeof, string_at
+from ctypes import addressof, c_char_p, sizeof
 from pathlib import Path
-from typing import Any, Callable, Dict, List, NamedTuple, Tuple, Union
+from threading import get_ident
+from typing import Any, Callable, Dict, List, Sequence, Tuple, Union
 
 from . import _ffi, _table_ffi
+from ._callback import Callback, is_interrupt
+from ._direct import MEMORY, word
 from ._table import Call, CallFailed, check
 from ._table_described import write_untyped
 from ._table_ffi import SmType, TableMethod, TableService, Txn
 from ._table_values import TableValue, doc_bytes
+from ._typed_codec import decoder_of, encoder_of
 from ._typed_definition import Definition, Refused
 from ._typed_replica import DEADLINE_MAX_MS, Context, milliseconds
-from ._typed_values import NIL, ValueType, parse, type_of
+from ._typed_values import NIL, ValueType, type_of
 from .msgpack import pack
 
 HOOKS = {"on_timer": "timer", "on_session_start": "session_start", "on_session_end": "session_end"}
+_txn_at = Txn.from_address
 _PACKAGE = Path(__file__).parent
 _STANDARD_LIBRARY = str(Path(traceback.__file__).parent) + "/"
 
@@ -33,8 +39,8 @@ class TableContext(Context):
     __slots__ = ("_call", "_caller")
 
     def __init__(self, call: Call, txn: Txn) -> None:
-        self._call, self._caller = call, txn.caller
-        self.index, self.session, self.now_ms, self.version = txn.index, txn.session, txn.now_ms, 1
+        self._call, self._caller, self.version = call, txn.caller, 1
+        self.index, self.session, self.now_ms = txn.index, txn.session, txn.now_ms
 
     @property
     def caller(self) -> str:
@@ -66,12 +72,17 @@ class TableContext(Context):
         return check(self._call.functions.push(txn, session % (1 << 64), raw, len(raw)))
 
 
-class _Entry(NamedTuple):
-    function: Callable[..., Any]
-    is_query: bool
-    has_context: bool
-    readers: List[Callable[[Any], Any]]
-    result: Union[ValueType, TableValue, None]  # None for a hook
+class _Entry:
+    """A method, or a hook, whose `result` is None."""
+
+    def __init__(self, function: Callable[..., Any], is_query: bool, has_context: bool,
+                 readers: Sequence[Callable[[Any], Any]],
+                 result: Union[ValueType, TableValue, None]) -> None:
+        self.function, self.is_query, self.has_context = function, is_query, has_context
+        self.result, self.encode_result = result, encoder_of((result or NIL).write)
+        # Reads the array of raftcs_packed_t. Each decoder has the position of its address in that.
+        self.places = struct.Struct("PN" * len(readers)).unpack_from
+        self.decoders = [(2 * i, decoder_of(read)) for i, read in enumerate(readers)]
 
 
 def _reason(error: BaseException) -> str:
@@ -113,14 +124,15 @@ class TableType:
             if hasattr(definition.cls, hook):
                 declarations.append(declaration)
                 self._entries.append(_Entry(getattr(definition.cls, hook), False, True,
-                                            [type_of(str).read], None))
-        run = _table_ffi.Run(self._run)
+                                            [type_of(str).read] * (hook == "on_timer"), None))
+        run = _table_ffi.Run(Callback(self._run))
         methods = [TableMethod(each.encode(), run) for each in declarations]
         tables = [table._declaration(name).encode() for name, table in definition.tables.items()]
         self._service = TableService(
             sizeof(TableService), definition.timeout_ms, (c_char_p * (len(tables) + 1))(*tables),
             (TableMethod * (len(methods) + 1))(*methods), None,
-            doc_bytes(inspect.cleandoc(definition.cls.__doc__ or "")) or None)
+            doc_bytes(inspect.cleandoc(definition.cls.__doc__ or "")) or None,
+            _table_ffi.QUERY_ON_CALLER)
         self._type = SmType(
             sizeof(SmType), _table_ffi.SM_TABLES, definition.id.encode(), (1, 1), (1, 1),
             extension=_table_ffi.Extension(
@@ -128,7 +140,7 @@ class TableType:
         self.address = addressof(self._type)
 
     def _new_instance(self) -> Tuple[Any, Call]:
-        """Each thread that runs a method has its own."""
+        """Each running call has its own, also one that is nested in another."""
         cls: Any = self._definition.cls
         instance, call = cls.__new__(cls), Call()
         for number, (name, table) in enumerate(self._definition.tables.items()):
@@ -139,7 +151,7 @@ class TableType:
         return instance, call
 
     def _run(self, address: int) -> int:
-        txn = Txn.from_address(address)
+        txn = _txn_at(address)
         try:
             try:
                 instance, call = self._idle.pop()
@@ -148,7 +160,7 @@ class TableType:
             try:
                 self._invoke(instance, call, txn, address)
             finally:
-                call.address = call.tracked = None
+                call.thread, call.tracked = 0, None
                 self._idle.append((instance, call))
         except Refused as refusal:
             text = refusal.text.encode(errors="replace")
@@ -157,25 +169,30 @@ class TableType:
         except CallFailed:
             return _ffi.ERR_PLUGIN_FAILED
         except BaseException as error:  # sys.exit() in a method is a failure like any other
+            if is_interrupt(error):
+                raise
             text = _reason(error).encode(errors="replace")
             txn.fail(address, text, len(text))
         return _ffi.OK
 
     def _invoke(self, instance: Any, call: Call, txn: Txn, address: int) -> None:
         entry = self._entries[txn.method]
-        call.begin(txn, address, entry.is_query)
-        values = parse(string_at(txn.argument_array, txn.argument_array_len))
-        arguments = [read(value) for read, value in zip(entry.readers, values)]
-        if entry.has_context:
-            result = entry.function(instance, TableContext(call, txn), *arguments)
-        else:
-            result = entry.function(instance, *arguments)
+        functions = call.functions or call.copy_functions(txn)
+        call.address, call.thread = word(address), get_ident()
+        call.tracked = None if entry.is_query else {}
+        arguments = [instance, TableContext(call, txn)] if entry.has_context else [instance]
+        if entry.decoders:
+            places = entry.places(MEMORY, txn.arguments)
+            for i, decode in entry.decoders:
+                start = places[i]
+                arguments.append(decode(MEMORY[start:start + places[i + 1]]))
+        result = entry.function(*arguments)
         if call.tracked:
             call.write_back()
         if entry.result is None or (result is None and entry.result is NIL):
             return
         try:
-            reply = pack(entry.result.write(result))
+            reply = entry.encode_result(result)
         except ValueError as error:
             raise TypeError(f"its result must be of type {entry.result.text}: {error}") from None
-        call.functions.reply(address, reply, len(reply))
+        functions.reply(call.address, reply, word(len(reply)))

@@ -142,6 +142,8 @@ def _enumeration(members: Sequence[Any]) -> TableValue:
 
 def _sequence(item: TableValue, make: Convert) -> TableValue:
     def write(value: Any) -> Any:
+        if type(value) is list:
+            return list(map(item.write, value))
         # A deque's maxlen would be lost, and a string is not meant as its characters.
         if isinstance(value, (str, bytes, bytearray)) or getattr(value, "maxlen", None) is not None:
             raise ValueError(f"expected list, not {type(value).__name__}"
@@ -257,6 +259,7 @@ class _Field(NamedTuple):
 
 def _record(cls: Any, fields: Dict[str, _Field], is_stored: bool) -> TableValue:
     readers = [(name, name.encode(), field.kind.read) for name, field in fields.items()]
+    writers = [(name, field.kind.write) for name, field in fields.items()]
     absent = [name for name, field in fields.items() if field.may_be_absent]
     is_dict, is_tuple = issubclass(cls, dict), issubclass(cls, tuple)
     checks_names = is_stored and not hasattr(cls, "__post_init__")  # which may derive attributes
@@ -279,10 +282,9 @@ def _record(cls: Any, fields: Dict[str, _Field], is_stored: bool) -> TableValue:
                 if is_dict or not (name.startswith("_") or hasattr(cls, name)):
                     raise ValueError(f"{cls.__name__} has no field '{name}', so it would be lost")
         written = {}
-        for name, field in fields.items():
+        for name, convert in writers:
             try:
-                written[name] = field.kind.write(
-                    value.get(name) if is_dict else getattr(value, name))
+                written[name] = convert(value.get(name) if is_dict else getattr(value, name))
             except ValueError as error:
                 raise ValueError(f"{cls.__name__}.{name}: {error}") from None
         return written

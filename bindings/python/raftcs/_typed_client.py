@@ -1,14 +1,15 @@
 """The typed client: the methods of a service as attributes."""
 from __future__ import annotations
 
+import dataclasses
 import inspect
 from itertools import chain, repeat
-from typing import (Any, Callable, Dict, Mapping, NamedTuple, Optional, Sequence, Type, TypeVar,
-                    Union, overload)
+from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Type, TypeVar, Union, overload
 
 from . import _ffi, errors
 from ._events import Reply
 from ._table_described import read_described, write_described
+from ._typed_codec import decoder_of, encoder_of
 from ._typed_definition import METHODS_MARKER, Method, Refused, definition_of
 from ._typed_values import ValueType, pairs, parse, plain
 from .msgpack import pack, unpack
@@ -18,16 +19,17 @@ DESCRIBE = pack(["$methods"])
 READ_OPTIONS = ("timeout", "stale", "max_age", "min_index")
 
 
-class Stub(NamedTuple):
+@dataclasses.dataclass
+class Stub:
     is_query: bool
     encode: Callable[[Sequence[Any], Mapping[str, Any]], bytes]
     decode: Callable[[bytes], Any]
 
     def result(self, reply: Reply) -> Any:
-        if reply.app_code == Refused.BAD_RESULT:
-            raise self._bad_result(reply)
-        if reply.app_code != 0:
-            raise Refused(reply.app_code, reply.data.decode(errors="replace"))
+        if code := reply.app_code:
+            if code == Refused.BAD_RESULT:
+                raise self._bad_result(reply)
+            raise Refused(code, reply.data.decode(errors="replace"))
         try:
             return self.decode(reply.data)
         except (ValueError, Refused) as error:  # also from a dataclass that validates itself
@@ -59,13 +61,24 @@ def _known_fields(kind: Any, value: Any) -> Any:
 
 
 def _declared(name: str, method: Method) -> Stub:
+    encoders = list(map(encoder_of, method.writers))
+    count, decode_result = len(encoders), decoder_of(method.result.read)
+    head = pack([name, *[None] * count])[:-count or None]
+
     def encode(values: Sequence[Any], named: Mapping[str, Any]) -> bytes:
         try:
-            if named or len(values) != len(method.writers):
+            if named or len(values) != count:
                 bound = method.parameters.bind(*values, **named)
                 bound.apply_defaults()
                 values = bound.args
-            return pack([name, *(write(value) for write, value in zip(method.writers, values))])
+            if count == 1:
+                return head + encoders[0](values[0])
+            if count == 2:
+                return head + encoders[0](values[0]) + encoders[1](values[1])
+            parts = [head]
+            for encoder, value in zip(encoders, values):
+                parts.append(encoder(value))
+            return b"".join(parts)
         except (TypeError, ValueError) as error:
             # A deterministic service's text is exact, because replicas compare it.
             why = f": {error}; " if method.has_tables else ": "
@@ -73,15 +86,15 @@ def _declared(name: str, method: Method) -> Stub:
                           method.wrong_arguments.replace(": ", why, 1)) from error
 
     def decode(raw: bytes) -> Any:
-        value = parse(raw)
         try:
-            return method.result.read(value)
+            return decode_result(raw)
         except ValueError:
             if not isinstance(method.result, ValueType):
                 raise
-            return method.result.read(_known_fields(method.result.description, value))
+            return method.result.read(_known_fields(method.result.description, parse(raw)))
 
-    return Stub(method.is_query, encode, decode)
+    # The records of a table service ignore unknown fields themselves.
+    return Stub(method.is_query, encode, decode_result if method.has_tables else decode)
 
 
 def _with_defaults(kind: Any, value: Any) -> Any:
@@ -181,20 +194,18 @@ class RemoteMethod:
         if target.is_async:
             return self._call_async(values, named)
         stub = target.stubs.get(self._name) or target.learn(self._describe(), self._name)
-        return stub.result(self._send(stub, values, named))
+        send = target.client.query if stub.is_query else target.client.submit
+        return stub.result(send(target.name, stub.encode(values, named), **self._options))
 
     async def _call_async(self, values: Sequence[Any], named: Mapping[str, Any]) -> Any:
         target = self._target
         stub = target.stubs.get(self._name) or target.learn(await self._describe(), self._name)
-        return stub.result(await self._send(stub, values, named))
+        send = target.client.query if stub.is_query else target.client.submit
+        return stub.result(await send(target.name, stub.encode(values, named), **self._options))
 
     def _describe(self) -> Any:
         options = {key: value for key, value in self._options.items() if key in READ_OPTIONS}
         return self._target.client.query(self._target.name, DESCRIBE, **options)
-
-    def _send(self, stub: Stub, values: Sequence[Any], named: Mapping[str, Any]) -> Any:
-        send = self._target.client.query if stub.is_query else self._target.client.submit
-        return send(self._target.name, stub.encode(values, named), **self._options)
 
 
 class Proxy:
@@ -207,7 +218,10 @@ class Proxy:
         if name.startswith(("__", "_Proxy__")) or (
                 self.__target.is_declared and name not in self.__target.stubs):
             raise AttributeError(f"the service has no command or query '{name}'")
-        return RemoteMethod(self.__target, name, {})
+        method = RemoteMethod(self.__target, name, {})
+        if name in self.__target.stubs:
+            vars(self)[name] = method  # the next lookup does not get here
+        return method
 
 
 class BlockingServices:

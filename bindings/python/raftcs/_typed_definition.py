@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Callable, Dict, Mapping, NamedTuple, Type
 from . import errors
 from ._table import Table
 from ._table_values import MISSING, TableValue, declare_doc, declare_field, table_value
+from ._typed_codec import encoder_of
 from ._typed_hints import hints_of, own_annotations
 from ._typed_values import NIL, ValueType, checked_name, describe_fields, type_of
 
@@ -66,6 +67,7 @@ class Method:
             self._declare(checked_name(name), hints_of(function, extras=True), has_result)
         else:
             self._describe(checked_name(name), hints, has_result)
+        self.encode_result = encoder_of(self.result.write)
 
     def _take_arguments(self, name: str, kinds: Mapping[str, Union[ValueType, TableValue]]) -> None:
         self.readers = [kind.read for kind in kinds.values()]

@@ -16,9 +16,9 @@ from . import _ffi, errors
 from ._library import api
 from ._table_ffi import SM_TABLES
 from ._table_service import TableType
+from ._typed_codec import parse_trusted
 from ._typed_definition import Definition, definition_of
 from ._typed_replica import PART_BYTES, RESULT_BYTES_MAX, Context, Replica
-from ._typed_values import parse
 from .config import raise_error
 from .msgpack import pack
 
@@ -55,7 +55,7 @@ class Channel:
     def receive(self) -> Any:
         data, size = c_void_p(), c_size_t()
         _check(api.raftcs_channel_receive(self._handle, FOREVER, byref(data), byref(size)))
-        return parse(string_at(data, size.value))
+        return parse_trusted(string_at(data, size.value))
 
     def ask(self, *question: Any) -> Any:
         self.send(pack(question))

@@ -139,7 +139,7 @@ class Replica:
                 raise ValueError("the code of Refused must be from 1 to 999999") from refusal
             return int(refusal.code), refusal.text.encode()[:SENTENCE_BYTES_MAX]
         try:
-            reply = pack(method.result.write(result))
+            reply = method.encode_result(result)
         except ValueError:
             return BAD_RESULT
         return (0, reply) if len(reply) <= RESULT_BYTES_MAX else BAD_RESULT

@@ -123,17 +123,21 @@ def _read_string(value: Any) -> str:
     return value.decode()
 
 
+def _only(*kinds: type) -> Callable[[Any], Any]:
+    return lambda value: value if isinstance(value, kinds) else expect(value, *kinds)
+
+
 def _scalar(name: str, convert: Callable[[Any], Any]) -> ValueType:
     return ValueType(name, name, convert, convert)
 
 
-NIL = _scalar("nil", lambda value: expect(value, type(None)))
+NIL = _scalar("nil", _only(type(None)))
 SCALARS: Dict[type, ValueType] = {
-    bool: _scalar("bool", lambda value: expect(value, bool)),
+    bool: _scalar("bool", _only(bool)),
     int: _scalar("int", _integer),
     float: _scalar("float", _float),
-    str: ValueType("str", "str", _read_string, lambda value: expect(value, str)),
-    bytes: _scalar("bytes", lambda value: expect(value, bytes, bytearray)),
+    str: ValueType("str", "str", _read_string, _only(str)),
+    bytes: _scalar("bytes", _only(bytes, bytearray)),
 }
 
 

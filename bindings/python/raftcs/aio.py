@@ -22,9 +22,9 @@ from collections import deque
 from ctypes import c_void_p
 from types import TracebackType
 from typing import (Any, AsyncIterator, Callable, Deque, Dict, Generator, List, Mapping, Optional,
-                    Set, Type)
+                    Set, Type, Union)
 
-from . import _ffi, errors
+from . import _direct, _ffi, errors
 from ._base import (OPERATION_KINDS, STATE_KINDS, BaseClient, Bytes, Source, call_options,
                     document_of, name_of, payload_of, reply_of)
 from ._events import BATCH, Event, Queue, Reply, ServerRequest, StateEvent
@@ -45,6 +45,8 @@ class _Answer(asyncio.Future):  # type: ignore[type-arg]
         self._kept = 0
 
     def keep(self, event: Event) -> None:
+        if self.done():
+            return
         if event.kind == _ffi.EVENT_REPLY:
             self._kept = self._queue.keep()
         self.set_result(event)
@@ -72,18 +74,26 @@ class _Answer(asyncio.Future):  # type: ignore[type-arg]
 
 
 class _Operation:
-    """What is begun, at once or with others."""
+    """A submit() or query(). Its future is a plain one, which a task awaits without running Python
+    code; the coroutine does what _Answer does for others."""
 
-    __slots__ = ("future", "call", "service", "payload", "options", "op_id")
+    __slots__ = ("future", "queue", "call", "service", "payload", "options", "op_id", "kept")
 
-    def __init__(self, future: "asyncio.Future[Event]", call: Callable[..., int], service: str,
-                 payload: bytes, options: _ffi.CallOptions) -> None:
+    def __init__(self, future: "asyncio.Future[Event]", queue: Queue, call: Callable[..., int],
+                 service: str, payload: bytes, options: _ffi.CallOptions) -> None:
         self.future = future
+        self.queue: Optional[Queue] = queue  # None once the coroutine has ended
         self.call = call
         self.service = service
         self.payload = payload
         self.options = options
-        self.op_id = 0
+        self.op_id = self.kept = 0
+
+    def keep(self, event: Event) -> None:
+        if self.queue is not None and not self.future.done():
+            if event.kind == _ffi.EVENT_REPLY:
+                self.kept = self.queue.keep()
+            self.future.set_result(event)
 
 
 class _Ended(Exception):
@@ -123,7 +133,7 @@ class AsyncClient(BaseClient, AsyncServices):
                  open: bool = True, wait_for_room: bool = True) -> None:
         self._loop = asyncio.get_running_loop()
         self._waits_for_room = wait_for_room
-        self._pending: Dict[int, _Answer] = {}
+        self._pending: Dict[int, Union[_Answer, _Operation]] = {}
         self._requests = _Stream()
         self._watchers: Set[_Stream] = set()
         self._room: Set["asyncio.Future[None]"] = set()
@@ -140,15 +150,15 @@ class AsyncClient(BaseClient, AsyncServices):
                      name: Optional[str] = None,
                      same: Optional[bytes] = None) -> "asyncio.Future[Event]":
         """Submits at once; the future of the event. Raises Busy when too many are outstanding."""
-        return self._begin(api.raftcs_client_submit, service, command,
+        return self._begin(_direct.submit, service, command,
                            call_options(timeout, name=name, same=same))
 
     async def submit(self, service: str, command: Bytes, *, timeout: Optional[float] = None,
                      name: Optional[str] = None, same: Optional[bytes] = None) -> Reply:
         """Runs a command exactly once. Raises; OutcomeUnknown when it may have happened. For `name`
         and `same` see Client.submit."""
-        return reply_of(await self._call(api.raftcs_client_submit, service, command,
-                                         call_options(timeout, name=name, same=same)))
+        return reply_of(await self._call(_direct.submit, service, command,
+                                         call_options(timeout, False, name, same)))
 
     async def query(self, service: str, query: Bytes, *, timeout: Optional[float] = None,
                     stale: bool = False, max_age: Optional[float] = None,
@@ -156,7 +166,7 @@ class AsyncClient(BaseClient, AsyncServices):
         """Asks without changing anything; linearizable unless `stale` or with bounds, for which see
         Client.query."""
         return reply_of(await self._call(
-            api.raftcs_client_query, service, query,
+            _direct.query, service, query,
             call_options(timeout, stale, max_age=max_age, min_index=min_index)))
 
     async def admin(self, verb: str, arguments: Optional[Mapping[str, Any]] = None, *,
@@ -170,8 +180,8 @@ class AsyncClient(BaseClient, AsyncServices):
     async def _call(self, call: Callable[..., int], service: str, payload: Bytes,
                     options: _ffi.CallOptions) -> Event:
         name_of(service)  # what is wrong with it is told here
-        one = _Operation(_Answer(self._queue, self._loop), call, service, payload_of(payload),
-                         options)
+        one = _Operation(asyncio.Future(loop=self._loop), self._queue, call, service,
+                         payload if type(payload) is bytes else payload_of(payload), options)
         if len(self._pending) < TOGETHER_FROM:
             self._send(one)
         else:
@@ -188,6 +198,10 @@ class AsyncClient(BaseClient, AsyncServices):
             if not self._waits_for_room:
                 raise
             return await self._when_room(lambda: self._begin(call, service, payload, options))
+        finally:
+            one.queue = None
+            if one.kept:
+                self._queue.give(one.kept, len(one.future.result().data))
 
     def _send_held(self) -> None:
         held, self._held = self._held, []
@@ -197,15 +211,15 @@ class AsyncClient(BaseClient, AsyncServices):
 
     def _send(self, one: _Operation) -> None:
         try:
-            one.op_id = self._start_bytes(one.call, self._pending, one.future, one.service,
-                                          one.payload, one.options)
+            one.op_id = self._start_bytes(one.call, self._pending, one, one.service, one.payload,
+                                          one.options)
         except errors.RaftcsError as error:
             one.future.set_exception(error)
 
     def _handle(self) -> c_void_p:
         if self._held:
             self._send_held()
-        return BaseClient._handle(self)  # super() takes as long as the rest
+        return self._life.handle or super()._handle()
 
     def _begin(self, call: Callable[..., int], service: str, payload: Bytes,
                options: _ffi.CallOptions) -> "asyncio.Future[Event]":
@@ -323,9 +337,9 @@ class AsyncClient(BaseClient, AsyncServices):
 
     def _on_event(self, event: Event) -> None:
         if event.kind in OPERATION_KINDS:
-            future = self._pending.pop(event.tag, None)
-            if future is not None and not future.done():
-                future.keep(event)
+            waiting = self._pending.pop(event.tag, None)
+            if waiting is not None:
+                waiting.keep(event)
             if self._room:
                 self._give_room()
             return

@@ -16,15 +16,17 @@ from types import TracebackType
 from typing import (Any, Callable, Deque, Dict, Iterator, List, Mapping, Optional, Tuple, Type,
                     TypeVar, Union)
 
-from . import _ffi, errors
+from . import _direct, _ffi, errors
 from ._base import (OPERATION_KINDS, STATE_KINDS, BaseClient, Bytes, Source, call_options,
                     admin_words, document_of, json_text, name_of, payload_of, reply_of)
+from ._embedded import on_caller, query_on_caller
 from ._events import (Event, Mailbox, Reply, ServerRequest, StateEvent, copy_event, deadline,
                       slice_ms)
 from ._library import api
 from ._typed_client import BlockingServices
 
 STATES_KEPT = 256
+_ON_CALLER = [on_caller(call_options(None, stale)) for stale in (False, True)]
 Found = TypeVar("Found")
 
 
@@ -93,6 +95,8 @@ class Client(BaseClient, BlockingServices):
     def __init__(self, config: Source = None, *, session: Optional[bytes] = None,
                  open: bool = True, wait_for_room: bool = True) -> None:
         self._waits_for_room = wait_for_room
+        # client.request.timeout_ms in seconds, if this is a client of an embedded table service.
+        self._embedded_timeout: Optional[float] = None
         self._pending: Dict[int, Pending] = {}
         # Each with the number of its session.
         self._requests: Deque[Tuple[int, Union[ServerRequest, errors.RaftcsError]]] = deque()
@@ -123,7 +127,7 @@ class Client(BaseClient, BlockingServices):
         the client was made with `wait_for_room=False`."""
         pending = Pending(self)
         pending.op_id = self._when_room(timeout, lambda: self._start_bytes(
-            api.raftcs_client_submit, self._pending, pending, service, command,
+            _direct.submit, self._pending, pending, service, command,
             call_options(timeout, name=name, same=same)))
         return pending
 
@@ -143,12 +147,27 @@ class Client(BaseClient, BlockingServices):
         """Asks without changing anything; linearizable unless `stale`, or with bounds: no older than
         `max_age` seconds, and with all up to `min_index`, the index of a reply. Any server where
         they hold answers."""
-        options = call_options(timeout, stale, max_age=max_age, min_index=min_index)
+        left = timeout
+        if self._embedded_timeout is not None:
+            if timeout is None and max_age is None and min_index == 0:
+                options = _ON_CALLER[1 if stale else 0]
+            else:
+                options = on_caller(call_options(timeout, stale, None, None, max_age, min_index))
+            began = time.monotonic()
+            reply = query_on_caller(self._handle(), service, query, options)
+            if reply is not None:
+                if self._pending:  # take their events, as the wait for a reply would
+                    self._mail.wait(lambda: False, 0)
+                return reply
+            # It may have waited for a read index, and that counts towards the timeout.
+            left = self._embedded_timeout if timeout is None else timeout
+            left -= time.monotonic() - began
+        options = call_options(left, stale, max_age=max_age, min_index=min_index)
         if self._mail.is_below():
             return reply_of(self._wait_in_c(api.raftcs_client_query_wait, service, query, options))
         pending = Pending(self)
         pending.op_id = self._when_room(timeout, lambda: self._start_bytes(
-            api.raftcs_client_query, self._pending, pending, service, query, options))
+            _direct.query, self._pending, pending, service, query, options))
         return pending.result()
 
     def admin(self, verb: str, arguments: Optional[Mapping[str, Any]] = None, *,

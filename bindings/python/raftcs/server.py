@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import atexit
 import itertools
+import math
 import threading
 import weakref
 from collections import deque
@@ -85,6 +86,7 @@ class Server:
         self._clients: "weakref.WeakSet[Client]" = weakref.WeakSet()
         self._leadership = Leadership()
         self._watcher: Optional[threading.Thread] = None
+        self._has_tables = program is not None and bool(program.table_types)
         if program is not None:
             program.register(handle)
             if program.table_types:
@@ -100,7 +102,11 @@ class Server:
     def client(self, settings: Optional[Settings] = None) -> Client:
         """A new client whose queries this node's replica answers. It has the node's client.*
         settings unless `settings` has others, and is closed when the node stops."""
-        client = Client(self._local_config(settings))
+        config = self._local_config(settings)
+        client = Client(config)
+        if self._has_tables:
+            timeout_ms = int(config["client.request.timeout_ms"])
+            client._embedded_timeout = timeout_ms / 1000 if timeout_ms > 0 else math.inf
         self._clients.add(client)
         return client
 

@@ -1,0 +1,39 @@
+"""Runs a query of an embedded table service on the calling thread, without the client's queue."""
+from __future__ import annotations
+
+from ctypes import byref, c_void_p
+from typing import Optional
+
+from . import _ffi
+from ._base import Bytes, name_of, payload_of, reply_of
+from ._callback import raise_escaped
+from ._direct import MEMORY, event_destroy, event_info, query_wait, word
+from ._events import INFO_BYTES, Reply, copy_event, fields_of
+
+CALL_ON_CALLER = 1  # RAFTCS_CALL_ON_CALLER
+
+
+def on_caller(options: _ffi.CallOptions) -> _ffi.CallOptions:
+    """A copy with which the library refuses a query that it would have to send. Ctrl-C could not
+    end the wait for that one."""
+    copy = _ffi.CallOptions.from_buffer_copy(options)
+    copy.flags = CALL_ON_CALLER
+    return copy
+
+
+def query_on_caller(client: c_void_p, service: str, query: Bytes,
+                    options: _ffi.CallOptions) -> Optional[Reply]:
+    """None: the query has not run, and must be sent as usual."""
+    raw = query if type(query) is bytes else payload_of(query)
+    event, info = c_void_p(), _ffi.EventInfo(INFO_BYTES)
+    try:
+        if query_wait(client, name_of(service), raw, word(len(raw)), byref(options), byref(event)):
+            return None
+        event_info(event, byref(info))
+        _, _, status, _, app_code, _, _, op_id, index, data, size, _ = fields_of(info)
+        if status:
+            raise_escaped()
+            return reply_of(copy_event(event, info))
+        return tuple.__new__(Reply, (MEMORY[data:data + size], app_code, index, op_id))
+    finally:
+        event_destroy(event)

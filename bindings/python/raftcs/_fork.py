@@ -1,7 +1,7 @@
 """Locks of objects that a forked child inherits.
 
-Another thread may hold one at the moment of the fork. The child does not have that thread, so
-nobody would ever let go of the lock there.
+Another thread may hold a lock at the moment of the fork. The child does not have that thread, so
+the lock would never be released there.
 """
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ class HasLock:
     """Renews its lock in each forked child."""
 
     def __init__(self) -> None:
-        """Called when the lock is there: another thread may fork at once."""
+        """Call this after creating the lock: another thread may fork at once."""
         _living.add(self)
 
     def _renew_lock(self) -> None:

@@ -1,6 +1,6 @@
-"""Jobs and answers of the queue service (plugins/queue/README.md), for both kinds of client.
+"""Jobs and replies of the queue service (plugins/queue/README.md), for both kinds of client.
 
-raftcs.queue offers what programs need of them.
+raftcs.queue exports the public names.
 """
 from __future__ import annotations
 
@@ -32,23 +32,23 @@ QUEUE_FIELDS = ("name", "policy", "visibility_ms", "grace_ms", "attempts_max", "
 JOB_FIELDS = ("job", "state", "priority", "attempts", "worker", "enqueued_ns", "due_ns", "bytes",
               "reason", "payload")
 WORKER_FIELDS = ("session", "connected", "capacity", "assigned", "blocked", "queues")
-LAST_WORD_S = 1.0  # for a job that is given back on the way out
+LAST_WORD_S = 1.0  # the timeout for returning a job when the worker is interrupted
 Row = Dict[str, Any]
 
 
 class QueueError(Refused):
-    """The state machine refused; the same on every replica."""
+    """The service refused the command or query. Every replica gives the same code."""
 
     sentences = _SENTENCES
 
 
 class NotHeld(QueueError):
-    """The job belongs to another worker now, or is ended."""
+    """The job belongs to another worker now, or has ended."""
 
 
 class Job(NamedTuple):
-    """What a worker is asked to do. `attempt` counts how often it was given out: no number comes
-    twice, so `id` and `attempt` name one run of the work."""
+    """A job that is assigned to a worker. `attempt` counts its assignments and never repeats, so
+    `id` and `attempt` identify one run of the job."""
 
     queue: str
     id: int
@@ -70,21 +70,21 @@ def read_job(request: ServerRequest) -> Job:
 
 
 def is_job(request: ServerRequest) -> bool:
-    """Else it is of another service."""
+    """False for a request from another service."""
     with suppress(ValueError, TypeError):
         return read_job(request).id >= 0
     return False
 
 
 def worker_settings(queues: Union[str, Sequence[str]] = "*", capacity: int = 1) -> Dict[str, str]:
-    """Settings of a client that is to be a worker: of these queues, with so many jobs at once."""
+    """Settings that make a client a worker of these queues, with `capacity` jobs at once."""
     names = [queues] if isinstance(queues, str) else list(queues)
     return {"client.capabilities": f"queue.worker={'+'.join(names)},queue.capacity={capacity}"}
 
 
 def settings_of_worker(source: Source, queues: Union[str, Sequence[str]],
                        capacity: int) -> Dict[str, object]:
-    """Those of its client: what the user gives, and that it is a worker."""
+    """The user's settings, combined with worker_settings()."""
     return {**settings_of(source), **worker_settings(queues, capacity)}
 
 

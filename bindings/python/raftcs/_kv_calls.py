@@ -1,8 +1,8 @@
-"""The calls of the kv service: how each payload is made, and how its answer is read. Both kinds of
-client use them; raftcs.kv offers them too.
+"""The calls of the kv service: how each payload is encoded, and how its reply is read. Both kinds
+of client use them, and raftcs.kv exports them.
 
-What must hold: an answer "no such key" or "compare failed" is a result of the call, every other
-code that is not 0 is raised as KvError: the command was applied, and refused by the machine.
+"No such key" and "compare failed" are results of a call. Every other nonzero code raises KvError:
+the command was applied, and the service refused it.
 """
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ Comparison = Tuple[str, Text, Union[Text, int, None]]
 
 
 class Change(NamedTuple):
-    """A change of a watched key. event is "put", "del" (value is None), or "lost": the watch has
-    ended, as its session did not keep up; watch(key, prefix) begins it again, the present values
-    first. `prefix` is False in the others: they are of one key, whatever watch told them."""
+    """A change of a watched key. `event` is "put", "del" (`value` is None) or "lost". "lost" means
+    that the watch has ended because its session fell behind; watch(key, prefix) restarts it, with
+    the current values first. `prefix` is always False for "put" and "del"."""
 
     event: str
     key: bytes
@@ -42,7 +42,7 @@ class Entry(NamedTuple):
 
 
 class Holder(NamedTuple):
-    """Who has a lock, or leads: the number of the grant, the leader's value, and how many wait."""
+    """The holder of a lock or election: its fencing token, its value, and the number of waiters."""
 
     fence: int
     value: Optional[bytes]
@@ -50,7 +50,7 @@ class Holder(NamedTuple):
 
 
 class Range(NamedTuple):
-    """Part of a range of keys; `more` when the limit cut it."""
+    """Part of a range of keys. `more` is True if further keys follow."""
 
     entries: List[Tuple[bytes, bytes]]
     more: bool
@@ -61,14 +61,14 @@ def _maybe(value: Optional[Text]) -> Optional[bytes]:
 
 
 def read_change(request: ServerRequest) -> Change:
-    """The change that a server request of a watched key tells of."""
+    """Decodes the change that a watch has pushed."""
     event, key, value, version = msgpack.unpack(request.data)[:4]
     name = event.decode() if isinstance(event, bytes) else str(event)
     return Change(name, key, value if isinstance(value, bytes) else None, version, value is True)
 
 
 class Call(NamedTuple):
-    """One payload with the reader of its answer."""
+    """A payload, and the function that reads its reply."""
 
     payload: bytes
     read: Callable[[Reply], Any]
@@ -160,7 +160,7 @@ def _entry(reply: Reply) -> Optional[Tuple[bytes, int]]:
 
 
 def put(key: Text, value: Text, bound: bool = False, ttl: Optional[float] = None) -> Call:
-    """Sets a key; the answer is its version."""
+    """Sets a key. The result is its version."""
     if not bound and ttl is None:
         return Call(commands.put(_bytes(key), _bytes(value)), _first)
     ttl_ms = 0 if ttl is None else max(1, math.ceil(ttl * 1000))
@@ -185,7 +185,7 @@ def _comparison(what: Text, key: Text, expected: Union[Text, int, None]) -> List
 
 
 def transact(comparisons: Sequence[Comparison], changes: Mapping[Text, Optional[Text]]) -> Call:
-    """Changes all or nothing: True or False."""
+    """Applies all changes if all comparisons hold. The result says whether they did."""
     compared = [_comparison(what, key, value) for what, key, value in comparisons]
     changed = [["del", _bytes(key)] if value is None else ["put", _bytes(key), _bytes(value)]
                for key, value in changes.items()]
@@ -193,39 +193,39 @@ def transact(comparisons: Sequence[Comparison], changes: Mapping[Text, Optional[
 
 
 def delete(key: Text) -> Call:
-    """Deletes a key: was it there?"""
+    """Deletes a key. The result says whether it existed."""
     return Call(commands.delete(_bytes(key)), _existed)
 
 
 def delete_prefix(prefix: Text) -> Call:
-    """Deletes keys: how many, and are there more?"""
+    """Deletes keys with this prefix. The result is their number, and whether more remain."""
     return Call(commands.delete_prefix(_bytes(prefix)), _deleted)
 
 
 def cas(key: Text, expected: Optional[Text], value: Optional[Text]) -> Call:
-    """Compares and sets: True or False."""
+    """Compare-and-swap. The result says whether the value was swapped."""
     return Call(commands.cas(_bytes(key), _maybe(expected), _maybe(value)), _swapped)
 
 
 def incr(key: Text, delta: int = 1) -> Call:
-    """Adds to a number: what it is now."""
+    """Adds to a number. The result is the new number."""
     return Call(commands.incr(_bytes(key), operator.index(delta)), _first)
 
 
 def append(key: Text, value: Text) -> Call:
-    """Adds to a value; the answer is its version."""
+    """Appends to a value. The result is its version."""
     return Call(commands.append(_bytes(key), _bytes(value)), _first)
 
 
 def watch(key: Text, prefix: bool = False, from_version: Optional[int] = None) -> Call:
-    """Begins a watch; no answer."""
+    """Begins a watch. It has no result."""
     if from_version is None:
         return Call(commands.watch(_bytes(key), prefix), _no_answer)
     return Call(commands.watch_from(_bytes(key), prefix, from_version), _watched_from)
 
 
 def unwatch(key: Text, prefix: bool = False) -> Call:
-    """Ends a watch; no answer."""
+    """Ends a watch. It has no result."""
     return Call(commands.unwatch(_bytes(key), prefix), _no_answer)
 
 
@@ -250,22 +250,22 @@ def range_of(first: Text, end: Optional[Text], limit: int = 1000) -> Call:
 
 
 def page_of(first: Text, end: Optional[Text], limit: int = 0) -> Call:
-    """What one answer has of a range, with the versions, and whether there is more."""
+    """One page of a range, with versions, and whether more keys follow."""
     return Call(commands.range(_bytes(first), _maybe(end), limit), _page)
 
 
 def holder(lock: Text) -> Call:
-    """Who has a lock, or None."""
+    """The holder of a lock, or None."""
     return Call(commands.holder(_bytes(lock)), _holder)
 
 
 def leader(election: Text) -> Call:
-    """Who leads, or None."""
+    """The leader of an election, or None."""
     return Call(commands.leader(_bytes(election)), _holder)
 
 
 def end_of(key: Text, prefix: bool) -> Optional[bytes]:
-    """Where the range of this key ends, or that of all which begin so; None: with the last key."""
+    """The exclusive end of the range of this key or prefix. None: it has no upper bound."""
     if not prefix:
         return _bytes(key) + b"\0"
     start = _bytes(key).rstrip(b"\xff")

@@ -1,4 +1,4 @@
-"""What the kv service answers when it refuses (plugins/kv/README.md)."""
+"""The exceptions for refusals of the kv service (plugins/kv/README.md)."""
 from __future__ import annotations
 
 from ._base import Refused
@@ -8,13 +8,13 @@ __all__ = ["MALFORMED", "OK", "KvError", "ServiceTooOld", "VersionForgotten"]
 
 
 class KvError(Refused):
-    """The state machine refused; the same on every replica."""
+    """The service refused the command or query. Every replica gives the same code."""
 
     sentences = SENTENCES
 
 
 class ServiceTooOld(KvError):
-    """The service runs as a version that does not have this yet."""
+    """The service's behaviour version does not have this command yet."""
 
     def __init__(self, service: str = "NAME", version: int = 2) -> None:
         super().__init__(MALFORMED)
@@ -23,8 +23,8 @@ class ServiceTooOld(KvError):
 
 
 class VersionForgotten(KvError):
-    """A watch cannot begin at this version: some of the changes since then are not remembered. It
-    can from `oldest` on. Or read the keys, and watch from `latest`."""
+    """A watch cannot begin at this version, because the service no longer has all changes since
+    then. Watch from `oldest` or later, or read the keys and watch from `latest`."""
 
     def __init__(self, oldest: int, latest: int) -> None:
         super().__init__(FORGOTTEN)

@@ -1,9 +1,9 @@
-"""Locks and elections of the kv service for asyncio; raftcs.kv offers them too.
+"""Locks and elections of the kv service for asyncio. raftcs.kv exports them too.
 
-As in locks.py each object has a client of its own, and who has the lock is what the service says.
+As in locks.py, each object has its own client, and the service decides who holds the lock.
 
-What must hold: however a task ends, by cancellation too, the session ends with it, and so does the
-lock or the place in the queue. An attempt that fails waits for no server to hear of that.
+If a task fails or is cancelled, its session ends, which releases the lock or its place in the
+queue. An attempt that fails does not wait for a server to confirm that.
 """
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from .aio import AsyncClient
 from .locks import answer_of, end_of, left_until, not_in_time
 
 Self = TypeVar("Self", bound="AsyncLock")
-_ending: Set["asyncio.Task[None]"] = set()  # the loop alone would forget them
+_ending: Set["asyncio.Task[None]"] = set()  # the loop keeps only weak references to tasks
 
 
 def leave(client: AsyncClient) -> None:
-    """Starts to end the session, at once: the loop may end before the task begins."""
+    """Starts closing the session at once, because the loop may stop before a task could run."""
     api.raftcs_client_close(client._handle(), 0)
     task = asyncio.ensure_future(client.close())
     _ending.add(task)
@@ -32,10 +32,10 @@ def leave(client: AsyncClient) -> None:
 
 
 class AsyncLock:
-    """`async with AsyncLock(config, "name") as lock:` waits for its turn. `lock.fence` is the
-    number of this grant: higher than those of all before it, so that what is written to can refuse
-    older ones. `timeout` is for the whole attempt, also when no server answers; TimedOut is raised
-    then."""
+    """`async with AsyncLock(config, "name") as lock:` waits for the lock. `lock.fence` is the
+    fencing token: it is higher than that of every earlier grant, so other systems can refuse older
+    holders. `timeout` covers the whole attempt, even if no server answers, and then TimedOut is
+    raised."""
 
     _give_back = "unlock"
 
@@ -47,11 +47,12 @@ class AsyncLock:
         self._config = config
         self._timeout = timeout
         self._client: Optional[AsyncClient] = None
-        self._losses = 0  # of the client's sessions, when the lock was granted
+        self._losses = 0  # how many sessions the client had lost when the lock was granted
         self._is_used = False
 
     async def acquire(self, timeout: Optional[float] = None) -> int:
-        """The fencing number. `timeout`: None is that of the object, 0 does not wait for others."""
+        """Waits for the lock, and returns the fencing token. A `timeout` of None is the object's,
+        and 0 does not wait for another holder."""
         if self._is_used:
             raise RuntimeError("this object holds the lock or waits for it; "
                                "create one object per contender")
@@ -87,11 +88,11 @@ class AsyncLock:
         return answer_of(reply, self.service)
 
     def held(self) -> bool:
-        """As far as is known here. After a pause it may be wrong for a moment: what must not happen
-        twice needs the fencing number."""
+        """Whether this client still believes that it holds the lock. After a pause, that may be
+        wrong for a moment, so protect other systems with the fencing token."""
         if self._client is None:
             return False
-        self._client._drain()  # sees what has come
+        self._client._drain()  # handles the events that have arrived
         return self._client._sessions_lost == self._losses
 
     async def release(self) -> None:
@@ -115,14 +116,14 @@ class AsyncLock:
         if kind is None:
             await self.release()
             return
-        with suppress(errors.RaftcsError):  # the first error is the one to tell
+        with suppress(errors.RaftcsError):  # the body's exception takes precedence
             await self.release()
 
 
 class AsyncElection(AsyncLock):
-    """`async with AsyncElection(config, "name", "me") as leader:` waits until this one leads.
-    Meanwhile the key `name` has the leader's value: others read it with AsyncKv.get and follow it
-    with AsyncKv.watch."""
+    """`async with AsyncElection(config, "name", "me") as leader:` waits until this candidate leads.
+    While it does, the key `name` has its value, which others can read with AsyncKv.get or
+    AsyncKv.watch."""
 
     _give_back = "resign"
 
@@ -135,7 +136,7 @@ class AsyncElection(AsyncLock):
         return Recipe.lock(self.service, self.name, self.value)
 
     async def proclaim(self, value: Union[bytes, str]) -> None:
-        """Another value, while it leads."""
+        """Changes the leader's value. This candidate must be the leader."""
         if self._client is None:
             raise RuntimeError("this candidate is not the leader")
         self.value = bytes_of(value)

@@ -1,6 +1,6 @@
-"""The queue service for asyncio; raftcs.queue offers it too, and says what must hold.
+"""The queue service for asyncio. raftcs.queue exports it too, and states the invariants.
 
-A task that is cancelled while it has a job gives the job back.
+A task that is cancelled while it has a job returns the job to its queue.
 """
 from __future__ import annotations
 
@@ -43,19 +43,19 @@ class AsyncQueue:
                      visibility_ms: Optional[int] = None, grace_ms: Optional[int] = None,
                      attempts_max: Optional[int] = None, jobs_max: Optional[int] = None,
                      timeout: Optional[float] = None) -> None:
-        """Makes a queue; again with the same settings changes nothing. policy: "round_robin" or
-        "least_loaded"."""
+        """Creates a queue. Repeating this with the same settings changes nothing. `policy` is
+        "round_robin" or "least_loaded"."""
         await self._run(["create", bytes_of(name), policy, visibility_ms, grace_ms, attempts_max,
                          jobs_max], timeout)
 
     async def put(self, name: str, payload: Text, *, priority: int = 0, delay_ms: int = 0,
                   timeout: Optional[float] = None, command_name: Optional[str] = None) -> int:
-        """The number of the new job. `command_name` is the `name` of Client.submit."""
+        """Adds a job, and returns its id. `command_name` is an idempotency key."""
         items = ["put", bytes_of(name), bytes_of(payload), priority, delay_ms]
         return int((await self._run(items, timeout, command_name))[0])
 
     async def pause(self, name: str, timeout: Optional[float] = None) -> None:
-        """No job of the queue is given out until resume()."""
+        """Stops assigning the queue's jobs until resume()."""
         await self._run(["pause", bytes_of(name)], timeout)
 
     async def resume(self, name: str, timeout: Optional[float] = None) -> None:
@@ -63,64 +63,63 @@ class AsyncQueue:
         await self._run(["resume", bytes_of(name)], timeout)
 
     async def remove(self, name: str, timeout: Optional[float] = None) -> None:
-        """Only a queue without any job."""
+        """Removes a queue, which must have no jobs."""
         await self._run(["remove", bytes_of(name)], timeout)
 
     async def purge(self, name: str, dead: bool = False, timeout: Optional[float] = None) -> int:
-        """Forgets the jobs that no worker has, or the dead letters; how many."""
+        """Deletes the unassigned jobs, or the dead letters. Returns their number."""
         items = ["purge_dead" if dead else "purge", bytes_of(name)]
         return int((await self._run(items, timeout))[0])
 
     async def requeue(self, name: str, job: Optional[int] = None,
                       timeout: Optional[float] = None) -> int:
-        """Puts dead letters back, all or one; how many."""
+        """Returns one dead letter, or all of them, to the queue. The result is their number."""
         return int((await self._run(["requeue", bytes_of(name), job], timeout))[0])
 
     async def queues(self, timeout: Optional[float] = None) -> List[Row]:
-        """Each with its settings and what it counts."""
+        """All queues, with their settings and counters."""
         return [row_of(QUEUE_FIELDS, row) for row in await self._ask(["queues", None], timeout)]
 
     async def stats(self, name: str, timeout: Optional[float] = None) -> Row:
-        """The settings of one queue and what it counts."""
+        """The settings and counters of one queue."""
         return row_of(QUEUE_FIELDS, (await self._ask(["queues", bytes_of(name)], timeout))[0])
 
     async def workers(self, after: int = 0, timeout: Optional[float] = None) -> List[Row]:
-        """At most 1000; `after` a session's number: the next ones."""
+        """At most 1000 workers. To get the next ones, pass the last session number as `after`."""
         _, rows = await self._ask(["workers", after, None], timeout)
         return [row_of(WORKER_FIELDS, row) for row in rows]
 
     async def jobs(self, name: str, state: str = "waiting", after: int = 0, limit: int = 1000,
                    payloads: bool = True, timeout: Optional[float] = None) -> List[Row]:
-        """In the order of numbers. state: waiting, delayed, assigned or dead."""
+        """Jobs in the order of their ids. `state` is waiting, delayed, assigned or dead."""
         _, rows = await self._ask(["jobs", bytes_of(name), state, after, limit, payloads], timeout)
         return [row_of(JOB_FIELDS, row) for row in rows]
 
     # ---- workers
 
     async def done(self, job: Job, timeout: Optional[float] = None) -> None:
-        """Ends the job."""
+        """Marks the job as completed."""
         await self._run(["done", job.id, job.attempt], timeout)
 
     async def fail(self, job: Job, reason: Text = "", retry_ms: int = 0,
                    timeout: Optional[float] = None) -> None:
-        """Gives the job back; it is given out again after `retry_ms`."""
+        """Returns the job to its queue, which assigns it again after `retry_ms`."""
         await self._run(["fail", job.id, job.attempt, bytes_of(reason)[:1024], retry_ms], timeout)
 
     async def extend(self, job: Job, ms: Optional[int] = None,
                      timeout: Optional[float] = None) -> None:
-        """The job is held for `ms` from now on, without it for the queue's visibility time."""
+        """Keeps the job for `ms` from now, by default for the queue's visibility timeout."""
         answer_of(await self.client.submit(self.service, extension(job, ms), timeout=timeout))
 
     async def work(self, handle: Callable[[Job], Any], *, count: Optional[int] = None,
                    idle: Optional[float] = None, retry_ms: int = 1000) -> int:
-        """Takes jobs until the client is closed, `count` are ended, or none came for `idle`
-        seconds; how many were ended. `handle` is a coroutine function, or one that never blocks.
-        The client must be open with worker_settings().
+        """Runs jobs until the client is closed, `count` jobs have ended, or none has arrived for
+        `idle` seconds. Returns how many have ended. `handle` is a coroutine function, or a function
+        that never blocks. The client must have been opened with worker_settings().
 
-        A job stays this worker's for as long as `handle` runs: what may hang needs a time limit
-        of its own. A capacity above 1 is for as many tasks that call work(). What other services
-        ask of this client, such as changes of keys that it watches, is passed over: they need a
-        client of their own."""
+        The worker keeps a job for as long as `handle` runs, so code that may hang needs its own
+        time limit. With a capacity above 1, call work() from that many tasks. Requests from other
+        services, such as watch events, are ignored: they need a separate client."""
         ended, requests = 0, self.client.server_requests()
         while count is None or ended < count:
             try:
@@ -140,13 +139,13 @@ class AsyncQueue:
 
     async def _handle(self, handle: Callable[[Job], Any], job: Job, retry_ms: int) -> int:
         try:
-            await self.extend(job)  # it may have waited here for longer than it was held
+            await self.extend(job)  # its visibility timeout may have expired while it waited here
             try:
                 await self._run_kept(handle, job)
             except Exception as error:
                 await self.fail(job, f"{type(error).__name__}: {error}", retry_ms)
             except (asyncio.CancelledError, KeyboardInterrupt, SystemExit) as error:
-                with suppress(RaftcsError):  # others need not wait for the end of the session
+                with suppress(RaftcsError):  # other workers need not wait for the session to end
                     await self.fail(job, type(error).__name__, timeout=LAST_WORD_S)
                 raise
             else:
@@ -156,7 +155,7 @@ class AsyncQueue:
         return 1
 
     async def _run_kept(self, handle: Callable[[Job], Any], job: Job) -> None:
-        """Meanwhile this job and those that wait here are extended, each third of their time."""
+        """Runs the job. It and the waiting jobs are extended after each third of their timeout."""
         keeper = asyncio.ensure_future(self._keep(job))
         try:
             result = handle(job)
@@ -171,13 +170,13 @@ class AsyncQueue:
             seconds = min(each.visibility_ms for each in jobs) / 1000
             await asyncio.sleep(max(seconds / 3, 0.02))
             jobs = [job, *self._waiting()]
-            # What fails is tried again; whether it was enough done() tells.
+            # A failed extension is retried in the next round. done() reports a job that was lost.
             await asyncio.gather(*(self.client.submit(self.service, extension(each, None),
                                                       timeout=seconds) for each in jobs),
                                  return_exceptions=True)
 
     def _waiting(self) -> Iterator[Job]:
-        """The jobs that have come and that nobody has taken from the client."""
+        """The jobs that have arrived at the client, and that no task has taken yet."""
         for _, request in self.client._requests.items.copy():
             if isinstance(request, ServerRequest) and is_job(request):
                 yield read_job(request)
@@ -186,8 +185,8 @@ class AsyncQueue:
 async def async_worker(settings: Source = None, queues: Union[str, Sequence[str]] = "*",
                        capacity: int = 1, *, service: str = "queue",
                        connect_timeout: float = 10.0) -> AsyncQueue:
-    """A queue over a new client that is a worker. `settings` are those of the client, or addresses
-    of servers."""
+    """An AsyncQueue over a new client that is a worker. `settings` are those of the client, or
+    addresses of servers."""
     client = AsyncClient(settings_of_worker(settings, queues, capacity))
     try:
         await client.wait_connected(connect_timeout)

@@ -1,7 +1,7 @@
-"""Locks and elections of the kv service, as context managers; raftcs.kv offers them too.
+"""Locks and elections of the kv service, as context managers. raftcs.kv exports them too.
 
-Each object has a client, and so a session, of its own while it holds or waits: two of them exclude
-each other also in one process, and nothing that goes wrong leaves a lock behind.
+Each object has its own client, and so its own session, while it holds or waits. Two objects
+therefore exclude each other even in one process, and no failure leaves a lock behind.
 
 An attempt that fails closes its session, which also drops a grant that is in flight. It does not
 wait for the close: no server may be reachable.
@@ -23,11 +23,11 @@ from ._kv_refusals import MALFORMED, OK, KvError, ServiceTooOld
 from .client import Client
 
 Self = TypeVar("Self", bound="Lock")
-ANSWER_S = 5.0  # for the answer of who does not want to wait for his turn
+ANSWER_S = 5.0  # how long an attempt with timeout=0 waits for its reply
 
 
 def answer_of(reply: Reply, service: str) -> Any:
-    """What a command of locks and elections was answered."""
+    """Decodes the reply to a lock or election command, or raises its refusal."""
     if reply.app_code == MALFORMED:
         raise ServiceTooOld(service)
     if reply.app_code != OK:
@@ -36,25 +36,25 @@ def answer_of(reply: Reply, service: str) -> Any:
 
 
 def end_of(timeout: Optional[float]) -> Tuple[float, bool]:
-    """When an attempt is over, and whether it waits for others. 0 does not, but needs an answer."""
+    """The deadline of an attempt, and whether it waits for another holder."""
     waits = timeout is None or not timeout <= 0
     return deadline(timeout if waits else ANSWER_S), waits
 
 
 def left_until(end: float) -> Optional[float]:
-    """Seconds; None is for ever, and for a command the time that the settings give it."""
+    """The seconds until `end`. None means no limit, and the configured timeout for a command."""
     return None if end == math.inf else end - time.monotonic()
 
 
 def not_in_time(sentence: str) -> errors.RaftcsError:
-    """The lock is not held, whatever became of the command: the session of the attempt ends."""
+    """The outcome is "not applied" even if the command ran, because the attempt's session ends."""
     return errors.make(_ffi.ERR_TIMED_OUT, sentence, _ffi.OUTCOME_NOT_APPLIED)
 
 
 class Lock:
-    """`with Lock(config, "name") as lock:` waits for its turn. `lock.fence` is the number of this
-    grant: higher than those of all before it, so that what is written to can refuse older ones.
-    `timeout` is for the whole attempt, also when no server answers; TimedOut is raised then."""
+    """`with Lock(config, "name") as lock:` waits for the lock. `lock.fence` is the fencing token:
+    it is higher than that of every earlier grant, so other systems can refuse older holders.
+    `timeout` covers the whole attempt, even if no server answers, and then TimedOut is raised."""
 
     _give_back = "unlock"
 
@@ -66,11 +66,12 @@ class Lock:
         self._config = config
         self._timeout = timeout
         self._client: Optional[Client] = None
-        self._losses = 0  # of the client's sessions, when the lock was granted
+        self._losses = 0  # how many sessions the client had lost when the lock was granted
         self._used = threading.Lock()
 
     def acquire(self, timeout: Optional[float] = None) -> int:
-        """The fencing number. `timeout`: None is that of the object, 0 does not wait for others."""
+        """Waits for the lock, and returns the fencing token. A `timeout` of None is the object's,
+        and 0 does not wait for another holder."""
         if not self._used.acquire(blocking=False):
             raise RuntimeError("this object holds the lock or waits for it; "
                                "create one object per contender")
@@ -105,11 +106,11 @@ class Lock:
         return answer_of(reply, self.service)
 
     def held(self) -> bool:
-        """As far as is known here. After a pause it may be wrong for a moment: what must not happen
-        twice needs the fencing number."""
+        """Whether this client still believes that it holds the lock. After a pause, that may be
+        wrong for a moment, so protect other systems with the fencing token."""
         if self._client is None:
             return False
-        self._client.states()  # sees what has come
+        self._client.states()  # handles the events that have arrived
         return self._client._sessions_lost == self._losses
 
     def release(self) -> None:
@@ -133,13 +134,13 @@ class Lock:
         if kind is None:
             self.release()
             return
-        with suppress(errors.RaftcsError):  # the first error is the one to tell
+        with suppress(errors.RaftcsError):  # the body's exception takes precedence
             self.release()
 
 
 class Election(Lock):
-    """`with Election(config, "name", "me") as leader:` waits until this one leads. Meanwhile the
-    key `name` has the leader's value: others read it with Kv.get and follow it with Kv.watch."""
+    """`with Election(config, "name", "me") as leader:` waits until this candidate leads. While it
+    does, the key `name` has its value, which others can read with Kv.get or Kv.watch."""
 
     _give_back = "resign"
 
@@ -152,7 +153,7 @@ class Election(Lock):
         return Recipe.lock(self.service, self.name, self.value)
 
     def proclaim(self, value: Union[bytes, str]) -> None:
-        """Another value, while it leads."""
+        """Changes the leader's value. This candidate must be the leader."""
         if self._client is None:
             raise RuntimeError("this candidate is not the leader")
         self.value = bytes_of(value)

@@ -1,10 +1,8 @@
-"""The changes of one key, or of all that begin alike, as a stream of their own; raftcs.kv offers
-them too.
+"""The changes of one key or prefix, as a stream. raftcs.kv exports these classes too.
 
-Each object has a client, and so a session, of its own: the service tells a change once to a
-session, however many of its watches cover the key, and who reads slowly keeps nobody else waiting.
-It knows where it is among the changes, so that it goes on there when its session was lost, or its
-watch for being slow.
+Each watcher has its own client, and so its own session. The service sends a change only once to a
+session, however many of its watches cover the key, and a slow reader must not delay the others.
+A watcher tracks its position, and resumes there after losing its session or falling behind.
 """
 from __future__ import annotations
 
@@ -35,9 +33,9 @@ def _change_of(step: Step, prefix: bool) -> Change:
 
 class Watcher:
     """`with Watcher(config, "config/", prefix=True) as changes:` and then `for change in changes:`.
-    What is there comes first, or with `from_version` each change that has it or a later one. The
-    event "lost" says that some changes are not remembered any more: forget what you have, as what
-    is there comes next. Since version 3 of the service; for one thread at a time."""
+    The existing keys come first, or with `from_version` all changes from that version on. The event
+    "lost" means that some changes are no longer available: discard your copy, because the existing
+    keys follow again. It needs version 3 of the service. Use it from one thread at a time."""
 
     def __init__(self, config: Source, key: Text, prefix: bool = False, *,
                  from_version: Optional[int] = None, service: str = "kv") -> None:
@@ -47,14 +45,13 @@ class Watcher:
         self._client = Client(config)
 
     def begin(self, timeout: Optional[float] = None) -> None:
-        """From now on no change is missed; without it that begins with the first one that is
-        asked for."""
+        """Starts the watch, so that no later change is missed. Otherwise next() starts it."""
         if not self._has_begun:
             self._recipe.run(self._client, lambda: timeout)
             self._has_begun = True
 
     def next(self, timeout: Optional[float] = None) -> Optional[Change]:
-        """Waits for the next change; None: none came in `timeout` seconds."""
+        """Waits for the next change. Returns None if `timeout` seconds pass without one."""
         end = deadline(timeout)
         while True:
             try:
@@ -70,7 +67,7 @@ class Watcher:
                 return _change_of(step, self._prefix)
 
     def close(self) -> None:
-        """Ends the stream, and waits for nothing."""
+        """Ends the stream without waiting."""
         self._client._leave()
 
     def __iter__(self) -> "Watcher":
@@ -96,8 +93,8 @@ class Watcher:
 
 
 class AsyncWatcher:
-    """The same for asyncio: `async with AsyncWatcher(config, "config/", prefix=True) as changes:`
-    and then `async for change in changes:`. Make it while the loop runs."""
+    """A Watcher for asyncio: `async with AsyncWatcher(config, "config/", prefix=True) as changes:`
+    and then `async for change in changes:`. Create it while the event loop runs."""
 
     def __init__(self, config: Source, key: Text, prefix: bool = False, *,
                  from_version: Optional[int] = None, service: str = "kv") -> None:
@@ -107,7 +104,7 @@ class AsyncWatcher:
         self._client = AsyncClient(config)
 
     async def begin(self, timeout: Optional[float] = None) -> None:
-        """From now on no change is missed."""
+        """Starts the watch, so that no later change is missed."""
         if not self._has_begun:
             await self._recipe.run_async(self._client, lambda: timeout)
             self._has_begun = True
@@ -119,7 +116,7 @@ class AsyncWatcher:
         return _change_of(step, self._prefix)
 
     def close(self) -> None:
-        """Ends the stream, and waits for nothing."""
+        """Ends the stream without waiting."""
         leave(self._client)
 
     def __aiter__(self) -> "AsyncWatcher":

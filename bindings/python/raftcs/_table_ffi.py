@@ -22,6 +22,7 @@ class Range(Structure):
 
 
 _KEY = (c_int32, c_void_p, c_uint32, c_char_p, c_size_t)
+_DIRECT = PYFUNCTYPE(c_int32)  # takes its arguments as the functions of _direct.py do
 
 
 # The functions never block, so they keep the interpreter's lock.
@@ -31,8 +32,8 @@ class Txn(Structure):
         ("index", c_uint64), ("session", c_uint64), ("now_ms", c_int64), ("caller", c_char_p),
         ("argument_count", c_size_t), ("arguments", c_void_p),
         ("argument_array", c_void_p), ("argument_array_len", c_size_t),
-        ("get", PYFUNCTYPE(*_KEY, POINTER(Packed))),
-        ("put", PYFUNCTYPE(*_KEY, c_char_p, c_size_t)),
+        ("get", _DIRECT),
+        ("put", _DIRECT),
         ("erase", PYFUNCTYPE(*_KEY)),
         ("count", PYFUNCTYPE(c_int32, c_void_p, c_uint32, POINTER(c_uint64))),
         ("scan", PYFUNCTYPE(c_int32, c_void_p, c_uint32, POINTER(Range), c_char_p, c_size_t,
@@ -40,7 +41,7 @@ class Txn(Structure):
         ("set_timer", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t, c_int32, c_int64)),
         ("cancel_timer", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
         ("push", PYFUNCTYPE(c_int32, c_void_p, c_uint64, c_char_p, c_size_t)),
-        ("reply", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
+        ("reply", _DIRECT),
         ("refuse", PYFUNCTYPE(c_int32, c_void_p, c_int32, c_char_p, c_size_t)),
         ("fail", PYFUNCTYPE(c_int32, c_void_p, c_char_p, c_size_t)),
     ]

@@ -368,13 +368,10 @@ class __attribute__((visibility("hidden"))) TableService {
   // Calls visit(name, table) in declared order.
   template <class Visit>
   static void for_each_table(T& service, const Visit& visit) {
-    std::string_view names = T::raftcs_table_names();
-    const auto next_name = [&names] {
-      names.remove_prefix(names.find_first_not_of(", "));
-      const std::string_view name = names.substr(0, names.find_first_of(", "));
-      return names.remove_prefix(name.size()), name;
-    };
-    std::apply([&](auto&... table) { (visit(next_name(), table), ...); }, service.raftcs_tables());
+    constexpr size_t kCount = std::tuple_size_v<decltype(std::declval<T&>().raftcs_tables())>;
+    constexpr auto kNames = detail::typed::split_names<kCount>(T::raftcs_table_names());
+    [[maybe_unused]] auto next = kNames.begin();
+    std::apply([&](auto&... table) { (visit(*next++, table), ...); }, service.raftcs_tables());
   }
 
   struct Declarations {

@@ -14,6 +14,7 @@
 #include <bit>
 #include <cmath>
 #include <cstdint>
+#include <cstring>
 #include <deque>
 #include <map>
 #include <msgpack.hpp>
@@ -85,15 +86,31 @@ class Step {
     if constexpr (kUse == Use::state) path.append(path.empty() ? "" : ".").append(name);
   }
   Step(const Step&) = delete;
-  ~Step() { path_.resize(length_); }
+  ~Step() {
+    if constexpr (kUse == Use::state) path_.resize(length_);
+  }
 
  private:
   std::string& path_;
   size_t length_;
 };
 
+// The step to an element of a tuple. Calls have no paths.
+template <Use kUse>
+auto element_step(size_t position) {
+  if constexpr (kUse == Use::state)
+    return std::to_string(position);
+  else
+    return std::string_view();
+}
+
 inline bool is_utf8(std::string_view text) {
-  for (size_t at = 0; at < text.size();) {
+  size_t at = 0;
+  for (uint64_t word = 0; text.size() - at >= sizeof word; at += sizeof word) {  // leading ASCII
+    std::memcpy(&word, text.data() + at, sizeof word);
+    if ((word & 0x8080808080808080) != 0) break;
+  }
+  while (at < text.size()) {
     const auto first = static_cast<uint8_t>(text[at++]);
     if (first < 0x80) continue;
     const size_t more = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1;
@@ -110,22 +127,32 @@ inline bool is_utf8(std::string_view text) {
   return true;
 }
 
-// Calls visit(name, member) in declared order.
-template <class T, class Visit>
-void for_each_field(T& record, const Visit& visit) {
-  std::string_view names = T::raftcs_field_names();
-  [[maybe_unused]] const auto next_name = [&names] {
-    names.remove_prefix(names.find_first_not_of(", "));
-    const std::string_view name = names.substr(0, names.find_first_of(", "));
-    names.remove_prefix(name.size());
-    return name;
-  };
-  std::apply([&](auto&... member) { (visit(next_name(), member), ...); }, record.raftcs_fields());
-}
-
 template <class T>
 inline constexpr size_t kFieldCount =
     std::tuple_size_v<decltype(std::declval<T>().raftcs_fields())>;
+
+// The names in the argument list of a macro, such as "a, b".
+template <size_t kCount>
+constexpr std::array<std::string_view, kCount> split_names(std::string_view list) {
+  std::array<std::string_view, kCount> names{};
+  size_t at = 0;
+  const auto is_separator = [&] { return list[at] == ',' || list[at] == ' '; };
+  for (std::string_view& name : names) {
+    while (at < list.size() && is_separator()) ++at;
+    const size_t begin = at;
+    while (at < list.size() && !is_separator()) ++at;
+    name = list.substr(begin, at - begin);
+  }
+  return names;
+}
+
+// Calls visit(name, member) in declared order.
+template <class T, class Visit>
+void for_each_field(T& record, const Visit& visit) {
+  constexpr auto kNames = split_names<kFieldCount<T&>>(T::raftcs_field_names());
+  [[maybe_unused]] auto next = kNames.begin();
+  std::apply([&](auto&... member) { (visit(*next++, member), ...); }, record.raftcs_fields());
+}
 
 // Changes with the names of the fields at any depth, as the digest of an equal state does.
 template <class T, class... Open>
@@ -216,8 +243,8 @@ class Encoder {
       for (const auto& [key, item] : value) put_at(kKeyStep, key).put_item(item);
     } else if constexpr (Tuple<T>) {
       array(std::tuple_size_v<T>);
-      [[maybe_unused]] int at = 0;
-      std::apply([&](const auto&... item) { (this->put_at(std::to_string(at++), item), ...); },
+      [[maybe_unused]] size_t at = 0;
+      std::apply([&](const auto&... item) { (this->put_at(element_step<kUse>(at++), item), ...); },
                  value);
     } else {
       static_assert(Record<T>,
@@ -484,14 +511,20 @@ class Decoder {
     [[maybe_unused]] uint32_t at = 0;
     [[maybe_unused]] const auto get_next = [&](auto& item) {
       const msgpack::object& next = is_record ? from.via.map.ptr[at].val : from.via.array.ptr[at];
-      return this->get_at(std::to_string(at++), next, item);
+      return this->get_at(element_step<kUse>(at++), next, item);
     };
     return std::apply([&](auto&... item) { return (get_next(item) && ...); }, to);
   }
   template <Record T>
   bool get(const msgpack::object& from, T& to) {
     to = T{};  // omitted fields have the record's own defaults, not those of its owner
-    return from.type == msgpack::type::MAP && get_fields(by_name(from), to);
+    if (from.type != msgpack::type::MAP) return false;
+    if (kUse == Use::state || !has_declared_fields(from, to)) return get_fields(by_name(from), to);
+    bool ok = true;
+    const msgpack::object_kv* next = from.via.map.ptr;
+    for_each_field(
+        to, [&](std::string_view, auto& member) { ok = ok && this->get((next++)->val, member); });
+    return ok;
   }
 
   // Gives a new service the fields that put_state() wrote.
@@ -529,6 +562,16 @@ class Decoder {
   bool get_at(std::string_view name, const msgpack::object& from, T& to) {
     const Step<kUse> step(path_, name);
     return get(from, to);
+  }
+  // Whether the map has exactly the record's fields, in order. It then needs no index by name.
+  template <Record T>
+  static bool has_declared_fields(const msgpack::object& from, T& record) {
+    bool same = from.via.map.size == kFieldCount<T>;
+    const msgpack::object_kv* next = from.via.map.ptr;
+    for_each_field(record, [&](std::string_view name, const auto&) {
+      same = same && string_of((next++)->key) == name;
+    });
+    return same;
   }
   template <class T>
   bool get_omitted(T& member) {

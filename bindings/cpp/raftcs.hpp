@@ -551,6 +551,8 @@ class Client {
                                        const raftcs_call_options_t*, raftcs_event_t**);
 
   friend class Server;
+  template <class>
+  friend class Proxy;
   template <class Create>
   Client(const Create& create, const raftcs_config_t* config, Pump& pump, EventHandler on_event)
       : pump_(&pump) {

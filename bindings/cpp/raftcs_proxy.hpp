@@ -4,10 +4,12 @@
 //
 //   raftcs::Proxy<Seats> seats(client);
 //   uint64_t index = seats.call<&Seats::hold>("A1", "ann", 5000);
+//   seats.start<&Seats::hold>("A2", "bob", 5000, [](raftcs::TypedReply<uint64_t> reply) { ... });
 #ifndef RAFTCS_PROXY_HPP
 #define RAFTCS_PROXY_HPP
 
 #include <future>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,36 +23,59 @@
 namespace raftcs {
 namespace detail::typed {
 
+// Appends an argument as its declared type. It is copied only if it must be converted.
+template <class Declared, class Value>
+void put_argument(Encoder<Use::call>& out, Value&& value) {
+  if constexpr (std::is_same_v<std::remove_cvref_t<Value>, Declared>)
+    out.put<Declared>(value);
+  else if constexpr (std::is_same_v<Declared, std::string> &&
+                     std::is_convertible_v<Value&, std::string_view>)
+    out.put<std::string_view>(value);
+  else
+    out.put(std::get<0>(std::tuple<Declared>{std::forward<Value>(value)}));
+}
+
+// Enough for most calls, and small enough for the allocator's per-thread cache.
+inline constexpr size_t kSmallCallBytes = 512;
+
 template <class T, auto kFunction, class... Values>
 std::string encode_call(Values&&... arguments) {
   using Declared = typename ShapeOf<kFunction>::Arguments;
   static_assert(sizeof...(Values) == std::tuple_size_v<Declared>, "wrong number of arguments");
-  const std::tuple name{std::get<Method<kFunction>>(T::kMethods).name()};
   Encoder<Use::call> out;
-  out.put(std::tuple_cat(name, Declared{std::forward<Values>(arguments)...}));
+  out.bytes.reserve(kSmallCallBytes);
+  out.array(1 + sizeof...(Values)).put(std::get<Method<kFunction>>(T::kMethods).name());
+  [&]<class... Ds>(std::type_identity<std::tuple<Ds...>>) {
+    (put_argument<Ds>(out, std::forward<Values>(arguments)), ...);
+  }(std::type_identity<Declared>());
   return std::move(out.bytes);
 }
 
-template <auto kFunction>
-typename ShapeOf<kFunction>::Result decode_reply(int32_t app_code, std::string_view reply) {
-  const auto bad_result = [] {
-    constexpr bool kIsQuery = ShapeOf<kFunction>::kIsQuery;
+template <class Result>
+Result decode_result(bool is_query, int32_t app_code, std::string_view reply) {
+  const auto bad_result = [is_query] {
     return Error(RAFTCS_ERR_MALFORMED,
-                 std::string(kIsQuery ? "the query ran" : "the command was applied") +
+                 std::string(is_query ? "the query ran" : "the command was applied") +
                      ", but its result is too large or not of the declared type",
-                 kIsQuery ? Outcome::kNone : Outcome::kApplied);
+                 is_query ? Outcome::kNone : Outcome::kApplied);
   };
   if (app_code == Refused::kBadResult) throw bad_result();
   if (app_code != 0) throw Refused(app_code, std::string(reply));
-  if constexpr (!std::is_void_v<typename ShapeOf<kFunction>::Result>) {
-    msgpack::zone zone;
+  if constexpr (!std::is_void_v<Result>) {
+    msgpack::zone zone(reply.size() < kSmallCallBytes ? kSmallCallBytes : MSGPACK_ZONE_CHUNK_SIZE);
     const auto value = parse(reply, zone);
-    typename ShapeOf<kFunction>::Result result{};
+    Result result{};
     Decoder<Use::call> decoder;
     decoder.skips_unknown_fields = true;  // the service may be newer than this client
     if (!value || !decoder.get(*value, result)) throw bad_result();
     return result;
   }
+}
+
+template <auto kFunction>
+typename ShapeOf<kFunction>::Result decode_reply(int32_t app_code, std::string_view reply) {
+  using Called = ShapeOf<kFunction>;
+  return decode_result<typename Called::Result>(Called::kIsQuery, app_code, reply);
 }
 
 template <class... Values>
@@ -66,12 +91,37 @@ std::optional<std::tuple<Values...>> push_values(std::string_view data, std::str
 
 }  // namespace detail::typed
 
+// How a call ended, for the callback of Proxy::start. It may be moved to another thread.
+template <class Result>
+class TypedReply {
+ public:
+  // False if the service refused the call, or if the call failed.
+  bool ok() const noexcept { return event_.ok() && event_.app_code() == 0; }
+  // Decodes the result, or throws what Proxy::call would throw.
+  Result get() const {
+    event_.check();
+    return detail::typed::decode_result<Result>(is_query_, event_.app_code(), event_.data());
+  }
+  // Has the status, the outcome, the code of a refusal and the log index.
+  const Event& event() const noexcept { return event_; }
+
+ private:
+  template <class>
+  friend class Proxy;
+  TypedReply(Event ended, bool is_query) : event_(std::move(ended)), is_query_(is_query) {}
+
+  Event event_;
+  bool is_query_;
+};
+
 // Calls throw Refused for a refusal of the service, and Error as the client does. If a method ran
 // but has no valid result, the Error has RAFTCS_ERR_MALFORMED and, for a command, kApplied.
 template <class T>
 class Proxy {
   template <auto kFunction>
   using Shape = detail::typed::ShapeOf<kFunction>;
+  template <auto kFunction>
+  static constexpr size_t kArity = std::tuple_size_v<typename Shape<kFunction>::Arguments>;
 
  public:
   // The client must outlive the proxy. The default name is the last part of the type id.
@@ -89,21 +139,37 @@ class Proxy {
   typename Shape<kFunction>::Result call(Values&&... arguments) const {
     const std::string payload =
         detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...);
-    return decode<kFunction>(Shape<kFunction>::kIsQuery
-                                 ? client_->query_wait(service_, payload, options_)
-                                 : client_->submit_wait(service_, payload, options_));
+    const auto wait =
+        Shape<kFunction>::kIsQuery ? raftcs_client_query_wait : raftcs_client_submit_wait;
+    return decode<kFunction>(client_->ended(wait, service_, payload, options_));
   }
 
-  // Sends the call at once and returns a deferred future. Another thread must run the pump.
-  template <auto kFunction, class... Values>
+  // Sends the call, and returns a future of its result. Another thread must run the pump.
+  template <auto kFunction, class... Values,
+            std::enable_if_t<sizeof...(Values) != kArity<kFunction> + 1, int> = 0>
   std::future<typename Shape<kFunction>::Result> start(Values&&... arguments) const {
-    const std::string payload =
-        detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...);
-    return std::async(
-        std::launch::deferred,
-        [](std::future<Event> reply) { return decode<kFunction>(reply.get()); },
-        Shape<kFunction>::kIsQuery ? client_->query(service_, payload, options_)
-                                   : client_->submit(service_, payload, options_));
+    // The future's state keeps the event. An exported session therefore names the command until
+    // the caller has taken the result.
+    auto task = std::make_shared<std::packaged_task<typename Shape<kFunction>::Result(Event)>>(
+        [kept = std::optional<Event>()](Event event) mutable {
+          return decode<kFunction>(kept.emplace(std::move(event)));
+        });
+    auto future = task->get_future();
+    send<kFunction>([task = std::move(task)](Event event) { (*task)(std::move(event)); }, false,
+                    std::forward<Values>(arguments)...);
+    return future;
+  }
+
+  // With a callback after the arguments: the pump calls it once with a TypedReply of the result.
+  // Returns the number for Client::cancel. If the library does not accept the call, this throws,
+  // and the callback is not called.
+  template <auto kFunction, class... Values,
+            std::enable_if_t<sizeof...(Values) == kArity<kFunction> + 1, int> = 0>
+  uint64_t start(Values&&... arguments_and_callback) const {
+    auto all = std::forward_as_tuple(std::forward<Values>(arguments_and_callback)...);
+    EventHandler handler = handler_of<kFunction>(std::get<kArity<kFunction>>(std::move(all)));
+    return send_leading<kFunction>(std::move(handler), std::move(all),
+                                   std::make_index_sequence<kArity<kFunction>>());
   }
 
  private:
@@ -114,7 +180,39 @@ class Proxy {
 
   template <auto kFunction>
   static typename Shape<kFunction>::Result decode(const Event& reply) {
+    reply.check();
     return detail::typed::decode_reply<kFunction>(reply.app_code(), reply.data());
+  }
+
+  template <auto kFunction, class Callback>
+  static EventHandler handler_of(Callback&& callback) {
+    using Stored = std::decay_t<Callback>;
+    using Ended = TypedReply<typename Shape<kFunction>::Result>;
+    static_assert(std::is_invocable_v<Stored&, Ended>,
+                  "wrong number of arguments, or the callback takes no raftcs::TypedReply<Result>");
+    if constexpr (std::is_copy_constructible_v<Stored>) {
+      return [done = std::forward<Callback>(callback)](Event event) mutable {
+        done(Ended(std::move(event), Shape<kFunction>::kIsQuery));
+      };
+    } else {  // A std::function must be copyable.
+      return [done = std::make_shared<Stored>(std::forward<Callback>(callback))](Event event) {
+        (*done)(Ended(std::move(event), Shape<kFunction>::kIsQuery));
+      };
+    }
+  }
+
+  // `gives`: the caller has the reply as soon as the handler runs; see Event::give.
+  template <auto kFunction, class... Values>
+  uint64_t send(EventHandler handler, bool gives, Values&&... arguments) const {
+    const std::string payload =
+        detail::typed::encode_call<T, kFunction>(std::forward<Values>(arguments)...);
+    const auto begin = Shape<kFunction>::kIsQuery ? raftcs_client_query : raftcs_client_submit;
+    return client_->start(begin, service_, payload, std::move(handler), options_, gives);
+  }
+  template <auto kFunction, class References, size_t... kAt>
+  uint64_t send_leading(EventHandler handler, [[maybe_unused]] References all,
+                        std::index_sequence<kAt...>) const {
+    return send<kFunction>(std::move(handler), true, std::get<kAt>(std::move(all))...);
   }
 
   Client* client_;

@@ -4,6 +4,7 @@
 #   scripts/bench.sh DIR [--rounds N] [--seconds S] [--plots FOLDER] [--without etcd,zookeeper]
 #   scripts/bench.sh sql DIR [--rounds N] [--seconds S]     SQL, beside PostgreSQL and dqlite
 #   scripts/bench.sh tables DIR [--rounds N] [--seconds S] [--rows N]    table services, beside kv
+#   scripts/bench.sh embedded DIR [--rounds N] [--syncs]    beside Raft libraries; see its --help
 #
 # DIR must be on a real disk. Takes some 20 minutes, or 15 for SQL; installs what it needs from
 # Debian's packages.
@@ -23,10 +24,22 @@ elif [ "${1-}" = tables ]; then
   shift
   program=tables.py
   packages=(python3)
+elif [ "${1-}" = embedded ]; then
+  shift
+  program=embedded
+  packages=(libraft-dev libuv1-dev golang-go golang-etcd-server-dev python3-pysyncobj strace
+            golang-github-hashicorp-raft-dev golang-github-hashicorp-raft-boltdb-dev)
 fi
 dpkg -s "${packages[@]}" >/dev/null 2>&1 ||
   DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "${packages[@]}"
+if [ $program = embedded ]; then
+  if [ -z "${RAFTCS_BUILD-}" ]; then
+    cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
+    cmake --build --preset release --target raftcs
+  fi
+  exec tests/bench/embedded/embedded.sh "$@"
+fi
 cmake --preset release -DRAFTCS_UNITY=ON -DRAFTCS_TESTS=ON >/dev/null
 cmake --build --preset release --target raftcs raftcs-server raftcs-plugin-host raftcs-bench kv sql \
-  raftcs-cli bench_embedded bench_tables
+  raftcs-cli bench_tables
 exec /usr/bin/python3 "tests/bench/$program" "$@"

@@ -222,8 +222,6 @@ def main() -> None:
     for system in [s for s in systems if s in OURS]:
         cost_us = 10 * median(results[system], -1, 'client_cpu_s_per_100k')
         print(f'{system}: {cost_us:.0f} microseconds of client CPU per call in the last row')
-    print(run(['env', f'TMPDIR={folder}', os.path.join(BIN, 'bench_embedded'),
-               str(options.rounds), str(options.seconds / 2)]), flush=True)
     gaps: dict[str, list[float]] = {s: [] for s in systems}
     for _ in range(options.failovers):
         for system in systems:

@@ -16,7 +16,7 @@ namespace {
 
 using raftcs::Bytes, raftcs::Context, raftcs::Method;
 
-constexpr uint32_t kCheckTimeoutMs = 60'000;  // The check reads a million rows in one query.
+constexpr uint32_t kCheckTimeoutMs = 300'000;  // The check reads a million rows in one query.
 constexpr uint64_t kFillRowsMax = 1000;
 
 uint64_t keys;

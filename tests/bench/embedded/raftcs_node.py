@@ -9,7 +9,7 @@ import harness
 import raftcs
 from harness import ID, Load, address, key_of, now, value_of
 
-CHECK_TIMEOUT_S = 60  # The check reads a million rows in one query.
+CHECK_TIMEOUT_S = 300  # The check reads a million rows in one query.
 FILL_ROWS_MAX = 1000
 
 

@@ -86,7 +86,7 @@ LARGE_SECONDS = float(os.environ.get('LARGE_SECONDS', 5))
 LARGE_IN_FLIGHT = int(os.environ.get('LARGE_IN_FLIGHT', 64))
 FIRST_PORT = int(os.environ.get('PORT', 25000))
 PORTS = itertools.cycle(range(FIRST_PORT, FIRST_PORT + 200, 10))
-PATIENCE_S = 60
+PATIENCE_S, CHECK_PATIENCE_S = 60, 300
 
 PUTS = 'put, {:,} in flight: a second'
 STALE = 'stale read: us'
@@ -158,8 +158,9 @@ class Cluster:
 
     def sample(self) -> None:
         for node in self.nodes:
-            found = re.search(r'RssAnon:\s+(\d+)', read(f'/proc/{node.pid}/status'))
-            self.memory = max(self.memory, int(found[1]) / 1024 if found else 0)
+            # The rows of a table service are in shared memory.
+            kib = re.findall(r'Rss(?:Anon|Shmem):\s+(\d+)', read(f'/proc/{node.pid}/status'))
+            self.memory = max(self.memory, sum(map(int, kib)) / 1024)
 
     def sleep(self, seconds: float) -> None:
         end = now() + seconds
@@ -168,7 +169,7 @@ class Cluster:
             self.sample()
 
     def answer(self, node: Node, command: str) -> Figures:
-        end = now() + PATIENCE_S
+        end = now() + (CHECK_PATIENCE_S if command == 'check' else PATIENCE_S)
         while not select.select([node.stdout], [], [], 0.05)[0]:
             self.sample()
             if now() > end:

@@ -632,7 +632,7 @@ class Client {
   Pump* pump_;
   uint64_t tag_ = 0;
   mutable bool may_go_on_ = false;  // somebody else, with the session
-  std::unique_ptr<std::mutex> shared_mutex_ = std::make_unique<std::mutex>();
+  std::shared_ptr<std::mutex> shared_mutex_ = std::make_shared<std::mutex>();
   mutable std::shared_ptr<void> shared_;
   detail::Owner<raftcs_client_t, raftcs_client_destroy> handle_;
 };

@@ -10,6 +10,7 @@
 
 #include <future>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -155,8 +156,12 @@ class Proxy {
           return decode<kFunction>(kept.emplace(std::move(event)));
         });
     auto future = task->get_future();
-    send<kFunction>([task = std::move(task)](Event event) { (*task)(std::move(event)); }, false,
-                    std::forward<Values>(arguments)...);
+    auto settle = [task = std::move(task), exports = client_->shared_mutex_](Event event) mutable {
+      const std::lock_guard lock(*exports);  // An export after get() waits for the reset.
+      (*task)(std::move(event));
+      task.reset();
+    };
+    send<kFunction>(std::move(settle), false, std::forward<Values>(arguments)...);
     return future;
   }
 

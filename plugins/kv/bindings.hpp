@@ -12,7 +12,7 @@ namespace kv {
 
 struct Binding {
   uint64_t session = 0;  // 0: none
-  int64_t end_ns = 0;    // of cluster time; 0: none
+  int64_t end_ns = 0;    // the expiry in cluster time; 0 means never
   bool operator==(const Binding&) const = default;
 };
 

@@ -1,8 +1,8 @@
 // lookups.hpp: queries. They change nothing, so the engine sends one again whenever an answer
 // may not come: on another link, or after NOT_LEADER, NO_LEADER and BUSY (QRY-05, QRY-06).
-// They go to the nearest member, if the session wants that and one is near (nearest_reads.hpp).
-// Else linearizable ones need the bound session; while there is none, stale ones and those with
-// bounds go to any member, independently of the search for the leader.
+// They go to the nearest member if the session asks for that and one is near (nearest_reads.hpp).
+// Otherwise linearizable queries need the bound session. While there is none, stale and bounded
+// queries go to any member, independently of the search for the leader.
 #pragma once
 
 #include <string>
@@ -40,7 +40,7 @@ class Queries {
 
   static void end_pause(Session& s) { s.queries.held_until = Mono::never(); }
   void ready_all(Session& s);  // queues all waiting queries, in order
-  void requeue(Session& s);    // those sent on the link that the session is leaving
+  void requeue(Session& s);    // requeues the queries sent on the link that the session is leaving
   // Both require that the session's queries have ended.
   void session_lost(Session& s, Mono now);
   void session_closed(Session& s, Mono now);
@@ -59,7 +59,7 @@ class Queries {
   void send_ready(Session& s, Mono now);
   void send_query(Session& s, Link& link, uint32_t slot, Mono now);
   void no_longer_sent(Session& s, const PendingCall& c);
-  void ask_again(Session& s, uint32_t slot);  // a query that was sent
+  void ask_again(Session& s, uint32_t slot);  // resends a query
   void resend_overdue(Session& s, Mono now);
   Link* link_for(Session& s, const PendingCall& c, Link* near, Mono now);
   Link* any_member(const Session& s, const PendingCall& c, Mono now) const;

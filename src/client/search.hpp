@@ -72,9 +72,9 @@ class Search {
   bool may_end_pause_ = true;
   std::vector<std::string> refused_;    // addresses whose last reply rejected the session for good
   Mono foreign_since_ = Mono::never();  // since then, all replies were such rejections
-  uint32_t attempt_ = 0;                // of the present search, from 1
+  uint32_t attempt_ = 0;                // the attempt number in the current search, from 1
   uint32_t unanswered_ = 0;             // attempts in a row without any answer
-  Mono wake_at_ = Mono::never();        // of the next attempt
+  Mono wake_at_ = Mono::never();        // when the next attempt is due
   raftcs_status_t trouble_ = RAFTCS_OK;
   std::string trouble_text_;
 };

@@ -1,9 +1,9 @@
 // send_batching.hpp: how many commands the client's thread waits for before it sends any.
 //
-// Callers that get their replies together mostly send their next commands at once. The first of
-// these would be sent in a frame of its own, and each frame wakes two threads of the leader.
-// The leader waits for the others anyway (decision 0055), so they wait here and share a frame.
-// If they do not all come in time, nothing waits for a while.
+// Callers that get their replies together usually send their next commands at once. The first of
+// these would get a separate frame, and each frame wakes two of the leader's threads. The leader
+// waits for the other commands anyway (decision 0055), so they wait here and share a frame. If they
+// do not all arrive in time, batching pauses for a while.
 //
 // Invariant: no call waits longer than kReturnNs, and only commands wait.
 #pragma once

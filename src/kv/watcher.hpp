@@ -46,7 +46,7 @@ class Watcher final : public Recipe {
   Position position_;
   uint64_t received_ = 0;                  // changes of position_.version in the current watch
   uint64_t since_refresh_ = 0;             // changes plus KiB since the last watch command
-  std::string next_key_;                   // of the listing
+  std::string next_key_;                   // where the listing continues
   std::map<std::string, int64_t> listed_;  // versions of listed keys that the watch will repeat
   std::deque<Step> results_;               // held back until is_ready_
   bool is_ready_ = false;

@@ -1,10 +1,10 @@
 // plugin_trials.hpp: which plugin files still have to show that they give the same results as those
 // of the other members.
 //
-// A file is on trial from its first start with a data directory. It passes when it has run a
-// command and the members' states were equal afterwards. If they are equal and it has run none, the
-// trial goes on until its first command. The files that have passed are listed in a file of the
-// directory, a hexadecimal number for each. Without that file all are on trial again.
+// A file is on trial from its first start with a data directory. It passes once it has run a
+// command and the members' states are equal afterwards. If it has run no command yet, the trial
+// continues until its first one. A file in the data directory lists the plugins that have passed,
+// each as a hexadecimal number. Without that list, all plugins are on trial again.
 //
 // Threads: none.
 #pragma once

@@ -9,7 +9,7 @@
 
 namespace raftcs::server {
 
-// Empty: none, or not known.
+// Returns an empty list if there are no plugins or their order is unknown.
 std::vector<std::string> read_plugin_order(sys::FileSystem& fs, const std::string& directory);
 Status write_plugin_order(sys::FileSystem& fs, const std::string& directory,
                           const std::vector<std::string>& files);

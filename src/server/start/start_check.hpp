@@ -18,7 +18,7 @@ Status check_sizes(const Options& options);
 // "warning: ".
 Result<std::vector<std::string>> check_start(sys::FileSystem& fs, const Options& options);
 
-// A warning for each file in plugins.isolated and plugins.in_node that is not there.
+// Returns a warning for each missing file that plugins.isolated or plugins.in_node names.
 std::vector<std::string> unmatched_plugin_settings(sys::FileSystem& fs, const Options& options);
 
 }  // namespace raftcs::server

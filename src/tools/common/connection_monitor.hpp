@@ -4,7 +4,7 @@
 // second each address is probed, and those that do not respond are reported once on stderr. If no
 // host name resolves, the client is closed, which cancels its waits.
 //
-// Threads: one of its own, from the construction on.
+// Threads: the constructor starts one.
 #pragma once
 
 #include <condition_variable>

@@ -18,7 +18,7 @@
 
 namespace tools {
 
-// What parent and child both see.
+// The memory that parent and child share.
 struct Shared {
   Whereabouts place;
   std::atomic<bool> finished{false};

@@ -17,7 +17,7 @@ class Whereabouts {
  public:
   // Records the plugin's `function` and its context, such as "at entry 12 of service 'sum'".
   void enter(std::string_view function, std::string_view where);
-  void leave();  // what takes long now is not the plugin's fault
+  void leave();  // time spent after this is not blamed on the plugin
 
   std::string text() const;  // " in apply at entry 12 ..."; "" outside of the plugin
   uint64_t moves() const { return moves_.load(std::memory_order_acquire); }

@@ -29,7 +29,7 @@ std::string fields_text(const std::vector<ValueType>& fields, bool with_defaults
   return text;
 }
 
-// Of a list, a set, a map, an optional type or a tuple.
+// Formats a list, set, map, optional or tuple type.
 std::string compound_text(const ValueType& type, bool with_defaults) {
   std::string parts;
   for (const ValueType& part : type.parts)

@@ -28,7 +28,7 @@ class Unpacked {
   explicit Unpacked(std::string_view array);
   bool next();
   std::string_view value() const { return value_; }  // packed
-  std::string_view bytes() const { return bytes_; }  // of a text or blob
+  std::string_view bytes() const { return bytes_; }  // the contents of a string or blob
   bool is_text() const { return is_text_; }
 
  private:

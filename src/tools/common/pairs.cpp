@@ -17,7 +17,7 @@ constexpr std::string_view kMark = "\xef\xbb\xbf";  // the byte order mark
   throw Failure(kUsage, "line " + std::to_string(line) + " of the input " + why);
 }
 
-// In UTF-16 and UTF-32 a zero byte stands beside the tab and the line end.
+// In UTF-16 and UTF-32, each tab and line end has a zero byte next to it.
 bool is_wide(std::string_view text) {
   if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff")) return true;
   const size_t mark = text.find_first_of("\t\n");
@@ -40,7 +40,7 @@ bool looks_like_utf8(std::string_view text) {
   return following == 0;
 }
 
-// As spreadsheets write a field that has a comma, a quote or a tab in it.
+// Spreadsheets quote a field that contains a comma, a quote or a tab.
 bool is_quoted(std::string_view field) {
   if (field.size() < 2 || field.front() != '"' || field.back() != '"') return false;
   field = field.substr(1, field.size() - 2);

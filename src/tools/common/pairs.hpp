@@ -19,7 +19,7 @@ struct PairLines {
 
 // Throws Failure(kUsage) with the number of the first line that cannot be read.
 PairLines read_pair_lines(std::string_view text);
-// One line, which read_pair_lines reads as the same pair.
+// Formats a pair as one line that read_pair_lines parses back unchanged.
 std::string pair_line(std::string_view key, std::string_view value);
 
 }  // namespace tools

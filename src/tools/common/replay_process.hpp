@@ -23,7 +23,7 @@ struct Rehearsal {
 using PrintStep = std::function<void(const raftcs_replay_step_t&)>;
 int rehearse(const Rehearsal& what, const PrintStep& print);
 
-// One line for people, or none.
+// Prints a step as one human-readable line. Some steps print nothing.
 void print_step(const raftcs_replay_step_t& step);
 
 }  // namespace tools

@@ -13,7 +13,7 @@ namespace {
 using Packed = nlohmann::json;
 
 constexpr uint32_t kRowsAtOnce = 50'000;
-constexpr uint32_t kAccounts = 100'000;  // that are changed and read
+constexpr uint32_t kAccounts = 100'000;  // the rows that are updated and read
 
 // Texts of statements with numbers for their question marks.
 struct Statement {

@@ -15,7 +15,7 @@
 
 namespace gateway {
 
-// What all connections share; outlives them.
+// The state that all connections share. It outlives them.
 struct Surroundings {
   Gateway& gateway;
   ConnectionLimiter& crowd;

@@ -162,7 +162,8 @@ void Gateway::run(const Accepted& request, std::string_view body, Done done) {
 }
 
 void Gateway::run_kv(const Accepted& request, std::string_view body, Done done) {
-  // Not with an idempotency key: the cluster would store a lost race as the final reply.
+  // A request with an idempotency key cannot retry: the cluster would store a lost race as its
+  // final reply.
   if (request.command_name.empty() && needs_current_version(request.route, request.conditions))
     return std::make_shared<ConditionalWrite>(cluster_, request, body, std::move(done))->read();
   auto made = kv_message(request.route, request.conditions, body);

@@ -1,6 +1,6 @@
 // gateway.hpp: request handling, independent of the connection.
 //
-// Threads: the one that runs the loop.
+// Threads: only the event loop's thread.
 #pragma once
 
 #include <functional>
@@ -23,7 +23,7 @@ namespace gateway {
 // A request whose head was accepted and whose body is read next. It does not refer to the head.
 struct Accepted {
   Route route;
-  std::shared_ptr<const Grant> grant{};  // none: there are no tokens
+  std::shared_ptr<const Grant> grant{};  // null if no tokens are configured
   std::string command_name{};            // the idempotency key; "": none
   Conditions conditions{};
   std::string last_event_id{};
@@ -34,7 +34,7 @@ class Gateway {
  public:
   using Done = std::function<void(Answer)>;
 
-  // `tokens`: empty: everybody may do everything.
+  // With empty `tokens`, every request is allowed.
   Gateway(Cluster& cluster, Tokens tokens, std::vector<std::string> names)
       : cluster_(cluster), tokens_(std::move(tokens)), names_(std::move(names)) {}
 
@@ -42,7 +42,7 @@ class Gateway {
 
   // Accepts or rejects a request by its head, before the body is read.
   std::variant<Accepted, Answer> receive(const Head& head) const;
-  // Not for a watch. `done` may be called before this returns.
+  // Runs any request except a watch. `done` may be called before this returns.
   void run(const Accepted& request, std::string_view body, Done done);
   // Returns the subscription, or an error response.
   std::variant<std::shared_ptr<Subscription>, Answer> watch(const Accepted& request);

@@ -11,7 +11,7 @@ namespace gateway {
 namespace {
 
 constexpr size_t kKeyBytesMax = 1024;
-constexpr size_t kNameBytesMax = 128;  // of a command: raftcs.h
+constexpr size_t kNameBytesMax = 128;  // the limit on idempotency keys in raftcs.h
 
 bool is_visible(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c <= '~'; });

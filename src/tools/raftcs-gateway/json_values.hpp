@@ -1,6 +1,6 @@
 // json_values.hpp: lossless JSON encoding of bytes and numbers.
 //
-// Bytes that are UTF-8 are a string. Others are base64, and a member beside them says so:
+// Valid UTF-8 becomes a JSON string. Other bytes are base64, and a sibling member marks that:
 // {"value": "/w==", "value_encoding": "base64"}.
 #pragma once
 

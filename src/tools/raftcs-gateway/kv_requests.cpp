@@ -154,7 +154,7 @@ Answer kv_answer(const Route& route, const Reply& reply, bool as_json) {
       default:
         return version_answer(std::get<0>(raftcs::unpack<uint64_t>(reply.data)), as_json);
     }
-  } catch (const raftcs::Error&) {  // it has another form
+  } catch (const raftcs::Error&) {  // the reply has an unexpected form
     return problem(500, "The request ran, but the reply is not from a kv service.", "done");
   }
 }

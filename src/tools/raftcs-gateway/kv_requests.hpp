@@ -12,13 +12,13 @@
 
 namespace gateway {
 
-// What is sent to a service.
+// A command or query to send to a service.
 struct Message {
   std::string payload;
   bool is_query = false;
   // The bytes that must match when the idempotency key is reused; nullopt: the whole payload.
   std::optional<std::string> same{};
-  ReadBounds bounds{};  // of a query
+  ReadBounds bounds{};  // only for queries
 };
 
 // Whether this is a write whose conditions the service cannot check in a single command.

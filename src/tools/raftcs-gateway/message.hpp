@@ -21,7 +21,7 @@ struct Head {
   std::string_view last_event_id{};
   Conditions conditions{};
   std::optional<std::string_view> idempotency_key{};
-  bool repeats_idempotency_key = false;  // there is more than one
+  bool repeats_idempotency_key = false;  // the header occurs more than once
 
   bool wants_json() const { return accept.find("application/json") != std::string_view::npos; }
 };
@@ -31,7 +31,7 @@ inline constexpr std::string_view kJsonType = "application/json";
 inline constexpr std::string_view kProblemType = "application/problem+json";
 inline constexpr std::string_view kTextType = "text/plain; charset=utf-8";
 
-// Of a query whose answer need not be linearizable, as raftcs_call_options_t has them; 0: none.
+// The staleness bounds of a query, as in raftcs_call_options_t. 0 means no bound.
 struct ReadBounds {
   int64_t max_age_ms = 0;
   uint64_t min_index = 0;
@@ -41,8 +41,8 @@ struct Answer {
   unsigned status = 200;
   std::string_view type = kBytesType;  // static
   std::string body{};
-  std::optional<uint64_t> version{};  // of a key, as its ETag
-  int retry_after_s = 0;              // 0: does not say
+  std::optional<uint64_t> version{};  // a key's version, sent as its ETag
+  int retry_after_s = 0;              // 0 omits the Retry-After header
   std::string_view allow{};           // with 405; static
 };
 

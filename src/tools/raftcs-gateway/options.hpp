@@ -15,7 +15,7 @@ struct Options {
   std::string certificate, certificate_key;  // files; "": no TLS
   std::vector<std::string> names;
   int64_t timeout_ms = 10'000;
-  std::string key, server_keys, stage, reads;  // as of raftcs
+  std::string key, server_keys, stage, reads;  // the same as the options of the raftcs CLI
 };
 
 // Returns false if the program should exit with `exit_code`. Throws tools::Failure.

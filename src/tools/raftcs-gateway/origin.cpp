@@ -36,7 +36,7 @@ bool is_ours(const std::string& host, const std::vector<std::string>& names) {
 // Without the port that a scheme has anyway.
 std::string authority_of(std::string_view origin) {
   const size_t scheme = origin.find("://");
-  if (scheme == std::string_view::npos) return "";  // as "null"
+  if (scheme == std::string_view::npos) return "";  // such as the origin "null"
   std::string authority = lower(origin.substr(scheme + 3));
   const std::string_view usual = origin.starts_with("https") ? ":443" : ":80";
   if (authority.ends_with(usual)) authority.resize(authority.size() - usual.size());

@@ -17,19 +17,19 @@
 
 namespace gateway {
 
-// How a command or query has ended. The views live as long as its event.
+// The result of a command or query. The views live as long as its event.
 struct Reply {
   raftcs_status_t status = RAFTCS_OK;
   raftcs::Outcome outcome = raftcs::Outcome::kNone;
-  int32_t app_code = 0;  // the service's; 0: done
+  int32_t app_code = 0;  // the service's code; 0 means success
   int64_t retry_after_ms = 0;
   std::string_view data{};
-  std::string_view text{};  // with a status that is not OK
+  std::string_view text{};  // set if the status is not OK
 
   bool done() const { return status == RAFTCS_OK && app_code == 0; }
 };
 
-// What kind of request it is: it decides what may be repeated.
+// Classifies a request by whether it is safe to repeat.
 enum class Repetition : uint8_t {
   harmless,  // it only reads
   named,     // it has an idempotency key, so it runs once

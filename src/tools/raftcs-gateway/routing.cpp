@@ -11,7 +11,7 @@ namespace gateway {
 
 namespace {
 
-constexpr int64_t kListedMax = 10'000;  // as the service has it
+constexpr int64_t kListedMax = 10'000;  // the service's own limit
 
 int digit_of(char c) {
   if (c >= '0' && c <= '9') return c - '0';

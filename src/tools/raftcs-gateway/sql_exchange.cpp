@@ -82,7 +82,7 @@ std::optional<Answer> pack_statement(std::string& out, const Json& statement) {
   return std::nullopt;
 }
 
-// As SQLite reads the value of a setting.
+// Interprets a PRAGMA's value as a boolean, the way SQLite does.
 bool turns_on(const raftcs_sql_text_t& setting) {
   std::string value(setting.name + setting.name_len, setting.text + setting.text_len);
   value.erase(0, value.find_first_of("=("));

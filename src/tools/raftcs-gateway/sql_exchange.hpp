@@ -1,9 +1,9 @@
-// sql_exchange.hpp: a request for an SQL service, from its JSON to that of the answer.
+// sql_exchange.hpp: translates a JSON request for an SQL service into messages and a JSON response.
 //
 //   {"sql": "insert into orders(item) values (?)", "args": ["tea"]}, or an array of them
 //
 // One request is one transaction: all its statements take effect, or none does. Bytes are
-// {"base64": "..."} in both directions. Nothing is sent here: the exchange says what is to be sent.
+// {"base64": "..."} in both directions. This class does no I/O: it returns the messages to send.
 #pragma once
 
 #include <cstdint>
@@ -25,12 +25,12 @@ std::variant<std::string, Answer> packed_statements(const Json& request);
 
 class SqlExchange {
  public:
-  // What is to be sent now, or the end.
+  // Either the next message to send, or the final response.
   using Next = std::variant<Message, Answer>;
 
   // With Repetition::named the command has an idempotency key, so the client may retry.
   Next begin(std::string_view body, Repetition repetition);
-  // Requires: the last Next was a message, and this is how it ended.
+  // Requires: the last Next was a message, and `reply` is its reply.
   Next answered(const Reply& reply);
 
  private:
@@ -49,10 +49,10 @@ class SqlExchange {
   raftcs_sql_turn_t turn_{};
   Repetition repetition_ = Repetition::doubled;
   bool has_sent_command_ = false;
-  bool is_list_ = false;  // it was asked with an array, and is answered with one
+  bool is_list_ = false;  // the request was an array, so the response is one too
   std::string statements_;
   Json results_ = Json::array();
-  size_t size_ = 0;       // of the results, packed
+  size_t size_ = 0;       // the packed size of the results
   uint64_t more_of_ = 0;  // the result that is arriving in parts; 0: none
   bool has_more_ = false;
 };

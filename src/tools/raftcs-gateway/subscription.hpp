@@ -4,7 +4,7 @@
 // reader loses its session, keeping only its position, and gets a new one once it has drained its
 // backlog.
 //
-// Threads: the one that runs the loop.
+// Threads: only the event loop's thread.
 #pragma once
 
 #include <functional>
@@ -29,7 +29,7 @@ class Subscription : public std::enable_shared_from_this<Subscription> {
   void begin(std::function<void()> wake);
   void end();
 
-  // The events so far.
+  // Removes and returns the buffered events.
   std::string take();
   // Whether the stream of events has started. Until then the request may still be refused.
   bool has_begun() const { return has_begun_; }

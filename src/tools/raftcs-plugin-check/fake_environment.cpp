@@ -166,7 +166,7 @@ ssize_t getrandom(void* out, size_t size, unsigned flags) {
   return real(out, size, flags);
 }
 
-// What std::random_device asks; its name cannot be written in C++.
+// std::random_device calls this private member, which can be named only by its mangled symbol.
 #define RANDOM_DEVICE_GETVAL "_ZNSt13random_device9_M_getvalEv"
 // Weak, because a static libstdc++ defines it too. Then reports do not name the cause.
 [[gnu::weak]] unsigned random_device_getval(void* self) __asm__(RANDOM_DEVICE_GETVAL);

@@ -39,8 +39,8 @@ if (isModule && Module.register) {
 }
 })js";
 
-// What goes before the file's path and its arguments. Empty unless the "#!" line of `head` ends
-// with node and its options.
+// Returns the command that precedes the file's path and arguments. It is empty unless the "#!" line
+// of `head` ends with node and its options.
 inline std::vector<std::string> node_command(const std::string& head) {
   if (!head.starts_with("#!")) return {};
   std::istringstream line(head.substr(2, head.find('\n') - 2));

@@ -8,7 +8,7 @@ namespace tools {
 // Sends e.g. "READY=1", and logs a failure.
 void tell_service_manager(const std::string& state);
 
-// Does stderr go to the journal, which takes a level and has a clock of its own?
+// Returns whether stderr goes to the systemd journal, which accepts a level and adds timestamps.
 bool logs_to_journal();
 
 }  // namespace tools

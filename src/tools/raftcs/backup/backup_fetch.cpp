@@ -56,7 +56,7 @@ void take_snapshot(const Context& context, const std::string& source, uint64_t l
   for (int asked = 0; asked < kAskedMax; ++asked, usleep(kPauseMs * 1'000)) {
     if (status_of(context, source).value("applied", uint64_t{0}) < least) continue;
     const Json taken = ask_with_backoff(context, source, "snapshot", R"({"checkpoint":true})");
-    if (taken.value("index", uint64_t{0}) < least) continue;  // one was under way already
+    if (taken.value("index", uint64_t{0}) < least) continue;  // an older one was in progress
     if (must_be_healthy && taken.value("unhealthy", 0) > 0) throw UnhealthySource(source);
     if (taken.value("needs_replay", false))
       std::fprintf(stderr,

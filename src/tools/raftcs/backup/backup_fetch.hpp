@@ -14,7 +14,7 @@ Json leader_status(const Context& context);
 // Reachable followers, the most advanced first; then the leader itself.
 std::vector<std::string> sources_of(const Json& leader);
 
-// All data of the cluster; gives its `bytes`, `cluster`, `index` and `wall_time_ms`.
+// Fetches a full backup, and returns its `bytes`, `cluster`, `index` and `wall_time_ms`.
 Json fetch_backup(const Context& context, BackupTarget& target);
 // Fetches a backup into a file, syncs and checks it. Returns the report of `backup verify`.
 Json fetch_backup_file(const Context& context, NewFile& file);
@@ -26,7 +26,7 @@ Json fetch_state_file(const Context& context, const std::string& service, const 
 Json fetch_checkpoint_file(const Context& context, const std::string& source,
                            const std::string& service, const std::string& name,
                            BackupTarget& target);
-// What the library says of a backup, of an archive, or of a log in one.
+// Returns the library's report on a backup, an archive, or a log file in an archive.
 Json check_backup_file(const std::string& path);
 
 std::string time_text(int64_t ms);  // in UTC

@@ -31,7 +31,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr int kLookEveryMs = 500;
-constexpr int kTryAgainMs = 2'000;    // nobody answers, or a backup failed
+constexpr int kTryAgainMs = 2'000;    // after no server answered, or a backup failed
 constexpr int kDoubtAfterMs = 5'000;  // without anything new: is this member behind?
 constexpr uint64_t kUnsyncedBytesMax = 8 << 20;
 constexpr uint64_t kLogBytesMin = 64 << 20;  // between two backups
@@ -238,7 +238,7 @@ class Follower {
   // disk.
   void lacks_next(const std::string& why) {
     asked_[source_] = why;
-    // One that does not answer is not asked again, or it would hold up all further backups.
+    // A member that does not answer is not asked again, because it would delay all further backups.
     for (const std::string& other : sources_)
       if (asked_.emplace(other, "the member did not send it").second) {
         source_ = other;
@@ -319,7 +319,7 @@ class Follower {
                  describe(reply.status(), reply.text()).c_str());
   }
 
-  void take_backup() {  // a thread of its own
+  void take_backup() {  // runs on its own thread
     backup_error_.clear();
     try {
       const Context now = context_;

@@ -21,7 +21,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr uint64_t kSyncEveryBytes = 4 << 20;  // a server may share the disk
-constexpr int kLinksMax = 40;                  // as the kernel has it
+constexpr int kLinksMax = 40;                  // the kernel's limit on symbolic links
 
 [[noreturn]] void fail_with_errno(const std::string& what) {
   throw LocalFailure(what + ": " + strerror(errno));
@@ -32,7 +32,7 @@ constexpr int kLinksMax = 40;                  // as the kernel has it
                 name + " is " + what + ": give the name of a file, or - for the standard output");
 }
 
-// N of /dev/fd/N, whatever leads there; -1 for other places.
+// Returns N if the path resolves to /dev/fd/N, and otherwise -1.
 int descriptor_at(const fs::path& path) {
   std::error_code error;
   const fs::path folder = fs::canonical(path.has_parent_path() ? path.parent_path() : ".", error);
@@ -53,7 +53,8 @@ Destination stream_of(const std::string& name, int number) {
   struct stat about {};
   const int own = ::fcntl(number, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
   if (own < 0 || ::fstat(own, &about) != 0) fail_with_errno("cannot write to " + name);
-  (void)is_stream(name, about);  // a file that is open is one as well: it goes on where it stands
+  // An open file counts as a stream too, and is written at its current offset.
+  (void)is_stream(name, about);
   if ((::fcntl(own, F_GETFL) & O_ACCMODE) == O_RDONLY) refuse(name, "open for reading only");
   return {{}, own};
 }
@@ -130,7 +131,7 @@ void Stream::write(std::string_view bytes) {
     const ssize_t n = ::write(fd_, bytes.data(), bytes.size());
     if (n >= 0) {
       bytes.remove_prefix(static_cast<size_t>(n));
-    } else if (errno == EAGAIN) {  // whoever made the pipe does not want to wait
+    } else if (errno == EAGAIN) {  // the pipe's creator made it non-blocking
       pollfd room{fd_, POLLOUT, 0};
       (void)::poll(&room, 1, -1);
     } else if (errno != EINTR) {

@@ -64,10 +64,10 @@ class Stream final : public BackupTarget {
   bool has_begun_ = false;
 };
 
-// What a name on the command line stands for.
+// The file or stream that a command-line argument refers to.
 struct Destination {
-  std::string path;  // of a file, with symbolic links resolved
-  int stream = -1;   // else this descriptor
+  std::string path;  // a file's path, with symbolic links resolved
+  int stream = -1;   // the descriptor, if the destination is a stream
 };
 // "-", /dev/stdout, /dev/fd/N and a named pipe are streams. Throws for what takes no backup.
 Destination destination_of(const std::string& name);

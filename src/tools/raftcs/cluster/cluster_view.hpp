@@ -14,7 +14,7 @@ struct MemberView {
   bool witness = false;
   std::string client_address, peer_address;
   const NodeAnswer* asked = nullptr;  // null: no query went to the member's configured address
-  const nlohmann::ordered_json* progress = nullptr;  // as the leader has it in "peers"
+  const nlohmann::ordered_json* progress = nullptr;  // its entry in the leader's "peers"
   bool answers() const { return asked != nullptr && asked->reachable; }
   std::string name() const { return "member " + std::to_string(id); }
 };

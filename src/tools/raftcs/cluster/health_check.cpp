@@ -18,7 +18,7 @@ namespace {
 
 constexpr int64_t kCutMs = 3'000;  // a lost connection is restored sooner
 
-// Servers of the first releases say `health` only.
+// Servers of the first releases report only `health`.
 Level health_of(const Json& status) {
   const bool good = field_or<std::string>(status, "health", "ok") == "ok";
   const int level = field_or(status, "health_level", good ? 0 : 1);
@@ -98,7 +98,7 @@ class Judge {
     found_.findings.push_back({level, std::move(text)});
   }
 
-  // A server that was started without the list of the others makes a cluster of its own.
+  // A server that was started without the member list bootstraps a separate cluster.
   void one_cluster() {
     std::map<std::string, std::vector<const NodeAnswer*>> clusters;
     for (const NodeAnswer& node : nodes_)

@@ -25,11 +25,11 @@ constexpr int64_t kLockLookMs = 2'000, kBetweenLockLooksMs = 300;
 constexpr uint64_t kSessionPageRows = 1'000;
 
 struct Question {
-  std::string about;  // leader, session, member; empty: whatever there is
+  std::string about;  // leader, session or member; empty to report any fault
   std::string which;
 };
 
-// Asks as a program that uses the cluster would.
+// Tries to open a session, as an application would.
 SessionTry try_session(const Context& context) {
   const int64_t most_ms = std::min(context.left_ms(), kSessionTryMs);
   Session session(context.endpoint_list(), most_ms);
@@ -49,7 +49,8 @@ SessionTry try_session(const Context& context) {
   return tried;
 }
 
-// 0 if the lock is free, or if the service is too old, too slow or not ours to read.
+// Returns the write lock's lease. Returns 0 if the lock is free, or if the service is too old to
+// report it, times out or denies access.
 uint64_t write_lease_ms(Session& session, const std::string& service) {
   const raftcs::Event reply = session.query(service, "\x91\xa8writable");
   if (!reply.ok() || reply.app_code() != 0) return 0;
@@ -94,7 +95,7 @@ std::vector<WriteLock> find_write_locks(const Context& context, const ClusterVie
 
 uint64_t number_of(const Json& row) { return field_or(row, "number", uint64_t{0}); }
 
-// By its number or its id.
+// Looks up a session by its number or its id.
 std::optional<Json> find_session(const Context& context, const std::string& which) {
   Session session(context.endpoint_list(), context.left_ms());
   for (uint64_t after = 0;;) {

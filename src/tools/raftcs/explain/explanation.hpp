@@ -17,28 +17,28 @@ struct SessionTry {
   bool connected = false;
   int64_t took_ms = 0;
   std::string status, text;  // the library's last error: its name and message
-  bool is_hurried = false;   // --timeout left less time than a try is given
+  bool is_hurried = false;   // --timeout cut the attempt short
 };
 
-struct WriteLock {  // of an SQL service, held at both of two looks
+struct WriteLock {  // an SQL service's write lock that was held in two consecutive polls
   std::string service;
   uint64_t lease_ms = 0;
 };
 
 struct Facts {
   std::vector<NodeAnswer> before, nodes;  // the answers of the first and the second poll
-  double seconds = 0;                     // between the two
+  double seconds = 0;                     // the time between the two polls
   std::optional<SessionTry> session_try;
-  std::optional<nlohmann::ordered_json> session;  // the row of the one that is asked about
+  std::optional<nlohmann::ordered_json> session;  // the row of the session in question
   std::vector<WriteLock> write_locks{};
 };
 
 struct Explanation {
   bool is_well = false;  // no fault was found
   std::string answer;
-  std::vector<std::string> facts;  // each with its number; the one that matters most first
+  std::vector<std::string> facts;  // the evidence, most important first
   std::string command;             // the remedy; empty: none is needed
-  std::string where;               // on which machine, when not here
+  std::string where;               // the machine to run the command on; empty for this one
 };
 
 Explanation why_no_leader(const Facts& facts);

@@ -38,7 +38,7 @@ void for_each_files(const NodeAnswer& node, F&& look) {
       look(field_or<std::string>(service, "name", ""), *files);
 }
 
-// The copies whose other end is there.
+// Describes the state-file transfers in direction `way` between this node and member `id`.
 std::string copies_text(const NodeAnswer& node, const char* way, uint64_t id,
                         const MemberView& to) {
   std::string text;

@@ -27,22 +27,23 @@ inline uint64_t number(const nlohmann::ordered_json& status, const char* name) {
 }
 
 std::string seconds_text(uint64_t ms);
-// "HOST PORT", as nc wants it.
+// Formats an endpoint as the arguments of nc: "HOST PORT".
 std::string host_and_port(const std::string& endpoint);
 
-// What the same server had answered the first time.
+// Returns the same server's answer to the first poll.
 const NodeAnswer* find_before(const Facts& facts, const NodeAnswer& node);
-// How fast a number of a server grows.
+// Returns how fast a field of the server's status grew between the two polls.
 uint64_t per_second(const Facts& facts, const NodeAnswer& node, const char* name);
 
-Explanation explain_silence(const Facts& facts);  // nobody answers
+Explanation explain_silence(const Facts& facts);  // for when no server answers
 void add_strangers(Explanation& e, const ClusterView& view);
 // Adds the health conditions that the member reports, from this severity on.
 void add_reported_faults(Explanation& e, const ClusterView& view, const MemberView& member,
                          int level_min);
 
-// "member 3 gets the state files of service shop: 1.2 of 5.0 GB"; empty: none come.
+// Returns "member 3 gets the state files of service shop: 1.2 of 5.0 GB", or an empty string if the
+// member is receiving no files.
 std::string incoming_files_text(const ClusterView& view, const MemberView& member);
-void add_merges(Explanation& e, const MemberView& member);  // of state files, by its disk
+void add_merges(Explanation& e, const MemberView& member);  // reports its state-file merges
 
 }  // namespace tools

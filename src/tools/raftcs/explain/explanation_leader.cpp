@@ -1,4 +1,5 @@
-// explanation_leader.cpp: why is there no leader? And what to say when nothing was asked.
+// explanation_leader.cpp: why is there no leader? Also diagnoses the cluster if no question is
+// given.
 #include "raftcs/cluster/health_check.hpp"
 #include "raftcs/explain/explanation_common.hpp"
 
@@ -37,7 +38,8 @@ void add_failed_elections(Explanation& e, const Facts& facts, const ClusterView&
   suggest(e, "nc -vz " + host_and_port(silent->peer_address), "each other member");
 }
 
-// As voters compare logs. Earlier releases tell no term, and have no witness.
+// Returns the last term and index, by which voters compare logs. Earlier releases do not report the
+// term, but they have no witness either.
 std::pair<uint64_t, uint64_t> end_of_log(const MemberView& member) {
   return {number(member.asked->status, "last_term"), number(member.asked->status, "last_index")};
 }

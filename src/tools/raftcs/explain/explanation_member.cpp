@@ -8,11 +8,11 @@ using Json = nlohmann::ordered_json;
 namespace {
 
 constexpr uint32_t kSnapshotsMany = 3;  // one is usual, a second may come while it is sent
-constexpr uint64_t kSlowTimes = 5;      // its disk time, relative to the leader's
+constexpr uint64_t kSlowTimes = 5;      // a disk is slow if it takes this many times the leader's
 constexpr uint64_t kSlowUs = 10'000;
 constexpr uint64_t kLagNone = 16;  // entries that may simply be in flight
 
-// As the leader has it: what was sent, and what came back.
+// Adds the member's replication progress as the leader sees it.
 void add_progress(Explanation& e, const Facts& facts, const ClusterView& view,
                   const MemberView& member) {
   const Json& leader = view.leader->status;

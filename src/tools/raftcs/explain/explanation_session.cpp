@@ -110,7 +110,7 @@ Explanation why_session_waits(const Facts& facts) {
   const MemberView* leader = view.find(id_of(view.leader->status));
   if (leader != nullptr && leader->answers())
     for (const NodeFault& trouble : faults_of(*leader->asked))
-      if (trouble.level >= 2 && trouble.kind != "diverged") {  // which holds nobody up
+      if (trouble.level >= 2 && trouble.kind != "diverged") {  // divergence blocks no session
         add_reported_faults(e, view, *leader, 2);
         break;
       }

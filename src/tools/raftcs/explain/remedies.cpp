@@ -16,12 +16,12 @@ constexpr const char* kReplacePlugin = "mv PLUGIN.so PLUGINS_DIRECTORY/";
 constexpr const char* kDeploy = "install CORRECTED_FILE PLUGINS_DIRECTORY/  # on every member";
 
 struct Remedy {
-  std::string_view kind;          // or the code of a service's fault
-  const char* there;              // a command on the member's machine
-  const char* here;               // or one for the cluster; N is the member
+  std::string_view kind;          // a fault's kind, or the code of a service's fault
+  const char* there;              // a command to run on the member's machine
+  const char* here;               // otherwise a raftcs subcommand; N is the member's id
   std::string_view only_if = {};  // applies only if the fault's text contains this
 };
-// Kinds without one explain in their text what to do, or mend themselves.
+// Faults that are not listed either give advice in their own text or clear by themselves.
 constexpr Remedy kRemedies[] = {
     {"no_space", "df -h", nullptr},
     {"halted", "apt install raftcs-server  # the release that the others run", nullptr,
@@ -53,7 +53,7 @@ constexpr std::string_view kGuess = "; perhaps it asks for a key";
 struct Silence {
   std::string_view says;  // a phrase in the library's message
   const char* command;
-  bool is_here;  // or on the server's machine
+  bool is_here;  // whether the command runs on this machine rather than the server's
 };
 constexpr Silence kSilences[] = {
     {"security.allow has no line", "systemctl reload raftcs-server  # after a line for this key",

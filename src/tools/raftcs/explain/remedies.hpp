@@ -10,18 +10,18 @@
 namespace tools {
 
 struct NodeFault {
-  std::string kind;  // as in the metric raftcs_trouble; empty: an older server does not say
-  int level = 0;     // 2: the node does not do its part
+  std::string kind;  // the label in the metric raftcs_trouble; older servers leave it empty
+  int level = 0;     // the severity; 2 means that the node cannot do its job
   std::string text;
-  std::string code{};  // of a service's fault; empty: an older server does not say
+  std::string code{};  // identifies a service's fault; older servers leave it empty
 };
-// The worst first.
+// Returns the node's faults, most severe first.
 std::vector<NodeFault> faults_of(const NodeAnswer& node);
 
-// "raftcs -e ADDRESS REST", where ADDRESS is one that has answered.
+// Returns "raftcs -e ADDRESS REST", where ADDRESS belongs to a server that answered.
 std::string command_at(const ClusterView& view, const std::string& rest);
 
-// Sets the command and where to give it, unless there is one already: the first cause counts.
+// Sets the suggested command and where to run it. The first suggestion wins.
 void suggest(Explanation& explanation, const std::string& command, const std::string& where = {});
 void suggest_for(Explanation& explanation, const NodeFault& trouble, const ClusterView& view,
                  uint64_t member);

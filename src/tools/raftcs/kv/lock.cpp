@@ -22,7 +22,7 @@ namespace tools {
 namespace {
 
 // Beside the program's own exit code.
-constexpr int kNotInTime = 124;  // as timeout(1)
+constexpr int kNotInTime = 124;  // the exit code of timeout(1)
 constexpr int kLockLost = 125;
 
 constexpr int64_t kLookMs = 20;
@@ -43,7 +43,7 @@ void catch_signals() {
   for (int each : {SIGINT, SIGTERM, SIGHUP, SIGQUIT}) {
     struct sigaction before {};
     sigaction(each, nullptr, &before);
-    if (before.sa_handler != SIG_IGN) sigaction(each, &action, nullptr);  // as under nohup
+    if (before.sa_handler != SIG_IGN) sigaction(each, &action, nullptr);  // nohup ignores it
   }
 }
 

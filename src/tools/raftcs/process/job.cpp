@@ -32,7 +32,7 @@ void fork_behind_shell_job() {
   for (const int each : {SIGINT, SIGTERM, SIGHUP, SIGQUIT}) {
     struct sigaction before {};
     sigaction(each, nullptr, &before);
-    if (before.sa_handler != SIG_IGN) sigaction(each, &pass_on, nullptr);  // as under nohup
+    if (before.sa_handler != SIG_IGN) sigaction(each, &pass_on, nullptr);  // nohup ignores it
   }
   siginfo_t end{};  // the child is not reaped, so its pid cannot be reused
   while (waitid(P_PID, static_cast<id_t>(child), &end, WEXITED | WNOWAIT) != 0 && errno == EINTR) {

@@ -26,7 +26,7 @@ int code_of(int status) { return WIFEXITED(status) ? WEXITSTATUS(status) : 128 +
 
 constexpr int kEnds[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};  // the keeper outlives them
 
-// Only who is in the foreground may read a terminal.
+// Only the foreground process group may read from a terminal.
 void give_terminal(pid_t group) {
   signal(SIGTTOU, SIG_IGN);
   tcsetpgrp(STDIN_FILENO, group);
@@ -47,7 +47,7 @@ void give_terminal(pid_t group) {
   _exit(error == ENOENT ? 127 : 126);
 }
 
-// What the keeper's signal handlers need.
+// The keeper's signal handlers use these variables.
 volatile pid_t g_kept = 0;
 volatile sig_atomic_t g_foreground = 0;  // the command has the terminal
 volatile sig_atomic_t g_continued = 0;
@@ -125,7 +125,7 @@ SupervisedCommand::SupervisedCommand(const std::vector<std::string>& words) {
   const pid_t parent = getpid();
   const bool foreground = isatty(STDIN_FILENO) != 0 && tcgetpgrp(STDIN_FILENO) == getpgrp();
   signal(SIGCHLD, SIG_DFL);  // if it were ignored, exits could not be observed
-  // What is sent to the command before it is ready for signals waits for it.
+  // Block these signals, so that they stay pending until the command is ready for them.
   sigset_t ends, mask;
   sigemptyset(&ends);
   for (int each : kEnds) sigaddset(&ends, each);
@@ -146,7 +146,7 @@ SupervisedCommand::SupervisedCommand(const std::vector<std::string>& words) {
   const int error = errno;
   pthread_sigmask(SIG_SETMASK, &mask, nullptr);
   close(told[1]);
-  // A signal for the command may come before its number: it is passed on when that is known.
+  // A signal may arrive before the command's process group is known, and is forwarded afterwards.
   ssize_t got = 0;
   while (keeper_ > 0 && (got = read(told[0], &group_, sizeof group_)) < 0 && errno == EINTR) {
   }

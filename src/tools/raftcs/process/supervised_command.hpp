@@ -26,7 +26,8 @@ class SupervisedCommand {
   void send(int signal) const;
   // TERM, and after the grace KILL; returns when the group has ended.
   void end(int64_t grace_ms);
-  // As a shell gives it: 128 + N for signal N, 126 and 127 for what cannot be run or found.
+  // Follows the shell's convention: 128 + N for signal N, 126 if the command cannot be run, and 127
+  // if it is not found.
   int exit_code() const { return exit_code_; }
 
  private:

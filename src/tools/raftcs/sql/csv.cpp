@@ -23,7 +23,7 @@ class CsvReader {
   // The first line with a cell that begins with a quote and does not end with one, or 0.
   size_t stray_quote_line() const { return stray_quote_line_; }
 
-  // False at the end.
+  // Reads the next row. Returns false at the end of the text.
   bool next(CsvRow& row) {
     if (at_ == text_.size()) return false;
     row.line = line_;
@@ -74,7 +74,8 @@ class CsvReader {
       if (c == '\n' || (c == '\r' && text_.substr(at_ + 1, 1) != "\n")) ++line_;
       out += c;
     }
-    // "Heroes" live is taken as written. Files with tabs often have no quoting at all.
+    // A cell such as `"Heroes" live` is taken literally. Tab-separated files often have no quoting
+    // at all.
     const bool is_one_cell =
         at_ < text_.size() && line_ == begun && out.find(separator_) == std::string::npos;
     if (is_one_cell || separator_ == '\t') {
@@ -103,7 +104,7 @@ class CsvReader {
   size_t line_ = 1;
 };
 
-// As some spreadsheets write it before all else.
+// Returns the leading `sep=;` line that some spreadsheets write, or an empty string.
 std::string_view separator_line(std::string_view text) {
   if (!text.starts_with("sep=") || text.size() < 6 || (text[5] != '\n' && text[5] != '\r'))
     return {};
@@ -111,7 +112,7 @@ std::string_view separator_line(std::string_view text) {
       0, text.find('\n') == std::string_view::npos ? text.find('\r') + 1 : text.find('\n') + 1);
 }
 
-// How many cells each of the first rows has.
+// Returns the number of cells in each of the first rows.
 std::vector<size_t> cell_counts(std::string_view text, char separator) {
   constexpr size_t kRowsLookedAt = 20;
   CsvReader reader(text, separator);
@@ -119,13 +120,13 @@ std::vector<size_t> cell_counts(std::string_view text, char separator) {
   try {
     for (CsvRow row; counts.size() < kRowsLookedAt && reader.next(row);)
       if (!row.is_empty()) counts.push_back(row.cells.size());
-  } catch (const Failure&) {  // a quote without an end is told when the file is read
+  } catch (const Failure&) {  // an unterminated quote is reported later, by read_csv()
     return {};
   }
   return counts;
 }
 
-// That number if it is the same for all of them, else 0.
+// Returns the number of cells if the first rows all have the same number, and otherwise 0.
 size_t common_cells(std::string_view text, char separator) {
   const std::vector<size_t> counts = cell_counts(text, separator);
   const auto [least, most] = std::minmax_element(counts.begin(), counts.end());
@@ -140,18 +141,19 @@ void add_note(CsvNotes* notes, std::string note) {
   if (notes != nullptr) notes->push_back(std::move(note));
 }
 
-// For rows of different lengths.
+// Guesses the separator when the rows have different lengths.
 char most_frequent_separator(std::string_view text, CsvNotes* notes) {
   constexpr std::string_view kSeparators = ",;\t|";
   constexpr size_t kBytesLookedAt = 4'000;
   const std::string_view first = text.substr(0, kBytesLookedAt);
-  const auto rank = [&](char c) {  // one that the first row has comes first
+  const auto rank = [&](char c) {  // prefers a separator that occurs in the first row
     const std::vector<size_t> counts = cell_counts(text, c);
     return std::pair(!counts.empty() && counts[0] > 1, std::count(first.begin(), first.end(), c));
   };
   const char best = *std::max_element(kSeparators.begin(), kSeparators.end(),
                                       [&](char a, char b) { return rank(a) < rank(b); });
-  // If most rows have it, the first line is a title rather than the name of the only column.
+  // If most rows contain the separator, the first line is a title rather than the name of the only
+  // column.
   const std::vector<size_t> counts = cell_counts(text, best);
   const auto single = static_cast<size_t>(std::count(counts.begin(), counts.end(), size_t{1}));
   if (counts.empty() || counts[0] > 1 || 2 * single <= counts.size()) return best;
@@ -163,7 +165,7 @@ char most_frequent_separator(std::string_view text, CsvNotes* notes) {
 std::vector<CsvRow> all_rows(CsvReader&& reader, size_t* stray_quote_line) {
   std::vector<CsvRow> rows;
   for (CsvRow row; reader.next(row);) rows.push_back(std::move(row));
-  // Among values of a single column, an empty line is how sqlite3 and psql write NULL.
+  // In a single-column file, sqlite3 and psql write NULL as an empty line.
   const auto is_blank = [](const CsvRow& row) { return row.is_empty() && row.cells.size() == 1; };
   while (!rows.empty() && is_blank(rows.back())) rows.pop_back();
   if (std::any_of(rows.begin(), rows.end(), [](const CsvRow& row) { return row.cells.size() > 1; }))

@@ -1,4 +1,4 @@
-// csv.hpp: CSV as people and spreadsheets save it, as rows of cells.
+// csv.hpp: parses CSV, as people and spreadsheets write it, into rows of cells.
 #pragma once
 
 #include <cstddef>
@@ -10,9 +10,8 @@
 namespace tools {
 
 struct CsvRow {
-  size_t line = 1;  // where it begins
-  // Blanks around them are left out, but not those in quotes. Without a value: nothing was there,
-  // not even quotes.
+  size_t line = 1;  // the line on which the row starts
+  // Surrounding blanks are trimmed unless they are quoted. An empty, unquoted cell is nullopt.
   std::vector<std::optional<std::string>> cells;
   std::vector<bool> are_quoted;  // for each cell
   bool is_empty() const;
@@ -20,22 +19,22 @@ struct CsvRow {
 
 struct CsvOptions {
   bool has_header = true;
-  bool has_decimal_comma = false;  // 1.234,5
-  bool keeps_empty_rows = false;   // lines of separators only
-  bool has_semicolons = false;     // usual where 1.200 means 1200
+  bool has_decimal_comma = false;  // numbers are written as 1.234,5
+  bool keeps_empty_rows = false;   // keep lines that contain only separators
+  bool has_semicolons = false;     // such files often write 1200 as 1.200
 };
-using CsvNotes = std::vector<std::string>;  // about guesses that the user should check
+using CsvNotes = std::vector<std::string>;  // guesses that the user should check
 
 constexpr char kNoSeparator = '\0';  // the file has one column
-// The value of --separator. Throws Failure(kUsage).
+// Parses the value of --separator. Throws Failure(kUsage).
 char named_separator(std::string_view name);
 
-// Comma, semicolon, tab or bar: whichever gives the first rows the same number of cells, or what a
-// first line `sep=;` says.
+// Returns the separator that a leading `sep=;` line names. Without that line, chooses whichever of
+// comma, semicolon, tab and bar gives the first rows the same number of cells.
 char csv_separator(std::string_view text, const CsvOptions& options = {},
                    CsvNotes* notes = nullptr);
 
-// Empty rows are left out. Throws Failure(kUsage) with the line of a quote that nothing ends.
+// Skips empty rows by default. An unterminated quote throws Failure(kUsage) with its line number.
 std::vector<CsvRow> read_csv(std::string_view text, char separator, const CsvOptions& options = {},
                              CsvNotes* notes = nullptr);
 

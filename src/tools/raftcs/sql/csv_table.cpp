@@ -33,8 +33,8 @@ size_t digits_at(std::string_view text) {
 
 double real_of(std::string_view text) { return std::strtod(std::string(text).c_str(), nullptr); }
 
-// Whether it has no more significant digits than programs print of a REAL, or is the exact
-// expansion of one.
+// Returns whether a REAL holds this number without loss: the number has at most 17 significant
+// digits, or is the exact decimal expansion of a REAL.
 bool fits_real(std::string_view text, size_t decimals) {
   constexpr size_t kDigitsKept = 17;
   const size_t first = text.find_first_not_of("0."), last = text.find_last_not_of("0.");
@@ -46,7 +46,8 @@ bool fits_real(std::string_view text, size_t decimals) {
   return std::string_view(again.data(), made.ptr) == text;
 }
 
-// -12, 12.50, .5 and 1.5E+10, and nothing else: no 007, +49, 12E3 or more digits than are kept.
+// Numbers look like -12, 12.50, .5 or 1.5E+10. Values such as 007, +49 and 12E3, and those with
+// more digits than SQLite keeps, are not numbers.
 enum class Numeric { kNo, kInteger, kReal };
 Numeric numeric_kind(std::string_view text) {
   const std::string_view all = text;
@@ -75,7 +76,7 @@ Numeric numeric_kind(std::string_view text) {
   return is_real ? Numeric::kReal : Numeric::kNo;
 }
 
-// 1.234,5 as 1234.5, and all else as it is.
+// Converts 1.234,5 to 1234.5, and returns other text unchanged.
 std::string with_point(std::string_view text) {
   const size_t comma = std::min(text.find(','), text.size());
   std::string whole(text.substr(0, comma));
@@ -84,7 +85,7 @@ std::string with_point(std::string_view text) {
   const size_t point = whole.find('.');
   if (point != std::string::npos && (point > sign + 3 || whole[sign] == '0'))
     return std::string(text);
-  // Points stand before three digits each.
+  // Remove the thousands separators, each of which precedes three digits.
   for (size_t at = whole.size(); at > sign + 4 && whole[at - 4] == '.'; at -= 4)
     whole.erase(at - 4, 1);
   if (whole.size() == sign ||
@@ -93,7 +94,7 @@ std::string with_point(std::string_view text) {
   return comma == text.size() ? whole : whole + "." + std::string(text.substr(comma + 1));
 }
 
-// $12.50, 15 % and 1 234,5.
+// Recognizes values such as $12.50, 15 % and 1 234,5.
 bool is_formatted_number(std::string_view text) {
   std::string bare(text);
   for (const std::string_view mark : {"$", "€", "£", "¥", "%", "'", " ", "\u00a0", "\u202f"})
@@ -110,7 +111,7 @@ bool has_numbers(const std::string& type) {
                      [&](const char* part) { return strcasestr(type.c_str(), part) != nullptr; });
 }
 
-// Only without quotes: `-o csv` puts them around a text of this form.
+// Only an unquoted cell is a blob literal, because `-o csv` quotes a string that looks like one.
 std::optional<std::string> blob_at(const CsvRow& row, size_t column) {
   const auto& cell = row.cells[column];
   return cell && !row.are_quoted[column] ? blob_of_literal(*cell) : std::nullopt;
@@ -123,7 +124,7 @@ CsvTable::CsvTable(std::vector<CsvRow> rows, const CsvOptions& options)
   if (rows_.empty()) throw Failure(kUsage, "the input has no rows");
   for (CsvRow& row : rows_)
     for (auto& cell : row.cells)
-      // An apostrophe that kept a spreadsheet from running it.
+      // Remove the apostrophe that stops a spreadsheet from evaluating the cell as a formula.
       if (cell && cell->starts_with('\'') && looks_like_formula(*cell)) cell->erase(0, 1);
   if (options_.has_header) {
     take_names(rows_.front());
@@ -209,7 +210,7 @@ void CsvTable::make_even() {
 // Whether values that look like numbers are meant as text, such as the versions "1.1" and "1.10".
 bool CsvTable::has_codes(size_t column) {
   bool is_quoted = true;
-  std::unordered_map<double, std::string_view> padded;  // with a zero at the end
+  std::unordered_map<double, std::string_view> padded;  // values with a trailing zero
   for (const CsvRow& row : rows_) {
     const auto& cell = row.cells[column];
     if (!cell || cell->empty()) continue;
@@ -257,7 +258,7 @@ bool CsvTable::may_have_thousands(size_t column) {
 
 std::string CsvTable::type_of(size_t column) {
   size_t values = 0, integers = 0, reals = 0, with_commas = 0, fractions = 0, blobs = 0;
-  const CsvRow* other = nullptr;  // the first whose value is no number
+  const CsvRow* other = nullptr;  // the first row whose value is not a number
   for (const CsvRow& row : rows_) {
     const auto& cell = row.cells[column];
     const std::string_view text = cell ? trimmed(*cell) : "";
@@ -370,7 +371,7 @@ void CsvTable::fit(const std::vector<TableColumn>& columns) {
       notes_.push_back("column " + terminal_text(found->name) +
                        " has no type, so its numbers are stored as text");
     if (has_numbers(found->type)) {
-      may_have_thousands(i);  // for its note
+      may_have_thousands(i);  // called only for the note that it adds
       read_numbers(i);
     } else if (found->is_not_null) {
       for (CsvRow& row : rows_)

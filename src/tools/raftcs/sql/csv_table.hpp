@@ -17,20 +17,20 @@ struct TableColumn {
 
 class CsvTable {
  public:
-  // The first row has the names of the columns. All rows have as many cells then; a row with more
-  // that are not empty is refused with its line.
+  // The header row, if any, names the columns. All rows are brought to the same length. A row with
+  // extra non-empty cells is rejected with its line number.
   CsvTable(std::vector<CsvRow> rows, const CsvOptions& options);
 
-  // Gives each column the type that all its values have. Numbers that another program would write
-  // otherwise, such as 007, are texts.
+  // Gives each column the type that all its values have. Values that would change if stored as
+  // numbers, such as 007, are strings.
   void choose_types();
   // Maps the rows to an existing table. Rejects unknown column names, and text in numeric columns.
   void fit(const std::vector<TableColumn>& columns);
 
   const std::vector<TableColumn>& columns() const { return columns_; }
   const std::vector<CsvRow>& rows() const { return rows_; }
-  const std::vector<std::string>& notes() const { return notes_; }  // sentences for people
-  // The values of a row, as a MessagePack array.
+  const std::vector<std::string>& notes() const { return notes_; }  // remarks to show to the user
+  // Packs a row's values as a MessagePack array.
   std::string packed(const CsvRow& row) const;
 
  private:

@@ -18,7 +18,7 @@ namespace tools {
 
 namespace {
 
-// The service makes the table of sequences by itself, and has no samples of indexes.
+// The service creates sqlite_sequence itself, and does not support sqlite_stat4.
 bool is_needless(const Statement& one) {
   for (const std::string_view begin :
        {"PRAGMA writable_schema", "CREATE TABLE IF NOT EXISTS sqlite_sequence(",
@@ -28,7 +28,7 @@ bool is_needless(const Statement& one) {
   return one.kind == StatementKind::kBegin || one.kind == StatementKind::kCommit;
 }
 
-// Behind the text or name that begins there with a quote. A doubled quote is part of it.
+// Returns the offset after the quoted string or name at `begin`. A doubled quote does not end it.
 size_t end_of_quoted(std::string_view sql, size_t begin) {
   const char quote = sql[begin];
   size_t at = begin;
@@ -38,7 +38,8 @@ size_t end_of_quoted(std::string_view sql, size_t begin) {
   return at;
 }
 
-// A dump escapes control characters and the backslash. Nothing: this has other escapes.
+// Decodes a dump's escapes for control characters and the backslash. Returns nullopt if the text
+// has any other escape.
 std::optional<std::string> unescaped(std::string_view text) {
   std::string out;
   for (size_t at = 0; (at = text.find('\\')) != std::string_view::npos;) {
@@ -56,7 +57,7 @@ std::optional<std::string> unescaped(std::string_view text) {
   return out += text;
 }
 
-// unistr('a\u000ab') is as the text with the line break in it.
+// Replaces calls such as unistr('a\u000ab') with plain string literals.
 std::string without_unistr(std::string_view sql) {
   constexpr std::string_view kCall = "unistr(";
   std::string out;
@@ -71,7 +72,7 @@ std::string without_unistr(std::string_view sql) {
   return out += sql;
 }
 
-// Behind the literal, quoted name or comment that begins there, or behind that character.
+// Returns the offset after the literal, quoted name, comment or single character at `at`.
 size_t end_of_token(std::string_view sql, size_t at) {
   const std::string_view rest = sql.substr(at);
   if (rest.starts_with("X'") || rest.starts_with("x'")) return end_of_quoted(sql, at + 1);

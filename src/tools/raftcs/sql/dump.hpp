@@ -1,4 +1,4 @@
-// dump.hpp: what `sqlite3 .dump` writes, in its versions so far, as statements for the service.
+// dump.hpp: adapts the output of `sqlite3 .dump`, from any SQLite version, for the service.
 #pragma once
 
 #include <string>
@@ -8,10 +8,10 @@
 
 namespace tools {
 
-// Only the database file has all of such a table.
+// A virtual table can be imported completely only from the database file, not from a dump.
 bool has_virtual_table(const std::vector<Statement>& dump);
 
-// Without BEGIN and COMMIT, and without what only the SQLite that wrote it understands.
+// Removes BEGIN and COMMIT, and removes or rewrites what only the dumping SQLite understands.
 std::vector<Statement> for_the_service(std::vector<Statement> dump);
 
 // For an INSERT or UPDATE that does not fit in a command. Returns packed statements that store its

@@ -49,7 +49,7 @@ std::vector<std::string> ImportProgress::notes_for(size_t first, size_t end) {
   if (digest_.end <= first) begun_ = digest_;
   const std::string name = quoted_name(name_);
   std::vector<std::string> notes;
-  // The key refuses a command that another run of the same import has sent.
+  // The primary key rejects a command that another run of the same import has already sent.
   if (first == 0)
     notes.push_back(pack_sql("create table " + name +
                              "(begin integer primary key, next integer, digest text)"));
@@ -58,7 +58,7 @@ std::vector<std::string> ImportProgress::notes_for(size_t first, size_t end) {
   return notes;
 }
 
-// In row -1 rather than a new column, so that the table of an earlier release still works.
+// The id goes into row -1 rather than a new column, so that an earlier release's table still works.
 std::string ImportProgress::save_last_id() const {
   return pack_sql("replace into " + quoted_name(name_) + " values(-1, last_insert_rowid(), '')");
 }

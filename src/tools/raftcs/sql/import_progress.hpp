@@ -20,9 +20,10 @@ class ImportProgress {
   // The first `unread` statements may differ in a repeated import.
   ImportProgress(const std::string& into, StatementAt statement, size_t unread, size_t count);
 
-  // Where to begin. Throws Failure(kUsage) when the last import had other rows before that.
+  // Returns the statement to resume at. Throws Failure(kUsage) if the interrupted import had
+  // different rows before that point.
   size_t find_begin(SqlService& service);
-  // What the command of these statements needs besides.
+  // Returns the statements that record the progress of the command with statements [first, end).
   std::vector<std::string> notes_for(size_t first, size_t end);
   // The statement that ends a command, so that a resumed import knows last_insert_rowid().
   std::string save_last_id() const;
@@ -31,7 +32,7 @@ class ImportProgress {
 
  private:
   struct Digest {
-    size_t end;  // of the statements that are in it
+    size_t end;  // the digest covers the statements before this one
     uint64_t value;
   };
   std::string digest_to(size_t end);
@@ -39,7 +40,7 @@ class ImportProgress {
   std::string name_;
   StatementAt statement_;
   size_t count_;
-  Digest begun_;  // before the command at hand, which may be sent again with less
+  Digest begun_;  // the digest before the current command, which may be resent in a smaller form
   Digest digest_;
 };
 

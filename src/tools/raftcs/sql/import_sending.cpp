@@ -58,7 +58,7 @@ void send_import(SqlService& service, const ImportSource& source) {
         },
         [&](size_t first, size_t end) {
           std::vector<std::string> notes = progress.notes_for(first, end);
-          // After the notes, because they insert a row themselves.
+          // This must follow the progress notes, because their INSERT changes the last rowid.
           if (source.keeps_last_id)
             notes.push_back(pack_sql("pragma last_insert_rowid = " + std::to_string(last_id)));
           return notes;

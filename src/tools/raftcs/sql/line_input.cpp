@@ -1,6 +1,6 @@
 // line_input.cpp: see line_input.hpp.
 //
-// libedit is looked for when the program runs, so neither the build nor the package needs it.
+// libedit is loaded at run time, so neither the build nor the package depends on it.
 #include "raftcs/sql/line_input.hpp"
 
 #include <dlfcn.h>
@@ -23,7 +23,7 @@ constexpr int kHistoryLines = 1'000;
 sigjmp_buf g_before_line;
 struct sigaction g_at_other_times {};
 
-// For free(), as readline() gives it.
+// Reads a line without libedit. As with readline(), the caller must free() the result.
 char* read_plain(const char* prompt) {
   std::fputs(prompt, stdout);
   std::fflush(stdout);
@@ -37,9 +37,9 @@ char* read_plain(const char* prompt) {
   return nullptr;
 }
 
-// While a line is typed, Ctrl-C gives it up; at other times it ends the program. A signal that
-// comes before the program waits for a key would interrupt nothing, so the handler jumps out.
-// Nothing here has a destructor that this would leave out.
+// Ctrl-C discards the line being typed; at other times it ends the program. A signal that arrives
+// before the read blocks would not interrupt it, so the handler uses siglongjmp. The jump skips no
+// destructors.
 char* type_line(char* (*read_line)(const char*), const char* prompt, bool* given_up) {
   if (sigsetjmp(g_before_line, 1) != 0) {
     sigaction(SIGINT, &g_at_other_times, nullptr);
@@ -63,10 +63,10 @@ Found found(void* library, const char* name) {
 }  // namespace
 
 LineInput::LineInput(std::string history_file) : history_file_(std::move(history_file)) {
-  // Texts are UTF-8, whatever the terminal's settings forget to say.
+  // SQL text is UTF-8, even if the user's locale is not.
   setlocale(LC_CTYPE, "");
   if (strcmp(nl_langinfo(CODESET), "UTF-8") != 0) setlocale(LC_CTYPE, "C.UTF-8");
-  void* const library = dlopen("libedit.so.2", RTLD_NOW | RTLD_LOCAL);  // until the program ends
+  void* const library = dlopen("libedit.so.2", RTLD_NOW | RTLD_LOCAL);  // never unloaded
   if (library == nullptr) return;
   read_line_ = found<ReadLine>(library, "readline");
   add_ = found<Remember>(library, "add_history");

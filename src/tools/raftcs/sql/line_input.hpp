@@ -1,4 +1,4 @@
-// line_input.hpp: lines that a person types, with editing and a history where libedit is installed.
+// line_input.hpp: reads interactive input, with line editing and history if libedit is installed.
 #pragma once
 
 #include <optional>
@@ -10,7 +10,7 @@ class LineInput {
  public:
   explicit LineInput(std::string history_file);
 
-  // Nothing at the end of the input. With `interrupted` set, the line was given up by Ctrl-C.
+  // Returns nullopt at the end of the input. Sets `interrupted` if Ctrl-C discarded the line.
   std::optional<std::string> read(const std::string& prompt, bool* interrupted);
 
  private:

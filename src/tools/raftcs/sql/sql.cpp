@@ -1,4 +1,4 @@
-// sql.cpp: `raftcs sql`: the service org.raftcs.sql, an SQLite database, with SQL and CSV.
+// sql.cpp: the `raftcs sql` command, which runs SQL on an org.raftcs.sql service.
 #include <unistd.h>
 
 #include <cstdio>
@@ -20,7 +20,7 @@ namespace {
 struct SqlOptions {
   std::string service = "sql";
   std::string sql;
-  std::string name;  // of the command
+  std::string name;  // the command's idempotency key
   std::vector<std::string> parameters;
   Freshness fresh;
   ImportOptions import;
@@ -155,8 +155,8 @@ void add_sql_command(CLI::App& app, Context& context) {
   add_export(*sql, context, options);
   add_follow(*sql, context, options);
   add_upgrade_engine_command(*sql, context);
-  // Behind a statement, "import" is a value as any other.
-  sql->validate_positionals();  // which calls this while it reads on
+  // After a statement, a word such as "import" is a parameter value rather than a subcommand.
+  sql->validate_positionals();  // makes the callback below run during parsing
   text->each([sql](const std::string&) {
     for (const char* name : {"import", "export", "follow", "upgrade-engine"})
       sql->get_subcommand(name)->disabled();

@@ -11,7 +11,7 @@ namespace tools {
 
 namespace {
 
-constexpr size_t kCommandHeadBytes = 1024;  // with what goes before
+constexpr size_t kCommandHeadBytes = 1024;  // room for what precedes the statements
 
 size_t bytes_of(const std::vector<std::string>& statements) {
   return std::accumulate(
@@ -36,7 +36,8 @@ std::vector<std::string> SqlBatches::take(const Source& source, size_t end, bool
 
 bool SqlBatches::make_smaller(int32_t why, const std::vector<std::string>& statements,
                               size_t count) {
-  // The servers' limit is a power of two as a rule. To ask costs nothing: the client knows it.
+  // The servers' limit is usually a power of two. Probing for it is free, because the client knows
+  // the limit and rejects a larger command locally.
   if (why == SqlRefusal::kCommandTooLarge)
     bytes_max_ = std::bit_floor(std::min(bytes_of(statements), bytes_max_) - 1);
   else if (why == SqlRefusal::kTooMuchWork)

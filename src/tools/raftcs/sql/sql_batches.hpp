@@ -1,4 +1,4 @@
-// sql_batches.hpp: many statements as few commands, each as large as the servers take.
+// sql_batches.hpp: packs many statements into few commands, each as large as the servers accept.
 #pragma once
 
 #include <functional>
@@ -12,7 +12,8 @@ namespace tools {
 class SqlBatches {
  public:
   struct Source {
-    // Packed. Only a command's first one needs its text if it has that of the one before.
+    // Returns packed statement `i`. It may omit SQL text that equals the previous statement's,
+    // unless it is the first of its command.
     std::function<std::string(size_t i, bool is_first)> statement;
     std::function<void(size_t first, std::vector<SqlResult>& results)> on_done;
     // Statements that precede [first, end) in their command. Their results are left out.
@@ -37,7 +38,7 @@ class SqlBatches {
 
   SqlService& service_;
   size_t bytes_max_ = 32 << 20;
-  size_t count_max_ = 65'000;  // the service takes 65,536
+  size_t count_max_ = 65'000;  // the service accepts 65,536 statements per command
   size_t begun_ = 0;
 };
 

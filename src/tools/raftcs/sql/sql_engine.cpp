@@ -25,7 +25,8 @@ constexpr int kEnginePollUs = 100'000;
 constexpr int64_t kEngineRetryMs = 2'000, kEngineProgressMs = 10'000, kEngineMoveMs = 3'600'000;
 constexpr int kPortableMathFrom = 6, kCorrectedDurationsFrom = 10;
 
-// Indexes with computed keys or a condition, if they or their table mention such a function.
+// Finds expression indexes and partial indexes whose SQL, or whose table's SQL, calls a function
+// whose results have changed.
 constexpr std::string_view kMathIndexes = R"sql(
     select printf('reindex main."%w"', i.name)
     from sqlite_schema t, pragma_index_list(t.name) i join sqlite_schema s on s.name = i.name
@@ -58,7 +59,7 @@ bool has_other_engine(const SqlMember& member, const SqlMember& target) {
   });
 }
 
-// Always the newest, so that repeating the command never moves the services back.
+// Choosing the newest engine ensures that repeating the command never moves the services back.
 uint64_t member_with_newest_engine(const std::vector<SqlMember>& members) {
   const std::string choose = ". Choose the member whose engine to use with --member ID";
   const SqlMember& newest = *std::ranges::max_element(members, {}, [](const SqlMember& member) {
@@ -192,7 +193,7 @@ void move_services(const Context& context, SqlMember& target, const std::set<std
                      (replica.fault.empty() ? replica.phase : replica.fault_text).c_str());
     }
     if (slowest == MoveStage::done) return;
-    // Only shortens the pause: a leader with halted replicas hands over by itself.
+    // The transfer only shortens the pause: a leader with halted replicas hands over by itself.
     if (slowest == MoveStage::unconfirmed && is_due(&transfer_ms, kEngineRetryMs))
       (void)ask_engine_leader(context, "transfer", {{"to", target.id}});
     usleep(kEnginePollUs);

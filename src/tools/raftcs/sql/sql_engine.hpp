@@ -7,8 +7,8 @@ namespace tools {
 
 void add_upgrade_engine_command(CLI::App& sql, Context& context);
 
-// After `raftcs service upgrade`: behaviour version 6 changes the last bit of some math results,
-// and version 10 Django's arithmetic on durations.
+// Runs after `raftcs service upgrade`. Behaviour version 6 changes the last bit of some math
+// results, and version 10 changes Django's arithmetic on durations.
 void rebuild_math_indexes(const Context& context, const Json& upgrade);
 
 }  // namespace tools

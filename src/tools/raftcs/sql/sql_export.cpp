@@ -77,7 +77,7 @@ void warn_of_checkpoint(const SqlMember& member, const SqlReplica& replica, uint
   std::fprintf(stderr, "raftcs: warning: %s\n", text.c_str());
 }
 
-// The newest readable checkpoint of any member. A diverged replica is the last resort.
+// Exports the newest readable checkpoint of any member. A diverged replica is the last resort.
 Json export_checkpoint(const Context& context, const std::string& service, BackupTarget& file) {
   std::vector<SqlMember> members = sql_members(context);
   for (const SqlMember& member : members)

@@ -9,9 +9,9 @@ namespace tools {
 
 struct ExportOptions {
   std::string file;
-  bool replaces = false;          // a file that is there
-  bool takes_checkpoint = false;  // the last one, even if later commands were acknowledged
-  bool salvages = false;          // the readable rows of the last checkpoint
+  bool replaces = false;          // overwrite an existing file
+  bool takes_checkpoint = false;  // use the last checkpoint, even if it lacks acknowledged commands
+  bool salvages = false;          // export only the readable rows of the last checkpoint
 };
 
 // Exports the database at one log index that covers all acknowledged commands. The file gets its

@@ -18,7 +18,7 @@ namespace tools {
 
 namespace {
 
-constexpr int kLookForNewsMs = 200;  // for an interrupt, and for the end of --for
+constexpr int kLookForNewsMs = 200;  // how often to check for an interrupt or the end of --for
 
 struct CloseDatabase {
   void operator()(raftcs_sql_t* db) const { raftcs_sql_close(db); }
@@ -71,7 +71,8 @@ Json column_value(raftcs_sql_stmt_t* row, int i) {
   }
 }
 
-// As `-o json` has a row. One change has few columns or all, so no output has a column for each.
+// Formats the row as `-o json` does. Changes differ in their columns, so every output format puts
+// the whole row in one field.
 std::string text_of_row(raftcs_sql_stmt_t* row) {
   std::vector<std::string> names;
   Json values = Json::array();
@@ -80,7 +81,7 @@ std::string text_of_row(raftcs_sql_stmt_t* row) {
     values.push_back(column_value(row, i));
   }
   std::string text = SqlOutput("json", names).add(Json::array({values}));
-  text.pop_back();  // its line feed
+  text.pop_back();  // remove the line feed
   return text;
 }
 
@@ -149,8 +150,8 @@ void print_changes(const Context& context, const std::string& service, raftcs_sq
 int follow_tables(const Context& context, const std::string& service,
                   const SqlFollowOptions& options) {
   catch_interrupts();
-  Session(context.endpoint_list(), context.timeout_ms).open();  // says what stands in the way
-  Session like(context.endpoint_list(), context.timeout_ms);    // only for its settings
+  Session(context.endpoint_list(), context.timeout_ms).open();  // reports connection errors
+  Session like(context.endpoint_list(), context.timeout_ms);    // used only for its settings
   raftcs_sql_t* made = nullptr;
   raftcs_sql_open_client(like.client().handle(), service.c_str(), &made);
   const Database db(made);

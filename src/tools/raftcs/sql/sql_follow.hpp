@@ -1,4 +1,4 @@
-// sql_follow.hpp: `raftcs sql follow`: changes of rows as others commit them.
+// sql_follow.hpp: `raftcs sql follow` prints row changes as they are committed.
 #pragma once
 
 #include <cstdint>
@@ -11,8 +11,8 @@
 namespace tools {
 
 struct SqlFollowOptions {
-  std::vector<std::string> tables;  // none: all
-  std::optional<uint64_t> from;     // the version behind which it begins
+  std::vector<std::string> tables;  // empty means all tables
+  std::optional<uint64_t> from;     // start after this version
   uint64_t count = 0;
   double seconds = 0;
 };

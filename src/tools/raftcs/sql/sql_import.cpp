@@ -27,7 +27,7 @@ namespace {
 
 constexpr const char* kSqliteNames[] = {".db", ".db3", ".s3db", ".sqlite", ".sqlite3"};
 
-// orders of /home/ann/orders.csv
+// Returns the file name without its directory and extension: "orders" for data/orders.csv.
 std::string stem_of(const std::string& path) {
   const std::string name = path.substr(path.find_last_of('/') + 1);
   return name.substr(0, name.find_last_of('.'));
@@ -61,7 +61,7 @@ size_t after_sql_comments(std::string_view text) {
   }
 }
 
-// No CSV header begins like this.
+// Recognizes a dump by opening words that no CSV header starts with.
 bool begins_with_sql(const std::string& text) {
   const size_t at = after_sql_comments(text);
   for (const char* words : {"PRAGMA ",
@@ -149,7 +149,8 @@ void remove_ignored_pragmas(std::vector<Statement>& statements) {
   statements = std::move(kept);
 }
 
-// Only the last statement of a text gives its rows, and an import shows none.
+// Only the last statement of an SQL string returns rows, so appending an empty query suppresses
+// them.
 std::string without_rows(const Statement& one) {
   const bool has_rows =
       one.kind == StatementKind::kQuery || strcasestr(one.text.c_str(), "returning") != nullptr;
@@ -160,7 +161,7 @@ void import_dump(const Context& context, SqlService& service, const std::string&
   Script script = split_statements(text);
   if (!script.rest.text.empty()) script.statements.push_back(std::move(script.rest));
   auto& statements = script.statements;
-  // Of a dump that could not be finished.
+  // sqlite3 writes ROLLBACK at the end of a dump that it could not finish.
   const bool is_broken = std::any_of(
       statements.begin(), statements.end(),
       [](const Statement& statement) { return statement.kind == StatementKind::kRollback; });
@@ -262,7 +263,8 @@ void import_csv(const Context& context, SqlService& service, const std::string& 
     return "line " + std::to_string(all.empty() ? 1 : all[i == 0 ? 0 : i - 1].line);
   };
   ImportSource source{table, all.size() + 1, 1, statement, place};
-  // As texts, so that an import that an earlier release has begun is recognized.
+  // The digest treats all values as strings, so that it matches that of an import begun by an
+  // earlier release.
   source.meaning = [&](size_t i) {
     return i > 1 ? pack_sql({}, all[i - 1].cells) : pack_sql(insert, all[0].cells);
   };

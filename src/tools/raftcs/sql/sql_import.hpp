@@ -1,4 +1,4 @@
-// sql_import.hpp: a CSV file or a dump as commands.
+// sql_import.hpp: imports a CSV file or an SQL dump into the service.
 #pragma once
 
 #include <string>
@@ -9,8 +9,8 @@
 namespace tools {
 
 struct ImportOptions {
-  std::string file;   // "-": standard input
-  std::string table;  // empty: as the file is called
+  std::string file;   // "-" means standard input
+  std::string table;  // defaults to the file's name
   std::string encoding;
   std::string separator;
   CsvOptions csv;
@@ -18,7 +18,7 @@ struct ImportOptions {
 
 int import_file(const Context& context, SqlService& service, const ImportOptions& options);
 
-// All of a file, or of standard input.
+// Reads a whole file, or all of standard input.
 std::string read_file(const std::string& path);
 
 }  // namespace tools

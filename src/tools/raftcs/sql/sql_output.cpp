@@ -16,7 +16,7 @@ std::string plain_text(const Json& value, bool is_ascii = false) {
   return value.dump(-1, ' ', is_ascii, Json::error_handler_t::replace);
 }
 
-// With so many digits that it is read as the same number again.
+// Prints enough digits for the number to be parsed back exactly.
 std::string number_text(const Json& value) {
   if (!value.is_number_float()) return plain_text(value);
   const auto number = value.get<double>();
@@ -42,7 +42,7 @@ std::string table_cell(const Json& value) {
 
 std::string csv_text(const std::string& text) {
   std::string cell = (looks_like_formula(text) ? "'" : "") + text;
-  // An empty text is no NULL, and blanks at the ends are kept by all programs in quotes only.
+  // Quotes distinguish an empty string from NULL, and stop readers from trimming blanks.
   const bool is_plain = !cell.empty() && cell.find_first_of(",;\"\r\n\t") == std::string::npos &&
                         cell.front() != ' ' && cell.back() != ' ' && !blob_of_literal(cell);
   if (is_plain) return cell;
@@ -65,7 +65,7 @@ std::string json_cell(const Json& value) {
   return value.is_number() ? number_text(value) : plain_text(value);
 }
 
-// An object has a name once: a further column `id` is `id_2`.
+// JSON keys must be unique, so a second column named `id` becomes `id_2`.
 std::vector<std::string> unique_names(const std::vector<std::string>& columns) {
   std::vector<std::string> names;
   const auto is_free = [&](const std::string& name) {

@@ -1,4 +1,4 @@
-// sql_output.hpp: rows as a table for people, as CSV and as JSON.
+// sql_output.hpp: formats rows as a text table, CSV or JSON.
 #pragma once
 
 #include <optional>
@@ -12,10 +12,10 @@ namespace tools {
 
 class SqlOutput {
  public:
-  // "table", "csv" or "json"
+  // `format` is "table", "csv" or "json".
   SqlOutput(const std::string& format, std::vector<std::string> columns);
 
-  // The text of these rows, which follow those before them. The first has the header with it.
+  // Formats the next rows. The result of the first call includes the header.
   std::string add(const Json& rows);
 
  private:
@@ -23,19 +23,19 @@ class SqlOutput {
   std::string csv_rows(const Json& rows) const;
   std::string json_rows(const Json& rows) const;
 
-  char format_;  // its first letter
+  char format_;  // the first letter of the format's name
   bool is_begun_ = false;
   std::vector<std::string> columns_;
   std::vector<size_t> widths_;
   std::vector<bool> are_numbers_;
 };
 
-// A spreadsheet runs what begins like this as a formula, unless it is a number.
+// Returns whether a spreadsheet would evaluate the cell as a formula. Numbers are not formulas.
 bool looks_like_formula(std::string_view cell);
-// Digits with a sign, a point and an exponent, as SQLite reads them.
+// Returns whether SQLite reads the text as a number, with optional sign, point and exponent.
 bool is_decimal(std::string_view text);
 
-// The bytes of X'00ff'; nullopt for any other text.
+// Decodes a literal such as X'00ff'. Returns nullopt for any other text.
 std::optional<std::string> blob_of_literal(std::string_view text);
 
 }  // namespace tools

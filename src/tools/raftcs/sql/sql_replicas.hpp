@@ -24,7 +24,7 @@ struct SqlMember {
   uint64_t id = 0;
   std::string address;
   bool is_voter = false;
-  std::string error;  // not empty: the member did not answer
+  std::string error;  // set if the member did not answer
   std::string plugin;
   uint64_t applied = 0;
   std::map<std::string, SqlReplica> replicas;

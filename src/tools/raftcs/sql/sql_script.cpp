@@ -22,7 +22,7 @@ std::string counted(int64_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
-// "statement 3, line 12: "
+// Returns an error prefix such as "statement 3, line 12: ".
 std::string place_of(const std::vector<Statement>& statements, size_t i) {
   if (statements.size() < 2 || i >= statements.size()) return {};
   return "statement " + std::to_string(i + 1) + ", line " + std::to_string(statements[i].line) +
@@ -61,7 +61,7 @@ std::vector<ScriptPart> parts_of(const std::vector<Statement>& statements) {
       case StatementKind::kRollback:
         if (begun == nullptr) refuse_script(statement, "no transaction has begun here");
         begun = nullptr;
-        // A query may write, and it is gone afterwards.
+        // A block that rolls back runs as a query, because a query's writes are discarded.
         if (statement.kind == StatementKind::kRollback) parts.back().is_query = true;
         break;
       case StatementKind::kSetting:
@@ -105,7 +105,7 @@ void SqlRunner::print(const SqlResult& result, After after) const {
 // read again if the database changes meanwhile.
 void SqlRunner::query(const std::vector<std::string>& packed) {
   std::vector<SqlResult> held;
-  std::optional<SqlOutput> output;  // of the last result, once a part of it is printed
+  std::optional<SqlOutput> output;  // set once part of the last result has been printed
   for (int reads = 1; reads <= kReadsMax;) {
     try {
       auto results = service_.run_query(packed.data(), packed.size(),

@@ -14,20 +14,20 @@ struct ScriptPart {
   size_t first = 0;
   size_t end = 0;
   bool is_query = false;
-  bool is_together = false;  // from BEGIN to COMMIT, which are not in it
+  bool is_together = false;  // the part lies between BEGIN and COMMIT, and excludes both
 };
 
-// Without BEGIN, all that writes and what stands between is one part. Throws Failure(kUsage) for a
-// COMMIT without BEGIN and the like.
+// Splits a script into parts. Outside BEGIN blocks, writes and the statements between them form one
+// part. Throws Failure(kUsage) for unbalanced blocks, such as a COMMIT without BEGIN.
 std::vector<ScriptPart> parts_of(const std::vector<Statement>& statements);
 
-// Those of the statements that set something go before what follows.
+// Remembers the connection settings among statements [first, end) for later commands.
 void keep_settings(SqlService& service, const std::vector<Statement>& statements, size_t first,
                    size_t end, bool is_block = false);
 
 class SqlRunner {
  public:
-  // `tells_changes`: how many rows have changed is told, as people want to know it.
+  // With `tells_changes`, the runner also prints the number of changed rows.
   SqlRunner(const Context& context, SqlService& service, bool tells_changes)
       : context_(context), service_(service), tells_changes_(tells_changes) {}
 

@@ -28,7 +28,8 @@ std::chrono::milliseconds busy_timeout(const std::map<std::string, std::string>&
   return std::chrono::milliseconds(ms);
 }
 
-// [statement, code, message], [statement, message] or [message]; `before`: statements of our own
+// `reply` is [statement, code, message], [statement, message] or [message]. `before` is the number
+// of statements that this client put before the caller's.
 SqlRefusal refusal_of(int32_t why, const Json& reply, size_t before, size_t count) {
   if (why == SqlRefusal::kChanged) return {why, 0, "the database has changed"};
   const bool has_statement = reply.is_array() && !reply.empty() && reply[0].is_number_unsigned();
@@ -171,7 +172,7 @@ std::vector<SqlResult> SqlService::run_command(const std::string* statements, si
   std::string same;
   for (size_t i = 0; i < count; ++i) same += statements[i];
   const std::string name = std::exchange(command_name_, {});
-  std::optional<std::chrono::milliseconds> left;  // of the wait for the write lock
+  std::optional<std::chrono::milliseconds> left;  // the remaining wait for the write lock
   for (auto pause = kLockedPauseFirst;; pause = std::min(2 * pause, kLockedPauseMax)) {
     try {
       return results_of(session().submit(name_, run_of(statements, count, {}), name, same), count);

@@ -28,7 +28,7 @@ constexpr const char* kShellHelp =
     "All else is SQL, and ends with a semicolon. COMMIT is refused\n"
     "if another client has changed what the transaction read.\n";
 
-// In the transaction, if there is one.
+// Runs a query, inside the open transaction if there is one.
 using Ask = std::function<Json(const std::string& sql)>;
 
 void print_tables(const Ask& ask) {
@@ -39,7 +39,7 @@ void print_tables(const Ask& ask) {
   write_out(out);
 }
 
-// Without what SQLite makes by itself, so that it can be loaded again.
+// Omits SQLite's internal tables, so that the output can be loaded again.
 void print_schema(const Ask& ask, const std::string& table) {
   std::string out;
   for (const Json& row :
@@ -79,7 +79,7 @@ bool run_dot_command(const Ask& ask, const std::string& line) {
   return true;
 }
 
-// What a person types, with the transaction that may be open.
+// Holds the input typed so far, and the open transaction if there is one.
 class SqlShell {
  public:
   SqlShell(const Context& context, SqlService& service)
@@ -96,7 +96,7 @@ class SqlShell {
     std::fprintf(stderr, "without COMMIT, nothing has changed\n");
   }
 
-  // False: the shell is to end.
+  // Handles one line of input. Returns false if the shell should exit.
   bool take(const std::string& line) {
     if (typed_.empty() && line.starts_with('.'))
       return run_dot_command([this](const std::string& sql) { return rows_of(sql); }, line);
@@ -116,7 +116,7 @@ class SqlShell {
   static bool leaves_open(const std::vector<Statement>& statements) {
     bool is_open = false;
     for (const Statement& statement : statements) {
-      if (is_about_savepoint(statement.text)) return true;  // it is seen to one by one
+      if (is_about_savepoint(statement.text)) return true;  // savepoints are handled one by one
       if (statement.kind == StatementKind::kBegin) is_open = true;
       if (statement.kind == StatementKind::kCommit || statement.kind == StatementKind::kRollback)
         is_open = false;
@@ -131,7 +131,7 @@ class SqlShell {
     return std::move(all.rows);
   }
 
-  // As in SQLite, a savepoint outside of a transaction begins it, and to release that one commits.
+  // As in SQLite, a savepoint outside a transaction begins one, and releasing it commits.
   void run(const Statement& statement) {
     const bool controls =
         is_about_savepoint(statement.text) || statement.kind == StatementKind::kBegin ||
@@ -198,7 +198,7 @@ int run_sql_shell(const Context& context, SqlService& service) {
       if (!line || !shell.take(*line)) break;
     } catch (const Failure& failure) {
       std::fprintf(stderr, "%s\n", escape_lines(failure.what()).c_str());
-      // The session may be gone for good.
+      // The session may have expired, so the next statement opens a new one.
       if (failure.exit_code() == kUnknown || failure.exit_code() == kUnavailable)
         service.disconnect();
     }

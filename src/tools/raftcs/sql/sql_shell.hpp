@@ -9,7 +9,7 @@ namespace tools {
 
 int run_sql_shell(const Context& context, SqlService& service);
 
-// .tables and the like; false: the shell is to end.
+// Runs a command such as .tables. Returns false if the shell should exit.
 bool run_dot_command(SqlService& service, const std::string& line);
 
 }  // namespace tools

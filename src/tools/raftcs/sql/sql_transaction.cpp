@@ -12,7 +12,7 @@ namespace tools {
 
 namespace {
 
-// The service's own refusals are in the turn.
+// Throws if the call itself failed. The service's refusals arrive in the raftcs_sql_turn_t instead.
 void expect_turn(raftcs_status_t status) {
   if (status != RAFTCS_OK) throw Failure(kFailed, "sql: " + describe(status, {}));
 }
@@ -37,9 +37,9 @@ void SqlTransaction::start(const std::string& sql) {
   expect_turn(raftcs_sql_protocol_run(protocol_.get(), packed.data(), packed.size(), &turn_));
 }
 
-// Sends what the turns ask for, until there is a result.
+// Sends the messages that the protocol asks for until it has a result.
 SqlResult SqlTransaction::finish() {
-  std::exception_ptr unanswered;  // its words are better than those of a status
+  std::exception_ptr unanswered;  // its message is more helpful than a status
   while (turn_.next != RAFTCS_SQL_NEXT_DONE) {
     std::this_thread::sleep_for(std::chrono::milliseconds(turn_.wait_ms));
     std::optional<raftcs::Event> reply;
@@ -67,7 +67,7 @@ SqlResult SqlTransaction::finish() {
   return result_of(packed);
 }
 
-// All that comes is shown.
+// The shell prints the whole result, so all of it joins the read set.
 SqlResult SqlTransaction::seen(SqlResult part) {
   rows_ += part.rows.size();
   const uint32_t all = RAFTCS_SQL_SAW_END | RAFTCS_SQL_SAW_LAST_ID | RAFTCS_SQL_SAW_CHANGES;
@@ -76,7 +76,7 @@ SqlResult SqlTransaction::seen(SqlResult part) {
   return part;
 }
 
-// The library keeps no such setting, so it is the first statement.
+// The library does not carry last_insert_rowid() into a transaction, so a first statement sets it.
 void SqlTransaction::begin_with_last_id() {
   const auto last_id = service_.settings().find(SqlService::kLastId);
   if (last_id == service_.settings().end()) return;

@@ -12,12 +12,12 @@ namespace tools {
 
 class SqlTransaction {
  public:
-  // It begins with its first statement: BEGIN or SAVEPOINT.
+  // The transaction begins with its first statement, which is BEGIN or SAVEPOINT.
   explicit SqlTransaction(SqlService& service);
 
-  // A refused statement has no effect, and the transaction goes on if is_open().
+  // A refused statement has no effect, and the transaction continues if is_open().
   SqlResult run(const std::string& sql);
-  SqlResult next_part();  // of the last result. Requires: the last part has `next`
+  SqlResult next_part();  // continues the last result, whose `next` must be set
   bool is_open() const { return turn_.in_transaction != 0; }
 
  private:
@@ -29,7 +29,7 @@ class SqlTransaction {
   SqlService& service_;
   std::unique_ptr<raftcs_sql_protocol_t, void (*)(raftcs_sql_protocol_t*)> protocol_;
   raftcs_sql_turn_t turn_{};
-  uint64_t result_ = 0, rows_ = 0;  // the last one, and how much of it has come
+  uint64_t result_ = 0, rows_ = 0;  // the last result's number, and its rows received so far
 };
 
 }  // namespace tools

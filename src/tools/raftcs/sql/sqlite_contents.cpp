@@ -16,23 +16,23 @@ namespace tools {
 
 namespace {
 
-// A command has up to 32 MiB, and is read twice.
+// The buffer must hold a whole command of up to 32 MiB, because its statements are read twice.
 constexpr size_t kReadBytesMax = 48 << 20;
 
-// Small enough also where the limit of a command was set far below its 1 MiB.
+// These sizes also work if the command limit is far below its default of 1 MiB.
 constexpr size_t kLargeValueBytes = 1 << 10;
 constexpr size_t kValuePartBytes = 16 << 10;
-// ImportProgress has other names.
+// The staging table for large values. Its name differs from those that ImportProgress uses.
 constexpr const char* kValues = "raftcs_import";
 
 struct Object {
-  std::string type;  // as PRAGMA table_list has it, else as the schema has it
+  std::string type;  // from PRAGMA table_list for tables, and otherwise from the schema
   std::string name;
   std::string sql;
   bool has_row_numbers = false;
 };
 
-// A statement without a text has that of the one before.
+// An empty `sql` makes the statement reuse the previous statement's text.
 std::string packed(const std::string& sql, const std::string& values) {
   std::string out;
   put_array(out, values.empty() ? 1 : 2);
@@ -72,7 +72,8 @@ SqlitePart rows_of(const SqliteFile& file, const Object& table) {
   std::vector<std::string> all;
   while (found.next()) {
     all.push_back(found.text(0));
-    if (found.integer(1) == 0) columns.push_back(quoted_name(all.back()));  // else it is computed
+    // Skip generated columns.
+    if (found.integer(1) == 0) columns.push_back(quoted_name(all.back()));
   }
   if (table.has_row_numbers)
     for (const char* name : {"rowid", "_rowid_", "oid"}) {
@@ -86,12 +87,13 @@ SqlitePart rows_of(const SqliteFile& file, const Object& table) {
   std::string marks;
   for (size_t i = 0; i < columns.size(); ++i) marks += i == 0 ? "?" : ",?";
   const std::string name = quoted_name(table.name);
-  // An index might give them in another order next time.
+  // Avoid indexes, so that a resumed import reads the rows in the same order.
   return {"table " + table.name, "insert into " + name + "(" + names + ") values(" + marks + ")",
           "select " + names + " from " + name + " not indexed"};
 }
 
-// FTS5 and others keep tables of their own, which they alone may write. So they are filled anew.
+// Only a virtual table's module, such as FTS5, may write its shadow tables. So the rows are
+// inserted through the virtual table.
 void add_virtual(const SqliteFile& file, const std::vector<Object>& objects, const Object& table,
                  std::vector<SqlitePart>* parts) {
   const auto has = [&](const auto& which) {
@@ -100,13 +102,13 @@ void add_virtual(const SqliteFile& file, const std::vector<Object>& objects, con
   if (!has([&](const Object& each) {
         return each.type == "shadow" && each.name.starts_with(table.name + "_");
       }))
-    return;  // it shows what others have
+    return;  // without shadow tables, it stores no data itself
   if (is_without_content(table.sql))
     throw Failure(kUsage,
                   "table " + terminal_text(table.name) +
                       " is a contentless full-text index (content=''), so it cannot be rebuilt. "
                       "Drop it in a copy of the file, import that, and repopulate it");
-  const std::string settings = table.name + "_config";  // of FTS5
+  const std::string settings = table.name + "_config";  // FTS5 keeps its options here
   const std::string name = quoted_name(table.name);
   if (has([&](const Object& each) { return each.name == settings; }))
     parts->push_back({"settings of " + table.name,
@@ -115,7 +117,7 @@ void add_virtual(const SqliteFile& file, const std::vector<Object>& objects, con
   parts->push_back(rows_of(file, table));
 }
 
-// What SQLite itself keeps of tables. It is there when a table needs it.
+// Copies one of SQLite's internal tables, which exist only when another table needs them.
 void add_own(const SqliteFile& file, const std::string& table, const std::string& key,
              const std::string& columns, std::vector<SqlitePart>* parts) {
   if (file.number("select count(*) from sqlite_schema where name = ?", {table}) == 0) return;
@@ -134,7 +136,7 @@ std::vector<SqlitePart> parts_of(const SqliteFile& file) {
   const std::vector<Object> objects = objects_of(file);
   std::vector<SqlitePart> before, rows, virtual_rows, after;
   for (const Object& each : objects) {
-    if (each.type == "shadow") continue;  // the table that it belongs to makes it
+    if (each.type == "shadow") continue;  // its virtual table creates it
     const bool is_late = each.type == "view" || each.type == "trigger";
     const std::string type = each.type == "virtual" ? "table" : each.type;
     (is_late ? after : before).push_back({type + " " + each.name, each.sql, ""});
@@ -149,7 +151,7 @@ std::vector<SqlitePart> parts_of(const SqliteFile& file) {
     all.push_back({"statistics", "analyze sqlite_schema", ""});
     add_own(file, "sqlite_stat1", "tbl", "tbl,idx,stat", &all);
   }
-  // Triggers are not for the rows that are there already.
+  // Triggers are created last, so that they do not fire for the imported rows.
   for (const char* type : {"view", "trigger"})
     for (SqlitePart& part : after)
       if (part.what.starts_with(type)) all.push_back(std::move(part));
@@ -220,9 +222,9 @@ SqliteStatements::Row& SqliteStatements::at(size_t i) {
 
 std::string SqliteStatements::statement(size_t i, bool is_first) {
   const Row& row = at(i);
-  // Too large to have its values beside it.
+  // A shortened row has its own statement, which reads the large values from the staging table.
   if (!row.sql.empty()) return packed(row.sql, row.rest);
-  // Without its text it has that of the one before.
+  // A statement without text reuses the previous statement's text.
   const bool follows_own = i > first_held_ && !held_[i - 1 - first_held_].sql.empty();
   const bool has_text = is_first || follows_own || row.number == 0;
   return packed(has_text ? parts_[row.part].sql : "", row.values);

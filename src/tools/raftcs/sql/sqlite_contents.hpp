@@ -13,20 +13,21 @@ namespace tools {
 struct SqlitePart {
   std::string what;  // "table orders"
   std::string sql;
-  std::string values;  // the query; empty: it runs once
+  std::string values;  // the query that yields the values; empty if the statement runs once
 };
 
 // Returns the parts in execution order. Indexes precede the rows, because indexing a large table
 // afterwards would exceed the work limit. Throws Failure(kUsage) if data would be lost.
 std::vector<SqlitePart> parts_of(const SqliteFile& file);
 
-// All of them, by number. They are read one after another, and the last ones can be had again.
+// The numbered statements of all parts. They are read in order, and recent ones are buffered so
+// that they can be read again.
 class SqliteStatements {
  public:
   SqliteStatements(const SqliteFile& file, std::vector<SqlitePart> parts);
 
   size_t count() const { return begins_.back(); }
-  size_t rows() const;                             // of tables
+  size_t rows() const;                             // the total number of table rows
   std::string statement(size_t i, bool is_first);  // see SqlBatches::Source
   std::string place(size_t i);                     // "row 7 of table orders"
 
@@ -39,10 +40,10 @@ class SqliteStatements {
  private:
   struct Row {
     size_t part;
-    size_t number;       // from 0
+    size_t number;       // the row's number in its part, from 0
     std::string values;  // packed
-    std::string sql;     // of its own; empty: that of the part
-    std::string rest;    // the values that are left for it
+    std::string sql;     // set if the row was shortened; otherwise the part's SQL applies
+    std::string rest;    // the packed values that a shortened row still carries
   };
   Row& at(size_t i);
   void go_to(size_t i);
@@ -50,13 +51,13 @@ class SqliteStatements {
 
   const SqliteFile& file_;
   const std::vector<SqlitePart> parts_;
-  std::vector<size_t> begins_;  // of each part, and the end
+  std::vector<size_t> begins_;  // each part's first statement, and then the total
   std::deque<Row> held_;
   size_t first_held_ = 0;
   size_t held_bytes_ = 0;
-  size_t part_ = 0;  // where it reads
+  size_t part_ = 0;  // the part being read
   size_t row_ = 0;
-  std::vector<SqliteFile::Rows> reading_;  // the rows of that part; none: it has not begun
+  std::vector<SqliteFile::Rows> reading_;  // that part's cursor; empty before its first row
 };
 
 }  // namespace tools

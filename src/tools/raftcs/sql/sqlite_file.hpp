@@ -14,17 +14,17 @@ namespace tools {
 
 class SqliteFile {
  public:
-  // Others may go on to write it, as far as SQLite lets them. Throws Failure(kUsage) that says what
-  // to do with a file that cannot be read.
+  // Other processes may keep writing the file, as far as SQLite's locking allows. If the file
+  // cannot be read, throws Failure(kUsage) with advice.
   explicit SqliteFile(std::string path);
 
-  // The rows of a query, one after another.
+  // A cursor over the rows of a query.
   class Rows {
    public:
     bool next();
     std::string text(int column) const;
     int64_t integer(int column) const;
-    std::string packed() const;  // all values of the row, as a service has them
+    std::string packed() const;  // the row's values in the service's encoding
 
    private:
     friend class SqliteFile;
@@ -38,7 +38,7 @@ class SqliteFile {
   Rows rows(const std::string& query, const std::vector<std::string>& texts = {}) const;
   int64_t number(const std::string& query, const std::vector<std::string>& texts = {}) const;
 
-  // Reads all of it. Throws Failure(kUsage) for what is damaged.
+  // Reads the whole file, and throws Failure(kUsage) if it is corrupt.
   void check() const;
   const std::string& path() const { return path_; }
 

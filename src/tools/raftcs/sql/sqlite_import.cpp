@@ -17,7 +17,8 @@ namespace {
 
 constexpr size_t kNamesTold = 5;
 
-// Names that are taken, and numbers that its programs have set otherwise.
+// Rejects the import if the service already uses one of the file's names, or has a conflicting
+// user_version or application_id.
 void check_place(SqlService& service, const SqliteFile& file) {
   std::set<std::string> there;
   for (const Json& row : service.rows_of("select lower(name) from sqlite_schema"))
@@ -48,7 +49,7 @@ void check_place(SqlService& service, const SqliteFile& file) {
   }
 }
 
-// Tries all statements except the rows in a query, whose changes are discarded.
+// Runs all statements except the row inserts as a query, whose changes are discarded.
 void try_schema(SqlService& service, const std::vector<SqlitePart>& parts) {
   std::vector<const SqlitePart*> tried;
   std::vector<std::string> statements;
@@ -87,7 +88,7 @@ int import_sqlite(const Context& context, SqlService& service, const std::string
   if (parts.size() < 2) throw Failure(kUsage, terminal_text(path) + " is an empty database");
   check_rows(file, parts);
   SqliteStatements statements(file, parts);
-  // The rows are as they are, whatever order they come in.
+  // Constraints are off, so that rows are copied unchanged and in any order.
   service.keep_setting("FOREIGN_KEYS", "pragma foreign_keys=off");
   service.keep_setting("IGNORE_CHECK_CONSTRAINTS", "pragma ignore_check_constraints=on");
   send_import(service,

@@ -41,7 +41,7 @@ class SalvageDatabase {
   std::string error() const { return terminal_text(sqlite3_errmsg(db_.get())); }
   [[noreturn]] void fail() const { throw Failure(kFailed, "the salvage failed: " + error()); }
 
-  // Null: it cannot be compiled.
+  // Returns null if the statement does not compile.
   Query try_query(const std::string& sql, const std::vector<std::string>& texts = {}) const {
     sqlite3_stmt* made = nullptr;
     if (sqlite3_prepare_v2(db_.get(), sql.c_str(), -1, &made, nullptr) == SQLITE_OK)
@@ -54,7 +54,7 @@ class SalvageDatabase {
     if (!made) fail();
     return made;
   }
-  // False: the statement is invalid here. Other errors, such as a full disk, throw.
+  // Returns false if the statement is invalid here. Other errors, such as a full disk, throw.
   bool try_run(const std::string& sql) const {
     const int code = sqlite3_exec(db_.get(), sql.c_str(), nullptr, nullptr, nullptr);
     if (code != SQLITE_OK && code != SQLITE_ERROR) fail();
@@ -74,7 +74,7 @@ class SalvageDatabase {
     }
     return all;
   }
-  // False: a corrupt page is in the way.
+  // Returns false if the step hit a corrupt page.
   bool is_readable(int code) const {
     if (interrupted()) throw Failure(kFailed, "interrupted: the partial export was discarded");
     if (code != SQLITE_ROW && code != SQLITE_DONE && code != SQLITE_CORRUPT) fail();
@@ -83,7 +83,7 @@ class SalvageDatabase {
 
  private:
   struct Methods {
-    sqlite3_io_methods own;  // first, so that the file leads here
+    sqlite3_io_methods own;  // must be first: the file's pMethods is cast back to Methods
     const sqlite3_io_methods* original;
     const std::vector<ByteRange>* corrupt;
   };
@@ -109,9 +109,9 @@ class TableSalvage {
     for (const auto& column :
          from.run("select name, lower(name), hidden from pragma_table_xinfo(?)", {name})) {
       std::erase(aliases, column[1]);
-      if (column[2] == "0") columns_.push_back(quoted_name(column[0]));  // else it is generated
+      if (column[2] == "0") columns_.push_back(quoted_name(column[0]));  // skip generated columns
     }
-    // Such a table is stored in its primary key, which has no entry in the schema.
+    // A WITHOUT ROWID table is stored in its primary key, which has no entry in the schema.
     const auto key = from.run(
         "select name from pragma_index_list(?) where origin = 'pk'"
         " and name not in (select name from sqlite_schema)",
@@ -159,7 +159,7 @@ class TableSalvage {
     return sqlite3_step(rows);
   }
 
-  // A rowid after `bad` from which a scan works again, by exponential and then binary search.
+  // Finds a rowid after `bad` from which a scan works again, by exponential and then binary search.
   std::optional<int64_t> next_readable(sqlite3_stmt* rows, int64_t bad) const {
     const auto at = [bad](uint64_t distance) {
       return static_cast<int64_t>(static_cast<uint64_t>(bad) + distance);

@@ -72,7 +72,8 @@ Script split_statements(std::string_view text) {
 
 StatementKind kind_of_statement(std::string_view statement) { return kind_of(first_of(statement)); }
 
-// The library parses it: it is the only PRAGMA that a protocol answers with a row by itself.
+// The library does the parsing: this is the only PRAGMA that its protocol answers locally with a
+// row.
 std::optional<int32_t> busy_timeout_ms_of(std::string_view statement) {
   constexpr std::string_view kPragma = "pragma";
   if (statement.size() < kPragma.size() ||

@@ -1,4 +1,4 @@
-// statements.hpp: SQL text as statements, and what each of them needs.
+// statements.hpp: splits SQL text into statements and classifies them.
 #pragma once
 
 #include <cstddef>
@@ -14,33 +14,34 @@ enum class StatementKind { kQuery, kCommand, kBegin, kCommit, kRollback, kSettin
 
 struct Statement {
   std::string text;  // without blanks and comments around it, and without its semicolon
-  size_t line = 1;   // where it begins
+  size_t line = 1;   // the line on which the statement starts
   StatementKind kind = StatementKind::kCommand;
 };
 
 struct Script {
   std::vector<Statement> statements;
-  // Behind the last semicolon that ends a statement: the beginning of a further one, or nothing.
+  // The unfinished statement after the last terminating semicolon. Its text may be empty.
   Statement rest;
 };
 
-// Statements end where sqlite3_complete() sees an end: not in texts, comments and triggers.
+// Splits as sqlite3_complete() does, ignoring semicolons in strings, comments and triggers.
 Script split_statements(std::string_view text);
-// What only reads is a query. In doubt it is a command, which is right for everything.
+// A read-only statement is a query. A doubtful one is a command, which is always safe.
 StatementKind kind_of_statement(std::string_view statement);
 
-// What a PRAGMA sets that belongs to a connection, such as "foreign_keys"; else nothing.
+// Returns the connection setting that a PRAGMA changes, such as "foreign_keys", or an empty string.
 std::string setting_of(std::string_view statement);
 // The value that the statement sets, if it is PRAGMA busy_timeout.
 std::optional<int32_t> busy_timeout_ms_of(std::string_view statement);
 
-// SAVEPOINT, RELEASE or ROLLBACK TO.
+// Returns whether the statement is SAVEPOINT, RELEASE or ROLLBACK TO.
 bool is_about_savepoint(std::string_view statement);
 
-// sqlite3's `.schema` shows how it has made its own tables, and nobody else may make them.
+// Recognizes CREATE statements for SQLite's internal tables. `.schema` in sqlite3 prints them, but
+// only SQLite itself may run them.
 bool makes_table_of_sqlite(std::string_view statement);
 
-// A name as SQL has it, whatever is in it.
+// Quotes any string as an SQL identifier.
 std::string quoted_name(std::string_view name);
 
 }  // namespace tools

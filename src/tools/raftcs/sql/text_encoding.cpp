@@ -27,7 +27,7 @@ class Converter {
   Converter(const Converter&) = delete;
   Converter& operator=(const Converter&) = delete;
 
-  // False: at `at` are bytes that the encoding does not have.
+  // Returns false, and sets `at`, if some bytes are invalid in this encoding.
   bool convert(std::string_view bytes, std::string& out, size_t& at) {
     char part[1 << 14];
     char* in = const_cast<char*>(bytes.data());  // iconv only reads it
@@ -62,7 +62,7 @@ std::string converted(std::string_view bytes, const std::string& from, const std
   return out.starts_with(kUtf8Mark) ? out.substr(kUtf8Mark.size()) : out;
 }
 
-// UTF-16 without a mark has a zero byte beside each character of ASCII, such as a line end.
+// Without a byte order mark, UTF-16 is recognized by the zero byte in a leading ASCII character.
 std::string wide_encoding(std::string_view bytes) {
   if (bytes.starts_with("\xff\xfe")) return "UTF-16LE";
   if (bytes.starts_with("\xfe\xff")) return "UTF-16BE";
@@ -116,7 +116,7 @@ std::string utf8_of(std::string_view bytes, const std::string& encoding, std::st
   const size_t at = static_cast<size_t>(
       std::find_if(text.begin(), text.end(), [](char c) { return (c & 0x80) != 0; }) -
       text.begin());
-  // The word around the first letter shows whether it was read well.
+  // Show the word with the first non-ASCII character, so that the user can check the guess.
   const size_t begin = text.find_last_of(" \t\n\r,;\"'|", at) + 1;
   const size_t end = std::min(text.find_first_of(" \t\n\r,;\"'|", at), text.size());
   *note = "the input is not UTF-8 and was read as Windows-1252, so line " +

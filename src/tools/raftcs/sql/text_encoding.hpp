@@ -1,4 +1,4 @@
-// text_encoding.hpp: a text file as UTF-8, however people, Windows and spreadsheets saved it.
+// text_encoding.hpp: converts a text file from its encoding to UTF-8.
 #pragma once
 
 #include <string>
@@ -6,10 +6,10 @@
 
 namespace tools {
 
-// What is marked or certain is decoded, and lines end in a line feed where they all ended in a
-// carriage return. Bytes that are no UTF-8 are read as Windows-1252, of which Latin-1 is a part;
-// `note` says so then. `encoding`, when it is given, is one that iconv knows. Throws
-// Failure(kUsage) when the bytes are not in that encoding.
+// Decodes the bytes as `encoding`, which is an iconv name. Without one, it detects UTF-8 and
+// UTF-16, and otherwise assumes Windows-1252 (a superset of Latin-1) and sets `note`. If all lines
+// end in a carriage return, they get line feeds instead. Throws Failure(kUsage) if the bytes are
+// invalid in the encoding.
 std::string utf8_of(std::string_view bytes, const std::string& encoding, std::string* note);
 
 }  // namespace tools

@@ -1,5 +1,5 @@
-// What a connection does before it sends anything, and if there is no answer: on the library that
-// has no servers (tests/bindings/standin).
+// Tests what a connection does before it sends anything, and when no reply arrives. They run on the
+// mock library (tests/bindings/standin).
 
 package sqldriver
 
@@ -23,7 +23,7 @@ func open(t *testing.T, service string) *sql.DB {
 	return db
 }
 
-// connection is the driver's one that the next user of the database gets.
+// connection returns the driver connection that the pool hands out next.
 func connection(t *testing.T, db *sql.DB, use func(*sql.Conn)) (found any) {
 	conn, err := db.Conn(context.Background())
 	if err != nil {

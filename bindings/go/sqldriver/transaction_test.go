@@ -1,4 +1,4 @@
-// The loop around transactions, on a database that answers as the test says.
+// Tests the transaction retry loop against a fake database.
 
 package sqldriver
 
@@ -13,7 +13,7 @@ import (
 	"raftcs"
 )
 
-// told is a database whose commits end with these errors, the last one from then on.
+// told is a fake database whose commits return the given errors in order, repeating the last one.
 type told struct {
 	commits   []error
 	begun     int
@@ -29,7 +29,7 @@ func (d *told) Rollback() error                              { d.rollbacks++; re
 
 func (d *told) Begin() (driver.Tx, error) { return nil, driver.ErrSkip }
 
-// BeginTx gives the lock to nobody.
+// BeginTx never grants the write lock.
 func (d *told) BeginTx(ctx context.Context, _ driver.TxOptions) (driver.Tx, error) {
 	if ctx.Value(lockKey{}) != nil {
 		d.locked++

@@ -1,9 +1,9 @@
-# The shared cases, run by one small runner per language against real servers. A language whose
-# tools are not there is reported as skipped.
+# One small runner per language runs the shared cases against real servers. A language whose tools
+# are missing is reported as skipped.
 set(bindings ${PROJECT_SOURCE_DIR}/bindings)
 set(out ${CMAKE_CURRENT_BINARY_DIR})
 
-# rcs_cases(LANGUAGE COMMAND...): the runner's command.
+# rcs_cases(LANGUAGE COMMAND...): registers the tests for the runner that COMMAND starts.
 function(rcs_cases language)
   add_test(NAME bindings.${language}.cases
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/run_cases.py ${ARGN})
@@ -21,7 +21,7 @@ function(rcs_cases language)
 endfunction()
 
 # rcs_runner(LANGUAGE PROGRAM SOURCES COMMAND...): builds a runner with the language's own tool.
-# rcs_language_test(LANGUAGE FOLDER COMMAND...): the language's own tests, on the stand-in.
+# rcs_language_test(LANGUAGE FOLDER COMMAND...): runs the language's own tests on the mock library.
 function(rcs_language_test language folder)
   add_test(NAME bindings.${language}.standin WORKING_DIRECTORY ${folder} COMMAND ${ARGN})
   set(environment RAFTCS_LIBRARY=$<TARGET_FILE:raftcs_standin> PKG_CONFIG_PATH=${out}/pkgconfig
@@ -35,12 +35,12 @@ function(rcs_runner language program sources)
   add_custom_command(OUTPUT ${program} DEPENDS raftcs ${files} VERBATIM
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/${language}
     COMMAND ${CMAKE_COMMAND} -E env PKG_CONFIG_PATH=${out}/pkgconfig ${ARGN}
-    COMMAND ${CMAKE_COMMAND} -E touch ${program})  # a tool may leave it as it is
+    COMMAND ${CMAKE_COMMAND} -E touch ${program})  # a tool may skip an unchanged output
   add_custom_target(bindings_${language}_cases ALL DEPENDS ${program})
   rcs_cases(${language} ${program})
 endfunction()
 
-# The library as it is in the build folder, for tools that ask pkg-config.
+# Describes the library in the build folder, for tools that use pkg-config.
 file(GENERATE OUTPUT ${out}/pkgconfig/raftcs.pc CONTENT "Name: raftcs
 Description: Replicated state machines as a service
 Version: ${PROJECT_VERSION}
@@ -102,12 +102,13 @@ if(TARGET raftcs_java)
       -d ${out}/java ${sources}
     COMMAND ${CMAKE_COMMAND} -E touch ${out}/java.stamp)
   add_custom_target(bindings_java_cases ALL DEPENDS ${out}/java.stamp)
-  # These run for seconds: what the JVM would do for hours costs more than it gives.
+  # These tests run for only seconds, so the JVM's optimising compiler would cost more than it
+  # saves.
   set(java ${RAFTCS_JDK}/bin/java -Xcheck:jni -XX:+UseSerialGC -XX:TieredStopAtLevel=1
     -cp ${RAFTCS_JAR}:${out}/java)
   rcs_cases(java ${java} Runner)
   rcs_language_test(java ${out} ${java} StandinTest)
-  # rcs_java_test(NAME CLASS): on a real server.
+  # rcs_java_test(NAME CLASS): runs a test class against a real server.
   function(rcs_java_test name class)
     add_test(NAME bindings.java.${name} COMMAND ${Python3_EXECUTABLE} ${here}/../python/cluster.py 1
       ${java} ${class})

@@ -5,13 +5,13 @@
 
 Without --list it runs cases.txt and sql.txt.
 
-The runner reads requests from its standard input, a line each, and answers each with a line; its
-verbs are those of runner.py. It gets RAFTCS_ENDPOINTS in its environment. Which library it loads is
-chosen here, by RAFTCS_LIBRARY and LD_LIBRARY_PATH, for the bindings know either: the real one,
-named by RAFTCS_CASES_LIBRARY, and for the cases marked so the stand-in, by RAFTCS_CASES_STANDIN.
+The runner reads one request per line from its standard input, and answers each with one line.
+runner.py lists the verbs. The runner gets RAFTCS_ENDPOINTS in its environment. This script selects
+its library with both RAFTCS_LIBRARY and LD_LIBRARY_PATH, because each binding uses one of them.
+RAFTCS_CASES_LIBRARY names the real library, and RAFTCS_CASES_STANDIN the mock for marked cases.
 
-What must hold: every case of the list runs, or the run fails. So does a list without a case for one
-of the commands of kv (bindings/gen/kv_commands.py): a language cannot lack one unnoticed.
+The run fails unless every case runs. It also fails if a kv command (bindings/gen/kv_commands.py)
+has no case, so that a binding cannot lack a command unnoticed.
 """
 import os
 import re
@@ -34,11 +34,11 @@ SIGNALS = {"pause": signal.SIGSTOP, "continue": signal.SIGCONT}
 
 
 class Failed(Exception):
-    """A case did not go as the list says."""
+    """A case did not give the expected replies."""
 
 
 def read_cases(path):
-    """[(title, is for the stand-in, [(line number, step), ...]), ...]"""
+    """Returns [(title, uses the mock library, [(line number, step), ...]), ...]."""
     cases = []
     with open(path, encoding="utf-8") as file:
         for number, line in enumerate(file, 1):
@@ -91,7 +91,7 @@ class Runner:
 
 
 class Run:
-    """The cases on one library; `cluster` may be None."""
+    """Runs cases against one library. `cluster` may be None."""
 
     def __init__(self, command, environment, cluster):
         self.command = command

@@ -166,7 +166,7 @@ class Runner {
     }
     return config;
   }
-  // NAME [MS], of an election NAME VALUE MS.
+  // The words are CALLER NAME [MS] for a lock, and CALLER NAME VALUE MS for an election.
   std::string ask(const Words& words, bool is_election) {
     const size_t at = is_election ? 3 : 2;
     const Milliseconds time =
@@ -366,7 +366,7 @@ class Runner {
   std::unique_ptr<raftcs::Worker> worker_;
   raftcs::Job job_;
   SqlVerbs sql_{value_of, word};
-  Words pairs_;  // of the client
+  Words pairs_;  // the client's settings
   Callers callers_;
 
   const std::map<std::string, std::function<std::string(const Words&)>> verbs_{

@@ -8,7 +8,7 @@ const raftcs = require('../../../bindings/node');
 const WINDOW = 1000;
 const APPLY_REJECTED = 'APPLY_REJECTED';
 
-/** Bytes, or undefined, as a word. */
+/** Encodes bytes, or undefined, as a word of the runner's protocol. */
 function word(value) {
   if (value === undefined || value === null) return '-';
   const text = Array.from(value, (byte) => {
@@ -39,12 +39,12 @@ let kv;
 let queue;
 let request;
 let job;
-const locks = {}; // of callers: what gives a lock back, and its number
+const locks = {}; // by caller: the lock's release function and fencing token
 const turns = {};
 const watchers = {};
 const databases = {};
-const followers = {}; // of databases
-const transactions = {}; // those that are open
+const followers = {}; // the change feeds, by database
+const transactions = {}; // the open transactions
 const on = (name) => transactions[name] ?? databases[name];
 
 /** i:5, r:1.5, t:text, b:bytes, - */
@@ -65,7 +65,7 @@ function sqlWord(value) {
 const sqlRows = (rows) => rows.map((row) => row.map(sqlWord).join(',')).join(' ') || 'none';
 const sqlText = (words) => String(valueOf(words.join(' ')));
 
-/** An array, or an object if they have names. */
+/** Returns the parameters as an array, or as an object if they are named. */
 function sqlValues(words) {
   if (!words.some((each) => each.includes('='))) return words.map(sqlValue);
   return Object.fromEntries(words.map((each) => {
@@ -78,7 +78,7 @@ function textOf({ event, key, value }) {
   return [event, word(key), ...(event === 'put' ? [word(value)] : [])].join(' ');
 }
 
-/** How many keys, if they are in order, and the ends. */
+/** Checks that the keys are sorted, and returns their number and the first and last key. */
 function summary(keys) {
   const isSorted = keys.every((key, i) => i === 0 || Buffer.compare(keys[i - 1], key) < 0);
   if (!isSorted) return 'not in order';
@@ -116,7 +116,7 @@ async function follow(name, key, watched) {
 
 async function open(settings, session) {
   await client?.close();
-  client = new raftcs.Client(settings, { session }); // the servers are those of RAFTCS_ENDPOINTS
+  client = new raftcs.Client(settings, { session }); // RAFTCS_ENDPOINTS names the servers
   kv = new raftcs.Kv(client);
   queue = new raftcs.Queue(client);
 }
@@ -150,7 +150,7 @@ async function collect(key, count) {
   return wrong[0] ?? 'ok';
 }
 
-const lastIds = {}; // of transactions that have ended, until the next statement
+const lastIds = {}; // the last rowid of an ended transaction, until the next statement
 
 async function sqlEnd(name, how) {
   const transaction = transactions[name];

@@ -1,66 +1,66 @@
 """The runner of the shared cases for Python, and the list of the verbs that every runner has.
 
-    open [NAME=VALUE]...    a client with these settings, instead of the old; its servers are those
-                            of RAFTCS_ENDPOINTS
-    at ADDRESS              the same with nothing but the address of a server
+    open [NAME=VALUE]...    replaces the client by one with these settings, connected to
+                            RAFTCS_ENDPOINTS
+    at ADDRESS              the same with only a server's address
     worker QUEUE CAPACITY   the same as a worker
     resume TOKEN [N=V]...   the same with an exported session
     connected MS            waits for the session
-    leader                  the number of the leading server
+    leader                  the leader's id
     export, reopen, ack     the session's token; a new session; acknowledges what was read last
-    close, leave            ends the session; leaves it to others
+    close, leave            ends the session; closes the client but keeps the session
 
     submit SERVICE BYTES [MS], query SERVICE BYTES [MS]    the answer's code and bytes
-    request                                                the next server request: number and bytes
+    request                                                the next push: its id and bytes
     many KEY N              N increments, up to 1,000 at once: "half", then how many numbers came
                             and the largest
-    collect KEY N           N increments at once; "ok" if an exported session names the others each
-                            time that a caller has its answer
+    collect KEY N           N increments at once; "ok" if an exported session lists exactly the
+                            remaining ones after each reply
     put, get, del, cas, incr, append, range, watch, unwatch, watchprefix, unwatchprefix
-    getwithin KEY MS INDEX  as get, of a state that is this old at most, and has the index; 0: any
-    putversion              as put, and tells the key's version
-    version                 the latest of the service
+    getwithin KEY MS INDEX  a get with bounded staleness and a minimum index; 0 means no bound
+    putversion              a put that returns the key's version
+    version                 the service's latest version
     watchfrom KEY VERSION, watchprefixfrom PREFIX VERSION
     change                  the next change of a watched key
-    putpassing KEY VALUE BOUND MS  a key that goes with its session ("yes"), or after a time above 0
-    delprefix PREFIX        how many there were
+    putpassing KEY VALUE BOUND MS  writes an ephemeral key (BOUND "yes") or an expiring one (MS > 0)
+    delprefix PREFIX        the number of deleted keys
     transact COMPARISON... do CHANGE...    comparisons are three words, changes KEY VALUE; "yes"
     fill PREFIX N           N keys PREFIX00000 and so on, a thousand in one transaction
     scan PREFIX             how many keys, the first and the last
-    holder LOCK, leads ELECTION    the number of the grant, the value, and how many wait
-    follow WATCHER KEY [VERSION], followall WATCHER PREFIX, unfollow WATCHER    a stream of its own
+    holder LOCK, leads ELECTION    the fencing token, the value, and the number of waiters
+    follow WATCHER KEY [VERSION], followall WATCHER PREFIX, unfollow WATCHER    separate watchers
     told WATCHER            its next change
-    toldall WATCHER N       N changes, which are to be of one key after the other: how many, the
+    toldall WATCHER N       reads N changes, whose keys must be in order: their number, the
                             first and the last
-    named NAME VERB ...     submit, incr, delprefix or qput as a command with this name
+    named NAME VERB ...     submit, incr, delprefix or qput with this idempotency key
     qcreate, qput, job, done, fail    of the queue service
-    work N                  the binding's own loop, until N jobs were run, whose payloads it tells
-                            sorted; the first run of a job "bad" fails
-    lock CALLER NAME MS     the number of the grant. Callers share the client, where the binding has
-                            locks of a client
-    lead CALLER NAME VALUE MS    the same of an election
-    ask CALLER NAME, turn CALLER the same as lock in two steps: begins to wait; the number
+    work N                  runs N jobs in the binding's worker loop, and returns their sorted
+                            payloads; the first run of a job "bad" fails
+    lock CALLER NAME MS     the fencing token. Callers share the client if the binding's locks
+                            belong to a client
+    lead CALLER NAME VALUE MS    the same for an election
+    ask CALLER NAME, turn CALLER the same as lock in two steps: starts waiting; returns the token
     held CALLER, lost CALLER     whether it is held; waits until it is not
     proclaim CALLER VALUE, unlock CALLER, resign CALLER
 
     sqlopen NAME [SERVICE]       a connection; statements outside a transaction take effect at once
-    sql NAME STATEMENT [; VALUE...]    the rows, "none", or "changes N" of what gives no rows
-    sqlnamed COMMAND NAME STATEMENT [; VALUE...]    the same as a command with this name
-    sqlfirst NAME STATEMENT      its first row; the program does not look at the others
+    sql NAME STATEMENT [; VALUE...]    the rows, "none", or "changes N" for a write
+    sqlnamed COMMAND NAME STATEMENT [; VALUE...]    the same with an idempotency key
+    sqlfirst NAME STATEMENT      its first row; the other rows are not read
     sqlcount NAME STATEMENT      how many rows, and the sum of their first values
-    sqlid NAME                   the number of the row that was inserted last
-    sqltogether NAME STATEMENT | STATEMENT...    sent as one
+    sqlid NAME                   the last inserted rowid
+    sqltogether NAME STATEMENT | STATEMENT...    sent as one batch
     sqlbegin, sqlcommit, sqlrollback NAME
-    sqladd NAME N                the binding's own loop, N times: reads n from the table counter and
-                                 writes n + 1
+    sqladd NAME N                runs N transactions in the binding's retry loop; each reads n from
+                                 the table counter and writes n + 1
     sqlfollow NAME VERSION TABLE...    their changes after a version, or (-) from now on
-    sqltold NAME                 the next change: what, the table, the row as NAME=VALUE with the
+    sqltold NAME                 the next change: its kind, table, the row as NAME=VALUE with the
                                  names sorted, the version, and "end" if it is the last one of its
                                  transaction; or "lost"
-    sqltoldall NAME N            the first and the last n of N changes, each of which is to add 1
+    sqltoldall NAME N            the first and the last n of N changes, each of which must add 1
     sqlunfollow NAME
 
-An answer is "ok", what was asked for, "refused CODE" of a state machine or of SQLite (a conflict is
+A reply is "ok", the requested value, "refused CODE" from a state machine or SQLite (a conflict is
 517), or "error NAME OUTCOME".
 """
 import sys

@@ -72,7 +72,7 @@ class SqlVerbs {
   std::string id(const Words& words) {
     return std::to_string(raftcs_sql_last_insert_rowid(databases_.at(words[0])));
   }
-  // As one text between BEGIN and COMMIT, which is sent as one command.
+  // Joins the statements between BEGIN and COMMIT, so that they are sent as one command.
   std::string together(const Words& words) {
     raftcs_sql_t* db = databases_.at(words[0]);
     Words statements(words.begin() + 1, words.end());
@@ -158,7 +158,7 @@ class SqlVerbs {
     if (code == RAFTCS_SQL_OK || code == RAFTCS_SQL_ROW || code == RAFTCS_SQL_DONE) return code;
     throw SqlRefused{raftcs_sql_extended_errcode(db), raftcs_sql_outcome(db)};
   }
-  // Thirty attempts may not be enough where many add to one number.
+  // Thirty attempts may not be enough when many clients increment one counter.
   static bool check_conflict(raftcs_sql_t* db, int code) {
     if (code == RAFTCS_SQL_CONFLICT) return false;
     check(db, code);

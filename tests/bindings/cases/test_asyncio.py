@@ -24,7 +24,7 @@ class Asyncio(unittest.IsolatedAsyncioTestCase):
         async with kv.AsyncWatcher(ENDPOINTS, "w/", prefix=True) as one, \
                 kv.AsyncWatcher(ENDPOINTS, "w/", prefix=True) as two, \
                 kv.AsyncWatcher(ENDPOINTS, "w/1") as key:
-            with self.assertRaises(asyncio.TimeoutError):  # nothing is lost by giving up
+            with self.assertRaises(asyncio.TimeoutError):  # a timeout loses no change
                 await asyncio.wait_for(self.told(key, 2), 0.2)
             await self.kv.put("w/2", "x")
             await self.kv.delete("w/1")

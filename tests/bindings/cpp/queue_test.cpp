@@ -166,7 +166,7 @@ TEST(Queue, ARevokedJobIsNotStartedAndItsHandlerIsNotified) {
   const auto handle = [&](const Job& job) {
     run.push_back(job.payload);
     if (job.payload != "first") return;
-    for (const uint64_t id : {ids[0], ids[1]})  // as an operator, who need not hold them
+    for (const uint64_t id : {ids[0], ids[1]})  // an operator need not hold the jobs
       program.client.submit_wait("queue", raftcs::pack("done", id, std::nullopt));
     while (worker.is_held()) sleep_for(Milliseconds{10});
   };

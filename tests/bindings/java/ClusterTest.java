@@ -1,4 +1,4 @@
-// ClusterTest.java: what only a real server shows: sessions that end, and those that do not.
+// ClusterTest.java: tests of session lifetimes, which need a real server.
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -78,7 +78,7 @@ final class ClusterTest {
             Tests.equal(Optional.empty(), kv.tryLock("once").join());
             CompletableFuture<Grant> given = kv.lock("once");
             CompletableFuture<Grant> next = kv.lock("once");
-            given.cancel(true); // and with it the place in line
+            given.cancel(true); // cancelling also leaves the lock's queue
             lock.close();
             lock.close();
             Tests.isTrue(!lock.isHeld() && next.join().isHeld(), "the next one has it");
@@ -105,7 +105,7 @@ final class ClusterTest {
             queue.put("slow", new byte[0]).join();
             CountDownLatch ended = new CountDownLatch(1);
             Worker worker = queue.work(job -> {
-                Thread.sleep(3500); // it is kept by extending it
+                Thread.sleep(3500); // the worker renews the lease meanwhile
                 Tests.equal(1L, job.attempt());
                 ended.countDown();
             });
@@ -113,7 +113,7 @@ final class ClusterTest {
             worker.close();
             byte[] state = client.query("queue", Packer.pack("queues", "slow")).join().data();
             List<?> row = (List<?>) Unpacker.items(state).get(0);
-            // How many were put, done, failed and too late.
+            // These are the numbers of jobs that were put, completed, failed and timed out.
             Tests.equal(List.of(1L, 1L, 0L, 0L), row.subList(11, 15));
         }
     }

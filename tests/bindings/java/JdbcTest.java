@@ -49,7 +49,7 @@ final class JdbcTest {
         }
     }
 
-    /** The rows of a result, or its first values if it has one column. */
+    /** Returns the rows of a result, or plain values if it has only one column. */
     private static List<Object> all(ResultSet result, String... columns) throws SQLException {
         List<Object> rows = new ArrayList<>();
         try (result) {
@@ -282,7 +282,7 @@ final class JdbcTest {
     }
 
     private static void failedBatchInTransaction() throws SQLException {
-        // The member keeps the steps of a long transaction, and gets those of a short one again.
+        // The member keeps the steps of a long transaction. Those of a short one are resent.
         for (int padding : new int[] {0, 5000}) {
             try (Connection connection = connect(); PreparedStatement insert =
                     connection.prepareStatement("insert into atomic values (?)")) {
@@ -318,7 +318,7 @@ final class JdbcTest {
                 own.setCommandName("batch-1");
                 Tests.equal(new int[] {1, 1}, insert.executeBatch());
             }
-            Tests.equal(1, insert.executeUpdate()); // the name was for one run
+            Tests.equal(1, insert.executeUpdate()); // the key applied to one execution only
             Tests.equal(List.of(3L), ask(connection, "select count(*) from named"));
             connection.setAutoCommit(false);
             own.setCommandName("batch-2");
@@ -367,14 +367,14 @@ final class JdbcTest {
             run(connection, "insert into steps values (2)");
             connection.rollback(mark);
             Tests.equal(List.of(), ask(other, "select n from steps"));
-            connection.setAutoCommit(true); // which commits
+            connection.setAutoCommit(true); // this commits
             Tests.equal(List.of(1L), ask(other, "select n from steps"));
 
             connection.setAutoCommit(false);
             run(connection, "insert into steps values (3)");
             Tests.fails(SQLException.class,
                     () -> run(connection, "insert or rollback into steps values (1)"));
-            // Else it would take effect by itself.
+            // Without this error, the statement would commit on its own.
             Tests.equal("25P02", Tests.fails(SQLException.class,
                     () -> run(connection, "insert into steps values (4)")).getSQLState());
             Tests.fails(SQLException.class, connection::commit);
@@ -433,7 +433,7 @@ final class JdbcTest {
         return sum;
     }
 
-    /** No server answers: so what is interrupted has not happened, or nobody knows. */
+    /** No server answers, so an interrupted call was not applied or has an unknown outcome. */
     private static void givingUp() throws Exception {
         String silent = "jdbc:raftcs:127.0.0.1:1/sql?timeout=60";
         try (Connection connection = DriverManager.getConnection(silent);

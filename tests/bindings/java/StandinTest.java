@@ -1,5 +1,5 @@
-// StandinTest.java: the client on the library that answers as told (../standin): what the shared
-// cases cannot ask for.
+// StandinTest.java: tests the client on the mock library (../standin), for behaviour that the
+// shared cases cannot express.
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -45,13 +45,14 @@ final class StandinTest {
             Tests.isTrue(error.mayHaveHappened() && !error.isSafeToRetry(), "it may have happened");
             Tests.equal(Status.TIMED_OUT, error.status());
             Tests.equal("TIMED_OUT: the stand-in says so", error.getMessage());
-            Tests.equal("StandinTest", error.getStackTrace()[1].getClassName()); // who waits
+            // The waiting caller.
+            Tests.equal("StandinTest", error.getStackTrace()[1].getClassName());
 
             Throwable late = Tests.fails(
                     ExecutionException.class, () -> submit(client, "late").get()).getCause();
             Tests.equal(Outcome.NOT_APPLIED, ((RaftcsException) late).outcome());
             Tests.isTrue(((RaftcsException) late).isSafeToRetry(), "late is safe to retry");
-            // It passes through stages as it is.
+            // The exception passes through dependent stages unwrapped.
             Tests.fails(OutcomeUnknownException.class,
                     () -> submit(client, "unknown").thenApply(Reply::appCode).join());
             Tests.equal("FROM_THE_FUTURE", Tests.fails(RaftcsException.class,
@@ -69,7 +70,7 @@ final class StandinTest {
                     submit(client, "never").orTimeout(1, TimeUnit.MILLISECONDS);
             Tests.equal(TimeoutException.class,
                     Tests.fails(ExecutionException.class, late::get).getCause().getClass());
-            while (client.info().outstanding() > 0) { // both have ended in the library, too
+            while (client.info().outstanding() > 0) { // wait until the library has ended both
                 Thread.sleep(1);
             }
             Tests.equal("still there", said(submit(client, "echo still there")));
@@ -87,7 +88,7 @@ final class StandinTest {
                 Stream.of("a", "b", "c").map(text -> submit(client, "echo " + text)).toList();
         given.cancel(false);
         Tests.isTrue(waiting.stream().noneMatch(CompletableFuture::isDone), "they wait");
-        held.cancel(false); // which makes room
+        held.cancel(false); // this frees a slot
         Tests.equal(List.of("a", "b", "c"), waiting.stream().map(StandinTest::said).toList());
 
         CompletableFuture<Reply> last = submit(client, "hold");
@@ -106,7 +107,7 @@ final class StandinTest {
             Tests.fails(IllegalStateException.class, () -> new Reader<>(client.requests()).next());
             Tests.equal(2L, requests.next().id());
         }
-        Tests.equal("2", said(submit(client, "acked"))); // and not the one that nobody has read
+        Tests.equal("2", said(submit(client, "acked"))); // the unread push is not acknowledged
         Reader<Request> requests = new Reader<>(client.requests());
         Tests.equal(3L, requests.next().id());
         CompletableFuture<Boolean> next = CompletableFuture.supplyAsync(requests::hasNext);
@@ -114,7 +115,7 @@ final class StandinTest {
         Tests.equal(false, next.join());
     }
 
-    /** The requests of the stand-in are no jobs: so the worker reads them, and runs nothing. */
+    /** The mock's pushes are not jobs, so the worker reads them and runs nothing. */
     private static void workerAfterLoss() throws InterruptedException {
         try (Client client = new Client(NOWHERE);
                 Worker worker = WorkQueue.of(client).work(job -> { })) {

@@ -1,4 +1,4 @@
-// Tests.java: what a test needs, so that none of them needs a package.
+// Tests.java: minimal test helpers, so that the tests need no framework.
 import java.util.Objects;
 
 final class Tests {
@@ -33,7 +33,7 @@ final class Tests {
         }
     }
 
-    /** The exception, which must be one of this type. */
+    /** Runs the body, and returns its exception, which must have this type. */
     static <E extends Throwable> E fails(Class<E> type, Body body) {
         try {
             body.run();
@@ -46,7 +46,7 @@ final class Tests {
         throw new AssertionError("it did not fail with a " + type.getName());
     }
 
-    /** Ends the program, with 1 if a test has failed. */
+    /** Exits with status 1 if a test has failed, and otherwise with 0. */
     static void end() {
         System.exit(failed == 0 ? 0 : 1);
     }

@@ -1,5 +1,5 @@
-// What a program may give to the binding, and what it gets for it, on the library that answers as
-// told (../standin): signals, bytes of other realms, stacks, where the servers are.
+// Tests the binding's arguments and results on the mock library (../standin): abort signals, bytes
+// from other realms, stack traces and server addresses.
 'use strict';
 
 const assert = require('node:assert');
@@ -8,7 +8,7 @@ const vm = require('node:vm');
 const { Client, Kv } = require('../../../bindings/node');
 
 const ENDPOINT = '127.0.0.1:1';
-delete process.env.RAFTCS_ENDPOINTS; // of a cluster by hand
+delete process.env.RAFTCS_ENDPOINTS; // ignore a developer's own cluster
 
 async function withClient(run) {
   const client = new Client(ENDPOINT);
@@ -33,7 +33,7 @@ test('one signal serves thousands of calls, and ends them all', () => withClient
     assert.deepStrictEqual([reason.code, reason.cause.message], ['CANCELLED', 'enough']);
   }
   assert.ok((await Promise.all(readers)).every(({ done }) => done));
-  await new Promise((resolve) => { setImmediate(resolve); }); // warnings come in a tick of their own
+  await new Promise((resolve) => { setImmediate(resolve); }); // warnings arrive in a later tick
   process.off('warning', warn);
   assert.deepStrictEqual(warnings, []);
 }));

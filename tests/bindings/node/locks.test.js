@@ -1,11 +1,11 @@
-// Locks whose sessions answer as told: what a real cluster does only by luck.
+// Tests locks with scripted sessions, for orders of events that are rare on a real cluster.
 'use strict';
 
 const assert = require('node:assert');
 const test = require('node:test');
 const { Client, Kv } = require('../../../bindings/node');
 
-/** A client whose locks get these answers, one for each command; it keeps what became of them. */
+/** Returns a client whose lock sessions get these replies, one per command, and are recorded. */
 function clientOf(...answers) {
   const made = [];
   const companion = () => {
@@ -24,7 +24,7 @@ function clientOf(...answers) {
 const grant = (fence) => () => ({ appCode: 0, data: Buffer.from([0x91, fence]) });
 const never = () => new Promise(() => {});
 
-async function expired() { // an error as the library makes it
+async function expired() { // returns a real error from the library
   const client = new Client({ 'client.endpoints': 'tcp://127.0.0.1:1' });
   try {
     await client.submit('any', 'lose');
@@ -91,7 +91,7 @@ test('callers of one client take turns, and a lost session ends the turn', async
   const third = kv.lock('door');
   await assert.rejects(late, { code: 'TIMED_OUT' });
   await assert.rejects(kv.lock('door', { timeout: 0 }), { code: 'TIMED_OUT' });
-  await kv.unlock('door', 1); // the answer is that of `unlock`
+  await kv.unlock('door', 1); // this consumes the reply scripted for `unlock`
   assert.strictEqual(await second, 2);
   assert.deepStrictEqual(given, [1, 2]);
   assert.strictEqual(client.made.length, 1, 'the session was free again');

@@ -1,4 +1,4 @@
-// Callers of one client and their locks, on a real server; cluster.py starts it.
+// Tests locks of several callers that share a client. cluster.py starts the server.
 'use strict';
 
 const assert = require('node:assert');

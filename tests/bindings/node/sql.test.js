@@ -1,4 +1,4 @@
-// sql.js without a server: what a program may give, what is sent for it, and what is not.
+// Tests which arguments sql.js accepts and which messages it sends, without a server.
 'use strict';
 
 const assert = require('node:assert');
@@ -16,9 +16,9 @@ const { pack, unpack } = require('../../../bindings/node/msgpack.js');
 const BINDING = path.join(__dirname, '../../../bindings/node');
 const TIMED_OUT = -203;
 const UNKNOWN = 3;
-const RESULT = [[], [], 1, 7]; // one row has changed, and it has the number 7
+const RESULT = [[], [], 1, 7]; // one row changed, and its rowid is 7
 
-/** A client that notes what it is to send, and answers each message by `answer(kind, message)`. */
+/** Returns a client that records its messages, and answers each with `answer(kind, message)`. */
 function clientOf(answer = () => [RESULT]) {
   const sent = [];
   const send = (kind) => async (service, payload, options) => {
@@ -94,7 +94,7 @@ test('calls of one connection go one after the other, and can be given up meanwh
   const error = await given.then(() => assert.fail('it was not given up'), (reason) => reason);
   assert.deepStrictEqual([error.code, error.outcome, error.cause.message],
     ['CANCELLED', 'not_applied', 'enough']);
-  assert.ok(isBusy); // that did not wait for the first one
+  assert.ok(isBusy); // it did not wait for the first call
   await Promise.all([first, last]);
   assert.deepStrictEqual(client.sent.map(({ message }) => message[1][0][0]),
     ['delete from a', 'delete from c']);

@@ -1,11 +1,12 @@
-// client.js on the library that answers as told (../standin): what the shared cases cannot ask for.
+// Tests client.js on the mock library (../standin), for behaviour that the shared cases cannot
+// express.
 'use strict';
 
 const assert = require('node:assert');
 const { test } = require('node:test');
 const { Client, Kv, Queue } = require('../../../bindings/node');
 
-delete process.env.RAFTCS_ENDPOINTS; // of a cluster by hand
+delete process.env.RAFTCS_ENDPOINTS; // ignore a developer's own cluster
 
 async function withClient(settings, run) {
   const client = new Client({ 'client.endpoints': 'tcp://127.0.0.1:1', ...settings });
@@ -47,7 +48,7 @@ test('calls wait for room, in order, and can be given up meanwhile', () =>
     const waiting = ['a', 'b', 'c'].map((text) => client.submit('any', `echo ${text}`));
     abort.abort();
     assert.strictEqual((await given).outcome, 'not_applied');
-    const other = client.submit('any', 'release'); // it waits as well: nothing may overtake
+    const other = client.submit('any', 'release'); // this waits too, to keep the order
     await assert.rejects(Promise.race([...waiting, other,
       new Promise((_, reject) => { setTimeout(reject, 50, new Error('nothing')); })]), /nothing/);
     await client.close();

@@ -1,4 +1,4 @@
-// An exported session names each command until the program has its answer; cluster.py starts the
+// An exported session lists each command until the program has its reply. cluster.py starts the
 // server.
 'use strict';
 
@@ -6,7 +6,7 @@ const assert = require('node:assert');
 const test = require('node:test');
 const { Client, Kv } = require('../../../bindings/node');
 
-const ENTRY = 9; // bytes of a token for each command that it names, if their ids follow one another
+const ENTRY = 9; // token bytes for each listed command, if their ids are consecutive
 
 test('each caller has its answer when it runs, and the others have not', async () => {
   const client = await Client.connect(process.env.RAFTCS_ENDPOINTS);

@@ -1,5 +1,5 @@
-// How the stream of a watcher is read and ended; cluster.py starts the server. What it tells is in
-// the shared cases.
+// Tests reading and ending a watcher's stream. The shared cases cover the stream's contents.
+// cluster.py starts the server.
 'use strict';
 
 const assert = require('node:assert');

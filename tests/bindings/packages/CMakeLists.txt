@@ -1,5 +1,5 @@
-# Each binding installed outside the source tree, with the language's own tool. Where that is not
-# there the test is reported as skipped.
+# These tests install each binding outside the source tree with the language's own tool. A test is
+# reported as skipped if that tool is missing.
 
 # rcs_package(LANGUAGE TOOLS CONDITION...)
 function(rcs_package language tools)
@@ -14,7 +14,7 @@ function(rcs_package language tools)
 endfunction()
 
 find_program(RAFTCS_NPM npm)
-# The system's Python may have them where another comes first in the path.
+# The system's Python may have the packaging modules even if the first Python in PATH does not.
 set(packaging_python ${Python3_EXECUTABLE})
 foreach(python ${Python3_EXECUTABLE} /usr/bin/python3)
   execute_process(COMMAND ${python} -c "import setuptools, wheel, pip"

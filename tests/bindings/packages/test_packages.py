@@ -20,7 +20,7 @@ from cluster import Cluster  # noqa: E402  (needs the path above)
 
 PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check")
 PIP_OPTIONS = ("--no-deps", "--no-build-isolation", "--no-index")
-# Go takes modules by host; git is told where this one is.
+# Go identifies modules by host name, and git's configuration maps this one to the snapshot.
 GO_HOST = "git.example"
 
 
@@ -33,7 +33,7 @@ def run(*command, folder, **environment):
 
 
 def snapshot(folder):
-    """A repository with the tree as it is now."""
+    """Creates a git repository from the current source tree."""
     git = ("git", "-c", "user.name=test", "-c", "user.email=test@localhost",
            "--git-dir", os.path.join(folder, ".git"))
     run("git", "init", "--quiet", "--initial-branch", "main", folder, folder=ROOT)

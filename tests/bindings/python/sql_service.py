@@ -18,11 +18,11 @@ class OneServer:
         cls.numbers = itertools.count(1)
 
     def create(self):
-        """A new database; the name of its service."""
+        """Creates a database and returns the name of its service."""
         name = f"db{next(self.numbers)}"
         self.client.admin("service_create", {"name": name, "type": "org.raftcs.sql"})
         return name
 
     def connect(self, service=None, **options):
-        """A connection to a database, or to a new one. They share a client."""
+        """Connects to a database, by default a new one. All connections share one client."""
         return sql.connect(self.client, service or self.create(), **options)

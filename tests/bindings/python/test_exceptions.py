@@ -16,7 +16,7 @@ from raftcs import errors, kv
 
 
 def classes():
-    """Every exception that a module of the package has."""
+    """Finds every exception class in the package's modules."""
     found = set()
     for module in pkgutil.iter_modules(raftcs.__path__, "raftcs."):
         for value in vars(importlib.import_module(module.name)).values():

@@ -97,7 +97,7 @@ class Statements(OneServer, unittest.TestCase):
             self.assertEqual(db.execute(statement, ["tea"], name="tea-1").rowcount, 1)
             self.assertFalse(db.in_transaction)
         many = [["milk", 1], ["salt", 2]]
-        self.db.execute("pragma foreign_keys = on")  # goes along, and does not count
+        self.db.execute("pragma foreign_keys = on")  # sent with each command, but not counted
         for db in (self.db, other, self.db):
             added = db.cursor().executemany("insert into stock values (?, ?)", many, name="more-1")
             self.assertEqual(added.rowcount, 2)
@@ -174,7 +174,7 @@ class Statements(OneServer, unittest.TestCase):
         self.assertEqual([column[0] for column in found.description], ["price", "o", "other"])
 
     def test_rows_with_names(self):
-        for factory in (sql.Row, sqlite3.Row):  # programs have the second one
+        for factory in (sql.Row, sqlite3.Row):  # existing programs use sqlite3.Row
             self.db.row_factory = factory
             row = self.db.execute("select 1 as a, 2 as b").fetchone()
             self.assertEqual((row["a"], row["B"], row[1], row[-1], row[:1]), (1, 2, 2, 2, (1,)))

@@ -134,7 +134,7 @@ class CDriver:
         return not self.function("get_autocommit")(self.db)
 
     def call(self, how: str, text: str, *values: Any) -> Tuple[Any, ...]:
-        """As that of PythonDriver."""
+        """See PythonDriver.call."""
         if how == "executemany":
             text = ";".join(text.replace("?", str(value)) for value, in values[0])
         if how == "executescript" and self.in_transaction():
@@ -165,7 +165,7 @@ class RunnerDriver:
         return list(answer)
 
     def in_transaction(self) -> bool:
-        """Not every driver can be asked."""
+        """Probes with BEGIN, because not every driver reports its transaction state."""
         return self.ask("sql", "begin")[0] == "refused" or not self.ask("sql", "rollback")
 
     def call(self, how: str, text: str, *values: Any) -> Tuple[Any, ...]:
@@ -184,7 +184,7 @@ class RunnerDriver:
             for row in answer]
         if how == "executescript" or not text.startswith(("insert into c", "replace")):
             return 0, rows
-        if rows:  # of RETURNING id, where not every driver has a count
+        if rows:  # rows of RETURNING id, for which not every driver reports a count
             return 0, rows, len(rows), int(rows[-1][0] or 0)
         return 0, rows, int(answer[1]), int(self.ask("sqlid")[0])
 

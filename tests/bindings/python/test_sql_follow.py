@@ -138,7 +138,7 @@ class Follow(OneServer, unittest.TestCase):
             process.send_signal(signal.SIGSTOP)
             for n in (1, 2):
                 self.db.execute("insert into log values (?)", [n])
-                time.sleep(3)  # its session ends meanwhile
+                time.sleep(3)  # its session expires meanwhile
             process.send_signal(signal.SIGCONT)
             self.db.execute("insert into log values (3)")
             self.assertRegex(process.communicate(timeout=30)[0], r"\A1\n2\n3\nlost [1-9]\n\Z")

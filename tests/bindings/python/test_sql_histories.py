@@ -1,9 +1,9 @@
 """Random SQL transactions of many connections are strictly serializable: a serial execution, in an
 order that agrees with real time, would have read the same values.
 
-Each transaction reads lists and appends its own number to some. The lists tell in which order the
-writers came, and what a reader saw tells its place among them. An order exists if these relations
-have no cycle. RAFTCS_SEED repeats a run's choices, though not its timing.
+Each transaction reads lists and appends its own number to some. The lists show the order of the
+writers, and what a reader saw determines its place among them. A serial order exists if these
+relations have no cycle. RAFTCS_SEED repeats a run's choices, though not its timing.
 """
 import collections
 import itertools
@@ -28,7 +28,7 @@ class Transaction:
         self.reads = {}
         self.appends = collections.Counter()
         self.begin = time.monotonic()
-        self.end = None  # while it is not known to be committed
+        self.end = None  # None until the transaction is known to have committed
 
     def read(self, name, text):
         """Records a read. The transaction's own numbers come last, and the prefix never changes."""
@@ -40,7 +40,7 @@ class Transaction:
 
 
 def run(db, transaction, choose):
-    """A few statements; some rows are not fetched, and some changes are taken back."""
+    """Runs a few statements. Some rows are not fetched, and some changes are rolled back."""
     db.execute("begin")
     for _ in range(choose.randrange(1, 5)):
         name, what = choose.randrange(LISTS), choose.random()
@@ -104,7 +104,7 @@ class Histories(unittest.TestCase):
     def work(self, endpoints, thread):
         try:
             self.run_many(endpoints, thread)
-        except Exception as error:  # which a thread would only print
+        except Exception as error:  # the thread would only print it
             self.errors.append(error)
 
     def run_many(self, endpoints, thread):

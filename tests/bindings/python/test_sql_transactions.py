@@ -1,4 +1,4 @@
-"""Transactions of raftcs.sql: they lock nothing, and take effect as if they had run one by one."""
+"""Transactions of raftcs.sql take no locks and are serializable."""
 import os
 import signal
 import threading
@@ -83,7 +83,7 @@ class Transactions(OneServer, unittest.TestCase):
     def test_a_change_to_unread_rows_is_no_conflict(self):
         self.db.execute("begin")
         cursor = self.db.execute("select item from stock order by item")
-        self.assertEqual(cursor.fetchone(), ("milk",))  # and not what follows
+        self.assertEqual(cursor.fetchone(), ("milk",))  # later rows are not read
         self.db.execute("update stock set n = n + 1")
         self.db.execute("insert into log(text) values ('up')")
         self.other.execute("insert into stock values ('rice', 1)")
@@ -154,7 +154,7 @@ class Transactions(OneServer, unittest.TestCase):
         self.db.execute("update stock set n = 1")
         with mock.patch.object(self.db, "_send", side_effect=KeyboardInterrupt):
             self.assertRaises(KeyboardInterrupt, self.db.execute, "delete from stock")
-        # As a signal handler does, in the middle of a statement.
+        # Commit in the middle of a statement, as a signal handler might.
         with mock.patch.object(self.client, "query", lambda *_, **__: self.db.commit() or Reply(
                 b"", 0, 1, 1)):
             self.assertRaises(sql.ServiceError, self.db.execute, "delete from stock")
@@ -253,7 +253,7 @@ class Transactions(OneServer, unittest.TestCase):
     def test_executemany_that_fails_midway(self):
         with self.assertRaises(sql.IntegrityError):
             self.db.executemany("insert into stock values (?, 1)", [["a"], ["tea"], ["b"]])
-        self.db.commit()  # what came before it was done, as in sqlite3
+        self.db.commit()  # the earlier statements took effect, as in sqlite3
         self.assertEqual(self.stock(), {"tea": 5, "milk": 7, "a": 1})
 
     def test_executemany_begins_before_it_takes_parameters(self) -> None:
@@ -385,7 +385,7 @@ class Unknown(OneServer, unittest.TestCase):
             self.assertIsInstance(raised.exception, sql.DatabaseError)
             self.assertNotIsInstance(raised.exception, sql.OperationalError)
             db.timeout = 20
-            db.commit()  # nothing is left of it
+            db.commit()  # no transaction is left to commit
             self.assertLess(db.execute("select n from counter").fetchone()[0], 2)
 
 

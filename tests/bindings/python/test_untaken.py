@@ -21,12 +21,12 @@ class Untaken(OneCluster, unittest.IsolatedAsyncioTestCase):
             client.wait_connected()
             self.none = len(client.export_session())
             pending = [client.start_submit('kv', kv.incr('a').payload) for _ in range(3)]
-            client.query('kv', kv.get('a').payload)  # takes the events of all
+            client.query('kv', kv.get('a').payload)  # dequeues the events of all commands
             wait_for(lambda: kv.Kv(client).get('a') and all(p.done() for p in pending))
             self.assertEqual(self.named(client), 3)
             pending[0].result()
             self.assertEqual(self.named(client), 2)
-            del pending[1]  # nobody can ask for it any more
+            del pending[1]  # its reply can no longer be requested
             self.assertEqual(self.named(client), 1)
             pending[1].result()
             pending[1].result()
@@ -38,7 +38,7 @@ class Untaken(OneCluster, unittest.IsolatedAsyncioTestCase):
             for size, waiting in ((LARGE, 0), (LARGE - 100, 1)):
                 store.put('large', b'x' * size)
                 client._queue.settle()
-                # The reply has the value that is there, instead of the one that was expected.
+                # A failed cas returns the current value, which makes the reply large.
                 command = kv.cas('large', 'other', 'new')
                 self.assertGreater(len(client.submit('kv', command.payload).data), size)
                 self.assertEqual(len(client._queue._given), waiting)
@@ -64,7 +64,7 @@ class Untaken(OneCluster, unittest.IsolatedAsyncioTestCase):
                 nonlocal had
                 await client.submit('kv', kv.incr('c').payload)
                 had += 1
-                # Only the others are listed. With this one, an equal command would not run.
+                # Only the others are listed. If this one were, an identical command would not run.
                 self.assertEqual(self.named(client), MANY - had)
 
             await asyncio.gather(*[one() for _ in range(MANY)])

@@ -45,7 +45,7 @@ class Blocking(OneCluster, unittest.TestCase):
 
             def handle(job):
                 run.append(job.payload)
-                if job.payload == b"first":  # an operator ends the one that waits here
+                if job.payload == b"first":  # an operator ends the job that waits at this worker
                     client.submit("queue", msgpack.pack(["done", jobs[1], None]))
 
             self.assertEqual(worker.work(handle, idle=3), 2)
@@ -54,7 +54,7 @@ class Blocking(OneCluster, unittest.TestCase):
 
 class Asyncio(OneCluster, unittest.IsolatedAsyncioTestCase):
     async def worker(self, name, capacity=1, **settings):
-        """One of a new queue."""
+        """Returns a worker for a new queue."""
         worker = await queue.async_worker(config(self.cluster), name, capacity)
         self.addAsyncCleanup(worker.client.close)
         await worker.create(name, **settings)

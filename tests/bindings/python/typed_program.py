@@ -1,4 +1,4 @@
-"""A program as a type checker sees it: see test_typing.py. It is not run."""
+"""test_typing.py type-checks this program. It is never run."""
 import asyncio
 
 import raftcs

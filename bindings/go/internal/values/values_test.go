@@ -41,7 +41,7 @@ func TestASharedDefaultKeepsItsChanges(t *testing.T) {
 	shared := state{Named: map[string][]byte{}}
 	early := InitialOf(reflect.ValueOf(shared))
 	shared.Named["a"] = []byte{1}
-	// A later instance of the same process finds the default changed already.
+	// A later instance in the same process finds that the default has already changed.
 	for _, initial := range []Initial{early, InitialOf(reflect.ValueOf(shared))} {
 		data, _ := AppendState(nil, reflect.ValueOf(shared), initial)
 		found, err := restore(data, state{Named: map[string][]byte{}})
@@ -81,7 +81,7 @@ func TestTimesAndBigNumbersSurvive(t *testing.T) {
 	if found, err := restored(original, library{}); err != nil || !reflect.DeepEqual(found, original) {
 		t.Error(found, err)
 	}
-	// A stored format.
+	// This sample pins the stored format.
 	sample := "\x82\xa3sum\xa2-7\xa5times\x91\x83\xa8location\xa3UTC\xabnanoseconds\x06\xa7seconds\x05"
 	data, err := save(library{[]time.Time{at.UTC()}, big.NewInt(-7)}, library{})
 	if string(data) != sample {

@@ -23,7 +23,7 @@ const window = 1000
 
 var all = context.Background()
 
-// word is bytes, or nil, as a word.
+// word encodes bytes, or nil, as a word of the runner's protocol.
 func word(value []byte) string {
 	if value == nil {
 		return "-"
@@ -93,13 +93,13 @@ type runner struct {
 	databases map[string]*database
 }
 
-// stream is a watcher, and what ends it.
+// stream holds a watcher and the function that cancels it.
 type stream struct {
 	changes <-chan raftcs.Change
 	end     context.CancelFunc
 }
 
-// caller has or wants a lock.
+// caller holds a lock or waits for one.
 type caller struct {
 	lock  *raftcs.Lock
 	err   error
@@ -120,7 +120,7 @@ func (r *runner) open(settings map[string]string, session []byte) error {
 	return err
 }
 
-// within is a context with the time limit of a request's last word, if it has one.
+// within returns a context with the timeout in the request's last word, if there is one.
 func within(words []string, at int) (context.Context, context.CancelFunc) {
 	if len(words) <= at {
 		return context.WithCancel(all)
@@ -171,7 +171,8 @@ func (r *runner) many(key string, count int) (string, error) {
 	return fmt.Sprint(len(seen), " ", largest), failure
 }
 
-// Goroutines go on side by side, so others may have their answers already when one looks.
+// Goroutines run concurrently, so others may already have their replies when one exports the
+// session.
 func (r *runner) collect(key string, count int) (string, error) {
 	none, err := r.client.ExportSession()
 	if err != nil {
@@ -218,7 +219,7 @@ func textOf(change raftcs.Change) (string, error) {
 	}
 }
 
-// summary says how many keys there are, if they are in order, and the ends.
+// summary checks that the keys are sorted, and returns their number and the first and last key.
 func summary(keys []string) string {
 	for i := range keys {
 		if i > 0 && keys[i-1] >= keys[i] {
@@ -270,7 +271,7 @@ func holderText(found raftcs.Holder, ok bool, err error) (string, error) {
 	return fmt.Sprint(found.Fence, " ", word(found.Value), " ", found.Waiting), nil
 }
 
-// keys runs the verbs of many keys and of watchers; false: it is none of them.
+// keys runs the verbs for multiple keys and for watchers. known is false for other verbs.
 func (r *runner) keys(verb string, words []string) (answer string, err error, known bool) {
 	answer = "ok"
 	switch verb {
@@ -365,7 +366,7 @@ func (r *runner) rangeOf(words []string) (string, error) {
 	return strings.Join(found, " "), err
 }
 
-// session runs the verbs of clients and sessions; false: it is none of them.
+// session runs the verbs for clients and sessions. known is false for other verbs.
 func (r *runner) session(verb string, words []string) (answer string, err error, known bool) {
 	answer = "ok"
 	switch verb {
@@ -404,7 +405,7 @@ func (r *runner) session(verb string, words []string) (answer string, err error,
 	return answer, err, true
 }
 
-// lock runs the verbs of locks and elections; false: it is none of them.
+// lock runs the verbs for locks and elections. known is false for other verbs.
 func (r *runner) lock(verb string, words []string) (answer string, err error, known bool) {
 	answer = "ok"
 	switch verb {

@@ -1,4 +1,4 @@
-// The verbs of SQL, by way of database/sql.
+// The SQL verbs, implemented with database/sql.
 package main
 
 import (
@@ -12,13 +12,13 @@ import (
 	"raftcs/sqldriver"
 )
 
-// database is one connection, as some cases are about two of them.
+// database is a single connection, because some cases depend on which connection runs a statement.
 type database struct {
 	pool *sql.DB
 	conn *sql.Conn
 	tx   *sql.Tx
 	last sql.Result
-	ctx  context.Context // of the next statement
+	ctx  context.Context // the context for the next statement
 
 	changes  <-chan sqldriver.Change
 	unfollow context.CancelFunc
@@ -56,7 +56,7 @@ func (d *database) query(text string, values ...any) (*sql.Rows, error) {
 	return d.conn.QueryContext(d.ctx, text, values...)
 }
 
-// sqlValue reads i:5, r:1.5, t:text, b:bytes or -, with a name= before it or none.
+// sqlValue parses i:5, r:1.5, t:text, b:bytes or -, with an optional name= prefix.
 func sqlValue(text string) any {
 	if name, value, isNamed := strings.Cut(text, "="); isNamed {
 		return sql.Named(name, sqlValue(value))
@@ -235,7 +235,7 @@ func (d *database) toldAll(count int64) (string, error) {
 	return fmt.Sprint(first, " ", last), nil
 }
 
-// sql runs the verbs of SQL; false: it is none of them.
+// sql runs the SQL verbs. known is false for other verbs.
 func (r *runner) sql(verb string, words []string) (answer string, err error, known bool) {
 	if verb == "sqlopen" {
 		return "ok", r.openDatabase(words[0], words[1:]), true
@@ -265,7 +265,7 @@ func (r *runner) sql(verb string, words []string) (answer string, err error, kno
 		answer, err = d.count(text)
 	case "sqlid":
 		id, unasked := d.last.LastInsertId()
-		if unasked != nil { // until the transaction ended; the connection knows it still
+		if unasked != nil { // the transaction has ended, but the connection still knows the id
 			err = d.conn.QueryRowContext(all, "select last_insert_rowid()").Scan(&id)
 		}
 		answer = fmt.Sprint(id)

@@ -1,4 +1,4 @@
-// Calls.java: the verbs of any state machine, and many calls at once.
+// Calls.java: the verbs that work with any state machine, and those for concurrent calls.
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -76,7 +76,7 @@ final class Calls {
         return seen.size() + " " + seen.stream().mapToLong(number -> number).max().orElse(0);
     }
 
-    /** One after the other, until none is left. */
+    /** Increments the key sequentially until {@code left} reaches zero. */
     private static CompletableFuture<Void> increment(Kv<byte[], byte[]> kv, byte[] key,
             AtomicInteger left, java.util.function.LongConsumer onNumber) {
         if (left.getAndDecrement() <= 0) {
@@ -88,7 +88,7 @@ final class Calls {
         });
     }
 
-    /** After each answer that it looks at, an exported session names the others. */
+    /** Checks that after each consumed reply, an exported session lists the remaining commands. */
     private String collect(byte[] key, int count) {
         int none = runner.client.exportSession().length;
         List<CompletableFuture<Long>> calls = new ArrayList<>();

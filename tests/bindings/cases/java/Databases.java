@@ -1,4 +1,4 @@
-// Databases.java: the verbs of SQL, by way of JDBC.
+// Databases.java: the SQL verbs, implemented with JDBC.
 import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
@@ -22,7 +22,7 @@ final class Databases {
     private static final class Database {
         final Connection connection;
         PreparedStatement last;
-        String nextName; // of the next command; null: none
+        String nextName; // the next command's idempotency key, or null
         Follower changes;
 
         Database(Connection connection) {
@@ -129,7 +129,7 @@ final class Databases {
         return rows.isEmpty() ? "none" : String.join(" ", rows);
     }
 
-    /** i:5, r:1.5, t:text, b:bytes or -, with a name= before it or none. */
+    /** Binds i:5, r:1.5, t:text, b:bytes or -, with an optional name= prefix. */
     private static void bind(PreparedStatement statement, int i, String word) throws SQLException {
         int name = word.indexOf('=');
         String value = word.substring(name + 1);
@@ -187,7 +187,7 @@ final class Databases {
         return count + " " + sum;
     }
 
-    /** In a transaction the key that was generated; the connection knows it still after that. */
+    /** Returns the generated key in a transaction, and asks the connection outside one. */
     private static String lastId(Database database) throws SQLException {
         if (!database.connection.getAutoCommit()) {
             try (ResultSet keys = database.last.getGeneratedKeys()) {

@@ -1,4 +1,4 @@
-// Keys.java: the verbs of the kv service, but its locks.
+// Keys.java: the verbs of the kv service, except those for locks.
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;

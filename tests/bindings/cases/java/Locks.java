@@ -11,7 +11,7 @@ import org.raftcs.Leadership;
 
 final class Locks {
     private final Runner runner;
-    private final Map<String, Grant> grants = new HashMap<>(); // of callers
+    private final Map<String, Grant> grants = new HashMap<>(); // by caller
     private final Map<String, CompletableFuture<Grant>> turns = new HashMap<>();
     private Kv<String, String> kv;
 

@@ -14,12 +14,12 @@ import org.raftcs.RaftcsException;
 import org.raftcs.RefusedException;
 
 public final class Runner {
-    /** What a verb does with its words; its answer. */
+    /** Runs a verb with its arguments and returns the reply. */
     interface Verb {
         String run(List<String> words) throws Exception;
     }
 
-    /** The same without an answer of its own. */
+    /** A verb that returns no value. */
     interface Act {
         void run(List<String> words) throws Exception;
     }
@@ -28,7 +28,7 @@ public final class Runner {
 
     final Map<String, Verb> verbs = new HashMap<>();
     Client client;
-    private final List<Runnable> followers; // told of each new client
+    private final List<Runnable> followers; // called for each new client
 
     private Runner() {
         Calls calls = new Calls(this);

@@ -44,7 +44,7 @@ final class Words {
         return is ? "yes" : "no";
     }
 
-    /** How many keys, if they are in order, and the ends. */
+    /** Checks that the keys are sorted, and returns their number and the first and last key. */
     static String summary(List<byte[]> keys) {
         for (int i = 1; i < keys.size(); i++) {
             if (Arrays.compareUnsigned(keys.get(i - 1), keys.get(i)) >= 0) {

@@ -1,4 +1,4 @@
-"""What SQLAlchemy's own tests for dialects need of pytest; see test_sql_sqlalchemy.py."""
+"""The pytest setup for SQLAlchemy's dialect test suite; see test_sql_sqlalchemy.py."""
 import sqlite3
 
 import pytest
@@ -16,7 +16,7 @@ registry.register("raftcs.raftcs", "raftcs.frameworks.sqlalchemy", "Dialect")
 
 @event.listens_for(engine.Engine, "connect")
 def as_sqlite_has_it(connection, _):
-    """Some of its tables refer to others that they do not match."""
+    """Turns foreign keys off, because some of the suite's tables have mismatched references."""
     connection.execute("PRAGMA foreign_keys = OFF")
     if isinstance(connection, sqlite3.Connection):
         connection.execute("PRAGMA synchronous = OFF")
@@ -24,7 +24,7 @@ def as_sqlite_has_it(connection, _):
 
 @pytest.fixture(autouse=True)
 def missing_requirements(request):
-    """Leaves these out on both drivers, which requirements.py cannot express."""
+    """Skips tests on both drivers where requirements.py cannot express the condition."""
     params = getattr(getattr(request.node, "callspec", None), "params", {})
     if params.get("use_schema") or params.get("use_schema_fixture"):
         pytest.skip("needs ATTACH")

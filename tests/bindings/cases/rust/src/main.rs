@@ -70,7 +70,7 @@ fn hex(text: &str) -> Vec<u8> {
         .collect()
 }
 
-/// What belongs to one client.
+/// A client and the state that belongs to it.
 struct Session {
     client: Client,
     kv: Kv,
@@ -87,7 +87,7 @@ fn text_of(change: Change) -> String {
     }
 }
 
-/// How many keys there are, if they are in order, and the ends.
+/// Checks that the keys are sorted, and returns their number and the first and last key.
 fn summary(keys: &[Vec<u8>]) -> String {
     if keys.windows(2).any(|pair| pair[0] >= pair[1]) {
         return "not in order".to_owned();
@@ -102,7 +102,7 @@ fn holder_text(found: Option<Holder>) -> String {
     })
 }
 
-/// Who has or wants a lock.
+/// The callers that hold or wait for a lock.
 struct Callers {
     locks: Locks,
     held: HashMap<String, Lock>,
@@ -121,7 +121,7 @@ impl Callers {
         self.held.get(caller).map_or(false, Lock::is_held)
     }
 
-    /// None: it is none of these verbs.
+    /// Returns None for a verb that is not about locks.
     fn run(&mut self, verb: &str, words: &[&str]) -> Option<Result<String>> {
         let time = |at: usize| Duration::from_millis(number(words[at]));
         Some(match verb {
@@ -181,7 +181,7 @@ impl Runner {
     }
 
     fn run(&mut self, verb: &str, words: &[&str]) -> Result<String> {
-        let options = Options::default(); // the servers are those of RAFTCS_ENDPOINTS
+        let options = Options::default(); // RAFTCS_ENDPOINTS names the servers
         match verb {
             "open" => return self.open(options, words),
             "at" => return self.open(Options::new(words[0]), &[]),
@@ -430,7 +430,7 @@ fn take(calls: &mut VecDeque<Call<i64>>, seen: &mut BTreeSet<i64>, count: usize)
     Ok(())
 }
 
-/// The client with the time limit of a request's third word, if it has one.
+/// Returns the client with the timeout in the request's third word, if there is one.
 fn limited(client: &Client, words: &[&str]) -> Client {
     let ms = words.get(2).map(|text| Duration::from_millis(number(text)));
     ms.map_or_else(|| client.clone(), |ms| client.with_timeout(ms))

@@ -7,7 +7,7 @@ use raftcs::sql::{
 use raftcs::{block_on, Client};
 use std::collections::HashMap;
 
-/// Both kinds of connection. Verbs that need no connection of their own run with both.
+/// A blocking and an asynchronous connection. Verbs that are not tied to one run on both.
 struct Database {
     blocking: Connection,
     asynchronous: aio::Connection,
@@ -65,7 +65,7 @@ fn run(db: &Connection, words: &[&str]) -> Result<String> {
     Ok(if rows.is_empty() { "none".to_owned() } else { rows.join(" ") })
 }
 
-/// The other kind of connection runs it again.
+/// Runs a statement with an idempotency key, and then repeats it on the asynchronous connection.
 fn named(db: &mut Database, name: &str, words: &[&str]) -> Result<String> {
     let answer = run(db.blocking.with_name(name), words)?;
     let at = words.iter().position(|word| *word == ";").unwrap_or(words.len());
@@ -157,7 +157,7 @@ fn add(db: &mut Database, count: usize) -> Result<()> {
         };
         match one {
             Ok(()) => added += 1,
-            Err(Error::Conflict) => {} // thirty attempts may not be enough where many add
+            Err(Error::Conflict) => {} // thirty attempts may not be enough under contention
             Err(error) => return Err(error),
         }
     }
@@ -202,7 +202,7 @@ fn told_all(changes: &mut Follower, count: usize) -> Result<String> {
 }
 
 impl Databases {
-    /// What SQLite refuses is an answer.
+    /// An SQLite error is returned as a reply rather than as a failure.
     pub fn run(&mut self, client: &Client, verb: &str, words: &[&str]) -> raftcs::Result<String> {
         match self.answer(client, verb, words[0], &words[1..]) {
             Ok(answer) => Ok(answer),

@@ -6,7 +6,7 @@
 cmake_minimum_required(VERSION 3.22)
 project(raftcs VERSION 0.5.0 LANGUAGES C CXX)
 
-# In another project it is only the library, and built as far as that project links it.
+# Inside another project, only the library is defined, and only what that project links is built.
 option(RAFTCS_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(RAFTCS_TOOLS "Build raftcs-server, raftcs, raftcs-bench, raftcs-plugin-check, raftcs-sim"
   ${PROJECT_IS_TOP_LEVEL})
@@ -16,7 +16,7 @@ option(RAFTCS_STATIC "Build libraftcs.a too" ON)
 option(RAFTCS_SIMULATOR "Build raftcs-sim with the tools" ON)
 option(RAFTCS_MUTANTS "For tests/mutants only: bugs that RAFTCS_BUG=ID switches in" OFF)
 set(RAFTCS_SANITIZE "" CACHE STRING "Sanitizers: \"address,undefined\" or \"thread\"")
-# Who builds the tests builds again after small changes; others build once.
+# Developers, who build the tests, rebuild after small changes. Other users build once.
 if(RAFTCS_TESTS)
   set(builds_once OFF)
 else()
@@ -43,7 +43,7 @@ if(NOT CMAKE_BUILD_TYPE AND PROJECT_IS_TOP_LEVEL)
 endif()
 find_program(CCACHE ccache)
 if(CCACHE)
-  # What ccache asks for to work with precompiled headers.
+  # ccache needs these settings to work with precompiled headers.
   set(CMAKE_CXX_COMPILER_LAUNCHER
     ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
@@ -70,7 +70,7 @@ rcs_folder(net DEPS base sys wire LINK PkgConfig::ZMQ)
 rcs_folder(http DEPS base sys)
 rcs_folder(isolated DEPS base rsm wire sys files plugin net LINK ${CMAKE_DL_LIBS})
 if(RAFTCS_SANITIZE STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  target_compile_options(rcs_http PRIVATE -Wno-tsan)  # Boost.Asio has fences, which it does not know
+  target_compile_options(rcs_http PRIVATE -Wno-tsan)  # TSan does not support Boost.Asio's fences
 endif()
 rcs_folder(client DEPS base sys wire net config LINK Threads::Threads)
 rcs_folder(server DEPS base raft rsm wire sys storage files net plugin isolated tables config http LINK Threads::Threads)

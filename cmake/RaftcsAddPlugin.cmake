@@ -1,10 +1,11 @@
 # raftcs_add_plugin(name source...): builds <name>.so, exporting raftcs_plugin_entry_v1 only.
-# The same for the plugins of this tree and for those of programs that found, fetched or added it.
+# It serves this tree's plugins, and those of projects that find, fetch or embed raftcs.
 function(raftcs_add_plugin name)
   add_library(${name} MODULE ${ARGN})
   set_target_properties(${name} PROPERTIES PREFIX "" OUTPUT_NAME ${name}
     CXX_VISIBILITY_PRESET hidden C_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
-  # The headers, not the library: what a plugin calls comes with the call.
+  # A plugin needs the headers but not the library, because the host passes its functions in each
+  # call.
   target_include_directories(${name} PRIVATE
     $<TARGET_PROPERTY:raftcs::raftcs,INTERFACE_INCLUDE_DIRECTORIES>)
   target_link_options(${name} PRIVATE

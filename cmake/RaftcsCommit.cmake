@@ -1,5 +1,5 @@
-# Writes OUT, a source that says from which commit SOURCE is. Not of a repository around it: sources
-# that were unpacked are of none that anybody knows.
+# Writes OUT, a source file with the commit id of SOURCE. An enclosing repository is ignored,
+# because the commit of unpacked sources is unknown.
 set(commit "")
 if(GIT AND EXISTS ${SOURCE}/.git)
   execute_process(COMMAND ${GIT} rev-parse --short=12 HEAD WORKING_DIRECTORY ${SOURCE}

@@ -17,7 +17,7 @@ if(CMAKE_THREAD_LIBS_INIT)
   list(APPEND CMAKE_REQUIRED_LINK_OPTIONS -pthread)
 endif()
 
-# Not by find_package: the package of msgpack-cxx requires Boost, which the client does not need.
+# Avoid find_package: the package of msgpack-cxx requires Boost, which the client does not need.
 find_path(RAFTCS_MSGPACK_INCLUDE msgpack.hpp)
 set(msgpack_major "")
 if(RAFTCS_MSGPACK_INCLUDE)

@@ -1,6 +1,6 @@
 # rcs_folder(name DEPS ... LINK ...): the static library rcs_<name> of src/<name>.
-# Every target gets the same warnings. The scripts make them errors only with the compilers of CI:
-# another compiler, or -O3, has others.
+# Every target gets the same warnings. The scripts make them errors only with the compilers of CI,
+# because other compilers, and -O3, give different warnings.
 set(RAFTCS_FOLDERS "")
 option(RAFTCS_WERROR "Warnings are errors" OFF)
 set(RAFTCS_WERROR_FLAG -Wno-error)  # for tests that run a compiler
@@ -18,12 +18,12 @@ if(RAFTCS_MUTANTS)
   target_compile_definitions(rcs_flags INTERFACE RAFTCS_MUTANTS)
 endif()
 if(RAFTCS_SANITIZE)
-  # g++ 12 sees uninitialised reads in variants where the sanitizers' instrumentation is; the
-  # release build keeps the warning.
+  # With sanitizers, g++ 12 falsely reports uninitialised reads in variants. The release build keeps
+  # the warning.
   target_compile_options(rcs_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   target_compile_options(rcs_flags INTERFACE -fsanitize=${RAFTCS_SANITIZE} -fno-omit-frame-pointer)
   target_link_options(rcs_flags INTERFACE -fsanitize=${RAFTCS_SANITIZE})
-  # Tests ask for these macros, which g++ defines and clang 14 does not.
+  # Tests check these macros, which g++ defines and clang 14 does not.
   foreach(kind ADDRESS THREAD)
     string(TOLOWER ${kind} name)
     if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND RAFTCS_SANITIZE MATCHES ${name})
@@ -32,8 +32,8 @@ if(RAFTCS_SANITIZE)
   endforeach()
 endif()
 
-# rcs_precompile(TARGET HEADER...): headers of libraries that take longer to read than the target's
-# own files. Own headers never: each file includes what it uses.
+# rcs_precompile(TARGET HEADER...): precompiles third-party headers that take longer to parse than
+# the target's own files. Never list raftcs headers, so that each file must include what it uses.
 function(rcs_precompile target)
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     target_compile_options(${target} PRIVATE -fpch-preprocess)
@@ -41,7 +41,7 @@ function(rcs_precompile target)
   target_precompile_headers(${target} PRIVATE ${ARGN})
 endfunction()
 
-# rcs_unity(TARGET): several of its sources in one compilation, if RAFTCS_UNITY asks for it.
+# rcs_unity(TARGET): compiles the target in unity batches if RAFTCS_UNITY is on.
 function(rcs_unity target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${RAFTCS_UNITY})
 endfunction()

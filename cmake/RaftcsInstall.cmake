@@ -27,7 +27,7 @@ install(FILES ${PROJECT_BINARY_DIR}/raftcsConfig.cmake ${PROJECT_BINARY_DIR}/raf
   cmake/RaftcsAddPlugin.cmake cmake/raftcs_plugin.map DESTINATION ${RAFTCS_CMAKE_DIR}
   COMPONENT development)
 
-# The prefix is where the file lies, so that an installed tree can be moved.
+# The prefix is relative to the file's location, so that an installed tree can be moved.
 if(IS_ABSOLUTE "${CMAKE_INSTALL_LIBDIR}" OR IS_ABSOLUTE "${CMAKE_INSTALL_INCLUDEDIR}")
   set(RAFTCS_PC_PREFIX ${CMAKE_INSTALL_PREFIX})
   set(RAFTCS_PC_LIBDIR ${CMAKE_INSTALL_FULL_LIBDIR})

@@ -1,4 +1,4 @@
-# The jar of the Java binding, with its native part and the library inside, where there is a JDK.
+# If a JDK is installed, builds the Java binding's jar, with its native code and the library inside.
 #
 # Makes the target raftcs_java, and sets RAFTCS_JAR and RAFTCS_JDK for the tests.
 find_program(RAFTCS_JAVAC javac)

@@ -1,11 +1,11 @@
-# libraftcs.so from src/capi, with its version script, and libraftcs.a with the same contents; and
-# the client alone, for projects that build it themselves.
+# Builds libraftcs.so from src/capi with its version script, and libraftcs.a with the same contents.
+# Also builds a client-only library for projects that compile raftcs themselves.
 set(capi_map ${PROJECT_SOURCE_DIR}/src/capi/raftcs.map)
 set(raftcs_includes $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
   $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/bindings/cpp>
   $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 
-# The commit is in a file of its own, which is written anew when there is another one.
+# The commit id has its own source file, which is rewritten when the commit changes.
 set(commit_source ${PROJECT_BINARY_DIR}/version_commit.cpp)
 set(git_log "")
 find_package(Git QUIET)
@@ -42,11 +42,11 @@ function(rcs_shared target)
   endif()
 endfunction()
 
-# rcs_static(TARGET FROM FOLDER...): one object with all that the shared library FROM has, in which
-# only the names of raftcs.h are global: a program may use other versions of the same header
-# libraries, or names such as those inside. Plugins need no name of the program that loads them, so
-# nothing has to be exported for them.
-# Dependencies are named by path: for -lzmq, Meson would take libzmq.a without what that needs.
+# rcs_static(TARGET FROM FOLDER...): combines the contents of the shared library FROM into one
+# object in which only the names of raftcs.h are global. A program can then use other versions of
+# the same header-only libraries, or names that clash with internal ones. Plugins need no symbol
+# from the program that loads them, so nothing has to be exported for them.
+# Dependencies are named by path: for -lzmq, Meson would link libzmq.a without its dependencies.
 set(RAFTCS_STATIC_LIBRARIES ${ZMQ_LINK_LIBRARIES} ${TOML_LINK_LIBRARIES}
   stdc++ m pthread ${CMAKE_DL_LIBS})
 function(rcs_static target from)
@@ -55,7 +55,7 @@ function(rcs_static target from)
   add_custom_command(OUTPUT ${object}
     COMMAND ${CMAKE_CXX_COMPILER} -r -nostdlib -o ${object} $<TARGET_OBJECTS:${from}>
       -Wl,--force-group-allocation -Wl,--start-group ${archives} -Wl,--end-group
-    # Weak first: objcopy leaves what GCC made unique in a process as it is.
+    # Weaken the symbols first, because objcopy does not localize GCC's unique symbols.
     COMMAND ${CMAKE_OBJCOPY} --wildcard --weaken-symbol=_Z* ${object}
     COMMAND ${CMAKE_OBJCOPY} --wildcard --keep-global-symbol=raftcs_*
       $<$<NOT:$<CONFIG:Debug>>:--strip-unneeded> ${object}
@@ -69,8 +69,8 @@ function(rcs_static target from)
   target_link_libraries(${target} INTERFACE ${RAFTCS_STATIC_LIBRARIES})
 endfunction()
 
-# rcs_name(NAME SHARED STATIC): raftcs::NAME, in a build as in an installation. BUILD_SHARED_LIBS is
-# the builder's word about libraries that a program adds to itself.
+# rcs_name(NAME SHARED STATIC): defines raftcs::NAME in a build tree as an installation does.
+# BUILD_SHARED_LIBS lets an embedding project choose between the two libraries.
 function(rcs_name name shared static)
   if(TARGET ${static} AND DEFINED BUILD_SHARED_LIBS AND NOT BUILD_SHARED_LIBS)
     add_library(raftcs::${name} ALIAS ${static})
@@ -85,7 +85,8 @@ rcs_shared(raftcs)
 target_link_libraries(raftcs PRIVATE $<BUILD_INTERFACE:rcs_kv>
   $<BUILD_INTERFACE:rcs_server> $<BUILD_INTERFACE:rcs_client> $<BUILD_INTERFACE:rcs_sql> $<BUILD_INTERFACE:rcs_replay>)
 
-# What a client is made of, from the folders that it shares with servers, without what is theirs.
+# The client's sources come from the folders that it shares with the server, without the server-only
+# files.
 set(client_sources "")
 foreach(folder base sys config wire net client kv sql capi)
   file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${folder}/*.cpp)

@@ -1,12 +1,12 @@
-# The command-line programs: written on the C API only, so they link libraftcs.so alone.
-# rcs_tool(NAME COMPONENT [TARGET]): the program of src/tools/NAME; the library's target is called raftcs, so
-# the program of that name is the target raftcs-cli. What they share is compiled once.
+# The command-line programs. They use only the C API, so they link only libraftcs.so.
+# rcs_tool(NAME COMPONENT [TARGET]) builds the program in src/tools/NAME. The target name raftcs
+# belongs to the library, so that program's target is raftcs-cli. Shared code is compiled once.
 file(GLOB common CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/tools/common/*.cpp)
 add_library(rcs_tools_common STATIC ${common})
 target_include_directories(rcs_tools_common PUBLIC ${PROJECT_SOURCE_DIR}/src/tools)
 target_link_libraries(rcs_tools_common PUBLIC raftcs rcs_flags Threads::Threads)
 rcs_unity(rcs_tools_common)
-# Where the programs find the library and the plugins, whatever the prefix.
+# Relative paths let the programs find the library and the plugins under any prefix.
 file(RELATIVE_PATH library_from_bin ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
 function(rcs_tool name component)
   set(target ${name})
@@ -25,8 +25,8 @@ function(rcs_tool name component)
   endif()
 endfunction()
 rcs_tool(raftcs-server server)
-# What the programs that hold state do otherwise than the C library. Without jemalloc they do the
-# same, up to a quarter slower. Sanitizers bring their own.
+# Memory allocation for the programs that hold state. Without jemalloc they behave the same, but are
+# up to a quarter slower. Sanitizers bring their own allocator.
 pkg_check_modules(JEMALLOC IMPORTED_TARGET jemalloc)
 function(rcs_daemon target)
   if(RAFTCS_SANITIZE OR NOT JEMALLOC_FOUND)
@@ -50,11 +50,12 @@ target_link_libraries(raftcs-server PRIVATE PkgConfig::SPDLOG)
 target_compile_definitions(raftcs-server PRIVATE
   RAFTCS_PLUGINS_FROM_BIN="${library_from_bin}/raftcs/plugins")
 rcs_tool(raftcs tools raftcs-cli)
-# It waits for servers; parsers of arguments and JSON in each file take twice as long to optimize.
+# The CLI mostly waits for servers, and its argument and JSON parsers take twice as long to optimize
+# fully.
 if(NOT CMAKE_BUILD_TYPE STREQUAL Debug)
   target_compile_options(raftcs-cli PRIVATE -O1)
 endif()
-# The projects of `raftcs new`, as initializers of its ProjectFile.
+# Embeds the project templates of `raftcs new` as ProjectFile initializers.
 set(projects ${PROJECT_SOURCE_DIR}/src/tools/raftcs/develop/projects)
 file(GLOB_RECURSE project_files RELATIVE ${projects} CONFIGURE_DEPENDS ${projects}/*.in)
 set(project_texts "")
@@ -68,8 +69,8 @@ configure_file(${projects}/../project_files.cpp.in
   ${PROJECT_BINARY_DIR}/raftcs-new/project_files.cpp @ONLY)
 target_sources(raftcs-cli PRIVATE ${PROJECT_BINARY_DIR}/raftcs-new/project_files.cpp)
 rcs_precompile(raftcs-cli <CLI/CLI.hpp> <nlohmann/json.hpp>)
-# It reads SQLite files where SQLite can be linked, as the plugin "sql" finds it. Elsewhere it says
-# that it cannot.
+# The CLI reads SQLite files if SQLite can be linked, and finds it as the sql plugin does. Otherwise
+# it reports that the feature is missing.
 find_library(RAFTCS_SQLITE_STATIC libsqlite3.a)
 find_path(RAFTCS_SQLITE_INCLUDE sqlite3.h)
 if(RAFTCS_SQLITE_STATIC AND RAFTCS_SQLITE_INCLUDE)
@@ -83,12 +84,12 @@ endif()
 set_source_files_properties(${not_compiled} PROPERTIES HEADER_FILE_ONLY ON)
 rcs_tool(raftcs-bench tools)
 rcs_tool(raftcs-plugin-check development)
-# It defines functions of libc, which a hardened build has inline.
+# This file defines libc functions that a hardened build declares inline.
 set_source_files_properties(src/tools/raftcs-plugin-check/fake_environment.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -U_FORTIFY_SOURCE)
 rcs_tool(raftcs-plugin-host server)
 rcs_daemon(raftcs-plugin-host)
-# Programs that speak HTTP. Without OpenSSL there is none: it has the tokens' digests, and TLS.
+# The HTTP gateway needs OpenSSL for token digests and TLS, and is not built without it.
 find_package(OpenSSL)
 if(OPENSSL_FOUND)
   rcs_tool(raftcs-gateway gateway)
@@ -100,7 +101,7 @@ if(OPENSSL_FOUND)
     ${PROJECT_BINARY_DIR}/raftcs-gateway/description.cpp @ONLY)
   target_sources(raftcs-gateway PRIVATE ${PROJECT_BINARY_DIR}/raftcs-gateway/description.cpp)
   target_link_libraries(raftcs-gateway PRIVATE OpenSSL::SSL OpenSSL::Crypto PkgConfig::TOML)
-  # What does without sockets; unit tests have it too.
+  # These sources use no sockets, so the unit tests link them too.
   set(RAFTCS_GATEWAY_VALUES change_stream conditions connection_limiter digest idempotency
     json_values
     kv_requests message origin outcome routing sql_exchange tokens)

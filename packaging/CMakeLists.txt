@@ -1,5 +1,5 @@
-# What makes an installation complete: manual pages and completion, made from the programs' own help,
-# and the Debian packages, made of what is built already: cpack --config BUILD/CPackConfig.cmake
+# Generates manual pages and shell completions from the programs' help, and defines the Debian
+# packages. They are made from an existing build: cpack --config BUILD/CPackConfig.cmake
 find_package(Python3 COMPONENTS Interpreter)
 if(Python3_FOUND AND NOT RAFTCS_SANITIZE)
   set(described ${CMAKE_CURRENT_BINARY_DIR}/described)
@@ -32,7 +32,7 @@ if(Python3_FOUND AND NOT RAFTCS_SANITIZE)
       DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT ${program})
     install(FILES ${described}/fish/${name}.fish
       DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d COMPONENT ${program})
-    # zsh looks in one folder for what came with the system and in another for what was built here.
+    # zsh has separate folders for packaged and for locally installed completions.
     install(FILES ${described}/zsh/_${name} COMPONENT ${program} EXCLUDE_FROM_ALL
       DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions)
     install(FILES ${described}/zsh/_${name} COMPONENT built_here
@@ -42,7 +42,7 @@ else()
   message(STATUS "No manual pages and completion: they need Python 3, and no sanitizers")
 endif()
 
-# What only a package has.
+# Only the Debian package contains these files.
 install(FILES raftcs-server.service DESTINATION lib/systemd/system COMPONENT server EXCLUDE_FROM_ALL)
 install(FILES server.toml DESTINATION /etc/raftcs COMPONENT server EXCLUDE_FROM_ALL)
 install(FILES raftcs-gateway.service DESTINATION lib/systemd/system COMPONENT gateway
@@ -51,8 +51,8 @@ install(FILES gateway.toml DESTINATION /etc/raftcs COMPONENT gateway EXCLUDE_FRO
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/bindings/python/raftcs DESTINATION lib/python3/dist-packages
   COMPONENT python EXCLUDE_FROM_ALL PATTERN __pycache__ EXCLUDE)
 
-# Python looks in one folder for what came with the system and in another for what was built here;
-# under a prefix that it does not know the first name serves as well.
+# Python has separate folders for packaged and for locally installed modules. Under a prefix that
+# Python does not search, the first name is used.
 set(python_folder lib/python3/dist-packages)
 # The first Python in PATH may be pyenv's, which searches only its own prefix.
 foreach(python ${Python3_EXECUTABLE} /usr/bin/python3)
@@ -116,7 +116,7 @@ function(rcs_package component name section depends description)
     install(FILES copyright DESTINATION ${documents} ${only_packaged})
     return()
   endif()
-  # Written when cpack runs, so that they name the versions that are installed then.
+  # The notices are written when cpack runs, so that they name the versions installed at that time.
   set(notices ${CMAKE_CURRENT_BINARY_DIR}/notices)
   install(CODE "execute_process(COMMAND_ERROR_IS_FATAL ANY COMMAND python3 -B
     [[${CMAKE_CURRENT_SOURCE_DIR}/notices.py]] [[${notices}]] ${compiled_in})" ${only_packaged})
@@ -125,8 +125,8 @@ function(rcs_package component name section depends description)
     install(DIRECTORY ${notices}/licenses DESTINATION ${documents} ${only_packaged})
   endif()
 endfunction()
-# Built again from a later commit it is another version, so that apt takes it. When cpack runs the
-# commit may not be that of the configuration: version.cmake asks then.
+# A package from a later commit gets a higher version, so that apt upgrades to it. The commit may
+# change after configuration, so version.cmake looks it up when cpack runs.
 set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/version.cmake)
 set(CPACK_RAFTCS_SOURCE ${PROJECT_SOURCE_DIR})
 set(library "libraftcs${PROJECT_VERSION_MAJOR}")
@@ -143,7 +143,7 @@ rcs_package(gateway raftcs-gateway database "${same}, adduser"
 rcs_package(python python3-raftcs python "python3 (>= 3.9), ${library} (>= ${PROJECT_VERSION})"
   "Client of raftcs clusters for Python")
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS raftcs)
-set(CPACK_DEBIAN_TOOLS_PACKAGE_RECOMMENDS libedit2)  # looked for by the shell of raftcs sql
+set(CPACK_DEBIAN_TOOLS_PACKAGE_RECOMMENDS libedit2)  # loaded at run time by `raftcs sql`
 set(CPACK_DEBIAN_PYTHON_PACKAGE_ARCHITECTURE all)
 set(CPACK_DEBIAN_PYTHON_PACKAGE_SHLIBDEPS OFF)
 include(CPack)

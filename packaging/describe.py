@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""describe.py: manual pages and completion of shells, from what programs print for --help.
+"""describe.py: generates manual pages and shell completions from the programs' --help output.
 
     describe.py FOLDER VERSION PROGRAM...
 
@@ -67,10 +67,10 @@ def in_old_layout(program: str, text: str) -> str:
 
 def parse(path: str, text: str) -> Command:
     about, _, rest = text.strip().partition('\nUsage: ')
-    if not rest:  # a program that says it in its own form
+    if not rest:  # the program prints its own usage format
         return Command(path, path + ': its usage', '', {}, text.strip())
     usage, _, rest = rest.partition('\n')
-    # The programs are called by their names, not by where they lie now.
+    # Show the program's name rather than its current path.
     usage = path + usage.split(path.split(' ')[-1], 1)[-1]
     sections: dict[str, list[Entry]] = {}
     entries: list[Entry] = []
@@ -88,7 +88,7 @@ def parse(path: str, text: str) -> Command:
 
 
 def read(program: str, words: tuple[str, ...] = ()) -> Iterator[Command]:
-    """The program, then all its commands, each before those below it."""
+    """Yields the program and then all its commands, each before its subcommands."""
     name = os.path.basename(program)
     said = subprocess.run([program, *words, '--help'], capture_output=True, text=True, check=False)
     command = parse(' '.join((name, *words)), in_old_layout(program, said.stdout or said.stderr))
@@ -131,7 +131,7 @@ def listed(entries: list[Entry]) -> Iterator[str]:
 
 
 def quoted(text: str) -> str:
-    """For sh and zsh; fish reads the same."""
+    """Quotes the text for sh, zsh and fish."""
     return "'" + text.replace("'", "'\\''") + "'"
 
 
@@ -140,7 +140,7 @@ def known(commands: list[Command]) -> str:
 
 
 def valued(commands: list[Command]) -> dict[str, str]:
-    """Flags that take a value, and what it may be; '' is anything, so names of files."""
+    """Maps each flag that takes a value to its choices. With '', file names are completed."""
     return {flag: entry.choices for c in commands for entry in c.entries('Options')
             if entry.takes_value for flag in entry.flags}
 

@@ -13,7 +13,7 @@ foreach(name ${names})
   endif()
 endforeach()
 
-# Those of earlier builds go, as `apt install FOLDER/*.deb` is to find one of each.
+# Remove earlier builds' packages, so that `apt install FOLDER/*.deb` finds only one of each.
 file(GLOB earlier ${CPACK_PACKAGE_DIRECTORY}/*raftcs*_*.deb)
 if(earlier)
   file(REMOVE ${earlier})

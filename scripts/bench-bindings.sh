@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# bench-bindings.sh: commands a second through each binding, beside raftcs-bench; prints a table.
+# bench-bindings.sh: compares each binding's commands per second with raftcs-bench, in a table.
 #
 #   scripts/bench-bindings.sh DIR [--rounds N] [--seconds S] [--only python,go,...]
 #

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# volume.sh: real amounts on real servers with default settings: a log of 200,000 entries, 10,000
-# sessions, 100,000 jobs, a session of a million commands, 1.2 GiB of values; members away meanwhile
-# and restarts of each and of all. Everything is compared afterwards. Prints times and memory.
+# volume.sh: tests real servers with default settings at scale: 200,000 log entries, 10,000
+# sessions, 100,000 jobs, a million commands in one session, and 1.2 GiB of values. Members go down
+# and restart, singly and together. Then it verifies all data, and prints times and memory.
 #
 # Takes some 15 minutes and 10 GiB where temporary files go (TMPDIR).
 set -euo pipefail

@@ -29,8 +29,8 @@ WINDOWS = (1, 64, 1000)
 PEER = 'raftcs-bench'
 LIMIT_S = 60  # of one run, besides the time it measures
 
-# What each language is built with, and how its program is built (in a folder of its own, if it has
-# one) and run.
+# For each language: its toolchain, the command that builds its program (in a separate folder, if it
+# has one), and the command that runs it.
 PROGRAMS = {
     'python': ('python3', [], [sys.executable, '-B', 'load.py']),
     'python asyncio': ('python3', [], [sys.executable, '-B', 'load_asyncio.py']),

@@ -43,7 +43,7 @@ def ask(client: Any, what: str, sql: str, *values: Any) -> Any:
 
 
 def memory_mib(server: int) -> int:
-    """What the server and the processes of its services have allocated."""
+    """Returns the memory that the server and its services' processes have allocated."""
     total = 0
     for pid in [server, *support.processes_of(server)]:
         with open(f'/proc/{pid}/status', encoding='ascii') as file:

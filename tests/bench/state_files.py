@@ -114,7 +114,7 @@ def measure(name: str, cluster: Any, rows: int, put: Begin, get: Begin, seconds:
 
 
 def main() -> None:
-    """Each state on a server of its own."""
+    """Measures each state on a separate server."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument('--memory-mib', type=int, default=16)
     parser.add_argument('--seconds', type=float, default=5)

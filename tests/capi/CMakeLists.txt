@@ -27,7 +27,7 @@ else()
   rcs_skip(capi_tests "needs cmocka")
 endif()
 
-# In C++ for its own operator new, which a sanitizer has too.
+# This test is in C++ because it replaces operator new. Sanitizers replace it too, so they skip it.
 if(TARGET raftcs AND NOT RAFTCS_SANITIZE)
   add_executable(capi_shortage_test shortage_test.cpp)
   target_link_libraries(capi_shortage_test PRIVATE raftcs rcs_flags GTest::gtest_main

@@ -1,4 +1,4 @@
-# What a command costs in instructions, allocations and bytes: a slow-down is a failed test.
+# Counts a command's instructions, allocations and bytes, so that a regression fails a test.
 # The counts are of x86_64 code.
 if(TARGET kv AND TARGET raftcs-plugin-host AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT RAFTCS_SANITIZE AND NOT RAFTCS_MUTANTS AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
   add_executable(costs costs.cpp allocations.cpp)

@@ -1,6 +1,6 @@
-# The examples in the pages, taken out of them and run against a real one-node cluster.
+# Extracts the examples from the manual and runs them against a real one-node cluster.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
-foreach(mode check selftest)  # what is cited by a code, a number or a path
+foreach(mode check selftest)  # references by code, number or path
   add_test(NAME documents_references_${mode}
     COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/check_references.py ${mode})
   set_tests_properties(documents_references_${mode} PROPERTIES TIMEOUT 60 LABELS documents)

@@ -5,11 +5,10 @@
     check_references.py selftest   refuses a tree with one mistake per rule
 
 A code such as EL-12, S1 or SES-07 must have a row in docs/internals/invariants.md or in the table
-of requirements, "decision 0021" a page that the index of decisions names, a path like
-docs/extend/protocol.md a file, and a link to a part of a page a heading there. In names of tests a
-code has underscores, and further numbers of the same kind may follow: SN_02_07 is SN-02 and SN-07.
-What the pages about the source (SOURCE_PAGES) have in `code font` must be in the source: a file, or
-the words of which it is made.
+of requirements. "decision 0021" must be a page in the index of decisions, a path such as
+docs/extend/protocol.md must exist, and a link's anchor must match a heading. In test names, codes
+use underscores and may be chained: SN_02_07 means SN-02 and SN-07. On the pages about the source
+(SOURCE_PAGES), text in `code font` must name an existing file or consist of words from the source.
 """
 import os
 import re
@@ -22,7 +21,7 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 LISTS = ('docs/internals/invariants.md', 'tests/requirements/requirements.md')
 INDEX = 'docs/decisions/README.md'
 CITING = ('src/', 'include/', 'plugins/', 'bindings/', 'tests/', 'scripts/', 'docs/')
-# What releases left is never changed; data; and two checkers, whose samples are wrong on purpose.
+# Skips frozen release files, data, and two checkers whose samples are wrong on purpose.
 APART = re.compile(r'^tests/released/[0-9a-f]{7}/|\.(hex|xz|dict)$|/corpus/'
                    r'|^tests/(documents/check_references|tidy/tidy)\.py$')
 
@@ -45,7 +44,7 @@ HEADING = re.compile(r'^#+ (.+)$', re.M)
 
 
 def anchors(text):
-    """Those that the headings of a page get."""
+    """Returns the anchors of a page's headings."""
     plain = (re.sub(r'\[([^]]*)\]\([^)]*\)', r'\1', title) for title in
              HEADING.findall(FENCED.sub('', text)))
     return {re.sub(r'[^\w -]', '', title.lower()).strip().replace(' ', '-') for title in plain}
@@ -79,7 +78,7 @@ class Tree:
             return f.read()
 
     def words(self):
-        """Those of all files but pages, and of their names."""
+        """Returns the words in all file names and in all files except Markdown pages."""
         found = set(WORD.findall(' '.join(self.names)))
         for name in self.names:
             if not name.endswith('.md') and not APART.search(name):
@@ -97,7 +96,7 @@ class Tree:
                     yield f'{name}: there is no {quoted}'
 
     def dead_parts(self):
-        """Links to a heading that is not there."""
+        """Yields the links to headings that do not exist."""
         known = {}
         for name in sorted(self.names):
             if not name.endswith('.md') or APART.search(name):

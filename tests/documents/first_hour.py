@@ -1,4 +1,4 @@
-"""first_hour.py: the pages for who is new: getting started, installation and migration."""
+"""first_hour.py: tests the pages for newcomers: getting started, installation and migration."""
 import glob
 import os
 import re
@@ -9,7 +9,7 @@ from pages import BUILD, ROOT, Page, blocks, cluster, run, tool
 
 
 class Installed(Page):
-    """Pages for who has installed raftcs: its blocks find it as they would then."""
+    """Runs a page's blocks in the environment of a user who has installed raftcs."""
 
     def setUp(self):
         super().setUp()
@@ -24,15 +24,15 @@ class Installed(Page):
                       'PYTHONDONTWRITEBYTECODE': '1'}
 
     def script(self, *parts):
-        """Runs them as one; the servers that they leave end with it."""
+        """Runs the parts as one script, and stops the servers that they leave running."""
         text = 'set -e\ntrap \'kill $(jobs -p) 2>/dev/null || true; wait\' EXIT\n' + ''.join(parts)
         return run(['bash', self.write('page.sh', text)], cwd=self.folder, env=self.tools)
 
     @staticmethod
     def place(text):
-        """The same with other ports: 127.0.0.1:7001 to 7003 and 7101 to 7103 become free ones."""
+        """Replaces the ports 7001 to 7003 and 7101 to 7103 of 127.0.0.1 with free ones."""
         for number in (70, 71):
-            free = set(cluster.free_ports(100))  # other tests take some of those in between
+            free = set(cluster.free_ports(100))  # other tests may occupy some ports in the range
             begin = min(port // 10 for port in free
                         if port % 10 == 1 and {port + 1, port + 2} <= free)
             text = re.sub(rf'(127\.0\.0\.1):{number}0', rf'\1:{begin}', text)
@@ -43,21 +43,21 @@ class GettingStarted(Installed):
     page = 'docs/use/getting-started.md'
 
     def test_page(self):
-        """All of it, in its order."""
+        """Runs the whole page in order."""
         self.write('visits.py', blocks(self.page, '2 A program', 'python')[0])
         self.write('visits.c', blocks(self.page, '2 A program', 'c')[0])
         headings = ('1 Three servers on one machine', '2 A program', '3 Kill the leader')
         shell = [text for heading in headings for text in blocks(self.page, heading, 'sh')]
         out = self.script(self.place(''.join(shell)))
         self.assertIn('blue\n', out)
-        out = re.sub('.* Killed .*\n', '', out)  # the shell says so
+        out = re.sub('.* Killed .*\n', '', out)  # the shell reports the killed job
         first, second = re.findall(r'^(\d+) visits\n(\d+)$', out, re.M)
         self.assertGreater(int(first[0]), 0)
         self.assertEqual(first[0], first[1])
         self.assertEqual(int(first[0]) + int(second[0]), int(second[1]))
 
     def test_its_functions_hide_no_program(self):
-        """Who goes on in the same shell may start a program of any language there."""
+        """The reader may later run programs of any language in the same shell."""
         shell = ''.join(blocks(self.page, '1 Three servers on one machine', 'sh'))
         for name in re.findall(r'^(\w+)\(\)', shell, re.M):
             self.assertNotIn(name, ('cargo', 'go', 'node', 'npm', 'python'))
@@ -72,7 +72,7 @@ class Installation(Installed):
                           'toml')[0])
 
     def found(self, settings):
-        """One cluster of three servers with the file of a page, each with its id and addresses."""
+        """Starts three servers from a page's settings file, each with its own id and addresses."""
         settings = self.place(re.sub(r'10\.0\.0\.(\d):(\d+)\d', r'127.0.0.1:\2\1', settings))
         settings = settings.replace('/var/lib/raftcs', self.folder + '/data1')
         first, clients = re.findall(r'1=[\d.]+:(\d+)/[\d.]+:(\d+)', settings)[0]
@@ -118,7 +118,7 @@ class Migration(Page):
         return run([tool('raftcs'), '-e', self.endpoint, *arguments])
 
     def stand_in(self, name, text):
-        """A program that the page takes for granted."""
+        """Installs a fake for a program that the page assumes to exist."""
         os.chmod(self.write(name, text), 0o755)
 
     def test_own_state(self):
@@ -133,7 +133,7 @@ class Migration(Page):
         self.assertEqual(self.raftcs('kv', 'get', 'seats/yard'), '7\n')
 
     def test_other_stores(self):
-        """They are played: what etcd 3.4 and Consul print, and the calls of kazoo."""
+        """Fakes supply the output of etcd 3.4 and Consul, and the API of kazoo."""
         self.write('import.py', self.beginning + blocks(
             self.page, '3 Import from another store', 'python')[0])
         self.stand_in('etcdctl', """#!/bin/sh
@@ -163,6 +163,7 @@ class KazooClient:
         self.assertEqual(self.run_here('python', self.beginning + blocks(
             self.page, '4 From etcd', 'python')[0]), 'was there: blue\n')
         self.run_here('python', self.beginning + blocks(self.page, '5 From ZooKeeper', 'python')[0])
-        self.assertEqual(self.raftcs('kv', 'dump').splitlines()[:-1], [  # the last is a sentence
+        # The last line is a summary.
+        self.assertEqual(self.raftcs('kv', 'dump').splitlines()[:-1], [
             '/app/port\t5432', 'bytes\ta\\tb\udcff', 'colour\tblue', 'config/host\tdb-2',
             'empty\t'])

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""run_client_examples.py: runs the code blocks of a binding's page as they stand there.
+"""run_client_examples.py: runs the code blocks of a binding's README unchanged.
 
     run_client_examples.py node|go|rust|java     with RAFTCS_BUILD_DIR
 
-A frame around them has what the page leaves to the reader. The loops in them have no end: a program
-is stopped when it has said what it must.
+A wrapper supplies the code that the page leaves to the reader. The examples loop forever, so each
+program is stopped once it has printed the expected output.
 """
 import os
 import subprocess
@@ -104,7 +104,7 @@ class ClientPage(Page):
         run(command, cwd=self.folder, env=self.tools)
 
     def says(self, command, *wanted):
-        """It says these one after the other, and is stopped."""
+        """Runs the command until it has printed these lines in order, and then stops it."""
         process = subprocess.Popen(command, cwd=self.folder, env=self.tools, text=True,
                                    stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         timer = threading.Timer(60, process.kill)
@@ -119,7 +119,8 @@ class ClientPage(Page):
         self.assertFalse(left, said)
 
     def programs(self, language, title, fence, frame):
-        """The blocks about errors and the first one, and that about workers."""
+        """Builds one program from the first block and the errors block, and one from the workers
+        block."""
         page = f'bindings/{language}/README.md'
         first, errors, work = (blocks(page, heading, fence)[0]
                                for heading in (title, 'Errors', 'Workers'))
@@ -128,7 +129,7 @@ class ClientPage(Page):
 
     @staticmethod
     def joined(first, errors):
-        """The errors come before the loop that ends the first block, where there is a client."""
+        """Inserts the errors block before the first block's final loop, where a client exists."""
         at = first.rindex('\n\n') + 1
         return first[:at] + errors + first[at:]
 
@@ -198,7 +199,7 @@ class Rust(ClientPage):
 
 
 class Java(ClientPage):
-    """Java's compiler takes a while: so the blocks that end are one program."""
+    """Java compiles slowly, so all blocks that terminate are joined into one program."""
 
     def program_says(self, source, *wanted):
         source = (JAVA % source).replace('127.0.0.1:7001', self.endpoint)

@@ -1,5 +1,5 @@
 # Bounded exhaustive exploration of the real consensus core (README.md).
-# The model is a fuzz target's too.
+# A fuzz target uses the model too.
 add_library(rcs_explore STATIC model.cpp model_check.cpp model_witness.cpp actions_text.cpp
   messages.cpp process.cpp plans.cpp)
 target_include_directories(rcs_explore PUBLIC ${PROJECT_SOURCE_DIR})
@@ -10,7 +10,7 @@ target_link_libraries(raftcs-explore PRIVATE rcs_explore)
 foreach(plan A B C D E F G H I J K)
   set(size "")
   if(RAFTCS_SANITIZE)
-    set(size --states 20000)  # a share: each state takes many times as long
+    set(size --states 20000)  # fewer states, because each takes many times as long
   endif()
   add_test(NAME explore_${plan} COMMAND raftcs-explore --plan ${plan} ${size})
   set_tests_properties(explore_${plan} PROPERTIES LABELS explore TIMEOUT 300 COST 200

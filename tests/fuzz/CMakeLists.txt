@@ -1,4 +1,4 @@
-# Fuzz targets (README.md). rcs_fuzz(NAME LINK ...) makes of NAME_fuzz.cpp
+# Fuzz targets (README.md). From NAME_fuzz.cpp, rcs_fuzz(NAME LINK ...) builds
 #  - replay_NAME and the test fuzz_NAME, in every build: seeds, corpus and mutations of them;
 #  - with the preset fuzz (clang) the libFuzzer program fuzz_NAME. scripts/fuzz.sh runs these.
 option(RAFTCS_FUZZ "Build the libFuzzer programs (clang)" OFF)

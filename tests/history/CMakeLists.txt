@@ -1,4 +1,4 @@
-# The judge of histories (history.hpp) and its own tests.
+# The history checker (history.hpp) and its own tests.
 add_library(rcs_history STATIC history.cpp models.cpp linearizability.cpp checks.cpp
   checks_watch.cpp judge.cpp)
 target_include_directories(rcs_history PUBLIC ${PROJECT_SOURCE_DIR}/tests)

@@ -1,5 +1,5 @@
-# Programs and plugins outside this tree, against an installation; not with sanitizers, whose
-# runtime a plain program would not have loaded first.
+# Builds programs and plugins outside this tree against an installation. Sanitized builds skip this,
+# because a plain program does not load the sanitizer runtime first.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 
 # rcs_install_test(NAME FILE)
@@ -17,7 +17,7 @@ if(TARGET raftcs-server AND NOT RAFTCS_SANITIZE)
   rcs_install_test(install_dependencies test_dependencies.py)
   rcs_install_test(install_build_systems test_build_systems.py)
   rcs_install_test(install_package_contents test_package_contents.py)
-  # As who only uses it may build it. With -O3 the compiler warns where nothing is wrong.
+  # Builds with the flags that a user might choose. With -O3 the compiler gives false warnings.
   add_test(NAME install_other_flags COMMAND ${CMAKE_CTEST_COMMAND} --build-and-test
     ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR}/other_flags --build-generator Ninja
     --build-target rcs_config --build-options -DCMAKE_BUILD_TYPE=Release -DRAFTCS_TESTS=OFF)

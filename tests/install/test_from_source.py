@@ -14,7 +14,7 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-# What another project must not get unless it asks for it.
+# An embedding project must not get these targets unless it asks for them.
 UNASKED = ('raftcs-server', 'raftcs-cli', 'gtest', 'kv.so', 'rcs_sim')
 
 

@@ -1,10 +1,10 @@
-# The mutants themselves need a build of their own (scripts/mutants.sh); here only that the table,
-# the sources and README.md name the same bugs.
+# The mutants need a separate build (scripts/mutants.sh). This test only checks that run.py, the
+# sources and README.md name the same bugs.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 add_test(NAME mutants_table
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --table)
-# Where bugs can be switched in (scripts/test.sh: in the build of the address sanitizer), three of
-# them by their direct tests: that they are found, and that run.py does find.
+# If the build has the mutants, as the address sanitizer's in scripts/test.sh does, run three of
+# them against their direct tests. This checks both those tests and run.py.
 if(RAFTCS_MUTANTS)
   add_test(NAME mutants_smoke
            COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py ${PROJECT_BINARY_DIR}

@@ -1,5 +1,5 @@
-# Real processes under faults, judged by tests/history (README.md). The plugin is not one to
-# ship, so it is kept away from those that are.
+# Runs real processes under faults, and checks the results with tests/history (README.md). The test
+# plugin is built in a separate folder from the plugins that are shipped.
 add_library(nemesis_bank MODULE bank.cpp)
 target_include_directories(nemesis_bank PRIVATE ${PROJECT_SOURCE_DIR}/include)
 set_target_properties(nemesis_bank PROPERTIES PREFIX "" OUTPUT_NAME bank
@@ -10,7 +10,8 @@ set_target_properties(nemesis_shim PROPERTIES PREFIX "" C_STANDARD 11 C_EXTENSIO
 target_link_libraries(nemesis_shim PRIVATE ${CMAKE_DL_LIBS})
 
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
-# All but the counter: with many unknown outcomes, as on a busy machine, its search is very long.
+# The counter workload is omitted: with many unknown outcomes, as on a busy machine, its search
+# takes too long.
 set(workloads register,append,bank,watch)
 if(TARGET sql)
   string(APPEND workloads ,sqlappend,sqlbank)

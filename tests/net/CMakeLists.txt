@@ -1,5 +1,5 @@
-# Real hosts as network namespaces (bed.py). Skipped, and counted so, where this process may not make
-# them; the test says so.
+# Tests with network namespaces as hosts (bed.py). They are reported as skipped, with the reason, if
+# this process may not create namespaces.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 if(TARGET raftcs-server AND TARGET raftcs-cli AND TARGET kv)
   foreach(name names lines ports)

@@ -1,12 +1,12 @@
-"""bed.py: hosts of their own for the tests of this folder: network namespaces joined by a bridge.
+"""bed.py: simulates separate hosts as network namespaces joined by a bridge.
 
 Each host has its own addresses, hosts file and resolv.conf, as a machine has. A host "names" runs a
 small name server (names.py). The test process itself stays outside; servers, clients and sockets
 are put into a host.
 
-What must hold: nothing here reaches another network, and nothing is left behind, however a test
-ends. So the namespaces have no names: descriptors of this process hold them, and processes in them
-are killed with it. What is mounted over /etc is seen by one process each.
+No traffic may reach another network, and nothing may be left behind, however a test ends. So the
+namespaces are anonymous: this process's descriptors hold them, and their processes die with it.
+Each mount over /etc is private to one process.
 """
 import ctypes
 import os
@@ -28,8 +28,8 @@ CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)
 CLIENT_PORT, PEER_PORT = 7001, 7101
 DOMAIN = 'bed.test'
-LOCAL = '127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n'  # as Debian has it
-# What lies in the folder $0 is put over /etc, for the program that follows.
+LOCAL = '127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n'  # Debian's default
+# Mounts the files in folder $0 over those in /etc, and then runs the program that follows.
 WITH_ETC = 'for f in "$0"/*; do mount --bind "$f" "/etc/${f##*/}" || exit 125; done; exec "$@"'
 
 
@@ -84,7 +84,8 @@ class Host:
             f.write(text)
 
     def knows(self, **hosts):
-        """Its hosts file: what is given, and localhost. A value is an address or several."""
+        """Writes the hosts file with these names and localhost. A value is one address or
+        several."""
         lines = [f'{address} {name}\n' for name, given in hosts.items()
                  for address in ([given] if isinstance(given, str) else given)]
         self.write('hosts', LOCAL + ''.join(lines))
@@ -120,7 +121,7 @@ class Host:
     # --- the link to the other hosts --------------------------------------------------------
 
     def drop(self, *rule):
-        """Packets that arrive here and match are lost, until mend()."""
+        """Drops matching incoming packets until mend() is called."""
         self.run('nft', 'add table inet bed; add chain inet bed in '
                  '{ type filter hook input priority 0; }; add rule inet bed in ' +
                  ' '.join(rule) + ' drop')
@@ -206,7 +207,7 @@ class Bed:
                        check=True, capture_output=True, text=True, timeout=60)
 
     def host(self, name, number=None):
-        """The host of this name, made when first asked for."""
+        """Returns the host with this name, and creates it on first use."""
         if name in self.hosts:
             return self.hosts[name]
         number = number or len(self.hosts) + 1
@@ -226,12 +227,12 @@ class Bed:
         return host
 
     def find_names(self, host):
-        """The host asks the name server, and completes short names."""
+        """Makes the host use the name server and the search domain."""
         host.write('resolv.conf', f'nameserver {self.hosts["names"].addresses[0]}\n'
                                   f'search {DOMAIN}\n')
 
     def host_records(self):
-        """What the name server knows unless a test changes it."""
+        """Returns the name server's default records."""
         return {f'{name}.{DOMAIN}': host.addresses for name, host in self.hosts.items()}
 
     def start(self, host, *command, **keywords):

@@ -1,7 +1,7 @@
 """names.py: a small name server that can be slow, silent or change its answers.
 
-Answers questions for A and AAAA over UDP from `records`, which a test changes as it likes. What is
-not there does not exist (NXDOMAIN). Answers may not be kept (their time to live is 0).
+Answers A and AAAA queries over UDP from `records`, which a test may change at any time. Unknown
+names get NXDOMAIN. Answers have a TTL of 0, so they are not cached.
 """
 import collections
 import ipaddress

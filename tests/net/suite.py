@@ -1,5 +1,5 @@
-"""suite.py: what the tests of this folder share. Without root, or without network namespaces, they
-say what was left out and are counted as skipped (exit code 77)."""
+"""suite.py: shared code for this folder's tests. Without root or network namespaces, the tests
+print the reason and are counted as skipped (exit code 77)."""
 import json
 import os
 import sys
@@ -51,7 +51,7 @@ class NetTest(unittest.TestCase):
         return json.loads(self.good(result))['nodes'][0]
 
     def timed(self, seconds, call):
-        """The call's result; it must come within the time."""
+        """Returns the call's result, and fails if the call takes longer than `seconds`."""
         begun = time.monotonic()
         result = call()
         self.assertLess(time.monotonic() - begun, seconds, result)

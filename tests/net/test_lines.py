@@ -10,7 +10,7 @@ import time
 import suite
 from bed import CLIENT_PORT, PEER_PORT
 
-# What a server of HTTP/2 says first.
+# An HTTP/2 server sends this frame first.
 SETTINGS = bytes.fromhex('000012040000000000000300000080000400010000000500ffffff')
 CONNECTIONS = 300
 

@@ -10,7 +10,7 @@ import suite
 from bed import CLIENT_PORT, PEER_PORT, DOMAIN, set_option
 
 UNUSED = '10.78.0.200'  # no host has this address
-# A program that unloads the library while a name is being looked up, and goes on.
+# This program unloads the library during a name lookup, and keeps running.
 UNLOADS = """
 import ctypes, sys, time
 library = ctypes.CDLL(sys.argv[1])

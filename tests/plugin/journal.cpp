@@ -1,4 +1,4 @@
-// journal.cpp: the plugin of "State files" in docs/extend/plugin-guide.md, as it stands there.
+// journal.cpp: a copy of the plugin in "State files" in docs/extend/plugin-guide.md.
 #include "raftcs_plugin.hpp"
 
 class Journal : public raftcs_sm::FilesMachine {

@@ -135,7 +135,7 @@ class Backup(unittest.TestCase):
                 return process.communicate(timeout=30)[1]
 
             follow(1)
-            # Else a member keeps the unarchived entries in memory.
+            # Without the restart, a member would keep the unarchived entries in memory.
             for server in c.servers.values():
                 server.stop()
                 server.start()

@@ -37,7 +37,7 @@ class Comparison(unittest.TestCase):
 
     def test_a_silently_diverged_member_is_found_and_repaired(self):
         c = self.cluster
-        self.write_up_to(SAVE_ENTRIES)  # first: a new table starts the count below anew
+        self.write_up_to(SAVE_ENTRIES)  # must come first: a new table resets the count below
         c.must('sql', 'create table t(a); create virtual table f using fts5(word); '
                       "insert into f values ('tea')")
         c.must('sql', 'insert into t select count(*) from f')

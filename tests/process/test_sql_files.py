@@ -130,7 +130,7 @@ class Files(unittest.TestCase):
             rows = [sqlite3.connect(path).execute(query).fetchall() for path in (given, out)]
             self.assertEqual(rows[0], rows[1], query)
             self.assertTrue(rows[0], query)
-        self.sql("insert into v values ('cid')")  # triggers are there, and ran for no row before
+        self.sql("insert into v values ('cid')")  # triggers exist, but did not fire on import
         self.assertEqual(self.sql('select text from log'), 'text\n--------\nnew; cid\n')
         self.sql('insert into counted(total) values (1)')
         self.assertEqual(self.sql('-o', 'csv', 'select max(id) from counted').split()[1], '4')

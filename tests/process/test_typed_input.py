@@ -35,7 +35,7 @@ class TypedInput(unittest.TestCase):
         cls.addClassCleanup(cls.server.stop)
         cls.server.start()
         cls.endpoint = f'127.0.0.1:{client}'
-        # As a file gives them to the shell, saved on Windows.
+        # A file saved on Windows adds a byte order mark and a CRLF to the value.
         cls.environment = {**os.environ, 'RAFTCS_ENDPOINTS': f'\ufeff{cls.endpoint}\r\n\t'}
         support.wait_until(lambda: cls.run_cli('kv', 'put', 'a', '1').returncode == 0, 'a leader')
 

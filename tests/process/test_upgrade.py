@@ -16,7 +16,7 @@ HOSTILE = os.path.join(support.BUILD, 'plugins-hostile')
 
 
 def install(folder, version):
-    """As the guide says: a copy under another name, then a rename over the old file."""
+    """Installs as the guide says: copies to another name, and renames over the old file."""
     os.makedirs(folder, exist_ok=True)
     path = os.path.join(folder, 'sum.so')
     shutil.copy(os.path.join(HOSTILE, f'sum_{version}.so'), path + '.new')

@@ -1,5 +1,5 @@
-# The page of requirements against the tests. Names of ctest depend on what is built, so only a
-# build of everything is compared.
+# Checks the requirements page against the tests. The names in ctest depend on what is built, so
+# only a complete build is compared.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 add_test(NAME requirements_selftest
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/check.py selftest)

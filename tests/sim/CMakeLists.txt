@@ -17,7 +17,8 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   rcs_unity(rcs_sim)
   add_executable(raftcs-sim sim_main.cpp)
   target_link_libraries(raftcs-sim PRIVATE rcs_sim)
-  # A tool for authors of plugins too (--plugin), so it is installed, and built without tests.
+  # Plugin authors use the simulator too (--plugin), so it is installed, and built even without
+  # tests.
   if(RAFTCS_INSTALL)
     install(TARGETS raftcs-sim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT development)
   endif()
@@ -32,7 +33,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
     PROPERTIES TIMEOUT 300 LABELS sim_session_time)
   set(seeds 580)
   if(RAFTCS_SANITIZE)
-    set(seeds 60)  # a share: each seed takes several times as long
+    set(seeds 60)  # fewer seeds, because each takes several times as long
   endif()
   add_test(NAME sim_seeds_first COMMAND raftcs-sim --from 1 --seeds 20)
   set_tests_properties(sim_seeds_first PROPERTIES ENVIRONMENT "${RAFTCS_QUICK_MALLOC}" COST 200)
@@ -42,6 +43,6 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   add_test(NAME sim_replicas COMMAND raftcs-sim --from 50000000 --seeds 40)
   set_tests_properties(sim_seeds sim_regress sim_replicas PROPERTIES
     ENVIRONMENT "${RAFTCS_QUICK_MALLOC}")
-  # COST: the longest begins first, so that two cores end at the same time.
+  # COST starts the longest test first, so that both cores finish at about the same time.
   set_tests_properties(sim_seeds PROPERTIES TIMEOUT 1800 COST 1000)
 endif()

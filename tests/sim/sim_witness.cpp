@@ -70,7 +70,7 @@ bool Cluster::loses_in_the_end() {
                                                            : "a follower was lost for good");
     lose_disk(n);
     n.rotten = false;
-    ++n.life;  // nobody starts it again
+    ++n.life;  // cancels its restart
   }
   ask_more(kOpsAfterLoss, kOpsAfterLoss);
   expect_an_end();
@@ -105,7 +105,7 @@ bool Cluster::loses_the_only_copies() {
     else
       ++others;
   }
-  if (others < p_.nodes / 2) return false;  // else they and the witness are no majority
+  if (others < p_.nodes / 2) return false;  // otherwise they and the witness are no majority
   if (lead->node->raft_status().minority_may_fail)
     fail("leader " + to_string(lead->id) + " says that a minority may fail, and " +
          std::to_string(others) + " members lack what is committed");

@@ -1,5 +1,5 @@
-# Files of SQLite's own project on sql services (README.md). A sanitized library cannot be loaded into
-# Python.
+# Runs SQLite's sqllogictest files on sql services (README.md). A sanitized library cannot be loaded
+# into Python.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 if(TARGET raftcs AND TARGET raftcs-server AND TARGET raftcs-cli AND TARGET raftcs-plugin-host AND
    TARGET sql AND NOT RAFTCS_SANITIZE)

@@ -1,4 +1,4 @@
-# Code about code: see tidy.py.
+# Checks of the source tree's conventions: see tidy.py.
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 foreach(mode text headers selftest)
   add_test(NAME tidy_${mode}

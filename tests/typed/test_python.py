@@ -1,4 +1,4 @@
-"""What only the Python layer has: declarations, its state types, its clients and test cluster."""
+"""Tests the Python-specific parts: declarations, state types, clients and the test cluster."""
 import asyncio
 import collections
 import datetime
@@ -78,7 +78,7 @@ class State(unittest.TestCase):
                b'\x93\xd4\0\7\xa6Colour\xa3RED\x92\xd4\0\x08\x90\x92\xd4\0\x09\0')
         defaults = b'\xa1v\xc4\x10\x81\xabOrder.notes\xc4\x01\x90'
         self.assertEqual(encode(value), b'\x82' + defaults + raw)
-        for stored in (b'\x82' + defaults + raw, b'\x81' + raw):  # the second is of release 0.4
+        for stored in (b'\x82' + defaults + raw, b'\x81' + raw):  # release 0.4 wrote the second
             self.assertEqual(repr(decode(stored)), repr(value))
 
     def test_the_stored_format_of_library_classes_and_constants(self) -> None:

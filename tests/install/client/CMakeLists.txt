@@ -1,4 +1,4 @@
-# A program's own project, as a stranger writes it: with the client alone, from its repository.
+# A user's project that builds only the client, from the raftcs repository.
 cmake_minimum_required(VERSION 3.22)
 project(client LANGUAGES CXX)
 include(FetchContent)

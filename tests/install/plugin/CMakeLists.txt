@@ -1,4 +1,4 @@
-# A plugin's own project, as a stranger writes it.
+# A user's project that builds a plugin.
 cmake_minimum_required(VERSION 3.22)
 project(sum LANGUAGES C CXX)
 set(CMAKE_C_STANDARD 99)

@@ -44,7 +44,7 @@ TEST(GroupCommit, TwoAlternatingGroupsOfClientsMergeIntoOne) {
   entries.round(32, 32);
   EXPECT_FALSE(entries.goes(32));
   EXPECT_FALSE(entries.goes(47));
-  EXPECT_TRUE(entries.goes(48));  // most of them are there
+  EXPECT_TRUE(entries.goes(48));  // most of them have arrived
   entries.round(64, 0);
   EXPECT_FALSE(entries.goes(1));
   EXPECT_TRUE(entries.goes(64));

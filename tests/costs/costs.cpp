@@ -61,8 +61,8 @@ class Load {
  private:
   void turn() {
     const client::Effects effects = engine_.take_effects(cluster_.now());
-    for (const auto& open : effects.open) lines_[open.link] = cluster_.connect(lead_);
-    for (const auto& send : effects.send) cluster_.send(lead_, lines_[send.link], send.frame);
+    for (const auto& open : effects.open) connections_[open.link] = cluster_.connect(lead_);
+    for (const auto& send : effects.send) cluster_.send(lead_, connections_[send.link], send.frame);
     for (const client::Event& event : effects.events)
       if (event.kind == client::EventKind::reply) {
         if (event.status != RAFTCS_OK) std::abort();
@@ -70,7 +70,7 @@ class Load {
         engine_.taken(event.session, event.life, event.request);
       }
     cluster_.run(kNsPerMs);
-    for (const auto& [link, conn] : lines_) {
+    for (const auto& [link, conn] : connections_) {
       wire::FrameBuilder frames;
       for (const wire::ServerMessage& message : cluster_.take(conn)) frames.add(message);
       for (const Bytes& frame : frames.take()) engine_.receive(link, frame, cluster_.now());
@@ -85,7 +85,7 @@ class Load {
   test::NodeHarness cluster_{3, [](server::Options& o) { o.segment_bytes = 128 << 10; },
                              is_decoupled_ ? Types{raftcs_sm::type_of<Decoupled>()} : Types{}};
   client::Engine engine_{{1, 2, 3, 4}};
-  std::map<client::LinkId, net::ConnId> lines_;
+  std::map<client::LinkId, net::ConnId> connections_;
   client::SessionHandle session_ = 0;
   uint64_t lead_ = 0, ids_ = 0, answered_ = 0;
 };

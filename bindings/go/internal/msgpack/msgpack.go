@@ -1,4 +1,8 @@
-// Package msgpack reads and writes the part of MessagePack that the services of raftcs speak.
+// Package msgpack is the binding's only reader and writer of MessagePack.
+//
+// No encoding may change. Typed services use the shortest forms, and replicas compare the bytes.
+// The kv, queue and SQL clients use longer headers, and a retry under an idempotency key must send
+// the same bytes as the first attempt, which an older program may have made.
 package msgpack
 
 import (
@@ -8,14 +12,20 @@ import (
 	"math"
 )
 
-// ErrForm says that the data is something else.
+// DepthMax limits the nesting of arrays and maps.
+const DepthMax = 1000
+
+// Nil is the encoding of nil.
+const Nil = 0xc0
+
+// ErrForm reports a reply that is malformed or has an unexpected type.
 var ErrForm = errors.New("raftcs: unexpected MessagePack in the reply")
 
-// Append adds nil, a bool, int, int64, float64, string or []byte, or an array of such values.
+// Append adds nil, a bool, int, int64, uint64, float64, string or []byte, or a []any of these.
 func Append(out []byte, item any) []byte {
 	switch value := item.(type) {
 	case nil:
-		return append(out, 0xc0)
+		return append(out, Nil)
 	case bool:
 		if value {
 			return append(out, 0xc3)
@@ -25,6 +35,11 @@ func Append(out []byte, item any) []byte {
 		return appendInteger(out, int64(value))
 	case int64:
 		return appendInteger(out, value)
+	case uint64:
+		if value <= math.MaxInt64 {
+			return appendInteger(out, int64(value))
+		}
+		return binary.BigEndian.AppendUint64(append(out, 0xcf), value)
 	case float64:
 		return binary.BigEndian.AppendUint64(append(out, 0xcb), math.Float64bits(value))
 	case string:
@@ -41,7 +56,7 @@ func Append(out []byte, item any) []byte {
 	panic(fmt.Sprintf("raftcs: MessagePack cannot encode %T", item))
 }
 
-// AppendArray begins an array of so many values, which follow.
+// AppendArray adds the header of an array for a client. The items follow.
 func AppendArray(out []byte, length int) []byte {
 	if length < 16 {
 		return append(out, 0x90|byte(length))
@@ -49,9 +64,38 @@ func AppendArray(out []byte, length int) []byte {
 	return binary.BigEndian.AppendUint32(append(out, 0xdd), uint32(length))
 }
 
-// AppendMap begins a map of so many pairs, which follow.
+// AppendMap adds the header of a map for a client. Keys and values follow in turn.
 func AppendMap(out []byte, length int) []byte {
 	return binary.BigEndian.AppendUint32(append(out, 0xdf), uint32(length))
+}
+
+// The kinds of header that AppendShortest writes.
+const (
+	Array = 0x90
+	Map   = 0x80
+)
+
+// AppendShortest adds the shortest header of an Array or a Map.
+func AppendShortest(out []byte, kind byte, length int) []byte {
+	if length < 16 {
+		return append(out, kind|byte(length))
+	}
+	code := byte(0xdc)
+	if kind == Map {
+		code = 0xde
+	}
+	if length < 1<<16 {
+		return binary.BigEndian.AppendUint16(append(out, code), uint16(length))
+	}
+	return binary.BigEndian.AppendUint32(append(out, code+1), uint32(length))
+}
+
+// AppendShortestText adds a string with the shortest header.
+func AppendShortestText(out []byte, text string) []byte {
+	if len(text) < 32 {
+		return append(append(out, 0xa0|byte(len(text))), text...)
+	}
+	return append(appendLength(out, 0xd9, len(text)), text...)
 }
 
 // appendInteger writes the shortest form.
@@ -82,16 +126,34 @@ func appendLength(out []byte, code byte, length int) []byte {
 	return binary.BigEndian.AppendUint32(append(out, code+2), uint32(length))
 }
 
-// Reader reads one value after the other. After a mistake in the data it gives nothing more.
-type Reader struct {
-	data   []byte
-	failed bool
+// Pairs is a parsed map: keys and values alternate.
+type Pairs []any
+
+// extension is valid MessagePack that matches no type.
+type extension struct{}
+
+// Parse reads exactly one value of a typed service: nil, bool, uint64, a negative int64, float64,
+// []byte (a str or a bin, pointing into data), []any or Pairs.
+func Parse(data []byte, depthMax int) (any, error) {
+	r := Reader{data: data, isTyped: true}
+	value := r.value(depthMax)
+	if r.failed || len(r.data) > 0 {
+		return nil, errors.New("malformed MessagePack")
+	}
+	return value, nil
 }
 
-// NewReader reads data, which must stay as it is: what is read may be a part of it.
+// Reader reads consecutive values. After malformed data it returns only zero values.
+type Reader struct {
+	data    []byte
+	failed  bool
+	isTyped bool // selects the types of Parse instead of those of Value
+}
+
+// NewReader reads data, which must not change, because a []byte that is read points into it.
 func NewReader(data []byte) Reader { return Reader{data: data} }
 
-// Err says whether all that was read is MessagePack.
+// Err returns ErrForm if any read has failed.
 func (r *Reader) Err() error {
 	if r.failed {
 		return ErrForm
@@ -117,60 +179,86 @@ func (r *Reader) number(size uint64) uint64 {
 	return value
 }
 
-// Value reads nil, a bool, int64, float64, string, []byte or []any.
-func (r *Reader) Value() any {
-	first := r.take(1)
-	if r.failed {
-		return nil
-	}
-	switch code := first[0]; {
+// Value reads nil, a bool, int64, float64, string, []byte or []any. Any other type is an error.
+func (r *Reader) Value() any { return r.value(DepthMax) }
+
+func (r *Reader) value(depth int) any {
+	switch code := r.number(1); {
+	case r.failed:
 	case code < 0x80 || code >= 0xe0:
-		return int64(int8(code))
-	case code >= 0x90 && code < 0xa0:
-		return r.items(uint64(code & 15))
-	case code >= 0xa0 && code < 0xc0:
-		return string(r.take(uint64(code & 31)))
-	case code == 0xc0:
-		return nil
+		return r.integer(int64(int8(code)))
+	case code>>4 == 0x9 || code == 0xdc || code == 0xdd:
+		return r.items(r.count(code), depth)
+	case code>>5 == 0x5:
+		return r.text(code & 31)
+	case code == Nil:
 	case code == 0xc2 || code == 0xc3:
 		return code == 0xc3
 	case code >= 0xc4 && code <= 0xc6:
 		return r.take(r.number(1 << (code - 0xc4)))
 	case code == 0xcb:
 		return math.Float64frombits(r.number(8))
+	case code >= 0xcc && code <= 0xcf && r.isTyped:
+		return r.number(1 << (code - 0xcc))
 	case code >= 0xcc && code <= 0xcf:
 		return int64(r.number(1 << (code - 0xcc)))
 	case code >= 0xd0 && code <= 0xd3:
 		unused := 64 - 8<<(code-0xd0)
-		return int64(r.number(1<<(code-0xd0))) << unused >> unused
+		return r.integer(int64(r.number(1<<(code-0xd0))) << unused >> unused)
 	case code >= 0xd9 && code <= 0xdb:
-		return string(r.take(r.number(1 << (code - 0xd9))))
-	case code == 0xdc || code == 0xdd:
-		return r.items(r.number(2 << (code - 0xdc)))
+		return r.text(r.number(1 << (code - 0xd9)))
+	case code == 0xc1 || !r.isTyped:
+		r.failed = true
+	case code < 0x90 || code >= 0xde:
+		return Pairs(r.items(2*r.count(code), depth))
+	case code == 0xca:
+		return float64(math.Float32frombits(uint32(r.number(4))))
+	case code <= 0xc9:
+		r.take(1 + r.number(1<<(code-0xc7)))
+		return extension{}
+	default:
+		r.take(1 + 1<<(code-0xd4))
+		return extension{}
 	}
-	r.failed = true
 	return nil
 }
 
-func (r *Reader) items(length uint64) []any {
-	items := []any{}
-	for ; length > 0 && !r.failed; length-- {
-		items = append(items, r.Value())
+func (r *Reader) integer(value int64) any {
+	if r.isTyped && value >= 0 {
+		return uint64(value)
+	}
+	return value
+}
+
+func (r *Reader) text(size uint64) any {
+	if r.isTyped {
+		return r.take(size)
+	}
+	return string(r.take(size))
+}
+
+// count reads the length of the array or map that starts with code.
+func (r *Reader) count(code uint64) uint64 {
+	if code < 0xa0 {
+		return code & 15
+	}
+	return r.number(2 << (code & 1))
+}
+
+// items grows with the input, so a false count allocates little.
+func (r *Reader) items(count uint64, depth int) []any {
+	r.failed = r.failed || depth == 0
+	items := make([]any, 0, count%16)
+	for ; count > 0 && !r.failed; count-- {
+		items = append(items, r.value(depth-1))
 	}
 	return items
 }
 
-// Array reads the beginning of an array, and gives the number of its values, which come next.
+// Array reads the header of an array and returns the number of its items, which come next.
 func (r *Reader) Array() int {
-	first := r.take(1)
-	if r.failed {
-		return 0
-	}
-	switch code := first[0]; {
-	case code >= 0x90 && code < 0xa0:
-		return int(code & 15)
-	case code == 0xdc || code == 0xdd:
-		return int(r.number(2 << (code - 0xdc)))
+	if code := r.number(1); code>>4 == 0x9 || code == 0xdc || code == 0xdd {
+		return int(r.count(code))
 	}
 	r.failed = true
 	return 0

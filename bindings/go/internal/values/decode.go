@@ -1,5 +1,6 @@
 // decode.go: checks parsed MessagePack against a Go type and converts it.
 
+// Package values converts between Go values and the MessagePack of typed services.
 package values
 
 import (
@@ -7,7 +8,21 @@ import (
 	"math"
 	"reflect"
 	"unicode/utf8"
+
+	"raftcs/internal/msgpack"
 )
+
+// Limits on nested arrays and maps.
+const (
+	CallDepthMax  = 32
+	StateDepthMax = msgpack.DepthMax
+)
+
+// Pairs is a parsed map.
+type Pairs = msgpack.Pairs
+
+// Parse reads exactly one value, in the form that Decode takes.
+func Parse(data []byte, depthMax int) (any, error) { return msgpack.Parse(data, depthMax) }
 
 // Decode stores a parsed value of a call, a reply or a push in out.
 func Decode(parsed any, out reflect.Value) error { return decoder{}.value(parsed, out) }
@@ -59,7 +74,10 @@ func (d decoder) scalar(parsed any, out reflect.Value) bool {
 	case out.CanFloat() && (in.CanInt() || in.CanUint()):
 	case out.CanFloat() && in.CanFloat() && (d.isState || isFinite(in.Float())):
 	case in.CanFloat() && in.Float() == math.Trunc(in.Float()) && math.Abs(in.Float()) <= 1<<53:
-		return d.scalar(integer(int64(in.Float())), out)
+		if in.Float() >= 0 {
+			return d.scalar(uint64(in.Float()), out)
+		}
+		return d.scalar(int64(in.Float()), out)
 	case in.CanInt() && out.CanInt() && !out.OverflowInt(in.Int()):
 	case in.CanUint() && out.CanUint() && !out.OverflowUint(in.Uint()):
 	case in.CanUint() && out.CanInt() && in.Uint() < 1<<(out.Type().Bits()-1):

@@ -4,7 +4,6 @@ package values
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"math"
 	"reflect"
@@ -31,24 +30,9 @@ type encoder struct {
 	hasFormats bool // for a table service: see formats.go
 }
 
-func (e *encoder) length(short, long byte, count int) {
-	switch {
-	case count < 16:
-		e.out = append(e.out, short|byte(count))
-	case count < 1<<16:
-		e.out = binary.BigEndian.AppendUint16(append(e.out, long), uint16(count))
-	default:
-		e.out = binary.BigEndian.AppendUint32(append(e.out, long+1), uint32(count))
-	}
-}
-
-func (e *encoder) text(text string) {
-	if len(text) < 32 {
-		e.out = append(append(e.out, 0xa0|byte(len(text))), text...)
-	} else {
-		e.out = msgpack.Append(e.out, text)
-	}
-}
+func (e *encoder) array(count int)  { e.out = msgpack.AppendShortest(e.out, msgpack.Array, count) }
+func (e *encoder) pairs(count int)  { e.out = msgpack.AppendShortest(e.out, msgpack.Map, count) }
+func (e *encoder) text(text string) { e.out = msgpack.AppendShortestText(e.out, text) }
 
 func isFinite(number float64) bool { return !math.IsNaN(number) && !math.IsInf(number, 0) }
 
@@ -57,7 +41,7 @@ func (e *encoder) value(v reflect.Value) {
 	switch kind := v.Kind(); {
 	case e.err != nil:
 	case kind == reflect.Invalid:
-		e.out = append(e.out, 0xc0)
+		e.out = append(e.out, msgpack.Nil)
 	case e.hasFormats && e.formatted(formatOf(v.Type()), v):
 	case kind == reflect.Interface:
 		e.value(v.Elem())
@@ -65,10 +49,8 @@ func (e *encoder) value(v reflect.Value) {
 		e.out = msgpack.Append(e.out, v.Bool())
 	case v.CanInt():
 		e.out = msgpack.Append(e.out, v.Int())
-	case v.CanUint() && v.Uint() > math.MaxInt64:
-		e.out = binary.BigEndian.AppendUint64(append(e.out, 0xcf), v.Uint())
 	case v.CanUint():
-		e.out = msgpack.Append(e.out, int64(v.Uint()))
+		e.out = msgpack.Append(e.out, v.Uint())
 	case isCall && v.CanFloat() && !isFinite(v.Float()):
 		e.err = fmt.Errorf("the float %v is not finite", v)
 	case v.CanFloat():
@@ -82,7 +64,7 @@ func (e *encoder) value(v reflect.Value) {
 	case !isCall && isLibraryType(v.Type()):
 		e.value(libraryParts(v))
 	case !isCall && kind != reflect.Struct && v.IsNil(): // code can tell nil from empty
-		e.out = append(e.out, 0xc0)
+		e.out = append(e.out, msgpack.Nil)
 	case !isCall && e.memory.isRepeated(v):
 		e.err = fmt.Errorf("a %v occurs twice in the state, and a restore would make two copies: "+
 			"store a key or a copy", v.Type())
@@ -98,23 +80,23 @@ func (e *encoder) container(v reflect.Value) {
 	case kind == reflect.Pointer:
 		start := len(e.out)
 		e.value(v.Elem())
-		if e.memory != nil && e.err == nil && e.out[start] == 0xc0 {
+		if e.memory != nil && e.err == nil && e.out[start] == msgpack.Nil {
 			e.err = fmt.Errorf("a %v points to nil, which a restore cannot preserve", v.Type())
 		}
 	case isBytes(v.Type()):
 		e.out = msgpack.Append(e.out, v.Bytes())
 	case kind == reflect.Slice:
-		e.length(0x90, 0xdc, v.Len())
+		e.array(v.Len())
 		for i := 0; i < v.Len(); i++ {
 			e.value(v.Index(i))
 		}
 	case kind == reflect.Map && e.hasFormats:
-		e.length(0x80, 0xde, v.Len())
+		e.pairs(v.Len())
 		e.sorted(v, true)
 	case kind == reflect.Map && isKey(v.Type().Key()):
 		keys := v.MapKeys()
 		sort.Slice(keys, func(i, j int) bool { return isLess(keys[i], keys[j]) })
-		e.length(0x80, 0xde, len(keys))
+		e.pairs(len(keys))
 		for _, key := range keys {
 			e.value(key)
 			e.value(v.MapIndex(key))
@@ -123,7 +105,7 @@ func (e *encoder) container(v reflect.Value) {
 		e.stateFields(v)
 	case kind == reflect.Struct:
 		fields := Fields(v.Type())
-		e.length(0x80, 0xde, len(fields))
+		e.pairs(len(fields))
 		for _, field := range fields {
 			e.text(field.Name)
 			e.value(v.FieldByIndex(field.Index))
@@ -163,7 +145,7 @@ func (e *encoder) stateFields(v reflect.Value) {
 	body, count := encoder{memory: e.memory, depth: e.depth, isWhole: e.isWhole}, 0
 	if e.isWhole {
 		body.text(recordMark)
-		body.out, count = append(body.out, 0xc0), 1
+		body.out, count = append(body.out, msgpack.Nil), 1
 	}
 	for _, field := range sortedFields(v.Type()) {
 		start := len(body.out)
@@ -179,6 +161,6 @@ func (e *encoder) stateFields(v reflect.Value) {
 			count++
 		}
 	}
-	e.length(0x80, 0xde, count)
+	e.pairs(count)
 	e.out = append(e.out, body.out...)
 }

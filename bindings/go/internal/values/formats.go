@@ -122,7 +122,7 @@ func EncodeKey(key any) ([]byte, error) {
 // EncodeList writes an array, each item according to its own type.
 func EncodeList(items []any) ([]byte, error) {
 	e := encoder{hasFormats: true}
-	e.length(0x90, 0xdc, len(items))
+	e.array(len(items))
 	for _, item := range items {
 		e.value(reflect.ValueOf(item))
 	}
@@ -132,7 +132,7 @@ func EncodeList(items []any) ([]byte, error) {
 // EncodeArguments writes the call of a method, whose arguments are the fields of a struct.
 func EncodeArguments(name string, args reflect.Value, hasFormats bool) ([]byte, error) {
 	e, fields := encoder{hasFormats: hasFormats, depth: 1}, Fields(args.Type())
-	e.length(0x90, 0xdc, 1+len(fields))
+	e.array(1 + len(fields))
 	e.text(name)
 	for _, field := range fields {
 		e.value(args.FieldByIndex(field.Index))
@@ -170,10 +170,10 @@ func (e *encoder) formatted(format string, v reflect.Value) bool {
 		reflect.Copy(reflect.ValueOf(data), v)
 		e.out = msgpack.Append(e.out, data)
 	case "set":
-		e.length(0x90, 0xdc, v.Len())
+		e.array(v.Len())
 		e.sorted(v, false)
 	case "tuple":
-		e.length(0x90, 0xdc, len(Fields(v.Type())))
+		e.array(len(Fields(v.Type())))
 		for _, field := range Fields(v.Type()) {
 			e.value(v.FieldByIndex(field.Index))
 		}

@@ -81,7 +81,7 @@ func AppendState(out []byte, state reflect.Value, initial Initial) ([]byte, erro
 	}
 	head := encoder{out: out}
 	if len(defaults) == 0 {
-		head.length(0x80, 0xde, len(written))
+		head.pairs(len(written))
 		return append(head.out, body.out...), nil
 	}
 	if len(written) == 0 {
@@ -91,7 +91,7 @@ func AppendState(out []byte, state reflect.Value, initial Initial) ([]byte, erro
 	}
 	// The defaults go under a repeated key, the only place that release 0.4 skips.
 	table, err := Encode(defaults)
-	head.length(0x80, 0xde, 1+len(written))
+	head.pairs(1 + len(written))
 	head.text(written[0])
 	return append(msgpack.Append(head.out, table), body.out...), err
 }

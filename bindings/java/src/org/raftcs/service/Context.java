@@ -1,6 +1,7 @@
 package org.raftcs.service;
 
 import java.util.List;
+import org.raftcs.internal.Packer;
 
 /** What a command or hook can see and do besides changing the state. */
 public final class Context {
@@ -58,6 +59,6 @@ public final class Context {
     public boolean push(long to, String name, Object... values) {
         byte[] payload = Message.encode(Encoder.CALLS, name, values);
         return payload.length <= Replica.PAYLOAD_BYTES_MAX
-                && replica.channel.ask("push", Wire.unsigned(to), payload).equals(0L);
+                && replica.channel.ask("push", Packer.unsigned(to), payload).equals(0L);
     }
 }

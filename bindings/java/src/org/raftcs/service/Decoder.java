@@ -15,6 +15,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.raftcs.internal.Packer.Pairs;
 
 /** Checks parsed values against a type and converts them; throws IllegalArgumentException. */
 final class Decoder {
@@ -72,7 +73,7 @@ final class Decoder {
             case "enum" -> constant(shape.raw(), Wire.text(parsed));
             case "optional" -> Optional.of(value(shape.parts().get(0), parsed));
             case "list" -> fill(new ArrayList<>(), shape, parsed);
-            case "set" -> parsed instanceof Wire.Pairs sorted
+            case "set" -> parsed instanceof Pairs sorted
                     ? fill(new TreeSet<>(), shape, sorted.items().get(1))
                     : fill(new LinkedHashSet<>(), shape, parsed);
             case "map" -> parsed instanceof List<?> sorted && isState()
@@ -97,7 +98,7 @@ final class Decoder {
             named.add(Wire.utf8(members.get(i).name()));
             named.add(items == null ? fields.get("_" + i) : items.get(i));
         }
-        return construct(shape.raw(), new Wire.Pairs(named));
+        return construct(shape.raw(), new Pairs(named));
     }
 
     private static long integer(Object parsed, int bits) {
@@ -132,7 +133,7 @@ final class Decoder {
     }
 
     private Object entries(Shape shape, Object parsed, boolean isSorted) {
-        List<?> items = Wire.as(Wire.Pairs.class, parsed).items();
+        List<?> items = Wire.as(Pairs.class, parsed).items();
         Map<Object, Object> map = isSorted ? new TreeMap<>() : new LinkedHashMap<>();
         for (int i = 0; i < items.size(); i += 2) {
             Object key = value(shape.parts().get(0), items.get(i));
@@ -143,7 +144,7 @@ final class Decoder {
 
     /** A parsed map whose keys are strings. */
     static Map<String, Object> byName(Object parsed) {
-        List<?> items = Wire.as(Wire.Pairs.class, parsed).items();
+        List<?> items = Wire.as(Pairs.class, parsed).items();
         Map<String, Object> named = new HashMap<>();
         for (int i = 0; i < items.size(); i += 2) {
             named.put(Wire.text(items.get(i)), items.get(i + 1));

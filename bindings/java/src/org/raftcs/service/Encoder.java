@@ -18,8 +18,10 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.raftcs.internal.Packer.Encoded;
+import org.raftcs.internal.Packer.Pairs;
 
-/** Turns Java values into those of {@link Wire}, in the one form that all replicas agree on. */
+/** Turns Java values into those that Packer writes, in the form that all replicas agree on. */
 final class Encoder {
     static final Encoder CALLS = new Encoder(null, false);
 
@@ -85,7 +87,7 @@ final class Encoder {
         } else if (value instanceof List<?> list) {
             return items(list);
         } else if (value instanceof Set<?> set && seen != null) {
-            return set instanceof TreeSet ? Wire.Pairs.of("sorted", items(set)) : items(set);
+            return set instanceof TreeSet ? Pairs.of("sorted", items(set)) : items(set);
         } else if (value instanceof Map<?, ?> map) {
             return map instanceof TreeMap && seen != null ? List.of(entries(map)) : entries(map);
         } else if (value instanceof Record) {
@@ -109,7 +111,7 @@ final class Encoder {
                     .map(item -> item instanceof Record ? elementsOf(item) : item)
                     .map(item -> Wire.encode(value(item)))
                     .sorted(Arrays::compare)
-                    .map(Wire.Encoded::new)
+                    .map(Encoded::new)
                     .toList();
         }
         return Formats.write(value);
@@ -179,25 +181,25 @@ final class Encoder {
     }
 
     /** The order of Map.of and HashMap differs between replicas, so they are sorted. */
-    private Wire.Pairs entries(Map<?, ?> map) {
+    private Pairs entries(Map<?, ?> map) {
         boolean isOrdered = map instanceof LinkedHashMap || map instanceof SortedMap;
         List<Object> items = new ArrayList<>();
         Map<?, ?> ordered = isOrdered ? map : new TreeMap<Object, Object>(map);
         Wire.require(this != TYPED || ordered.size() == map.size(), "a map has two equal keys");
         ordered.forEach((key, item) -> Collections.addAll(items, value(key), value(item)));
-        return new Wire.Pairs(items);
+        return new Pairs(items);
     }
 
-    private Wire.Pairs allFields(Object owner) {
+    private Pairs allFields(Object owner) {
         List<Object> items = new ArrayList<>();
         for (Shape.Member member : Shape.membersOf(owner.getClass())) {
             Collections.addAll(items, member.name(), value(member.get(owner)));
         }
-        return new Wire.Pairs(items);
+        return new Pairs(items);
     }
 
     /** Omits zero values, so that a build can add a field to a record. */
-    private Wire.Pairs stateFields(Object owner) {
+    private Pairs stateFields(Object owner) {
         List<Object> items = new ArrayList<>();
         if (isWhole) {
             Collections.addAll(items, RECORD_MARK, null);
@@ -213,6 +215,6 @@ final class Encoder {
                 throw new IllegalArgumentException(member.name() + ": " + refusal.getMessage());
             }
         }
-        return new Wire.Pairs(items);
+        return new Pairs(items);
     }
 }

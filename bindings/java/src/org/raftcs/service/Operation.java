@@ -10,6 +10,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
+import org.raftcs.internal.Packer.Pairs;
 
 /** A command or query of a service's interface. */
 final class Operation {
@@ -60,7 +61,7 @@ final class Operation {
         for (int i = 0; i < names.length; i++) {
             described.add(arguments.get(i).named(names[i], 0));
         }
-        return Wire.Pairs.of(
+        return Pairs.of(
                 "name", method.getName(),
                 "kind", isCommand ? "command" : "query",
                 "arguments", described,

@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.StringJoiner;
 import java.util.function.Supplier;
 import java.util.zip.CRC32;
+import org.raftcs.internal.Packer.Pairs;
 
 /** A {@link Service} interface together with the class that implements it. */
 public final class ServiceType {
@@ -155,6 +156,6 @@ public final class ServiceType {
                         .toList();
         return List.of(
                 "raftcs.methods/1",
-                Wire.Pairs.of("type", info.value(), "version", version, "methods", methods));
+                Pairs.of("type", info.value(), "version", version, "methods", methods));
     }
 }

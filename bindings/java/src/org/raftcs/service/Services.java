@@ -17,6 +17,7 @@ import org.raftcs.Reply;
 import org.raftcs.Request;
 import org.raftcs.Status;
 import org.raftcs.internal.Native;
+import org.raftcs.internal.Packer.Pairs;
 
 /** Calls typed services, and runs them as a plugin. */
 public final class Services {
@@ -104,7 +105,7 @@ public final class Services {
         for (int i = 0; i < Math.min(members.size(), push.fields().size()); i++) {
             Collections.addAll(named, Wire.utf8(members.get(i).name()), push.fields().get(i));
         }
-        Object decoded = Decoder.TYPED.value(Shape.of(values), new Wire.Pairs(named));
+        Object decoded = Decoder.TYPED.value(Shape.of(values), new Pairs(named));
         return Optional.of(values.cast(decoded));
     }
 }

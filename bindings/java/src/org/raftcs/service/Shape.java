@@ -34,6 +34,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Function;
+import org.raftcs.internal.Packer.Pairs;
 
 /** A supported Java type, taken apart. `parts` are the type arguments. */
 record Shape(String kind, Class<?> raw, List<Shape> parts) {
@@ -199,7 +200,7 @@ record Shape(String kind, Class<?> raw, List<Shape> parts) {
     }
 
     Object named(String name, int depth) {
-        return Wire.Pairs.of("name", name, "type", describe(depth));
+        return Pairs.of("name", name, "type", describe(depth));
     }
 
     String signature() {

@@ -12,6 +12,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.IntStream;
+import org.raftcs.internal.Packer.Encoded;
+import org.raftcs.internal.Packer.Pairs;
 
 /** The fields of an automatic snapshot, and the defaults that are stored with them. */
 final class StateCodec {
@@ -48,7 +50,7 @@ final class StateCodec {
     }
 
     /** A digest covers all fields, so that it does not depend on their defaults. */
-    Wire.Pairs encode(StateMachine state, boolean isForDigest) {
+    Pairs encode(StateMachine state, boolean isForDigest) {
         Encoder encoder = Encoder.forState(false);
         List<Object> written = new ArrayList<>();
         List<Object> defaults = new ArrayList<>();
@@ -57,18 +59,18 @@ final class StateCodec {
             if (!isForDigest && Arrays.equals(now, initial.get(member.name()))) {
                 Collections.addAll(defaults, member.name(), alone(member, state, true));
             } else {
-                Collections.addAll(written, member.name(), new Wire.Encoded(now));
+                Collections.addAll(written, member.name(), new Encoded(now));
             }
         }
         if (defaults.isEmpty()) {
-            return new Wire.Pairs(written);
+            return new Pairs(written);
         } else if (written.isEmpty()) {
             String name = firstDeclared(state.getClass());
-            Collections.addAll(written, name, new Wire.Encoded(initial.get(name)));
+            Collections.addAll(written, name, new Encoded(initial.get(name)));
         }
         // The defaults go under a repeated key, which release 0.4 skips.
-        written.addAll(0, List.of(written.get(0), Wire.encode(new Wire.Pairs(defaults))));
-        return new Wire.Pairs(written);
+        written.addAll(0, List.of(written.get(0), Wire.encode(new Pairs(defaults))));
+        return new Pairs(written);
     }
 
     private String firstDeclared(Class<?> type) {
@@ -81,7 +83,7 @@ final class StateCodec {
 
     /** Gives a new instance the fields that encode() wrote. */
     static void restore(StateMachine fresh, Object parsed) throws IllegalAccessException {
-        List<?> items = Wire.as(Wire.Pairs.class, parsed).items();
+        List<?> items = Wire.as(Pairs.class, parsed).items();
         Map<String, Object> defaults =
                 items.size() > 2 && Objects.deepEquals(items.get(0), items.get(2))
                         ? Decoder.byName(parse(items.get(1)))
@@ -125,7 +127,7 @@ final class StateCodec {
     }
 
     private static boolean isRecord(Object parsed) {
-        return parsed instanceof Wire.Pairs pairs
+        return parsed instanceof Pairs pairs
                 && !pairs.items().isEmpty()
                 && Objects.deepEquals(pairs.items().get(0), Wire.utf8(Encoder.RECORD_MARK));
     }
@@ -137,7 +139,7 @@ final class StateCodec {
             return Decoder.byName(stored).entrySet().stream()
                     .filter(field -> fields.containsKey(field.getKey()))
                     .allMatch(field -> agrees(field.getValue(), fields.get(field.getKey())));
-        } else if (stored instanceof Wire.Pairs a && own instanceof Wire.Pairs b) {
+        } else if (stored instanceof Pairs a && own instanceof Pairs b) {
             return agrees(a.items(), b.items());
         } else if (stored instanceof List<?> a && own instanceof List<?> b) {
             return a.size() == b.size()

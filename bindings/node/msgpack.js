@@ -1,18 +1,47 @@
-// msgpack.js: the part of msgpack that the services of raftcs need.
+// msgpack.js: the binding's only reader and writer of MessagePack.
 //
-// Whole numbers are written in their shortest form, and read as a bigint when a number could not
-// hold them. pack() writes none as a float: the commands of kv and queue have no floats.
+// No encoding may change. Typed services use the shortest forms, and replicas compare the bytes.
+// The kv, queue and SQL clients use longer headers, and a retry under an idempotency key must send
+// the same bytes as the first attempt, which an older program may have made.
 'use strict';
 
-// Not instanceof: those of another realm, such as jsdom's, are bytes too.
+// Unlike instanceof, this accepts the arrays of another realm, such as jsdom's.
 const { isUint8Array } = require('node:util').types;
 
-/** Values one behind the other, in one growing piece of memory. */
-class Writer {
-  #bytes = Buffer.allocUnsafe(256);
-  #end = 0;
+const CALL_DEPTH_MAX = 32;
+const STATE_DEPTH_MAX = 1000;
 
-  /** Where so many bytes can be written. */
+/** A map: keys and values alternate in `items`. */
+class Pairs {
+  constructor(items) {
+    this.items = items;
+  }
+
+  * [Symbol.iterator]() {
+    for (let i = 0; i < this.items.length; i += 2) yield [this.items[i], this.items[i + 1]];
+  }
+}
+
+/** Bytes that are MessagePack already. An extension value is parsed to this. */
+class Encoded {
+  constructor(bytes) {
+    this.bytes = bytes;
+  }
+}
+
+/** Appends values to a growing buffer. Integers always have their shortest form. */
+class Writer {
+  #bytes;
+  #end = 0;
+  #isShortest;
+
+  /** `isShortest` selects the shortest headers for strings, arrays and maps. */
+  constructor(isShortest = false, capacity = 256) {
+    this.#isShortest = isShortest;
+    this.#bytes = Buffer.allocUnsafe(capacity);
+  }
+
+  /** Reserves `size` bytes and returns their offset. It may replace the buffer. */
   #room(size) {
     const at = this.#end;
     this.#end += size;
@@ -24,31 +53,40 @@ class Writer {
     return at;
   }
 
-  /** A code, and a number of `size` bytes that belongs to it. */
-  #head(code, size = 0, value = 0) {
-    const at = this.#room(1 + size);
-    this.#bytes[at] = code;
-    if (size === 0) return;
-    if (value < 0) this.#bytes.writeIntBE(value, at + 1, size);
-    else this.#bytes.writeUIntBE(value, at + 1, size);
+  /** Writes a code, followed by a number of `size` bytes. */
+  #head(code, size = 0, number = 0) {
+    let at = this.#room(1 + size);
+    const bytes = this.#bytes;
+    bytes[at++] = code;
+    if (size === 8) bytes.writeBigUInt64BE(BigInt.asUintN(64, BigInt(number)), at);
+    else for (let i = size - 1; i >= 0; i--) bytes[at++] = Number(number) >> (8 * i);
   }
 
-  /** `code` is that of a length of one byte. Where the bytes begin. */
-  #sized(code, length) {
-    const power = length < 1 << 8 ? 0 : length < 1 << 16 ? 1 : 2;
-    this.#head(code + power, 1 << power, length);
-    return this.#room(length);
+  /** `code` is that of a number of one byte; the codes of larger ones follow it. */
+  #sized(code, number) {
+    let power = 3;
+    if (number >= -0x80 && number <= 0xff) power = 0;
+    else if (number >= -0x8000 && number <= 0xffff) power = 1;
+    else if (number >= -0x80000000 && number <= 0xffffffff) power = 2;
+    this.#head(code + power, 1 << power, number);
   }
 
-  /** So many values follow. */
+  /** `code` is that of a count of two bytes; the code of four bytes follows it. */
+  #count(code, count) {
+    if (this.#isShortest && count <= 0xffff) this.#head(code, 2, count);
+    else this.#head(code + 1, 4, count);
+  }
+
+  /** Writes the header of an array. The items follow. */
   array(length) {
     if (length < 16) this.#head(0x90 | length);
-    else this.#head(0xdd, 4, length);
+    else this.#count(0xdc, length);
   }
 
-  /** So many pairs follow, the name of each before its value. */
+  /** Writes the header of a map. Keys and values follow in turn. */
   map(length) {
-    this.#head(0xdf, 4, length);
+    if (this.#isShortest && length < 16) this.#head(0x80 | length);
+    else this.#count(0xde, length);
   }
 
   null() {
@@ -60,37 +98,33 @@ class Writer {
   }
 
   integer(value) {
-    const code = value < 0 ? 0xd0 : 0xcc;
-    if (value >= -32 && value < 128) {
-      this.#head(Number(value) & 255);
-    } else if (value >= -(2 ** 31) && value < 2 ** 32) {
-      const fits = (bits) => value >= -(2 ** (bits - 1)) && value < 2 ** bits;
-      const power = fits(8) ? 0 : fits(16) ? 1 : 2;
-      this.#head(code + power, 1 << power, Number(value));
-    } else {
-      if (value < -(2n ** 63n) || value >= 2n ** 64n) {
-        throw new RangeError('the integer needs more than 64 bits');
-      }
-      const at = this.#room(9);
-      this.#bytes[at] = code + 3;
-      this.#bytes.writeBigUInt64BE(BigInt.asUintN(64, BigInt(value)), at + 1);
-    }
+    if (value < -(2 ** 63) || value >= 2 ** 64) throw new RangeError(`${value} exceeds 64 bits`);
+    if (value >= -32 && value < 128) this.#head(Number(value) & 255);
+    else this.#sized(value < 0 ? 0xd0 : 0xcc, value);
   }
 
   float(value) {
     const at = this.#room(9);
     this.#bytes[at] = 0xcb;
-    this.#bytes.writeDoubleBE(value, at + 1);
+    this.#bytes.writeDoubleBE(this.#isShortest && Number.isNaN(value) ? NaN : value, at + 1);
   }
 
   text(value) {
-    const at = this.#sized(0xd9, Buffer.byteLength(value));
+    const size = Buffer.byteLength(value);
+    if (this.#isShortest && size < 32) this.#head(0xa0 | size);
+    else this.#sized(0xd9, size);
+    const at = this.#room(size);
     this.#bytes.write(value, at);
   }
 
   bytes(value) {
-    const at = this.#sized(0xc4, value.length);
-    this.#bytes.set(value, at);
+    this.#sized(0xc4, value.length);
+    this.raw(value);
+  }
+
+  raw(encoded) {
+    const at = this.#room(encoded.length);
+    this.#bytes.set(encoded, at);
   }
 
   take() {
@@ -98,7 +132,7 @@ class Writer {
   }
 }
 
-function write(out, value) {
+function writeArgument(out, value) {
   if (value === null || value === undefined) out.null();
   else if (typeof value === 'boolean') out.boolean(value);
   else if (typeof value === 'bigint' || Number.isInteger(value)) out.integer(value);
@@ -106,53 +140,92 @@ function write(out, value) {
   else if (isUint8Array(value)) out.bytes(value);
   else if (Array.isArray(value)) {
     out.array(value.length);
-    for (const item of value) write(out, item);
+    for (const item of value) writeArgument(out, item);
   } else throw new TypeError(`not a string, bytes or an integer: ${String(value)}`);
 }
 
-/** An array of simple values, and of such arrays, as msgpack. */
+/** Encodes a command of kv or queue. These have no floats and no maps. */
 function pack(items) {
   const out = new Writer();
-  write(out, items);
+  writeArgument(out, items);
   return out.take();
 }
 
-/** A key, value or payload; null stays. Else a number would go out as a number, and be refused. */
+function writeTyped(out, value, depth) {
+  if (value === null || value === undefined) out.null();
+  else if (typeof value === 'boolean') out.boolean(value);
+  else if (typeof value === 'string') out.text(value);
+  else if (typeof value === 'bigint' || Number.isSafeInteger(value)) out.integer(value);
+  else if (typeof value === 'number') out.float(value);
+  else if (value instanceof Encoded) out.raw(value.bytes);
+  else if (value instanceof Uint8Array) out.bytes(value);
+  else {
+    const entries = Array.isArray(value) ? undefined : entriesOf(value);
+    if (depth === 0) throw new RangeError('the value is nested too deeply');
+    if (entries) out.map(entries.length);
+    else out.array(value.length);
+    for (const item of entries?.flat() ?? value) writeTyped(out, item, depth - 1);
+  }
+}
+
+/** Encodes a value of a typed service. */
+function encode(value) {
+  const out = new Writer(true, 64);
+  writeTyped(out, value, STATE_DEPTH_MAX);
+  return out.take();
+}
+
+/** Marks a number as a float, even if it is whole. */
+function float(number) {
+  const out = new Writer(true, 9);
+  out.float(number);
+  return new Encoded(out.take());
+}
+
+/** Converts a key, value or payload to bytes, and keeps null. The services refuse other types. */
 function bytesOf(value) {
   if (typeof value === 'string') return Buffer.from(value);
   if (value === null || isUint8Array(value)) return value;
   throw new TypeError(`expected a string or bytes, not ${typeof value}`);
 }
 
-/** As a number, where one can hold it. */
-function whole(big) {
+/** The string, or the bytes themselves if they are not UTF-8. */
+function textOf(bytes) {
+  const text = bytes.toString();
+  return !text.includes('\ufffd') || Buffer.from(text).equals(bytes) ? text : bytes;
+}
+
+/** Converts a bigint to a number if that is exact. */
+function narrow(big) {
   const number = Number(big);
   return Number.isSafeInteger(number) ? number : big;
 }
 
-/** Reads values one behind the other. */
+/** Reads consecutive values. Buffers in them point into `bytes`. Bad input is a RangeError. */
 class Reader {
   #bytes;
-  #at;
+  #at = 0;
+  #isTyped;
 
-  constructor(bytes, at = 0) {
+  /** Only with `isTyped` does it accept maps, extensions and float32, and keep invalid UTF-8. */
+  constructor(bytes, isTyped = false) {
     this.#bytes = bytes;
-    this.#at = at;
+    this.#isTyped = isTyped;
   }
 
   get at() {
     return this.#at;
   }
 
-  /** Passes over so many bytes; where they begin. */
+  /** Advances by `size` bytes and returns their offset. */
   #skip(size) {
     const at = this.#at;
-    if (at + size > this.#bytes.length) throw new RangeError('the value is truncated');
+    if (at + size > this.#bytes.length) throw new RangeError('truncated MessagePack');
     this.#at = at + size;
     return at;
   }
 
-  /** The length behind a code: of 1, 2 or 4 bytes. */
+  /** Reads an unsigned number of 2 ** power bytes, at most 4. */
   #length(power) {
     if (power === 0) return this.#bytes[this.#skip(1)];
     if (power === 1) return this.#bytes.readUInt16BE(this.#skip(2));
@@ -161,21 +234,22 @@ class Reader {
 
   #text(size) {
     const at = this.#skip(size);
-    return this.#bytes.toString('utf8', at, at + size);
+    const text = this.#bytes.toString('utf8', at, at + size);
+    return this.#isTyped && text.includes('\ufffd') ? textOf(this.#since(at)) : text;
   }
 
-  #blob(size) {
-    const at = this.#skip(size);
-    return this.#bytes.subarray(at, at + size);
+  #since(start) {
+    return this.#bytes.subarray(start, this.#at);
   }
 
-  #items(length) {
+  #items(count, depth) {
+    if (depth === 0) throw new RangeError('MessagePack is nested too deeply');
     const items = [];
-    for (let i = 0; i < length; i++) items.push(this.value());
+    while (items.length < count) items.push(this.value(depth - 1));
     return items;
   }
 
-  /** The next value is an array: how many values are in it. They come next. */
+  /** Reads the header of an array and returns the number of its items, which come next. */
   array() {
     const code = this.#bytes[this.#skip(1)];
     if (code >= 0x90 && code < 0xa0) return code & 15;
@@ -183,34 +257,66 @@ class Reader {
     throw new RangeError(`an array is expected, not msgpack code ${code}`);
   }
 
-  value() {
-    const code = this.#bytes[this.#skip(1)];
+  value(depth = STATE_DEPTH_MAX) {
+    const start = this.#skip(1);
+    const code = this.#bytes[start];
     if (code < 0x80) return code;
     if (code >= 0xe0) return code - 256;
-    if (code >= 0x90 && code < 0xa0) return this.#items(code & 15);
+    if (code >= 0x90 && code < 0xa0) return this.#items(code & 15, depth);
     if (code >= 0xa0 && code < 0xc0) return this.#text(code & 31);
     switch (code) {
       case 0xc0: return null;
       case 0xc2: return false;
       case 0xc3: return true;
-      case 0xc4: case 0xc5: case 0xc6: return this.#blob(this.#length(code - 0xc4));
+      case 0xc4: case 0xc5: case 0xc6: return this.#since(this.#skip(this.#length(code - 0xc4)));
       case 0xcb: return this.#bytes.readDoubleBE(this.#skip(8));
       case 0xcc: case 0xcd: case 0xce: return this.#length(code - 0xcc);
-      case 0xcf: return whole(this.#bytes.readBigUInt64BE(this.#skip(8)));
+      case 0xcf: return narrow(this.#bytes.readBigUInt64BE(this.#skip(8)));
       case 0xd0: return this.#bytes.readInt8(this.#skip(1));
       case 0xd1: return this.#bytes.readInt16BE(this.#skip(2));
       case 0xd2: return this.#bytes.readInt32BE(this.#skip(4));
-      case 0xd3: return whole(this.#bytes.readBigInt64BE(this.#skip(8)));
+      case 0xd3: return narrow(this.#bytes.readBigInt64BE(this.#skip(8)));
       case 0xd9: case 0xda: case 0xdb: return this.#text(this.#length(code - 0xd9));
-      case 0xdc: case 0xdd: return this.#items(this.#length(code - 0xdb));
-      default: throw new RangeError(`msgpack code ${code} is not supported`);
+      case 0xdc: case 0xdd: return this.#items(this.#length(code - 0xdb), depth);
+      default:
     }
+    if (!this.#isTyped) throw new RangeError(`msgpack code ${code} is not supported`);
+    if (code === 0xc1) throw new RangeError('malformed MessagePack');
+    if (code === 0xca) return this.#bytes.readFloatBE(this.#skip(4));
+    if (code < 0x90) return new Pairs(this.#items(2 * (code & 15), depth));
+    if (code >= 0xde) return new Pairs(this.#items(2 * this.#length(code - 0xdd), depth));
+    this.#skip(1 + (code <= 0xc9 ? this.#length(code - 0xc7) : 1 << (code - 0xd4)));
+    return new Encoded(this.#since(start));
   }
 }
 
-/** The one value that the bytes hold. */
+/** Decodes a reply of kv, queue or SQL. */
 function unpack(bytes) {
   return new Reader(bytes).value();
 }
 
-module.exports = { Reader, Writer, bytesOf, pack, unpack };
+/** Decodes exactly one value of a typed service. */
+function parse(bytes, depthMax = CALL_DEPTH_MAX) {
+  const reader = new Reader(bytes, true);
+  const value = reader.value(depthMax);
+  if (reader.at < bytes.length) throw new RangeError('bytes follow the MessagePack value');
+  return value;
+}
+
+function isPlainObject(value) {
+  return value !== null && value !== undefined && Object.getPrototypeOf(value) === Object.prototype;
+}
+
+function entriesOf(value) {
+  if (value instanceof Map || value instanceof Pairs) return [...value];
+  if (isPlainObject(value)) return Object.entries(value);
+  throw new TypeError(`expected a Map or a plain object, got ${value?.constructor?.name ?? value}`);
+}
+
+/** Without lone surrogates, which UTF-8 cannot hold. */
+function isText(value) {
+  return typeof value === 'string' && !/\p{Surrogate}/u.test(value);
+}
+
+module.exports = { Encoded, Pairs, Reader, STATE_DEPTH_MAX, Writer, bytesOf, encode, entriesOf,
+  float, isPlainObject, isText, narrow, pack, parse, textOf, unpack };

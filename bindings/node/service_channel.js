@@ -7,7 +7,7 @@ const { server: native, tables } = require('./library.js');
 const { RaftcsError } = require('./errors.js');
 const { writeOutputDirectly } = require('./service_output.js');
 const { Replica } = require('./service_replica.js');
-const { encode, parse } = require('./service_wire.js');
+const { encode, parse } = require('./msgpack.js');
 const { runnerOf, serviceOf, usesTables } = require('./table_service.js');
 
 const UNSUPPORTED = -6;

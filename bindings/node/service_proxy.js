@@ -3,8 +3,7 @@
 
 const { badResult } = require('./errors.js');
 const { Refused, convertArguments, untyped } = require('./service_types.js');
-const { Pairs, STATE_DEPTH_MAX, encode, entriesOf, isPlainObject, parse } =
-  require('./service_wire.js');
+const { Pairs, STATE_DEPTH_MAX, encode, entriesOf, isPlainObject, parse } = require('./msgpack.js');
 const { serviceOf } = require('./table_service.js');
 const { read, write } = require('./table_values.js');
 

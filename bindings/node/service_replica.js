@@ -4,7 +4,7 @@
 const { createHash } = require('node:crypto');
 const { StateCodec } = require('./service_state.js');
 const { Refused, convert, convertArguments, sessionOf } = require('./service_types.js');
-const { STATE_DEPTH_MAX, encode, isText, parse } = require('./service_wire.js');
+const { STATE_DEPTH_MAX, encode, isText, parse } = require('./msgpack.js');
 
 const NS_PER_MS = 1000000n;
 const DEADLINE_MAX_MS = 9e12;

@@ -7,8 +7,7 @@ const { inspect, isDeepStrictEqual, types } = require('node:util');
 const { Constants, childrenOf, dataOf, hasOnlyChildren, isFrozenConstant, isObject, kindOf, lockOf,
   noteFreezing } = require('./service_objects.js');
 const { privateFieldsOf, variablesOf } = require('./service_scope.js');
-const { Encoded, Pairs, STATE_DEPTH_MAX, encode, float, isText, parse } =
-  require('./service_wire.js');
+const { Encoded, Pairs, STATE_DEPTH_MAX, encode, float, isText, parse } = require('./msgpack.js');
 
 const TAG = { MAP: 1, SET: 2, UNDEFINED: 3, UTF16: 4, BIGINT: 5, DATE: 6, DERIVED: 7, SHARED: 8,
   REFERENCE: 9 };

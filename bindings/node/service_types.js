@@ -1,8 +1,7 @@
 // service_types.js: the declarations of a service class, and values checked against them.
 'use strict';
 
-const { Pairs, entriesOf, float, isPlainObject, isText, narrow, textOf } =
-  require('./service_wire.js');
+const { Pairs, entriesOf, float, isPlainObject, isText, narrow, textOf } = require('./msgpack.js');
 
 const signed = (bits) => [-(2 ** (bits - 1)), 2 ** (bits - 1)];
 const INTEGERS = new Map([['int', signed(64)],

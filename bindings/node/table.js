@@ -4,7 +4,7 @@
 const { inspect, types } = require('node:util');
 const { txn } = require('./library.js');
 const { convert, sessionOf } = require('./service_types.js');
-const { STATE_DEPTH_MAX, encode, parse } = require('./service_wire.js');
+const { STATE_DEPTH_MAX, encode, parse } = require('./msgpack.js');
 const { complete, describe, read, spell, within, write, writeUntyped } =
   require('./table_values.js');
 

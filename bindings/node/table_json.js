@@ -2,7 +2,7 @@
 'use strict';
 
 const { inspect } = require('node:util');
-const { isPlainObject } = require('./service_wire.js');
+const { isPlainObject } = require('./msgpack.js');
 
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 const numerals = new WeakMap(); // Number object -> the digits that it stands for

@@ -5,7 +5,7 @@ const path = require('node:path');
 const { inspect, types: { isAsyncFunction, isNativeError } } = require('node:util');
 const { txn } = require('./library.js');
 const { Refused, checkName, definitionOf, isSubscription } = require('./service_types.js');
-const { STATE_DEPTH_MAX, encode, parse } = require('./service_wire.js');
+const { STATE_DEPTH_MAX, encode, parse } = require('./msgpack.js');
 const { Call, Table, TableContext } = require('./table.js');
 const { describe, describeFields, read, spell, spellDoc, spellFields, within, write } =
   require('./table_values.js');

@@ -5,7 +5,7 @@
 
 const { inspect, types } = require('node:util');
 const { checkName, convert, isBasicScalar, untyped } = require('./service_types.js');
-const { Pairs, encode, entriesOf, isPlainObject, isText, parse } = require('./service_wire.js');
+const { Pairs, encode, entriesOf, isPlainObject, isText, parse } = require('./msgpack.js');
 const { parseJson, stringifyJson } = require('./table_json.js');
 
 const remainders = new WeakMap(); // Date -> its time when it was read, and six more decimals

@@ -6,7 +6,7 @@ const { test } = require('node:test');
 const { helloOf } = require('../../../bindings/node/service_channel.js');
 const { StateCodec } = require('../../../bindings/node/service_state.js');
 const { definitionOf } = require('../../../bindings/node/service_types.js');
-const { encode, parse } = require('../../../bindings/node/service_wire.js');
+const { encode, parse } = require('../../../bindings/node/msgpack.js');
 
 const PENDING = Object.freeze({});
 const STATUS = Object.freeze({ PAID: Object.freeze({}), SENT: { name: 'sent' } });

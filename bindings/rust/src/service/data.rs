@@ -3,6 +3,7 @@
 pub(crate) mod state;
 
 use super::{Purpose, Value, Writer};
+use crate::msgpack::{pack_bool, pack_float, NIL};
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -169,8 +170,7 @@ fn whole(value: &Value) -> Option<i128> {
 
 fn write_float(real: &f64, out: &mut Writer) {
     out.is_valid &= real.is_finite() || out.purpose == Purpose::State;
-    out.bytes.push(0xcb);
-    out.bytes.extend(real.to_be_bytes());
+    pack_float(&mut out.bytes, *real);
 }
 
 fn read_float(value: &Value, purpose: Purpose) -> Option<f64> {
@@ -184,8 +184,8 @@ fn read_float(value: &Value, purpose: Purpose) -> Option<f64> {
 integers!(i8: "int8", i16: "int16", i32: "int32", i64: "int");
 integers!(u8: "uint8", u16: "uint16", u32: "uint32", u64: "uint64");
 scalar!(f64, "float", write_float, read_float);
-scalar!((), "nil", |_, out| out.bytes.push(0xc0), |v, _| matches!(v, Value::Nil).then(|| ()));
-scalar!(bool, "bool", |flag, out| out.bytes.push(0xc2 + *flag as u8), |v, _| match v {
+scalar!((), "nil", |_, out| out.bytes.push(NIL), |v, _| matches!(v, Value::Nil).then(|| ()));
+scalar!(bool, "bool", |flag, out| pack_bool(&mut out.bytes, *flag), |v, _| match v {
     Value::Bool(flag) => Some(*flag),
     _ => None,
 });
@@ -207,7 +207,7 @@ impl<T: Data> Data for Option<T> {
             Some(value) => value.write(out),
             None => ().write(out),
         }
-        out.is_valid &= self.is_none() == (out.bytes[start] == 0xc0);
+        out.is_valid &= self.is_none() == (out.bytes[start] == NIL);
     }
     fn read(value: &Value, purpose: Purpose) -> Option<Self> {
         match value {

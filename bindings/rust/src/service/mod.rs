@@ -17,6 +17,7 @@ mod server;
 mod timers;
 pub(crate) mod wire;
 
+pub use crate::msgpack::Value;
 pub use context::Context;
 #[doc(hidden)]
 pub use data::declare_record;
@@ -26,7 +27,7 @@ pub use definition::{SessionHook, SnapshotHooks, TimerHook};
 pub use definition::{BAD_RESULT, NO_SUCH_METHOD, WRONG_ARGUMENTS};
 pub use program::{serve, Servable, ServiceType};
 pub use server::{Leadership, Server, ServerOptions, TestCluster};
-pub use wire::{Purpose, Value, Writer};
+pub use wire::{Purpose, Writer};
 
 use crate::{sys, Call, Client, Error, Outcome, Reply, Request};
 

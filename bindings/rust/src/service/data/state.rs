@@ -87,7 +87,7 @@ fn fields_to_write<T: Fields>(record: &T, out: &mut Writer) -> Vec<(&'static str
     }
     out.bytes = outer;
     if let Form::Whole = out.state.form {
-        fields.push((RECORD_MARK, vec![0xc0]));
+        fields.push((RECORD_MARK, vec![crate::msgpack::NIL]));
     }
     fields.sort_by_key(|field| field.0);
     fields

@@ -1,5 +1,5 @@
-// The client on the library that answers as told (tests/bindings/standin), which CMake puts in
-// place of the real one: what the shared cases cannot ask for.
+// These tests cover what the shared cases cannot. They use the scripted library of
+// tests/bindings/standin, which CMake substitutes for the real one.
 
 package raftcs
 
@@ -150,7 +150,7 @@ func TestRequestsComeInOrderThroughSeveralChannels(t *testing.T) {
 	}
 }
 
-// What a program reads into, between pointers.
+// connection has a read buffer between two pointers.
 type connection struct {
 	peer *connection
 	read [64]byte
@@ -178,7 +178,7 @@ func TestBytesMayBePartOfAnythingThatHasPointers(t *testing.T) {
 	conn, session := holding("a session")
 	endpoints := []string{"tcp://127.0.0.1:1"}
 	_, err := Open(Options{Endpoints: endpoints, Session: session})
-	if !errors.Is(err, Malformed) { // it was read, and is none
+	if !errors.Is(err, Malformed) { // the library read the token and found it invalid
 		t.Error("Open: ", err)
 	}
 	_, err = Open(Options{Endpoints: endpoints, Session: session[:0]})

@@ -1,4 +1,4 @@
-// errors.go: what a failed call says.
+// errors.go: the errors of failed calls.
 
 package raftcs
 
@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// Status is a row of the library's table of statuses. It is an error, so that
-// errors.Is(err, raftcs.TimedOut) asks for it.
+// Status is a status code of the library. It implements error, so that errors.Is(err,
+// raftcs.TimedOut) works.
 type Status int32
 
 func (s Status) String() string {
@@ -25,14 +25,14 @@ func (s Status) Error() string {
 	return s.String() + ": " + C.GoString(C.raftcs_status_text(C.raftcs_status_t(s)))
 }
 
-// Outcome says what became of a command.
+// Outcome says whether a command was applied.
 type Outcome int32
 
 const (
-	OutcomeNone Outcome = C.RAFTCS_OUTCOME_NONE        // not about a command
-	Applied     Outcome = C.RAFTCS_OUTCOME_APPLIED     // it happened, exactly once
-	NotApplied  Outcome = C.RAFTCS_OUTCOME_NOT_APPLIED // it did not happen and never will
-	Unknown     Outcome = C.RAFTCS_OUTCOME_UNKNOWN     // it may have happened, at most once
+	OutcomeNone Outcome = C.RAFTCS_OUTCOME_NONE        // the call was not a command
+	Applied     Outcome = C.RAFTCS_OUTCOME_APPLIED     // applied exactly once
+	NotApplied  Outcome = C.RAFTCS_OUTCOME_NOT_APPLIED // not applied, and never will be
+	Unknown     Outcome = C.RAFTCS_OUTCOME_UNKNOWN     // may be applied, at most once
 )
 
 func (o Outcome) String() string {
@@ -43,12 +43,12 @@ func (o Outcome) String() string {
 	return names[o]
 }
 
-// Error is how a call failed.
+// Error describes a failed call.
 type Error struct {
 	Status     Status
 	Outcome    Outcome
-	Text       string        // a sentence
-	RetryAfter time.Duration // with Busy a hint, else 0
+	Text       string        // the message
+	RetryAfter time.Duration // with Busy, a suggested delay; otherwise 0
 	AppCode    int           // with ApplyRejected the state machine's code
 }
 
@@ -62,7 +62,7 @@ func (e *Error) SafeToRetry() bool {
 	return e.Outcome == NotApplied && C.raftcs_status_is_retriable(C.raftcs_status_t(e.Status)) != 0
 }
 
-// Is makes errors.Is know the Status, and the context errors that a call ends with.
+// Is lets errors.Is match the Status, context.Canceled and context.DeadlineExceeded.
 func (e *Error) Is(target error) bool {
 	switch target {
 	case context.Canceled:
@@ -74,7 +74,7 @@ func (e *Error) Is(target error) bool {
 	return ok && status == e.Status
 }
 
-// refusal is the error of a call that accepted nothing; nil for OK.
+// refusal returns the error of a call that the library did not accept, or nil for OK.
 func refusal(status C.raftcs_status_t, text string) error {
 	if status == C.RAFTCS_OK {
 		return nil

@@ -1,5 +1,5 @@
-// kv.go: the commands of the kv service (plugins/kv/README.md). How each is written, and what a
-// refusal means, is in kv_commands.go, which is made of the list that all languages share.
+// kv.go: the commands of the kv service (plugins/kv/README.md). Their encodings and error messages
+// are in kv_commands.go, which is generated from a list that all languages share.
 
 //go:build cgo
 
@@ -11,17 +11,16 @@ import (
 	"time"
 )
 
-// Kv is the kv service. "No such key" and "another value is there" are results; what the service
-// refuses besides is an *Error with the status ApplyRejected, and one of the codes Kv... in AppCode.
+// Kv is a client of the kv service. A missing key and a failed comparison are results. Any other
+// refusal is an *Error with the status ApplyRejected and one of the Kv constants in AppCode.
 type Kv struct {
 	Client  *Client
 	Service string // "kv" when empty
 
-	name string // of the next command that writes
+	name string // the idempotency key of the next command
 }
 
-// WithName is for one command that writes, which runs once under this name, whoever submits it
-// again: see Client.SubmitNamed.
+// WithName sets the idempotency key for one command: see Client.SubmitNamed.
 //
 //	visits, err := kv.WithName("order-4711-visit").Increment(ctx, "visits", 1)
 func (kv Kv) WithName(name string) Kv {
@@ -36,13 +35,13 @@ type Entry struct {
 	Version uint64
 }
 
-// Comparison is a condition of Transact: that a key has a value (nil: there is no such key) or a
-// version (0: no such key), or that a lock or an election is held under a number.
+// Comparison is a condition of Transact: a key has a value (nil for a missing key) or a version (0
+// for a missing key), or a lock or an election is held with a fencing token.
 type Comparison struct {
 	What   string // "value", "version", "lock" or "election"
 	Name   string // of the key, lock or election
 	Value  []byte
-	Number uint64 // the version, or the number of the grant
+	Number uint64 // the version or the fencing token
 }
 
 // Write is a change of Transact; a Value of nil deletes the key.
@@ -51,11 +50,11 @@ type Write struct {
 	Value []byte
 }
 
-// Holder says who has a lock or leads.
+// Holder describes the holder of a lock or the leader of an election.
 type Holder struct {
 	Fence   uint64
-	Value   []byte // of an election
-	Waiting int    // how many wait for their turn
+	Value   []byte // the leader's value; a lock has none
+	Waiting int    // the number of waiters
 }
 
 func (kv Kv) service() string {
@@ -112,14 +111,14 @@ func (kv Kv) number(ctx context.Context, command kvCommand) (int64, error) {
 	return integer(found[0]), nil
 }
 
-// Put sets a key and gives its version.
+// Put sets a key and returns its version.
 func (kv Kv) Put(ctx context.Context, key string, value []byte) (uint64, error) {
 	version, err := kv.number(ctx, kvPut([]byte(key), value))
 	return uint64(version), err
 }
 
-// PutPassing sets a key that goes by itself: with this client's session if bound, and after a ttl
-// above 0.
+// PutPassing sets an ephemeral or expiring key. The service deletes it when this client's session
+// ends if bound is set, and after ttl if that is above 0.
 func (kv Kv) PutPassing(ctx context.Context, key string, value []byte, bound bool,
 	ttl time.Duration) (uint64, error) {
 	ttlMs := int64((ttl + time.Millisecond - 1) / time.Millisecond)
@@ -127,13 +126,13 @@ func (kv Kv) PutPassing(ctx context.Context, key string, value []byte, bound boo
 	return uint64(version), err
 }
 
-// Get gives a key's value; false when there is no such key.
+// Get returns a key's value, or false if the key does not exist.
 func (kv Kv) Get(ctx context.Context, key string) ([]byte, bool, error) {
 	entry, ok, err := kv.GetEntry(ctx, key)
 	return entry.Value, ok, err
 }
 
-// GetEntry gives a key's value and version; false when there is no such key.
+// GetEntry returns a key's value and version, or false if the key does not exist.
 func (kv Kv) GetEntry(ctx context.Context, key string) (Entry, bool, error) {
 	found, ok, err := kv.ask(ctx, kvGet([]byte(key)))
 	if !ok || len(found) < 2 {
@@ -142,7 +141,7 @@ func (kv Kv) GetEntry(ctx context.Context, key string) (Entry, bool, error) {
 	return Entry{key, octets(found[0]), uint64(integer(found[1]))}, true, nil
 }
 
-// Delete says whether the key was there.
+// Delete removes a key and reports whether it existed.
 func (kv Kv) Delete(ctx context.Context, key string) (bool, error) {
 	_, ok, err := kv.run(ctx, kvDelete([]byte(key)))
 	return ok, err
@@ -161,7 +160,7 @@ func (kv Kv) DeletePrefix(ctx context.Context, prefix string) (int, error) {
 		if found[2] != true {
 			return deleted, nil
 		}
-		if name != "" { // each command has its own
+		if name != "" { // each part needs its own idempotency key
 			kv.name = fmt.Sprint(name, "/", part)
 		}
 	}
@@ -181,7 +180,7 @@ func orNil(value []byte) any {
 	return value
 }
 
-// Transact makes all writes if all comparisons hold, and says whether it did; else it makes none.
+// Transact applies all writes if all comparisons hold, and otherwise none. It reports which.
 func (kv Kv) Transact(ctx context.Context, comparisons []Comparison, writes []Write) (bool, error) {
 	compared, changed := []any{}, []any{}
 	for _, each := range comparisons {
@@ -202,23 +201,23 @@ func (kv Kv) Transact(ctx context.Context, comparisons []Comparison, writes []Wr
 	return ok, err
 }
 
-// Increment adds to a number, which is 0 when there is no such key, and gives the sum.
+// Increment adds to a number and returns the sum. A missing key counts as 0.
 func (kv Kv) Increment(ctx context.Context, key string, delta int64) (int64, error) {
 	return kv.number(ctx, kvIncr([]byte(key), delta))
 }
 
-// Append adds to the end of a value and gives the key's version.
+// Append adds to the end of a value and returns the key's version.
 func (kv Kv) Append(ctx context.Context, key string, value []byte) (uint64, error) {
 	version, err := kv.number(ctx, kvAppend([]byte(key), value))
 	return uint64(version), err
 }
 
-// Holder says who has a lock; false: nobody.
+// Holder returns the holder of a lock, or false if the lock is free.
 func (kv Kv) Holder(ctx context.Context, lock string) (Holder, bool, error) {
 	return kv.holder(ctx, kvHolder([]byte(lock)))
 }
 
-// Leader says who leads an election; false: nobody.
+// Leader returns the leader of an election, or false if there is none.
 func (kv Kv) Leader(ctx context.Context, election string) (Holder, bool, error) {
 	return kv.holder(ctx, kvLeader([]byte(election)))
 }

@@ -16,7 +16,7 @@ import (
 // recipe is one watcher or lock attempt. The caller must destroy it.
 type recipe struct {
 	handle *C.raftcs_kv_recipe_t
-	kv     Kv  // over a session of its own
+	kv     Kv  // uses a separate session
 	since  int // the version of the service that it needs
 }
 

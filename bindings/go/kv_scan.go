@@ -8,7 +8,7 @@ import "context"
 
 const kvPage = 10000
 
-// Scanner gives the keys of a range one after the other, however many there are:
+// Scanner iterates over the keys of a range of any size:
 //
 //	keys := kv.ScanPrefix(ctx, "user/")
 //	for keys.Next() {
@@ -16,28 +16,28 @@ const kvPage = 10000
 //	}
 //	return keys.Err()
 //
-// It asks for more as they are read, so they are not all of one moment.
+// It fetches pages on demand, so the result is not a consistent snapshot.
 type Scanner struct {
 	ctx     context.Context
 	kv      Kv
-	first   []byte // nil: all were asked for
-	end     []byte // nil: to the last
+	first   []byte // the start of the next page; nil after the last page
+	end     []byte // nil for an unbounded range
 	entries []Entry
 	entry   Entry
 	err     error
 }
 
-// Scan gives the keys from first to before end (empty: to the last) in order.
+// Scan iterates in order over the keys in [first, end). An empty end is unbounded.
 func (kv Kv) Scan(ctx context.Context, first, end string) *Scanner {
 	return &Scanner{ctx: ctx, kv: kv, first: []byte(first), end: endOf(end)}
 }
 
-// ScanPrefix gives all keys that begin with a prefix.
+// ScanPrefix iterates over all keys with a prefix.
 func (kv Kv) ScanPrefix(ctx context.Context, prefix string) *Scanner {
 	return &Scanner{ctx: ctx, kv: kv, first: []byte(prefix), end: afterPrefix(prefix)}
 }
 
-// Next goes on to the next key; false: there is none, or Err says why it cannot be had.
+// Next advances to the next key. It returns false at the end or after an error: see Err.
 func (s *Scanner) Next() bool {
 	for len(s.entries) == 0 {
 		if s.first == nil || s.err != nil {
@@ -49,13 +49,13 @@ func (s *Scanner) Next() bool {
 	return true
 }
 
-// Entry is the key that Next went to.
+// Entry returns the current key.
 func (s *Scanner) Entry() Entry { return s.entry }
 
-// Err is nil when all keys were given.
+// Err returns the error that ended the scan early, or nil.
 func (s *Scanner) Err() error { return s.err }
 
-// page is what one answer has of a range, and where the next begins: nil when that was all.
+// page fetches one page of a range, and returns the start of the next or nil after the last.
 func (kv Kv) page(ctx context.Context, first, end []byte, limit int) ([]Entry, []byte, error) {
 	found, ok, err := kv.ask(ctx, kvRange(first, end, int64(limit)))
 	if !ok || len(found) < 2 {
@@ -74,8 +74,7 @@ func (kv Kv) page(ctx context.Context, first, end []byte, limit int) ([]Entry, [
 	return entries, []byte(entries[len(entries)-1].Key + "\x00"), nil
 }
 
-// Range gives the keys from first to before end (empty: to the last) in order, at most limit (0:
-// all).
+// Range returns in order up to limit keys (0 for all) in [first, end). An empty end is unbounded.
 func (kv Kv) Range(ctx context.Context, first, end string, limit int) ([]Entry, error) {
 	var entries []Entry
 	for next := []byte(first); next != nil && (limit == 0 || len(entries) < limit); {
@@ -99,7 +98,7 @@ func endOf(end string) []byte {
 	return []byte(end)
 }
 
-// afterPrefix is what comes after all keys that begin so; nil: nothing.
+// afterPrefix returns the exclusive end of the range of a prefix, or nil if it is unbounded.
 func afterPrefix(prefix string) []byte {
 	end := []byte(prefix)
 	for len(end) > 0 && end[len(end)-1] == 0xff {

@@ -1,8 +1,8 @@
-// kv_watcher.go: the changes of one key, or of all that begin alike, as a channel of their own.
+// kv_watcher.go: the changes of one key or prefix, on a dedicated channel.
 //
-// Each has a session of its own, as the service tells a change once to a session, however many of
-// its watches cover the key; and who reads slowly keeps nobody else waiting. It knows where it is
-// among the changes, so that it goes on there when its session was lost, or its watch for being
+// Each watcher has its own session, because the service reports a change once per session, however
+// many watches cover the key. This also keeps a slow reader from delaying others. A watcher tracks
+// its position, and resumes there if its session is lost or the service ends its watch for being
 // slow.
 
 //go:build cgo
@@ -14,16 +14,16 @@ import (
 	"errors"
 )
 
-// WatchOptions say what a Watcher tells; the zero value is one key, its present value first.
+// WatchOptions select what a Watcher reports. The zero value watches one key, starting with its
+// current value.
 type WatchOptions struct {
-	Prefix bool   // all keys that begin so
-	From   uint64 // instead of what is there each change with this version or a later one
+	Prefix bool   // watch all keys with this prefix
+	From   uint64 // start with the changes since this version, not with the current values
 }
 
-// Watcher gives the changes of a key, or with Prefix of all that begin so, on a channel of their
-// own, until ctx ends or the client is closed. Lost says that some changes are not remembered any
-// more: what is there comes next. After an Err the channel is closed. Since version 3 of the
-// service.
+// Watcher returns a dedicated channel with the changes of a key or prefix, until ctx ends or the
+// client is closed. Lost means that the service no longer retains some changes; the current values
+// follow. The channel is closed after an Err. It needs version 3 of the service.
 func (kv Kv) Watcher(ctx context.Context, key string, options WatchOptions) (<-chan Change, error) {
 	client, ctx, err := kv.Client.Companion(ctx)
 	if err != nil {

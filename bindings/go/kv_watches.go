@@ -1,4 +1,4 @@
-// kv_watches.go: watches whose changes the client's one channel gives. A Watcher has its own.
+// kv_watches.go: watches that share the client's push channel. A Watcher has its own.
 
 //go:build cgo
 
@@ -6,8 +6,8 @@ package raftcs
 
 import "context"
 
-// Change is a change of a watched key. With Lost some changes were not told: see who gives it. With
-// Err the session was lost, and all its watches.
+// Change is a change of a watched key. Lost means that some changes were missed: see Kv.Watcher and
+// Kv.Changes for what follows. Err means that the session and all its watches were lost.
 type Change struct {
 	Entry
 	Deleted bool
@@ -16,8 +16,8 @@ type Change struct {
 	Request Request // for Ack
 }
 
-// Watch makes Changes give the present value of a key and each change from now on. For a channel of
-// its own see Watcher.
+// Watch makes Changes deliver a key's current value and each later change. For a dedicated channel,
+// see Watcher.
 func (kv Kv) Watch(ctx context.Context, key string) error {
 	_, _, err := kv.run(ctx, kvWatch([]byte(key), false))
 	return err
@@ -29,22 +29,22 @@ func (kv Kv) WatchPrefix(ctx context.Context, prefix string) error {
 	return err
 }
 
-// WatchFrom is a Watch that begins at a version: Changes gives each change that has it or a later
-// one, instead of the present value. An *Error with the AppCode KvForgotten says that they are not
-// remembered any more. Since version 3 of the service.
+// WatchFrom is like Watch, but starts with the changes at or after a version instead of the current
+// value. It fails with the AppCode KvForgotten if the service no longer retains them. It needs
+// version 3 of the service.
 func (kv Kv) WatchFrom(ctx context.Context, key string, version uint64) error {
 	_, _, err := kv.run(ctx, kvWatchFrom([]byte(key), false, int64(version)))
 	return err
 }
 
-// WatchPrefixFrom is the same for all keys that begin with a prefix.
+// WatchPrefixFrom is WatchFrom for all keys with a prefix.
 func (kv Kv) WatchPrefixFrom(ctx context.Context, prefix string, version uint64) error {
 	_, _, err := kv.run(ctx, kvWatchFrom([]byte(prefix), true, int64(version)))
 	return err
 }
 
-// Version gives the service's latest. Keys that are read after this are at least as new: watch from
-// it.
+// Version returns the service's latest version. Later reads are at least as new, so a watch can
+// start from it.
 func (kv Kv) Version(ctx context.Context) (uint64, error) {
 	found, ok, err := kv.ask(ctx, kvVersion())
 	if !ok || len(found) < 2 {
@@ -64,9 +64,9 @@ func (kv Kv) UnwatchPrefix(ctx context.Context, prefix string) error {
 	return err
 }
 
-// Changes gives the changes of all that this client watches. It reads the client's Requests: of
-// both use one. With Lost the watch of this key (or prefix) has ended, as the session did not keep
-// up: watch it again.
+// Changes returns the changes of all this client's watches. It consumes the client's Requests, so
+// use only one of the two. Lost means that the watch of that key or prefix has ended because the
+// session fell behind: watch it again.
 func (kv Kv) Changes(ctx context.Context) <-chan Change {
 	return read(ctx, kv.Client, changeOf)
 }

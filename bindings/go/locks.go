@@ -1,8 +1,8 @@
 // locks.go: locks and elections of the kv service.
 //
-// The cluster gives a lock to a session, and again to the session that has it. So each Lock has a
-// client of its own while it holds or waits: goroutines exclude each other as processes do, and
-// wait in the same line.
+// The service grants a lock to a session, and grants it again if that session asks again. So each
+// Lock has its own client while it holds or waits: goroutines exclude each other as processes do,
+// and wait in the same queue.
 //
 // An attempt that fails closes its session, which also drops a grant that is in flight. It does not
 // wait for the close: no server may be reachable.
@@ -17,33 +17,33 @@ import (
 	"sync/atomic"
 )
 
-// Locks makes locks and elections.
+// Locks acquires locks and campaigns in elections.
 type Locks struct {
-	Options Options // of the client that each of them has for itself
+	Options Options // for the client that each Lock opens
 	Service string  // "kv" when empty
 }
 
 // Lock is a lock that is held, or an election that was won.
 type Lock struct {
-	// Fence is the number of this grant, higher than those of all before it: let what is written to
-	// refuse lower ones.
+	// Fence is the fencing token, which is higher than that of every earlier grant. The protected
+	// resource should refuse lower tokens.
 	Fence uint64
 
 	client     *Client
 	kv         Kv
-	losses     int // of the client's sessions, when the lock was granted
+	losses     int // how many sessions the client had lost at the grant
 	ended      atomic.Bool
 	name       []byte
 	isElection bool
 }
 
-// Acquire waits for its turn until ctx ends.
+// Acquire waits until the lock is granted or ctx ends.
 func (l Locks) Acquire(ctx context.Context, name string) (*Lock, error) {
 	return l.acquire(ctx, &Lock{name: []byte(name)}, nil)
 }
 
-// Campaign waits until this one leads. Meanwhile the key `name` has the leader's value: others read
-// it with Kv.Get and follow it with Kv.Watch.
+// Campaign waits until the caller is elected. The key `name` holds the current leader's value,
+// which others read with Kv.Get and Kv.Watch.
 func (l Locks) Campaign(ctx context.Context, name string, value []byte) (*Lock, error) {
 	return l.acquire(ctx, &Lock{name: []byte(name), isElection: true}, value)
 }
@@ -74,7 +74,7 @@ func (l *Lock) wait(ctx context.Context, value []byte) error {
 	return notHeld(err)
 }
 
-// notHeld is the error of an attempt. Whatever became of its command, its session ends.
+// notHeld turns an unknown outcome into NotApplied, because a failed attempt ends its session.
 func notHeld(err error) error {
 	var failure *Error
 	if errors.As(err, &failure) && failure.Outcome == Unknown {
@@ -89,13 +89,13 @@ func (c *Client) sessionsLost() int {
 	return c.inbox.session
 }
 
-// Held says whether the lock is still held, as far as is known here. After a pause it may be wrong
-// for a moment: what must not happen twice needs the Fence.
+// Held reports whether the lock is still held, as far as this process knows. After a pause it may
+// briefly be wrong, so protect external effects with Fence.
 func (l *Lock) Held() bool {
 	return !l.ended.Load() && l.client.sessionsLost() == l.losses
 }
 
-// Proclaim gives an election another value, while this one leads.
+// Proclaim changes the value of an election while the caller leads.
 func (l *Lock) Proclaim(ctx context.Context, value []byte) error {
 	if l.Held() {
 		fence, err := l.kv.number(ctx, kvCampaign(l.name, value, true))
@@ -106,8 +106,8 @@ func (l *Lock) Proclaim(ctx context.Context, value []byte) error {
 	return &Error{Status: SessionExpired, Outcome: NotApplied, Text: "leadership was lost"}
 }
 
-// Release gives the lock back. An error says that it was lost before, or that no server has heard
-// of it in time: then it ends with its session, after client.session_timeout_ms.
+// Release frees the lock. An error means that the lock was already lost, or that no server was
+// reached in time. In that case the lock ends with its session, after client.session_timeout_ms.
 func (l *Lock) Release(ctx context.Context) error {
 	l.ended.Store(true)
 	defer func() { go l.client.Close() }()

@@ -1,4 +1,4 @@
-// msgpack.go: commands of kv and queue, and what is in their answers.
+// msgpack.go: encodes the commands of kv and queue, and decodes their replies.
 
 //go:build cgo
 
@@ -19,7 +19,7 @@ func row(data []byte, length int) ([]any, error) {
 	return items, nil
 }
 
-// integer and octets read a value of a row; of another kind it is nothing.
+// integer and octets convert a value of a row. They return the zero value for another type.
 func integer(value any) int64 {
 	found, _ := value.(int64)
 	return found

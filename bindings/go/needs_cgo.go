@@ -2,5 +2,5 @@
 
 package raftcs
 
-// This package links a C library. Without cgo the compiler stops here, and this is what it says.
+// This package links a C library. Without cgo, the compiler's error shows this name.
 var _ = raftcs_needs_cgo_set_CGO_ENABLED_1_and_install_a_C_compiler

@@ -29,17 +29,16 @@ type Queue struct {
 	Client  *Client
 	Service string // "queue" when empty
 
-	name string // of the next command
+	name string // the idempotency key of the next command
 }
 
-// WithName is for one command, which runs once under this name, whoever submits it again: see
-// Client.SubmitNamed.
+// WithName sets the idempotency key for one command: see Client.SubmitNamed.
 func (q Queue) WithName(name string) Queue {
 	q.name = name
 	return q
 }
 
-// Job is what a worker is asked to do. Attempt counts how often it was given out.
+// Job is a job that was delivered to a worker. Attempt counts its deliveries.
 type Job struct {
 	Queue      string
 	ID         uint64
@@ -49,8 +48,8 @@ type Job struct {
 	Err        error         // the session was lost, and the jobs with it
 }
 
-// WorkerSettings are those of a client that is to be a worker: of these queues ("*" is all), with
-// so many jobs at once.
+// WorkerSettings returns the settings of a worker that runs up to `capacity` jobs at once from
+// these queues ("*" for all).
 func WorkerSettings(capacity int, queues ...string) map[string]string {
 	return map[string]string{"client.capabilities": fmt.Sprintf(
 		"queue.worker=%s,queue.capacity=%d", strings.Join(queues, "+"), capacity)}
@@ -72,31 +71,31 @@ func (q Queue) run(ctx context.Context, items ...any) (int64, error) {
 	return integer(found[0]), nil
 }
 
-// Create makes a queue; again it changes nothing.
+// Create creates a queue. It is idempotent.
 func (q Queue) Create(ctx context.Context, name string) error {
 	_, err := q.run(ctx, "create", name, nil, nil, nil, nil, nil)
 	return err
 }
 
-// Put adds a job and gives its number.
+// Put adds a job and returns its id.
 func (q Queue) Put(ctx context.Context, name string, payload []byte) (uint64, error) {
 	return q.PutLater(ctx, name, payload, 0, 0)
 }
 
-// PutLater adds a job with a priority (0 to 9) that is given out after a delay.
+// PutLater adds a job with a priority (0 to 9) that is delivered after a delay.
 func (q Queue) PutLater(ctx context.Context, name string, payload []byte, priority int,
 	delay time.Duration) (uint64, error) {
 	job, err := q.run(ctx, "put", name, payload, priority, delay.Milliseconds())
 	return uint64(job), err
 }
 
-// Done ends a job.
+// Done completes a job.
 func (q Queue) Done(ctx context.Context, job Job) error {
 	_, err := q.run(ctx, "done", int64(job.ID), int64(job.Attempt))
 	return err
 }
 
-// Fail gives a job back; it is given out again after a while.
+// Fail returns a job to its queue, which delivers it again after `retry`.
 func (q Queue) Fail(ctx context.Context, job Job, reason string, retry time.Duration) error {
 	if len(reason) > reasonMax {
 		reason = reason[:reasonMax]
@@ -112,7 +111,7 @@ func (q Queue) Extend(ctx context.Context, job Job) error {
 	return err
 }
 
-// Jobs gives the jobs that come to this worker; each is to be ended by Done or Fail.
+// Jobs returns the jobs delivered to this worker. End each one with Done or Fail.
 func (q Queue) Jobs(ctx context.Context) <-chan Job {
 	return read(ctx, q.Client, jobOf)
 }
@@ -134,10 +133,10 @@ func jobOf(request Request) (Job, bool) {
 	}, true
 }
 
-// Work runs handle for each job until ctx ends or the client is closed, as many at once as the
-// client's capacity, and waits for those that run. When handle gives nil the job is done, else it
-// is given back. The context that handle gets ends when the job is not held any more. After a lost
-// session it goes on with a new one. The client must have WorkerSettings.
+// Work runs handle for each job, up to the client's capacity at once, until ctx ends or the client
+// is closed. It then waits for the running jobs. If handle returns nil the job is done, and
+// otherwise it returns to the queue. The context of handle ends when the worker loses the job.
+// After a lost session Work opens a new one. The client must have WorkerSettings.
 func (q Queue) Work(ctx context.Context, handle func(context.Context, Job) error) error {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -160,12 +159,12 @@ func (q Queue) Work(ctx context.Context, handle func(context.Context, Job) error
 	return nil
 }
 
-// handle runs one job. What fails here means that the job is not held any more, or that it comes
-// back by itself when its time is over.
+// handle runs one job. It ignores failed commands: the job is then no longer held, or returns to
+// the queue after its visibility timeout.
 func (q Queue) handle(job Job, handle func(context.Context, Job) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	if q.Extend(ctx, job) != nil { // it may have waited here for longer than it was held
+	if q.Extend(ctx, job) != nil { // the job may have timed out while it waited here
 		return
 	}
 	go q.keep(ctx, cancel, job)

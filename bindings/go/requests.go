@@ -1,4 +1,4 @@
-// requests.go: what the servers ask of this client, as channels.
+// requests.go: delivers the services' pushes to this client through channels.
 
 package raftcs
 
@@ -12,8 +12,8 @@ import (
 	"sync"
 )
 
-// Request is something that a server asks. With Err the session was lost and with it what it had
-// not delivered; what comes after is of the next session.
+// Request is a push from a service. Err means that the session and its undelivered pushes were
+// lost. Later pushes belong to the next session.
 type Request struct {
 	ID   uint64
 	Data []byte
@@ -22,15 +22,15 @@ type Request struct {
 	session int
 }
 
-// inbox holds the requests that nobody has read. They are not acknowledged yet, so a server stops
-// sending when there are too many.
+// inbox holds unread pushes. They are not acknowledged yet, so the server stops sending when there
+// are too many.
 type inbox struct {
 	mu         sync.Mutex
 	requests   []Request
-	session    int           // how many were lost
-	ready      chan struct{} // has one when there may be a request
-	turn       chan struct{} // has one while there is a reader
-	leavesAcks bool          // to the user
+	session    int           // the number of lost sessions
+	ready      chan struct{} // holds a token when a push may be waiting
+	turn       chan struct{} // holds a token while a reader is active
+	leavesAcks bool          // the application acknowledges pushes itself
 }
 
 func (b *inbox) put(request Request) {
@@ -66,7 +66,7 @@ func (b *inbox) take() (Request, bool) {
 	return first, true
 }
 
-// clear forgets what nobody has read by the end: it is for whoever continues the session.
+// clear drops the unread pushes at close. A client that resumes the session receives them.
 func (b *inbox) clear() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -80,19 +80,20 @@ func (b *inbox) putBack(request Request) {
 	b.wake()
 }
 
-// Requests gives what the servers ask, in order. A request is acknowledged when it is received from
-// the channel, which is closed when ctx ends or the client is closed. One channel at a time gets
-// requests, the next when the ctx of the one before has ended; any number may receive from it.
+// Requests returns the pushes in order. A push is acknowledged when it is received from the
+// channel, which is closed when ctx ends or the client is closed. Only one channel gets pushes at a
+// time; the next starts when the ctx of the previous one ends. Any number of goroutines may receive
+// from it.
 func (c *Client) Requests(ctx context.Context) <-chan Request {
 	return read(ctx, c, func(request Request) (Request, bool) { return request, true })
 }
 
-// read hands on what `convert` makes of the requests; those that it does not know are passed over.
+// read delivers the pushes that `convert` accepts, and skips the others.
 func read[T any](ctx context.Context, c *Client, convert func(Request) (T, bool)) <-chan T {
 	out := make(chan T)
 	go func() {
 		defer close(out)
-		select { // else they would not come in order
+		select { // concurrent readers would reorder the pushes
 		case c.inbox.turn <- struct{}{}:
 			defer func() { <-c.inbox.turn }()
 		case <-ctx.Done():
@@ -129,13 +130,14 @@ func read[T any](ctx context.Context, c *Client, convert func(Request) (T, bool)
 	return out
 }
 
-// Ack acknowledges a request and those before it. Only with the setting client.push.ack = manual,
-// where after 1,024 that are not acknowledged no more come; else that is done by receiving it.
+// Ack acknowledges a push and all earlier ones. It is needed only with client.push.ack = manual,
+// where delivery stops after 1,024 unacknowledged pushes. Otherwise receiving a push acknowledges
+// it.
 func (c *Client) Ack(request Request) {
 	c.inbox.mu.Lock()
 	defer c.inbox.mu.Unlock()
 	if request.Err != nil || request.session != c.inbox.session {
-		return // numbers begin anew in each session
+		return // push ids restart in each session
 	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()

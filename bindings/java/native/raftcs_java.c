@@ -1,10 +1,10 @@
 // raftcs_java.c: the calls of raftcs.h and raftcs_sql.h that the Java classes need, over JNI.
 //
-// libraftcs.so is loaded at run time, so this file needs no library to link. Texts come as bytes
-// with a NUL at the end, made by Native.text(): JNI's own texts are no UTF-8. A status other than
-// OK is given back as its number, and Java makes the exception of it.
+// libraftcs.so is loaded at run time, so this file links no library. Strings arrive as
+// NUL-terminated bytes from Native.text(), because JNI's own strings are not UTF-8. A status other
+// than OK is returned as a number, and Java creates the exception.
 //
-// What must hold: no array of Java stays open over a call that waits, and only take() waits.
+// Invariant: no Java array stays open across a blocking call, and only take() blocks.
 #include <dlfcn.h>
 #include <jni.h>
 #include <pthread.h>
@@ -78,7 +78,7 @@ typedef struct {
   jsize length;
 } bytes_t;
 
-// A copy of an array, or nothing for null; ended by close_bytes().
+// Copies an array, which may be null. close_bytes() releases the copy.
 static bytes_t open_bytes(JNIEnv* env, jbyteArray array) {
   bytes_t found = {.array = array};
   if (array == NULL) return found;
@@ -105,7 +105,7 @@ static jbyteArray text_from(JNIEnv* env, const char* text) {
   return bytes_from(env, text, strlen(text));
 }
 
-// Puts bytes into an array of arrays; 0 when memory is out.
+// Stores bytes in an array of arrays. Returns 0 if memory is exhausted.
 static int put_bytes(JNIEnv* env, jobjectArray out, jsize at, const void* data, size_t length) {
   jbyteArray made = bytes_from(env, data, length);
   if (made == NULL) return 0;
@@ -123,7 +123,7 @@ static int put_bytes(JNIEnv* env, jobjectArray out, jsize at, const void* data, 
 static void load_recipes(void* library);
 static void load_server(void* library);
 
-// Its version, or -1 when it cannot be loaded: then `why` has the reason.
+// Returns the library's version, or -1 with the reason in `why` if it cannot be loaded.
 NATIVE(jlong, load, jbyteArray path, jobjectArray why) {
   bytes_t name = open_bytes(env, path);
   void* library = dlopen(text_of(&name), RTLD_NOW | RTLD_LOCAL);
@@ -154,7 +154,7 @@ NATIVE(jbyteArray, statusText, jint status) {
 
 NATIVE(jboolean, isRetriable, jint status) { return api.raftcs_status_is_retriable(status) != 0; }
 
-// ---- the life of a client
+// ---- client lifecycle
 
 NATIVE(jlong, createQueue) {
   const raftcs_queue_options_t options = {.struct_size = sizeof options,
@@ -189,8 +189,8 @@ static jlong outstanding_max(raftcs_config_t* config) {
   return most > 0 ? most : kOutstandingMax;
 }
 
-// `settings` has name, value, name and so on; `out` gets the handle and how many operations it
-// accepts at once; `why` the sentence of an error.
+// Names and values alternate in `settings`. `out` receives the handle and the limit on operations
+// in flight, and `why` the message of an error.
 NATIVE(jint, create, jobjectArray settings, jlong queue, jlong tag, jlongArray out,
        jobjectArray why) {
   raftcs_config_t* config = NULL;
@@ -215,7 +215,7 @@ NATIVE(jint, create, jobjectArray settings, jlong queue, jlong tag, jlongArray o
   return status;
 }
 
-// Without a token a new session.
+// Resumes the session of the token, or opens a new one if the token is null.
 NATIVE(jint, open, jlong client, jbyteArray session) {
   if (session == NULL) return api.raftcs_client_open(POINTER(raftcs_client_t, client));
   bytes_t token = open_bytes(env, session);
@@ -225,7 +225,7 @@ NATIVE(jint, open, jlong client, jbyteArray session) {
   return status;
 }
 
-// Why there is no session at this moment; OK: there is.
+// Returns OK if the session is open, and otherwise the reason why it is not.
 NATIVE(jint, progress, jlong client) {
   return api.raftcs_client_wait_connected(POINTER(raftcs_client_t, client), 0);
 }
@@ -334,8 +334,8 @@ NATIVE(jint, ack, jlong client, jlong id) {
   return api.raftcs_client_ack(POINTER(raftcs_client_t, client), (uint64_t)id);
 }
 
-// One event as numbers in `rows`, and its data and its sentence in `bytes`. An event of a command
-// lives on, for its caller to destroy.
+// Stores an event's numbers in `rows`, and its data and message in `bytes`. The event of a command
+// stays alive, and the caller must destroy it.
 static void give_event(JNIEnv* env, raftcs_event_t* event, jsize i, jlongArray rows,
                        jobjectArray bytes) {
   raftcs_event_info_t info = {.struct_size = sizeof info};
@@ -343,7 +343,7 @@ static void give_event(JNIEnv* env, raftcs_event_t* event, jsize i, jlongArray r
   const int is_kept = info.kind == RAFTCS_EVENT_REPLY;
   if (!put_bytes(env, bytes, 2 * i, info.data, info.data_len) ||
       !put_bytes(env, bytes, 2 * i + 1, info.text, strlen(info.text))) {
-    (*env)->ExceptionClear(env);  // the outcome stays true: only the answer cannot be had
+    (*env)->ExceptionClear(env);  // the outcome is still valid; only the reply is lost
     info.status = RAFTCS_ERR_NO_MEMORY;
   }
   const jlong row[kColumns] = {
@@ -355,7 +355,7 @@ static void give_event(JNIEnv* env, raftcs_event_t* event, jsize i, jlongArray r
   if (!is_kept) api.raftcs_event_destroy(event);
 }
 
-// Waits for events; how many there are.
+// Waits for events and returns their number.
 NATIVE(jint, take, jlong queue, jlongArray rows, jobjectArray bytes) {
   raftcs_event_t* events[kBatch];
   size_t count = 0;
@@ -368,7 +368,7 @@ NATIVE(void, destroyEvent, jlong event) {
   api.raftcs_event_destroy(POINTER(raftcs_event_t, event));
 }
 
-// ---- SQL: what is to be sent, and what the answers mean
+// ---- the SQL protocol's state machine
 
 NATIVE(jlong, sqlCreate, jlong lockWaitMs) {
   const raftcs_sql_protocol_options_t options = {.struct_size = sizeof options,
@@ -382,7 +382,7 @@ NATIVE(void, sqlDestroy, jlong protocol) {
   api.raftcs_sql_protocol_destroy(POINTER(raftcs_sql_protocol_t, protocol));
 }
 
-// What comes next: its numbers in the order of Turn, its data and its sentence.
+// Stores the next step: its numbers in the order of Turn, its data and its message.
 static jint give_turn(JNIEnv* env, raftcs_status_t status, const raftcs_sql_turn_t* turn,
                       jlongArray row, jobjectArray bytes) {
   if (status != RAFTCS_OK) return status;
@@ -398,7 +398,7 @@ static jint give_turn(JNIEnv* env, raftcs_status_t status, const raftcs_sql_turn
   return RAFTCS_OK;
 }
 
-// `same` is null if nobody asks for it.
+// `same` is null if the caller does not need it.
 NATIVE(jint, sqlRun, jlong protocol, jbyteArray statements, jint mode, jlongArray row,
        jobjectArray bytes, jobjectArray same) {
   bytes_t message = open_bytes(env, statements);
@@ -438,8 +438,8 @@ NATIVE(void, sqlSaw, jlong protocol, jlong result, jlong rows, jint flags) {
                               (uint64_t)rows, (uint32_t)flags);
 }
 
-// The first statement behind `from`: its kind, where it begins and ends, and where the next one
-// begins. If it begins where it ends there is none.
+// Finds the first statement after `from`, and stores its kind, start and end, and the start of the
+// next one. If start equals end, there is no statement.
 NATIVE(jint, sqlFirst, jbyteArray sql, jint from, jlongArray row) {
   bytes_t text = open_bytes(env, sql);
   const char* begin = text_of(&text) + from;
@@ -453,7 +453,7 @@ NATIVE(jint, sqlFirst, jbyteArray sql, jint from, jlongArray row) {
   return status;
 }
 
-// ---- the changes of tables: likewise
+// ---- the state machine of SQL change feeds
 
 NATIVE(jlong, sqlFollow, jbyteArray service, jbyteArray tables, jlong since) {
   bytes_t name = open_bytes(env, service);
@@ -470,7 +470,7 @@ NATIVE(void, sqlFollowEnd, jlong follower) {
   api.raftcs_sql_follower_destroy(POINTER(raftcs_sql_follower_t, follower));
 }
 
-// What comes next: its numbers in the order of Follower.Step, its data and its sentence.
+// Stores the next step: its numbers in the order of Follower.Step, its data and its message.
 NATIVE(jint, sqlFollowNext, jlong follower, jlongArray row, jobjectArray bytes) {
   raftcs_sql_follower_step_t step = {.struct_size = sizeof step};
   raftcs_status_t status =

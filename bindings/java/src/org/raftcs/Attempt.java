@@ -9,8 +9,8 @@ import java.util.function.Function;
 /**
  * An attempt to get a lock, or to be elected.
  *
- * <p>The cluster gives a lock to a session, and again to the session that has it. So each attempt
- * has a session of its own.
+ * <p>The service grants a lock to a session, and grants it again if that session asks again. So
+ * each attempt has its own session.
  *
  * <p>An attempt that fails closes its session, which also drops a grant that is in flight. It does
  * not wait for the close: no server may be reachable.
@@ -18,7 +18,7 @@ import java.util.function.Function;
 final class Attempt {
     private Attempt() {}
 
-    /** Without a timeout it waits until it is its turn. {@code make} gets what was granted. */
+    /** Without a timeout it waits until the lock is granted. {@code make} wraps the grant. */
     static <G> CompletableFuture<G> begin(
             Kv<?, ?> of,
             byte[] name,
@@ -27,7 +27,7 @@ final class Attempt {
             Optional<Duration> timeout,
             Function<Held, G> make) {
         Client parent = of.client();
-        // A time limit is that of the whole attempt, and not of each command.
+        // The timeout applies to the whole attempt, not to each command.
         Kv<?, ?> kv = timeout.isPresent() ? of.withOptions(of.options().withoutTimeout()) : of;
         Recipe recipe = Recipe.lock(kv, name, flags, candidate);
         Client own = recipe.client();

@@ -10,25 +10,25 @@ import org.raftcs.internal.Native;
 import org.raftcs.internal.Stoppable;
 
 /**
- * An operation, and the future of its answer.
+ * An operation, and the future of its reply.
  *
- * <p>What must hold: an exported session names a command until the program has looked at its
- * answer, which may be later than the answer is there. Who resumes that session then gets the
- * answer again, and nothing runs twice. So the event lives until somebody waits for the future, or
- * adds a function to it; or until nobody can do that any more.
+ * <p>Invariant: a session token includes a command until the application has observed its reply,
+ * which may be after the reply arrives. A client that resumes the session then gets the reply
+ * again, and nothing runs twice. So the event lives until the application waits for the future or
+ * adds a stage to it, or until the future is unreachable.
  */
 final class Call<T> extends CompletableFuture<T> implements Stoppable {
     private static final Cleaner CLEANER = Cleaner.create();
 
-    /** How an operation is handed to the library; gives its number, or a status below 0. */
+    /** Submits an operation to the library, and returns its id or a negative status. */
     interface Start {
         long with(long handle, long tag);
     }
 
-    private final Client client; // which must live until the answer is there
+    private final Client client; // must stay reachable until the reply arrives
     private final Start start;
     private final Function<Reply, T> read;
-    private long id; // 0: it has not begun
+    private long id; // 0 until the operation starts
     private volatile boolean isStopped;
     private boolean isLookedAt;
     private Cleaner.Cleanable event;
@@ -39,7 +39,7 @@ final class Call<T> extends CompletableFuture<T> implements Stoppable {
         this.read = read;
     }
 
-    // ---- its way through the library
+    // ---- submission and completion
 
     /** False if there is nothing to wait for. */
     boolean begin() {
@@ -99,7 +99,7 @@ final class Call<T> extends CompletableFuture<T> implements Stoppable {
         }
     }
 
-    // ---- who has looked at the answer
+    // ---- tracking whether the reply was observed
 
     private synchronized void keep(long handle) {
         if (isLookedAt || isDone() || getNumberOfDependents() > 0) {
@@ -124,7 +124,7 @@ final class Call<T> extends CompletableFuture<T> implements Stoppable {
         return new CompletableFuture<>();
     }
 
-    /** The stack trace of an exception is that of who waits for it. */
+    /** Gives an exception the stack trace of the waiting thread. */
     @Override
     public T join() {
         lookAt();
@@ -157,7 +157,7 @@ final class Call<T> extends CompletableFuture<T> implements Stoppable {
         return super.getNow(valueIfAbsent);
     }
 
-    // ---- giving up
+    // ---- cancellation
 
     @Override
     public boolean cancel(boolean mayInterruptIfRunning) {
@@ -166,7 +166,7 @@ final class Call<T> extends CompletableFuture<T> implements Stoppable {
         return isCancelled;
     }
 
-    /** As {@code orTimeout()} does it. */
+    /** Cancels the operation, for example when {@code orTimeout()} calls this. */
     @Override
     public boolean completeExceptionally(Throwable error) {
         boolean isFirst = super.completeExceptionally(error);
@@ -182,7 +182,7 @@ final class Call<T> extends CompletableFuture<T> implements Stoppable {
         cancelOperation();
     }
 
-    /** If it has begun, an event follows that says what became of it. */
+    /** If the operation has started, an event follows that reports its outcome. */
     private void cancelOperation() {
         long number;
         synchronized (this) {

@@ -2,9 +2,9 @@ package org.raftcs;
 
 import java.time.Duration;
 
-/** What holds for a call. It is immutable: each method gives another one. */
+/** The options of a call. It is immutable: each method returns a copy. */
 public final class CallOptions {
-    /** Those of the client's settings. */
+    /** The defaults, which come from the client's settings. */
     public static final CallOptions DEFAULTS = new CallOptions(0, false, 0, 0, true, null, null);
 
     private static final long FOR_EVER = -1;
@@ -12,7 +12,7 @@ public final class CallOptions {
     private final long timeoutMs;
     private final boolean isStale;
     private final long maxAgeMs; // 0: any
-    private final long minIndex; // likewise
+    private final long minIndex; // 0: any
     private final boolean mayWait;
     private final String name; // null: none
     private final byte[] same; // null: the whole command
@@ -35,50 +35,50 @@ public final class CallOptions {
     }
 
     /**
-     * How long to wait for the answer, instead of the setting {@code client.request.timeout_ms}.
-     * Prefer it to {@code orTimeout()}, whose exception does not say what became of the command.
+     * Sets how long to wait for the reply, instead of {@code client.request.timeout_ms}. Prefer it
+     * to {@code orTimeout()}, whose exception does not report the command's outcome.
      */
     public CallOptions withTimeout(Duration timeout) {
         return new CallOptions(
                 milliseconds(timeout), isStale, maxAgeMs, minIndex, mayWait, name, same);
     }
 
-    /** Waits until the answer is there, or the client is closed. */
+    /** Waits until the reply arrives or the client is closed. */
     public CallOptions withoutTimeout() {
         return new CallOptions(FOR_EVER, isStale, maxAgeMs, minIndex, mayWait, name, same);
     }
 
-    /** Any server answers queries, and may be behind. */
+    /** Lets any server answer queries from its local state, which may lag. */
     public CallOptions withStaleReads() {
         return new CallOptions(timeoutMs, true, maxAgeMs, minIndex, mayWait, name, same);
     }
 
-    /** Queries need not be linearizable, only no older than this. */
+    /** Allows queries that are not linearizable, if the state is no older than this. */
     public CallOptions withMaxAge(Duration age) {
         return new CallOptions(
                 timeoutMs, isStale, milliseconds(age), minIndex, mayWait, name, same);
     }
 
     /**
-     * Queries need not be linearizable, but see all up to this index of a reply, or version of a
-     * key.
+     * Allows queries that are not linearizable, if the state includes this index of a reply or
+     * version of a key.
      */
     public CallOptions withMinIndex(long index) {
         return new CallOptions(timeoutMs, isStale, maxAgeMs, index, mayWait, name, same);
     }
 
     /**
-     * If the client has no room for the call it fails with {@link Status#BUSY}, instead of waiting
-     * in line: for programs that shed load.
+     * Makes the call fail with {@link Status#BUSY} instead of queueing when too many calls are in
+     * flight. Use it to shed load.
      */
     public CallOptions withoutWaiting() {
         return new CallOptions(timeoutMs, isStale, maxAgeMs, minIndex, false, name, same);
     }
 
     /**
-     * For one command, such as {@code "order-4711-pay"}: it runs once under this name, whoever
-     * submits it again, from any process, and each gets the first reply, for a day. Another command
-     * with the name fails with {@link Status#MISUSE}.
+     * Sets the idempotency key for one command, such as {@code "order-4711-pay"}. For a day, a
+     * retry from any process gets the first reply. A different command with the same key fails with
+     * {@link Status#MISUSE}.
      */
     public CallOptions withName(String commandName) {
         return new CallOptions(
@@ -86,25 +86,25 @@ public final class CallOptions {
     }
 
     /**
-     * For a command with a name that has other bytes each time, as it has the time in them: what
-     * must be equal when the name comes again, instead of the whole command.
+     * Sets the bytes that a retry under an idempotency key must repeat, instead of the whole
+     * command. Use it if the command differs between retries, for example by a timestamp.
      */
     public CallOptions withSame(byte[] content) {
         return new CallOptions(
                 timeoutMs, isStale, maxAgeMs, minIndex, mayWait, name, content.clone());
     }
 
-    /** For a further command that belongs to the same call; {@code part} is from 2. */
+    /** Derives the idempotency key for one of a call's commands; {@code part} starts at 1. */
     CallOptions ofPart(int part) {
         return name == null || part == 1 ? this : withName(name + "/" + part);
     }
 
-    /** At least 1, as 0 has a meaning of its own. */
+    /** Returns at least 1, because 0 selects the default. */
     static long milliseconds(Duration timeout) {
         if (timeout.isNegative()) {
             throw new IllegalArgumentException("a timeout must not be negative: " + timeout);
         }
-        // More than this is no time limit, and would not fit into nanoseconds.
+        // A longer timeout is as good as none, and could overflow in nanoseconds.
         Duration most = Duration.ofDays(36500);
         return Math.max(1, (timeout.compareTo(most) > 0 ? most : timeout).toMillis());
     }

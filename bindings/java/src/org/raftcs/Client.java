@@ -21,15 +21,15 @@ import org.raftcs.internal.Native;
  * }
  * }</pre>
  *
- * <p>Any number of threads may use it. Calls made before the session is there wait for it. Their
- * futures fail with a {@link RaftcsException}. To cancel a future gives up its operation.
+ * <p>It is thread-safe. Calls wait until the session is open. Their futures fail with a
+ * {@link RaftcsException}. Cancelling a future cancels its operation.
  *
- * <p>Close a client, or its session lives until it expires. One that the program has forgotten is
- * closed when the garbage collector finds it, unless it holds a lock or a bound key.
+ * <p>Close a client, or its session lives until it expires. An unreachable client is closed by the
+ * garbage collector, unless it holds a lock or an ephemeral key.
  */
 public final class Client implements AutoCloseable {
     private static final Cleaner CLEANER = Cleaner.create();
-    // Why there is no session yet; the second ones are what one server of several may say.
+    // Statuses after which connecting continues. The second set may come from a single server.
     private static final Set<Status> GOES_ON =
             Set.of(Status.TIMED_OUT, Status.BUSY, Status.NO_LEADER, Status.UNREACHABLE,
                     Status.RESOURCE_LIMIT);
@@ -39,27 +39,27 @@ public final class Client implements AutoCloseable {
     private final ClientOptions options;
     private final Link link;
 
-    /** Is it connected? */
+    /** The state of the connection. */
     public enum State {
         /** It is closed, or its session was lost. */
         DISCONNECTED,
         /** It opens a session. */
         CONNECTING,
-        /** It looks for the cluster, to go on with its session. */
+        /** It is reconnecting to resume its session. */
         RECONNECTING,
         /** It has a session. */
         CONNECTED
     }
 
     /**
-     * What is known of a client at a moment.
+     * The current state and counters of a client.
      *
-     * @param leader the number of the server that leads; 0: not known
-     * @param outstanding operations that have not ended
-     * @param latencyUs of commands, smoothed; -1: there was none yet
-     * @param reconnects how often it has found the cluster again
-     * @param sessionTimeoutMs how long the session lives without its client
-     * @param sessionsLost how many sessions it had before this one
+     * @param leader the leader's node id, or 0 if it is unknown
+     * @param outstanding the number of operations in flight
+     * @param latencyUs the smoothed latency of commands, or -1 before the first
+     * @param reconnects how often the client has reconnected
+     * @param sessionTimeoutMs how long the session outlives its client
+     * @param sessionsLost how many sessions the client had before this one
      */
     public record Info(
             State state,
@@ -93,7 +93,8 @@ public final class Client implements AutoCloseable {
     }
 
     /**
-     * Waits for the session. If the time is over the exception says why, and the attempt goes on.
+     * Waits until the session is open. After the timeout the exception says why it is not, and the
+     * client keeps trying.
      */
     public CompletableFuture<Void> connected(Duration timeout) {
         CompletableFuture<Void> found = new CompletableFuture<>();
@@ -130,7 +131,7 @@ public final class Client implements AutoCloseable {
         return call(false, service, command, with, Function.identity());
     }
 
-    /** Asks without changing anything. It sees every command that ended before it began. */
+    /** Runs a linearizable read. It sees every command that completed before it began. */
     public CompletableFuture<Reply> query(String service, byte[] query) {
         return query(service, query, CallOptions.DEFAULTS);
     }
@@ -141,8 +142,8 @@ public final class Client implements AutoCloseable {
     }
 
     /**
-     * A client with the same settings and a session of its own, for what is not to share this
-     * one's. It is no worker, and ends with this one at the latest.
+     * Opens a client with the same settings and a separate session. It is not a queue worker, and
+     * it closes with this client at the latest.
      */
     public Client companion() {
         return link.companion();
@@ -168,8 +169,7 @@ public final class Client implements AutoCloseable {
     }
 
     /**
-     * Asks the leading server to do or to tell something, as docs/extend/administration.md lists
-     * it. It needs no session.
+     * Runs a verb of docs/extend/administration.md on the leader. It needs no session.
      *
      * @param arguments a JSON object, as in <code>{"name": "shop"}</code>
      * @return a JSON document
@@ -178,7 +178,7 @@ public final class Client implements AutoCloseable {
         return admin("", verb, arguments, CallOptions.DEFAULTS);
     }
 
-    /** The same at the server with this address; an empty one is that of the leader. */
+    /** Runs a verb on the server with this address, or on the leader if it is empty. */
     public CompletableFuture<String> admin(
             String endpoint, String verb, String arguments, CallOptions with) {
         byte[] place = endpoint.isEmpty() ? null : Native.text(endpoint);
@@ -197,12 +197,11 @@ public final class Client implements AutoCloseable {
         return call;
     }
 
-    // ---- what the servers ask
+    // ---- pushes
 
     /**
-     * What the servers ask of this client, in order. It has one subscriber at a time. A request is
-     * acknowledged when {@code onNext} has returned; those that nobody has read are for the next
-     * subscriber.
+     * Publishes the services' pushes to this client, in order, to one subscriber at a time. A push
+     * is acknowledged when {@code onNext} returns. Unread pushes go to the next subscriber.
      *
      * <p>When the session is lost, the subscription ends with that error. After {@link #reopen},
      * subscribe again. When the client is closed, it ends without an error.
@@ -212,8 +211,8 @@ public final class Client implements AutoCloseable {
     }
 
     /**
-     * Acknowledges a request and those before it. Only with the setting {@code client.push.ack} =
-     * {@code manual}; then no more come after 1,024 that are not acknowledged.
+     * Acknowledges a push and all earlier ones. It is needed only with {@code client.push.ack} =
+     * {@code manual}, where delivery stops after 1,024 unacknowledged pushes.
      */
     public void acknowledge(Request request) {
         if (link.inbox().isOfThisSession(request)) {
@@ -230,20 +229,20 @@ public final class Client implements AutoCloseable {
     // ---- the session
 
     /**
-     * Opens a new session after one was lost. With {@code client.expiry} = {@code renew} that comes
-     * by itself.
+     * Opens a new session after one was lost. With {@code client.expiry} = {@code renew} the client
+     * does this automatically.
      */
     public void reopen() {
         link.check(handle -> Native.open(handle, null));
     }
 
     /**
-     * The session as bytes for {@link ClientOptions#withSession}. Secret: who has them has the
+     * Returns a token for {@link ClientOptions#withSession}. Keep it secret, because it grants the
      * session.
      *
-     * <p>They name the commands whose answers the program has not looked at: nobody has waited for
-     * the future, or added a function to it. Who goes on with the session submits these again, in
-     * the same order, and gets the first answers: nothing runs twice.
+     * <p>The token includes the commands whose replies the application has not observed, by waiting
+     * for the future or adding a stage to it. A client that resumes the session submits these
+     * again, in the same order, and gets the original replies: nothing runs twice.
      */
     public byte[] exportSession() {
         byte[][] session = new byte[1][];
@@ -259,7 +258,7 @@ public final class Client implements AutoCloseable {
         return new Info(state, row[1], row[2], row[3], row[4], row[5], row[6]);
     }
 
-    /** Ends the session and what is under way, and waits for that. Twice is harmless. */
+    /** Ends the session and the operations in flight, and waits for them. It is idempotent. */
     @Override
     public void close() {
         closeAsync().join();
@@ -270,7 +269,7 @@ public final class Client implements AutoCloseable {
         return link.close(false);
     }
 
-    /** Leaves the session to who goes on with it: see {@link #exportSession}. */
+    /** Closes the client but keeps the session for resumption: see {@link #exportSession}. */
     public CompletableFuture<Void> closeKeepingSession() {
         return link.close(true);
     }

@@ -6,13 +6,13 @@ import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ForkJoinPool;
 
-/** What a client is made of. It is immutable: each method gives another one. */
+/** The configuration of a client. It is immutable: each method returns a copy. */
 public final class ClientOptions {
     private static final String ENDPOINTS = "client.endpoints";
     private static final String ACK = "client.push.ack";
-    private static final int THREADS_MIN = 4; // as some may wait for what is no answer
+    private static final int THREADS_MIN = 4; // callbacks may block on other things than replies
 
-    /** Has more threads while some wait for answers, and none while there is nothing to do. */
+    /** Adds threads while callbacks wait for replies, and has none while it is idle. */
     private static final Executor ANSWERS =
             new ForkJoinPool(
                     Math.max(THREADS_MIN, Runtime.getRuntime().availableProcessors()),
@@ -48,21 +48,21 @@ public final class ClientOptions {
         return new ClientOptions(changed, session, executor);
     }
 
-    /** The client goes on with the session that {@link Client#exportSession} gave. */
+    /** Makes the client resume the session of a token from {@link Client#exportSession}. */
     public ClientOptions withSession(byte[] exported) {
         return new ClientOptions(settings, exported.clone(), executor);
     }
 
     /**
-     * Runs what the program does with its answers: the functions given to {@code thenApply} and the
-     * like, and subscribers. Without it, that is a pool of all clients. It must not run them in the
-     * thread that calls it, if they may wait.
+     * Sets the executor for subscribers and for stages such as {@code thenApply}. The default is a
+     * pool that all clients share. If these callbacks may block, the executor must not run them on
+     * the calling thread.
      */
     public ClientOptions withExecutor(Executor other) {
         return new ClientOptions(settings, session, other);
     }
 
-    /** For a session of its own beside that of a client: it is no worker, and reads for itself. */
+    /** Options for a separate session, which is no worker and acknowledges its own pushes. */
     ClientOptions companion() {
         Map<String, String> own = new LinkedHashMap<>(settings);
         own.remove("client.capabilities");
@@ -73,7 +73,7 @@ public final class ClientOptions {
 
     Map<String, String> settings() {
         Map<String, String> all = new LinkedHashMap<>(settings);
-        all.putIfAbsent(ACK, "manual"); // a request is acknowledged when the program has it
+        all.putIfAbsent(ACK, "manual"); // a push is acknowledged when it is read
         return all;
     }
 

@@ -6,13 +6,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
-/** A subscription: gives the items of a source to one subscriber, as many as it asks for. */
+/** A subscription that delivers a source's items to one subscriber on demand. */
 final class Delivery<T> implements Flow.Subscription {
     private final Flow.Subscriber<? super T> subscriber;
     private final Source<T> source;
     private final Consumer<Runnable> executor;
     private final AtomicLong demand = new AtomicLong();
-    // Above 0: a thread looks after it. At first that is the one which subscribes.
+    // Above 0 while a thread is delivering. Initially that is the subscribing thread.
     private final AtomicInteger signals = new AtomicInteger(1);
     private final AtomicBoolean isOver = new AtomicBoolean();
 
@@ -36,7 +36,7 @@ final class Delivery<T> implements Flow.Subscription {
         delivery.work();
     }
 
-    /** Tells a subscriber that there is nothing for it, and why. */
+    /** Fails a subscriber immediately. */
     static void refuse(Flow.Subscriber<?> subscriber, Throwable error) {
         subscriber.onSubscribe(
                 new Flow.Subscription() {
@@ -58,7 +58,7 @@ final class Delivery<T> implements Flow.Subscription {
         }
         demand.accumulateAndGet(count, (all, more) -> all + more < 0 ? Long.MAX_VALUE : all + more);
         if (signals.getAndIncrement() == 0) {
-            work(); // here: who asks for one item after the other needs no other thread
+            work(); // runs inline, so that requesting items one by one needs no other thread
         }
     }
 

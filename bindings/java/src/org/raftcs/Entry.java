@@ -3,6 +3,6 @@ package org.raftcs;
 /**
  * A key with its value.
  *
- * @param version the number of its last change, which never decreases
+ * @param version the version of its last change, which never decreases
  */
 public record Entry<K, V>(K key, V value, long version) {}

@@ -4,10 +4,10 @@ import java.nio.charset.StandardCharsets;
 import org.raftcs.internal.Native;
 
 /**
- * What the library tells.
+ * An event of the library.
  *
- * @param handle of the event itself, if it is that of a command; an exported session names the
- *     command until this is destroyed
+ * @param handle the native event, if it completes a command; a session token includes the command
+ *     until this is destroyed
  */
 record Event(
         int kind,
@@ -29,7 +29,7 @@ record Event(
     static final int SESSION_LOST = 6;
     static final int CLOSED = 10;
 
-    /** The one with the number {@code i} of those that {@link Native#take} gave. */
+    /** Returns event {@code i} of the batch from {@link Native#take}. */
     static Event of(long[] rows, byte[][] bytes, int i) {
         int at = i * Native.COLUMNS;
         byte[] text = bytes[2 * i + 1];

@@ -6,8 +6,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.raftcs.internal.Native;
 
 /**
- * The events of all clients of this process: one queue of the library, and one thread that takes
- * from it. That thread never runs code of the program, which might wait.
+ * Dispatches the events of all clients in this process, with one queue of the library and one
+ * thread. That thread never runs application code, which might block.
  */
 final class Events {
     private static final Map<Long, Call<?>> CALLS = new ConcurrentHashMap<>();
@@ -31,7 +31,7 @@ final class Events {
         return LAST_TAG.incrementAndGet();
     }
 
-    /** Before the call that makes events with this tag, as they may come before it is over. */
+    /** Call it before the operation starts, because its events may arrive at once. */
     static void expect(long tag, Call<?> call) {
         CALLS.put(tag, call);
     }
@@ -53,7 +53,7 @@ final class Events {
             for (int i = 0; i < count; i++) {
                 try {
                     pass(Event.of(rows, bytes, i));
-                } catch (RuntimeException | Error error) { // the next ones are for others
+                } catch (RuntimeException | Error error) { // later events must still be handled
                     Thread thread = Thread.currentThread();
                     thread.getUncaughtExceptionHandler().uncaughtException(thread, error);
                 }

@@ -3,7 +3,7 @@ package org.raftcs;
 import java.util.ArrayDeque;
 import java.util.Queue;
 
-/** Lets so many operations of a client begin as the library takes; the others wait here in line. */
+/** Limits a client's operations in flight to what the library accepts, and queues the others. */
 final class Gate {
     private final Queue<Call<?>> waiting = new ArrayDeque<>();
     private long free;
@@ -12,7 +12,7 @@ final class Gate {
         free = most;
     }
 
-    /** False: it waits, and {@link #leave} gives it to who makes room. */
+    /** Returns false if the call was queued. A later {@link #leave} then returns it. */
     synchronized boolean enter(Call<?> call) {
         boolean isFree = tryEnter();
         if (!isFree) {
@@ -29,7 +29,7 @@ final class Gate {
         return true;
     }
 
-    /** One has ended. The next one that is to begin in its place, or null. */
+    /** Frees the slot of a finished operation. Returns the call that takes it over, or null. */
     synchronized Call<?> leave() {
         Call<?> next = waiting.poll();
         if (next == null) {

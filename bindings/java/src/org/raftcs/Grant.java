@@ -14,7 +14,7 @@ import java.util.function.Function;
  * }
  * }</pre>
  *
- * <p>If the process dies, the next in line gets the lock after {@code client.session_timeout_ms}.
+ * <p>If the process dies, the next waiter gets the lock after {@code client.session_timeout_ms}.
  */
 public class Grant implements AutoCloseable {
     private final Held held;
@@ -25,14 +25,15 @@ public class Grant implements AutoCloseable {
     }
 
     /**
-     * The number of this grant, which is higher than those of all before it. Let what you write to
-     * refuse lower ones: who was paused for long does not know that another has the lock by now.
+     * Returns the fencing token, which is higher than that of every earlier grant. The protected
+     * resource should refuse lower tokens, because a paused holder does not know that it has lost
+     * the lock.
      */
     public final long fence() {
         return held.fence();
     }
 
-    /** Is it still held? As far as is known here: after a pause it may be wrong for a moment. */
+    /** Returns whether the lock is still held. After a pause it may briefly be wrong. */
     public final boolean isHeld() {
         Client client = held.kv().client();
         return !isReleased
@@ -41,8 +42,8 @@ public class Grant implements AutoCloseable {
     }
 
     /**
-     * Gives it back. Fails with {@link KvCode#NOT_HELD} if it was lost before. If no server hears
-     * of it, the lock ends with its session.
+     * Releases the lock. Fails with {@link KvCode#NOT_HELD} if it was already lost. If no server is
+     * reachable, the lock ends with its session.
      */
     public final CompletableFuture<Void> release() {
         if (isReleased) {
@@ -53,7 +54,7 @@ public class Grant implements AutoCloseable {
                 .whenComplete((nothing, error) -> held.kv().client().closeAsync());
     }
 
-    /** Gives it back and waits for that; see {@link #release}. */
+    /** Releases the lock and waits for that; see {@link #release}. */
     @Override
     public final void close() {
         release().join();
@@ -67,7 +68,7 @@ public class Grant implements AutoCloseable {
         return held;
     }
 
-    /** Where the session is lost, so is the lock. */
+    /** Runs a command in the lock's session. If the session is lost, so is the lock. */
     final <T> CompletableFuture<T> inSession(
             KvCommand command, Function<Optional<List<Object>>, T> read) {
         return held.kv()

@@ -3,10 +3,10 @@ package org.raftcs;
 import java.util.Optional;
 
 /**
- * Who has a lock, or leads.
+ * The holder of a lock or the leader of an election.
  *
- * @param fence the number of the grant: see {@link Grant#fence}
- * @param value that of the leader; a lock has none
- * @param waiting how many wait for their turn
+ * @param fence the fencing token: see {@link Grant#fence}
+ * @param value the leader's value; a lock has none
+ * @param waiting the number of waiters
  */
 public record Holder<V>(long fence, Optional<V> value, long waiting) {}

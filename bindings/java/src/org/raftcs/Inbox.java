@@ -4,13 +4,13 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 
 /**
- * What the servers have asked and nobody has read yet. That is not acknowledged, so the servers
- * stop when it is too much.
+ * Holds unread pushes. They are not acknowledged yet, so the server stops sending when there are
+ * too many.
  */
 final class Inbox {
     private final Queue<Object> items = new ArrayDeque<>(); // a Request, or why a session was lost
     private Runnable reader; // called when there is something to read
-    private long session; // how many were lost
+    private long session; // the number of lost sessions
     private boolean isEnded;
 
     void put(Event event) {
@@ -28,7 +28,7 @@ final class Inbox {
         wake();
     }
 
-    /** What nobody has read is for whoever continues the session. */
+    /** Drops the unread pushes. A client that resumes the session receives them. */
     void end() {
         synchronized (this) {
             isEnded = true;
@@ -54,7 +54,7 @@ final class Inbox {
         return request.session() == session;
     }
 
-    /** False if somebody reads already: among two, the requests would lose their order. */
+    /** Returns false if there is a reader already, because two would reorder the pushes. */
     synchronized boolean open(Runnable wake) {
         if (reader != null) {
             return false;

@@ -5,14 +5,14 @@ import java.util.List;
 import org.raftcs.internal.Unpacker;
 
 /**
- * What a worker is asked to do.
+ * A job that was delivered to a worker.
  *
- * @param id its number in the service
- * @param attempt how often it was given out
- * @param visibility how long this worker has it without {@link WorkQueue#extend}
+ * @param id its id in the service
+ * @param attempt how often it was delivered
+ * @param visibility how long this worker holds it without {@link WorkQueue#extend}
  */
 public record Job(String queue, long id, long attempt, byte[] payload, Duration visibility) {
-    /** Of {@code ["job", queue, id, attempt, payload, visibility]}; null if it is no job. */
+    /** Decodes {@code ["job", queue, id, attempt, payload, visibility]}, or returns null. */
     static Job of(Request request) {
         List<Object> row = Unpacker.items(request.data());
         if (row.size() < 6 || !Told.text(row.get(0)).equals("job")) {

@@ -20,15 +20,15 @@ import org.raftcs.internal.Unpacker;
  * Optional<String> colour = kv.get("colour").join();
  * }</pre>
  *
- * <p>No argument is null, and no result: what may be missing is an {@link Optional}. "No such key"
- * and "another value is there" are results. What the service refuses besides is a {@link
- * RefusedException} with one of {@link KvCode}.
+ * <p>No argument or result is null: a value that may be missing is an {@link Optional}. A missing
+ * key and a failed comparison are results. Any other refusal is a {@link RefusedException} with a
+ * {@link KvCode}.
  *
  * @param <K> the type of keys, and of the names of locks
  * @param <V> the type of values
  */
 public final class Kv<K, V> {
-    private static final int PAGE = 10000; // what the service gives at once
+    private static final int PAGE = 10000; // the most keys in one reply
 
     private final Client client;
     private final String service;
@@ -56,35 +56,35 @@ public final class Kv<K, V> {
         return new Kv<>(client, service, keys, values, CallOptions.DEFAULTS);
     }
 
-    /** The same with other options for its calls. */
+    /** Returns a copy with other options for its calls. */
     public Kv<K, V> withOptions(CallOptions others) {
         return new Kv<>(client, service, keys, values, others);
     }
 
-    /** The same with a time limit for each call. */
+    /** Returns a copy with a timeout for each call. */
     public Kv<K, V> withTimeout(Duration timeout) {
         return withOptions(options.withTimeout(timeout));
     }
 
-    /** The same for one command that writes: see {@link CallOptions#withName}. */
+    /** Returns a copy with the idempotency key for one command: {@link CallOptions#withName}. */
     public Kv<K, V> withName(String name) {
         return withOptions(options.withName(name));
     }
 
     // ---- keys
 
-    /** Sets a key, and gives its new version. */
+    /** Sets a key, and returns its new version. */
     public CompletableFuture<Long> put(K key, V value) {
         return number(KvCommand.put(key(key), value(value)));
     }
 
-    /** Sets a key that goes when the session of this client ends, as when the process dies. */
+    /** Sets an ephemeral key, which is deleted when this client's session ends. */
     public CompletableFuture<Long> putBound(K key, V value) {
         client.link().pin(client);
         return putPassing(key, value, true, 0);
     }
 
-    /** Sets a key that goes after a time. */
+    /** Sets a key that expires after a time. */
     public CompletableFuture<Long> putFor(Duration time, K key, V value) {
         return putPassing(key, value, false, CallOptions.milliseconds(time));
     }
@@ -109,13 +109,13 @@ public final class Kv<K, V> {
         return values.decode((byte[]) row.get(0));
     }
 
-    /** Deletes a key, and says whether it was there. */
+    /** Deletes a key, and returns whether it existed. */
     public CompletableFuture<Boolean> delete(K key) {
         return isDone(KvCommand.delete(key(key)));
     }
 
     /**
-     * Deletes all keys that begin so, and says how many there were. More than 10,000 take several
+     * Deletes all keys with a prefix, and returns their number. More than 10,000 take several
      * commands.
      */
     public CompletableFuture<Long> deletePrefix(K prefix) {
@@ -136,7 +136,7 @@ public final class Kv<K, V> {
                         });
     }
 
-    /** Sets a key if it is not there, and says whether it did. */
+    /** Sets a key if it does not exist, and returns whether it did so. */
     public CompletableFuture<Boolean> putIfAbsent(K key, V value) {
         return isDone(KvCommand.cas(key(key), null, value(value)));
     }
@@ -157,12 +157,12 @@ public final class Kv<K, V> {
         return increment(key, 1);
     }
 
-    /** Adds to a number, which is 0 if there is no such key, and gives the sum. */
+    /** Adds to a number and returns the sum. A missing key counts as 0. */
     public CompletableFuture<Long> increment(K key, long delta) {
         return number(KvCommand.incr(key(key), delta));
     }
 
-    /** Adds to the end of a value, and gives the key's new version. */
+    /** Adds to the end of a value, and returns the key's new version. */
     public CompletableFuture<Long> append(K key, V value) {
         return number(KvCommand.append(key(key), value(value)));
     }
@@ -174,21 +174,21 @@ public final class Kv<K, V> {
 
     // ---- ranges
 
-    /** Keys from {@code first} to before {@code end} in order, at most {@code limit}. */
+    /** Returns in order up to {@code limit} keys from {@code first} to before {@code end}. */
     public CompletableFuture<List<Entry<K, V>>> range(K first, K end, int limit) {
         return rest(new ArrayList<>(), key(first), key(end), limit);
     }
 
     /**
-     * All keys that begin so, in order, however many there are. They are asked for as the
-     * subscriber reads them, so they are not all of one moment.
+     * Publishes all keys with a prefix, in order. It fetches pages on demand, so the result is not
+     * a consistent snapshot.
      */
     public Flow.Publisher<Entry<K, V>> scan(K prefix) {
         byte[] first = key(prefix);
         return Scan.of(this, first, Page.endOf(first, true));
     }
 
-    /** The same as a list. */
+    /** Returns all keys with a prefix as a list. */
     public CompletableFuture<List<Entry<K, V>>> list(K prefix) {
         byte[] first = key(prefix);
         return rest(new ArrayList<>(), first, Page.endOf(first, true), Integer.MAX_VALUE);
@@ -206,7 +206,7 @@ public final class Kv<K, V> {
                         });
     }
 
-    /** What one answer has of a range. {@code end} may be null: to the last key. */
+    /** Fetches one page of a range. A null {@code end} is unbounded. */
     CompletableFuture<Page> page(byte[] first, byte[] end, int limit) {
         return ask(KvCommand.range(first, end, limit), row -> Page.of(row.orElseThrow()));
     }
@@ -217,7 +217,7 @@ public final class Kv<K, V> {
     }
 
     /**
-     * The latest version of the service. Keys that are read after this are at least as new: watch
+     * Returns the service's latest version. Later reads are at least as new, so a watch can start
      * from it.
      */
     public CompletableFuture<Long> version() {
@@ -227,27 +227,27 @@ public final class Kv<K, V> {
     // ---- watches
 
     /**
-     * The changes of a key, its present value first. Each subscription has a session of its own,
-     * misses nothing after {@code onSubscribe}, and goes on where it was if that session is lost.
+     * Publishes a key's current value and then its changes. Each subscription has its own session,
+     * misses nothing after {@code onSubscribe}, and resumes if that session is lost.
      *
-     * <p>After a {@link Change.Event#LOST}, as when the subscriber was too slow for too long, comes
-     * what is there. Since version 3 of the service.
+     * <p>A {@link Change.Event#LOST}, for example after the subscriber fell far behind, is followed
+     * by the current values. It needs version 3 of the service.
      */
     public Flow.Publisher<Change<K, V>> watch(K key) {
         return Watcher.of(this, key(key), false, Watcher.PRESENT);
     }
 
-    /** The same of all keys that begin so. */
+    /** Like {@link #watch}, for all keys with a prefix. */
     public Flow.Publisher<Change<K, V>> watchPrefix(K prefix) {
         return Watcher.of(this, key(prefix), true, Watcher.PRESENT);
     }
 
-    /** Instead of the present value each change that has this version or a later one. */
+    /** Like {@link #watch}, but starts with the changes at or after this version. */
     public Flow.Publisher<Change<K, V>> watchFrom(long version, K key) {
         return Watcher.of(this, key(key), false, version);
     }
 
-    /** The same of all keys that begin so. */
+    /** Like {@link #watchFrom}, for all keys with a prefix. */
     public Flow.Publisher<Change<K, V>> watchPrefixFrom(long version, K prefix) {
         return Watcher.of(this, key(prefix), true, version);
     }
@@ -260,15 +260,15 @@ public final class Kv<K, V> {
     // ---- locks and elections
 
     /**
-     * Waits for its turn. Each call is one holder: two threads exclude each other as two programs
-     * do. To cancel the future gives up the place in line. The lock ends with this client at the
-     * latest.
+     * Waits until the lock is granted. Each call is a separate holder, so threads exclude each
+     * other as processes do. Cancelling the future leaves the queue of waiters. The lock ends with
+     * this client at the latest.
      */
     public CompletableFuture<Grant> lock(K name) {
         return lock(name, Optional.empty());
     }
 
-    /** The same with a time limit, which holds also when no server answers. */
+    /** Acquires a lock with a timeout, which also applies when no server is reachable. */
     public CompletableFuture<Grant> lock(K name, Duration timeout) {
         return lock(name, Optional.of(timeout));
     }
@@ -277,7 +277,7 @@ public final class Kv<K, V> {
         return Attempt.begin(this, key(name), 0, new byte[0], timeout, Grant::new);
     }
 
-    /** Takes a lock if nobody has it. */
+    /** Acquires a lock if it is free. */
     public CompletableFuture<Optional<Grant>> tryLock(K name) {
         return Attempt.begin(
                         this, key(name), Recipe.NO_WAIT, new byte[0], Optional.empty(), Grant::new)
@@ -289,20 +289,20 @@ public final class Kv<K, V> {
                                         : CompletableFuture.failedFuture(error));
     }
 
-    /** Who has a lock. */
+    /** Returns the holder of a lock. */
     public CompletableFuture<Optional<Holder<V>>> holder(K lock) {
         return ask(KvCommand.holder(key(lock)), row -> row.map(found -> holderOf(found, false)));
     }
 
     /**
-     * Stands for an election: a lock with a value, which the key {@code name} has while this one
-     * leads. Others read and watch it.
+     * Campaigns in an election, which is a lock with a value. The key {@code name} holds the
+     * current leader's value, so that others can read and watch it.
      */
     public CompletableFuture<Leadership<V>> campaign(K name, V value) {
         return campaign(name, value, Optional.empty());
     }
 
-    /** The same with a time limit. */
+    /** Campaigns with a timeout. */
     public CompletableFuture<Leadership<V>> campaign(K name, V value, Duration timeout) {
         return campaign(name, value, Optional.of(timeout));
     }
@@ -312,7 +312,7 @@ public final class Kv<K, V> {
         return Attempt.begin(this, key(name), Recipe.ELECTION, value(value), timeout, make);
     }
 
-    /** Who leads. */
+    /** Returns the leader of an election. */
     public CompletableFuture<Optional<Holder<V>>> leader(K election) {
         return ask(KvCommand.leader(key(election)), row -> row.map(found -> holderOf(found, true)));
     }
@@ -333,7 +333,7 @@ public final class Kv<K, V> {
         return run(command, row -> (long) row.orElseThrow().get(0));
     }
 
-    /** {@code read} gets the answer, or nothing where the refusal is a result. */
+    /** {@code read} gets the reply, or an empty Optional for a refusal that counts as a result. */
     <T> CompletableFuture<T> run(KvCommand command, Function<Optional<List<Object>>, T> read) {
         return client.call(
                 false, service, command.payload(), options, reply -> read(command, reply, read));
@@ -367,7 +367,7 @@ public final class Kv<K, V> {
         return RefusedException.of(code, KvCode.SENTENCES);
     }
 
-    /** The same with the session of another client. */
+    /** Returns a copy that uses another client's session. */
     Kv<K, V> over(Client other) {
         return new Kv<>(other, service, keys, values, options);
     }

@@ -11,9 +11,9 @@ public final class Leadership<V> extends Grant {
         this.kv = kv;
     }
 
-    /** Gives the election another value; fails with {@link KvCode#NOT_HELD} if it was lost. */
+    /** Changes the election's value; fails with {@link KvCode#NOT_HELD} if it was lost. */
     public CompletableFuture<Void> proclaim(V value) {
-        // Without waiting: who does not lead any more must not stand again.
+        // It does not wait, because a former leader must not campaign again.
         KvCommand command = KvCommand.campaign(held().name(), kv.value(value), false);
         return inSession(command, row -> (long) row.orElseThrow().get(0))
                 .thenAccept(

@@ -13,8 +13,8 @@ import java.util.stream.Stream;
 import org.raftcs.internal.Native;
 
 /**
- * What a client is to the library, from its beginning to its CLOSED event. It does not know the
- * {@link Client}, which can so be found to be unused.
+ * A client's native handle and state, from its creation to its CLOSED event. It does not refer to
+ * the {@link Client}, so that the garbage collector can find an unused one.
  */
 final class Link {
     private final ClientOptions options;
@@ -23,7 +23,7 @@ final class Link {
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
     private final Set<Runnable> lookouts = ConcurrentHashMap.newKeySet();
     private final Set<Client> companions = ConcurrentHashMap.newKeySet();
-    private final ReadWriteLock life = new ReentrantReadWriteLock(); // to write: who destroys it
+    private final ReadWriteLock life = new ReentrantReadWriteLock(); // write-locked to destroy
     private long handle;
     private volatile String trouble = ""; // why there is no session yet
     private volatile boolean isClosing;
@@ -60,7 +60,7 @@ final class Link {
 
     // ---- calls
 
-    /** Calls the library with the handle; its answer, or CLOSED when the handle is gone. */
+    /** Calls the library with the handle and returns the result, or CLOSED if it is destroyed. */
     long use(LongUnaryOperator call) {
         life.readLock().lock();
         try {
@@ -87,7 +87,7 @@ final class Link {
         }
     }
 
-    /** An operation has ended: those that wait for room go on. */
+    /** Starts a queued operation after another has ended. */
     void onEnd() {
         Call<?> next = gate.leave();
         while (next != null && !next.begin()) {
@@ -95,11 +95,11 @@ final class Link {
         }
     }
 
-    /** Runs what may be code of the program. */
+    /** Runs work that may include application code on the executor. */
     void run(Runnable work) {
         try {
             options.executor().execute(work);
-        } catch (RejectedExecutionException error) { // it was shut down: nobody may wait for ever
+        } catch (RejectedExecutionException error) { // shut down, but futures must complete
             work.run();
         }
     }
@@ -112,7 +112,7 @@ final class Link {
             case Event.CLIENT_STATE -> trouble = event.text();
             case Event.SESSION_LOST -> inbox.lose(event.exception());
             case Event.CLOSED -> onClosed();
-            default -> { } // newer libraries have more
+            default -> { } // newer libraries have more kinds
         }
         lookouts.forEach(this::run);
     }
@@ -145,20 +145,20 @@ final class Link {
         return inbox;
     }
 
-    // ---- its end
+    // ---- closing
 
     boolean isClosing() {
         return isClosing;
     }
 
-    /** Keeps a client until this one ends, though the program may have forgotten it. */
+    /** Keeps a client reachable until this link closes, even if the application drops it. */
     void pin(Client client) {
         if (!isClosing) {
             pinned = client;
         }
     }
 
-    /** One that ends with this one at the latest. */
+    /** Opens a client that closes with this one at the latest. */
     Client companion() {
         Client made = new Client(options.companion());
         companions.add(made);
@@ -170,7 +170,7 @@ final class Link {
         return made;
     }
 
-    /** Waits for nothing. */
+    /** Starts to close, without blocking. */
     CompletableFuture<Void> close(boolean keepSession) {
         isClosing = true;
         use(client -> Native.close(client, keepSession));

@@ -1,14 +1,14 @@
 package org.raftcs;
 
-/** What became of a command. */
+/** Whether the command was applied. */
 public enum Outcome {
-    /** It is not about a command. */
+    /** The call was not a command. */
     NONE,
-    /** It happened, exactly once. */
+    /** The command was applied exactly once. */
     APPLIED,
-    /** It did not happen, and never will. */
+    /** The command was not applied, and never will be. */
     NOT_APPLIED,
-    /** It may have happened or may yet happen, at most once. */
+    /** The command may have been applied or may yet be, at most once. */
     UNKNOWN;
 
     private static final Outcome[] ALL = values();

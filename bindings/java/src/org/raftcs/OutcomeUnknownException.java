@@ -1,8 +1,8 @@
 package org.raftcs;
 
 /**
- * The command may have happened or may yet happen, at most once. Look before you repeat it: the
- * library has already sent it again as often as it safely could.
+ * The command may have been applied or may yet be, at most once. Check its effect before you repeat
+ * it: the library has already retried as often as was safe.
  */
 public final class OutcomeUnknownException extends RaftcsException {
     private static final long serialVersionUID = 1;

@@ -4,12 +4,12 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * What one answer has of a range of keys.
+ * One page of a range of keys.
  *
- * @param next where the others begin, or null
+ * @param next the start of the next page, or null
  */
 record Page(List<Entry<byte[], byte[]>> entries, byte[] next) {
-    /** Of {@code [more, [[key, value, version], ...]]}. */
+    /** Decodes {@code [more, [[key, value, version], ...]]}. */
     static Page of(List<Object> answer) {
         List<Entry<byte[], byte[]>> entries =
                 ((List<?>) answer.get(1)).stream().map(row -> entryOf((List<?>) row)).toList();
@@ -22,7 +22,7 @@ record Page(List<Entry<byte[], byte[]>> entries, byte[] next) {
         return new Entry<>((byte[]) row.get(0), (byte[]) row.get(1), (long) row.get(2));
     }
 
-    /** Behind this key, or behind all that begin so; null: behind the last key. */
+    /** Returns the first key after this key or prefix, or null if there is none. */
     static byte[] endOf(byte[] key, boolean isPrefix) {
         if (!isPrefix) {
             return Arrays.copyOf(key, key.length + 1);

@@ -3,9 +3,9 @@ package org.raftcs;
 import java.time.Duration;
 import java.util.Locale;
 
-/** What a queue is made with. It is immutable: each method gives another one. */
+/** The settings of a new queue. It is immutable: each method returns a copy. */
 public final class QueueSettings {
-    /** Those of the service (plugins/queue/README.md). */
+    /** The service's defaults (plugins/queue/README.md). */
     public static final QueueSettings DEFAULTS = new QueueSettings(null, null, null, null, null);
 
     private final Policy policy;
@@ -14,7 +14,7 @@ public final class QueueSettings {
     private final Long attemptsMax;
     private final Long jobsMax;
 
-    /** Who gets the next job. */
+    /** Selects the worker for the next job. */
     public enum Policy {
         /** The free workers in turn. */
         ROUND_ROBIN,
@@ -45,12 +45,12 @@ public final class QueueSettings {
         return new QueueSettings(policy, visibilityMs, time.toMillis(), attemptsMax, jobsMax);
     }
 
-    /** How often a job is given out before it is a dead letter. */
+    /** How often a job is delivered before it becomes a dead letter. */
     public QueueSettings withAttempts(long most) {
         return new QueueSettings(policy, visibilityMs, graceMs, most, jobsMax);
     }
 
-    /** How many jobs it takes. */
+    /** The maximum number of jobs in the queue. */
     public QueueSettings withJobs(long most) {
         return new QueueSettings(policy, visibilityMs, graceMs, attemptsMax, most);
     }

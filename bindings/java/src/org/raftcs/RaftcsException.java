@@ -4,13 +4,14 @@ import java.time.Duration;
 import java.util.concurrent.CompletionException;
 
 /**
- * A call that failed. {@link #outcome} says what became of its command.
+ * A call that failed. {@link #outcome} says whether its command was applied.
  *
  * <p>It is a {@link CompletionException}, so that {@code join()} throws it as it is, and {@code
  * catch (RaftcsException error)} around it works. {@code get()} wraps it into an {@code
  * ExecutionException}, as always.
  *
- * <p>To ask for what may have happened, whatever the status, catch {@link OutcomeUnknownException}.
+ * <p>To handle every command that may have been applied, whatever the status, catch
+ * {@link OutcomeUnknownException}.
  */
 public class RaftcsException extends CompletionException {
     private static final long serialVersionUID = 1;
@@ -39,7 +40,7 @@ public class RaftcsException extends CompletionException {
                 : new RaftcsException(status, outcome, sentence, retryAfterMs);
     }
 
-    /** Of a call that was refused, so that nothing happened. */
+    /** Returns the error of a call that the library did not accept. */
     static RaftcsException refusal(Status status) {
         return of(status, Outcome.NOT_APPLIED, "");
     }
@@ -50,14 +51,14 @@ public class RaftcsException extends CompletionException {
                 && found.status() == Status.SESSION_EXPIRED;
     }
 
-    /** The same of an attempt that leaves nothing behind, whatever became of its last command. */
+    /** Turns an unknown outcome into NOT_APPLIED, for an attempt that leaves no effect behind. */
     RaftcsException withoutEffect() {
         return outcome == Outcome.UNKNOWN
                 ? of(status(), Outcome.NOT_APPLIED, sentence, retryAfterMs)
                 : this;
     }
 
-    /** Why. */
+    /** The reason for the failure. */
     public Status status() {
         return Status.of(status);
     }
@@ -67,12 +68,12 @@ public class RaftcsException extends CompletionException {
         return sentence;
     }
 
-    /** What became of the command. */
+    /** Returns whether the command was applied. */
     public Outcome outcome() {
         return outcome;
     }
 
-    /** May the command have happened, although the call failed? At most once, in any case. */
+    /** Whether the command may have been applied, at most once, although the call failed. */
     public boolean mayHaveHappened() {
         return outcome == Outcome.UNKNOWN;
     }
@@ -82,7 +83,7 @@ public class RaftcsException extends CompletionException {
         return outcome == Outcome.NOT_APPLIED && status().isRetriable();
     }
 
-    /** With {@link Status#BUSY} a hint, else zero. */
+    /** With BUSY, a suggested delay before a retry; otherwise zero. */
     public Duration retryAfter() {
         return Duration.ofMillis(retryAfterMs);
     }

@@ -18,19 +18,19 @@ import java.util.concurrent.Flow;
  * }
  * }</pre>
  *
- * <p>One thread at a time reads. An item is asked for when it is wanted, and not before.
+ * <p>Use it from one thread at a time. It requests each item only when that item is needed.
  */
 public final class Reader<T> implements Iterable<T>, Iterator<T>, AutoCloseable {
     private final Subscriber subscriber = new Subscriber();
     private Optional<T> ahead; // what hasNext() has read; null: nothing
 
-    /** Subscribes, and waits until that has begun: from then on nothing is missed. */
+    /** Subscribes and waits until the subscription is active. No later item is missed. */
     public Reader(Flow.Publisher<T> publisher) {
         publisher.subscribe(subscriber);
         subscriber.subscription.join();
     }
 
-    /** Itself: who reads in two loops goes on in the second one. */
+    /** Returns this reader, so a second loop continues where the first stopped. */
     @Override
     public Iterator<T> iterator() {
         return this;
@@ -64,9 +64,9 @@ public final class Reader<T> implements Iterable<T>, Iterator<T>, AutoCloseable 
     }
 
     /**
-     * The next item without waiting, or nothing at the end.
+     * Returns a future of the next item, which is empty at the end.
      *
-     * @throws IllegalStateException if the one before is not there yet
+     * @throws IllegalStateException if the previous read is still pending
      */
     public CompletableFuture<Optional<T>> nextAsync() {
         return subscriber.ask();
@@ -81,7 +81,7 @@ public final class Reader<T> implements Iterable<T>, Iterator<T>, AutoCloseable 
     private final class Subscriber implements Flow.Subscriber<T> {
         private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
         private CompletableFuture<Optional<T>> asked = CompletableFuture.completedFuture(null);
-        private CompletableFuture<Optional<T>> last; // what holds for all after the end
+        private CompletableFuture<Optional<T>> last; // the result of every read after the end
 
         CompletableFuture<Optional<T>> ask() {
             synchronized (this) {

@@ -4,8 +4,8 @@ import java.util.concurrent.Flow;
 import java.util.function.Function;
 
 /**
- * The requests of one client to one subscriber, as what {@code read} makes of them; it gives null
- * for those that it does not know. A request is acknowledged when {@code onNext} has returned.
+ * Delivers a client's pushes to one subscriber, converted by {@code read}, which returns null for a
+ * push to skip. A push is acknowledged when {@code onNext} returns.
  */
 final class Requests<T> implements Source<T> {
     private final Client client;

@@ -4,7 +4,7 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Flow;
 
-/** The keys of a range for one subscriber, asked for as it reads them. */
+/** The keys of a range for one subscriber, fetched on demand. */
 final class Scan<K, V> implements Source<Entry<K, V>> {
     private final Kv<K, V> kv;
     private final byte[] end; // null: to the last key
@@ -12,7 +12,7 @@ final class Scan<K, V> implements Source<Entry<K, V>> {
     private byte[] next; // where the next page begins; null: there is none
     private RuntimeException failure;
     private Runnable wake;
-    private volatile boolean isBusy; // only the answer that it waits for changes anything here
+    private volatile boolean isBusy; // while set, only the pending reply changes these fields
 
     private Scan(Kv<K, V> kv, byte[] first, byte[] end) {
         this.kv = kv;

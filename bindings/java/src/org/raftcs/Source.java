@@ -1,6 +1,6 @@
 package org.raftcs;
 
-/** Where a {@link Delivery} has its items from. One thread at a time asks it. */
+/** The source of a {@link Delivery}'s items. One thread at a time calls it. */
 interface Source<T> {
     /**
      * The next item, or null if there is none yet: then {@code wake} is called when there may be
@@ -10,10 +10,10 @@ interface Source<T> {
 
     boolean isEnded();
 
-    /** The subscriber has it. */
+    /** Called after the subscriber has received the item. */
     void onDelivered(T item);
 
-    /** Whatever is asked for {@code wake} is that of this subscription. */
+    /** Starts the source, which calls {@code wake} whenever an item may be available. */
     void open(Runnable wake);
 
     /** What {@link #poll} can throw for the error of a future. */
@@ -21,6 +21,6 @@ interface Source<T> {
         return error instanceof RuntimeException own ? own : new IllegalStateException(error);
     }
 
-    /** Nobody asks any more. */
+    /** Ends the subscription. No further poll follows. */
     void close();
 }

@@ -4,9 +4,9 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
 
-/** A change as the service tells it. */
+/** A change as the service reports it, before its key and value are decoded. */
 record Told(Change.Event event, byte[] key, byte[] value, long version) {
-    /** Of {@code [event, key, value, version]}; nothing if it is of another service. */
+    /** Decodes {@code [event, key, value, version]}. It is empty for another kind of push. */
     static Optional<Told> of(List<Object> row) {
         if (row.size() < 3 || !(row.get(1) instanceof byte[] key)) {
             return Optional.empty();

@@ -42,12 +42,12 @@ public final class Transaction<K, V> {
         return condition("version", key, version);
     }
 
-    /** The lock is still held under this number: see {@link Grant#fence}. */
+    /** The lock is still held with this fencing token: see {@link Grant#fence}. */
     public Transaction<K, V> ifLocked(K name, long fence) {
         return condition("lock", name, fence);
     }
 
-    /** The one with this number still leads. */
+    /** The leader with this fencing token still leads. */
     public Transaction<K, V> ifLeading(K election, long fence) {
         return condition("election", election, fence);
     }
@@ -58,7 +58,7 @@ public final class Transaction<K, V> {
         return this;
     }
 
-    /** Deletes a key, if it is there. */
+    /** Deletes a key, if it exists. */
     public Transaction<K, V> delete(K key) {
         changes.add(Arrays.asList("del", kv.key(key)));
         return this;

@@ -3,13 +3,13 @@ package org.raftcs;
 import java.util.concurrent.Flow;
 
 /**
- * The changes of one key, or of all that begin alike, for one subscriber.
+ * The changes of one key or prefix, for one subscriber.
  *
- * <p>It has a session of its own, as the service tells a change once to a session, however many of
- * its watches cover the key; and who reads slowly keeps nobody else waiting.
+ * <p>It has its own session, because the service reports a change once per session, however many
+ * watches cover the key. This also keeps a slow subscriber from delaying others.
  */
 final class Watcher<K, V> implements Source<Change<K, V>> {
-    /** A version that the service does not have yet: so it begins with what is there. */
+    /** Stands for no version: the watcher starts with the current values. */
     static final long PRESENT = Long.MAX_VALUE;
 
     private final Kv<K, V> kv; // keeps the parent client reachable
@@ -35,7 +35,7 @@ final class Watcher<K, V> implements Source<Change<K, V>> {
         };
     }
 
-    /** The subscription begins when nothing can be missed any more. */
+    /** Starts the subscription only when no change can be missed any more. */
     private void begin(Flow.Subscriber<? super Change<K, V>> subscriber) {
         recipe.start()
                 .whenComplete(

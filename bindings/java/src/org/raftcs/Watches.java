@@ -7,8 +7,8 @@ import java.util.concurrent.Flow;
 import org.raftcs.internal.Unpacker;
 
 /**
- * Watches in the client's own session, whose changes come in one stream. They end with the session:
- * begin them again after it was lost. {@link Kv#watch} does that by itself.
+ * Watches in the client's own session, whose changes share one stream. They end with the session,
+ * so add them again after it is lost. {@link Kv#watch} does that automatically.
  */
 public final class Watches<K, V> {
     private final Kv<K, V> kv;
@@ -17,25 +17,25 @@ public final class Watches<K, V> {
         this.kv = kv;
     }
 
-    /** From now on {@link #changes} gives the present value of a key and each change. */
+    /** Makes {@link #changes} deliver a key's current value and each later change. */
     public CompletableFuture<Void> add(K key) {
         return run(KvCommand.watch(kv.key(key), false));
     }
 
-    /** The same of all keys that begin so. */
+    /** Like {@link #add}, for all keys with a prefix. */
     public CompletableFuture<Void> addPrefix(K prefix) {
         return run(KvCommand.watch(kv.key(prefix), true));
     }
 
     /**
-     * Instead of the present value each change that has this version or a later one. Fails with
-     * {@link KvCode#FORGOTTEN} if they are not remembered any more.
+     * Like {@link #add}, but starts with the changes at or after this version. Fails with
+     * {@link KvCode#FORGOTTEN} if the service no longer retains them.
      */
     public CompletableFuture<Void> addFrom(long version, K key) {
         return run(KvCommand.watchFrom(kv.key(key), false, version));
     }
 
-    /** The same of all keys that begin so. */
+    /** Like {@link #addFrom}, for all keys with a prefix. */
     public CompletableFuture<Void> addPrefixFrom(long version, K prefix) {
         return run(KvCommand.watchFrom(kv.key(prefix), true, version));
     }
@@ -55,15 +55,15 @@ public final class Watches<K, V> {
     }
 
     /**
-     * The changes of all that this client watches. It reads {@link Client#requests}, so what is
-     * said there holds. After a {@link Change.Event#LOST} the watch of that key or prefix has
+     * Publishes the changes of all this client's watches. It consumes {@link Client#requests},
+     * whose rules apply. After a {@link Change.Event#LOST} the watch of that key or prefix has
      * ended.
      */
     public Flow.Publisher<Change<K, V>> changes() {
         return Requests.of(kv.client(), request -> changeOf(request).orElse(null));
     }
 
-    /** The change that a request tells of, for who reads {@link Client#requests} itself. */
+    /** Decodes a change, for applications that read {@link Client#requests} themselves. */
     public Optional<Change<K, V>> changeOf(Request request) {
         List<Object> row = Unpacker.items(request.data());
         return Told.of(row).map(told -> told.decoded(kv));

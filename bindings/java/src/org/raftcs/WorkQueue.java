@@ -11,7 +11,7 @@ import java.util.concurrent.Flow;
 import org.raftcs.internal.Packer;
 import org.raftcs.internal.Unpacker;
 
-/** The queue service (plugins/queue/README.md), for who has jobs and for who does them. */
+/** A client of the queue service (plugins/queue/README.md), for producers and workers. */
 public final class WorkQueue {
     /** {@link RefusedException#code} when another worker has the job, or will have it. */
     public static final int NOT_HELD = 3;
@@ -47,15 +47,15 @@ public final class WorkQueue {
         return new WorkQueue(client, service, CallOptions.DEFAULTS);
     }
 
-    /** The same with other options for its calls. */
+    /** Returns a copy with other options for its calls. */
     public WorkQueue withOptions(CallOptions others) {
         return new WorkQueue(client, service, others);
     }
 
     /**
-     * Those of a client that is to be a worker, with so many jobs at once.
+     * Returns the options of a worker that runs up to {@code capacity} jobs at once.
      *
-     * @param queues whose jobs; without any, those of all
+     * @param queues the queues to take jobs from; all if none is given
      */
     public static ClientOptions worker(ClientOptions options, int capacity, String... queues) {
         String names = queues.length == 0 ? "*" : String.join("+", queues);
@@ -63,36 +63,34 @@ public final class WorkQueue {
                 "client.capabilities", "queue.worker=" + names + ",queue.capacity=" + capacity);
     }
 
-    /** Makes a queue; again it changes nothing. */
+    /** Creates a queue. It is idempotent. */
     public CompletableFuture<Void> create(String name) {
         return create(name, QueueSettings.DEFAULTS);
     }
 
-    /** Makes a queue with settings; fails if it is there with others. */
+    /** Creates a queue, and fails if it exists with other settings. */
     public CompletableFuture<Void> create(String name, QueueSettings settings) {
         return run(settings.command(name)).thenApply(answer -> null);
     }
 
-    /** Adds a job, and gives its number. */
+    /** Adds a job and returns its id. */
     public CompletableFuture<Long> put(String name, byte[] payload) {
         return put(name, payload, 0, Duration.ZERO);
     }
 
-    /**
-     * Adds a job that is given out after a delay, and before others with a lower priority (0-9).
-     */
+    /** Adds a job that is delivered after a delay, and before jobs of lower priority (0-9). */
     public CompletableFuture<Long> put(String name, byte[] payload, int priority, Duration delay) {
         Objects.requireNonNull(payload, "payload");
         return run("put", name, payload, priority, delay.toMillis())
                 .thenApply(answer -> (long) answer.get(0));
     }
 
-    /** Ends a job. */
+    /** Completes a job. */
     public CompletableFuture<Void> done(Job job) {
         return run("done", job.id(), job.attempt()).thenApply(answer -> null);
     }
 
-    /** Gives a job back, which is given out again after {@code retry}. */
+    /** Returns a job to its queue, which delivers it again after {@code retry}. */
     public CompletableFuture<Void> fail(Job job, String reason, Duration retry) {
         byte[] bytes = reason.getBytes(StandardCharsets.UTF_8);
         byte[] most = Arrays.copyOf(bytes, Math.min(bytes.length, REASON_MAX));
@@ -107,17 +105,17 @@ public final class WorkQueue {
     }
 
     /**
-     * The jobs that come to this worker, each of which is to be ended by {@link #done} or {@link
-     * #fail}. It reads {@link Client#requests}, so what is said there holds.
+     * Publishes the jobs delivered to this worker. End each one with {@link #done} or
+     * {@link #fail}. It consumes {@link Client#requests}, whose rules apply.
      */
     public Flow.Publisher<Job> jobs() {
         return Requests.of(client, Job::of);
     }
 
     /**
-     * Runs {@code handler} for each job, as many at once as the client's capacity, each in a thread
-     * of its own. When it returns the job is done, and when it throws the job is given back. The
-     * client must have the options of {@link #worker}.
+     * Runs {@code handler} for each job on its own thread, up to the client's capacity at once. If
+     * the handler returns, the job is done; if it throws, the job returns to the queue. The client
+     * must have the options of {@link #worker}.
      */
     public Worker work(Worker.Handler handler) {
         return new Worker(client, this, handler);

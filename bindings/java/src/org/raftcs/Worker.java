@@ -14,24 +14,23 @@ import java.util.concurrent.TimeUnit;
 /**
  * The loop of a worker: see {@link WorkQueue#work}.
  *
- * <p>What must hold: no job begins that this worker does not hold any more, and one that runs is
- * kept by extending it.
+ * <p>Invariant: a job starts only while this worker holds it, and is extended while it runs.
  */
 public final class Worker implements AutoCloseable {
     private static final Duration RETRY = Duration.ofSeconds(1);
-    private static final ScheduledExecutorService KEEPER = // of all workers
+    private static final ScheduledExecutorService KEEPER = // shared by all workers
             Executors.newSingleThreadScheduledExecutor(Worker::thread);
 
     private final Client client;
     private final WorkQueue queue;
     private final Handler handler;
     private final ExecutorService threads = Executors.newCachedThreadPool(Worker::thread);
-    private final Phaser running = new Phaser(1); // this, and each job
+    private final Phaser running = new Phaser(1); // one party for the worker and for each job
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private volatile Flow.Subscription subscription;
     private volatile boolean isClosed;
 
-    /** What is done with a job. */
+    /** Processes a job. */
     @FunctionalInterface
     public interface Handler {
         void handle(Job job) throws Exception;
@@ -55,7 +54,7 @@ public final class Worker implements AutoCloseable {
         return ended.copy();
     }
 
-    /** Takes no more jobs, and waits for those that run: so not from within a handler. */
+    /** Stops taking jobs and waits for the running ones. Do not call it from a handler. */
     @Override
     public void close() {
         if (!isClosed) {
@@ -66,7 +65,7 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    /** Jobs that run go on to their end. */
+    /** Running jobs continue until they finish. */
     private void end(Throwable error) {
         threads.shutdown();
         if (error == null) {
@@ -89,9 +88,7 @@ public final class Worker implements AutoCloseable {
             threads.execute(() -> run(job));
         }
 
-        /**
-         * After a lost session, as after a long pause of the machine, it goes on with a new one.
-         */
+        /** Opens a new session if the old one was lost, for example after a long pause. */
         @Override
         public void onError(Throwable error) {
             if (!RaftcsException.isExpired(error)) {
@@ -114,7 +111,7 @@ public final class Worker implements AutoCloseable {
 
     private void run(Job job) {
         try {
-            queue.extend(job).join(); // it may have waited here for longer than it was held
+            queue.extend(job).join(); // the job may have timed out while it waited here
             Optional<Exception> failure = handle(job);
             if (failure.isPresent()) {
                 queue.fail(job, failure.get().toString(), RETRY).join();
@@ -122,14 +119,14 @@ public final class Worker implements AutoCloseable {
                 queue.done(job).join();
             }
         } catch (RaftcsException error) {
-            // Another worker has it by now, or it comes back when its time is over.
+            // Another worker has the job by now, or it returns after its visibility timeout.
             return;
         } finally {
             running.arriveAndDeregister();
         }
     }
 
-    /** What the handler has thrown. */
+    /** Runs the handler and returns the exception that it threw, if any. */
     private Optional<Exception> handle(Job job) {
         Runnable keeping = keep(job);
         try {
@@ -142,7 +139,7 @@ public final class Worker implements AutoCloseable {
         }
     }
 
-    /** Extends a job until what this gives is run. Whether that was enough, done() tells. */
+    /** Extends a job until the returned function is run. A failure shows later, in done(). */
     private Runnable keep(Job job) {
         long every = Math.max(job.visibility().toMillis() / 3, 20);
         ScheduledFuture<?> keeping =

@@ -9,12 +9,11 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
 /**
- * Finds and loads {@code libraftcs.so}, once, and before it the small library that joins it to
- * Java, which is in the jar.
+ * Finds and loads {@code libraftcs.so} once, after the JNI library from the jar.
  *
- * <p>Order: the file that {@code raftcs.library} names, a property of the JVM, or the variable
- * {@code RAFTCS_LIBRARY}; what the system's loader knows; the one in the jar, if it was built with
- * one.
+ * <p>It uses the file named by the JVM property {@code raftcs.library} or the variable
+ * {@code RAFTCS_LIBRARY}, then the system loader's search path, and then the copy in the jar, if
+ * there is one.
  */
 final class Library {
     private static final String OF_SYSTEM = "libraftcs.so." + Version.MAJOR;
@@ -58,7 +57,7 @@ final class Library {
         }
     }
 
-    /** Why it cannot be used, or null. */
+    /** Returns null on success, and otherwise the reason why the file cannot be used. */
     private static String tryToLoad(String file) {
         byte[][] why = new byte[1][];
         long version = Native.load(Native.text(file), why);
@@ -79,7 +78,7 @@ final class Library {
         return "linux-" + System.getProperty("os.arch");
     }
 
-    /** A file of the jar as one of the system, or null if the jar has none. */
+    /** Extracts a resource of the jar to a temporary file. Returns null if the jar lacks it. */
     private static Path unpacked(String name) {
         try (InputStream in = Library.class.getResourceAsStream(platform() + "/" + name)) {
             if (in == null) {
@@ -94,7 +93,7 @@ final class Library {
         }
     }
 
-    /** It stays loaded. */
+    /** A loaded library stays loaded after its file is deleted. */
     private static void delete(Path file) {
         try {
             Files.deleteIfExists(file);

@@ -3,16 +3,16 @@ package org.raftcs.internal;
 import java.nio.charset.StandardCharsets;
 
 /**
- * The calls of {@code raftcs_java.c}. Not for programs: it has no checks, and changes with each
- * version.
+ * The calls of {@code raftcs_java.c}. Applications must not use it: it has no checks, and changes
+ * with each version.
  *
- * <p>Handles are numbers. Who calls makes sure that the handle is not destroyed meanwhile.
+ * <p>Handles are numbers. The caller must keep a handle alive during a call.
  */
 public final class Native {
-    /** Events that {@link #take} gives at once. */
+    /** The maximum number of events from one {@link #take}. */
     public static final int BATCH = 256;
 
-    /** Numbers of each of them. */
+    /** The number of numeric fields of an event. */
     public static final int COLUMNS = 9;
 
     static {
@@ -22,9 +22,9 @@ public final class Native {
     private Native() {}
 
     /**
-     * A text for C: UTF-8 with a NUL at its end.
+     * Encodes a string for C, as NUL-terminated UTF-8.
      *
-     * @throws IllegalArgumentException if it has a NUL before that
+     * @throws IllegalArgumentException if it contains a NUL
      */
     public static byte[] text(String text) {
         if (text.indexOf('\0') >= 0) {

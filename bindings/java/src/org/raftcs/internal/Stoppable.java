@@ -1,8 +1,8 @@
 package org.raftcs.internal;
 
 /**
- * An operation that can be ended so that its future still tells what became of it, where {@code
- * cancel()} would hide that.
+ * An operation that can be stopped so that its future still reports the outcome, which
+ * {@code cancel()} would hide.
  */
 public interface Stoppable {
     void stop();

@@ -1,12 +1,12 @@
 // addon.c: the calls of raftcs.h that client.js needs, over Node-API, and those of raftcs_sql.h for
 // sql_protocol.js and sql_follower.js.
 //
-// libraftcs.so is loaded at run time, so that installing this package needs only headers. No call
-// here waits: what ends later comes out of take(), many events at once. A status other than OK is
-// given back as its number; client.js makes the error of it.
+// libraftcs.so is loaded at run time, so installing this package needs only headers. No call here
+// blocks: take() returns the completions in batches. A status other than OK is returned as a
+// number, and client.js creates the error.
 //
-// What must hold: a handle is used by the thread of its environment only. It is destroyed once,
-// by destroy() or with its environment.
+// Invariant: a handle is used only by the thread of its environment. It is destroyed once, by
+// destroy() or with its environment.
 #include <dlfcn.h>
 #include <node_api.h>
 #include <pthread.h>
@@ -51,7 +51,7 @@
   X(raftcs_client_close)          \
   X(raftcs_client_destroy)
 
-// An older library lacks them, and does all but SQL.
+// An older library lacks these functions, and supports everything except SQL.
 #define SQL_FUNCTIONS(X)         \
   X(raftcs_sql_protocol_create)  \
   X(raftcs_sql_protocol_destroy) \
@@ -80,7 +80,7 @@ typedef struct {
   raftcs_queue_t* queue;
   raftcs_client_t* client;
   raftcs_event_t* events[kBatch];  // of the last take()
-  size_t count, given;             // so many of them; the first ones that the program has
+  size_t count, given;             // how many were taken, and how many were delivered
 } client_t;
 
 // ---- values
@@ -133,14 +133,14 @@ static double double_of(napi_env env, napi_value value) {
   return found;
 }
 
-// False when it is no Buffer or Uint8Array, which Node.js 18 must not be asked about further.
+// Returns false unless it is a Buffer or Uint8Array. Node.js 18 needs that check first.
 static bool bytes_of(napi_env env, napi_value value, void** data, size_t* length) {
   bool is_buffer = false;
   napi_is_buffer(env, value, &is_buffer);
   return is_buffer && napi_get_buffer_info(env, value, data, length) == napi_ok;
 }
 
-// A copy that the caller frees; NULL when it is no text, contains a NUL byte or memory is out.
+// Returns a copy that the caller frees, or NULL for a non-string, a NUL byte or exhausted memory.
 static char* copy_text(napi_env env, napi_value value) {
   size_t length = 0;
   if (napi_get_value_string_utf8(env, value, NULL, 0, &length) != napi_ok) return NULL;
@@ -205,7 +205,7 @@ static napi_value statuses(napi_env env, napi_callback_info info) {
   return rows;
 }
 
-// ---- the life of a client
+// ---- client lifecycle
 
 static void give_first(client_t* self, size_t count) {
   if (count > self->count) count = self->count;
@@ -247,7 +247,7 @@ static raftcs_status_t set_all(napi_env env, raftcs_config_t* config, napi_value
   return status;
 }
 
-// create([name, value, ...]): a handle, or [status, sentence].
+// create([name, value, ...]): a handle, or [status, message].
 static napi_value create(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   arguments(env, info, values, NULL);
@@ -278,7 +278,7 @@ static napi_value create(napi_env env, napi_callback_info info) {
   return made;
 }
 
-// A pipe, as Node takes no eventfd; below 0 is a status.
+// Returns a pipe, because Node.js cannot watch an eventfd, or a negative status.
 static napi_value open_fd(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   client_t* self = NULL;
@@ -288,7 +288,7 @@ static napi_value open_fd(napi_env env, napi_callback_info info) {
   return number(env, status == RAFTCS_OK ? fd : status);
 }
 
-// open(handle, token): without a token a new session.
+// open(handle, token): resumes the token's session, or opens a new one without a token.
 static napi_value open_session(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   client_t* self = NULL;
@@ -301,7 +301,7 @@ static napi_value open_session(napi_env env, napi_callback_info info) {
   return number(env, api.raftcs_client_resume(self->client, token, length));
 }
 
-// Why there is no session at this moment; OK: there is.
+// Returns OK if the session is open, and otherwise the reason why it is not.
 static napi_value progress(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   client_t* self = NULL;
@@ -419,9 +419,9 @@ static napi_value ack(napi_env env, napi_callback_info info) {
   return number(env, api.raftcs_client_ack(self->client, (uint64_t)double_of(env, values[1])));
 }
 
-// take(handle, rows): up to kBatch events. Their numbers go into `rows`, a Float64Array, the first
-// of it their count; what they carry, data and sentence of one after the other, is given back. No
-// value of JavaScript is made for an event. Those of the take before count as given.
+// take(handle, rows): takes up to kBatch events. The Float64Array `rows` receives their count and
+// then their numbers. The result holds the data and message of each in turn. No JavaScript value is
+// created per event. The events of the previous take() count as delivered.
 static napi_value take(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   client_t* self = NULL;
@@ -473,7 +473,7 @@ static napi_value take(napi_env env, napi_callback_info info) {
   return made;
 }
 
-// given(handle, count): the program has the first so many events of the last take().
+// given(handle, count): the first `count` events of the last take() have been delivered.
 static napi_value given(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   client_t* self = NULL;
@@ -482,14 +482,14 @@ static napi_value given(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
-// ---- SQL: what is to be sent, and what the answers mean
+// ---- the SQL protocol's state machine
 
 static void finalize_protocol(napi_env env, void* protocol, void* hint) {
   (void)env, (void)hint;
   api.raftcs_sql_protocol_destroy(protocol);
 }
 
-// sqlCreate(lockWaitMs, like): a protocol, or a status. 0 is what the library takes by itself.
+// sqlCreate(lockWaitMs, like): a protocol, or a status. 0 selects the library's default.
 static napi_value sql_create(napi_env env, napi_callback_info info) {
 #define X(name) \
   if (api.name == NULL) return fail(env, "SQL needs a newer libraftcs: this one lacks " #name);
@@ -521,7 +521,7 @@ static raftcs_sql_protocol_t* protocol_of(napi_env env, napi_callback_info info,
   return protocol;
 }
 
-// An object that also has bytes and a sentence.
+// Creates an object with the fields, `data` and `text`.
 static napi_value message_of(napi_env env, const field_t* fields, size_t count, const void* bytes,
                              size_t length, const char* sentence) {
   napi_value made = object_of(env, fields, count), data = NULL;
@@ -531,7 +531,7 @@ static napi_value message_of(napi_env env, const field_t* fields, size_t count, 
   return made;
 }
 
-// What comes next, as raftcs_sql_turn_t has it. A call that failed ends it with its status.
+// Converts a raftcs_sql_turn_t. If the call failed, the result is DONE with that status.
 static napi_value turn_of(napi_env env, raftcs_status_t status, const raftcs_sql_turn_t* turn) {
   const bool is_done = status == RAFTCS_OK;
   const field_t fields[] = {
@@ -569,7 +569,7 @@ static napi_value sql_changes(napi_env env, napi_callback_info info) {
   return made;
 }
 
-// sqlRun(protocol, statements, hasName): with a name the turn has `same`.
+// sqlRun(protocol, statements, hasName): with an idempotency key, the result includes `same`.
 static napi_value sql_run(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   raftcs_sql_protocol_t* protocol = protocol_of(env, info, values);
@@ -596,7 +596,7 @@ static napi_value sql_more(napi_env env, napi_callback_info info) {
   return turn_of(env, api.raftcs_sql_protocol_more(protocol, result, &turn), &turn);
 }
 
-// sqlAnswer(protocol, status, outcome, appCode, data): a sentence stays with the error of the call.
+// sqlAnswer(protocol, status, outcome, appCode, data): the call's error keeps its own message.
 static napi_value sql_answer(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   raftcs_sql_protocol_t* protocol = protocol_of(env, info, values);
@@ -620,15 +620,15 @@ static napi_value sql_saw(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
-// ---- the changes of tables: likewise
+// ---- the state machine of SQL change feeds
 
 static void finalize_follower(napi_env env, void* follower, void* hint) {
   (void)env, (void)hint;
   api.raftcs_sql_follower_destroy(follower);
 }
 
-// sqlFollow(service, tables, since): a follower, or a status. By then there is a protocol, so the
-// library has all functions.
+// sqlFollow(service, tables, since): a follower, or a status. A protocol exists already, so the
+// library has all SQL functions.
 static napi_value sql_follow(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   arguments(env, info, values, NULL);
@@ -656,7 +656,7 @@ static raftcs_sql_follower_t* follower_of(napi_env env, napi_callback_info info,
   return follower;
 }
 
-// sqlFollowNext(follower): what comes next, as raftcs_sql_follower_step_t has it.
+// sqlFollowNext(follower): the next step, with the fields of raftcs_sql_follower_step_t.
 static napi_value sql_follow_next(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   raftcs_sql_follower_step_t step = {.struct_size = sizeof step};

@@ -1,17 +1,17 @@
 // client.js: a session with a cluster, as promises and async iterators.
 //
-// The event loop watches a pipe of the library. When it is readable, all events that are there are
-// taken, in batches: a thousand calls that end together cost one turn of the loop.
+// The event loop watches a pipe of the library. When it is readable, all pending events are taken
+// in batches, so a thousand calls that complete together cost one event-loop iteration.
 //
-// What must hold
-//  1 Nothing here sends a command again; only the library knows the session.
-//  2 A call that the library refuses with BUSY was not accepted: it waits here until another ends.
-//  3 What belongs to one caller of several, such as a lock, has a session of its own, a companion
-//    of this one, and ends with this one at the latest.
-//  4 A server's request is acknowledged when the user has it, not when it comes: what nobody reads
-//    does not pile up. Numbers begin anew in each session: `session` tells them apart.
-//  5 An exported session names a command until the program has its answer. So what the program does
-//    with one answer comes before the next one is settled, though both came together.
+// Invariants:
+// 1 This file never resends a command; only the library knows the session.
+// 2 A call that the library refuses with BUSY was not accepted, and waits until another ends.
+// 3 State of a single caller, such as a lock, has a companion client with its own session, which
+//   closes with this client at the latest.
+// 4 A push is acknowledged when the application reads it, so unread pushes do not pile up. Push ids
+//   restart in each session, and `session` distinguishes them.
+// 5 A session token includes a command until the application has its reply. So the reactions to one
+//   reply run before the next promise is settled, even if both arrived together.
 'use strict';
 
 const net = require('node:net');
@@ -25,8 +25,8 @@ const BAD_HANDLE = -2;
 const BUSY = -200;
 const CANCELLED = -204;
 const CLOSED = -205;
-// Why there is no session yet: TIMED_OUT, BUSY, NO_LEADER, UNREACHABLE, RESOURCE_LIMIT. One server
-// of several may say WRONG_CLUSTER or VERSION_MISMATCH: that ends the attempt when all do.
+// Connecting continues after TIMED_OUT, BUSY, NO_LEADER, UNREACHABLE and RESOURCE_LIMIT. It ends
+// after WRONG_CLUSTER or VERSION_MISMATCH only if all servers report that.
 const NOT_YET = new Set([-203, BUSY, -201, -202, -103]);
 const OF_ONE_SERVER = new Set([-311, -402]);
 const COLUMNS = 10;
@@ -41,7 +41,7 @@ function written(value) {
   return Array.isArray(value) ? value.join(',') : String(value);
 }
 
-/** Settings by name. Without endpoints in them those of RAFTCS_ENDPOINTS hold. */
+/** Returns the settings by name. The endpoints default to RAFTCS_ENDPOINTS. */
 function settingsOf(settings) {
   const isEndpoints = typeof settings === 'string' || Array.isArray(settings);
   const given = { ...(isEndpoints ? { 'client.endpoints': settings } : settings) };
@@ -57,7 +57,7 @@ function pairsOf(settings) {
   return pairs;
 }
 
-/** Milliseconds as the C API writes them: 0 is the setting, -1 is for ever. */
+/** Converts a timeout for the C API, where 0 selects the setting and -1 means no limit. */
 function milliseconds(timeout) {
   if (timeout === undefined) return 0;
   if (timeout === Infinity) return -1;
@@ -65,7 +65,7 @@ function milliseconds(timeout) {
   return Math.min(Math.max(1, Math.ceil(timeout)), 2 ** 40);
 }
 
-/** What a query says of how new its answer has to be; 0: nothing. */
+/** Checks a query's staleness bounds. 0 means no bound. */
 function bounds(maxAge, minIndex) {
   if (!(maxAge >= 0 && maxAge <= 2 ** 40))
     throw new RangeError('maxAge must be a number of milliseconds');
@@ -94,9 +94,9 @@ class Client {
   #leavesAcks;
   #lastTag = 0;
   #trouble = ''; // why there is no session yet
-  #session = 0; // how many were lost
+  #session = 0; // the number of lost sessions
   #pending = new Map(); // tag -> call
-  #batch = { count: 0, given: 0 }; // events that were taken, and how many the program has
+  #batch = { count: 0, given: 0 }; // events taken, and how many were delivered
   #waiting = []; // calls for which there is no room yet
   #requests = []; // not read yet: requests, and the errors of lost sessions
   #readers = [];
@@ -104,7 +104,7 @@ class Client {
   #closed;
   #tellClosed;
 
-  /** Starts to connect; calls made before wait. `session` is a token of exportSession(). */
+  /** Starts to connect. Calls wait for the session. `session` is a token of exportSession(). */
   constructor(settings, { session } = {}) {
     const given = settingsOf(settings);
     this.#settings = given;
@@ -124,7 +124,7 @@ class Client {
     this.#socket.on('data', () => this.#drain());
   }
 
-  /** A client whose session is open; rejects with the reason when there is none in time. */
+  /** Resolves to a client with an open session, or rejects with the reason after the timeout. */
   static async connect(settings, { session, timeout = 10000 } = {}) {
     const client = new Client(settings, { session });
     try {
@@ -136,7 +136,7 @@ class Client {
     return client;
   }
 
-  /** Waits for the session. The attempt goes on when the time is over. */
+  /** Waits until the session is open. The client keeps trying after the timeout. */
   async connected(timeout = 10000) {
     try {
       await this.#connected(timeout);
@@ -165,15 +165,15 @@ class Client {
   }
 
   /**
-   * Runs a command exactly once. With a `name`, such as "order-4711-pay", it runs once whoever submits
-   * it again, from any process: each gets the first reply, for a day. `same` is what must be equal
-   * then, if that is not the whole command.
+   * Runs a command exactly once. `name` is an idempotency key, such as "order-4711-pay": for a day,
+   * a retry from any process gets the first reply. `same` holds the bytes that a retry must repeat,
+   * if that is not the whole command.
    */
   submit(service, command, options) {
     return this.#call(0, service, command, options);
   }
 
-  /** Asks without changing anything; linearizable unless `stale`, or with `maxAge` or `minIndex`. */
+  /** Runs a read, which is linearizable unless `stale`, `maxAge` or `minIndex` is set. */
   query(service, query, options) {
     return this.#call(1, service, query, options);
   }
@@ -207,7 +207,7 @@ class Client {
     });
   }
 
-  /** False when there is no room for it now. */
+  /** Returns false if too many calls are in flight. */
   #begin(call) {
     const tag = ++this.#lastTag;
     const id = native.start(this.#handle, call.isQuery, call.service, tag, call.payload,
@@ -222,7 +222,7 @@ class Client {
     return true;
   }
 
-  /** The event that follows tells what became of the command; one that never left is told here. */
+  /** An event reports the outcome of a started call. A queued call is rejected here. */
   #abort(call) {
     if (call.id > 0) {
       native.cancel(this.#handle, call.id);
@@ -242,19 +242,19 @@ class Client {
   // ---- events
 
   #drain() {
-    if (this.#batch.given < this.#batch.count) return; // what comes after the last looks again
+    if (this.#batch.given < this.#batch.count) return; // the batch's continuation drains again
     for (;;) {
       const bytes = native.take(this.#handle, rows);
       const count = rows[0];
       if (count === 0) break;
-      // Other clients use `rows`, too, before the last of a batch is settled.
+      // Other clients reuse `rows` before this batch is settled, so it is copied.
       this.#batch = { rows: rows.slice(0, 1 + count * COLUMNS), bytes, count, given: 0, begin: 0 };
       if (!this.#giveBatch()) return;
     }
     while (this.#waiting.length > 0 && this.#begin(this.#waiting[0])) this.#waiting.shift();
   }
 
-  /** False: the rest is given when the program has done what it does with this answer. */
+  /** Returns false if it pauses so that the application can react to a reply first. */
   #giveBatch() {
     const batch = this.#batch;
     while (batch.given < batch.count) {
@@ -266,7 +266,7 @@ class Client {
       batch.given++;
       this.#onEvent(batch, at, begin, middle, end);
       if (batch.rows[at] === EVENT.REPLY) {
-        // A tick that a microtask asks for comes when no other microtask is left.
+        // A tick requested from a microtask runs after all other microtasks.
         queueMicrotask(() => process.nextTick(() => this.#giveBatch() && this.#drain()));
         return false;
       }
@@ -304,7 +304,7 @@ class Client {
       this.#settle(call, this.#errorOf(batch, at, middle, end, call.signal));
       return;
     }
-    // A copy, unless this is most of it: else a few bytes would keep those of all in memory.
+    // Copy a small reply, which would otherwise keep the whole batch in memory.
     const part = bytes.subarray(begin, middle);
     const data = part.length * 2 > bytes.length ? part : Buffer.from(part);
     this.#settle(call, { data, appCode: row[at + 3], index: row[at + 7] });
@@ -319,18 +319,19 @@ class Client {
   #onClosed() {
     this.#tellClosed();
     this.onSessionEnd?.();
-    this.#requests.length = 0; // not acknowledged: they are for whoever continues the session
+    this.#requests.length = 0; // unacknowledged, so a resumed session receives them
     const calls = this.#waiting.splice(0);
     for (const call of calls) this.#settle(call, new RaftcsError(CLOSED));
     for (const reader of this.#readers.splice(0)) reader.resolve({ value: undefined, done: true });
     for (const look of [...this.#watchers]) look(true);
   }
 
-  // ---- what the servers ask
+  // ---- pushes
 
   /**
-   * What the servers ask, in order, each to one reader; acknowledged when it is read. Ends at
-   * close, or when `signal` aborts; throws once for each lost session, and can be read on.
+   * Iterates over the pushes in order. Each goes to one reader, and is acknowledged when it is
+   * read. It ends at close or when `signal` aborts. It throws once for each lost session, and
+   * reading may continue afterwards.
    */
   requests({ signal } = {}) {
     const ended = { value: undefined, done: true };
@@ -377,15 +378,17 @@ class Client {
     if (request.session === this.#session) native.ack(this.#handle, request.id);
   }
 
-  /** Acknowledges a request and those before it; only with the setting client.push.ack = manual.
-   * After 1,024 that are not acknowledged no more come. */
+  /**
+   * Acknowledges a push and all earlier ones. It is needed only with client.push.ack = manual,
+   * where delivery stops after 1,024 unacknowledged pushes.
+   */
   ack(request) {
     this.#acknowledge(request);
   }
 
   // ---- the session
 
-  /** For locks.js and watcher.js: a session of its own. It is no worker, whatever this one is. */
+  /** Opens a separate session for locks.js and watcher.js. It is never a queue worker. */
   companion() {
     if (this.#isClosing) throw new RaftcsError(CLOSED);
     const made = new Client({ ...this.#settings, 'client.capabilities': undefined,
@@ -399,14 +402,18 @@ class Client {
     return this.#isClosing;
   }
 
-  /** Opens a new session after the old one was lost; with client.expiry = renew that comes by
-   * itself. */
+  /**
+   * Opens a new session after the old one was lost. With client.expiry = renew the client does this
+   * automatically.
+   */
   reopen() {
     check(native.open(this.#handle));
   }
 
-  /** The session as bytes for `new Client(settings, { session })`. Secret: who has it has the
-   * session. */
+  /**
+   * Returns a token for `new Client(settings, { session })`. Keep it secret, because it grants the
+   * session.
+   */
   exportSession() {
     native.given(this.#handle, this.#batch.given);
     return check(native.exportSession(this.#handle));
@@ -418,7 +425,7 @@ class Client {
     return { ...row, state: STATES[row.state] };
   }
 
-  /** Ends the session, unless it is kept, and what is under way. Twice is harmless. */
+  /** Ends the operations in flight and, unless `keepSession`, the session. It is idempotent. */
   async close({ keepSession = false } = {}) {
     this.#isClosing = true;
     if (!this.#socket.destroyed) native.close(this.#handle, Number(keepSession));

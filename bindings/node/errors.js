@@ -1,4 +1,4 @@
-// errors.js: one class for all that fails, made of the library's own table of statuses.
+// errors.js: the error class of all failed calls, based on the library's table of statuses.
 'use strict';
 
 const native = require('./library.js');
@@ -11,9 +11,9 @@ const table = new Map(native.statuses().map(
   ([status, name, text, outcome, retriable]) => [status, { name, text, outcome, retriable }]));
 const missing = { name: 'UNKNOWN', text: 'a status that this library does not know', outcome: 3 };
 
-/** A call that failed. `code` names the status; `outcome` says what became of the command. */
+/** A failed call. `code` names the status; `outcome` says whether the command was applied. */
 class RaftcsError extends Error {
-  /** `outcome` is the event's number; without an event the call was refused, and did not happen. */
+  /** `outcome` is the event's number. The default is for a call that was not accepted. */
   constructor(status, sentence = '', outcome = 2, { retryAfterMs = 0, appCode = 0, cause } = {}) {
     const row = table.get(status) ?? missing;
     super(`${row.name}: ${sentence || row.text}`, cause === undefined ? undefined : { cause });
@@ -24,7 +24,7 @@ class RaftcsError extends Error {
     this.appCode = appCode;
   }
 
-  /** May the command have happened, although the call failed? At most once, in any case. */
+  /** Whether the command may have been applied, at most once, although the call failed. */
   get mayHaveHappened() {
     return this.outcome === 'unknown';
   }
@@ -49,8 +49,10 @@ function badResult(isCommand, details) {
   return new RaftcsError(MALFORMED, sentence, isCommand ? 1 : 0, details);
 }
 
-/** An error of an event was made by nobody's code. Caught where a call is awaited, it is given the
- * stack of who awaits it. */
+/**
+ * An error that comes from an event has no useful stack. This gives it the stack of the caller that
+ * awaits it.
+ */
 function located(error) {
   if (error instanceof RaftcsError) Error.captureStackTrace(error, located);
   return error;

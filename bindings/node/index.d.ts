@@ -11,7 +11,7 @@ export type Settings = Record<string, string | number | boolean | string[] | nul
 export type Bytes = string | Uint8Array;
 
 export interface CallOptions {
-  /** Milliseconds, or Infinity; without it the setting client.request.timeout_ms holds. */
+  /** Milliseconds, or Infinity. The default is the setting client.request.timeout_ms. */
   timeout?: number;
   /** Cancels the call. The error that follows says whether the command may have happened. */
   signal?: AbortSignal;
@@ -19,20 +19,20 @@ export interface CallOptions {
 
 export interface CommandOptions extends CallOptions {
   /**
-   * Such as "order-4711-pay". The command runs once under this name, whoever submits it again, from
-   * any process: each gets the first reply, for a day. Another command with the name is MISUSE.
+   * An idempotency key, such as "order-4711-pay". For a day, a retry from any process gets the
+   * first reply. A different command with the same key fails with MISUSE.
    */
   name?: string;
-  /** What must be equal when the name comes again, if that is not the whole command. */
+  /** The bytes that a retry under the same key must repeat, if not the whole command. */
   same?: Bytes;
 }
 
 export interface QueryOptions extends CallOptions {
-  /** Asks what the server that answers has applied by now. */
+  /** Reads the local state of any server, which may lag. */
   stale?: boolean;
-  /** The answer need not be linearizable, only no older than so many milliseconds. */
+  /** Allows a read that is not linearizable, if the state is at most this many ms old. */
   maxAge?: number;
-  /** Likewise: it sees all up to this index of a reply, or version of a key. */
+  /** Allows a read that is not linearizable, if it includes this reply index or key version. */
   minIndex?: number;
 }
 
@@ -40,11 +40,11 @@ export interface Reply {
   data: Buffer;
   /** The state machine's code, 0 is success. */
   appCode: number;
-  /** Of the log, where the command was applied. */
+  /** The log index at which the command was applied. */
   index: number;
 }
 
-/** Something that a server asks. */
+/** A push from a service to this client. */
 export interface Request {
   id: number;
   data: Buffer;
@@ -52,54 +52,55 @@ export interface Request {
 
 export interface ClientInfo {
   state: 'disconnected' | 'connecting' | 'reconnecting' | 'connected';
-  /** The number of the server that leads; 0: not known. */
+  /** The leader's node id, or 0 if it is unknown. */
   leader: number;
   outstanding: number;
   reconnects: number;
-  /** Of commands, smoothed; -1: none yet. */
+  /** The smoothed latency of commands, or -1 before the first. */
   latencyUs: number;
   sessionTimeoutMs: number;
   sessionsLost: number;
 }
 
 export interface SessionOptions {
-  /** What exportSession() gave: the client goes on with that session. */
+  /** A token from exportSession(). The client resumes that session. */
   session?: Uint8Array;
 }
 
 /** A durable session with a cluster. */
 export class Client {
   /**
-   * Starts to connect; calls made before wait. The addresses of servers, HOST:PORT, or settings with
-   * client.endpoints. Without addresses those of RAFTCS_ENDPOINTS in the environment hold.
+   * Starts to connect. Calls wait until the session is open. It takes the addresses of servers, as
+   * HOST:PORT, or settings with client.endpoints. The default is RAFTCS_ENDPOINTS.
    */
   constructor(settings?: string | string[] | Settings, options?: SessionOptions);
-  /** A client whose session is open; rejects with the reason when there is none in time. */
+  /** Resolves to a client with an open session, or rejects with the reason after the timeout. */
   static connect(settings?: string | string[] | Settings,
     options?: SessionOptions & { timeout?: number }): Promise<Client>;
 
   connected(timeout?: number): Promise<void>;
   /** Runs a command exactly once. */
   submit(service: string, command: Bytes, options?: CommandOptions): Promise<Reply>;
-  /** Asks without changing anything; sees every command that ended before, unless `stale`. */
+  /** Runs a read. Unless `stale`, it sees every command that completed before it began. */
   query(service: string, query: Bytes, options?: QueryOptions): Promise<Reply>;
   /**
-   * What the servers ask, in order, each to one reader; acknowledged when it is read. Ends at
-   * close, or when `signal` aborts; throws once for each lost session, and can be read on.
+   * Iterates over the pushes in order. Each goes to one reader, and is acknowledged when it is
+   * read. It ends at close or when `signal` aborts. It throws once for each lost session, and
+   * reading may continue afterwards.
    */
   requests(options?: { signal?: AbortSignal }): AsyncIterableIterator<Request>;
   /**
-   * Acknowledges a request and those before it; only with client.push.ack = manual. After 1,024 that
-   * are not acknowledged no more come.
+   * Acknowledges a push and all earlier ones. It is needed only with client.push.ack = manual,
+   * where delivery stops after 1,024 unacknowledged pushes.
    */
   ack(request: Request): void;
 
   /** Opens a new session after the old one was lost. */
   reopen(): void;
-  /** The session as bytes, for another process. Secret: who has it has the session. */
+  /** Returns a token for another process. Keep it secret, because it grants the session. */
   exportSession(): Buffer;
   info(): ClientInfo;
-  /** Ends the session, unless it is kept, and what is under way. */
+  /** Ends the operations in flight and, unless `keepSession`, the session. It is idempotent. */
   close(options?: { keepSession?: boolean }): Promise<void>;
 }
 
@@ -109,13 +110,13 @@ export class RaftcsError extends Error {
   /** The number and the name of the status: "TIMED_OUT". */
   readonly status: number;
   readonly code: string;
-  /** What became of the command. */
+  /** Whether the command was applied. */
   readonly outcome: 'none' | 'applied' | 'not_applied' | 'unknown';
-  /** With BUSY a hint, else 0. */
+  /** With BUSY, a suggested delay before a retry; otherwise zero. */
   readonly retryAfterMs: number;
   /** With APPLY_REJECTED the state machine's code. */
   readonly appCode: number;
-  /** May the command have happened, although the call failed? At most once, in any case. */
+  /** Whether the command may have been applied, at most once, although the call failed. */
   readonly mayHaveHappened: boolean;
   /** The call had no effect and never will, and the same call again may succeed. */
   readonly safeToRetry: boolean;
@@ -129,18 +130,18 @@ export interface Entry {
   version: number;
 }
 
-/** A change of a watched key. "lost": some changes of this key (or prefix) were not told. */
+/** A change of a watched key. "lost" means that some changes of this key or prefix were missed. */
 export type WatchedChange =
   | ({ event: 'put' } & Entry)
   | { event: 'del'; key: Buffer; value: null; version: number }
   | { event: 'lost'; key: Buffer; prefix: boolean };
 
-/** The same as a request of the servers. After "lost" the watch has ended: watch again. */
+/** A change together with its push. After "lost" the watch has ended: watch again. */
 export type Change = { request: Request } & WatchedChange;
 
 /**
- * The changes of a key or prefix. After "lost" forget what you have: what is there comes next. A
- * `break` out of the iteration ends it, and its session.
+ * The changes of a key or prefix. After "lost", discard what you know: the current values follow. A
+ * `break` out of the iteration ends the watcher and its session.
  */
 export interface Watcher extends AsyncIterableIterator<WatchedChange> {
   close(): Promise<void>;
@@ -151,13 +152,13 @@ export type Comparison =
   | ['value', Bytes, Bytes | null]
   | ['version' | 'lock' | 'election', Bytes, number];
 
-/** Who has a lock, or leads. */
+/** The holder of a lock or the leader of an election. */
 export interface Holder {
-  /** The number of the grant. */
+  /** The fencing token. */
   fence: number;
-  /** Of an election. */
+  /** The leader's value. A lock has none. */
   value: Buffer;
-  /** How many wait for their turn. */
+  /** The number of waiters. */
   waiting: number;
 }
 
@@ -167,12 +168,12 @@ export const kvCode: Readonly<{
   ELECTION: 7; FORGOTTEN: 8;
 }>;
 
-/** "No such key" and "another value is there" are results; other refusals are errors. */
+/** A missing key and a failed comparison are results; other refusals are errors. */
 export class Kv {
   constructor(client: Client, service?: string);
   /**
-   * The version that the key has now. It goes with this client's session if `bound`, and after
-   * `ttlMs` milliseconds.
+   * Sets a key and returns its new version. The service deletes the key when this client's session
+   * ends if `bound` is set, and after `ttlMs` milliseconds.
    */
   put(key: Bytes, value: Bytes,
     options?: CommandOptions & { bound?: boolean; ttlMs?: number }): Promise<number>;
@@ -180,11 +181,11 @@ export class Kv {
   /** The value and its version. */
   getEntry(key: Bytes, options?: QueryOptions):
     Promise<{ value: Buffer; version: number } | undefined>;
-  /** Was the key there? */
+  /** Deletes a key, and returns whether it existed. */
   delete(key: Bytes, options?: CommandOptions): Promise<boolean>;
-  /** Deletes all keys that begin so; how many there were. */
+  /** Deletes all keys with a prefix and returns their number, in commands of 10,000 keys. */
   deletePrefix(prefix: Bytes, options?: CommandOptions): Promise<number>;
-  /** Makes all changes (null: no such key) if all comparisons hold; else none: false. */
+  /** Applies all changes (null deletes) if all comparisons hold. Otherwise it returns false. */
   transact(comparisons: Comparison[],
     changes: Record<string, Bytes | null> | Iterable<[Bytes, Bytes | null]>,
     options?: CommandOptions): Promise<boolean>;
@@ -195,58 +196,63 @@ export class Kv {
   incr(key: Bytes, delta?: number | bigint, options?: CommandOptions): Promise<number | bigint>;
   /** The version that the key has now. */
   append(key: Bytes, value: Bytes, options?: CommandOptions): Promise<number>;
-  /** The keys from `first` to before `end` (null: to the last) in order, at most `limit`. */
+  /** Returns in order up to `limit` keys in [first, end). A null `end` is unbounded. */
   range(first: Bytes, end?: Bytes | null, options?: QueryOptions & { limit?: number }):
     Promise<Entry[]>;
   /**
-   * All keys from `first` to before `end` (null: to the last), however many: they are asked for as
-   * they are read. `prefix`: instead all that begin with `first`.
+   * Iterates over the keys in [first, end), fetching pages on demand. A null `end` is unbounded.
+   * With `prefix`, it selects all keys that begin with `first`.
    */
   scan(first?: Bytes, end?: Bytes | null, options?: QueryOptions & { prefix?: boolean }):
     AsyncGenerator<Entry, void>;
   /**
-   * The changes of a key as a stream of their own, its present value first; `prefix`: of all keys
-   * that begin so. `from`: instead of what is there each change that has this version or a later
-   * one. `signal` ends the stream. Since version 3 of the service.
+   * Returns a dedicated stream of a key's current value and changes. `prefix` selects all keys with
+   * that prefix. `from` starts with the changes at or after that version instead. "lost" means that
+   * the service no longer retains some changes; the current values follow. `signal` ends the
+   * stream. It needs version 3 of the service.
    */
   watcher(key: Bytes, options?: CallOptions & { prefix?: boolean; from?: number }):
     Promise<Watcher>;
   /**
-   * From now on changes() gives the present value and each change; `prefix`: of all such keys.
-   * `from`: instead of the present value each change that has this version or a later one. When they
-   * are not remembered any more, an error with the appCode 8. Since version 3 of the service.
+   * Makes changes() deliver a key's current value and each later change. `prefix` selects all keys
+   * with that prefix. `from` needs version 3 of the service, and starts with the changes at or
+   * after that version instead; it fails with the appCode 8 if they are no longer retained.
    */
   watch(key: Bytes, options?: CallOptions & { prefix?: boolean, from?: number }): Promise<void>;
-  /** The service's latest. Keys that are read after this are at least as new: watch from it. */
+  /**
+   * Returns the service's latest version. Later reads are at least as new, so a watch can start
+   * from it.
+   */
   version(options?: QueryOptions): Promise<number>;
   unwatch(key: Bytes, options?: CallOptions & { prefix?: boolean }): Promise<void>;
   /**
-   * Waits for its turn; the fencing number of this grant, higher than all before it. Each call is
-   * one holder: those of one client exclude each other too. `timeout` is for the whole attempt, also
-   * when no server answers; 0 does not wait for others. The lock ends with the client at the latest.
+   * Waits for the lock and returns its fencing token, which is higher than all earlier ones. Each
+   * call is a separate holder, even within one client. `timeout` covers the whole attempt, also
+   * when no server is reachable; 0 does not wait for other holders. The lock ends with the client
+   * at the latest.
    */
   lock(name: Bytes, options?: CallOptions): Promise<number>;
-  /** Fails with the appCode 6 when this grant is over already. */
+  /** Releases a lock. It fails with the appCode 6 if this grant has already ended. */
   unlock(name: Bytes, fence: number, options?: CallOptions): Promise<void>;
   /**
-   * Waits until this one leads; the number of this grant. Meanwhile the key `name` has the value:
-   * others read it with get() and follow it with watch(). The options are those of lock().
+   * Waits until the caller is elected, and returns the fencing token. The key `name` holds the
+   * leader's value, which others read with get() and watch(). The options are those of lock().
    */
   campaign(name: Bytes, value: Bytes, options?: CallOptions): Promise<number>;
-  /** Another value, while this one leads; else it fails with the appCode 6. */
+  /** Changes the election's value. It fails with the appCode 6 unless the caller leads. */
   proclaim(name: Bytes, fence: number, value: Bytes, options?: CallOptions): Promise<void>;
   /** Ends the leadership; fails with the appCode 6 when it is over already. */
   resign(name: Bytes, fence: number, options?: CallOptions): Promise<void>;
   /**
-   * Is this grant, of lock() or campaign(), still held? As far as is known here: after a pause it
-   * may be wrong for a moment. What must not happen twice needs the number.
+   * Whether this grant of a lock or election is still held, as far as this process knows. After a
+   * pause it may briefly be wrong, so protect external effects with the fencing token.
    */
   isHeld(fence: number): boolean;
-  /** Who has a lock; undefined: nobody. */
+  /** Returns the holder of a lock, or undefined if the lock is free. */
   holder(name: Bytes, options?: QueryOptions): Promise<Holder | undefined>;
-  /** Who leads an election; undefined: nobody. */
+  /** Returns the leader of an election, or undefined if there is none. */
   leader(name: Bytes, options?: QueryOptions): Promise<Holder | undefined>;
-  /** The changes of all that this client watches; it reads the client's requests(). */
+  /** The changes of all this client's watches. It consumes the client's requests(). */
   changes(options?: { signal?: AbortSignal }): AsyncGenerator<Change, void>;
 }
 
@@ -255,7 +261,7 @@ export class Kv {
 export interface Job {
   queue: string;
   id: number;
-  /** How often it was given out. */
+  /** How often the job was delivered. */
   attempt: number;
   payload: Buffer;
   /** How long it is held without extend(). */
@@ -270,26 +276,26 @@ export interface QueueSettings {
   jobsMax?: number;
 }
 
-/** Settings of a client that is to be a worker: of these queues, with so many jobs at once. */
+/** Returns the settings of a worker that runs up to `capacity` jobs at once from `queues`. */
 export function workerSettings(queues?: string | string[], capacity?: number): Settings;
 
 export class Queue {
   constructor(client: Client, service?: string);
-  /** Makes a queue; again with the same settings changes nothing. */
+  /** Creates a queue. Repeating it with the same settings changes nothing. */
   create(name: string, options?: QueueSettings & CallOptions): Promise<void>;
-  /** The number of the new job. */
+  /** Adds a job and returns its id. */
   put(name: string, payload: Bytes,
     options?: CommandOptions & { priority?: number; delayMs?: number }): Promise<number>;
   done(job: Job, options?: CallOptions): Promise<void>;
-  /** Gives the job back; it is given out again after `retryMs`. */
+  /** Returns the job to its queue, which delivers it again after `retryMs`. */
   fail(job: Job, reason?: Bytes, options?: CallOptions & { retryMs?: number }): Promise<void>;
-  /** The job is held for `ms` from now on, without it for the queue's visibility time. */
+  /** Holds the job for `ms` from now, by default for the queue's visibility timeout. */
   extend(job: Job, ms?: number, options?: CallOptions): Promise<void>;
-  /** The jobs that come to this worker; each is to be ended by done() or fail(). */
+  /** The jobs delivered to this worker. End each one with done() or fail(). */
   jobs(options?: { signal?: AbortSignal }): AsyncGenerator<Job, void>;
   /**
-   * Runs `handle` for each job until the client is closed or `signal` aborts. When what it gives is
-   * fulfilled the job is done; when it throws the job is given back.
+   * Runs `handle` for each job until the client is closed or `signal` aborts. If its result is
+   * fulfilled, the job is done; if it throws, the job returns to the queue.
    */
   work(handle: (job: Job) => unknown,
     options?: { signal?: AbortSignal; retryMs?: number }): Promise<void>;
@@ -305,20 +311,20 @@ export namespace sql {
   type Parameter = null | boolean | number | bigint | string | Uint8Array | Date;
   /** An array for `?`; an object for `:name`, `@name` and `$name`, with or without that sign. */
   type Parameters = readonly Parameter[] | { readonly [name: string]: Parameter };
-  /** Of two columns with one name it has the second one; `arrays` gives both. */
+  /** If two columns have the same name, the second wins; `arrays` returns both. */
   type Row = { [column: string]: Value };
   /** A statement, or one with its parameters. */
   type Statement = string | readonly [sql: string, parameters?: Parameters];
 
   interface NameOptions extends CallOptions {
     /**
-     * Such as "order-4711-pay". For what changes something outside a transaction: it runs once under
-     * this name, whoever runs it again, from any process, and each gets the first result, for a day.
+     * An idempotency key, such as "order-4711-pay", for a write outside a transaction. For a day, a
+     * retry from any process gets the first result.
      */
     name?: string;
   }
   interface Options extends NameOptions {
-    /** Any member answers what only reads outside a transaction, and may be behind. */
+    /** Lets any member answer reads outside a transaction from its state, which may lag. */
     stale?: boolean;
   }
   type ObjectOptions = Options & { arrays?: false };
@@ -328,7 +334,7 @@ export namespace sql {
   interface Done {
     /** How many rows it has inserted, updated or deleted. */
     readonly changes: number;
-    /** The number of the row that an INSERT has added last. */
+    /** The rowid of the last inserted row. */
     readonly lastId: number | bigint;
   }
 
@@ -349,8 +355,8 @@ export namespace sql {
     all<T = Row>(sql: string, parameters?: Parameters, options?: ObjectOptions): Promise<T[]>;
     all<T = Value[]>(sql: string, parameters: Parameters, options: ArrayOptions): Promise<T[]>;
     /**
-     * The rows one by one. Those of a large result come in parts as they are read. They are of one
-     * moment, or it ends with a Conflict, if others change the database while it is read slowly.
+     * Iterates over the rows, fetching a large result in parts. The rows are a consistent snapshot.
+     * If others change the database during a slow read, it may end with a Conflict.
      */
     iterate<T = Row>(sql: string, parameters?: Parameters, options?: ObjectOptions):
       AsyncGenerator<T, void>;
@@ -361,18 +367,18 @@ export namespace sql {
   /** A transaction that is open. It locks nothing. */
   interface Transaction extends Connection {
     /**
-     * Makes all of it take effect or, if this fails, nothing: with a Conflict if others have
-     * changed what it has looked at. It is over in any case.
+     * Commits atomically. It fails with a Conflict, and has no effect, if others have changed what
+     * the transaction read. The transaction ends in any case.
      */
     commit(options?: CallOptions): Promise<{ lastId: number | bigint }>;
-    /** Forgets it. Harmless when it is over. */
+    /** Discards the transaction. It does nothing if the transaction has ended. */
     rollback(): Promise<void>;
   }
 
   interface TransactionOptions {
     /**
-     * Waits for its turn among all who ask for that, and fails with SQLITE_BUSY after
-     * `lockTimeout`. Who has it may have it for ten seconds. Others may write meanwhile.
+     * Waits for the lock that all immediate transactions share, and fails with SQLITE_BUSY after
+     * `lockTimeout`. The holder may keep it for ten seconds. Others may write meanwhile.
      */
     immediate?: boolean;
   }
@@ -380,55 +386,56 @@ export namespace sql {
   /** A committed change of a row. */
   interface Change {
     /**
-     * "lost": some changes are not told, as you were away for too long, much has changed at once, or
-     * a table was altered. Read the tables again now. What follows comes after that.
+     * "lost" means that some changes were missed, because the subscriber was disconnected for too
+     * long, much changed at once, or a table was altered. Read the tables again; the changes that
+     * follow are later ones.
      */
     kind: 'insert' | 'update' | 'delete' | 'lost';
     table: string;
-    /** All columns as they are now; of a deleted row its key. */
+    /** All columns after the change, or the key of a deleted row. */
     row: Row;
-    /** Store it with what you have done, to go on after it later: `{ since: version }`. */
+    /** Store it with your results, to resume after it later with `{ since: version }`. */
     version: number;
     /** The version of the last change of the same transaction. */
     last: number;
   }
 
   interface FollowOptions extends CallOptions {
-    /** Instead of from now on, each change after the one with this version. */
+    /** Starts after the change with this version, instead of now. */
     since?: number;
   }
 
   /** A `break` out of the iteration ends it, and its session. */
   interface Follower extends AsyncIterableIterator<Change> {
-    /** Where to go on later, with `since`. */
+    /** The version to resume from later, with `since`. */
     readonly version: number | undefined;
     close(): Promise<void>;
   }
 
   interface Database extends Connection {
     /**
-     * The committed changes of a table, of several or without names of all, each once and in order.
-     * It has a session of its own, and misses nothing from the moment when the promise is fulfilled.
-     * `signal` ends it; `timeout` is for its beginning. Since version 2 of the service.
+     * Opens a change feed of the named tables, or of all. It delivers each committed change once
+     * and in order, has its own session, and misses nothing after the promise is fulfilled.
+     * `signal` ends it; `timeout` applies to its start. It needs version 2 of the service.
      */
     follow(tables?: string | readonly string[], options?: FollowOptions): Promise<Follower>;
     /**
-     * Runs `use` and commits, again after each Conflict; gives what `use` gave. When `use` fails
-     * nothing has happened in the database. `attempts` is 30 without it; from the fourth one on it
-     * waits for its turn, as with `immediate`.
+     * Runs `use` and commits, retrying after each Conflict, and returns the result of `use`. If
+     * `use` fails, the database is unchanged. `attempts` defaults to 30; from the fourth attempt it
+     * takes the lock, as with `immediate`.
      */
     transaction<T>(use: (transaction: Transaction) => T | Promise<T>,
       options?: TransactionOptions & { attempts?: number }): Promise<T>;
-    /** A transaction that you end. Calls of the database are not in it. */
+    /** Starts a transaction that the caller must end. Calls on the database run outside it. */
     begin(options?: TransactionOptions): Promise<Transaction>;
-    /** Waits for the calls before it. Transactions that are open are forgotten. */
+    /** Waits for earlier calls, and discards open transactions. */
     close(): Promise<void>;
   }
 
   interface ConnectOptions {
-    /** Of each message, in milliseconds, or Infinity. */
+    /** The timeout of each message, in milliseconds, or Infinity. */
     timeout?: number;
-    /** How long `immediate` waits for its turn; 5,000 milliseconds without it. */
+    /** How long `immediate` waits for the lock; 5,000 milliseconds by default. */
     lockTimeout?: number;
     stale?: boolean;
   }
@@ -441,19 +448,19 @@ export namespace sql {
   function connect(config?: string | string[] | Settings | Client, service?: string,
     options?: ConnectOptions): Database;
 
-  /** SQLite has refused a statement. Nothing of it has happened. */
+  /** SQLite refused a statement, which had no effect. */
   class SqlError extends RaftcsError {
     /** The name of SQLite's extended result code: "SQLITE_CONSTRAINT_UNIQUE". */
     readonly code: string;
     /** The extended result code itself: 2067. */
     readonly errno: number;
-    /** Which one of batch() it is, from 0. */
+    /** The index of the failed statement in batch(), from 0. */
     readonly statement: number;
   }
 
   /**
-   * Others have changed what the transaction has looked at, and nothing of it has happened: run it
-   * again from its beginning, or let Database.transaction() do that.
+   * Others have changed what the transaction read, and it had no effect. Run it again from the
+   * start, or let Database.transaction() do that.
    */
   class Conflict extends SqlError {}
 }

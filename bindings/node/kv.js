@@ -1,8 +1,8 @@
-// kv.js: the commands of the kv service (plugins/kv/README.md). How each is written, and what a
-// refusal means, is in kv_commands.js, which is made of the list that all languages share.
+// kv.js: the commands of the kv service (plugins/kv/README.md). Their encodings and error messages
+// are in kv_commands.js, which is generated from a list that all languages share.
 //
-// "No such key" and "another value is there" are results; every other refusal is a RaftcsError with
-// the code APPLY_REJECTED and its number in appCode.
+// A missing key and a failed comparison are results. Any other refusal is a RaftcsError with the
+// code APPLY_REJECTED and its number in appCode.
 'use strict';
 
 const { refused } = require('./errors.js');
@@ -47,8 +47,8 @@ class Kv {
   }
 
   /**
-   * The version that the key has now. It goes with this client's session if `bound`, and after
-   * `ttlMs` milliseconds.
+   * Sets a key and returns its new version. The service deletes the key when this client's session
+   * ends if `bound` is set, and after `ttlMs` milliseconds.
    */
   async put(key, value, { bound = false, ttlMs = undefined, ...options } = {}) {
     const passes = bound || ttlMs !== undefined;
@@ -68,12 +68,12 @@ class Kv {
     return done ? { value, version } : undefined;
   }
 
-  /** Was the key there? */
+  /** Deletes a key, and returns whether it existed. */
   async delete(key, options) {
     return (await this.#run(commands.delete(key), options)).done;
   }
 
-  /** How many keys there were; more than 10,000 take several commands. */
+  /** Deletes all keys with a prefix and returns their number, in commands of 10,000 keys. */
   async deletePrefix(prefix, { name = undefined, ...options } = {}) {
     let deleted = 0;
     for (let more = true, part = 1; more; part++) {
@@ -91,9 +91,9 @@ class Kv {
   }
 
   /**
-   * Makes all changes (null: no such key) if all comparisons hold; else none: false. A comparison
-   * is ['value', key, value or null], ['version', key, version], or ['lock', name, fence] and
-   * ['election', name, fence].
+   * Applies all changes (null deletes) if all comparisons hold, and otherwise returns false. A
+   * comparison is ['value', key, value or null], ['version', key, version], ['lock', name, fence]
+   * or ['election', name, fence].
    */
   async transact(comparisons, changes, options) {
     const pairs = Symbol.iterator in changes ? [...changes] : Object.entries(changes);
@@ -112,7 +112,7 @@ class Kv {
 
   // ---- ranges
 
-  /** What one answer has of a range; `next` is where the others begin, if there are more. */
+  /** Fetches one page of a range. `next` is the start of the next page, if there is one. */
   async page(first, end, limit, options) {
     const { answer: [more, rows] } = await this.#ask(commands.range(first, end, limit), options);
     const entries = rows.map(([key, value, version]) => ({ key, value, version }));
@@ -121,7 +121,7 @@ class Kv {
     return { entries, next };
   }
 
-  /** The keys from `first` to before `end` (null: to the last) in order, at most `limit`. */
+  /** Returns in order up to `limit` keys in [first, end). A null `end` is unbounded. */
   async range(first, end = null, { limit = Infinity, ...options } = {}) {
     const entries = [];
     for (let from = first; from !== undefined && entries.length < limit;) {
@@ -133,8 +133,8 @@ class Kv {
   }
 
   /**
-   * All keys from `first` to before `end`, however many: they are asked for as they are read.
-   * `prefix`: instead all that begin with `first`.
+   * Iterates over the keys in [first, end), fetching pages on demand. A null `end` is unbounded.
+   * With `prefix`, it selects all keys that begin with `first`.
    */
   async* scan(first = '', end = null, { prefix = false, ...options } = {}) {
     const last = prefix ? endOf(first) : end;
@@ -148,10 +148,10 @@ class Kv {
   // ---- watches
 
   /**
-   * The changes of a key as a stream of their own, its present value first. `prefix`: of all keys
-   * that begin so. `from`: instead of what is there each change that has this version or a later
-   * one. "lost" says that some changes are not remembered: what is there comes next. Since version
-   * 3 of the service.
+   * Returns a dedicated stream of a key's current value and changes. `prefix` selects all keys with
+   * that prefix. `from` starts with the changes at or after that version instead. "lost" means that
+   * the service no longer retains some changes; the current values follow. `signal` ends the
+   * stream. It needs version 3 of the service.
    */
   async watcher(key, { prefix = false, from = undefined, signal = undefined, ...options } = {}) {
     const refuse = (reply) => this.#read(reply, { since: 3 });
@@ -168,8 +168,9 @@ class Kv {
   }
 
   /**
-   * From now on changes() gives the present value and each change. `prefix`: of all such keys.
-   * `from`: instead of the present value each change that has this version or a later one.
+   * Makes changes() deliver a key's current value and each later change. `prefix` selects all keys
+   * with that prefix. `from` needs version 3 of the service, and starts with the changes at or
+   * after that version instead; it fails with the appCode 8 if they are no longer retained.
    */
   async watch(key, { prefix = false, from = undefined, ...options } = {}) {
     const command = from === undefined ? commands.watch(key, prefix) :
@@ -177,7 +178,10 @@ class Kv {
     await this.#run(command, options);
   }
 
-  /** The service's latest. Keys that are read after this are at least as new: watch from it. */
+  /**
+   * Returns the service's latest version. Later reads are at least as new, so a watch can start
+   * from it.
+   */
   async version(options) {
     return (await this.#ask(commands.version(), options)).answer[1];
   }
@@ -186,7 +190,7 @@ class Kv {
     await this.#run(commands.unwatch(key, prefix), options);
   }
 
-  /** The changes of all that this client watches; it reads the client's requests(). */
+  /** The changes of all this client's watches. It consumes the client's requests(). */
   async* changes(options) {
     for await (const request of this.client.requests(options)) {
       const change = readChange(request);
@@ -202,7 +206,7 @@ class Kv {
     return Locks.of(this.client).claim(this.service, claim, bytesOf(name), recipe, options);
   }
 
-  /** Runs it in the session that has the grant; without one the service says what is so. */
+  /** Runs a command in the session that holds the grant, or else in the client's session. */
   async #asHolder(hold, command, options) {
     const session = hold?.session ?? this.client;
     try {
@@ -229,25 +233,28 @@ class Kv {
   }
 
   /**
-   * Waits for its turn, and gives the number of this grant. It is higher than those of all before
-   * it: what is written to can refuse lower ones. Each call is one holder: those of one client
-   * exclude each other too. The lock ends with the client at the latest.
+   * Waits for the lock and returns its fencing token, which is higher than all earlier ones, so the
+   * protected resource can refuse lower ones. Each call is a separate holder, even within one
+   * client. The lock ends with the client at the latest.
    */
   async lock(name, options) {
     return this.#claim('lock', name, undefined, options);
   }
 
-  /** Fails with the appCode 6 when this grant is over already. */
+  /** Releases a lock. It fails with the appCode 6 if this grant has already ended. */
   async unlock(name, fence, options) {
     await this.#giveUp('lock', name, fence, commands.unlock(name, fence), options);
   }
 
-  /** Stands for an election: a lock with a value, which the key `name` has while this one leads. */
+  /**
+   * Waits until the caller is elected, and returns the fencing token. The key `name` holds the
+   * leader's value, which others read with get() and watch(). The options are those of lock().
+   */
   async campaign(name, value, options) {
     return this.#claim('campaign', name, bytesOf(value), options);
   }
 
-  /** Another value, while this one leads. */
+  /** Changes the election's value. It fails with the appCode 6 unless the caller leads. */
   async proclaim(name, fence, value, options) {
     const hold = Locks.of(this.client).find(this.service, fence, 'campaign', bytesOf(name));
     const command = commands.campaign(name, value, false);
@@ -260,8 +267,8 @@ class Kv {
   }
 
   /**
-   * Is this grant, of a lock or an election, still held? As far as is known here: after a pause it
-   * may be wrong for a moment. What must not happen twice needs the number.
+   * Whether this grant of a lock or election is still held, as far as this process knows. After a
+   * pause it may briefly be wrong, so protect external effects with the fencing token.
    */
   isHeld(fence) {
     return Locks.of(this.client).isHeld(this.service, fence);
@@ -272,12 +279,12 @@ class Kv {
     return done ? { fence, value, waiting } : undefined;
   }
 
-  /** Who has a lock, by the number of the grant, and how many wait; undefined: nobody has it. */
+  /** Returns the holder of a lock, or undefined if the lock is free. */
   async holder(name, options) {
     return this.#standing(commands.holder(name), options);
   }
 
-  /** The same of an election, with the leader's value. */
+  /** Returns the leader of an election, or undefined if there is none. */
   async leader(name, options) {
     return this.#standing(commands.leader(name), options);
   }

@@ -3,7 +3,7 @@
 
 const { bytesOf, unpack } = require('./msgpack.js');
 
-/** The change that a server's request tells of; undefined when it is of another service. */
+/** Decodes the change in a push. Returns undefined for another kind of push. */
 function readChange(request) {
   const [event, key, value, version] = unpack(request.data);
   if (event === 'lost') return { event, key, prefix: value };

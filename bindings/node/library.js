@@ -1,7 +1,7 @@
 // library.js: finds libraftcs.so and loads it, once, when the package is loaded.
 //
-// Order: the file named by RAFTCS_LIBRARY; the library bundled in the package; the build folders of
-// the source tree, when the package is used from there; what the system's loader knows.
+// It tries the file named by RAFTCS_LIBRARY, the library bundled in the package, the build folders
+// of the source tree if the package is used from there, and the system loader's search path.
 'use strict';
 
 const fs = require('node:fs');

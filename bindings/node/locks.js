@@ -1,14 +1,14 @@
-// locks.js: who of a client's callers holds a lock, or leads.
+// locks.js: tracks which of a client's callers hold a lock or lead an election.
 //
-// The cluster gives a lock to a session, and again to the session that has it. So who has it, or is
-// the next of this client, has a session of its own. The others wait here: a thousand requests of a
-// server are one place in the cluster's line, and not a thousand sessions.
+// The service grants a lock to a session, and grants it again if that session asks again. So the
+// holder, or this client's first waiter, has its own session. The others wait here: a thousand
+// local callers take one place in the service's queue, and not a thousand sessions.
 //
-// What must hold
-//  1 An attempt that fails ends its session, and so its place, also a grant that is under way.
-//    Nobody waits for that end: there may be no server to hear of it.
-//  2 Who has left lets the next one in: by unlock, by failing, or because the session was lost.
-//  3 A session is used again only when the service has said that its lock is given back.
+// Invariants:
+// 1 A failed attempt closes its session, which drops its place and any grant in flight. It does not
+//   wait for the close, because no server may be reachable.
+// 2 A caller that unlocks, fails or loses its session admits the next local waiter.
+// 3 A session is reused only after the service has confirmed that its lock is released.
 'use strict';
 
 const { RaftcsError, located } = require('./errors.js');
@@ -17,9 +17,9 @@ const { onAbort } = require('./signals.js');
 
 const TIMED_OUT = -203;
 const CANCELLED = -204;
-const ANSWER_MS = 5000; // for the answer of who does not want to wait for its turn
-const LONGEST_MS = 2 ** 31 - 1; // a timer's
-const IDLE_MAX = 8; // sessions that are kept, as a new one costs more than a lock
+const ANSWER_MS = 5000; // the timeout of an attempt that does not wait for other holders
+const LONGEST_MS = 2 ** 31 - 1; // the longest delay of setTimeout
+const IDLE_MAX = 8; // idle sessions to keep, because opening one costs more than a lock
 
 const notInTime = () => new RaftcsError(TIMED_OUT, 'the lock was not granted in time');
 const cancelled = (signal) => new RaftcsError(CANCELLED, '', 2, { cause: signal.reason });
@@ -40,13 +40,13 @@ function limit(timeout, signal) {
   return { over, clear };
 }
 
-/** The grants of one client's callers, by their numbers. */
+/** The grants of one client's callers, by fencing token. */
 class Locks {
   static #all = new WeakMap();
 
   #client;
   #holds = new Map();
-  #lines = new Map(); // of each lock: ends when all that came before have left
+  #lines = new Map(); // by lock: resolves when all earlier callers have left
   #idle = [];
 
   static of(client) {
@@ -58,7 +58,7 @@ class Locks {
     this.#client = client;
   }
 
-  /** The number of the grant. `claim` is "lock" or "campaign". */
+  /** Returns the fencing token. `claim` is "lock" or "campaign". */
   async claim(service, claim, name, recipe, { timeout, signal } = {}) {
     if (timeout !== undefined && !(timeout >= 0)) {
       throw new RangeError('timeout must be in milliseconds, or Infinity');
@@ -89,14 +89,14 @@ class Locks {
     }
   }
 
-  /** Waits until the others of this client have left; gives what lets the next one in. */
+  /** Waits for this client's earlier callers, and returns the function that admits the next. */
   async #enter(lock, over, waits) {
     const line = lock.toString('latin1');
     const before = this.#lines.get(line);
     if (before !== undefined && !waits) throw notInTime();
     let leave;
     const left = new Promise((resolve) => { leave = resolve; });
-    const all = Promise.all([before, left]).then(() => {}); // not what came before, for ever
+    const all = Promise.all([before, left]).then(() => {}); // does not retain earlier results
     this.#lines.set(line, all);
     all.then(() => { if (this.#lines.get(line) === all) this.#lines.delete(line); });
     try {
@@ -121,14 +121,14 @@ class Locks {
       hold.session.info().sessionsLost === hold.losses;
   }
 
-  /** As find(), for the one who gives it back: nobody else finds it any more. */
+  /** Like find(), but also removes the grant, for the caller that releases it. */
   take(service, fence, claim, name) {
     const hold = this.find(service, fence, claim, name);
     this.#holds.delete(hold?.key);
     return hold;
   }
 
-  /** What was taken is given back; if any of its commands has failed, by the end of its session. */
+  /** Recycles the session of a released grant, or closes it if any of its commands failed. */
   end(hold) {
     hold.session.onSessionEnd = undefined;
     if (!hold.hasFailed && this.#idle.length < IDLE_MAX) this.#idle.push(hold.session);

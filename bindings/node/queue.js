@@ -1,7 +1,7 @@
 // queue.js: the commands of the queue service, for producers and workers (plugins/queue/README.md).
 //
-// What must hold: no job begins that this worker does not hold any more, and one that runs is kept
-// by extending it. A worker never has more jobs than its capacity, so each begins when it comes.
+// Invariant: a job starts only while this worker holds it, and is extended while it runs. A worker
+// never gets more jobs than its capacity, so each job starts when it arrives.
 'use strict';
 
 const { refused, RaftcsError } = require('./errors.js');
@@ -18,13 +18,13 @@ const isExpired = (error) => error instanceof RaftcsError && error.status === SE
 const isNotHeld = (error) => isExpired(error) ||
   (error instanceof RaftcsError && error.appCode === NOT_HELD);
 
-/** Settings of a client that is to be a worker: of these queues, with so many jobs at once. */
+/** Returns the settings of a worker that runs up to `capacity` jobs at once from `queues`. */
 function workerSettings(queues = '*', capacity = 1) {
   const names = [queues].flat().join('+');
   return { 'client.capabilities': `queue.worker=${names},queue.capacity=${capacity}` };
 }
 
-/** The job that a server's request carries; undefined when it is of another service. */
+/** Decodes the job in a push. Returns undefined for another kind of push. */
 function readJob({ data }) {
   const [kind, queue, id, attempt, payload, visibilityMs] = unpack(data);
   if (kind !== 'job') return undefined;
@@ -43,12 +43,12 @@ class Queue {
     return reply.data.length > 0 ? unpack(reply.data) : [];
   }
 
-  /** Makes a queue; again with the same settings changes nothing. */
+  /** Creates a queue. Repeating it with the same settings changes nothing. */
   async create(name, { policy, visibilityMs, graceMs, attemptsMax, jobsMax, ...options } = {}) {
     await this.#run(['create', name, policy, visibilityMs, graceMs, attemptsMax, jobsMax], options);
   }
 
-  /** The number of the new job. */
+  /** Adds a job and returns its id. */
   async put(name, payload, { priority = 0, delayMs = 0, ...options } = {}) {
     return (await this.#run(['put', name, bytesOf(payload), priority, delayMs], options))[0];
   }
@@ -57,18 +57,18 @@ class Queue {
     await this.#run(['done', job.id, job.attempt], options);
   }
 
-  /** Gives the job back; it is given out again after `retryMs`. */
+  /** Returns the job to its queue, which delivers it again after `retryMs`. */
   async fail(job, reason = '', { retryMs = 0, ...options } = {}) {
     const bytes = bytesOf(reason).subarray(0, 1024);
     await this.#run(['fail', job.id, job.attempt, bytes, retryMs], options);
   }
 
-  /** The job is held for `ms` from now on, without it for the queue's visibility time. */
+  /** Holds the job for `ms` from now, by default for the queue's visibility timeout. */
   async extend(job, ms = job.visibilityMs, options = undefined) {
     await this.#run(['extend', job.id, job.attempt, ms], options);
   }
 
-  /** The jobs that come to this worker; each is to be ended by done() or fail(). */
+  /** The jobs delivered to this worker. End each one with done() or fail(). */
   async* jobs(options) {
     for await (const request of this.client.requests(options)) {
       const job = readJob(request);
@@ -77,9 +77,9 @@ class Queue {
   }
 
   /**
-   * Runs `handle(job)` for each job until the client is closed or `signal` aborts, as many at once
-   * as the client's capacity. What it gives back is waited for: then the job is done, or given back
-   * when it throws. After an expired session it goes on with a new one. The client must have
+   * Runs `handle(job)` for each job, up to the client's capacity at once, until the client is
+   * closed or `signal` aborts. It awaits the result and completes the job, or returns the job to
+   * the queue if `handle` throws. After an expired session it opens a new one. The client must have
    * workerSettings().
    */
   async work(handle, { signal, retryMs = 1000 } = {}) {
@@ -113,9 +113,9 @@ class Queue {
 
   async #handle(handle, job, retryMs) {
     try {
-      await this.extend(job); // it may have waited here for longer than it was held
+      await this.extend(job); // the job may have timed out while it waited here
       const keeper = setInterval(() => this.extend(job).catch(() => {}),
-        Math.max(job.visibilityMs / 3, 20)); // whether it was enough done() tells
+        Math.max(job.visibilityMs / 3, 20)); // a failure shows later, in done()
       let failure;
       try {
         await handle(job);

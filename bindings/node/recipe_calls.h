@@ -1,7 +1,7 @@
 // recipe_calls.h: the part of addon.c for kv_recipe.js. A failure is returned as its status.
 #include "raftcs_kv_recipes.h"
 
-// An older library lacks them, and does all but watchers and locks.
+// An older library lacks these functions, and supports everything except watchers and locks.
 #define RECIPE_FUNCTIONS(X)   \
   X(raftcs_kv_watcher_create) \
   X(raftcs_kv_lock_create)    \

@@ -1,10 +1,10 @@
-// signals.js: many calls may have one AbortSignal, which has one listener for all of them: Node.js
-// takes more than ten for a leak, and says so.
+// signals.js: lets many calls share one listener of an AbortSignal, because Node.js warns of a leak
+// above ten listeners.
 'use strict';
 
 const waiting = new WeakMap(); // signal -> what to call when it aborts
 
-/** Calls `act` when the signal aborts, unless the function that it gives back was called before. */
+/** Calls `act` when the signal aborts, unless the returned function was called first. */
 function onAbort(signal, act) {
   let acts = waiting.get(signal);
   if (acts === undefined) {

@@ -1,8 +1,9 @@
-// watcher.js: the changes of one key, or of all that begin alike, as a stream of their own.
+// watcher.js: the changes of one key or prefix, as a dedicated stream.
 //
-// It has a session of its own, as the service tells a change once to a session, however many of its
-// watches cover the key; and who reads slowly keeps nobody else waiting. It knows where it is among
-// the changes, so that it goes on there when its session was lost, or its watch for being slow.
+// Each watcher has its own session, because the service reports a change once per session, however
+// many watches cover the key. This also keeps a slow reader from delaying others. A watcher tracks
+// its position, and resumes there if its session is lost or the service ends its watch for being
+// slow.
 'use strict';
 
 const { located } = require('./errors.js');
@@ -15,8 +16,8 @@ class Watcher {
   #session;
   #recipe;
   #isPrefix;
-  #turn = Promise.resolve(); // one next() after the other
-  #forget; // the signal
+  #turn = Promise.resolve(); // serialises the calls of next()
+  #forget; // removes the abort listener
 
   /** For Kv.watcher(), which makes `session`. */
   constructor(session, recipe, isPrefix, signal) {

@@ -1,4 +1,4 @@
-//! Operations under way, as futures for any runtime or none.
+//! Operations in flight, as futures that work with any runtime or none.
 
 use crate::shared::Shared;
 use crate::slot::{Reply, Slot};
@@ -10,14 +10,14 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-/// A command or query under way. Await it, or [`wait`](Call::wait) for it. Dropped before its end
-/// it is cancelled, and whether it happened is not known.
+/// A command or query in flight. Await it, or [`wait`](Call::wait) for it. Dropping it early
+/// cancels it, and leaves its outcome unknown.
 #[must_use = "a call that is dropped is cancelled"]
 pub struct Call<T> {
     pub(crate) shared: Arc<Shared>,
     pub(crate) slot: Arc<Slot>,
     pub(crate) read: fn(Reply) -> Result<T>,
-    /// The version of the service that knows it.
+    /// The behaviour version of the service that the command needs.
     pub(crate) since: i32,
 }
 
@@ -68,7 +68,7 @@ pub fn block_on<F: Future>(future: F) -> F::Output {
     block_until(None, future).expect("future polled after completion")
 }
 
-/// None: it had not ended then, and is dropped.
+/// Returns None and drops the future if it has not completed by `end`.
 pub(crate) fn block_until<F: Future>(end: Option<Instant>, future: F) -> Option<F::Output> {
     let waker = Waker::from(Arc::new(Parked(thread::current())));
     let mut context = Context::from_waker(&waker);

@@ -1,4 +1,4 @@
-//! What a failed call says.
+//! The errors of failed calls.
 
 use crate::{kv_code, sys};
 use std::ffi::CStr;
@@ -16,16 +16,16 @@ pub mod status {
     };
 }
 
-/// What became of a command.
+/// Whether the command was applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// Not about a command.
+    /// The call was not a command.
     None,
-    /// It happened, exactly once.
+    /// The command was applied exactly once.
     Applied,
-    /// It did not happen and never will.
+    /// The command was not applied, and never will be.
     NotApplied,
-    /// It may have happened, at most once.
+    /// The command may have been applied or may yet be, at most once.
     Unknown,
 }
 
@@ -49,15 +49,15 @@ impl Outcome {
     }
 }
 
-/// How a call failed.
+/// A failed call.
 #[derive(Clone, Debug)]
 pub struct Error {
     /// A number of the library's table; see [`status`] and [`Error::name`].
     pub status: i32,
     pub outcome: Outcome,
-    /// A sentence.
+    /// The message.
     pub text: String,
-    /// With BUSY a hint, else 0.
+    /// With BUSY, a suggested delay before a retry; otherwise zero.
     pub retry_after: Duration,
     /// With APPLY_REJECTED the state machine's code.
     pub app_code: i32,
@@ -66,7 +66,7 @@ pub struct Error {
 pub type Result<T> = std::result::Result<T, Error>;
 
 impl Error {
-    /// A service that is older than a command does not know it.
+    /// Explains MALFORMED for a command that an older version of the service does not know.
     pub(crate) fn of_since(mut self, version: i32) -> Error {
         if self.app_code == kv_code::MALFORMED && version > 1 {
             self.text = format!(
@@ -77,7 +77,7 @@ impl Error {
         self
     }
 
-    /// The error of a call that accepted nothing.
+    /// Returns the error of a call that the library did not accept.
     pub(crate) fn refusal(status: i32, text: &str) -> Error {
         let known = unsafe { sys::raftcs_status_text(status) };
         let text = if text.is_empty() { text_of(known) } else { text.to_owned() };
@@ -97,7 +97,7 @@ impl Error {
         text_of(unsafe { sys::raftcs_status_name(self.status) })
     }
 
-    /// May the command have taken effect although the call failed?
+    /// Whether the command may have been applied, at most once, although the call failed.
     pub fn may_have_happened(&self) -> bool {
         self.outcome == Outcome::Unknown
     }

@@ -1,5 +1,5 @@
-//! The commands of the kv service (plugins/kv/README.md). How each is written, and what a refusal
-//! means, is in kv_commands.rs, which is made of the list that all languages share.
+//! The commands of the kv service (plugins/kv/README.md). Their encodings and error messages are in
+//! kv_commands.rs, which is generated from a list that all languages share.
 
 use crate::kv_code::{COMPARE_FAILED, NOT_FOUND};
 use crate::kv_commands::{self as commands, Command, SENTENCES};
@@ -9,9 +9,8 @@ use std::time::Duration;
 
 const PAGE: usize = 10_000;
 
-/// The kv service. "No such key" and "another value is there" are results; what the service refuses
-/// besides is an error with the status APPLY_REJECTED, and one of [`kv_code`](crate::kv_code) in
-/// `app_code`.
+/// A client of the kv service. A missing key and a failed comparison are results. Any other refusal
+/// is an error with the status APPLY_REJECTED and a [`kv_code`](crate::kv_code) in `app_code`.
 #[derive(Clone)]
 pub struct Kv {
     pub(crate) client: Client,
@@ -34,9 +33,9 @@ pub enum Change {
         key: Vec<u8>,
         version: u64,
     },
-    /// Some changes of this key (or prefix) were not told: the watch has ended, as the session did
-    /// not keep up. Watch it again; a [`Watcher`](crate::Watcher) does so by itself, and has what
-    /// is there next.
+    /// Some changes of this key or prefix were missed: the watch has ended because the session fell
+    /// behind. Watch it again. A [`Watcher`](crate::Watcher) does so automatically, and delivers
+    /// the current values next.
     Lost {
         key: Vec<u8>,
         is_prefix: bool,
@@ -50,9 +49,9 @@ pub enum Comparison<'a> {
     Value(&'a [u8], Option<&'a [u8]>),
     /// The key has this version; 0: there is no such key.
     Version(&'a [u8], u64),
-    /// The lock is held under this number.
+    /// The lock is held with this fencing token.
     Lock(&'a [u8], u64),
-    /// The same of an election.
+    /// The election is held with this fencing token.
     Election(&'a [u8], u64),
 }
 
@@ -63,13 +62,13 @@ pub enum Write<'a> {
     Delete(&'a [u8]),
 }
 
-/// Who has a lock or leads.
+/// The holder of a lock or the leader of an election.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Holder {
     pub fence: u64,
-    /// Of an election.
+    /// The leader's value. A lock has none.
     pub value: Vec<u8>,
-    /// How many wait for their turn.
+    /// The number of waiters.
     pub waiting: u64,
 }
 
@@ -102,7 +101,7 @@ fn holder(reply: Reply) -> Result<Option<Holder>> {
     Ok(Some(Holder { fence, value: found.remove(1).bytes(), waiting }))
 }
 
-/// What one answer has of a range, and where the next begins.
+/// One page of a range, and the start of the next.
 type Page = (Vec<Entry>, Option<Vec<u8>>);
 
 fn page(reply: Reply) -> Result<Page> {
@@ -139,12 +138,13 @@ impl Kv {
         self.start(true, query, read)
     }
 
-    /// Sets a key and gives its version.
+    /// Sets a key and returns its version.
     pub fn put(&self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Call<u64> {
         self.run(commands::put(key.as_ref(), value.as_ref()), version)
     }
 
-    /// Sets a key that goes by itself: with this client's session if `bound`, and after `ttl`.
+    /// Sets an ephemeral or expiring key. The service deletes it when this client's session ends if
+    /// `bound` is set, and after `ttl`.
     pub fn put_passing(
         &self,
         key: impl AsRef<[u8]>,
@@ -179,7 +179,7 @@ impl Kv {
         })
     }
 
-    /// Was the key there?
+    /// Deletes a key, and returns whether it existed.
     pub fn delete(&self, key: impl AsRef<[u8]>) -> Call<bool> {
         self.run(commands::delete(key.as_ref()), |reply| answer(&reply, &[NOT_FOUND]))
     }
@@ -218,7 +218,7 @@ impl Kv {
         self.run(command, |reply| answer(&reply, &[COMPARE_FAILED]))
     }
 
-    /// Makes all writes if all comparisons hold, and says whether it did; else it makes none.
+    /// Applies all writes if all comparisons hold, and otherwise none. It returns which.
     pub fn transact(&self, comparisons: &[Comparison], writes: &[Write]) -> Call<bool> {
         let compared = comparisons.iter().map(|each| {
             let (what, name, wanted): (&str, &[u8], Value) = match *each {
@@ -239,22 +239,22 @@ impl Kv {
         self.run(command, |reply| answer(&reply, &[COMPARE_FAILED]))
     }
 
-    /// Adds to a number, which is 0 when there is no such key, and gives the sum.
+    /// Adds to a number and returns the sum. A missing key counts as 0.
     pub fn increment(&self, key: impl AsRef<[u8]>, delta: i64) -> Call<i64> {
         self.run(commands::incr(key.as_ref(), delta), number)
     }
 
-    /// Adds to the end of a value and gives the key's version.
+    /// Adds to the end of a value, and returns the key's new version.
     pub fn append(&self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Call<u64> {
         self.run(commands::append(key.as_ref(), value.as_ref()), version)
     }
 
-    /// Who has a lock; None: nobody.
+    /// Returns the holder of a lock, or None if the lock is free.
     pub fn holder(&self, lock: impl AsRef<[u8]>) -> Call<Option<Holder>> {
         self.ask(commands::holder(lock.as_ref()), holder)
     }
 
-    /// Who leads an election; None: nobody.
+    /// Returns the leader of an election, if there is one.
     pub fn leader(&self, election: impl AsRef<[u8]>) -> Call<Option<Holder>> {
         self.ask(commands::leader(election.as_ref()), holder)
     }
@@ -263,7 +263,7 @@ impl Kv {
         self.ask(commands::range(first, end, limit as i64), page)
     }
 
-    /// The keys from `first` to before `end` (None: to the last) in order, at most `limit`.
+    /// Returns in order up to `limit` keys from `first` to before `end` (None is unbounded).
     pub async fn range(
         &self,
         first: &[u8],
@@ -284,8 +284,8 @@ impl Kv {
         self.run(commands::watch_from(key, is_prefix, version as i64), nothing)
     }
 
-    /// From now on [`next_change`](Kv::next_change) gives the present value and each change. For a
-    /// stream of its own see [`watcher`](Kv::watcher).
+    /// Makes [`next_change`](Kv::next_change) deliver a key's current value and each later change.
+    /// For a dedicated stream, see [`watcher`](Kv::watcher).
     pub fn watch(&self, key: impl AsRef<[u8]>) -> Call<()> {
         self.run(commands::watch(key.as_ref(), false), nothing)
     }
@@ -295,9 +295,9 @@ impl Kv {
         self.run(commands::watch(prefix.as_ref(), true), nothing)
     }
 
-    /// A watch that begins at a version: each change that has it or a later one, instead of the
-    /// present value. An error with the `app_code` 8 says that they are not remembered any more.
-    /// Since version 3 of the service.
+    /// Like `watch`, but starts with the changes at or after a version instead of the current
+    /// value. It fails with the `app_code` 8 if the service no longer retains them. It needs
+    /// version 3 of the service.
     pub fn watch_from(&self, key: impl AsRef<[u8]>, version: u64) -> Call<()> {
         self.watch_at(key.as_ref(), false, version)
     }
@@ -307,7 +307,8 @@ impl Kv {
         self.watch_at(prefix.as_ref(), true, version)
     }
 
-    /// The service's latest. Keys that are read after this are at least as new: watch from it.
+    /// Returns the service's latest version. Later reads are at least as new, so a watch can start
+    /// from it.
     pub fn version(&self) -> Call<u64> {
         self.ask(commands::version(), |reply| {
             answer(&reply, &[])?;
@@ -323,8 +324,8 @@ impl Kv {
         self.run(commands::unwatch(prefix.as_ref(), true), nothing)
     }
 
-    /// The next change of what this client watches; none when it is closed. It reads the client's
-    /// [`next_request`](Client::next_request): of both use one.
+    /// Returns the next change of this client's watches, or None when the client is closed. It
+    /// consumes [`next_request`](Client::next_request), so use only one of the two.
     pub async fn next_change(&self) -> Result<Option<Change>> {
         while let Some(request) = self.client.next_request().await? {
             if let Some(change) = Change::of(&request) {
@@ -345,8 +346,8 @@ fn entry(mut row: Vec<Value>) -> Option<Entry> {
 }
 
 impl Change {
-    /// The change that a request of the servers tells of; None: it is of another service. For who
-    /// acknowledges requests himself.
+    /// Decodes the change in a push, for applications that acknowledge pushes themselves. Returns
+    /// None for another kind of push.
     pub fn of(request: &Request) -> Option<Change> {
         let mut fields = unpack(&request.data, 4).ok()?;
         let is_prefix = fields[2] == Value::Bool(true);

@@ -1,9 +1,9 @@
 //! Locks and elections of the kv service.
 //!
-//! The cluster gives a lock to a session, and again to the session that has it. So each lock has a
-//! client of its own while it is held or waited for: threads and tasks exclude each other as
-//! programs do, and wait in the same line. An attempt that is dropped ends its session, and so its
-//! place, also a grant that is under way.
+//! The service grants a lock to a session, and grants it again if that session asks again. So each
+//! lock has its own client while it holds or waits: threads and tasks exclude each other as
+//! processes do, and wait in the same queue. Dropping an attempt closes its session, which drops
+//! its place and any grant in flight.
 
 use crate::call::block_until;
 use crate::kv::{nothing, number};
@@ -13,7 +13,7 @@ use crate::{status, sys, Client, Error, Options, Outcome, Result};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Makes locks and elections.
+/// Acquires locks and campaigns in elections.
 #[derive(Clone)]
 pub struct Locks {
     options: Options,
@@ -27,11 +27,11 @@ pub struct Lock {
     name: Vec<u8>,
     is_election: bool,
     fence: u64,
-    losses: u64, // of the client's sessions, when it was granted
+    losses: u64, // how many sessions the client had lost at the grant
 }
 
 impl Locks {
-    /// `options` are those of the client that each lock has for itself.
+    /// `options` configure the client that each lock opens.
     pub fn new(options: &Options) -> Locks {
         Locks::named(options, "kv")
     }
@@ -41,18 +41,19 @@ impl Locks {
         Locks { options: options.companion(), service: service.to_owned() }
     }
 
-    /// Waits for its turn. Who drops the future gives the place up.
+    /// Waits until the lock is granted. Dropping the future leaves the queue of waiters.
     pub async fn acquire(&self, name: impl AsRef<[u8]>) -> Result<Lock> {
         self.claim(name.as_ref(), None).await
     }
 
-    /// Blocks this thread; TIMED_OUT when its turn has not come by then, also when no server answers.
+    /// Blocks this thread until the lock is granted. It fails with TIMED_OUT after the timeout,
+    /// also when no server is reachable.
     pub fn acquire_within(&self, name: impl AsRef<[u8]>, timeout: Duration) -> Result<Lock> {
         self.within(timeout, name.as_ref(), None)
     }
 
-    /// Waits until this one leads. Meanwhile the key `name` has the leader's value: others read it
-    /// with [`Kv::get`](crate::Kv::get) and follow it with [`Kv::watch`](crate::Kv::watch).
+    /// Waits until the caller is elected. The key `name` holds the current leader's value, which
+    /// others read with [`Kv::get`](crate::Kv::get) and [`Kv::watch`](crate::Kv::watch).
     pub async fn campaign(&self, name: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Result<Lock> {
         self.claim(name.as_ref(), Some(value.as_ref())).await
     }
@@ -87,8 +88,8 @@ impl Locks {
     }
 }
 
-/// The client of an attempt that has not succeeded. Nobody waits for its end: there may be no server
-/// to hear of it.
+/// The client of an attempt that has not succeeded. Dropping it does not wait for the close,
+/// because no server may be reachable.
 struct Attempt(Option<Client>);
 
 impl Drop for Attempt {
@@ -101,19 +102,19 @@ impl Drop for Attempt {
 }
 
 impl Lock {
-    /// The number of this grant, higher than those of all before it: let what is written to refuse
-    /// lower ones.
+    /// Returns the fencing token, which is higher than that of every earlier grant. The protected
+    /// resource should refuse lower tokens.
     pub fn fence(&self) -> u64 {
         self.fence
     }
 
-    /// As far as is known here. After a pause it may be wrong for a moment: what must not happen
-    /// twice needs the number.
+    /// Whether the lock is still held, as far as this process knows. After a pause it may briefly
+    /// be wrong, so protect external effects with the fencing token.
     pub fn is_held(&self) -> bool {
         self.client.shared().inbox.losses() == self.losses
     }
 
-    /// Gives an election another value, while this one leads.
+    /// Changes the value of an election while the caller leads.
     pub async fn proclaim(&self, value: impl AsRef<[u8]>) -> Result<()> {
         let command = commands::campaign(&self.name, value.as_ref(), true).payload;
         if self.is_held() {
@@ -125,7 +126,7 @@ impl Lock {
         Err(Error::refusal(status::ERR_SESSION_EXPIRED, "leadership was lost"))
     }
 
-    /// Gives it back. An error says that it was lost before.
+    /// Releases the lock. It fails if the lock was already lost.
     pub async fn release(self) -> Result<()> {
         let give_back = if self.is_election { commands::resign } else { commands::unlock };
         let command = give_back(&self.name, self.fence as i64).payload;

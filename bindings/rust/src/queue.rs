@@ -27,7 +27,7 @@ pub struct Queue {
     service: String,
 }
 
-/// What a worker is asked to do. `attempt` counts how often it was given out.
+/// A job that was delivered to a worker. `attempt` counts its deliveries.
 #[derive(Clone, Debug)]
 pub struct Job {
     pub queue: String,
@@ -39,7 +39,7 @@ pub struct Job {
 }
 
 impl Options {
-    /// The client is to be a worker: of these queues ("*" is all), with so many jobs at once.
+    /// Makes the client a worker for up to `capacity` jobs at once from `queues` ("*" for all).
     pub fn worker(self, queues: &[&str], capacity: u32) -> Options {
         let names = queues.join("+");
         let capabilities = format!("queue.worker={},queue.capacity={}", names, capacity);
@@ -63,18 +63,18 @@ impl Queue {
         self.client.start(false, &self.service, &pack(name, values), read)
     }
 
-    /// Makes a queue; again it changes nothing.
+    /// Creates a queue. It is idempotent.
     pub fn create(&self, name: &str) -> Call<()> {
         let defaults = [Value::Nil, Value::Nil, Value::Nil, Value::Nil, Value::Nil];
         self.run("create", &[&[name.into()], &defaults[..]].concat(), nothing)
     }
 
-    /// Adds a job and gives its number.
+    /// Adds a job and returns its id.
     pub fn put(&self, name: &str, payload: impl AsRef<[u8]>) -> Call<u64> {
         self.put_later(name, payload, 0, Duration::ZERO)
     }
 
-    /// Adds a job with a priority (0 to 9) that is given out after a delay.
+    /// Adds a job with a priority (0 to 9) that is delivered after a delay.
     pub fn put_later(
         &self,
         name: &str,
@@ -92,12 +92,12 @@ impl Queue {
         })
     }
 
-    /// Ends a job.
+    /// Completes a job.
     pub fn done(&self, job: &Job) -> Call<()> {
         self.run("done", &[(job.id as i64).into(), (job.attempt as i64).into()], nothing)
     }
 
-    /// Gives a job back; it is given out again after a while.
+    /// Returns a job to its queue, which delivers it again after `retry`.
     pub fn fail(&self, job: &Job, reason: &str, retry: Duration) -> Call<()> {
         let reason = &reason.as_bytes()[..reason.len().min(REASON_MAX)];
         let retry_ms = retry.as_millis() as i64;
@@ -113,8 +113,8 @@ impl Queue {
         self.run("extend", &values, nothing)
     }
 
-    /// The next job that comes to this worker, to be ended by `done` or `fail`; none when the
-    /// client is closed. An error tells once of each lost session, and its jobs.
+    /// Returns this worker's next job, or None when the client is closed. End the job with `done`
+    /// or `fail`. Each lost session causes one error, and its jobs are lost with it.
     pub async fn next_job(&self) -> Result<Option<Job>> {
         while let Some(request) = self.client.next_request().await? {
             if let Some(job) = job(&request) {
@@ -124,10 +124,10 @@ impl Queue {
         Ok(None)
     }
 
-    /// Runs `handle` for each job on a thread of its own until the client is closed or told to
-    /// [`stop_requests`](Client::stop_requests), as many at
-    /// once as its capacity. When it gives Ok the job is done, else it is given back. After an
-    /// expired session it goes on with a new one. The client must be made with [`Options::worker`].
+    /// Runs `handle` for each job on its own thread, up to the client's capacity at once, until the
+    /// client is closed or [`stop_requests`](Client::stop_requests) is called. If `handle` returns
+    /// Ok the job is done, and otherwise it returns to the queue. After an expired session it opens
+    /// a new one. The client must be made with [`Options::worker`].
     pub fn work<E: Display>(
         &self,
         handle: impl Fn(&Job) -> std::result::Result<(), E> + Sync,
@@ -147,11 +147,11 @@ impl Queue {
         })
     }
 
-    /// What fails here means that the job is not held any more, or that it comes back by itself
-    /// when its time is over.
+    /// Runs one job. It ignores failed commands: the job is then no longer held, or returns to the
+    /// queue after its visibility timeout.
     fn handle(&self, job: &Job, handle: &(dyn Fn(&Job) -> std::result::Result<(), String> + Sync)) {
         if self.extend(job).wait().is_err() {
-            return; // it may have waited here for longer than it was held
+            return; // the job may have timed out while it waited here
         }
         let result = thread::scope(|scope| {
             let (ended, end) = channel::<()>();
@@ -171,7 +171,7 @@ impl Queue {
     }
 }
 
-/// None: it is of another service.
+/// Returns None for another kind of push.
 fn job(request: &Request) -> Option<Job> {
     let mut fields = unpack(&request.data, 6).ok()?;
     let visibility = Duration::from_millis(fields[5].int().max(1) as u64);

@@ -1,7 +1,7 @@
-//! What the servers ask of this client.
+//! The services' pushes to this client.
 //!
-//! A request is acknowledged when the user has it, so that a server stops sending what nobody
-//! reads. Numbers begin anew in each session: an acknowledgement of an older one is dropped.
+//! A push is acknowledged when the application reads it, so the server stops sending if nothing
+//! reads. Push ids restart in each session, so an acknowledgement for an older session is dropped.
 
 use crate::{sys, Reply, Result};
 use std::collections::VecDeque;
@@ -9,7 +9,7 @@ use std::os::raw::c_void;
 use std::sync::Mutex;
 use std::task::{Context, Poll, Waker};
 
-/// Something that a server asks.
+/// A push from a service to this client.
 #[derive(Clone, Debug)]
 pub struct Request {
     pub id: u64,
@@ -28,13 +28,13 @@ impl Request {
 struct Content {
     items: VecDeque<Result<Request>>,
     readers: Vec<Waker>,
-    session: u64, // how many were lost
+    session: u64, // the number of lost sessions
     is_closed: bool,
 }
 
 pub(crate) struct Inbox {
     content: Mutex<Content>,
-    leaves_acks: bool, // to the user
+    leaves_acks: bool, // the application acknowledges pushes itself
 }
 
 impl Inbox {

@@ -3,8 +3,8 @@
 use crate::{block_on, Entry, Kv, Result};
 use std::collections::VecDeque;
 
-/// The keys of a range in order. It asks for more as they are read, so they are not all of one
-/// moment. Read it with [`next_entry`](Scan::next_entry), or as an iterator, which blocks.
+/// The keys of a range in order. It fetches pages on demand, so the result is not a consistent
+/// snapshot. Read it with [`next_entry`](Scan::next_entry), or as an iterator, which blocks.
 pub struct Scan {
     kv: Kv,
     next: Option<Vec<u8>>,
@@ -13,7 +13,7 @@ pub struct Scan {
 }
 
 impl Kv {
-    /// All keys from `first` to before `end` (None: to the last) in order, however many.
+    /// Scans in order all keys from `first` to before `end` (None is unbounded).
     pub fn scan(&self, first: impl AsRef<[u8]>, end: Option<&[u8]>) -> Scan {
         Scan::new(self, first.as_ref(), end.map(<[u8]>::to_owned))
     }
@@ -24,7 +24,7 @@ impl Kv {
     }
 }
 
-/// What comes after all keys that begin so; None: nothing.
+/// Returns the exclusive end of the range of a prefix, or None if it is unbounded.
 fn after_prefix(prefix: &[u8]) -> Option<Vec<u8>> {
     let last = prefix.iter().rposition(|byte| *byte != 0xff)?;
     let mut end = prefix[..=last].to_owned();
@@ -37,7 +37,7 @@ impl Scan {
         Scan { kv: kv.clone(), next: Some(first.to_owned()), end, ready: VecDeque::new() }
     }
 
-    /// None: that was all.
+    /// Returns None after the last key.
     pub async fn next_entry(&mut self) -> Result<Option<Entry>> {
         while let (true, Some(first)) = (self.ready.is_empty(), &self.next) {
             let (entries, next) = self.kv.page(first, self.end.as_deref(), 0).await?;

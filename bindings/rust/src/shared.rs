@@ -30,11 +30,11 @@ pub(crate) struct Operation {
     pub min_index: u64,
 }
 
-/// The library's client, alive until the last call that it may end is gone.
+/// The library's client, which lives as long as any call that it may complete.
 pub(crate) struct Shared {
     pub queue: *mut c_void,
     pub client: *mut c_void,
-    waiting: Mutex<VecDeque<(Operation, Vec<u8>)>>, // there was no room for them
+    waiting: Mutex<VecDeque<(Operation, Vec<u8>)>>, // queued until a slot is free
     pub inbox: Inbox,
     pub trouble: Mutex<String>, // why there is no session yet
     is_closed: Mutex<bool>,
@@ -85,7 +85,7 @@ impl Shared {
         }
     }
 
-    /// BUSY: there is no room for it now.
+    /// Returns BUSY if too many operations are in flight.
     fn begin(&self, operation: &Operation, payload: &[u8]) -> std::result::Result<(), i32> {
         let mut state = operation.slot.state();
         if state.is_dropped {
@@ -120,11 +120,11 @@ impl Shared {
         if status == sys::OK {
             return Ok(());
         }
-        drop(unsafe { Arc::from_raw(tag) }); // no event will bring it
+        drop(unsafe { Arc::from_raw(tag) }); // no event will release it
         Err(status)
     }
 
-    /// Begins those that wait, as far as there is room.
+    /// Starts as many queued operations as the library accepts.
     fn begin_waiting(&self) {
         let mut refused = Vec::new();
         let mut waiting = self.waiting.lock().unwrap();
@@ -184,7 +184,7 @@ impl Shared {
     pub fn close(&self, keep_session: i32) {
         unsafe { sys::raftcs_client_close(self.client, keep_session) };
         if IS_PUMP.with(Cell::get) {
-            return; // a waker dropped the last client: the end comes behind it
+            return; // a waker dropped the last client; this thread handles CLOSED later
         }
         let mut is_closed = self.is_closed.lock().unwrap();
         while !*is_closed {

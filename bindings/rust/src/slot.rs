@@ -10,28 +10,28 @@ use std::ptr::null_mut;
 use std::sync::{Mutex, MutexGuard};
 use std::task::Waker;
 
-/// How a command or query ended well.
+/// The result of a command or query that completed.
 #[derive(Clone, Debug)]
 pub struct Reply {
     pub data: Vec<u8>,
     /// The state machine's code, 0 is success.
     pub app_code: i32,
-    /// Of the log, where the command was applied.
+    /// The log index at which the command was applied.
     pub index: u64,
 }
 
 /// What is known of an operation.
 #[derive(Default)]
 pub(crate) struct State {
-    /// While the library has it; else 0.
+    /// The operation's id while it is in flight, and otherwise 0.
     pub op_id: u64,
     pub is_dropped: bool,
     pub result: Option<(Result<Reply>, Kept)>,
     pub waker: Option<Waker>,
 }
 
-/// The event of a command, or none. An exported session names the command until this is dropped:
-/// when the caller has the answer, or can ask for it no more.
+/// The event of a command, or none. A session token includes the command until this is dropped,
+/// which happens when the caller has the reply or can no longer ask for it.
 pub(crate) struct Kept(pub *mut c_void);
 
 unsafe impl Send for Kept {}

@@ -1,8 +1,8 @@
-//! The changes of one key, or of all that begin alike, as a stream of their own.
+//! The changes of one key or prefix, as a dedicated stream.
 //!
-//! It has a session of its own, as the service tells a change once to a session, however many of
-//! its watches cover the key; and who reads slowly keeps nobody else waiting. It knows where it is
-//! among the changes, so that it goes on there when its session was lost, or its watch for being
+//! Each watcher has its own session, because the service reports a change once per session, however
+//! many watches cover the key. This also keeps a slow reader from delaying others. A watcher tracks
+//! its position, and resumes there if its session is lost or the service ends its watch for being
 //! slow.
 
 use crate::recipe::{Recipe, Step};
@@ -10,9 +10,9 @@ use crate::{block_on, sys, Change, Client, Entry, Kv, Result};
 use std::thread;
 use std::time::Duration;
 
-/// The changes of what [`Kv::watcher`] was asked for. Read them with
-/// [`next_change`](Watcher::next_change), or as an iterator, which blocks. [`Change::Lost`] says
-/// that some are not remembered any more: what is there comes next.
+/// The changes of the key or prefix given to [`Kv::watcher`]. Read them with
+/// [`next_change`](Watcher::next_change), or as an iterator, which blocks. [`Change::Lost`] means
+/// that the service no longer retains some changes; the current values follow.
 pub struct Watcher {
     client: Client, // a session of its own
     recipe: Recipe,
@@ -20,8 +20,8 @@ pub struct Watcher {
 }
 
 impl Kv {
-    /// The changes of a key as a stream of their own, its present value first. Since version 3 of
-    /// the service.
+    /// Returns a dedicated stream of a key's current value and changes. It needs version 3 of the
+    /// service.
     pub async fn watcher(&self, key: impl AsRef<[u8]>) -> Result<Watcher> {
         Watcher::begin(self, key.as_ref(), false, None).await
     }
@@ -31,8 +31,8 @@ impl Kv {
         Watcher::begin(self, prefix.as_ref(), true, None).await
     }
 
-    /// A watcher that begins at a version: with each change that has it or a later one, instead of
-    /// the present value.
+    /// Like `watcher`, but starts with the changes at or after a version instead of the current
+    /// value.
     pub async fn watcher_from(&self, key: impl AsRef<[u8]>, version: u64) -> Result<Watcher> {
         Watcher::begin(self, key.as_ref(), false, Some(version)).await
     }
@@ -77,7 +77,7 @@ impl Iterator for Watcher {
     }
 }
 
-/// Nobody waits for the end of its session: there may be no server to hear of it.
+/// It does not wait for the session to close, because no server may be reachable.
 impl Drop for Watcher {
     fn drop(&mut self) {
         let client = self.client.clone();

@@ -1,5 +1,5 @@
-//! The client on the library that answers as told (tests/bindings/standin), which CMake puts in
-//! place of the real one: what the shared cases cannot ask for.
+//! These tests cover what the shared cases cannot. They use the scripted library of
+//! tests/bindings/standin, which CMake substitutes for the real one.
 
 use raftcs::{block_on, status, Client, Options, Outcome};
 
@@ -40,7 +40,7 @@ fn requests_are_acknowledged_when_they_are_read() {
     assert_eq!(text(&client, "acked"), "2");
 }
 
-// In one test, as the environment is everybody's.
+// These cases share one test, because the environment is global to the process.
 #[test]
 fn servers_are_those_given_or_of_the_environment() {
     std::env::remove_var("RAFTCS_ENDPOINTS");

@@ -1,7 +1,7 @@
-"""Makes what the bindings have of the kv service from the list in kv_commands.py: a function for
-each command that writes it, and the refusals with their sentences.
+"""Generates each binding's kv code from the list in kv_commands.py: an encoder for each command,
+and the refusal codes with their messages.
 
-What is left to each binding by hand is what its users see: signatures, and how a reply is read.
+The public signatures and the decoding of replies are written by hand in each binding.
 """
 from typing import Iterator, List, Tuple
 
@@ -12,7 +12,7 @@ CODES = {each.name: each.code for each in REFUSALS}
 
 
 def arguments(command: Command) -> Iterator[Tuple[str, str, str]]:
-    """Name, type and default of each."""
+    """Yields the name, type and default of each argument."""
     for each in filter(None, command.arguments.split(", ")):
         name, kind = each.split(": ")
         kind, _, default = kind.partition(" = ")
@@ -40,7 +40,7 @@ def pascal(name: str) -> str:
 
 
 def given(command: Command) -> List[Tuple[str, str, str]]:
-    """The arguments that are no constants."""
+    """Returns the arguments that are not constants."""
     return [each for each in arguments(command) if each[1] != "true"]
 
 
@@ -227,7 +227,7 @@ def make_c() -> str:
     return "\n".join(lines) + "\n"
 
 
-# The commands as bytes, for programs that send them in their own way.
+# Encoders only, for programs that send the commands themselves.
 CPP = {"bytes": "Bytes", "bytes?": "std::optional<Bytes>", "bool": "bool", "int": "int64_t",
        "list": "const auto&"}
 CPP_NAMES = {"delete": "erase"}  # a keyword

@@ -1,14 +1,14 @@
-"""The commands and queries of the kv service, and what it answers when it refuses: the one list
-from which the bindings have them (kv.py), as plugins/kv/README.md describes them.
+"""The commands, queries and refusals of the kv service, as plugins/kv/README.md describes them.
+kv.py generates each binding's code from this list.
 
-A new command is a line here, then the functions that the users of each language see. The shared
-cases fail as long as no case uses it, or a language lacks it.
+To add a command, add a line here and then the public function in each language. The shared cases
+fail until a case uses the command and every language has it.
 """
 from typing import NamedTuple, Tuple
 
 
 class Refusal(NamedTuple):
-    """An answer other than 0."""
+    """A reply whose code is not 0."""
 
     name: str
     code: int
@@ -22,11 +22,11 @@ class Command(NamedTuple):
     name: str
     arguments: str
     reply: str
-    word: str = ""  # the first of the command, where that is not its name
+    word: str = ""  # the command's first word, if it differs from the name
     is_query: bool = False
     since: int = 1  # behaviour version of the service
     results: Tuple[str, ...] = ()  # refusals that are a result for the caller, not an error
-    verb: str = ""  # of the shared cases, where that is not the name
+    verb: str = ""  # the verb in the shared cases, if it differs from the name
 
 
 REFUSALS = (

@@ -140,7 +140,7 @@ TEST(Store, ReopensAtEachCommittedCheckpoint) {
 }
 
 TEST(Store, SurvivesAPowerCutAtAnyMoment) {  // also with few pages_in_memory and stale_max
-  int cuts = 0;
+  int recovered_with_data = 0;
   for (uint64_t seed = 1; seed <= 100; ++seed) {
     SCOPED_TRACE(seed);
     Machine machine(seed);
@@ -153,7 +153,6 @@ TEST(Store, SurvivesAPowerCutAtAnyMoment) {  // also with few pages_in_memory an
       }
       machine.disk_.crash(prng);
       machine.disk_.clear_faults();
-      ++cuts;
       // Power fails again while the store is being opened.
       if (prng.chance(0.3)) {
         machine.disk_.power_off_after(prng.between(1, 5));
@@ -162,9 +161,10 @@ TEST(Store, SurvivesAPowerCutAtAnyMoment) {  // also with few pages_in_memory an
         machine.disk_.clear_faults();
       }
       machine.open(machine.named_);
+      if (!machine.now_.empty()) ++recovered_with_data;
     }
   }
-  EXPECT_EQ(cuts, 600);
+  EXPECT_GT(recovered_with_data, 150) << "an empty store survives any power cut";
 }
 
 // A failed checkpoint or merge is retried, by this process or by the next one.

@@ -253,9 +253,9 @@ TEST(CowMap, ACopyIsReadAndDroppedOnAnotherThread) {
   std::mutex mutex;
   std::condition_variable changed;
   std::deque<Map> copies;
-  uint64_t read = 0, wrong = 0;
+  uint64_t wrong = 0;
   std::thread reader([&] {
-    for (; read < kCopies; ++read) {
+    for (uint64_t read = 0; read < kCopies; ++read) {
       std::unique_lock lock(mutex);
       changed.wait(lock, [&] { return !copies.empty(); });
       const Map copy = copies.front();
@@ -263,7 +263,7 @@ TEST(CowMap, ACopyIsReadAndDroppedOnAnotherThread) {
       lock.unlock();
       uint64_t count = 0, sum = 0;
       for (const auto& [key, value] : copy) ++count, sum += value;
-      if (count != copy.size() || sum != copy.size() * read) ++wrong;
+      if (count == 0 || count != copy.size() || sum != copy.size() * read) ++wrong;
     }
   });
   Map map;
@@ -278,7 +278,6 @@ TEST(CowMap, ACopyIsReadAndDroppedOnAnotherThread) {
     changed.notify_one();
   }
   reader.join();
-  EXPECT_EQ(read, kCopies);
   EXPECT_EQ(wrong, 0u);
 }
 

@@ -239,11 +239,10 @@ TEST(KvLocks, Version1RejectsTheNewCommandsAndKeepsItsSnapshotFormat) {
   EXPECT_EQ(incr(n), 4);
   n.put(1, "k", "v");
   const uint64_t index = n.machine.applied().value;
-  std::string expected(8, '\0');
+  std::string expected;
   const auto add = [&](uint64_t v) {
     for (int i = 0; i < 8; ++i) expected += static_cast<char>(v >> (8 * i));
   };
-  expected.clear();
   add(1);
   add(1);
   expected += "k";

@@ -73,7 +73,6 @@ TEST(KvWatch, OfMoreKeysThanTheWindowHoldsBeginsInParts) {  // kPartKeysMax, kPa
     EXPECT_EQ(events[1], "2 del p/100002");
   }
   EXPECT_EQ(copy.snapshot(), n.snapshot());
-  told.insert("");
   for (const std::string& event : n.events()) told.insert(event);
   n.next_part();
   take(1000);
@@ -82,7 +81,7 @@ TEST(KvWatch, OfMoreKeysThanTheWindowHoldsBeginsInParts) {  // kPartKeysMax, kPa
   n.next_part();
   take(0);
   EXPECT_EQ(told.count("2 put p/111999=later"), 1u);
-  EXPECT_EQ(told.size(), 12'000u + 1 + 2) << "each once, a mark, and the two that changed";
+  EXPECT_EQ(told.size(), 12'000u + 2) << "each once, and the two that changed";
   EXPECT_EQ(std::set<std::string>(told.begin(), told.end()).size(), told.size());
 }
 

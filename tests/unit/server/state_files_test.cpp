@@ -343,7 +343,7 @@ TEST_F(StateFilesTest, AreDeletedWithTheirService) {
   note(40);
   EXPECT_FALSE(file_names(1).empty());
   const server::AdminResult dropped =
-      c().admin(leader(), "service_drop", json{{"name", "apart"}, {"yes", true}}.dump());
+      c().admin(leader(), "service_drop", json{{"name", "apart"}}.dump());
   ASSERT_TRUE(dropped.status.is_ok()) << dropped.status.text();
   c().run(kNsPerSecond);
   for (uint64_t id = 1; id <= 3; ++id) EXPECT_TRUE(file_names(id).empty());

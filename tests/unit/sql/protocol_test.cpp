@@ -203,7 +203,7 @@ TEST_F(Talk, ATransactionSendsDigestsOfTheRowsThatWereRead) {
             "['insert into t values (1)',[],5,8,nil]],[<me>,0,1,true]]");
   tried(0, 1, 17);
   // The last id is read after a SELECT, so it still belongs to the earlier insert.
-  turn = run("select n from t");
+  run("select n from t");
   turn = tried(1, 0, 38);  // other inserts have changed the row's id
   protocol.saw(turn.result, 1, RAFTCS_SQL_SAW_END | RAFTCS_SQL_SAW_LAST_ID);
   turn = run("commit");

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/byte_io.hpp"
+#include "base/check.hpp"
 #include "base/mutant.hpp"
 
 namespace raftcs::files {
@@ -68,9 +69,11 @@ Status Layer::open_file() {
 }
 
 Status Layer::put(Place* place) {
+  RCS_CHECK(!is_complete && !place->is_stale);  // a page on disk is verified against its hash
   if (!place->is_dirty) return Status::ok();
   RCS_TRY(open_file());
   const uint32_t slot = place->slot == kNoSlot ? slots_ : place->slot;
+  RCS_CHECK(slot <= slots_);
   RCS_TRY(file_->write_at(slot * uint64_t{kPageBytes}, place->page->bytes, kPageBytes));
   // Start writeback after each run, or a checkpoint would flush all pages at once.
   if (slot == slots_ && ++slots_ % kRunPages == 0)
@@ -137,6 +140,7 @@ Result<std::vector<uint8_t>> Layer::encode_table(const std::vector<std::string>&
       for (uint64_t i = 0; i < kGroupPages; ++i) {
         const Place& place = *part.places.find(n + i);
         if (place.is_here) {
+          RCS_CHECK(!place.is_stale && place.slot < slots_);
           out.u64(place.hash);
           out.u32(place.slot);
         } else {
@@ -152,6 +156,7 @@ Result<std::vector<uint8_t>> Layer::encode_table(const std::vector<std::string>&
 
 Status Layer::save(const std::vector<std::string>& names, const HashOf& hash_of,
                    WriteThrottle& pace) {
+  RCS_CHECK(!is_complete);  // a snapshot may reference a complete layer
   RCS_TRY(open_file());
   if (is_in_doubt_) RCS_TRY(put_again(names, pace));
   if (!is_in_doubt_) spilled_ = slots_;
@@ -210,6 +215,7 @@ void Layer::drop_pages(std::mutex& mutex) {
       for (uint64_t i = n; i < n + kGroupPages; ++i) {
         Place& place = *part.places.find(i);
         if (place.page == nullptr) continue;
+        RCS_CHECK(place.slot < slots_ && !is_in_doubt_);  // the file now has the only copy
         std::unique_ptr<Page> gone;  // freed after the mutex is unlocked
         const std::lock_guard lock(mutex);
         gone = std::move(place.page);

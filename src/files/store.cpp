@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.hpp"
 #include "files/view.hpp"
 
 namespace raftcs::files {
@@ -223,6 +224,7 @@ void Store::remember(FileId id, uint64_t n, Place* place, bool is_replaced) {
 }
 
 Status Store::change(FileId id, uint64_t n, size_t at, const void* data, size_t size) {
+  RCS_CHECK(at + size <= kPageBytes);
   std::unique_ptr<Page> fresh;
   uint64_t below = 0;
   bool keeps = false;

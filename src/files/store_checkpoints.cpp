@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.hpp"
 #include "base/mutant.hpp"
 #include "files/store.hpp"
 
@@ -42,6 +43,7 @@ Status Store::freeze_earlier(const Label& label) {
 
 // Requires: the mutex is locked.
 Status Store::end_layer(const Label& label) {
+  RCS_CHECK(stale_.empty() && changes_.empty());  // sum_ is exact, and undo() cannot reach back
   live().label = label;
   live().sum = sum_;
   order_.clear();
@@ -79,6 +81,7 @@ Status Store::save() {
       while (older + 1 < layers_.size() && layers_[older]->is_complete) ++older;
       if (older + 1 >= layers_.size()) break;
       layer = layers_[older];
+      RCS_CHECK(older == 0 || layer->parent == layers_[older - 1]->label);
       for (const File& file : files_) names.push_back(file.name);
     }
     RCS_TRY(note(layer->save(
@@ -154,8 +157,12 @@ Status Store::merge(Layer& layer, const Label& durable) {
   std::vector<std::string> names;
   {
     const std::lock_guard lock(mutex_);
+    RCS_CHECK(layers_.size() > 1 && &layer == layers_.front().get());
     for (const File& file : files_) names.push_back(file.name);
   }
+  RCS_CHECK(layer.is_complete && layer.label <= durable);  // the invariant of store.hpp
+  // A merge that failed after it had replaced meta is repeated.
+  RCS_CHECK(main_.label() == layer.parent || main_.label() == layer.label);
   if (RCS_MUTANT("PS-16-layer")) RCS_TRY(layer.remove());
   WriteThrottle pace(bounds_.shares_disk, is_behind_);
   const auto wrote = [&](sys::File& pages, size_t bytes) {
@@ -172,6 +179,7 @@ Status Store::merge(Layer& layer, const Label& durable) {
     update_is_behind();
   }
   ++activity_->merges;
+  RCS_CHECK(main_.label() == layer.label);  // meta is durable before the layer is removed
   return layer.remove();
 }
 

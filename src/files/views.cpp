@@ -3,10 +3,13 @@
 
 #include <iterator>
 
+#include "base/check.hpp"
+
 namespace raftcs::files {
 
 // The previous view may need this view's pages, so it inherits them.
 void Views::end(Place moment) {
+  RCS_CHECK(pages_ >= moment->kept.size());
   pages_ -= moment->kept.size();
   if (moment != moments_.begin() && std::prev(moment)->ended.is_ok()) {
     Moment& before = *std::prev(moment);
@@ -15,6 +18,7 @@ void Views::end(Place moment) {
     pages_ += before.kept.size();
   }
   moments_.erase(moment);
+  RCS_CHECK(!moments_.empty() || pages_ == 0);
 }
 
 void Views::end_all(const Status& why) {

@@ -1,6 +1,8 @@
 // call_batcher.cpp: see call_batcher.hpp.
 #include "isolated/call_batcher.hpp"
 
+#include "base/check.hpp"
+
 namespace raftcs::isolated {
 namespace {
 
@@ -49,6 +51,7 @@ std::vector<Bytes> CallBatcher::from_program(Bytes frame, Mono now) {
 
 Bytes CallBatcher::next_query() const {
   const wire::ProgramQueries& call = queries_->call;
+  RCS_CHECK(queries_->replies.size() < call.commands.size());
   const wire::ProgramCommand& next = call.commands[queries_->replies.size()];
   return wire::encode_program(
       wire::ProgramQuery{call.apply_version, call.time_ns, next.session, next.data});

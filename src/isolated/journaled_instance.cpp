@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.hpp"
 #include "isolated/sink.hpp"
 #include "rsm/hash.hpp"
 #include "sys/clock.hpp"
@@ -67,6 +68,7 @@ Status JournaledInstance::start() {
     take_timer(done_of(*restored));
   }
   for (Call& call : calls_) {
+    RCS_CHECK(call.result.has_value());  // only finished calls are in the journal
     const Result<ReceivedMessage> word = run(&call, nullptr);
     RCS_TRY(status_of(word, "when a new process replayed an earlier call"));
     if (hash_of(done_of(*word)) != call.result) return {RAFTCS_ERR_PLUGIN_FAILED, kNotTheSame};
@@ -157,6 +159,7 @@ void JournaledInstance::trim() {
   image_ = std::move(image);
   has_gap_ = false;
   image_apply_version_ = cut.apply_version;
+  RCS_CHECK(cut.calls <= calls_.size());
   calls_.erase(calls_.begin(), calls_.begin() + static_cast<ptrdiff_t>(cut.calls));
   weight_ = 0;
   for (const Call& call : calls_) weight_ += weight_of(call);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.hpp"
 #include "net/poller.hpp"
 #include "sys/clock.hpp"
 #include "wire/program_messages.hpp"
@@ -124,6 +125,7 @@ std::optional<QueryChannels::Channel> QueryChannels::take() {
   if (found == from.end()) return {};
   Channel line = std::move(*found);
   from.erase(found);
+  RCS_CHECK((line.unanswered == 0) == (&from == &idle_));
   return line;
 }
 
@@ -168,6 +170,7 @@ void QueryChannels::await(Channel line, std::span<const Asked> all, const rsm::P
   const Mono pass_on_at = late;
   for (Bytes frame; got < wanted;) {
     if (line.to->receive(&frame)) {
+      RCS_CHECK(line.unanswered == others + all.size() - got);  // replies are matched by order
       --line.unanswered;
       late = sys::mono_now() + kHoldUpNs;
       if (others > 0)

@@ -5,6 +5,7 @@
 #include <string>
 #include <thread>
 
+#include "base/check.hpp"
 #include "net/poller.hpp"
 #include "rsm/services.hpp"
 #include "sys/clock.hpp"
@@ -15,6 +16,7 @@ namespace raftcs::isolated {
 Bytes ReplyChannel::wait_for_query() {
   const std::lock_guard lock(mutex_);
   if (next_) return *std::exchange(next_, std::nullopt);
+  RCS_CHECK(held_.empty());
   Bytes frame;
   for (net::Poller poller; !ipc_.receive(&frame); poller.wait(Mono::never())) {
     poller.clear();
@@ -25,6 +27,7 @@ Bytes ReplyChannel::wait_for_query() {
 
 bool ReplyChannel::answer(Bytes frame) {
   std::unique_lock lock(mutex_);
+  RCS_CHECK(!next_);  // else the next receive would drop a query
   held_bytes_ += frame.size();
   held_.push_back(std::move(frame));
   if (Bytes query; ipc_.receive(&query)) next_ = std::move(query);

@@ -9,6 +9,8 @@
 
 #include <algorithm>
 
+#include "base/check.hpp"
+
 namespace raftcs::net {
 namespace {
 
@@ -33,6 +35,7 @@ uint64_t received_by(int fd) {
 bool IncomingLines::frame_came(uint32_t conn, Mono now) {
   const auto place = places_.find(conn);
   if (place == places_.end()) return true;
+  RCS_CHECK(place->second < tracked_.size() && tracked_[place->second].conn == conn);
   Line& line = tracked_[place->second];
   line.quiet_since = now;
   line.received = 0;

@@ -16,6 +16,7 @@
 #include <cstring>
 #include <system_error>
 
+#include "base/check.hpp"
 #include "net/ipc_channel.hpp"
 
 namespace raftcs::net {
@@ -60,6 +61,7 @@ void do_not_wait(int fd) { ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOC
 std::span<iovec> behind(std::span<iovec> parts, size_t sent) {
   for (; !parts.empty() && sent >= parts[0].iov_len; parts = parts.subspan(1))
     sent -= parts[0].iov_len;
+  RCS_CHECK(!parts.empty() || sent == 0);
   if (parts.empty()) return parts;
   parts[0].iov_base = static_cast<uint8_t*>(parts[0].iov_base) + sent;
   parts[0].iov_len -= sent;
@@ -128,6 +130,7 @@ bool StreamSocket::wait_for_room(int timeout_ms) {
 }
 
 bool StreamSocket::take_frame(Bytes* frame) {
+  RCS_CHECK(begin_ <= end_ && end_ <= in_.size());
   if (end_ - begin_ < kLengthBytes) return false;
   size_t size = 0;
   for (size_t i = 0; i < kLengthBytes; ++i) size = size << 8 | in_[begin_ + i];
@@ -171,6 +174,7 @@ bool StreamSocket::read_more() {
     begin_ = 0;
   }
   if (in_.size() == end_) in_.resize(end_ + kReadBytes);
+  RCS_CHECK(end_ < in_.size());  // a read of 0 bytes would look like a closed connection
   const ssize_t got = ::recv(connected_.get(), in_.data() + end_, in_.size() - end_, 0);
   if (got < 0 && (errno == EINTR || errno == EAGAIN)) return errno == EINTR;
   if (got <= 0) is_over_ = true;

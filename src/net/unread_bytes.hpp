@@ -14,6 +14,7 @@
 #include <unordered_map>
 
 #include "base/bytes.hpp"
+#include "base/check.hpp"
 
 namespace raftcs::net {
 
@@ -40,7 +41,10 @@ class UnreadBytes {
   using Total = std::atomic<uint64_t>;
   struct Waiting {
     Waiting(const Bytes& f, std::shared_ptr<Total> t) : frame(f), total(std::move(t)) {}
-    ~Waiting() { *total -= frame.size(); }
+    ~Waiting() {
+      const uint64_t before = total->fetch_sub(frame.size());
+      RCS_CHECK(before >= frame.size());
+    }
     Waiting(const Waiting&) = delete;
     Waiting& operator=(const Waiting&) = delete;
     const Bytes frame;

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "base/check.hpp"
 #include "storage/create.hpp"
 #include "storage/healing.hpp"
 #include "storage/identity_file.hpp"
@@ -55,6 +56,8 @@ class DataDirFiles final : public DataDir {
 
   Status write(const WriteBatch& batch) override {
     RCS_TRY(poison_.get());
+    // The snapshot is durable before the log that it replaces is discarded.
+    RCS_CHECK(!batch.reset_log || batch.reset_log->index <= snapshots_.published());
     Status marked = shared_.before(batch);
     if (marked.code() == RAFTCS_ERR_NO_SPACE) return marked;
     if (!marked.is_ok()) return poison_.set(std::move(marked));

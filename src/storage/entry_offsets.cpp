@@ -1,9 +1,11 @@
 // entry_offsets.cpp: see entry_offsets.hpp.
 #include "storage/entry_offsets.hpp"
 
+#include <algorithm>
 #include <cstring>
 #include <optional>
 
+#include "base/check.hpp"
 #include "storage/record.hpp"
 
 namespace raftcs::storage {
@@ -47,6 +49,9 @@ EntriesRead damaged(const std::string& path, const EntryPlaces::Place& place, In
 void EntryPlaces::add(Index index, const Place& place) {
   if (index != first_ + places_.size()) places_.clear();
   if (places_.empty()) first_ = index;
+  // The log is never overwritten: a later entry is stored after all earlier ones.
+  RCS_CHECK(places_.empty() || places_.back().segment < place.segment ||
+            (places_.back().segment == place.segment && places_.back().end <= place.offset));
   places_.push_back(place);
 }
 
@@ -56,6 +61,11 @@ void EntryPlaces::forget_from(Index index) {
 
 void EntryPlaces::forget_before(uint64_t segment) {
   for (; !places_.empty() && places_.front().segment < segment; ++first_) places_.pop_front();
+}
+
+bool EntryPlaces::has_entry_after(Index index, uint64_t segment) const {
+  if (places_.empty() || index >= first_ + (places_.size() - 1)) return false;
+  return at(std::max(first_, index.next())).segment <= segment;
 }
 
 Index EntryPlaces::last_in_one_read(Index from, Index to) const {

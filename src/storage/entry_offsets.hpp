@@ -23,6 +23,8 @@ class EntryPlaces {
   void forget_from(Index index);
   void forget_before(uint64_t segment);
   void clear() { places_.clear(); }
+  // Whether an entry after `index` is stored in `segment` or an earlier one.
+  bool has_entry_after(Index index, uint64_t segment) const;
 
   // Returns all entries of [from, to], verified, or none.
   EntriesRead read(sys::FileSystem& fs, const std::string& directory, const Uuid& incarnation,

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/check.hpp"
 #include "base/mutant.hpp"
 #include "storage/write_encoder.hpp"
 
@@ -187,6 +188,8 @@ Status LogFiles::prepare_for_write(sys::File& file, uint64_t* prepared, uint64_t
 
 Status LogFiles::extend(sys::File& file, uint64_t* prepared, uint64_t up_to) {
   const uint64_t target = align_up(up_to, kSectorBytes);
+  RCS_CHECK(*prepared <= target);                          // I4: a file never shrinks
+  RCS_CHECK(&file != active_.get() || end_ <= *prepared);  // zeros never replace records
   RCS_TRY(write_zeros(file, options_.direct_io, *prepared, target));
   *prepared = target;
   count_bytes();
@@ -227,6 +230,8 @@ Status LogFiles::commit(const WriteBatch& batch, bool begins_session, bool roll)
   SegmentStart start;
   if (roll) {
     start.number = spares_.front().number;
+    RCS_CHECK(start.number == segments_.back().number + 1);
+    RCS_CHECK(start.number <= told_segment_);  // I4
     start.incarnation = incarnation_;
     start.last = last_;
     start.last_term = last_term_;
@@ -243,6 +248,10 @@ Status LogFiles::commit(const WriteBatch& batch, bool begins_session, bool roll)
                                   extent(),
                                   hard_state_};
   const WriteEncoder encoder(buffer_, seed, place, batch);
+  // I2: the write stays within durable zeros, so it cannot find the disk full.
+  RCS_CHECK(align_up(encoder.end(), kSectorBytes) <=
+            (roll ? spares_.front().prepared : segments_.back().file_bytes));
+  RCS_CHECK(roll || (place.offset >= end_ && place.offset % kSectorBytes == 0));  // I1
   sys::File& file = roll ? *spares_.front().file : *active_;
   Status status = write_pieces(file, options_.direct_io, place.offset, encoder.pieces());
   if (status.is_ok()) status = file.sync_data();
@@ -262,6 +271,7 @@ Status LogFiles::commit(const WriteBatch& batch, bool begins_session, bool roll)
   end_ = encoder.end();
   end_checksum_ = encoder.end_checksum();
   account(batch, encoder.entries_at());
+  RCS_CHECK(segments_.back().live_last <= last_ && batch.commit <= last_);
   return Status::ok();
 }
 
@@ -296,6 +306,7 @@ Status LogFiles::compact(Index up_to) {
   bool removed = false;
   while (segments_.size() > 1 && segments_.front().live_last <= up_to) {
     const SegmentInfo oldest = segments_.front();
+    RCS_CHECK(!places_.has_entry_after(up_to, oldest.number));  // I5
     const Status gone = absorb(retire(oldest.number, oldest.file_bytes));
     if (gone.code() == RAFTCS_ERR_NO_SPACE) break;  // the next compaction tries again
     RCS_TRY(gone);

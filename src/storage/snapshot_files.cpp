@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/check.hpp"
 #include "base/crc32c.hpp"
 #include "base/mutant.hpp"
 #include "storage/record.hpp"
@@ -54,10 +55,7 @@ class SnapshotFiles::Writer final : public SnapshotWriter {
       crc_ = crc32c(crc_, data, size);
       size_ += size;
       unsynced_ += size;
-      if (unsynced_ >= owner_.bounds_.sync_every_bytes) {
-        status = file_->sync_data();
-        unsynced_ = 0;
-      }
+      if (unsynced_ >= owner_.bounds_.sync_every_bytes) status = sync();
     }
     failed_ = !status.is_ok();
     return owner_.absorb(std::move(status));
@@ -71,6 +69,7 @@ class SnapshotFiles::Writer final : public SnapshotWriter {
     const Status status = owner_.absorb(seal());
     failed_ = !status.is_ok();
     RCS_TRY(status);
+    RCS_CHECK(unsynced_ == 0);  // the contents are durable before the name
     published_ = true;  // renamed or not, the name is no longer this object's
     RCS_TRY(owner_.publish(path_, meta_));
     return meta_;
@@ -89,9 +88,17 @@ class SnapshotFiles::Writer final : public SnapshotWriter {
   Status seal() {
     const Bytes header = encode_snapshot_header(meta_);
     const Bytes trailer = encode_snapshot_trailer(meta_);
+    RCS_CHECK(header.size() == body_offset_);
     RCS_TRY(file_->write_at(body_offset_ + size_, trailer.data(), trailer.size()));
     RCS_TRY(file_->write_at(0, header.data(), header.size()));
-    return RCS_MUTANT("SN-09") ? Status::ok() : file_->sync_data();
+    unsynced_ += header.size() + trailer.size();
+    return RCS_MUTANT("SN-09") ? Status::ok() : sync();
+  }
+
+  Status sync() {
+    RCS_TRY(file_->sync_data());
+    unsynced_ = 0;
+    return Status::ok();
   }
 
   SnapshotFiles& owner_;
@@ -199,6 +206,7 @@ Status SnapshotFiles::set_damaged_aside(std::vector<std::string>* notes) {
 }
 
 Status SnapshotFiles::publish(const std::string& temporary, const raft::SnapshotMeta& meta) {
+  RCS_CHECK(meta.index >= published());  // the log may be compacted up to the published one
   ++publications_;
   // What is left of a transfer that this one makes needless.
   if (receiving_ && receiving_->meta().index <= meta.index) receiving_.reset();
@@ -318,6 +326,7 @@ Result<size_t> SnapshotFiles::read_received(uint64_t offset, void* out, size_t s
 // All bytes are there: verify, then publish.
 Status SnapshotFiles::finish_receiving() {
   const std::unique_ptr<Writer> writer = std::move(receiving_);
+  RCS_CHECK(writer->size() == writer->meta().size);
   if (writer->checksum() != writer->meta().checksum)
     return {RAFTCS_ERR_CHECKSUM, "the snapshot received does not have the checksum announced"};
   RCS_ASSIGN(published, writer->publish());

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/byte_io.hpp"
+#include "base/check.hpp"
 #include "base/crc32c.hpp"
 #include "raft/membership.hpp"
 #include "storage/poison.hpp"
@@ -108,6 +109,7 @@ class WitnessDir final : public DataDir {
     RCS_TRY(poison_.get());
     if (!batch.append.empty() || batch.truncate_from)
       return poison_.set({RAFTCS_ERR_INTERNAL, "a witness was given a log to store"});
+    RCS_CHECK(!batch.hard_state || batch.hard_state->term >= kept_.hard_state.term);
     if (batch.hard_state) kept_.hard_state = *batch.hard_state;
     if (batch.reset_log) kept_.position = batch.reset_log;
     ++kept_.number;

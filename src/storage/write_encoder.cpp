@@ -1,6 +1,8 @@
 // write_encoder.cpp: see write_encoder.hpp.
 #include "storage/write_encoder.hpp"
 
+#include "base/check.hpp"
+
 namespace raftcs::storage {
 namespace {
 
@@ -63,10 +65,13 @@ WriteEncoder::WriteEncoder(std::vector<uint8_t>& buffer, const RecordSeed& seed,
     add(RecordKind::hard_state, 0, batch.commit.value, now.term.value, now.vote.value, {});
   }
   append_zeros(static_cast<size_t>(align_up(end_, kSectorBytes) - end_));
+  RCS_CHECK(end_ - start_ == write_bytes(batch, first.size()));  // the size in the first record
+  RCS_CHECK(buffer_.size() <= reserve);  // the pieces point into the buffer
 }
 
 void WriteEncoder::add(RecordKind kind, uint8_t detail, uint64_t a, uint64_t b, uint64_t c,
                        const Bytes& payload) {
+  RCS_CHECK(payload.size() <= kRecordBytesMax);
   RecordHeader h;
   h.length = static_cast<uint32_t>(payload.size());
   h.kind = kind;

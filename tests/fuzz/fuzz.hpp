@@ -17,6 +17,7 @@
 #include <string>
 
 #include "base/bytes.hpp"
+#include "base/check.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size);
 
@@ -39,6 +40,12 @@ inline void require(bool holds, const char* what, const std::string& more = {}) 
   if (holds) return;
   std::fprintf(stderr, "fuzz target: %s%s%s\n", what, more.empty() ? "" : ": ", more.c_str());
   std::abort();
+}
+
+inline void abort_at_failed_checks() {
+  set_check_handler([](const char* expression, const char* file, int line) {
+    require(false, expression, std::string("failed at ") + file + ":" + std::to_string(line));
+  });
 }
 
 // The input from front to back; zeros behind its end. Never twice among the arguments of one call:

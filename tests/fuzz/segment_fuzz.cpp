@@ -183,6 +183,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace raftcs;
   using namespace raftcs::fuzz;
   if (size > 16 << 10) return 0;
+  abort_at_failed_checks();
   SimDisk disk;
   require(DataDir::create(disk, kDirectory, identity()).is_ok(), "creating the directory");
   Input in(data, size);

@@ -176,6 +176,7 @@ void make_seeds(const SeedSink& sink) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace raftcs::fuzz;
   if (size > 8 << 10) return 0;
+  abort_at_failed_checks();
   SimDisk disk;
   raftcs::storage::Identity identity;
   identity.cluster.bytes.fill(1);

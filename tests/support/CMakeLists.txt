@@ -8,6 +8,15 @@ foreach(name unit_storage unit_files unit_plugin)
   endif()
 endforeach()
 
+# These tests run code with checks outside any node, where a failed one would stop nothing.
+foreach(name unit_storage unit_files unit_isolated)
+  if(TARGET ${name})
+    target_sources(${name} PRIVATE fail_on_check.cpp)
+    set_source_files_properties(fail_on_check.cpp TARGET_DIRECTORY ${name}
+      PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  endif()
+endforeach()
+
 # The simulator's state machine, which others use too.
 add_library(rcs_ledger STATIC ../sim/ledger_machine.cpp ../sim/ledger_bytes.cpp
   ../sim/spare_machine.cpp)

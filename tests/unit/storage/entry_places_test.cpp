@@ -38,6 +38,9 @@ TEST_F(ReadAgain, EntriesMatchAfterTruncationsResetsAndRestarts) {  // kGapBytes
   EXPECT_EQ(dir_->read(Index(1), log.back().index.next()).status.code(), RAFTCS_ERR_COMPACTED);
 
   WriteBatch reset = append_batch(5001, 2, term, 10);
+  auto writer = dir_->begin_snapshot(make_meta(5000, term));
+  ASSERT_OK(writer);
+  ASSERT_OK((*writer)->publish());
   reset.reset_log = make_meta(5000, term);
   ASSERT_OK(dir_->write(reset));
   EXPECT_EQ(dir_->read(Index(1), Index(1)).status.code(), RAFTCS_ERR_COMPACTED);

@@ -60,6 +60,12 @@ foreach(folder base raft rsm wire sys store tables storage files net plugin isol
   rcs_gtest(unit_${folder} DIR unit/${folder} DEPS ${folder})
 endforeach()
 rcs_gtest(unit_table_simulation DIR unit/table_simulation DEPS server)
+# It has the library's objects, because the function behind RCS_CHECK is not exported.
+if(TARGET raftcs)
+  rcs_gtest(unit_failed_checks DIR unit/failed_checks DEPS node_harness client kv sql replay)
+  target_sources(unit_failed_checks PRIVATE $<TARGET_OBJECTS:raftcs>)
+  add_dependencies(unit_failed_checks raftcs)
+endif()
 # A program of its own for its operator new, which a sanitizer has too.
 if(NOT RAFTCS_SANITIZE)
   rcs_gtest(unit_client_shortage DIR unit/client_shortage DEPS client)

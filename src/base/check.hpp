@@ -2,8 +2,8 @@
 //
 // A library must not abort its host. RCS_CHECK marks something that only a fault of
 // raftcs itself can break (never a peer's bytes, a file or a caller). It calls the
-// process-wide handler, if there is one (tests), counts, and remembers the first failure; the
-// nodes of the process then stop taking part. Conditions are cheap.
+// process-wide handler, if there is one (tests), and records the failure for the node that the
+// thread works for, which then stops (check_sink.hpp). Execution continues. Conditions are cheap.
 #pragma once
 
 namespace raftcs {
@@ -14,8 +14,8 @@ using CheckHandler = void (*)(const char* expression, const char* file, int line
 CheckHandler set_check_handler(CheckHandler handler);  // gives back the one before
 void check_failed(const char* expression, const char* file, int line);
 
-// The number of failed checks since the process started; a node that sees it rise
-// stops taking part (server/node).
+// The number of failed checks since the process started, whichever node or client they belong to.
+// For tests.
 unsigned long check_failures();
 // Expression of the first one; "" when there was none.
 const char* first_check_failure();

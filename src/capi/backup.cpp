@@ -1,4 +1,5 @@
 // backup.cpp: the C API for verifying a backup file.
+#include "capi/checked_files.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "raftcs.h"
@@ -28,9 +29,9 @@ raftcs_status_t raftcs_backup_verify(const char* file, raftcs_line_fn line, uint
   return guard([&]() -> raftcs_status_t {
     if (!file || !line) return RAFTCS_ERR_INVALID_ARGUMENT;
     if (raftcs::capi::in_callback) return RAFTCS_ERR_WRONG_THREAD;
-    auto files = raftcs::sys::posix_file_system();
+    const raftcs::capi::CheckedFiles files;
     const raftcs::Result<std::string> told = verify(*files, file);
-    if (!told) return fail(told.status(), out_error);
+    if (auto bad = fail(files.result(told.status()), out_error)) return bad;
     line(user_data, told->data(), told->size());
     return RAFTCS_OK;
   });

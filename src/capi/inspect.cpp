@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "capi/checked_files.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "raftcs.h"
@@ -18,11 +19,11 @@ raftcs_status_t raftcs_log_dump(const char* data_dir, raftcs_line_fn line, uint6
   return guard([&]() -> raftcs_status_t {
     if (!data_dir || !line) return RAFTCS_ERR_INVALID_ARGUMENT;
     if (raftcs::capi::in_callback) return RAFTCS_ERR_WRONG_THREAD;
-    auto files = raftcs::sys::posix_file_system();
+    const raftcs::capi::CheckedFiles files;
     Status status = raftcs::storage::dump_directory(
         *files, data_dir,
         [&](const std::string& text) { line(user_data, text.data(), text.size()); });
-    return fail(status, out_error);
+    return fail(files.result(status), out_error);
   });
 }
 
@@ -31,11 +32,11 @@ raftcs_status_t raftcs_log_verify(const char* data_dir, raftcs_line_fn line, uin
   return guard([&]() -> raftcs_status_t {
     if (!data_dir || !line) return RAFTCS_ERR_INVALID_ARGUMENT;
     if (raftcs::capi::in_callback) return RAFTCS_ERR_WRONG_THREAD;
-    auto files = raftcs::sys::posix_file_system();
+    const raftcs::capi::CheckedFiles files;
     auto findings = raftcs::storage::verify_directory(*files, data_dir);
     if (!findings) return fail(findings.status(), out_error);
     const auto of_services = raftcs::server::check_state_files(*files, data_dir);
-    if (!of_services) return fail(of_services.status(), out_error);
+    if (auto bad = fail(files.result(of_services.status()), out_error)) return bad;
     findings->insert(findings->end(), of_services->begin(), of_services->end());
     size_t damaged = 0;
     std::string first;

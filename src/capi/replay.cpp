@@ -1,6 +1,7 @@
 // replay.cpp: the C API for replaying a stopped node's log through a plugin.
 #include "replay/replay.hpp"
 
+#include "capi/checked_files.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
 #include "raftcs.h"
@@ -53,12 +54,11 @@ raftcs_status_t raftcs_replay(const raftcs_replay_options_t* options, raftcs_rep
     wanted.against = text_or_empty(given.against);
     wanted.service = text_or_empty(given.service);
     wanted.to = raftcs::Index(given.to_index);
-    auto files = raftcs::sys::posix_file_system();
-    return fail(raftcs::replay::run(*files, wanted,
-                                    [&](const raftcs::replay::Step& s) {
-                                      const raftcs_replay_step_t one = c_step(s);
-                                      step(user_data, &one);
-                                    }),
-                out_error);
+    const raftcs::capi::CheckedFiles files;
+    const auto report = [&](const raftcs::replay::Step& s) {
+      const raftcs_replay_step_t one = c_step(s);
+      step(user_data, &one);
+    };
+    return fail(files.result(raftcs::replay::run(*files, wanted, report)), out_error);
   });
 }

@@ -15,6 +15,7 @@
 #include <system_error>
 #include <thread>
 
+#include "base/check_sink.hpp"
 #include "capi/config.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
@@ -136,7 +137,7 @@ class ServerCore final : public server::Observer {
     if (state_ == State::idle) {
       state_ = State::stopping;
       hold.unlock();
-      stopped();
+      close(Status::ok());
       return RAFTCS_OK;
     }
     if (state_ == State::running) {
@@ -287,15 +288,23 @@ class ServerCore final : public server::Observer {
   }
 
   void stopped() override {
+    Status status(RAFTCS_ERR_INTERNAL, {});  // only the text of a failure needs memory
+    guard_void([&] { status = current_check_status(); });
+    close(status);
+  }
+
+ private:
+  enum class State : uint8_t { idle, starting, running, stopping };
+
+  void close(const Status& status) {
     if (closed_.exchange(true)) return;
+    closed_event_->status = status.code();
+    guard_void([&] { closed_event_->text = status.text(); });
     leads_in(Term());
     leader_calls_.stop();
     for (const EmbeddedProgram& program : programs_) close_backlog(*program.backlog);
     push(std::move(closed_event_));
   }
-
- private:
-  enum class State : uint8_t { idle, starting, running, stopping };
 
   // Adds all or none. Requires: lock_ is held.
   Status add_types(const std::vector<plugin::EmbeddedType>& added) {

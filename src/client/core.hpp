@@ -16,6 +16,7 @@
 // what it tells of changes after that, without memory. All else is repaired by recover().
 #pragma once
 
+#include "base/check_sink.hpp"
 #include "client/admins.hpp"
 #include "client/relay_routes.hpp"
 #include "client/engine.hpp"
@@ -88,6 +89,7 @@ class Core {
   void on_link_timer(Link& link, Mono now);
   void expire_operations(Session& s, Mono now);
   void flush(Session& s, Mono now);
+  void report_failed_check();
 
   // --- telling.cpp
   void set_state(Session& s, SessionState state);
@@ -177,6 +179,7 @@ class Core {
   Queries queries_{sessions_, calls_, links_, random_, out_};
   Admins admins_{sessions_, calls_, links_, detours_, random_, out_};
   bool topology_dirty_ = false;
+  UnownedChecks unowned_checks_;
   const wire::Limits limits_ = decode_limits();
   wire::ServerSink inbox_;
 };

@@ -125,6 +125,20 @@ void Core::flush(Session& s, Mono now) {
   queries_.flush(s, now);
 }
 
+// The library never prints, so open sessions report it as a state event.
+void Core::report_failed_check() {
+  const Status failure = unowned_checks_.unreported();
+  if (failure.is_ok()) return;
+  for (const auto& s : sessions_) {
+    if (!s || s->shown == SessionState::disconnected || s->closing) continue;
+    if (s->shown == SessionState::connected && !s->bound()) continue;
+    Event& event = tell_state(*s, s->shown);
+    event.status = failure.code();
+    event.text = failure.text();
+    unowned_checks_.set_reported();
+  }
+}
+
 Effects Core::take_effects(Mono now) {
   out_.flush_marked([&](SessionHandle handle) {
     if (!has(handle)) return;
@@ -133,6 +147,7 @@ Effects Core::take_effects(Mono now) {
     out_.arm(s);
   });
   if (topology_dirty_) tell_topology();
+  report_failed_check();
   return out_.take();
 }
 
@@ -143,6 +158,7 @@ struct Engine::Impl : Core {
 
   template <class Input>
   auto run(Mono now, Input&& input) {
+    const CheckScope no_node(nullptr);  // a state machine may call a client on its node's thread
     if (was_interrupted) recover(now);
     try {
       return input();
@@ -154,6 +170,7 @@ struct Engine::Impl : Core {
   // For an input that changes nothing before has_begun(), and that recover() continues after that.
   template <class Input, class HasBegun>
   void run_all_or_nothing(Mono now, Input&& input, HasBegun&& has_begun) {
+    const CheckScope no_node(nullptr);
     if (was_interrupted) recover(now);
     try {
       input();

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "base/check_sink.hpp"
 #include "isolated/sink.hpp"
 #include "rsm/services.hpp"
 #include "sys/clock.hpp"
@@ -94,6 +95,7 @@ Status Instance::lose(rsm::ProcessExit exit, Status why) {
 
 Result<ReceivedMessage> Instance::complete(const Try& attempt) {
   using rsm::ProcessExit;
+  RCS_TRY(current_check_status());  // the process writes state files past the node's gate
   RCS_TRY(lost_);
   if (std::string how = program_ ? program_->exit_description() : std::string(); !how.empty())
     return lose(ProcessExit::killed, {kProcessKilled, std::move(how)});

@@ -8,9 +8,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 #include <optional>
 
+#include "base/check.hpp"
+#include "base/check_sink.hpp"
 #include "files/home.hpp"
 #include "isolated/call_batcher.hpp"
 #include "isolated/serve_queries.hpp"
@@ -34,6 +37,23 @@ void write_line(std::string_view text) {
   const std::string line = std::string(text) + "\n";
   (void)!::write(STDERR_FILENO, line.data(), line.size());
 }
+
+// This process serves one service and acknowledges nothing once it has ended. The node treats that
+// as a crash, and recovers the service from its last checkpoint.
+[[noreturn]] void exit_at_failed_check(const char* expression, const char* file, int line) {
+  CheckSink failure;
+  failure.record(expression, file, line);
+  write_line(failure.status().text());
+  ::_exit(EXIT_FAILURE);
+}
+
+class ExitAtFailedChecks {
+ public:
+  ~ExitAtFailedChecks() { set_check_handler(before_); }
+
+ private:
+  const CheckHandler before_ = set_check_handler(exit_at_failed_check);
+};
 
 // There is no channel to the node while the plugin loads, so this host logs to stderr.
 raftcs_host_t quiet_host() {
@@ -564,6 +584,7 @@ class Serving {
 }  // namespace
 
 Status serve(const std::string& path, const std::string& known_as, const std::string& address) {
+  const ExitAtFailedChecks while_serving;
   const raftcs_host_t quiet = quiet_host();
   const auto accept = [](const std::string&) { return Status::ok(); };
   RCS_ASSIGN(plugin, plugin::load_plugin(path, &quiet, accept, known_as));

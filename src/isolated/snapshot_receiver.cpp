@@ -7,6 +7,8 @@
 #include <csignal>
 #include <utility>
 
+#include "base/check.hpp"
+#include "base/check_sink.hpp"
 #include "rsm/services.hpp"
 #include "sys/clock.hpp"
 #include "sys/signals.hpp"
@@ -25,7 +27,7 @@ Result<std::shared_ptr<SnapshotReceiver>> SnapshotReceiver::begin(net::IpcChanne
   std::string what;  // creating a thread can fail
   const raftcs_status_t status = rsm::guarded(&what, [&] {
     const sys::BlockedSignals blocked;
-    saving->thread_ = std::thread([raw = saving.get()] { raw->run(); });
+    saving->thread_ = std::thread(inherit_checks([raw = saving.get()] { raw->run(); }));
     return RAFTCS_OK;
   });
   if (status != RAFTCS_OK) return Status(status, what);
@@ -89,6 +91,7 @@ bool SnapshotReceiver::take(const Bytes& frame) {
   }
   {
     const std::lock_guard lock(mutex_);
+    RCS_CHECK(!complete_);  // a complete image is shared, and never changes
     image_->add(Bytes(frame.owner(), part->data.data(), part->data.size()));
   }
   news_.notify_all();

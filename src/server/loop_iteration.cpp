@@ -5,7 +5,6 @@
 // one reply; clients are served only after an entry of the leader's own term (LDR-09).
 #include <algorithm>
 
-#include "base/check.hpp"
 #include "server/node_impl.hpp"
 
 namespace raftcs::server {
@@ -21,9 +20,11 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   sessions_.liveness.turn(now);
   node_.set_now(Owner<Node>(), now);
   if (!node_.finished) gateway_.serve_rest(now);
-  if (node_.can_take_part() && check_failures() != checks_failed_)
-    fail({RAFTCS_ERR_INTERNAL,
-          std::string("an internal check of raftcs failed: ") + first_check_failure()});
+  stop_if_check_failed();
+  if (const Status unowned = unowned_checks_.unreported(); !unowned.is_ok()) {
+    node_.log_line(RAFTCS_LOG_WARNING, "in this process, but outside this node, " + unowned.text());
+    unowned_checks_.set_reported();
+  }
   checkpoints_.turn(now);
   if (checkpoints_.may_stop() && !node_.stopping) members_.transfer.begin_stop(now);
   if (node_.can_take_part()) {
@@ -63,6 +64,7 @@ NodeEffects Node::Impl::take_effects(Mono now) {
   const bool has_all = node_.identity.witness || node_.applied >= node_.raft.commit_index();
   caught_up_ = caught_up_ || (node_.view.leader && has_all);
   node_.out.awaits_applied = node_.leads() || !caught_up_ || !sessions_.requests.questions.empty();
+  if (stop_if_check_failed()) return take_effects(now);  // collects the notices to clients
   return std::exchange(node_.out, {});
 }
 
@@ -251,7 +253,33 @@ void Node::Impl::fail_everything(const Status& status) {
   services_.offers.stop(node_.now);
 }
 
+// Returns whether this call took the node out of service.
+bool Node::Impl::stop_if_check_failed() {
+  const Status check = current_check_status();
+  if (check.is_ok() || node_.has(Trouble::failed)) return false;
+  discard_output(check);
+  leave_service(check);
+  return true;
+}
+
+// Anything that this iteration has produced may be a consequence of the failed check. Jobs of
+// services and snapshots stay, because they cannot write and later jobs depend on them.
+void Node::Impl::discard_output(const Status& why) {
+  NodeEffects& out = node_.out;
+  clients_.take_frames();
+  out.client_frames.clear();
+  out.peer_frames.clear();
+  out.log.clear();
+  out.apply.clear();
+  for (NodeEffects::LocalReply& reply : out.local_replies) reply.result = {why, {}};
+}
+
+// After a failed check, a storage error is only its consequence.
 void Node::Impl::fail(const Status& status) {
+  if (!stop_if_check_failed()) leave_service(status);
+}
+
+void Node::Impl::leave_service(const Status& status) {
   node_.set(Trouble::failed, status);
   node_.log_line(RAFTCS_LOG_ERROR,
                  "this node is out of service until it is restarted: " + status.text());

@@ -3,7 +3,6 @@
 // One turn of the loop is: any number of inputs, then take_effects() (loop_iteration.cpp).
 #include <algorithm>
 
-#include "base/check.hpp"
 #include "base/earliest.hpp"
 #include "server/node_impl.hpp"
 
@@ -35,8 +34,7 @@ Node::Impl::Impl(const Options& options, const storage::Identity& identity,
                       Mono at) { admin(origin, verb, args, at); }),
       relays_(node_, clients_, gateway_),
       sending_(node_, members_.standing, members_.contacts),
-      idle_sweep_at_(now),
-      checks_failed_(check_failures()) {
+      idle_sweep_at_(now) {
   if (image.snapshot && !identity.witness) {
     restore(*image.snapshot);
     upkeep_.snapshots.found_at_start(*image.snapshot);

@@ -13,6 +13,7 @@
 
 #include <string>
 
+#include "base/check_sink.hpp"
 #include "server/core/repeated_logs.hpp"
 #include "server/gateway.hpp"
 #include "server/members/members.hpp"
@@ -63,7 +64,10 @@ struct Node::Impl {
   void began_serving(Mono now);
   void history_refused(NodeId by);
   void end_what_waits_for_lane(const Status& status);
+  bool stop_if_check_failed();
+  void discard_output(const Status& why);
   void fail(const Status& status);
+  void leave_service(const Status& status);
   void fail_everything(const Status& status);
 
   // facts.cpp
@@ -96,7 +100,7 @@ struct Node::Impl {
   Repeats refused_keys_;
   Mono idle_sweep_at_;
   Mono operations_at_ = Mono::never();  // look at changes of members and transfers again
-  unsigned long checks_failed_ = 0;     // of the process when this node began
+  UnownedChecks unowned_checks_;
 };
 
 }  // namespace raftcs::server

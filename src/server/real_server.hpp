@@ -31,6 +31,7 @@
 #include "server/start/plugins.hpp"
 #include "server/start/security.hpp"
 #include "server/table_workers/table_threads.hpp"
+#include "sys/gated_file_system.hpp"
 
 namespace raftcs::server {
 
@@ -39,7 +40,7 @@ class RealServer final : public Server {
   RealServer(const Options& options, Observer* observer)
       : options_(options),
         observer_(observer),
-        fs_(sys::posix_file_system()),
+        fs_(sys::gate_writes(sys::posix_file_system(), checks_)),
         plugins_(options_, *fs_, [this](int level, const std::string& text) { log(level, text); }) {
   }
 
@@ -105,6 +106,8 @@ class RealServer final : public Server {
   Options options_;
   Security security_;  // as loaded at startup
   Observer* observer_;
+  // All threads of the node inherit this sink from start().
+  const std::shared_ptr<CheckSink> checks_ = std::make_shared<CheckSink>();
   std::unique_ptr<sys::FileSystem> fs_;
   Plugins plugins_;
   std::unique_ptr<Monitor> monitor_;  // null if monitoring is disabled

@@ -133,6 +133,7 @@ Status RealServer::leap(int64_t wall_ms, raft::BootImage* image) {
 }
 
 Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
+  const CheckScope scope(checks_.get());
   RCS_TRY(check_sizes(options_));
   RCS_TRY(start_monitor());
   runs_services_ = !is_witness(*fs_, options_);
@@ -168,12 +169,13 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   info_ = node_->info();
   info_.client_address = sockets_->client_address();
   info_.peer_address = sockets_->peer_address();
+  RCS_TRY(checks_->status());
   const sys::BlockedSignals blocked;
   start_lanes();
-  core_ = std::thread([this] {
+  core_ = std::thread(inherit_checks([this] {
     prepare_thread("rcs-core");
     run_core();
-  });
+  }));
   return Status::ok();
 }
 

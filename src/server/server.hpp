@@ -31,7 +31,8 @@ class Observer {
   virtual void state_changed(const std::string& json) = 0;
   virtual void leads_in(Term term) = 0;  // after each iteration; 0: it does not lead
   virtual void log(int level, const std::string& line) = 0;
-  virtual void stopped() = 0;  // last call
+  // The last call. It is in the node's check scope, so current_check_status() is the node's.
+  virtual void stopped() = 0;
 };
 
 class Server {

@@ -70,7 +70,9 @@ void Cluster::start(SimNode& n) {
   if (faulty_ && p_.bad_starts && n.life > 0) spoil_start(n);
   std::vector<std::string> notes;
   const Uuid before = n.incarnation;
-  auto dir = server::open_data_dir(n.disk, n.options, *n.random, &notes);
+  n.begin();
+  const CheckScope scope(n.checks.get());
+  auto dir = server::open_data_dir(*n.files, n.options, *n.random, &notes);
   if (!dir) return not_started(n, dir.status().with_context("opening the directory"));
   auto image = server::boot_image(**dir, n.options);
   if (!image) return not_started(n, image.status().with_context("the boot image"));
@@ -179,12 +181,14 @@ void Cluster::with_node(SimNode& n, uint64_t life, std::function<void()> what) {
     at(n.paused_until, [this, &n, life, what = std::move(what)] { with_node(n, life, what); });
     return;
   }
+  const CheckScope scope(n.checks.get());
   what();
   drive(n);
 }
 
 void Cluster::drive(SimNode& n) {
   if (!n.up) return;
+  const CheckScope scope(n.checks.get());
   Mono local = n.clock.local(now_);
   server::NodeEffects e = n.node->take_effects(local);
   n.take_jobs(&e);

@@ -79,6 +79,7 @@ void Cluster::run_log_lane(SimNode& n) {
   const DurationNs time = lane_time(n, p_.disk_mean_ns, {0.002, 300, 300});
   after(time, [this, &n, life, time] {
     if (!n.up || n.life != life) return;
+    const CheckScope scope(n.checks.get());
     std::vector<server::LogDone> done = n.log_lane->run(&n.log_jobs);
     if (n.disk.powered_off()) return crash(n, true);
     const raftcs_status_t end = done.empty() ? RAFTCS_OK : done.back().status.code();
@@ -97,6 +98,7 @@ void Cluster::run_log_lane(SimNode& n) {
 void Cluster::quiet_moment(SimNode& n, uint64_t life) {
   after(kQuietNs, [this, &n, life] {
     if (!n.up || n.life != life || n.broken || n.log_busy || !n.log_jobs.empty()) return;
+    const CheckScope scope(n.checks.get());
     const bool prepared = n.dir->prepare_ahead();
     if (n.disk.powered_off()) return crash(n, true);
     if (!prepared) return;
@@ -140,6 +142,7 @@ void Cluster::run_apply_lane(SimNode& n) {
   n.apply_busy = true;
   after(lane_time(n, p_.disk_mean_ns / 4 + 1000, {0.0003, 1000, 5000}), [this, &n, life] {
     if (!n.up || n.life != life) return;
+    const CheckScope scope(n.checks.get());
     auto done = std::make_shared<server::ApplyDone>();
     n.apply_lane->run(&n.apply_jobs, done.get());
     if (n.disk.powered_off()) return crash(n, true);  // in a write of the watch
@@ -184,6 +187,7 @@ void Cluster::run_apart(SimNode& n, ServiceNum service) {
   after(time, [this, &n, life, service] {
     const auto there = n.aparts.find(service);
     if (!n.up || n.life != life || there == n.aparts.end() || !there->second.lane) return;
+    const CheckScope scope(n.checks.get());
     SimNode::Apart& apart = there->second;
     auto done = std::make_shared<server::ServiceDone>();
     if (faulty_ && !p_.replicas && faults_.chance(0.01)) {
@@ -214,6 +218,7 @@ void Cluster::write_checkpoint(SimNode& n, const server::WriteCheckpoint& job) {
   const DurationNs time = lane_time(n, p_.disk_mean_ns * 2, {0.002, 300, 300});
   after(time + replica_hang(0.03), [this, &n, life = n.life, job] {
     if (!n.up || n.life != life) return;
+    const CheckScope scope(n.checks.get());
     auto done = std::make_shared<server::CheckpointWritten>();
     with_replica_fault(0.1, [&] { *done = job.run(); });
     if (n.disk.powered_off()) return crash(n, true);
@@ -228,6 +233,7 @@ void Cluster::run_beside(SimNode& n, ServiceNum service, server::ReadBeside&& re
   after(delay(p_.disk_mean_ns), [this, &n, life = n.life, service, job] {
     const auto apart = n.aparts.find(service);
     if (!n.up || n.life != life || apart == n.aparts.end() || !apart->second.lane) return;
+    const CheckScope scope(n.checks.get());
     const bool is_over = faulty_ && faults_.chance(0.01);
     std::vector<server::QueryDone> done(1);
     const rsm::Patience patience{0, [is_over] { return is_over; }};
@@ -252,6 +258,7 @@ void Cluster::run_snapshot_lane(SimNode& n) {
   n.snapshot_busy = true;
   after(lane_time(n, p_.disk_mean_ns * 2, {0.002, 300, 300}), [this, &n, life] {
     if (!n.up || n.life != life) return;
+    const CheckScope scope(n.checks.get());
     server::SnapshotJob job = std::move(n.snapshot_jobs.front());
     n.snapshot_jobs.pop_front();
     auto done =

@@ -72,8 +72,10 @@ NodeHarness::~NodeHarness() {
 
 void NodeHarness::start(uint64_t id) {
   Machine& m = at(id);
+  m.begin();
+  const CheckScope scope(m.checks.get());
   std::vector<std::string> notes;
-  auto dir = server::open_data_dir(m.disk, m.options, *m.random, &notes);
+  auto dir = server::open_data_dir(*m.files, m.options, *m.random, &notes);
   if (!dir) return give_up(dir.status().text());
   m.lines.insert(m.lines.end(), notes.begin(), notes.end());
   m.dir = std::move(*dir);
@@ -86,7 +88,7 @@ void NodeHarness::start(uint64_t id) {
     return now_.ns / kNsPerMs + (ahead == wall_ahead_ms.end() ? 0 : ahead->second);
   };
   notes.clear();
-  const Status leapt = server::leap_if_marked(m.disk, m.options.data_dir, *m.dir, *m.watch,
+  const Status leapt = server::leap_if_marked(*m.files, m.options.data_dir, *m.dir, *m.watch,
                                               environment.wall_ms(), &*image, &notes);
   if (!leapt.is_ok()) return give_up(leapt.text());
   m.lines.insert(m.lines.end(), notes.begin(), notes.end());
@@ -257,6 +259,7 @@ bool NodeHarness::run_aparts(Machine& m) {
 bool NodeHarness::drive(uint64_t id) {
   Machine& m = at(id);
   if (!m.node) return false;
+  const CheckScope scope(m.checks.get());
   bool worked = false;
   if (now_ >= m.node->next_deadline()) m.node->tick(now_);
   take_effects(id);
@@ -277,6 +280,7 @@ void NodeHarness::deliver_due() {
     wire_.pop_front();
     Machine& to = at(f.to);
     if (!to.node || to.isolated || at(f.from).isolated) continue;
+    const CheckScope scope(to.checks.get());
     to.node->peer_frame(f.frame, now_);
   }
 }
@@ -335,7 +339,10 @@ server::AdminResult NodeHarness::admin(uint64_t id, const std::string& verb,
                                        const std::string& args) {
   Machine& m = at(id);
   const uint64_t token = ++admin_tokens_;
-  m.node->admin(token, verb, args, now_);
+  {
+    const CheckScope scope(m.checks.get());
+    m.node->admin(token, verb, args, now_);
+  }
   if (!run_until([&] { return m.admin_replies.contains(token); }, 5 * kNsPerSecond))
     return {{RAFTCS_ERR_TIMED_OUT, "the admin call was not answered"}, {}};
   return m.admin_replies[token];
@@ -347,6 +354,7 @@ net::ConnId NodeHarness::connect(uint64_t id) {
 }
 
 void NodeHarness::send(uint64_t id, net::ConnId conn, const Bytes& frame) {
+  const CheckScope scope(at(id).checks.get());
   if (up(id)) node(id).client_frame(conn, frame, now_, keys[conn]);
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/core/library_record.hpp"
+#include "sys/gated_file_system.hpp"
 
 namespace raftcs::test {
 namespace {
@@ -16,16 +17,21 @@ void move_to(Jobs* waiting, std::vector<typename Jobs::value_type>& jobs) {
 
 }  // namespace
 
+void NodeProcess::begin() {
+  checks = std::make_shared<CheckSink>();
+  files = sys::gate_writes({&disk, [](const sys::FileSystem*) {}}, checks);
+}
+
 void NodeProcess::begin_lanes(std::unique_ptr<sim::LedgerTypes> with, const rsm::Limits& limits) {
   limits_ = limits;
   types = std::move(with);
   types->install(plugin);
   types->load();
   log_lane = std::make_unique<server::LogLane>(*dir, options.lane_bounds);
-  watch = std::make_unique<server::ApplyWatch>(*types, disk, options.data_dir,
+  watch = std::make_unique<server::ApplyWatch>(*types, *files, options.data_dir,
                                                options.storage_bounds.history_entries);
   apply_lane = std::make_unique<server::ApplyLane>(*dir, *watch, limits_, options.lane_bounds);
-  snapshot_lane = std::make_unique<server::SnapshotLane>(*dir, disk, options.data_dir);
+  snapshot_lane = std::make_unique<server::SnapshotLane>(*dir, *files, options.data_dir);
 }
 
 void NodeProcess::begin_node(raft::BootImage image, server::NodeEnvironment environment, Mono now) {
@@ -47,7 +53,7 @@ void NodeProcess::take_jobs(server::NodeEffects* effects) {
     Apart& apart = aparts[service];
     if (!apart.lane)
       apart.lane = std::make_unique<server::ServiceExecutor>(
-          service, *types, limits_, options.lane_bounds, disk, options.data_dir);
+          service, *types, limits_, options.lane_bounds, *files, options.data_dir);
     apart.lane->expect(job);
     apart.jobs.push_back(std::move(job));
   }

@@ -8,6 +8,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/check_sink.hpp"
 #include "base/prng.hpp"
 #include "server/lanes/apply_lane.hpp"
 #include "server/lanes/log_lane.hpp"
@@ -29,7 +30,8 @@ class SeededRandom final : public sys::RandomSource {
 };
 
 struct NodeProcess {
-  // Requires: `dir` has been opened on `disk`.
+  void begin();  // forgets the failed checks of the previous process
+  // Requires: `dir` has been opened on `files`.
   void begin_lanes(std::unique_ptr<sim::LedgerTypes> with, const rsm::Limits& limits);
   void begin_node(raft::BootImage image, server::NodeEnvironment environment, Mono now);
   void take_jobs(server::NodeEffects* effects);
@@ -39,6 +41,10 @@ struct NodeProcess {
   sim::SimDisk disk;
   std::unique_ptr<SeededRandom> random;
   uint32_t plugin = 1;  // the highest behaviour version of the ledger's file on the disk
+
+  // The owner calls the node and its workers in a CheckScope of `checks`.
+  std::shared_ptr<CheckSink> checks;
+  std::unique_ptr<sys::FileSystem> files;  // `disk`, until a check fails
 
   // These are null while the process is not running.
   std::unique_ptr<storage::DataDir> dir;

@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check_sink.hpp"
 #include "rsm/services.hpp"
 #include "server/core/jobs.hpp"
 #include "server/lanes/worker.hpp"
@@ -57,7 +58,7 @@ class QueryThreads {
     std::string no_more;  // if no thread can start, the existing ones or the caller run the queries
     (void)rsm::guarded(&no_more, [this] {
       while (threads_.size() < threads_max_ && threads_.size() - busy_ < queue_.size())
-        threads_.emplace_back([this] { loop(); });
+        threads_.emplace_back(inherit_checks([this] { loop(); }));
       return RAFTCS_OK;
     });
     while (threads_.empty() && !queue_.empty()) run_next(lock);

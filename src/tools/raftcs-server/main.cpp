@@ -5,8 +5,8 @@
 // "ready id=.. client=.. peer=..", with "witness=1" behind it if it is one, once the node serves;
 // scripts wait for it.
 //
-// Exit codes: 0 stopped cleanly, 1 could not start, or a second signal ended it, 2 command line or
-// settings.
+// Exit codes: 0 stopped cleanly, 1 could not start, an internal check had failed, or a second
+// signal ended it, 2 command line or settings.
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -108,6 +108,7 @@ class Daemon {
     }
     close(events);
     leave_at_next_signal();
+    if (!failure_.empty()) throw Failure(tools::kFailed, "stopped after a failure: " + failure_);
     tools::log_line(RAFTCS_LOG_INFO, "stopped");
   }
 
@@ -146,6 +147,7 @@ class Daemon {
         check_health();
         break;
       case RAFTCS_EVENT_CLOSED:
+        failure_ = event.text();
         closed_ = true;
         break;
       default:
@@ -170,6 +172,7 @@ class Daemon {
   raftcs_status_t health_ = RAFTCS_OK;
   int64_t stopping_at_ms_ = 0;  // 0: not
   bool closed_ = false;
+  std::string failure_;  // from the CLOSED event; empty after a clean stop
 };
 
 void print_ready(const raftcs::Server& server) {

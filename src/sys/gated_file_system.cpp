@@ -1,0 +1,105 @@
+// gated_file_system.cpp: see gated_file_system.hpp.
+#include "sys/gated_file_system.hpp"
+
+#include <utility>
+
+namespace raftcs::sys {
+namespace {
+
+class GatedFile final : public File {
+ public:
+  GatedFile(std::unique_ptr<File> file, std::shared_ptr<const CheckSink> checks)
+      : file_(std::move(file)), checks_(std::move(checks)) {}
+
+  Status write_at(uint64_t offset, const void* data, size_t bytes) override {
+    RCS_TRY(checks_->status());
+    return file_->write_at(offset, data, bytes);
+  }
+  Status write_pieces_at(uint64_t offset, const std::vector<Piece>& pieces) override {
+    RCS_TRY(checks_->status());
+    return file_->write_pieces_at(offset, pieces);
+  }
+  Result<bool> write_direct_at(uint64_t offset, const std::vector<Piece>& pieces) override {
+    RCS_TRY(checks_->status());
+    return file_->write_direct_at(offset, pieces);
+  }
+  Result<bool> write_zeros_direct_at(uint64_t offset, uint64_t bytes) override {
+    RCS_TRY(checks_->status());
+    return file_->write_zeros_direct_at(offset, bytes);
+  }
+  Status sync_data() override {
+    RCS_TRY(checks_->status());
+    return file_->sync_data();
+  }
+  Status truncate(uint64_t bytes) override {
+    RCS_TRY(checks_->status());
+    return file_->truncate(bytes);
+  }
+
+  Result<size_t> read_at(uint64_t offset, void* out, size_t bytes) override {
+    return file_->read_at(offset, out, bytes);
+  }
+  void write_back(uint64_t offset, uint64_t bytes) override { file_->write_back(offset, bytes); }
+  Status lock_shared() override { return file_->lock_shared(); }
+  bool lock_alone() override { return file_->lock_alone(); }
+  Result<uint64_t> size() override { return file_->size(); }
+  Status drop_cache() override { return file_->drop_cache(); }
+
+ private:
+  const std::unique_ptr<File> file_;
+  const std::shared_ptr<const CheckSink> checks_;
+};
+
+class GatedFileSystem final : public FileSystem {
+ public:
+  GatedFileSystem(std::shared_ptr<FileSystem> files, std::shared_ptr<const CheckSink> checks)
+      : files_(std::move(files)), checks_(std::move(checks)) {}
+
+  Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
+    if (mode == OpenMode::create) RCS_TRY(checks_->status());
+    RCS_ASSIGN(file, files_->open(path, mode));
+    return std::unique_ptr<File>(std::make_unique<GatedFile>(std::move(file), checks_));
+  }
+  Status make_directories(const std::string& path) override {
+    RCS_TRY(checks_->status());
+    return files_->make_directories(path);
+  }
+  Status rename(const std::string& from, const std::string& to) override {
+    RCS_TRY(checks_->status());
+    return files_->rename(from, to);
+  }
+  Status remove(const std::string& path) override {
+    RCS_TRY(checks_->status());
+    return files_->remove(path);
+  }
+  Status sync_directory(const std::string& path) override {
+    RCS_TRY(checks_->status());
+    return files_->sync_directory(path);
+  }
+
+  Result<bool> exists(const std::string& path) override { return files_->exists(path); }
+  Result<std::vector<std::string>> list(const std::string& directory) override {
+    return files_->list(directory);
+  }
+  Result<uint64_t> free_bytes(const std::string& path) override { return files_->free_bytes(path); }
+  bool overwrites_in_place(const std::string& path) override {
+    return files_->overwrites_in_place(path);
+  }
+  uint64_t boot() override { return files_->boot(); }
+  Result<std::unique_ptr<Lock>> lock(const std::string& directory) override {
+    return files_->lock(directory);
+  }
+
+ private:
+  const std::shared_ptr<FileSystem> files_;
+  const std::shared_ptr<const CheckSink> checks_;
+};
+
+}  // namespace
+
+std::unique_ptr<FileSystem> gate_writes(std::shared_ptr<FileSystem> files,
+                                        std::shared_ptr<const CheckSink> checks) {
+  return std::make_unique<GatedFileSystem>(std::move(files), std::move(checks));
+}
+
+}  // namespace raftcs::sys

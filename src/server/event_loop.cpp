@@ -156,6 +156,7 @@ Mono RealServer::next_deadline() const {
 // frame. Waking the core costs more than an iteration, so an idle worker runs the iteration itself.
 // Timers that are due are left to the core, which reads its frames first.
 void RealServer::hand_over(bool lane_is_busy) {
+  const CheckScope scope(checks_.get());  // the thread may belong to the application
   std::unique_lock lock(turn_mutex_, std::defer_lock);
   if (!lane_is_busy && lock.try_lock() && !finished_ && sys::mono_now() < next_deadline()) {
     std::vector<net::ServerInput> none;

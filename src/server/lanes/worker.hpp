@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check_sink.hpp"
 #include "sys/callback_thread.hpp"
 #include "sys/clock.hpp"
 #include "sys/semaphore.hpp"
@@ -44,7 +45,7 @@ class Worker {
         quiet_ms_(quiet_ms),
         run_(std::move(run)),
         idle_(std::move(idle)),
-        thread_([this] { loop(); }) {}
+        thread_(inherit_checks([this] { loop(); })) {}
   ~Worker() { stop(); }
 
   // `may_wait`: a thread that was busy a moment ago finds them by itself, within `quiet_ms`.

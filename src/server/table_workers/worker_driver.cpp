@@ -18,10 +18,10 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
 
   void start() {
     const std::lock_guard lock(mutex_);
-    active_ = std::thread([self = shared_from_this()] {
+    active_ = std::thread(inherit_checks([self = shared_from_this()] {
       prepare_thread(self->thread_name_);
       self->drive();
-    });
+    }));
   }
 
   void post(RunTables&& run) {
@@ -120,14 +120,14 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
 
   // Requires: mutex_.
   void start_standby(DurationNs timeout_ns) {
-    standby_ = std::thread([self = shared_from_this(), timeout_ns] {
+    standby_ = std::thread(inherit_checks([self = shared_from_this(), timeout_ns] {
       prepare_thread("rcs-standby");
       if (std::optional<TablesRan> missed = self->await_missed_deadline(timeout_ns)) {
         prepare_thread(self->thread_name_);
         self->callbacks_.report(std::move(*missed));
         self->drive();
       }
-    });
+    }));
   }
 
   // No batch has to wake the standby: one that starts while it sleeps has a later deadline than

@@ -266,7 +266,8 @@ enum raftcs_sql_mode {
   RAFTCS_SQL_MODE_DEFERRED = 2,
   /* For the BEGIN, COMMIT and ROLLBACK of a driver that begins transactions by itself. Without a
    * transaction, COMMIT and ROLLBACK do nothing. But after a failed COMMIT, another one sends the
-   * transaction again or fails: it never succeeds without those changes. */
+   * transaction again or fails: it never succeeds without those changes. Within a transaction,
+   * BEGIN IMMEDIATE takes the write lock for the rest of it. */
   RAFTCS_SQL_MODE_IMPLICIT = 3
 };
 

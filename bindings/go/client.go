@@ -95,6 +95,9 @@ func (o Options) companion() Options {
 			own.Settings[name] = value
 		}
 	}
+	if own.Settings["client.expiry"] == "renew_any" { // a subscriber must notice a restore
+		own.Settings["client.expiry"] = "renew"
+	}
 	return own
 }
 

@@ -8,8 +8,8 @@ const shared = new Map(); // settings, as text -> { client, users }
 
 /** A client for these settings, and what gives it back. */
 function takeClient(config) {
-  // A connection goes on in a new session when its own has expired: it has nothing in it.
-  const settings = { 'client.expiry': 'renew', ...settingsOf(config) };
+  // A connection goes on in a new session after an expiry or a restore: it has nothing in it.
+  const settings = { 'client.expiry': 'renew_any', ...settingsOf(config) };
   const pairs = Object.entries(settings).map(([name, value]) => [name, String(value)]);
   const name = JSON.stringify(pairs.sort());
   if (!shared.has(name)) shared.set(name, { client: new Client(settings), users: 0 });

@@ -125,7 +125,8 @@ Result<client::SessionOptions> session_options(const config::Config& v) {
   o.reads_from = config::full_address(v.text("client.reads_from"));
   // Automatic means: when the caller takes the event (client.cpp), so the engine is told.
   o.manual_ack = true;
-  o.renew_on_expiry = v.text("client.expiry") == "renew";
+  o.renew_on_expiry = v.text("client.expiry") != "report";
+  o.renew_on_new_cluster = v.text("client.expiry") == "renew_any";
   return o;
 }
 

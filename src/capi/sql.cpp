@@ -90,7 +90,9 @@ int raftcs_sql::connect(capi::OwnConfig config, raftcs_queue_t* queue,
   raftcs_error_t* error = nullptr;
   raftcs_client_t* made = nullptr;
   // A SQL session holds no state that the application would miss, so renew it when it expires.
-  raftcs_status_t status = raftcs_config_set(config.get(), "client.expiry", "renew", &error);
+  // Only a change feed, which has a queue, must report a restore.
+  raftcs_status_t status =
+      raftcs_config_set(config.get(), "client.expiry", queue ? "renew" : "renew_any", &error);
   if (status == RAFTCS_OK) status = raftcs_client_create(config.get(), queue, 0, &made, &error);
   out_client->reset(made);
   if (status == RAFTCS_OK) status = raftcs_client_open(made);

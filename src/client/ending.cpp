@@ -27,7 +27,9 @@ void Core::lose(Session& s, raftcs_status_t status, const std::string& text, Fat
     finish_close(s, fate, now);
     return;
   }
-  const bool renew = s.options.renew_on_expiry && status == RAFTCS_ERR_SESSION_EXPIRED;
+  const bool moves = s.options.renew_on_new_cluster && s.options.cluster.is_zero() &&
+                     status == RAFTCS_ERR_WRONG_CLUSTER;
+  const bool renew = moves || (s.options.renew_on_expiry && status == RAFTCS_ERR_SESSION_EXPIRED);
   detach(s, fate, now);
   end_all_commands(s, status, text, renew);
   if (!renew) end_calls(s, status, text.c_str(), false);
@@ -44,6 +46,7 @@ void Core::lose(Session& s, raftcs_status_t status, const std::string& text, Fat
     set_state(s, SessionState::disconnected);
     return;
   }
+  if (moves) s.who.cluster = {};
   start_new(s);
   set_state(s, SessionState::connecting_new);
   s.search.spend_credit();  // a cluster that expires sessions at once is met with backoff

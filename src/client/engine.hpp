@@ -61,6 +61,7 @@ struct SessionOptions {
   std::string reads_from;              // if set, queries go to this endpoint and no other
   bool manual_ack = false;             // of server-started requests
   bool renew_on_expiry = false;        // open a new session instead of staying lost
+  bool renew_on_new_cluster = false;   // the same after WRONG_CLUSTER, unless `cluster` is set
   uint32_t unacked_pushes_max = 10'000;  // manual mode: undelivered + unacknowledged
 };
 

@@ -36,6 +36,10 @@ Turn Connection::run(const Bytes& statements, const Moment& now, raftcs_sql_mode
   if (commits && protocol_.in_transaction()) return note_commit(commit(statements, now, wanted));
   if (is_implicit && !protocol_.in_transaction() && (commits || control.kind == Kind::kRollback))
     return protocol_.done();
+  if (is_implicit && protocol_.in_transaction() && control.kind == Kind::kBeginLocked) {
+    protocol_.now_ = now;
+    return protocol_.transaction_->is_locked() ? protocol_.done() : protocol_.lock();
+  }
   return protocol_.run(statements, now, is_implicit ? RAFTCS_SQL_MODE_ATOMIC : mode);
 }
 

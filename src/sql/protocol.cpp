@@ -31,6 +31,15 @@ bool changes_rows(const Statement& statement) {
   return verb == "inse" || verb == "repl" || verb == "upda" || verb == "dele" || verb == "with";
 }
 
+// The service refuses these too, but reports a mismatch of two equal counts.
+std::optional<std::string> too_many_parameters(const Bytes& packed) {
+  const uint32_t count = wire::MsgpackIn(packed).read_array("parameters");  // 0 for a map
+  if (count <= kParametersMax) return {};
+  return "too many SQL variables: the statement has " + std::to_string(count) +
+         " parameters, and the limit is " + std::to_string(kParametersMax) +
+         ". Split it into several statements";
+}
+
 // After OR FAIL: [statement, code, message, false, [changes, last_id]]
 std::optional<ResultHead> kept_rows(const Answer& answer) {
   if (answer.status != RAFTCS_OK || answer.app_code != kRefused) return {};
@@ -110,6 +119,13 @@ Turn Protocol::run(const Bytes& statements, const Moment& now, raftcs_sql_mode m
     const size_t begin = in.position();
     for (uint32_t i = 1; i < fields; ++i) in.skip("parameters");
     one.parameters = statements.view().substr(begin, in.position() - begin);
+    if (one.parameters.size() > kParametersMax) {
+      if (auto text = too_many_parameters(statements.slice(begin, one.parameters.size()))) {
+        Turn turn = refuse(RAFTCS_SQL_ERROR, std::move(*text));
+        turn.statement = static_cast<uint32_t>(asked.size());
+        return turn;
+      }
+    }
     one.has_parameters =
         one.parameters != "\x90" && one.parameters != "\x80" && one.parameters != "\xc0";
     if (fields != 2) in.fail("statement", "has not two parts: its text and its parameters");

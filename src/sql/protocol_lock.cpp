@@ -102,7 +102,7 @@ Turn Protocol::lock() {
 }
 
 Turn Protocol::locked() {
-  Turn turn = begin(false);
+  Turn turn = transaction_ ? done() : begin(false);
   transaction_->lock = wait_.kind;
   return turn;
 }
@@ -110,7 +110,7 @@ Turn Protocol::locked() {
 // With an older service, COMMIT may be a conflict, as after BEGIN.
 Turn Protocol::not_locked(Turn why) {
   if (why.code != RAFTCS_ERR_UNSUPPORTED) return why;
-  if (wait_.kind == Lock::kAdvisory) return begin(false);
+  if (wait_.kind == Lock::kAdvisory) return transaction_ ? done() : begin(false);
   return acquire(Lock::kAdvisory, &Protocol::locked, &Protocol::not_locked);
 }
 

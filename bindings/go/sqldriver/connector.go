@@ -15,7 +15,7 @@ import (
 //	db := sql.OpenDB(sqldriver.Connector{Client: client, Service: "shop"})
 //
 // The program closes the client after the database. The client should have the setting
-// client.expiry = renew: else a session that was lost is lost for the database, too, until the
+// client.expiry = renew_any: else a session that was lost is lost for the database, too, until the
 // program calls Reopen.
 type Connector struct {
 	Client  *raftcs.Client

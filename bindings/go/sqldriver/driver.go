@@ -58,7 +58,7 @@ func (d Driver) OpenConnector(name string) (driver.Connector, error) { return op
 func openNamed(name string) (*named, error) {
 	// What a client loses with its session, no connection would miss.
 	found := &named{users: 1, options: raftcs.Options{
-		Settings: map[string]string{"client.expiry": "renew"}}}
+		Settings: map[string]string{"client.expiry": "renew_any"}}}
 	place, query, _ := strings.Cut(name, "?")
 	// The slashes of tcp://host:port are none before a service.
 	if slash := strings.LastIndexByte(place, '/'); slash == 0 || slash > 0 && place[slash-1] != '/' {

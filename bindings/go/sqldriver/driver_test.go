@@ -32,7 +32,7 @@ func TestANameHasServersAServiceAndOptions(t *testing.T) {
 	}
 	found, err := openNamed("/shop?timeout=59999001us&stale=true&client.endpoints=a%3A1")
 	settings := map[string]string{"client.request.timeout_ms": "60000", "client.endpoints": "a:1",
-		"client.expiry": "renew"}
+		"client.expiry": "renew_any"}
 	if err != nil || !found.Stale || !reflect.DeepEqual(found.options.Settings, settings) {
 		t.Error(found, err)
 	}

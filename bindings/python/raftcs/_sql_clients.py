@@ -21,11 +21,11 @@ Kind = TypeVar("Kind")
 
 
 def with_renewal(source: Source) -> Union[Config, Settings]:
-    """A connection goes on in a new session when its own has expired: nothing is in it that a
-    program would miss. A Config is as the program wants it."""
+    """A connection goes on in a new session when its own has expired, or after a restore: nothing
+    is in it that a program would miss. A Config is as the program wants it."""
     if isinstance(source, Config):
         return source
-    settings: Dict[str, object] = {"client.expiry": "renew"}
+    settings: Dict[str, object] = {"client.expiry": "renew_any"}
     settings.update(settings_of(source))
     return settings
 

@@ -10,7 +10,7 @@ from typing import Any, Callable, Generic, List, NoReturn, Optional, TypeVar
 
 from ._base import BaseClient
 from ._sql_ffi import SQL_SAW_CHANGES, SQL_SAW_END, SQL_SAW_LAST_ID
-from ._sql_protocol import Talk
+from ._sql_protocol import Found, Talk
 from ._sql_rows import Result
 from ._sql_session import LEGACY_TRANSACTION_CONTROL, Session
 from ._sql_text import statement_of
@@ -46,8 +46,11 @@ class BaseConnection:
     _client: Optional[BaseClient] = None
 
     def __init__(self, service: str, timeout: Optional[float], detect_types: int,
-                 isolation_level: Optional[str], lock_timeout: float, late_errors: bool = False,
-                 stale: bool = False, autocommit: int = LEGACY_TRANSACTION_CONTROL) -> None:
+                 isolation_level: Optional[str], lock_timeout: Optional[float],
+                 late_errors: bool = False, stale: bool = False,
+                 autocommit: int = LEGACY_TRANSACTION_CONTROL) -> None:
+        if lock_timeout is None:
+            lock_timeout = LOCK_TIMEOUT_S if timeout is None else timeout
         self.service = service
         self.timeout = timeout
         self.stale = stale
@@ -56,6 +59,10 @@ class BaseConnection:
         self._row_factory: RowFactory = None
         self._session = Session(checked_level(isolation_level), lock_timeout, late_errors)
         next(self._session.set_autocommit(autocommit), None)  # sends nothing
+
+    def _check_initialized(self) -> None:
+        if not hasattr(self, "_session"):
+            raise sqlite3.ProgrammingError("Base Connection.__init__ not called.")
 
     def _check(self) -> None:
         if self._client is None:
@@ -113,7 +120,11 @@ class BaseConnection:
 class BaseCursor(Generic[Owner]):
     """The result of a statement, and how far it has been read."""
 
+    _is_converting = False  # an adapter, a converter or a generator of parameters is running
+
     def __init__(self, connection: Owner) -> None:
+        if self._is_converting:
+            self._check_idle()
         if not isinstance(connection, BaseConnection):
             raise TypeError(f"a connection is expected, not {type(connection).__name__}")
         connection._check()
@@ -130,7 +141,22 @@ class BaseCursor(Generic[Owner]):
         self._last_id = 0  # before that
         self._is_closed = False
 
+    def _check_idle(self) -> None:
+        if not hasattr(self, "connection"):
+            raise sqlite3.ProgrammingError("Base Cursor.__init__ not called.")
+        if self._is_converting:
+            raise sqlite3.ProgrammingError("Recursive use of cursors not allowed.")
+
+    def _convert(self, function: Callable[..., Found], *arguments: Any) -> Found:
+        """Runs code of the program, which must not replace this cursor's result meanwhile."""
+        self._is_converting = True
+        try:
+            return function(*arguments)
+        finally:
+            self._is_converting = False
+
     def _check(self) -> None:
+        self._check_idle()
         self.connection._check()
         if self._is_closed:
             raise sqlite3.ProgrammingError("Cannot operate on a closed cursor.")
@@ -139,7 +165,7 @@ class BaseCursor(Generic[Owner]):
         self._begin(sql)
         session = self.connection._session
         before = session.last_id
-        result = yield from session.execute(sql, plain(parameters, sql), name)
+        result = yield from session.execute(sql, self._convert(plain, parameters, sql), name)
         self._id_of = result
         self._last_id = before
         self._show(result)
@@ -148,8 +174,9 @@ class BaseCursor(Generic[Owner]):
 
     def _execute_many(self, sql: str, many: Any, name: Optional[str]) -> Talk[None]:
         self._begin(sql)
+        values = (plain(each, sql) for each in many)
         self._result = yield from self.connection._session.execute_many(
-            sql, (plain(each, sql) for each in many), name)
+            sql, iter(lambda: self._convert(next, values, None), None), name)
         self._register([self._result, self._id_of] if self._id_of else [self._result])
 
     def _register(self, results: List[Result]) -> None:
@@ -198,7 +225,9 @@ class BaseCursor(Generic[Owner]):
                 self._is_at_end = True
                 self.connection._session.see(result, SQL_SAW_END)
             return end
-        row = self._reader.row(result.rows[self._at])
+        row, text_factory = result.rows[self._at], self.connection.text_factory
+        if self._reader.converts or text_factory is not str:
+            row = self._convert(self._reader.row, row, text_factory)
         self._at += 1
         result.fetched = result.before + self._at
         self.connection._session.see(result, 0)
@@ -221,8 +250,7 @@ class BaseCursor(Generic[Owner]):
 
     def _show(self, result: Result) -> None:
         self._result, self._at = result, 0
-        self._reader = Reader(result.columns, self.connection.detect_types,
-                              self.connection.text_factory, result.is_utf8)
+        self._reader = Reader(result.columns, self.connection.detect_types, result.is_utf8)
 
     def _rest(self, limit: Optional[int]) -> List[Any]:
         """Of the rows that are here."""
@@ -253,9 +281,12 @@ def pause_s(attempt: int) -> float:
 
 def checked_level(level: Optional[str]) -> Optional[str]:
     """A value of isolation_level."""
-    if level is not None and not isinstance(level, str):
+    if level is None:
+        return None
+    if not isinstance(level, str):
         raise TypeError("isolation_level must be str or None")
-    if level is not None and level.upper() not in LEVELS:
+    level = str.upper(level)
+    if level not in LEVELS:
         raise ValueError("isolation_level string must be '', 'DEFERRED', 'IMMEDIATE', or "
                          "'EXCLUSIVE'")
     return level

@@ -94,6 +94,8 @@ class Session:
 
     def execute_script(self, script: str, name: Optional[str] = None) -> Talk[None]:
         """With a name the script is one command."""
+        if "\0" in script:
+            raise ValueError("embedded null character")
         if name is None:
             if self._is_legacy and self.in_transaction:
                 yield from self.commit()
@@ -122,12 +124,13 @@ class Session:
         if name is not None and (self.in_transaction or statement.kind != ffi.SQL_KIND_COMMAND):
             raise ProgrammingError("an idempotency key needs a write statement outside of a "
                                    "transaction")
+        if self._is_early and statement.changes and self.isolation_level in LOCKING:
+            yield from self.begin(True, ffi.SQL_MODE_IMPLICIT)
         if statement.changes or statement.kind >= ffi.SQL_KIND_BEGIN:
             self._is_early = False
         begins = name is None and self._begins(statement)
         if begins:
-            yield from self.begin(str(self.isolation_level).upper() in LOCKING,
-                                  ffi.SQL_MODE_IMPLICIT)
+            yield from self.begin(self.isolation_level in LOCKING, ffi.SQL_MODE_IMPLICIT)
         all_values = list(packed)  # after BEGIN, because a generator may read the database
         if not all_values:
             return Result()
@@ -244,7 +247,8 @@ class Session:
         return self._control("BEGIN IMMEDIATE" if locks else "BEGIN", mode)
 
     def begin_early(self) -> None:
-        """Begins a transaction for a program that expects none before its first change of rows."""
+        """Begins a transaction for a program that expects none before its first change of rows.
+        If the isolation level asks for the lock, that change takes it."""
         next(self.begin(), None)
         self._is_early = True
 

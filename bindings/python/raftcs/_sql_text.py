@@ -41,6 +41,8 @@ def statements(script: str) -> Iterator[Tuple[int, str]]:
 @lru_cache(maxsize=1024)
 def statement_of(sql: str) -> Statement:
     """Programs have few texts, and run them often."""
+    if "\0" in sql:
+        raise ProgrammingError("the query contains a null character")
     (kind, text), *others = list(statements(sql)) or [(ffi.SQL_KIND_COMMAND, "")]
     if others:
         raise ProgrammingError("You can only execute one statement at a time.")

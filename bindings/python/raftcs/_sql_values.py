@@ -24,9 +24,7 @@ _NAMED = re.compile(r"[:@$](\w+)")
 
 def plain(parameters: Parameters, sql: str) -> Plain:
     """What can travel, of what the program gives."""
-    if isinstance(parameters, (list, tuple)):
-        return [_plain(value, number) for number, value in enumerate(parameters, 1)]
-    if isinstance(parameters, Mapping):
+    if not isinstance(parameters, (list, tuple)) and isinstance(parameters, Mapping):
         found = {}
         for name in _NAMED.findall(sql):
             try:
@@ -58,41 +56,43 @@ class Reader:
     """Makes Python values of the rows of one result."""
 
     def __init__(self, columns: Sequence[Column] = (), detect_types: int = 0,
-                 text_factory: Callable[[bytes], Any] = str, is_utf8: bool = True) -> None:
-        self._text = None if text_factory is str else text_factory
+                 is_utf8: bool = True) -> None:
         self._converters: List[Optional[Converter]] = []
-        names = []
+        self._names: List[str] = []
         for name, declared in columns:
             converter = None
             if detect_types & PARSE_COLNAMES:
                 bracketed = re.search(r"\[([^\]]*)\]", name)
                 converter = _converters.get(bracketed[1].upper()) if bracketed else None
-                name = name.split(" [")[0]
+                name = re.split(r" ?\[", name, maxsplit=1)[0]
             if converter is None and detect_types & PARSE_DECLTYPES and declared:
                 converter = _converters.get(re.split(r"[ (]", declared, maxsplit=1)[0].upper())
             self._converters.append(converter)
-            names.append(name)
-        self._simple = is_utf8 and self._text is None and not any(self._converters)
+            self._names.append(name)
+        self.converts = not is_utf8 or any(self._converters)  # even with the default text_factory
         self.description: Optional[Description] = tuple(
-            (name, None, None, None, None, None, None) for name in names) or None
+            (name, None, None, None, None, None, None) for name in self._names) or None
 
-    def row(self, values: Tuple[Value, ...]) -> Tuple[Any, ...]:
+    def row(self, values: Tuple[Value, ...], text_factory: Converter) -> Tuple[Any, ...]:
         """One row."""
-        return values if self._simple else tuple(map(self._value, values, self._converters))
+        return tuple([_value(value, name, converter, text_factory)
+                      for value, name, converter in zip(values, self._names, self._converters)])
 
-    def _value(self, value: Value, converter: Optional[Converter]) -> Any:
-        if value is None:
-            return None
-        if converter is not None:
-            raw = value if isinstance(value, bytes) else _as_text(value).encode()
-            return converter(raw) if raw else None
-        if isinstance(value, NotUtf8):
-            if self._text is None:
-                raise OperationalError(f"Could not decode to UTF-8: {bytes(value)!r}")
-            return self._text(bytes(value))
-        if self._text is not None and isinstance(value, str):
-            return self._text(value.encode())
-        return value
+
+def _value(value: Value, name: str, converter: Optional[Converter], text_factory: Converter) -> Any:
+    if value is None:
+        return None
+    if converter is not None:
+        raw = bytes(value) if isinstance(value, bytes) else _as_text(value).encode()
+        return converter(raw) if raw else None
+    if isinstance(value, NotUtf8):
+        if text_factory is str:
+            raise OperationalError(f"Could not decode to UTF-8 column '{name}' with text "
+                                   f"'{value.decode(errors='replace')}'")
+        return text_factory(bytes(value))
+    if text_factory is not str and isinstance(value, str):
+        return text_factory(value.encode())
+    return value
 
 
 def _as_text(value: Value) -> str:

@@ -20,8 +20,7 @@ from weakref import WeakKeyDictionary
 from ._base import Source
 from ._events import Reply
 from ._sql_clients import Shared, name_of, with_renewal
-from ._sql_cursor import (ATTEMPTS, LOCK_TIMEOUT_S, BaseConnection, BaseCursor, checked_level,
-                          pause_s)
+from ._sql_cursor import ATTEMPTS, BaseConnection, BaseCursor, checked_level, pause_s
 from ._sql_errors import Conflict
 from ._sql_protocol import Ask, Talk
 from ._sql_session import LEGACY_TRANSACTION_CONTROL
@@ -126,7 +125,7 @@ class AsyncConnection(BaseConnection):
 
     def __init__(self, config: Union[Source, AsyncClient], service: str, *,
                  timeout: Optional[float] = None, detect_types: int = 0,
-                 isolation_level: Optional[str] = "", lock_timeout: float = LOCK_TIMEOUT_S,
+                 isolation_level: Optional[str] = "", lock_timeout: Optional[float] = None,
                  stale: bool = False, autocommit: int = LEGACY_TRANSACTION_CONTROL) -> None:
         super().__init__(service, timeout, detect_types, isolation_level, lock_timeout, stale=stale,
                          autocommit=autocommit)

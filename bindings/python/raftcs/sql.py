@@ -9,20 +9,21 @@ asyncio.
 from __future__ import annotations
 
 import random
+import sqlite3
 import threading
 import time
 from sqlite3 import (PARSE_COLNAMES, PARSE_DECLTYPES, Binary, DatabaseError, DataError, Date, Error,
                      IntegrityError, InterfaceError, InternalError, NotSupportedError,
-                     OperationalError, ProgrammingError, Time, Timestamp, Warning, register_adapter,
-                     register_converter, sqlite_version, sqlite_version_info)
+                     OperationalError, PrepareProtocol, ProgrammingError, Time, Timestamp, Warning,
+                     adapt, adapters, complete_statement, converters, enable_callback_tracebacks,
+                     register_adapter, register_converter, sqlite_version, sqlite_version_info)
 from types import TracebackType
 from typing import (Any, Callable, Iterable, Iterator, List, Optional, Type, TypeVar, Union, cast)
 
 from ._base import Source
 from ._events import Reply
 from ._sql_clients import clients
-from ._sql_cursor import (ATTEMPTS, LOCK_TIMEOUT_S, BaseConnection, BaseCursor, checked_level,
-                          pause_s)
+from ._sql_cursor import ATTEMPTS, BaseConnection, BaseCursor, checked_level, pause_s
 from ._sql_errors import Conflict, OutcomeUnknown, ServiceError
 from ._sql_protocol import Ask, Talk
 from ._sql_session import LEGACY_TRANSACTION_CONTROL
@@ -35,15 +36,19 @@ __all__ = ["Binary", "Change", "Conflict", "Connection", "Cursor", "DataError", 
            "Date", "DateFromTicks", "Error", "Follower", "IntegrityError",
            "InterfaceError", "InternalError", "LEGACY_TRANSACTION_CONTROL",
            "NotSupportedError", "OperationalError",
-           "OutcomeUnknown", "PARSE_COLNAMES", "PARSE_DECLTYPES", "ProgrammingError",
+           "OutcomeUnknown", "PARSE_COLNAMES", "PARSE_DECLTYPES", "PrepareProtocol",
+           "ProgrammingError",
            "Row", "ServiceError", "Time", "TimeFromTicks", "Timestamp",
-           "TimestampFromTicks", "Warning", "apilevel", "connect", "paramstyle",
+           "TimestampFromTicks", "Warning", "adapt", "adapters", "apilevel", "complete_statement",
+           "connect", "converters", "enable_callback_tracebacks", "paramstyle",
            "register_adapter", "register_converter", "sqlite_version",
            "sqlite_version_info", "threadsafety"]
 
 apilevel = "2.0"
 paramstyle = "qmark"
 threadsafety = 1  # threads may share the module, but not connections
+# Result codes and limit categories, as far as this Python's sqlite3 has them.
+globals().update(item for item in vars(sqlite3).items() if item[0].startswith("SQLITE_"))
 
 
 def DateFromTicks(ticks: float) -> Date:
@@ -75,6 +80,7 @@ class Cursor(BaseCursor["Connection"]):
         With a `name`, such as "order-4711-pay", it takes effect at once, without a transaction, and
         runs once, whoever runs it again, from any process: each gets the first result, for a
         day."""
+        self._check()
         self.connection._talk(self._execute(sql, parameters, name))
         return self
 
@@ -82,6 +88,7 @@ class Cursor(BaseCursor["Connection"]):
                     name: Optional[str] = None) -> "Cursor":
         """Runs one statement that changes rows with each of the parameters. For `name` see
         execute."""
+        self._check()
         self.connection._talk(self._execute_many(sql, parameters, name))
         return self
 
@@ -117,6 +124,7 @@ class Cursor(BaseCursor["Connection"]):
 
     def close(self) -> None:
         """Forgets the result."""
+        self._check_idle()
         self.connection._check_thread()
         self._is_closed, self._result = True, None
 
@@ -134,12 +142,14 @@ class Connection(BaseConnection):
     """A database. The arguments are those of connect()."""
 
     _is_borrowed = False  # is the client one of those that connections share?
+    _thread: Optional[int] = None
 
     def __init__(self, config: Union[Source, Client] = None, service: str = "sql", *,
                  timeout: Optional[float] = None, detect_types: int = 0,
                  isolation_level: Optional[str] = "", check_same_thread: bool = True,
-                 lock_timeout: float = LOCK_TIMEOUT_S, late_errors: bool = False,
-                 stale: bool = False, autocommit: int = LEGACY_TRANSACTION_CONTROL) -> None:
+                 lock_timeout: Optional[float] = None, late_errors: bool = False,
+                 stale: bool = False, autocommit: int = LEGACY_TRANSACTION_CONTROL,
+                 cached_statements: int = 0) -> None:
         super().__init__(service, timeout, detect_types, isolation_level, lock_timeout, late_errors,
                          stale, autocommit)
         self._config = config
@@ -155,6 +165,7 @@ class Connection(BaseConnection):
         return clients.take(config)
 
     def _check_thread(self) -> None:
+        self._check_initialized()
         if self._thread not in (None, threading.get_ident()):
             raise ProgrammingError(
                 "SQLite objects created in a thread can only be used in that same thread. The "
@@ -200,7 +211,7 @@ class Connection(BaseConnection):
         """A new cursor; `factory` is a class that is derived from Cursor."""
         self._check()
         cursor = factory(self)
-        if not isinstance(cursor, Cursor):
+        if not issubclass(type(cursor), Cursor):
             raise TypeError(f"factory must return a cursor, not {type(cursor).__name__}")
         return cursor
 
@@ -257,6 +268,7 @@ class Connection(BaseConnection):
         """None: each statement takes effect by itself. Else a transaction begins before the first
         INSERT, UPDATE, DELETE or REPLACE; with IMMEDIATE or EXCLUSIVE it takes the lock. All levels
         are serializable."""
+        self._check_initialized()
         return self._session.isolation_level
 
     @isolation_level.setter
@@ -350,10 +362,11 @@ def connect(config: Union[Source, Client] = None, service: str = "sql", *,
 
     `config` has settings of a client, or only the addresses of servers; without it they are those
     of the variable RAFTCS_ENDPOINTS. Connections with the same settings share a client. It may also
-    be a raftcs.Client of your own. `timeout` is for each message, in seconds. detect_types,
-    isolation_level, autocommit, check_same_thread and factory are as in sqlite3.
+    be a raftcs.Client of your own. detect_types, isolation_level, autocommit, check_same_thread and
+    factory are as in sqlite3; cached_statements is ignored.
 
-    Writes and BEGIN IMMEDIATE wait up to `lock_timeout` seconds for the write lock.
+    As in sqlite3, writes and BEGIN IMMEDIATE wait up to `timeout` seconds for the write lock, or 5.
+    It also limits each message. `lock_timeout` sets the wait for the lock alone.
 
     With `stale` any member answers what only reads outside a transaction; what others have just
     written may be missing.

@@ -44,8 +44,14 @@ impl Options {
     /// For a session of the same program that is no worker, and reads for itself.
     pub(crate) fn companion(&self) -> Options {
         let is_own = |name: &str| name == "client.capabilities" || name == "client.push.ack";
-        let settings = self.settings.iter().filter(|(name, _)| !is_own(name)).cloned().collect();
-        Options { settings, session: None }
+        let mut own = Options { settings: self.settings.clone(), session: None };
+        own.settings.retain(|(name, _)| !is_own(name));
+        for (name, value) in &mut own.settings {
+            if name == "client.expiry" && value == "renew_any" {
+                *value = "renew".to_owned(); // a subscriber must notice a restore
+            }
+        }
+        own
     }
 
     /// Makes the client and starts to connect.

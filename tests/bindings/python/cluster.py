@@ -44,11 +44,11 @@ class Node:
         self.process = None
         self.lines = []
 
-    def start(self, members):
+    def start(self, members, flag="--cluster"):
         command = [os.environ["RAFTCS_SERVER_BIN"], "--id", str(self.id),
                    "--data", os.path.join(self.folder, f"node{self.id}"),
                    "--client-listen", self.endpoint, "--peer-listen", self.peer,
-                   "--plugins", os.environ["RAFTCS_PLUGINS_DIR"], "--cluster", members]
+                   "--plugins", os.environ["RAFTCS_PLUGINS_DIR"], flag, members]
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                         text=True, errors="replace")
         self._ready = queue.Queue()
@@ -112,6 +112,22 @@ class Cluster:
     def kill(self, number):
         """As a crash does it."""
         self.node(number).end(signal.SIGKILL)
+
+    def back_up(self) -> str:
+        """Returns the path of a new backup."""
+        path = os.path.join(self.folder, "backup")
+        program = os.path.join(os.path.dirname(os.environ["RAFTCS_SERVER_BIN"]), "raftcs")
+        subprocess.run([program, "-e", self.endpoints, "backup", path], check=True,
+                       stdout=subprocess.DEVNULL)
+        return path
+
+    def restore(self, backup: str) -> None:
+        """Replaces a cluster of one node with a new one at the same address."""
+        node, = self.nodes
+        self.kill(1)
+        shutil.rmtree(os.path.join(self.folder, "node1"))
+        node.start(backup, "--restore")
+        node.wait_ready()
 
     def __enter__(self):
         try:

@@ -3,6 +3,7 @@ import datetime
 import os
 import sys
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from decimal import Decimal
 
@@ -15,7 +16,7 @@ import raftcs
 cluster = Cluster(1)
 settings.configure(
     DATABASES={"default": {"ENGINE": "raftcs.frameworks.django", "NAME": "shop",
-                           "HOST": cluster.endpoints}},
+                           "HOST": cluster.endpoints, "OPTIONS": {"timeout": 60}}},
     INSTALLED_APPS=["django.contrib.contenttypes", "django.contrib.auth"],
     DEFAULT_AUTO_FIELD="django.db.models.AutoField", USE_TZ=True, TIME_ZONE="Europe/Berlin",
     PASSWORD_HASHERS=["django.contrib.auth.hashers.MD5PasswordHasher"])
@@ -83,6 +84,10 @@ class Queries(TestCase):
         self.assertEqual(connection.connection.execute(f"select ?{most}", [7] * most).fetchone(),
                          (7,))
 
+    def test_timeout_is_the_wait_for_the_lock(self) -> None:
+        connection.ensure_connection()
+        self.assertEqual(connection.connection.execute("pragma busy_timeout").fetchone(), (60_000,))
+
     def test_functions(self):
         for number in range(3):
             User.objects.create(username=f"user {number}")
@@ -106,6 +111,25 @@ class Transactions(TransactionTestCase):
             group.save()
         self.assertIsInstance(raised.exception.__cause__, raftcs.sql.Conflict)
         self.assertEqual(Group.objects.get().name, "two")
+
+    def test_plain_calls_never_conflict(self) -> None:
+        user = User.objects.create(username="shared")
+        group = Group.objects.create(name="shared")
+
+        def work(number: int) -> None:
+            try:
+                for step in range(8):
+                    Group.objects.create(name=f"brief {number} {step}")
+                    Group.objects.filter(name__startswith="brief").delete()
+                    User.objects.update_or_create(username=f"user {step}",
+                                                  defaults={"email": str(number)})
+                    user.groups.set([group] * (step % 2))
+            finally:
+                connection.close()
+
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(work, range(4)))
+        self.assertEqual((Group.objects.count(), User.objects.count()), (1, 9))
 
     def test_a_forked_process_gets_a_connection_of_its_own(self):
         Group.objects.create(name="parent")

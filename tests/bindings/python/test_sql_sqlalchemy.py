@@ -7,15 +7,23 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
+from cluster import Cluster
 from sql_service import OneServer
-from sqlalchemy import create_engine, exc, text
+from sqlalchemy import Column, Integer, create_engine, exc, orm, text
 from sqlalchemy.ext.asyncio import create_async_engine
 
 import raftcs.frameworks.sqlalchemy  # noqa: F401  (makes the dialect known)
 from raftcs import sql
 
 SUITE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sqlalchemy_suite")
+
+
+class Item(orm.declarative_base()):
+    __tablename__ = "item"
+    id = Column(Integer, primary_key=True)
+    owner = Column(Integer)
 
 
 class Suite(OneServer, unittest.TestCase):
@@ -51,6 +59,53 @@ class Suite(OneServer, unittest.TestCase):
             one.execute(text("update stock set n = :n"), {"n": n + 1})
         self.assertIsInstance(raised.exception.orig, sql.Conflict)
         engine.dispose()
+
+    def test_plain_calls_never_conflict(self) -> None:
+        engine = create_engine(self.address() + "?timeout=60")
+        self.addCleanup(engine.dispose)
+        Item.metadata.create_all(engine)
+
+        def work(number: int) -> int:
+            deleted = 0
+            with orm.Session(engine) as session:
+                for step in range(12):
+                    session.add(Item(owner=number))
+                    session.commit()
+                    if step % 2:  # a read that stays true
+                        session.query(Item).filter_by(owner=-1).all()
+                    deleted += session.query(Item).delete()
+                    session.commit()
+            return deleted
+
+        with ThreadPoolExecutor(4) as pool:
+            self.assertEqual(sum(pool.map(work, range(4))), 48)
+
+    def test_the_first_write_takes_the_lock_unless_optimistic(self) -> None:
+        address = self.address()
+        other = self.connect(address.rsplit("/", 1)[1], lock_timeout=0, isolation_level=None)
+        other.execute("create table t(x)")
+        for options in ({}, {"isolation_level": "OPTIMISTIC"}):
+            engine = create_engine(address, **options)
+            self.addCleanup(engine.dispose)
+            with engine.begin() as one:
+                one.execute(text("select 1"))
+                other.execute("insert into t values (1)")
+                one.execute(text("insert into t values (2)"))
+                if options:
+                    other.execute("insert into t values (3)")
+                else:
+                    self.assertRaisesRegex(sql.OperationalError, "locked", other.execute,
+                                           "insert into t values (3)")
+        self.assertEqual(other.execute("select count(*) from t").fetchone(), (5,))
+
+    def test_a_pool_continues_after_a_restore(self) -> None:
+        with Cluster(1) as cluster:
+            engine = create_engine(f"raftcs://{cluster.endpoints[len('tcp://'):]}/sql?timeout=60")
+            Item.metadata.create_all(engine)
+            cluster.restore(cluster.back_up())
+            with orm.Session(engine) as session:
+                self.assertEqual(session.query(Item).count(), 0)
+            engine.dispose()
 
     def test_asyncio(self):
         async def main():

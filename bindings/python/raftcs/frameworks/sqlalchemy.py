@@ -5,7 +5,8 @@ For asyncio it is create_async_engine("raftcs+aio://127.0.0.1:7001/shop"). More 
 package came in another way, import this module first.
 
 It is SQLite's dialect. What differs: each transaction begins with BEGIN, so what it only reads is
-part of it, too. Run it again when it ends with Conflict (`error.orig` of an OperationalError).
+part of it, too. If others change that before its first write, which takes the write lock, it ends
+with Conflict (`error.orig` of an OperationalError): run it again.
 """
 from __future__ import annotations
 
@@ -19,6 +20,7 @@ from sqlalchemy.util import await_only  # type: ignore[import]
 from .. import _ffi, aio_sql, sql
 from .._events import Reply
 from .._sql_protocol import Ask
+from .._sql_session import LOCKING
 
 GONE = (_ffi.ERR_FORKED, _ffi.ERR_CLOSED)
 
@@ -28,7 +30,7 @@ class Dialect(SQLiteDialect_pysqlite):  # type: ignore[misc]
 
     driver = "raftcs"
     supports_statement_cache = True
-    _isolation_lookup = {"SERIALIZABLE": "", "AUTOCOMMIT": None}
+    _isolation_lookup = {"SERIALIZABLE": "IMMEDIATE", "OPTIMISTIC": "", "AUTOCOMMIT": None}
 
     @classmethod
     def import_dbapi(cls) -> Any:
@@ -48,7 +50,7 @@ class Dialect(SQLiteDialect_pysqlite):  # type: ignore[misc]
         addresses = [hosts] if isinstance(hosts, str) else list(hosts)
         if url.host:
             addresses.append(f"{url.host}:{url.port}" if url.port else url.host)
-        options: Dict[str, Any] = {"check_same_thread": False}
+        options: Dict[str, Any] = {"check_same_thread": False, "isolation_level": "IMMEDIATE"}
         if url.database:
             options["service"] = url.database
         if "timeout" in url.query:
@@ -66,7 +68,7 @@ class Dialect(SQLiteDialect_pysqlite):  # type: ignore[misc]
         return list(self._isolation_lookup)
 
     def set_isolation_level(self, connection: Any, level: str) -> None:
-        """SERIALIZABLE or AUTOCOMMIT."""
+        """SERIALIZABLE, OPTIMISTIC (the same without the write lock) or AUTOCOMMIT."""
         name = level.replace("_", " ").upper()
         if name not in self._isolation_lookup:
             raise exc.ArgumentError(f"the isolation levels are {', '.join(self._isolation_lookup)}")
@@ -75,7 +77,9 @@ class Dialect(SQLiteDialect_pysqlite):  # type: ignore[misc]
 
     def get_isolation_level(self, connection: Any) -> str:
         """That of a connection."""
-        return "AUTOCOMMIT" if connection.isolation_level is None else "SERIALIZABLE"
+        if connection.isolation_level is None:
+            return "AUTOCOMMIT"
+        return "SERIALIZABLE" if connection.isolation_level in LOCKING else "OPTIMISTIC"
 
     def do_begin(self, dbapi_connection: Any) -> None:
         """Costs no message."""

@@ -31,7 +31,7 @@ pub(crate) struct Session {
 impl Session {
     pub fn open(endpoints: &str, service: &str) -> Result<Session> {
         // Nothing that a program would miss is lost with the client's session.
-        Session::over(&Options::new(endpoints).set("client.expiry", "renew").open()?, service)
+        Session::over(&Options::new(endpoints).set("client.expiry", "renew_any").open()?, service)
     }
 
     pub fn over(client: &Client, service: &str) -> Result<Session> {

@@ -31,8 +31,7 @@ HAS_NOT = """
 class Requirements(SuiteRequirements):
     def get_isolation_levels(self, config):
         levels = ["SERIALIZABLE", "AUTOCOMMIT"]
-        if config.db.driver == "pysqlite":
-            levels.insert(0, "READ UNCOMMITTED")
+        levels.insert(0, "READ UNCOMMITTED" if config.db.driver == "pysqlite" else "OPTIMISTIC")
         return {"default": "SERIALIZABLE", "supported": levels}
 
     @property

@@ -1,6 +1,7 @@
 """The connection to the database, in the place where Django looks for it."""
 from __future__ import annotations
 
+import traceback
 from typing import Any, Dict, Iterable, Optional
 
 from django.core.exceptions import ImproperlyConfigured  # type: ignore[import]
@@ -12,6 +13,10 @@ from .creation import DatabaseCreation
 from .features import DatabaseFeatures
 from .operations import DatabaseOperations
 from .schema import DatabaseSchemaEditor
+
+# These begin transactions of their own, for calls such as delete() and update_or_create().
+ORM_MODULES = ("django.db.models.", "django.contrib.contenttypes.fields",
+               "django.contrib.sessions.backends.", "django.core.cache.backends.")
 
 
 class DatabaseWrapper(base.DatabaseWrapper):  # type: ignore[misc]
@@ -48,8 +53,9 @@ class DatabaseWrapper(base.DatabaseWrapper):  # type: ignore[misc]
         return connection
 
     def _start_transaction_under_autocommit(self) -> None:
-        """Django before 5.1 ignores transaction_mode."""
-        self.cursor().execute(f"BEGIN {self.transaction_mode or ''}".rstrip())
+        """Nothing would retry an ORM call after a conflict, so it takes the write lock."""
+        mode = self.transaction_mode or ("IMMEDIATE" if _is_in_orm_call() else "")
+        self.cursor().execute(f"BEGIN {mode}".rstrip())
 
     def create_cursor(self, name: Optional[str] = None) -> "Cursor":
         """Takes Django's placeholders."""
@@ -83,6 +89,12 @@ class Cursor(sql.Cursor):
         """Runs one statement with each of the parameters."""
         many = list(parameters)
         return super().executemany(_with_marks(sql, many[0] if many else ()), many, name=name)
+
+
+def _is_in_orm_call() -> bool:
+    """Django does not tell a backend whether an atomic block is its own or the program's."""
+    return any(frame.f_globals.get("__name__", "").startswith(ORM_MODULES)
+               for frame, _ in traceback.walk_stack(None))
 
 
 def _with_marks(statement: str, parameters: Any) -> str:

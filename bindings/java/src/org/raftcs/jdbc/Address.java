@@ -55,7 +55,7 @@ record Address(
     private static Address of(String endpoints, String service, Map<String, String> options)
             throws SQLNonTransientConnectionException {
         // What a client loses with its session, no connection would miss.
-        Map<String, String> settings = new TreeMap<>(Map.of("client.expiry", "renew"));
+        Map<String, String> settings = new TreeMap<>(Map.of("client.expiry", "renew_any"));
         DateStorage dates = takeDates(options);
         boolean isStale = false;
         boolean isLocking = false;

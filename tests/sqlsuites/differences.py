@@ -1,0 +1,36 @@
+"""Reads differences.txt, and checks outcomes against it."""
+import pathlib
+from typing import Dict, List, Mapping, NamedTuple
+
+LIST = pathlib.Path(__file__).with_name("differences.txt")
+
+
+class Difference(NamedTuple):
+    suite: str
+    test: str  # or a class or module, for all its tests
+    reason: str  # the first column of a row in the manual
+
+    def covers(self, test: str) -> bool:
+        return f"{test}.".startswith(f"{self.test}.")
+
+
+def read() -> List[Difference]:
+    return [Difference(*line.split(maxsplit=2)) for line in LIST.read_text().splitlines()
+            if line and not line.startswith("#")]
+
+
+def surprises(listed: List[Difference], on_sqlite: Mapping[str, str],
+              on_raftcs: Mapping[str, str], is_whole: bool) -> List[str]:
+    """The differences that are not listed, and the lines that describe none."""
+    differing: Dict[str, str] = {}
+    for test in sorted({*on_sqlite, *on_raftcs}):
+        theirs, ours = on_sqlite.get(test, "absent"), on_raftcs.get(test, "absent")
+        if theirs != ours and ours != "passed":
+            differing[test] = f"{theirs} on SQLite, {ours} on raftcs"
+    found = [f"not listed: {test} ({how})" for test, how in differing.items()
+             if not any(line.covers(test) for line in listed)]
+    for line in listed:
+        ran = [test for test in on_sqlite if line.covers(test)]
+        if (ran or is_whole) and not any(map(line.covers, differing)):
+            found.append(f"listed, but does not differ: {line.test}")
+    return found

@@ -84,6 +84,7 @@ class BaseConnection:
     @property
     def in_transaction(self) -> bool:
         """Has one begun that is not yet committed or rolled back?"""
+        self._check_initialized()
         return self._session.in_transaction
 
     @property
@@ -103,7 +104,9 @@ class BaseConnection:
     def _unsupported(self, *_: Any, **__: Any) -> NoReturn:
         """Not on a cluster: functions, collations and the like are those of the service."""
         self._check()
-        raise sqlite3.NotSupportedError("callbacks are not supported: SQL runs on the servers")
+        raise sqlite3.NotSupportedError(
+            "callbacks, extensions, blobopen, backup, serialize, setlimit and interrupt are not "
+            "supported: SQL runs on the servers")
 
     create_function = create_aggregate = create_window_function = create_collation = _unsupported
     set_authorizer = set_progress_handler = set_trace_callback = _unsupported

@@ -1,5 +1,6 @@
 """Faults that CPython's test_sqlite3 found (scripts/sql-suites.sh), and what programs expect of
 `timeout` and of a restore."""
+import os
 import pathlib
 import sqlite3
 import sys
@@ -9,6 +10,7 @@ from unittest import mock
 
 from cluster import Cluster
 from sql_service import OneServer
+from test_sql_differential import CDriver
 
 import raftcs
 from raftcs import sql
@@ -36,7 +38,8 @@ class AsSqlite3(OneServer, unittest.TestCase):
     def test_a_subclass_that_forgets_init(self) -> None:
         db, cursor = sql.Connection.__new__(sql.Connection), sql.Cursor.__new__(sql.Cursor)
         for call in (db.cursor, db.close, lambda: db.isolation_level, lambda: db.total_changes,
-                     cursor.close, cursor.fetchone, lambda: cursor.execute("select 1")):
+                     lambda: db.in_transaction, cursor.close, cursor.fetchone,
+                     lambda: cursor.execute("select 1")):
             self.assertRaisesRegex(sql.ProgrammingError, "__init__ not called", call)
 
     def test_the_isolation_level_is_in_capitals(self) -> None:
@@ -108,6 +111,9 @@ class Restore(unittest.TestCase):
             db = sql.connect(cluster.endpoints, timeout=60)
             self.addCleanup(db.close)
             db.executescript("create table t(x); insert into t values (1)")
+            in_c = CDriver(os.environ["RAFTCS_LIBRARY"], "raftcs_sql_", cluster.endpoints, "sql")
+            self.addCleanup(in_c.close)
+            before = in_c.call("execute", "select * from t")
             backup = cluster.back_up()
             with raftcs.Client(cluster.endpoints) as client:
                 old_id = client.admin("status")["cluster"].replace("-", "")
@@ -122,6 +128,7 @@ class Restore(unittest.TestCase):
             cluster.restore(backup)
             self.assertRaises(sql.Conflict, db.execute, "insert into t values (3)")
             db.rollback()
+            self.assertEqual(in_c.call("execute", "select * from t"), before)
             db.executescript("insert into t values (4)")
             self.assertEqual(db.execute("select * from t").fetchall(), [(1,), (4,)])
             for other in bound:

@@ -23,7 +23,8 @@ settings.configure(
 django.setup()
 
 from django.contrib.auth.models import Group, User  # noqa: E402  (need the settings)
-from django.db import IntegrityError, OperationalError, connection, transaction  # noqa: E402
+from django.db import (IntegrityError, NotSupportedError, OperationalError,  # noqa: E402
+                       connection, transaction)
 from django.db.models import (Count, DateTimeField, DurationField,  # noqa: E402
                               ExpressionWrapper, F, StdDev, functions)
 from django.db.models.functions import TruncDate, TruncMonth, TruncTime  # noqa: E402
@@ -87,6 +88,15 @@ class Queries(TestCase):
     def test_timeout_is_the_wait_for_the_lock(self) -> None:
         connection.ensure_connection()
         self.assertEqual(connection.connection.execute("pragma busy_timeout").fetchone(), (60_000,))
+
+    def test_the_log_shows_a_statement_with_many_parameters(self) -> None:
+        with self.assertNumQueries(1) as log:
+            Group.objects.filter(id__in=range(2001)).count()
+        self.assertIn("1999, 2000)", log[0]["sql"])
+
+    def test_a_transaction_cannot_turn_foreign_keys_off(self) -> None:
+        with self.assertRaises(NotSupportedError), connection.schema_editor():
+            pass
 
     def test_functions(self):
         for number in range(3):

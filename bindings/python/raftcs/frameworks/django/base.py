@@ -47,8 +47,10 @@ class DatabaseWrapper(base.DatabaseWrapper):  # type: ignore[misc]
                 "check_same_thread": False, **options}
 
     def get_new_connection(self, conn_params: Dict[str, Any]) -> sql.Connection:
-        """Functions are the service's own, and foreign keys are checked."""
+        """Functions are the service's own."""
         connection = sql.connect(**conn_params)
+        # Django expects transactions to ignore this PRAGMA. They do once it has been set.
+        connection.execute("PRAGMA foreign_keys = ON")
         connection.executescript(self.settings_dict["OPTIONS"].get("init_command", ""))
         return connection
 

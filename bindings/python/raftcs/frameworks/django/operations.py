@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import sqlite3
+from contextlib import closing
 from typing import Any, Sequence, Tuple
 
 from django.db.backends.sqlite3 import operations  # type: ignore[import]
@@ -20,11 +21,6 @@ class DatabaseOperations(operations.DatabaseOperations):  # type: ignore[misc]
 
     def _quote_params_for_last_executed_query(self, params: Sequence[Any]) -> Any:
         """For the log of statements: asked here, as the service need not know."""
-        if not params:
-            return ()
-        with_marks = ", ".join(["QUOTE(?)"] * len(params))
-        database = sqlite3.connect(":memory:")
-        try:
-            return database.execute(f"SELECT {with_marks}", params).fetchone()
-        finally:
-            database.close()
+        with closing(sqlite3.connect(":memory:")) as database:
+            return tuple(database.execute("SELECT QUOTE(?)", [value]).fetchone()[0]
+                         for value in params)

@@ -7,11 +7,8 @@ LIST = pathlib.Path(__file__).with_name("differences.txt")
 
 class Difference(NamedTuple):
     suite: str
-    test: str  # or a class or module, for all its tests
+    test: str
     reason: str  # the first column of a row in the manual
-
-    def covers(self, test: str) -> bool:
-        return f"{test}.".startswith(f"{self.test}.")
 
 
 def read() -> List[Difference]:
@@ -27,10 +24,8 @@ def surprises(listed: List[Difference], on_sqlite: Mapping[str, str],
         theirs, ours = on_sqlite.get(test, "absent"), on_raftcs.get(test, "absent")
         if theirs != ours and ours != "passed":
             differing[test] = f"{theirs} on SQLite, {ours} on raftcs"
-    found = [f"not listed: {test} ({how})" for test, how in differing.items()
-             if not any(line.covers(test) for line in listed)]
-    for line in listed:
-        ran = [test for test in on_sqlite if line.covers(test)]
-        if (ran or is_whole) and not any(map(line.covers, differing)):
-            found.append(f"listed, but does not differ: {line.test}")
-    return found
+    known = [line.test for line in listed]
+    return [*(f"not listed: {test} ({how})" for test, how in differing.items()
+              if test not in known),
+            *(f"listed, but does not differ: {test}" for test in known
+              if test not in differing and (is_whole or test in on_sqlite))]

@@ -14,7 +14,7 @@ from ._sql_protocol import Found, Talk
 from ._sql_rows import Result
 from ._sql_session import LEGACY_TRANSACTION_CONTROL, Session
 from ._sql_text import statement_of
-from ._sql_values import Description, Parameters, Reader, Row, plain
+from ._sql_values import Description, Parameters, Plain, Reader, Row, plain
 
 RowFactory = Optional[Callable[[Any, Any], Any]]
 Owner = TypeVar("Owner", bound="BaseConnection")
@@ -178,8 +178,12 @@ class BaseCursor(Generic[Owner]):
     def _execute_many(self, sql: str, many: Any, name: Optional[str]) -> Talk[None]:
         self._begin(sql)
         values = (plain(each, sql) for each in many)
+
+        def take() -> Optional[Plain]:
+            return next(values, None)
+
         self._result = yield from self.connection._session.execute_many(
-            sql, iter(lambda: self._convert(next, values, None), None), name)
+            sql, iter(lambda: self._convert(take), None), name)
         self._register([self._result, self._id_of] if self._id_of else [self._result])
 
     def _register(self, results: List[Result]) -> None:

@@ -147,7 +147,8 @@ class ListOfDifferences(unittest.TestCase):
              for reason, _ in listed})
 
     def test_the_comparison_finds_unlisted_and_outdated_lines(self) -> None:
-        listed = [differences.Difference("cpython", name, "") for name in ("known", "fixed", "gone")]
+        listed = [differences.Difference("cpython", name, "")
+                  for name in ("known", "fixed", "gone")]
         theirs = dict.fromkeys(("known", "fixed", "new", "hidden", "lost"), "passed")
         ours = {"known": "failed", "fixed": "passed", "new": "failed", "hidden": "skipped"}
         found = differences.surprises(listed, theirs, ours, True)

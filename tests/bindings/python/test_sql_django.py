@@ -23,8 +23,7 @@ settings.configure(
 django.setup()
 
 from django.contrib.auth.models import Group, User  # noqa: E402  (need the settings)
-from django.db import (IntegrityError, NotSupportedError, OperationalError,  # noqa: E402
-                       connection, transaction)
+from django.db import IntegrityError, OperationalError, connection, transaction  # noqa: E402
 from django.db.models import (Count, DateTimeField, DurationField,  # noqa: E402
                               ExpressionWrapper, F, StdDev, functions)
 from django.db.models.functions import TruncDate, TruncMonth, TruncTime  # noqa: E402
@@ -95,8 +94,10 @@ class Queries(TestCase):
         self.assertIn("1999, 2000)", log[0]["sql"])
 
     def test_a_transaction_cannot_turn_foreign_keys_off(self) -> None:
-        with self.assertRaises(NotSupportedError), connection.schema_editor():
-            pass
+        new = connection.copy()  # migrations have set the PRAGMA on the old one
+        self.addCleanup(new.close)
+        new.set_autocommit(False, force_begin_transaction_with_broken_autocommit=True)
+        self.assertFalse(new.disable_constraint_checking())
 
     def test_functions(self):
         for number in range(3):

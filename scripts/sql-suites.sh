@@ -7,6 +7,7 @@
 # Needs Debian 12 and a build in RAFTCS_BUILD_DIR (default: build/release). The suites come from
 # Debian's source packages, and stay in the cache together with the logs.
 set -euo pipefail
+# shellcheck source=scripts/common.sh
 . "$(dirname "$0")/common.sh"
 root=$(cd "$(dirname "$0")/.." && pwd)
 build=${RAFTCS_BUILD_DIR:-$root/build/release}

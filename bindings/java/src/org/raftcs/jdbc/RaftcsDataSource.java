@@ -37,8 +37,8 @@ public final class RaftcsDataSource extends Wrapped implements DataSource {
 
     /**
      * With a client of the program, which closes it after the connections. It should have the
-     * setting {@code client.expiry} = {@code renew_any}: else, if its session is lost, the database is
-     * lost, too.
+     * setting {@code client.expiry} = {@code renew_any}: else, if its session is lost, the database
+     * is lost, too.
      */
     public static RaftcsDataSource of(Client client, String service) {
         String url = Address.PREFIX + "/" + service;

@@ -25,7 +25,7 @@ static raftcs_status_t make_queue(raftcs_queue_t **out) {
 	return raftcs_queue_create(&options, out);
 }
 
-// Ends the batch before and waits for the next: one call into C for all events that are there.
+// Destroys the previous batch and waits for the next, so that many events cost one call into C.
 static size_t next_batch(raftcs_queue_t *queue, batch_t *batch) {
 	raftcs_event_destroy_batch(batch->events, batch->count);
 	batch->count = 0;
@@ -38,7 +38,7 @@ static size_t next_batch(raftcs_queue_t *queue, batch_t *batch) {
 	return batch->count;
 }
 
-// With a NUL at its end; 0: it does not fit, or has one within.
+// Makes a NUL-terminated copy. Returns 0 if the text is too long or contains a NUL.
 static int copy(_GoString_ text, char out[256]) {
 	size_t length = _GoStringLen(text);
 	if (length > 255 || memchr(_GoStringPtr(text), 0, length))
@@ -76,18 +76,19 @@ import (
 	"unsafe"
 )
 
-// Options are what a client is made of.
+// Options configure a client.
 type Options struct {
-	// Endpoints are the client addresses of some or all servers, HOST:PORT. Without them those of
-	// RAFTCS_ENDPOINTS in the environment hold.
+	// Endpoints are the client addresses of some or all servers, as HOST:PORT. The default is the
+	// environment variable RAFTCS_ENDPOINTS.
 	Endpoints []string
 	// Settings are those of docs/operate/settings.md, by their names: "client.request.timeout_ms".
 	Settings map[string]string
-	// Session is what ExportSession gave: the client goes on with that session.
+	// Session is a token from ExportSession. The client resumes that session.
 	Session []byte
 }
 
-// companion is for a session of its own: it is no worker, and reads for itself.
+// companion returns the options for a separate session, which is not a queue worker and
+// acknowledges its own pushes.
 func (o Options) companion() Options {
 	own := Options{Endpoints: o.Endpoints, Settings: map[string]string{}}
 	for name, value := range o.Settings {
@@ -101,24 +102,24 @@ func (o Options) companion() Options {
 	return own
 }
 
-// Reply is how a command or query ended well.
+// Reply is the result of a command or query that completed.
 type Reply struct {
 	Data    []byte
 	AppCode int    // the state machine's code, 0 is success
-	Index   uint64 // of the log, where the command was applied
+	Index   uint64 // the log index at which the command was applied
 }
 
 // Client is a durable session with a cluster.
 type Client struct {
 	options Options
 	queue   *C.raftcs_queue_t
-	room    chan struct{} // one for each operation that is under way
+	room    chan struct{} // a semaphore: one token per operation in flight
 	closed  chan struct{}
 	inbox   inbox
 
-	closedFirst atomic.Bool // of a companion: its context has ended because a client was closed
+	closedFirst atomic.Bool // set in a companion if closing a client ended its context
 
-	mu     sync.RWMutex // held to write by who destroys the handle
+	mu     sync.RWMutex // write-locked to destroy the handle
 	handle *C.raftcs_client_t
 
 	pendingMu sync.Mutex
@@ -130,10 +131,10 @@ type Client struct {
 type result struct {
 	reply Reply
 	err   error
-	event *C.raftcs_event_t // of a command: an exported session names it until this is destroyed
+	event *C.raftcs_event_t // of a command: a session token includes it until this is destroyed
 }
 
-// given is what the caller gets, which has it from now on.
+// given hands the result to the caller, and so removes the command from later session tokens.
 func (r result) given() (Reply, error) {
 	if r.event != nil {
 		C.raftcs_event_destroy(r.event)
@@ -141,20 +142,20 @@ func (r result) given() (Reply, error) {
 	return r.reply, r.err
 }
 
-// Dial is Open with the addresses of servers alone, as in Dial("127.0.0.1:7001"); without any it
-// takes those of RAFTCS_ENDPOINTS.
+// Dial is Open with only the addresses of servers, as in Dial("127.0.0.1:7001"). Without any it
+// uses RAFTCS_ENDPOINTS.
 func Dial(endpoints ...string) (*Client, error) {
 	return Open(Options{Endpoints: endpoints})
 }
 
-// Open makes a client and starts to connect. Calls made before the session is there wait for it.
+// Open creates a client and starts to connect. Calls wait until the session is open.
 func Open(options Options) (*Client, error) {
 	var config *C.raftcs_config_t
 	if err := refusal(C.raftcs_config_create(&config), ""); err != nil {
 		return nil, err
 	}
 	defer C.raftcs_config_destroy(config)
-	// Requests are acknowledged when the user has them, not when they come.
+	// A push is acknowledged when the application reads it, not when it arrives.
 	settings := map[string]string{"client.push.ack": "manual"}
 	if endpoints := os.Getenv("RAFTCS_ENDPOINTS"); endpoints != "" {
 		settings["client.endpoints"] = endpoints
@@ -197,9 +198,9 @@ func Open(options Options) (*Client, error) {
 	return client, nil
 }
 
-// Companion opens a client with the same settings and a session of its own, for what is not to share
-// this one's. It is no worker. It ends with ctx and with this client at the latest; the context that
-// comes with it ends with any of the three, and a call with that context says which it was.
+// Companion opens a client with the same settings and a separate session. It is not a queue worker,
+// and it closes when ctx ends or this client closes. The returned context ends with ctx or either
+// client, and the error of a call with that context reports the cause.
 func (c *Client) Companion(ctx context.Context) (*Client, context.Context, error) {
 	select {
 	case <-c.closed:
@@ -249,7 +250,7 @@ func errorOf(status C.raftcs_status_t, failure *C.raftcs_error_t) error {
 	return refusal(status, text)
 }
 
-// outstandingMax is how many operations the library accepts; more wait here.
+// outstandingMax returns how many operations the library accepts at once. Others wait in Go.
 func outstandingMax(config *C.raftcs_config_t) int {
 	name := C.CString("client.request.outstanding_max")
 	defer C.free(unsafe.Pointer(name))
@@ -273,9 +274,9 @@ func (c *Client) begin(session []byte) error {
 		c.handle, unsafe.Pointer(&session[0]), C.size_t(len(session))), "")
 }
 
-// addressable gives bytes whose first one has an address. Take that in the call to C itself: only
-// there does cgo know that C sees these bytes, and not what else is in the object they belong to,
-// which may have pointers.
+// addressable returns a slice whose first byte has an address. Take that address in the call to C
+// itself: only there does cgo check just these bytes, and not the enclosing object, which may hold
+// pointers.
 func addressable(data []byte) []byte {
 	if len(data) == 0 {
 		return []byte{0}
@@ -283,8 +284,8 @@ func addressable(data []byte) []byte {
 	return data
 }
 
-// Connected waits for the session. When ctx ends first the error says why there is none yet; the
-// attempt goes on.
+// Connected waits until the session is open. If ctx ends first, the error says why there is no
+// session yet, and the client keeps trying.
 func (c *Client) Connected(ctx context.Context) error {
 	for {
 		c.mu.RLock()
@@ -307,53 +308,53 @@ func (c *Client) Connected(ctx context.Context) error {
 }
 
 // Submit runs a command exactly once. The error is an *Error, whose Outcome says whether the
-// command may have happened. Without a deadline in ctx the setting client.request.timeout_ms holds.
+// command may have been applied. If ctx has no deadline, client.request.timeout_ms applies.
 func (c *Client) Submit(ctx context.Context, service string, command []byte) (Reply, error) {
 	return c.SubmitNamed(ctx, "", service, command)
 }
 
-// SubmitNamed runs a command once under a name, such as "order-4711-pay", whoever submits it again,
-// from any process: each gets the first reply, for a day. Another command with the name fails with
-// the status Misuse.
+// SubmitNamed runs a command under an idempotency key, such as "order-4711-pay". For a day, a retry
+// from any process gets the first reply. A different command with the same key fails with the
+// status Misuse.
 func (c *Client) SubmitNamed(ctx context.Context, name, service string,
 	command []byte) (Reply, error) {
 	return c.call(ctx, service, command, identity{name: name}, 0, C.RAFTCS_LINEARIZABLE)
 }
 
-// SubmitSame is SubmitNamed for a command that has other bytes each time, as it has the time in
-// them: instead of the whole command, `same` must be equal when the name comes again.
+// SubmitSame is SubmitNamed for a command whose bytes differ between retries, for example because
+// it contains the time. A retry must repeat `same` instead of the whole command.
 func (c *Client) SubmitSame(ctx context.Context, name string, same []byte, service string,
 	command []byte) (Reply, error) {
 	return c.call(ctx, service, command, identity{name, same}, 0, C.RAFTCS_LINEARIZABLE)
 }
 
-// identity is the name of a command, "" for none, and what must be equal when it comes again; nil:
-// all of the command.
+// identity holds a command's idempotency key ("" for none) and the bytes that a retry must repeat
+// (nil for the whole command).
 type identity struct {
 	name string
 	same []byte
 }
 
-// Query asks without changing anything. It sees every command that ended before it began.
+// Query runs a linearizable read. It sees every command that completed before it began.
 func (c *Client) Query(ctx context.Context, service string, query []byte) (Reply, error) {
 	return c.call(ctx, service, query, identity{}, 1, C.RAFTCS_LINEARIZABLE)
 }
 
-// QueryStale asks what the server that answers has applied by now.
+// QueryStale reads the local state of any server, which may lag.
 func (c *Client) QueryStale(ctx context.Context, service string, query []byte) (Reply, error) {
 	return c.call(ctx, service, query, identity{}, 1, C.RAFTCS_STALE)
 }
 
-// Bounds say how new the answer to a query has to be, if it need not be linearizable. Any server for
-// which they hold answers.
+// Bounds limit the staleness of a query that need not be linearizable. Any server that satisfies
+// them may answer.
 type Bounds struct {
-	MaxAge   time.Duration // no older than this; 0: any age
-	MinIndex uint64        // with all up to this index of a Reply, or version of a key; 0: any
+	MaxAge   time.Duration // the maximum age of the state; 0 for any
+	MinIndex uint64        // the lowest Reply.Index or key version to see; 0 for any
 }
 
 type boundsKey struct{}
 
-// WithBounds gives a context for queries that have bounds, those of Kv too.
+// WithBounds returns a context that applies the bounds to queries, including those of Kv.
 func WithBounds(ctx context.Context, bounds Bounds) context.Context {
 	return context.WithValue(ctx, boundsKey{}, bounds)
 }
@@ -381,7 +382,7 @@ func (c *Client) call(ctx context.Context, service string, payload []byte, known
 		return found.given()
 	case <-ctx.Done():
 	}
-	// The event that follows tells what became of the command.
+	// The event that follows reports the command's outcome.
 	c.mu.RLock()
 	if c.handle != nil {
 		C.raftcs_client_cancel(c.handle, opID)
@@ -460,7 +461,7 @@ func (c *Client) take(tag uint64) chan result {
 	return ended
 }
 
-// pump takes the events until CLOSED, the last one, and ends the client.
+// pump handles events until the final CLOSED, and then destroys the client.
 func (c *Client) pump() {
 	batch := (*C.batch_t)(C.calloc(1, C.sizeof_batch_t))
 	for isOpen := true; isOpen; {
@@ -520,8 +521,8 @@ func resultOf(event *C.raftcs_event_info_t) result {
 	}}
 }
 
-// Reopen opens a new session after the old one was lost. With the setting client.expiry = renew
-// that comes by itself.
+// Reopen opens a new session after the old one was lost. With client.expiry = renew the client does
+// this automatically.
 func (c *Client) Reopen() error {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -531,8 +532,8 @@ func (c *Client) Reopen() error {
 	return refusal(C.raftcs_client_open(c.handle), "")
 }
 
-// ExportSession gives the session as bytes for Options.Session. Secret: who has them has the
-// session. A process that goes on with it and submits the same commands in the same order gets the
+// ExportSession returns a token for Options.Session. Keep it secret, because it grants the session.
+// A process that resumes the session and submits the same commands in the same order gets the
 // original replies.
 func (c *Client) ExportSession() ([]byte, error) {
 	c.mu.RLock()
@@ -556,7 +557,7 @@ func (c *Client) ExportSession() ([]byte, error) {
 	return nil, refusal(status, "")
 }
 
-// Leader is the number of the server that leads; 0 when it is not known.
+// Leader returns the leader's node id, or 0 if it is unknown.
 func (c *Client) Leader() uint64 {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -567,10 +568,11 @@ func (c *Client) Leader() uint64 {
 	return uint64(info.leader)
 }
 
-// Close ends the session and what is under way, and waits for the end. Twice is harmless.
+// Close ends the session and the operations in flight, and waits for them. It is idempotent.
 func (c *Client) Close() { c.close(0) }
 
-// CloseKeepingSession leaves the session to who goes on with what ExportSession gave.
+// CloseKeepingSession closes the client but keeps the session, which a token from ExportSession can
+// resume.
 func (c *Client) CloseKeepingSession() { c.close(1) }
 
 func (c *Client) close(keep C.int32_t) {

@@ -15,8 +15,8 @@ use std::task::{Context, Poll};
 use std::thread;
 use std::time::Duration;
 
-/// What a client is made of. Without endpoints those of RAFTCS_ENDPOINTS in the environment hold:
-/// `Options::default().open()`.
+/// The configuration of a client. The endpoints default to the environment variable
+/// RAFTCS_ENDPOINTS: `Options::default().open()`.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     settings: Vec<(String, String)>,
@@ -35,13 +35,13 @@ impl Options {
         self
     }
 
-    /// Goes on with the session that [`Client::export_session`] gave.
+    /// Resumes the session of a token from [`Client::export_session`].
     pub fn session(mut self, token: &[u8]) -> Options {
         self.session = Some(token.to_owned());
         self
     }
 
-    /// For a session of the same program that is no worker, and reads for itself.
+    /// Options for a separate session, which is no worker and acknowledges its own pushes.
     pub(crate) fn companion(&self) -> Options {
         let is_own = |name: &str| name == "client.capabilities" || name == "client.push.ack";
         let mut own = Options { settings: self.settings.clone(), session: None };
@@ -85,7 +85,7 @@ impl Options {
     }
 
     fn create(&self, config: *mut c_void) -> Result<Shared> {
-        // Requests are acknowledged when the user has them, not when they come.
+        // A push is acknowledged when the application reads it, not when it arrives.
         set(config, "client.push.ack", "manual")?;
         if let Some(endpoints) = env::var("RAFTCS_ENDPOINTS").ok().filter(|all| !all.is_empty()) {
             set(config, "client.endpoints", &endpoints)?;
@@ -135,9 +135,9 @@ pub struct Client {
     timeout_ms: i64,
     is_stale: bool,
     max_age_ms: i64,       // of queries; 0: any
-    min_index: u64,        // likewise
-    name: Option<String>,  // of the next command
-    same: Option<Vec<u8>>, // what must be equal when the name comes again; None: the whole command
+    min_index: u64,        // of queries; 0: any
+    name: Option<String>,  // the idempotency key of the next command
+    same: Option<Vec<u8>>, // the bytes that a retry must repeat; None: the whole command
 }
 
 struct Owner {
@@ -157,8 +157,8 @@ impl Client {
         Options::new(endpoints).open()
     }
 
-    /// Blocks until the session is open; the error says why there is none in time. The attempt goes
-    /// on, and calls need not wait for it.
+    /// Blocks until the session is open. After the timeout the error says why it is not, and the
+    /// client keeps trying. Calls need not wait for this.
     pub fn wait_connected(&self, timeout: Duration) -> Result<()> {
         let ms = timeout.as_millis().min(1 << 40) as i64;
         let shared = self.shared();
@@ -174,9 +174,8 @@ impl Client {
         Client { timeout_ms, ..self.clone() }
     }
 
-    /// The same session, for one command, which runs once under this name, whoever submits it again,
-    /// from any process: each gets the first reply, for a day. Another command with the name fails
-    /// with MISUSE.
+    /// Returns the same session with the idempotency key for one command. For a day, a retry from
+    /// any process gets the first reply. A different command with the same key fails with MISUSE.
     ///
     /// ```no_run
     /// # fn main() -> Result<(), raftcs::Error> {
@@ -190,52 +189,52 @@ impl Client {
         Client { name: Some(name.to_owned()), ..self.clone() }
     }
 
-    /// The same for a command that has the time in it: `same` is what must be equal when the name comes
-    /// again.
+    /// Like `with_name`, for a command that differs between retries, for example by a timestamp. A
+    /// retry must repeat `same` instead of the whole command.
     pub(crate) fn with_name_of(&self, name: &str, same: &[u8]) -> Client {
         Client { same: Some(same.to_owned()), ..self.with_name(name) }
     }
 
-    /// The same for a further command that belongs to the same call; `number` is from 2.
+    /// Derives the idempotency key for a further command of one call; `number` starts at 2.
     pub(crate) fn part(&self, number: u32) -> Client {
         let name = self.name.as_ref().map(|name| format!("{}/{}", name, number));
         Client { name, ..self.clone() }
     }
 
-    /// The same session, whose queries tell what the server that answers has applied by now.
+    /// Returns the same session with stale reads: any server answers from its local state.
     pub fn stale(&self) -> Client {
         Client { is_stale: true, ..self.clone() }
     }
 
-    /// The same session, whose queries need not be linearizable, only no older than this. Any server
-    /// where that holds answers.
+    /// Returns the same session with queries that need not be linearizable. Any server whose state
+    /// is no older than this may answer.
     pub fn with_max_age(&self, age: Duration) -> Client {
         let max_age_ms = age.as_millis().clamp(1, 1 << 40) as i64;
         Client { max_age_ms, ..self.clone() }
     }
 
-    /// The same session, whose queries need not be linearizable, but see all up to this index of a
-    /// reply, or version of a key.
+    /// Returns the same session with queries that need not be linearizable, but include this index
+    /// of a reply or version of a key.
     pub fn with_min_index(&self, min_index: u64) -> Client {
         Client { min_index, ..self.clone() }
     }
 
-    /// The same whose queries are linearizable.
+    /// Returns the same session with linearizable queries.
     pub(crate) fn fresh(&self) -> Client {
         Client { is_stale: false, max_age_ms: 0, min_index: 0, ..self.clone() }
     }
 
-    /// A session of its own with the same time limit, for what is not to share this one's.
+    /// Opens a separate session with the same timeout.
     pub(crate) fn companion(&self) -> Result<Client> {
         Ok(Client { timeout_ms: self.timeout_ms, ..self.companion_options().open()? })
     }
 
-    /// Runs a command exactly once. It is under way when this returns.
+    /// Runs a command exactly once. The command is in flight when this returns.
     pub fn submit(&self, service: &str, command: &[u8]) -> Call<Reply> {
         self.start(false, service, command, Ok)
     }
 
-    /// Asks without changing anything. It sees every command that ended before.
+    /// Runs a read, which by default sees every command that completed before it began.
     pub fn query(&self, service: &str, query: &[u8]) -> Call<Reply> {
         self.start(true, service, query, Ok)
     }
@@ -281,14 +280,14 @@ impl Client {
         &self.owner.companion
     }
 
-    /// Opens a new session after the old one was lost. With the setting client.expiry = renew that
-    /// comes by itself.
+    /// Opens a new session after the old one was lost. With client.expiry = renew the client does
+    /// this automatically.
     pub fn reopen(&self) -> Result<()> {
         check(unsafe { sys::raftcs_client_open(self.shared().client) })
     }
 
-    /// The session as bytes for [`Options::session`]. Secret: who has them has the session. A
-    /// process that goes on with it and submits the same commands in the same order gets the
+    /// Returns a token for [`Options::session`]. Keep it secret, because it grants the session. A
+    /// process that resumes the session and submits the same commands in the same order gets the
     /// original replies.
     pub fn export_session(&self) -> Result<Vec<u8>> {
         let client = self.shared().client;
@@ -308,7 +307,7 @@ impl Client {
         }
     }
 
-    /// The number of the server that leads, when it is known.
+    /// Returns the leader's node id, if it is known.
     pub fn leader(&self) -> Option<u64> {
         let mut info: sys::ClientInfo = unsafe { std::mem::zeroed() };
         info.struct_size = std::mem::size_of_val(&info) as u32;
@@ -316,31 +315,32 @@ impl Client {
         Some(info.leader).filter(|leader| status == sys::OK && *leader != 0)
     }
 
-    /// Ends the session and what is under way, and waits for the end. Twice is harmless.
+    /// Ends the session and the operations in flight, and waits for them. It is idempotent.
     pub fn close(&self) {
         self.shared().close(0);
     }
 
-    /// Leaves the session to who goes on with what [`export_session`](Client::export_session) gave.
+    /// Closes the client but keeps the session, which a token from
+    /// [`export_session`](Client::export_session) can resume.
     pub fn close_keeping_session(&self) {
         self.shared().close(1);
     }
 
-    /// What the servers ask, in order, each to one reader; none when the client is closed. It is
-    /// acknowledged with this. An error tells once of each lost session; what comes after it is of
-    /// the next one.
+    /// Returns and acknowledges the next push, or None when the client is closed. Each push goes to
+    /// one reader, in order. Each lost session causes one error; later pushes belong to the next
+    /// session.
     pub async fn next_request(&self) -> Result<Option<Request>> {
         Next(self.shared().clone()).await
     }
 
-    /// From now on [`next_request`](Client::next_request) gives none, as if the client were closed;
-    /// so a worker's loop ends when the jobs at hand are done.
+    /// Makes [`next_request`](Client::next_request) return None, as if the client were closed. A
+    /// worker's loop then ends when its running jobs are done.
     pub fn stop_requests(&self) {
         self.shared().inbox.close();
     }
 
-    /// Acknowledges a request and those before it. Only with the setting client.push.ack = manual:
-    /// after 1,024 that are not acknowledged no more come.
+    /// Acknowledges a push and all earlier ones. It is needed only with client.push.ack = manual,
+    /// where delivery stops after 1,024 unacknowledged pushes.
     pub fn ack(&self, request: &Request) {
         let shared = self.shared();
         shared.inbox.ack(shared.client, request);

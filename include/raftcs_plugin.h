@@ -65,7 +65,11 @@ enum raftcs_sm_flags {
                                           members have; else with apply_version_min */
     RAFTCS_SM_EARLY_REPLIES = 32,      /* a new decoupled service replies before its replies are in
                                           the log. Only for types known to be deterministic */
-    RAFTCS_SM_TABLES = 64              /* minor 4. A table service: see raftcs_tables.h */
+    RAFTCS_SM_TABLES = 64,             /* minor 4. A table service: see raftcs_tables.h */
+    RAFTCS_SM_OWN_SESSIONS = 128,      /* minor 4. A session starts for the service just before its
+                                          first command to it. Push only to such sessions */
+    RAFTCS_SM_STATUS_QUERY = 256       /* minor 4. Answers the MessagePack query ["status"] with a
+                                          JSON object, which any administrator may see */
 };
 
 /* Optional, an extension of a type (raftcs_sm_type_t.extension) by this name: a pointer to a
@@ -301,8 +305,8 @@ typedef struct raftcs_sm_type {
                              const raftcs_sink_t *sink);                             /* [sm] */
     raftcs_status_t (*query)(void *sm, const raftcs_query_t *query,
                              const raftcs_sink_t *sink);                             /* [query] */
-    /* Optional hooks: every session of the cluster, whether it ever used this service or not.
-     * Their sink takes pushes only. */
+    /* Optional hooks: every session of the cluster, whether it ever used this service or not
+     * (but see RAFTCS_SM_OWN_SESSIONS). Their sink takes pushes only. */
     raftcs_status_t (*session_started)(void *sm, const raftcs_session_event_t *event,
                                        const raftcs_sink_t *sink);                   /* [sm] */
     raftcs_status_t (*session_ended)(void *sm, const raftcs_session_event_t *event,
@@ -346,6 +350,15 @@ typedef struct raftcs_sm_type {
      * must change nothing but what its session is sent. A table service declares them among its
      * methods instead. */
     const char *subscriptions;
+    /* minor 4. Optional: a reply with this app_code (not 0) whose bytes begin with retry_prefix
+     * means "nothing was done, send it again". It does not use up the command's idempotency key.
+     *
+     * This, RAFTCS_SM_OWN_SESSIONS, RAFTCS_SM_STATUS_QUERY and an engine in the plugin's version
+     * are the capabilities of a type. From feature level 7 on, the log records them when a service
+     * is created or upgraded. */
+    int32_t retry_code;
+    uint32_t retry_prefix_len; /* at most 64 */
+    const void *retry_prefix;
 } raftcs_sm_type_t;
 
 typedef struct raftcs_plugin_entry {
@@ -356,7 +369,8 @@ typedef struct raftcs_plugin_entry {
     uint32_t target;             /* RAFTCS_PLUGIN_TARGET_64LE */
     uint32_t type_count;
     const char *name;            /* UTF-8, static, as the next three */
-    const char *version;
+    const char *version;         /* may name a library that decides the results, which all members
+                                    must then share: "1.2.0 (engine Lua 5.4.6)" */
     const char *vendor;
     const char *license;
     const raftcs_sm_type_t *(*type_at)(uint32_t i);                                  /* [loader] */

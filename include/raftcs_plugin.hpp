@@ -59,6 +59,8 @@ struct Type {
   bool leaps = false;               // leap is called
   uint32_t call_timeout_ms = 0;     // the longest that a call may take; 0: plugins.timeout_ms
   const char* subscriptions = nullptr;  // commands that the role `read` may send: "watch unwatch"
+  int32_t retry_code = 0;               // such a reply does not use up an idempotency key,
+  std::string_view retry_prefix = {};   // if its bytes begin with these
 };
 
 struct Command {
@@ -554,6 +556,9 @@ __attribute__((visibility("hidden"))) const raftcs_sm_type_t* type_of() {
       d.digest_kind,
       d.call_timeout_ms,
       d.subscriptions,
+      d.retry_code,
+      static_cast<uint32_t>(d.retry_prefix.size()),
+      d.retry_prefix.data(),
   };
   return &type;
 }

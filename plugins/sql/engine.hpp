@@ -40,6 +40,8 @@ constexpr uint32_t kCorrectedFrom = 6;
 constexpr uint32_t kReservationsFrom = 8;
 // From this one on, child_rows.hpp applies, and Django's arithmetic on durations is corrected.
 constexpr uint32_t kKeepsChildrenFrom = 10;
+// From this one on, the lock and reserved ids end with their session.
+constexpr uint32_t kSessionLocksFrom = 10;
 
 // The statements would exceed a limit.
 struct TooMuchWork {

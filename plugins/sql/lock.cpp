@@ -12,6 +12,8 @@ namespace sql {
 namespace {
 
 constexpr const char* kLockFile = "lock";
+constexpr const char* kSessionsFile = "lock-sessions";
+constexpr size_t kPlaceBytes = 32;
 constexpr size_t kNameBytes = 16;
 constexpr size_t kPlacesMax = 1'000;
 constexpr int64_t kWaitMsMax = 600'000, kHoldMsMax = 60'000;
@@ -35,11 +37,12 @@ void check_end(const Unpacker& in) {
 
 }  // namespace
 
-// A queue entry, in its file format.
+// A queue entry. Its first kPlaceBytes are its file format.
 struct Lock::Place {
   char name[kNameBytes];
   int64_t until_ns;  // when the lock expires (first entry), or the place in the queue
   int64_t hold;      // in ns; for a write lock, with all bits inverted
+  uint64_t session;
 
   bool writes() const { return hold < 0; }
   int64_t hold_ns() const { return writes() ? ~hold : hold; }
@@ -63,7 +66,7 @@ void Lock::answer(const Places& places, bool verdict, int64_t now_ns, Packer* ou
   out->integer((left_ns + kNsPerMs - 1) / kNsPerMs);
 }
 
-// Hosts recognize its first three bytes: such a command does not use up its idempotency key.
+// The type declares its first three bytes, so such a command does not use up its idempotency key.
 Refusal Lock::busy(std::string_view why) {
   Packer reply;
   reply.array(3);
@@ -74,7 +77,7 @@ Refusal Lock::busy(std::string_view why) {
 }
 
 // ["lock" or "write_lock", name, wait_ms, hold_ms]
-void Lock::ask(Mode mode, Unpacker in, int64_t now_ns, Packer* out) {
+void Lock::ask(Mode mode, Unpacker in, uint64_t session, int64_t now_ns, Packer* out) {
   const std::string_view name = read_name(&in);
   const int64_t wait_ns = read_ns(&in, "the time to wait", kWaitMsMax);
   const int64_t hold_ns = read_ns(&in, "the time to have the lock", kHoldMsMax);
@@ -89,6 +92,7 @@ void Lock::ask(Mode mode, Unpacker in, int64_t now_ns, Packer* out) {
     std::memcpy(mine->name, name.data(), kNameBytes);
     if (places.size() == 1) mine->until_ns = now_ns + hold_ns;
   }
+  mine->session = session;
   mine->hold = mode == Mode::kWrite ? ~hold_ns : hold_ns;
   if (mode == Mode::kWrite) mine->until_ns = now_ns + hold_ns;  // the holder renews its lease
   if (mine != places.begin()) mine->until_ns = now_ns + wait_ns;
@@ -108,6 +112,15 @@ void Lock::look(Unpacker in, int64_t now_ns, Packer* out) {
 void Lock::look_for_writer(int64_t now_ns, Packer* out) {
   const Places places = read();
   answer(places, places.empty() || !places[0].writes(), now_ns, out);
+}
+
+std::string Lock::status(int64_t now_ns) {
+  const Places places = read();
+  if (places.empty() || !places[0].writes()) return "{}";
+  const int64_t left_ns = std::max<int64_t>(places[0].until_ns - now_ns, 0);
+  return R"({"write_lock":{"session":)" + std::to_string(places[0].session) + R"(,"lease_ms":)" +
+         std::to_string(left_ns / kNsPerMs) + R"(,"waiters":)" + std::to_string(places.size() - 1) +
+         "}}";
 }
 
 bool Lock::is_wanted_for_writing() {
@@ -140,20 +153,47 @@ void Lock::give_up(std::string_view name, int64_t now_ns) {
   write(places);
 }
 
+void Lock::end_session(uint64_t session, int64_t now_ns) {
+  Places places = read();
+  const auto is_its = [session](const Place& one) { return one.session == session; };
+  if (std::none_of(places.begin(), places.end(), is_its)) return;
+  places.erase(std::remove_if(places.begin() + 1, places.end(), is_its), places.end());
+  if (is_its(places.front())) places.front().until_ns = now_ns;
+  settle(&places, now_ns);
+  write(places);
+}
+
 Lock::Places Lock::read() {
   const auto file = files_.find(kLockFile);
-  if (!file) return {};
-  Places places(file->size() / sizeof(Place));
-  if (!places.empty()) file->read(0, places.data(), places.size() * sizeof(Place));
+  Places places(file ? file->size() / kPlaceBytes : 0);
+  if (places.empty()) return places;
+  const std::string bytes = file->read(0, places.size() * kPlaceBytes);
+  std::vector<uint64_t> sessions(places.size());
+  if (const auto owners = files_.find(kSessionsFile))
+    owners->read(0, sessions.data(), sessions.size() * sizeof sessions[0]);
+  for (size_t i = 0; i < places.size(); ++i) {
+    std::memcpy(&places[i], &bytes[i * kPlaceBytes], kPlaceBytes);
+    places[i].session = sessions[i];
+  }
   return places;
 }
 
 void Lock::write(const Places& places) {
   const std::string before = writer();
-  raftcs_sm::File file = files_.open(kLockFile);
-  const size_t size = places.size() * sizeof(Place);
-  if (size > 0) file.write(0, {reinterpret_cast<const char*>(places.data()), size});
-  file.truncate(size);
+  std::string bytes, sessions;
+  for (const Place& one : places) {
+    bytes.append(reinterpret_cast<const char*>(&one), kPlaceBytes);
+    sessions.append(reinterpret_cast<const char*>(&one.session), sizeof one.session);
+  }
+  const auto store = [this](const char* name, std::string_view content) {
+    raftcs_sm::File file = files_.open(name);
+    if (!content.empty()) file.write(0, content);
+    file.truncate(content.size());
+  };
+  store(kLockFile, bytes);
+  // Earlier behaviour versions have no such file.
+  if (sessions.find_first_not_of('\0') != std::string::npos || files_.find(kSessionsFile))
+    store(kSessionsFile, sessions);
   if (!before.empty() && writer() != before) StagedSteps(files_).clear();
 }
 

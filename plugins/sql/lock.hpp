@@ -2,7 +2,8 @@
 // other writers; an advisory lock blocks only other lock requests.
 //
 // A separate state file, empty while the lock is free, lists the holder and then the waiters in log
-// order. Time advances only with commands, so all members agree.
+// order. Time advances only with log entries, so all members agree. A second file has the session
+// of each place, or 0 if it was taken under an earlier behaviour version.
 #pragma once
 
 #include <cstdint>
@@ -23,9 +24,10 @@ class Lock {
   explicit Lock(const raftcs_sm::Files& files) : files_(files) {}
 
   // These read what follows in the message, and add the reply.
-  void ask(Mode mode, Unpacker in, int64_t now_ns, Packer* out);
+  void ask(Mode mode, Unpacker in, uint64_t session, int64_t now_ns, Packer* out);
   void look(Unpacker in, int64_t now_ns, Packer* out);
   void look_for_writer(int64_t now_ns, Packer* out);
+  std::string status(int64_t now_ns);  // JSON
 
   bool is_wanted_for_writing();  // a write lock is held or waited for
   std::string writer();          // the holder of a write lock, or ""
@@ -34,6 +36,7 @@ class Lock {
 
   // Releases the lock or leaves the queue. Does nothing for an unknown name.
   void give_up(std::string_view name, int64_t now_ns);
+  void end_session(uint64_t session, int64_t now_ns);  // gives up all its places
 
  private:
   struct Place;

@@ -1,6 +1,7 @@
 // reservations.cpp: see reservations.hpp.
 #include "reservations.hpp"
 
+#include <cstring>
 #include <utility>
 
 #include "packing.hpp"
@@ -10,6 +11,7 @@ namespace {
 
 constexpr char kReservedFile[] = "reserved-ids";
 constexpr size_t kReservationsMax = 2'048;
+constexpr size_t kOwnerBytes = 16;  // in the file, the session follows unless it is 0
 
 }  // namespace
 
@@ -19,7 +21,10 @@ Reservations::Reservations(raftcs_sm::Files files) {
   const std::string bytes = file->read(0, file->size());
   for (Unpacker in(bytes); !in.at_end();) {
     Reservation& range = all_.emplace_back();
-    range.owner = in.next().bytes;
+    const std::string_view owner = in.next().bytes;
+    range.owner = owner.substr(0, kOwnerBytes);
+    if (owner.size() == kOwnerBytes + sizeof range.session)
+      std::memcpy(&range.session, &owner[kOwnerBytes], sizeof range.session);
     range.table = in.next().bytes;
     for (int64_t* field : {&range.first, &range.last, &range.last_change, &range.until_ns})
       *field = in.next().integer;
@@ -40,6 +45,14 @@ void Reservations::release(std::string_view owner) {
   }
 }
 
+void Reservations::release_all_of(uint64_t session) {
+  for (Reservation& range : all_) {
+    if (range.session != session) continue;
+    range.until_ns = 0;
+    is_stored_ = false;
+  }
+}
+
 void Reservations::expire(int64_t now_ns) {
   if (std::erase_if(all_, [&](const Reservation& range) { return range.until_ns <= now_ns; }) > 0)
     is_stored_ = false;
@@ -49,7 +62,10 @@ void Reservations::store(raftcs_sm::Files files) {
   if (std::exchange(is_stored_, true)) return;
   Packer out;
   for (const Reservation& range : all_) {
-    out.blob(range.owner);
+    std::string owner = range.owner;
+    if (range.session != 0)
+      owner.append(reinterpret_cast<const char*>(&range.session), sizeof range.session);
+    out.blob(owner);
     out.text(range.table);
     for (const int64_t field : {range.first, range.last, range.last_change, range.until_ns})
       out.integer(field);

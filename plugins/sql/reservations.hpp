@@ -24,6 +24,7 @@ struct Reservation {
   int64_t first = 0, last = 0;
   int64_t last_change = kMoved;  // of the database, if the range begins where the owner asked
   int64_t until_ns = 0;
+  uint64_t session = 0;  // 0: reserved under an earlier behaviour version
 
   bool contains(int64_t id, int64_t count) const { return id >= first && id <= last - count + 1; }
 };
@@ -38,6 +39,7 @@ class Reservations {
   const std::vector<Reservation>& all() const { return all_; }  // the oldest is the first
   void add(Reservation range);
   void release(std::string_view owner);  // ends its leases; expire() removes the ranges
+  void release_all_of(uint64_t session);
   void expire(int64_t now_ns);
   void store(raftcs_sm::Files files);
 

@@ -20,18 +20,22 @@ using raftcs_sm::Query;
 
 class SqlService : public raftcs_sm::FilesMachine {
  public:
-  static constexpr raftcs_sm::Type kType{.id = "org.raftcs.sql",
-                                         .flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY |
-                                                  RAFTCS_SM_BEGIN_HIGHEST | RAFTCS_SM_EARLY_REPLIES,
-                                         .apply_version_max = kKeepsChildrenFrom,
-                                         .leaps = true,
-                                         .subscriptions = "follow"};
+  static constexpr raftcs_sm::Type kType{
+      .id = "org.raftcs.sql",
+      .flags = RAFTCS_SM_ON_DISK | RAFTCS_SM_CONCURRENT_QUERY | RAFTCS_SM_BEGIN_HIGHEST |
+               RAFTCS_SM_EARLY_REPLIES | RAFTCS_SM_OWN_SESSIONS | RAFTCS_SM_STATUS_QUERY,
+      .apply_version_max = kKeepsChildrenFrom,
+      .leaps = true,
+      .subscriptions = "follow",
+      .retry_code = kRefused,
+      .retry_prefix = {"\x93\x00\x05", 3}};  // Lock::busy()
 
   void begin() override;
   void apply_batch(const raftcs_sm::CommandBatch& batch) override;
   void apply(const Command& command, Answer& answer) override;
   void query(const Query& query, Answer& answer) override;
   void leap(const raftcs_sm::Leap& to) override;
+  void session_ended(const raftcs_sm::SessionEvent& event, Answer&) override;
 
  private:
   struct From {
@@ -39,6 +43,11 @@ class SqlService : public raftcs_sm::FilesMachine {
   };
 
   static uint64_t hash_of(std::string_view name) { return std::hash<std::string_view>()(name); }
+
+  // The session that the command's lock or ids belong to, or 0.
+  static uint64_t owner_of(const Command& command) {
+    return command.apply_version >= kSessionLocksFrom ? command.session : 0;
+  }
 
   // Runs f in a transaction, and returns the changes for the change feed.
   template <class F>
@@ -108,6 +117,7 @@ class SqlService : public raftcs_sm::FilesMachine {
   void admit(const Command& command, std::string_view sender);
   void require_write_lock(std::string_view name);
   bool note_lock();
+  void settle_reservations(int64_t now_ns);
   bool apply_since_6(const Command& command, std::string_view what, uint32_t fields, Unpacker in,
                      Packer* out, Recorded* recorded);
   void reserve_ids(const Command& command, Unpacker in, Packer* out);

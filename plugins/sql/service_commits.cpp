@@ -27,12 +27,26 @@ bool SqlService::note_lock() {
   return before != writer_;
 }
 
+// The holder of the write lock must skip the same ids in its trial and in its commit.
+void SqlService::settle_reservations(int64_t now_ns) {
+  const bool has_new_writer = is_lock_wanted_ && note_lock();
+  if (writer_.empty() || has_new_writer) reservations_.expire(now_ns);
+  reservations_.store(files());
+}
+
+void SqlService::session_ended(const raftcs_sm::SessionEvent& event, Answer&) {
+  if (event.apply_version < kSessionLocksFrom) return;
+  Lock(files()).end_session(event.session, event.time_ns);
+  reservations_.release_all_of(event.session);
+  settle_reservations(event.time_ns);
+}
+
 // False: it is no command of version 6 or later.
 bool SqlService::apply_since_6(const Command& command, std::string_view what, uint32_t fields,
                                Unpacker in, Packer* out, Recorded* recorded) {
   if (what == "write_lock" && fields == 4) {
     is_lock_wanted_ = true;
-    Lock(files()).ask(Lock::Mode::kWrite, in, command.time_ns, out);
+    Lock(files()).ask(Lock::Mode::kWrite, in, owner_of(command), command.time_ns, out);
   } else if (what == "reserve" && fields == 4) {
     reserve(command, in, out);
   } else if (what == "reserve_ids" && fields == 3 && command.apply_version >= kReservationsFrom) {
@@ -68,6 +82,7 @@ void SqlService::reserve_ids(const Command& command, Unpacker in, Packer* out) {
       range.last_change = first == range.first ? now : Reservation::kMoved;
       range.last += first - std::exchange(range.first, first);
       range.owner = name;
+      range.session = owner_of(command);
       range.until_ns = command.time_ns + Reservations::kLeaseNs;
     }
     // Other inserts would continue above such a range, even if its transaction is rolled back.

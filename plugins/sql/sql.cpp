@@ -62,9 +62,7 @@ void SqlService::apply(const Command& command, Answer& answer) {
     if (what == "run") return apply_run(command, in, fields, out, &recorded);
     recorded = write(command, [&] { commit(command, in, fields, out); });
   });
-  const bool has_new_writer = is_lock_wanted_ && note_lock();
-  if (writer_.empty() || has_new_writer) reservations_.expire(command.time_ns);
-  reservations_.store(files());
+  settle_reservations(command.time_ns);
   if (const auto done = std::exchange(committer_, std::nullopt))
     version() == done->version ? numbers_->release(done->name)
                                : numbers_->retire(done->name, done->version);
@@ -91,6 +89,7 @@ void SqlService::query(const Query& query, Answer& answer) {
       return Lock(files()).look(in, query.time_ns, out);
     if (query.apply_version >= 2 && what == "changes" && fields == 3)
       return read_changes(in, query, out);
+    if (what == "status" && fields == 1) return out->append(Lock(files()).status(query.time_ns));
     if (what != "run") throw Malformed("there is no such query");
     engine_->transaction(query, [&] { run(in, fields, &query, out); });
   });
@@ -197,7 +196,8 @@ void SqlService::record() {
 bool SqlService::apply_since_2(const Command& command, std::string_view what, uint32_t fields,
                                Unpacker in, Packer* out) {
   if (what == "lock" && fields == 4)
-    return Lock(files()).ask(Lock::Mode::kAdvisory, in, command.time_ns, out), true;
+    return Lock(files()).ask(Lock::Mode::kAdvisory, in, owner_of(command), command.time_ns, out),
+           true;
   if (what == "follow" && (fields == 2 || fields == 3)) return follow(command, in, out), true;
   if (what != "unlock" || fields != 2) return false;
   const std::string_view name = in.next(Kind::blob, "a name").bytes;

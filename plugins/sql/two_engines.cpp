@@ -76,7 +76,8 @@ raftcs_status_t create(const raftcs_host_t* host, const raftcs_sm_args_t* args, 
   }
 }
 
-// The omitted functions are not needed: the service has no hooks, timers or state outside files.
+// The omitted functions are not needed: the service has no other hooks, timers or state outside
+// files.
 const raftcs_sm_type_t* type_at(uint32_t number) {
   static const raftcs_sm_type_t type = [] {
     const raftcs_sm_type_t* const next = sql_next()->type_at(0);
@@ -88,6 +89,10 @@ const raftcs_sm_type_t* type_at(uint32_t number) {
     t.snapshot_version_read_min = next->snapshot_version_read_min;
     t.apply_version_min = next->apply_version_min;
     t.apply_version_max = std::max(kNextFrom, next->apply_version_max);
+    t.subscriptions = next->subscriptions;
+    t.retry_code = next->retry_code;
+    t.retry_prefix_len = next->retry_prefix_len;
+    t.retry_prefix = next->retry_prefix;
     t.create = create;
     t.destroy = [](void* sm) { delete &of(sm); };
     t.apply = [](void* sm, const raftcs_apply_batch_t* batch, const raftcs_sink_t* sink) {
@@ -95,6 +100,9 @@ const raftcs_sm_type_t* type_at(uint32_t number) {
     };
     t.query = [](void* sm, const raftcs_query_t* query, const raftcs_sink_t* sink) {
       return of(sm).with(query->apply_version, &raftcs_sm_type_t::query, query, sink);
+    };
+    t.session_ended = [](void* sm, const raftcs_session_event_t* event, const raftcs_sink_t* sink) {
+      return of(sm).with(event->apply_version, &raftcs_sm_type_t::session_ended, event, sink);
     };
     t.extension = [](void*, const char* id) -> const void* {
       static constexpr raftcs_leap_functions_t kLeap{

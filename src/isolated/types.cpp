@@ -14,7 +14,7 @@ struct Types::Type {
   Launch launch;
   Bounds bounds;
   Instance::About about;
-  std::string subscriptions;
+  std::string subscriptions, retry_prefix;
   raftcs_sm_type_t type{};
   raftcs_status_t create(const raftcs_host_t* host, const raftcs_sm_args_t* args,
                          void** out) const {
@@ -32,8 +32,9 @@ struct Types::Type {
 namespace {
 
 constexpr size_t kTypesMax = 256;  // per process, at any one time
-constexpr uint32_t kPassedFlags =
-    RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST | RAFTCS_SM_EARLY_REPLIES;
+constexpr uint32_t kPassedFlags = RAFTCS_SM_HAS_DIGEST | RAFTCS_SM_BEGIN_HIGHEST |
+                                  RAFTCS_SM_EARLY_REPLIES | RAFTCS_SM_OWN_SESSIONS |
+                                  RAFTCS_SM_STATUS_QUERY;
 
 Instance& instance(void* sm) { return *static_cast<Instance*>(sm); }
 
@@ -163,6 +164,10 @@ Result<const raftcs_sm_type_t*> Types::add(const Launch& launch, const Bounds& b
   t.digest_kind = told.digest_kind;
   made->subscriptions = told.subscriptions;
   t.subscriptions = made->subscriptions.c_str();
+  made->retry_prefix = told.retry_prefix;
+  t.retry_code = told.retry_code;
+  t.retry_prefix_len = static_cast<uint32_t>(made->retry_prefix.size());
+  t.retry_prefix = made->retry_prefix.data();
   t.create = create;
   t.destroy = [](void* sm) { delete static_cast<Instance*>(sm); };
   t.apply = &apply;

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <string>
 
+#include "plugin/library.hpp"
 #include "rsm/services.hpp"
 #include "tables/definition.hpp"
 
@@ -39,6 +40,11 @@ const char* missing_function(const raftcs_sm_type_t& t) {
   }
   if ((t.flags & RAFTCS_SM_HAS_DIGEST) != 0 && t.digest == nullptr) return "digest";
   return nullptr;
+}
+
+bool has_retry_reply(const raftcs_sm_type_t& t) {
+  return t.struct_size >= offsetof(raftcs_sm_type_t, retry_prefix) + sizeof t.retry_prefix &&
+         t.retry_code != 0;
 }
 
 std::string quoted(const char* id) { return "type '" + std::string(id) + "'"; }
@@ -96,7 +102,35 @@ Status check_type(const raftcs_sm_type_t* type) {
     return unfit(quoted(type->id) + " has its behaviour versions out of order (" +
                  std::to_string(type->apply_version_min) + " to " +
                  std::to_string(type->apply_version_max) + ")");
+  if (has_retry_reply(*type) &&
+      (type->retry_code < 0 || type->retry_prefix_len > rsm::kRetryPrefixBytesMax ||
+       (type->retry_prefix == nullptr && type->retry_prefix_len != 0)))
+    return unfit(quoted(type->id) +
+                 " needs a positive retry_code, and a retry_prefix of at most 64 bytes");
   return Status::ok();
+}
+
+std::pair<int32_t, std::string_view> retry_reply_of(const raftcs_sm_type_t& type) {
+  if (!has_retry_reply(type)) return {};
+  return {type.retry_code, {static_cast<const char*>(type.retry_prefix), type.retry_prefix_len}};
+}
+
+rsm::ServiceCapabilities capabilities_of(const raftcs_sm_type_t& type,
+                                         std::string_view plugin_version) {
+  using Declared = rsm::ServiceCapabilities;
+  const auto [code, prefix] = retry_reply_of(type);
+  Declared declared{0, code, std::string(prefix)};
+  if ((type.flags & RAFTCS_SM_OWN_SESSIONS) != 0) {
+    declared.flags |= Declared::kOwnSessions;
+    if (rsm::function_of(type, &raftcs_sm_type_t::timer) != nullptr)
+      declared.flags |= Declared::kTimers;
+    if (rsm::function_of(type, &raftcs_sm_type_t::session_presence) != nullptr)
+      declared.flags |= Declared::kPresence;
+  }
+  if ((type.flags & RAFTCS_SM_STATUS_QUERY) != 0) declared.flags |= Declared::kStatusQuery;
+  if (declared == Declared()) declared = rsm::legacy::capabilities(type.id);
+  if (names_library(plugin_version)) declared.flags |= Declared::kEngine;
+  return declared.is_valid() ? declared : Declared();
 }
 
 }  // namespace raftcs::plugin

@@ -3,14 +3,15 @@
 
 #include <charconv>
 
+#include "rsm/legacy.hpp"
+
 namespace raftcs::plugin {
 namespace {
 
-constexpr std::string_view kBeginning = "(SQLite ";
+constexpr std::string_view kBeginning = "(engine ";
 constexpr std::string_view kBefore = ", before version ";
 constexpr std::string_view kFingerprint = " fingerprint ";
 constexpr size_t kFingerprintDigits = 8;
-constexpr uint32_t kFingerprintFrom = 6;
 constexpr size_t kVersionBytesMax = 256;
 
 }  // namespace
@@ -24,11 +25,15 @@ std::string library_of(const Edition& plugin, uint32_t apply_version) {
     (void)std::from_chars(older.data(), older.data() + older.size(), from);
     text = apply_version < from ? older : text.substr(0, other);
   }
-  const size_t begin = text.find(kBeginning);
+  const size_t legacy_at = text.find(rsm::legacy::kEngineBeginning);
+  const bool is_legacy = legacy_at != std::string_view::npos;
+  const size_t begin = is_legacy ? legacy_at : text.find(kBeginning);
   const size_t end = text.find(')', begin);
   if (begin == std::string_view::npos || end == std::string_view::npos) return {};
-  std::string library(text.substr(begin + 1, end - begin - 1));
-  if (apply_version >= kFingerprintFrom && text.substr(end + 1).starts_with(kFingerprint))
+  const size_t name = begin + (is_legacy ? 1 : kBeginning.size());
+  std::string library(text.substr(name, end - name));
+  if ((!is_legacy || apply_version >= rsm::legacy::kFingerprintFrom) &&
+      text.substr(end + 1).starts_with(kFingerprint))
     library += text.substr(end + 1, kFingerprint.size() + kFingerprintDigits);
   return library;
 }
@@ -45,7 +50,8 @@ bool libraries_differ(std::string_view library, std::string_view other) {
 
 bool names_library(std::string_view plugin_version) {
   return plugin_version.size() <= kVersionBytesMax &&
-         plugin_version.find(kBeginning) != std::string_view::npos;
+         (plugin_version.find(kBeginning) != std::string_view::npos ||
+          plugin_version.find(rsm::legacy::kEngineBeginning) != std::string_view::npos);
 }
 
 }  // namespace raftcs::plugin

@@ -1,11 +1,10 @@
 // library.hpp: parses a plugin's version string for the library that determines its results:
 //
-//   1.1.0 (SQLite 3.40.1)
-//   1.1.0 (SQLite 3.53.2), before version 3 1.1.0 (SQLite 3.40.1)
-//   1.4.0 (SQLite 3.40.1) fingerprint 0123abcd
+//   1.1.0 (engine Lua 5.4.6)
+//   1.1.0 (engine Lua 5.4.8), before version 3 1.1.0 (engine Lua 5.4.6)
+//   1.4.0 (engine Lua 5.4.6) fingerprint 0123abcd
 //
-// A fingerprint counts from behaviour version 6 on: earlier versions were released without it. The
-// rest of the string is ignored, so members whose plugins differ only there can run together.
+// The rest of the string is ignored, so members whose plugins differ only there can run together.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +19,7 @@ struct Edition {
   uint32_t apply_version_max = 0;
 };
 
-// "SQLite 3.40.1" or "SQLite 3.40.1 fingerprint 0123abcd". Empty if the plugin names no library or
+// "Lua 5.4.6" or "Lua 5.4.6 fingerprint 0123abcd". Empty if the plugin names no library or
 // lacks this behaviour version.
 std::string library_of(const Edition& plugin, uint32_t apply_version);
 

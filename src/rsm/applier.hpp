@@ -133,6 +133,9 @@ class Applier {
   Status on(const SetReplyMode& op, uint64_t* outcome);
   Service* named(const std::string& name) const;
   void replace(std::shared_ptr<Service> service);
+  const ServiceCapabilities& capabilities_of(const Service& service) const;
+  Status track_callers(Service& service);
+  [[gnu::noinline]] Status meet_caller(Service& service, const Session& session);
 
   // table_ops.cpp
   Status on(const Transaction& op, uint64_t* outcome);
@@ -146,7 +149,6 @@ class Applier {
   void begin_apart(Service& service);
   static void give(Service& service, const Op& op);
   static void tell(Service& service, const Op& news);
-  bool tracks_writers(const Service& service) const;
   void track_writers(Service& service);
   MeetSessions all_sessions(const Service& service) const;
   Status meet(const MeetSessions::Met& met);
@@ -160,6 +162,8 @@ class Applier {
               int32_t app_code, const Bytes& data);
   void answer_one(const Apart::Command& command, Index entry, ReplyKind kind, int32_t app_code,
                   const Bytes& data);
+  void replay_answers(const Service& service, const Answers& op,
+                      std::span<const Apart::Command> commands);
   static void forget_commands(Apart& apart, Index entry);
   void refuse_open(Service& service);
   Status on(const Answers& op, uint64_t* outcome);

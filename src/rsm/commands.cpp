@@ -100,6 +100,7 @@ Status Applier::command(const CommandView& op, Session* session) {
     if (is_known) return Status::ok();
   }
   if (service->has_tables) return commit(op, session, *service, name);
+  if (service->callers) RCS_TRY(meet_caller(*service, *session));
   if (service->apart == nullptr) return enqueue(op, session, service, name);
   give_command(op, session, *service, name);
   return Status::ok();
@@ -224,7 +225,11 @@ void Applier::publish_batch() {
     const Reply& reply = out_->replies[w.reply_at];
     s_.reply_bytes +=
         w.session->replies.end_applied(reply.id, reply.app_code, reply.digest, reply.data);
-    if (w.name != 0) s_.names.answer(w.name, reply.app_code, index_, reply.data);
+    if (w.name == 0) continue;
+    if (capabilities_of(*batch_service_).asks_for_retry(reply.app_code, reply.data.view()))
+      s_.names.forget(w.name);
+    else
+      s_.names.answer(w.name, reply.app_code, index_, reply.data);
   }
   hash_pushes_from(batch_push_first_);
   hash_replies();

@@ -31,26 +31,18 @@ std::vector<Asker> askers_of(const Apart& apart, Index entry) {
   return askers;
 }
 
-// The SQL service's reply [0, SQLITE_BUSY, message]: another client holds the write lock. The
-// command has not run and will be sent again, so it must not use up its idempotency key.
-bool is_sql_lock_refusal(int32_t app_code, const Bytes& data) {
-  return app_code == 1 && data.view().starts_with(std::string_view("\x93\x00\x05", 3));
-}
-
 }  // namespace
 
 // --- the backlog --------------------------------------------------------------------------------
 
-// Decided by the type's id, not by the hooks in its file: files may differ between members, and
-// the backlog must not. An SQL plugin that uses hooks, timers or next_session needs a new level.
-bool Applier::tracks_writers(const Service& service) const {
-  return s_.level >= kLevelWriters && service.apart != nullptr &&
-         service.type_id == "org.raftcs.sql";
-}
-
-// Starts tracking for a service created before kLevelWriters. Any open session may have written.
+// Starts or stops tracking when the capabilities have changed. Any open session may have written.
 void Applier::track_writers(Service& service) {
-  if (!tracks_writers(service) || service.apart->writers) return;
+  const bool is_wanted = capabilities_of(service).has(ServiceCapabilities::kOwnSessions);
+  if (service.apart == nullptr || is_wanted == service.apart->writers.has_value()) return;
+  if (!is_wanted) {
+    service.apart->writers.reset();
+    return tell(service, all_sessions(service));
+  }
   Writers& writers = service.apart->writers.emplace();
   s_.sessions.for_each([&](const Session& s) { writers.sessions.insert(s.num); });
   writers.tick_at = now_ + kIdleTickNs;
@@ -58,7 +50,8 @@ void Applier::track_writers(Service& service) {
 
 void Applier::begin_apart(Service& service) {
   service.apart = std::make_unique<Apart>();
-  if (tracks_writers(service)) service.apart->writers.emplace();
+  if (capabilities_of(service).has(ServiceCapabilities::kOwnSessions))
+    service.apart->writers.emplace();
   OpsWriter& work = service.apart->next;
   work.add(RaiseLevel{kLevelServices});
   work.add(CreateService{service.name, service.type_id, service.apply_version});
@@ -169,7 +162,7 @@ void Applier::answer(const Service& service, const Apart::Command& command, Inde
   answer_one(command, entry, kind, app_code, data);
   if (at < out_->replies.size()) out_->replies[at].apart = service.num;
   if (command.name == 0) return;
-  const bool frees_name = tracks_writers(service) && is_sql_lock_refusal(app_code, data);
+  const bool frees_name = capabilities_of(service).asks_for_retry(app_code, data.view());
   const ReplyKind for_name = frees_name ? ReplyKind::unknown_service : kind;
   for (const Apart::Command& other : settle_name(command.name, entry, for_name, app_code, data))
     answer_one(other, entry, kind, app_code, data);
@@ -192,7 +185,7 @@ void Applier::answer_one(const Apart::Command& command, Index entry, ReplyKind k
 // the open commands came from a replica with a different backlog, and are ignored.
 Status Applier::on(const Answers& op, uint64_t* outcome) {
   Service* service = s_.service(op.service);
-  if (service == nullptr || service->apart == nullptr || s_.replays) return Status::ok();
+  if (service == nullptr || service->apart == nullptr) return Status::ok();
   Apart& apart = *service->apart;
   const bool is_open = !apart.open.empty() && apart.open.front().entry <= op.entry;
   std::vector<Apart::Command> none;
@@ -211,7 +204,8 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
   *outcome = mix(op.entry.value, op.part);
   const size_t answered = op.refused ? commands.size() : op.replies.size();
   const size_t first_reply = out_->replies.size();
-  for (size_t i = 0; i < answered; ++i) {
+  if (s_.replays) replay_answers(*service, op, commands);
+  for (size_t i = 0; i < answered && !s_.replays; ++i) {
     if (op.refused)
       answer(*service, commands[i], op.entry, ReplyKind::unknown_service, 0, {});
     else
@@ -228,6 +222,7 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
   }
   if (is_answered) apart.answered = op.entry;
   if (is_open && (op.last || awaits_pushes)) apart.open.pop_front();
+  if (s_.replays) return Status::ok();
   if (op.refused) {
     forget_commands(apart, op.entry);
     for (Reply& reply : std::span(out_->replies).subspan(first_reply))
@@ -249,6 +244,17 @@ Status Applier::on(const Answers& op, uint64_t* outcome) {
       {op.service, op.entry, op.part, is_answered, op.refused, digest_of(op), index_, term_});
   if (!op.refused && op.entry > apart.base_at) apart.logged.push_back(out_->answers_taken.back());
   return Status::ok();
+}
+
+// An offline replay makes its own replies, but must run the same commands as the cluster did.
+void Applier::replay_answers(const Service& service, const Answers& op,
+                             std::span<const Apart::Command> commands) {
+  for (size_t i = 0; i < op.replies.size() && !op.refused; ++i) {
+    const Answers::Reply& reply = op.replies[i];
+    if (commands[i].name != 0 &&
+        capabilities_of(service).asks_for_retry(reply.app_code, reply.data.view()))
+      (void)settle_name(commands[i].name, op.entry, ReplyKind::unknown_service, 0, {});
+  }
 }
 
 // Removes a skipped entry's commands from the backlog, so that a recovering replica omits them.

@@ -28,8 +28,8 @@ constexpr DurationNs kStandsAfterNs = 10 * kNsPerSecond;
 // because the next leader continues after the last logged part.
 constexpr uint64_t kAnswerPartBytes = 1 << 20;
 
-// A service without session hooks or timers, which pushes only to sessions that have sent it a
-// command, is notified of those sessions alone. Other sessions then cost it nothing.
+// The sessions that a service with ServiceCapabilities::kOwnSessions is notified of: those that
+// have sent it a command. Other sessions cost it nothing.
 struct Writers {
   std::set<SessionNum> sessions;
   LogTime tick_at = LogTime::never();  // one tick follows its last command

@@ -307,7 +307,7 @@ std::vector<ServiceInfo> Machine::services() const {
                    s->apart != nullptr && s->apart->stands,
                    s->apart != nullptr && level() >= kLevelEarly &&
                        s->early_until() == kAlwaysEarly,
-                   s->has_tables});
+                   s->has_tables, s->capabilities});
   return all;
 }
 

@@ -28,6 +28,7 @@
 #include "raftcs_plugin.h"
 #include "rsm/concurrent_queries.hpp"
 #include "rsm/call_record.hpp"
+#include "rsm/legacy.hpp"
 #include "rsm/ops.hpp"
 
 namespace raftcs::store {
@@ -177,11 +178,13 @@ struct ServiceCreated {
   bool existed = false;        // of this name and type, since an earlier operation
   uint32_t apply_version = 1;  // in force
   bool tables = false;
+  std::optional<ServiceCapabilities> capabilities{};
 };
 struct VersionRaised {  // answers each RaiseVersion of a service that is there
   ServiceNum service;
   uint32_t apply_version = 1;  // in force now, perhaps since an earlier operation
   Index index;                 // of the entry
+  std::optional<ServiceCapabilities> capabilities{};  // likewise in force now
 };
 struct LevelRaised {  // answers each RaiseLevel
   uint32_t level = 1;
@@ -297,6 +300,11 @@ struct ServiceInfo {
   bool stands = false;  // apart, and does not answer
   bool early_replies = false;
   bool tables = false;
+  std::optional<ServiceCapabilities> capabilities{};  // as the log has recorded them
+
+  bool has(ServiceCapabilities::Flag flag) const {
+    return (capabilities ? *capabilities : legacy::capabilities(type)).has(flag);
+  }
 };
 using TableVersions = std::vector<std::pair<ServiceNum, std::shared_ptr<const store::Version>>>;
 
@@ -429,7 +437,7 @@ class Machine {
   uint32_t level() const;         // of operations (ops.hpp)
   NamesInfo names() const;
   // For tools that run the services apart themselves, on `work`: each of their commands has a reply
-  // `in_doubt` at its place, and what the log says of them is passed over.
+  // `in_doubt` at its place, and their logged replies only free idempotency keys.
   void replay();
   bool is_apart(ServiceNum service) const;
   bool has_tables(ServiceNum service) const;

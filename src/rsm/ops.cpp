@@ -9,8 +9,8 @@
 //   4 Acknowledge     session up_to
 //   5 Touch           count session*
 //   6 Expire          count session*
-//   7 CreateService   name type apply_version
-//   8 RaiseVersion    service apply_version
+//   7 CreateService   name type apply_version [flags retry_code retry_prefix]
+//   8 RaiseVersion    service apply_version [flags retry_code retry_prefix]
 //   9 Tick
 //  10 Presence        count session* count session*
 //  11 TakeOver        session holder
@@ -127,6 +127,21 @@ Capabilities get_capabilities(ByteReader* in, bool* ok) {
   return capabilities;
 }
 
+// These end the body, if the operation has any.
+void put_declared(const std::optional<ServiceCapabilities>& declared, ByteWriter* out) {
+  if (!declared) return;
+  out->varint(declared->flags);
+  out->varint(static_cast<uint32_t>(declared->retry_code));
+  out->text(declared->retry_prefix);
+}
+
+std::optional<ServiceCapabilities> get_declared(ByteReader* in, bool* ok) {
+  if (in->remaining() == 0) return std::nullopt;
+  ServiceCapabilities declared{get_u32(in, ok), static_cast<int32_t>(get_u32(in, ok)), in->text()};
+  if (!declared.is_valid()) *ok = false;
+  return declared;
+}
+
 Kind body_of(const CreateSession& op, ByteWriter* out) {
   out->raw(op.id.bytes.data(), op.id.bytes.size());
   out->raw(op.proof.bytes.data(), op.proof.bytes.size());
@@ -155,6 +170,7 @@ Kind body_of(const CreateService& op, ByteWriter* out) {
   out->text(op.name);
   out->text(op.type);
   out->varint(op.apply_version);
+  put_declared(op.capabilities, out);
   if (op.tables) return Kind::create_tables;
   if (!op.apart) return Kind::create_service;
   return op.early_replies ? Kind::create_early : Kind::create_apart;
@@ -167,6 +183,7 @@ Kind body_of(const SetReplyMode& op, ByteWriter* out) {
 Kind body_of(const RaiseVersion& op, ByteWriter* out) {
   out->varint(op.service.value);
   out->varint(op.apply_version);
+  put_declared(op.capabilities, out);
   return Kind::raise_version;
 }
 Kind body_of(const ChangeEngine& op, ByteWriter* out) {
@@ -401,12 +418,13 @@ bool decode(Kind kind, Bytes body, Op* op) {
       c.name = in.text();
       c.type = in.text();
       c.apply_version = get_u32(&in, &ok);
+      c.capabilities = get_declared(&in, &ok);
       *op = std::move(c);
       break;
     }
     case Kind::raise_version: {
       const ServiceNum service(in.varint());
-      *op = RaiseVersion{service, get_u32(&in, &ok)};
+      *op = RaiseVersion{service, get_u32(&in, &ok), get_declared(&in, &ok)};
       break;
     }
     case Kind::change_engine:

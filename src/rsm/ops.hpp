@@ -21,6 +21,7 @@
 #include "base/result.hpp"
 #include "base/strong_id.hpp"
 #include "base/uuid.hpp"
+#include "rsm/service_capabilities.hpp"
 
 namespace raftcs::rsm {
 
@@ -88,12 +89,15 @@ struct CreateService {
   bool apart = false;          // on a lane of its own (decoupled_state.hpp)
   bool early_replies = false;  // requires `apart` and kLevelReplyModes
   bool tables = false;         // a table service; requires kLevelTables, and excludes `apart`
+  std::optional<ServiceCapabilities> capabilities{};  // requires kLevelCapabilities
 };
 // Raises the behaviour version of a service on every replica at the same entry. A replica whose
 // plugin does not cover it stops there and says so (D10). Never lowers.
 struct RaiseVersion {
   ServiceNum service;
   uint32_t apply_version = 0;
+  // Requires kLevelCapabilities. They replace the service's, even if its version stays the same.
+  std::optional<ServiceCapabilities> capabilities{};
 };
 // Another process takes the session. Has an effect only if its holder's generation is higher than
 // that of the present one, so the order in the log decides between several (decision 0021).
@@ -126,6 +130,7 @@ constexpr uint32_t kLevelReplyModes = 6;  // Apart::early_until
 constexpr uint32_t kLevelDigests = 7;     // snapshots have format 7, with Apart::logged
 constexpr uint32_t kLevelSkips = 7;       // a skip keeps the pushes of timers and session hooks
 constexpr uint32_t kLevelTables = 7;      // table services
+constexpr uint32_t kLevelCapabilities = 7;  // service_capabilities.hpp
 constexpr uint32_t kLevelMax = 7;
 // Members tell the levels that they know as the versions of this type.
 constexpr const char* kLevelType = "raftcs.level";
@@ -143,7 +148,7 @@ struct SetReplyMode {  // of a decoupled service
   bool early_replies = false;
 };
 
-// A decoupled service continues under the SQLite of this plugin (server/core/engine_plan.hpp). Like
+// A decoupled service continues under the engine of this plugin (server/core/engine_plan.hpp). Like
 // a command, the change can be skipped until the log has its (empty) Answers.
 struct ChangeEngine {
   ServiceNum service;

@@ -22,7 +22,34 @@ void Applier::replace(std::shared_ptr<Service> service) {
   s_.services[static_cast<size_t>(at - s_.services.begin())] = std::move(service);
 }
 
+const ServiceCapabilities& Applier::capabilities_of(const Service& service) const {
+  if (service.capabilities) return *service.capabilities;
+  const bool may_be_implied = s_.level >= kLevelWriters && service.apart != nullptr;
+  return legacy::capabilities(may_be_implied ? service.type_id : std::string_view());
+}
+
+// As track_writers(), for an inline service. Session starts and ends stay in pairs.
+Status Applier::track_callers(Service& service) {
+  const bool is_wanted = capabilities_of(service).has(ServiceCapabilities::kOwnSessions);
+  if (service.apart != nullptr || is_wanted == service.callers.has_value()) return Status::ok();
+  if (is_wanted) {
+    service.callers.emplace();
+    s_.sessions.for_each([&](const Session& s) { service.callers->insert(s.num); });
+    return Status::ok();
+  }
+  for (const Session* session : s_.sessions.sorted()) RCS_TRY(meet_caller(service, *session));
+  service.callers.reset();
+  return Status::ok();
+}
+
+Status Applier::meet_caller(Service& service, const Session& session) {
+  if (!service.callers->insert(session.num).second) return Status::ok();
+  RCS_TRY(flush());
+  return session_hook(&service, "session_started", service.type->session_started, session, 0);
+}
+
 Status Applier::on(const CreateService& op, uint64_t* outcome) {
+  const bool records = s_.level >= kLevelCapabilities && !op.tables;
   ServiceCreated created;
   created.name = op.name;
   created.type = op.type;
@@ -49,6 +76,7 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     service->type_id = op.type;
     service->apply_version = created.apply_version = op.apply_version;
     service->num = created.num = ServiceNum(++s_.services_made);
+    if (records) service->capabilities = op.capabilities;
     begin_apart(*service);
     if (s_.level >= kLevelReplyModes)
       service->apart->early_until = op.early_replies ? kAlwaysEarly : Index();
@@ -62,11 +90,12 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     created.num = service->num;
     created.apply_version = op.apply_version;
     s_.services.push_back(service);
-    // Session starts and ends come in pairs, so a new service gets a start for each open session.
-    for (const Session* session : s_.sessions.sorted())
-      RCS_TRY(session_hook(service.get(), "session_started", service->type->session_started,
-                           *session, 0));
+    if (records) service->capabilities = op.capabilities;
+    service->callers.emplace();
+    RCS_TRY(track_callers(*service));  // by default, this starts each open session for it
   }
+  if (const Service* service = s_.service(created.num))
+    created.capabilities = service->capabilities;
   *outcome = created.num.value;
   out_->services_created.push_back(std::move(created));
   return Status::ok();
@@ -86,7 +115,14 @@ Status Applier::on(const RaiseVersion& op, uint64_t* outcome) {
     service->apply_version = op.apply_version;
     *outcome = op.apply_version;
   }
-  out_->versions_raised.push_back({service->num, service->apply_version, index_});
+  if (op.capabilities && s_.level >= kLevelCapabilities && !service->has_tables &&
+      op.apply_version == service->apply_version) {
+    service->capabilities = op.capabilities;
+    track_writers(*service);
+    RCS_TRY(track_callers(*service));
+  }
+  out_->versions_raised.push_back(
+      {service->num, service->apply_version, index_, service->capabilities});
   return Status::ok();
 }
 

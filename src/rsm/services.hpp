@@ -8,6 +8,8 @@
 
 #include <exception>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -70,6 +72,9 @@ struct Service {
   CallRecord* calls = nullptr;   // used on the apply lane only, so while it is there
   bool has_tables = false;       // type and sm are those of table_state.hpp
   std::unique_ptr<Apart> apart;  // it runs elsewhere: type and sm are null here
+  std::optional<ServiceCapabilities> capabilities;  // as the log has recorded them
+  // The sessions that an inline service with kOwnSessions knows. Otherwise see Apart::writers.
+  std::optional<std::set<SessionNum>> callers;
 
   // Requires: apart. Before reply modes, exactly the built-in types replied early.
   Index early_until() const {

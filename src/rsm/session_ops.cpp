@@ -48,6 +48,8 @@ Status Applier::on(const CreateSession& op, uint64_t* outcome) {
   for (const auto& service : s_.services) {
     if (service->has_tables)
       RCS_TRY(record_hook(*service, *session, false));
+    else if (service->callers)
+      continue;  // see meet_caller()
     else if (service->apart == nullptr)
       RCS_TRY(session_hook(service.get(), "session_started", service->type->session_started,
                            *session, 0));
@@ -65,6 +67,8 @@ Status Applier::end_session(SessionNum num, int32_t reason) {
   for (const auto& service : s_.services) {
     if (service->has_tables)
       RCS_TRY(record_hook(*service, *session, true));
+    else if (service->callers && service->callers->erase(num) == 0)
+      continue;
     else if (service->apart == nullptr)
       RCS_TRY(session_hook(service.get(), "session_ended", service->type->session_ended, *session,
                            reason));
@@ -118,7 +122,8 @@ Status Applier::on(const Tick&, uint64_t* outcome) {
   ++out_->ticks;
   for (const auto& service : s_.services) {
     if (service->apart != nullptr) {
-      if (!service->apart->writers) tell(*service, Tick{});
+      if (!service->apart->writers || capabilities_of(*service).has(ServiceCapabilities::kTimers))
+        tell(*service, Tick{});
       continue;
     }
     RCS_ASSIGN(due, timer_is_due(*service));
@@ -142,12 +147,16 @@ Status Applier::set_connected(SessionNum num, bool connected, uint64_t* outcome)
   *outcome = mix(*outcome, num.value);
   for (const auto& service : s_.services) {
     if (service->apart != nullptr) {
-      if (service->apart->writers) continue;
+      const std::optional<Writers>& writers = service->apart->writers;
+      if (writers && (!capabilities_of(*service).has(ServiceCapabilities::kPresence) ||
+                      !writers->sessions.contains(num)))
+        continue;
       Presence change;
       (connected ? change.connected : change.gone).push_back(num);
       tell(*service, change);
       continue;
     }
+    if (service->callers && !service->callers->contains(num)) continue;
     const auto hook = function_of(*service->type, &raftcs_sm_type_t::session_presence);
     RCS_TRY(session_hook(service.get(), "session_presence", hook, *session, 0));
   }

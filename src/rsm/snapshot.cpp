@@ -59,7 +59,8 @@ class StateSnapshot final : public Snapshot {
                          apart->engines,
                          apart->early_until,
                          {apart->logged.begin(), apart->logged.end()}};
-      parts_.push_back({service, nullptr, service->apply_version, service->name, std::move(copy)});
+      parts_.push_back({service, nullptr, service->apply_version, service->name, std::move(copy),
+                        service->capabilities, {}});
       return Status::ok();
     }
     void* handle = nullptr;
@@ -69,7 +70,7 @@ class StateSnapshot final : public Snapshot {
     });
     if (status != RAFTCS_OK) return service->failure("snapshot_begin", head_.applied, status, what);
     concurrent_ = concurrent_ && service->concurrent_snapshot();
-    parts_.push_back({service, handle, service->apply_version, service->name, {}});
+    parts_.push_back({service, handle, service->apply_version, service->name, {}, service->capabilities, service->callers});
     return Status::ok();
   }
 
@@ -110,6 +111,8 @@ class StateSnapshot final : public Snapshot {
     uint32_t apply_version;  // the service's own may be raised meanwhile ...
     std::string name;        // ... and changed
     std::optional<SnapshotApart> apart;
+    std::optional<ServiceCapabilities> capabilities;
+    std::optional<std::set<SessionNum>> callers;
   };
 
   static Status cancelled() {
@@ -130,6 +133,8 @@ class StateSnapshot final : public Snapshot {
     about.apply_version = p.apply_version;
     about.apart = p.apart.has_value();
     about.tables = p.service->has_tables;
+    about.capabilities = p.capabilities;
+    about.callers = p.callers;
     if (!about.apart) about.snapshot_version = p.service->type->snapshot_version_write;
     ByteWriter piece;
     encode(about, head_.version(), &piece);
@@ -186,6 +191,7 @@ Status restore_service(TypeSource& types, ChunkReader* in, const SnapshotHead& h
     apart->name = about.name;
     apart->type_id = about.type;
     apart->apply_version = about.apply_version;
+    apart->capabilities = about.capabilities;
     apart->apart = decode_apart(in, head, apart->num);
     in->end_section();
     state->services.push_back(std::move(apart));
@@ -197,6 +203,8 @@ Status restore_service(TypeSource& types, ChunkReader* in, const SnapshotHead& h
                                    : open_service(types, about.name, about.type,
                                                   about.apply_version, state->applied));
   service->num = ServiceNum(about.num);
+  service->capabilities = about.capabilities;
+  service->callers = about.callers;
   const raftcs_sm_type_t& type = *service->type;
   RCS_TRY(check_format(type, about.name, about.snapshot_version));
   raftcs_snapshot_info_t info{};

@@ -100,6 +100,7 @@ void get_pushes(ChunkReader* in, const SnapshotHead& head, Session* session) {
 }
 
 constexpr uint8_t kHasWriters = 1, kHasEngines = 2, kHasReplyMode = 4;
+constexpr uint8_t kHasCapabilities = 4;  // added to the kind of a service
 
 void put_engines(const std::vector<EngineChange>& engines, ByteWriter* out) {
   if (engines.empty()) return;
@@ -293,7 +294,16 @@ void encode(const SnapshotService& service, uint32_t version, ByteWriter* out) {
   out->text(service.type);
   out->varint(service.apply_version);
   out->varint(service.snapshot_version);
-  if (version >= 3) out->u8(service.apart ? 1 : service.tables ? 2 : 0);
+  if (version < 3) return;
+  const int kind = service.apart ? 1 : service.tables ? 2 : 0;
+  out->u8(static_cast<uint8_t>(kind | (service.capabilities ? kHasCapabilities : 0)));
+  if (!service.capabilities) return;
+  out->varint(service.capabilities->flags);
+  out->varint(static_cast<uint32_t>(service.capabilities->retry_code));
+  out->text(service.capabilities->retry_prefix);
+  if (!service.callers) return;
+  out->varint(service.callers->size());
+  for (const SessionNum session : *service.callers) out->varint(session.value);
 }
 
 // The first number, how many, and each; then who else waits for a service apart.
@@ -368,7 +378,16 @@ SnapshotService decode_service(ChunkReader* in) {
   s.snapshot_version = get_u32(in);
   const uint8_t kind = in->version() >= 3 ? in->u8() : 0;
   s.tables = kind == 2 && in->version() >= 7;
-  s.apart = kind != 0 && !s.tables;
+  const bool has_capabilities = (kind & ~1) == kHasCapabilities && in->version() >= 7;
+  s.apart = has_capabilities ? kind != kHasCapabilities : kind != 0 && !s.tables;
+  if (has_capabilities) {
+    s.capabilities = ServiceCapabilities{get_u32(in), static_cast<int32_t>(get_u32(in)), in->blob().str()};
+    if (!s.capabilities->is_valid()) in->fail("a service's capabilities are invalid");
+    if (!s.apart && s.capabilities->has(ServiceCapabilities::kOwnSessions)) {
+      s.callers.emplace();
+      for (uint64_t n = in->varint(); n > 0 && in->ok(); --n) s.callers->emplace(in->varint());
+    }
+  }
   if (in->ok() && (!is_service_name(s.name) || !is_type_id(s.type)))
     in->fail("a service's name or type is invalid");
   return s;

@@ -120,7 +120,9 @@ struct SnapshotService {
   uint32_t apply_version = 0;
   uint32_t snapshot_version = 0;
   bool apart = false;  // from format 3 on
-  bool tables = false;  // from format 7 on
+  bool tables = false;  // from format 7 on, as the next two
+  std::optional<ServiceCapabilities> capabilities{};
+  std::optional<std::set<SessionNum>> callers{};
 };
 
 void encode(const SnapshotHead& head, ByteWriter* out);

@@ -88,6 +88,8 @@ Result<std::shared_ptr<Service>> carry_over(TypeSource& types, const Service& se
   RCS_TRY(check_format(*moved->type, name, format));
   moved->num = service.num;
   moved->push_bytes = service.push_bytes;
+  moved->capabilities = service.capabilities;
+  moved->callers = service.callers;
   RCS_TRY(load(*moved, format, index, &state));
   return moved;
 }

@@ -102,6 +102,12 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
     void (*run)(Impl& node, const AdminOrigin& origin, const json& args, Mono now);
     bool told = true;  // in the log, if it does not only look
   };
+  static constexpr auto change_engine = [](Impl& n, const AdminOrigin& from, const json& with,
+                                           Mono) {
+    const Status proposed =
+        propose_engine_change(n.node_, n.services_.replicas, n.sessions_.proposals, with);
+    n.clients_.answer(from, proposed, "{}");
+  };
   static constexpr Verb kVerbs[] = {
       {"status", Needs::nothing, true,
        [](Impl& n, auto& from, auto&, Mono) {
@@ -187,16 +193,22 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        [](Impl& n, auto& from, auto& with, Mono) {
          n.services_.changes.set_reply_mode(from, with);
        }},
-      {"sql_replicas", Needs::data, true,
-       [](Impl& n, auto& from, auto&, Mono) {
-         n.clients_.answer(from, Status::ok(), sql_replicas_json(n.node_, n.services_.replicas));
-       }},
-      {"sql_engine_change", Needs::leader, false,
+      {"service_status", Needs::data, true,
+       [](Impl& n, auto& from, auto& with, Mono) { n.services_.statuses.ask(from, with); }},
+      {"engine_replicas", Needs::data, true,
        [](Impl& n, auto& from, auto& with, Mono) {
-         const Status proposed =
-             propose_engine_change(n.node_, n.services_.replicas, n.sessions_.proposals, with);
-         n.clients_.answer(from, proposed, "{}");
+         n.clients_.answer(
+             from, Status::ok(),
+             engine_replicas_json(n.node_, n.services_.replicas, text_arg(with, "type")));
        }},
+      {rsm::legacy::kReplicasVerb, Needs::data, true,
+       [](Impl& n, auto& from, auto&, Mono) {
+         n.clients_.answer(
+             from, Status::ok(),
+             engine_replicas_json(n.node_, n.services_.replicas, rsm::legacy::kEngineType));
+       }},
+      {"engine_change", Needs::leader, false, change_engine},
+      {rsm::legacy::kEngineChangeVerb, Needs::leader, false, change_engine},
       {"level_raise", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.levels.raise(from, with); }},
       {"service_upgrade", Needs::leader, false,
@@ -266,7 +278,7 @@ std::string Node::Impl::status_json() const {
     if (lags && services_.replicas.find(info.num) != nullptr) one["behind"] = true;
     // Time passes in the service only with its entries, so `explain` subtracts this from a lease.
     if (const ServiceReplica* replica = services_.replicas.find(info.num);
-        replica != nullptr && info.type == kSqlType && replica->backlog().last_at() != Mono())
+        replica != nullptr && info.has(rsm::ServiceCapabilities::kOwnSessions) && replica->backlog().last_at() != Mono())
       one["idle_ms"] = (node_.now - replica->backlog().last_at()) / kNsPerMs;
     if (service.files.is_any()) one["files"] = files_json(service.files);
   }

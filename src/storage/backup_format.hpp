@@ -18,7 +18,7 @@ struct BackupOrigin {
 
 constexpr size_t kBackedUpListBytesMax = 4 << 20;
 struct BackedUpLibrary {  // server/core/library_record.hpp
-  uint64_t service = 0;   // 0: any SQL service without a record of its own
+  uint64_t service = 0;   // 0: for services that have no record of their own
   uint32_t apply_version = 0;
   std::string plugin_version;
 };

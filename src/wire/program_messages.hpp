@@ -46,7 +46,9 @@ struct ProgramType {
   uint32_t snapshot_version_read_min = 1, snapshot_version_write = 1;
   uint64_t digest_kind = 0;
   uint32_t call_timeout_ms = 0;      // 0: the node's default
-  std::string_view subscriptions{};  // as in raftcs_sm_type_t
+  std::string_view subscriptions{};  // as in raftcs_sm_type_t, like the next two
+  int32_t retry_code = 0;
+  std::string_view retry_prefix{};
   template <class V, class Io>
   static void fields(V& v, Io& io) {
     io.text("id", v.id);
@@ -59,6 +61,8 @@ struct ProgramType {
     io.number("digest_kind", v.digest_kind);
     io.number("call_timeout_ms", v.call_timeout_ms);
     io.text("subscriptions", v.subscriptions);
+    io.number("retry_code", v.retry_code);
+    io.data("retry_prefix", v.retry_prefix);
   }
 };
 

@@ -57,6 +57,10 @@ TOKENS = [
     (re.compile(r'\b(?:std::)?(?:printf|fprintf|puts|fputs|putchar|perror)\s*\(|\bstd::(cout|cerr)\b'),
      ('src/tools/',), 'a library does not print'),
 ]
+# The core knows no service by name: types declare capabilities instead.
+CORE = tuple(f'src/{folder}/' for folder in ('rsm', 'server', 'raft', 'wire', 'plugin', 'isolated',
+                                             'files', 'storage', 'replay'))
+CORE_LEGACY = 'src/rsm/legacy.hpp'
 EXCEPTION = re.compile(r'\b(throw|try|catch)\b')
 THROW = re.compile(r'\bthrow\b')
 # Where exceptions of others (plugins, allocation, a library) end; they throw nothing themselves.
@@ -192,6 +196,14 @@ class Checker:
             if name.startswith(PURE) and banned.search(line):
                 self.say(name, number, 'no exceptions here: give back a Status or a Result')
 
+    def check_core(self, name, text):
+        if not name.startswith(CORE) or name == CORE_LEGACY:
+            return
+        for number, line in enumerate(text.splitlines(), 1):
+            if 'sql' in line.lower():
+                self.say(name, number, 'the core must not know SQL: use a capability '
+                         '(src/rsm/service_capabilities.hpp)')
+
     def check_types(self, name, text):
         """The linker takes two types of one name for the same, and keeps one's functions."""
         spaces = []
@@ -268,6 +280,7 @@ class Checker:
                 continue
             text = read(self.root, name)
             self.check_form(name, text)
+            self.check_core(name, text)
             if name.endswith(CODE):
                 self.check_includes(name, text)
                 self.check_tokens(name, text)
@@ -357,6 +370,7 @@ BAD_FILES = [
     ('src/net/a.cpp', HEAD + 'int a;\n' * 900, 'lines; at most'),
     ('src/net/a.cpp', '#include <string>\n', 'begins with a sentence'),
     ('src/net/a.cpp', HEAD + 'namespace a {\nclass One {};\n}  // namespace a\n', 'another type'),
+    ('src/rsm/a.cpp', HEAD + '// as SQLite does\n', 'must not know SQL'),
     ('docs/bad.md', '# x\n[gone](nowhere.md)\n', 'leads nowhere'),
     ('scripts/a.sh', '#!/bin/bash\nif true; then\n', 'bash -n'),
     ('scripts/b.sh', '#!/bin/bash\n# b\ntrue\n', 'executable'),

@@ -51,6 +51,8 @@ struct NodeEnvironment {
   std::vector<ChangedCode> changed_code;
   // Does the deterministic type declare the command as a subscription? May be empty.
   std::function<bool(const std::string& type, std::string_view command)> is_subscription;
+  // What this node's code for the type declares. May be empty.
+  std::function<rsm::ServiceCapabilities(const std::string& type)> capabilities_of;
 };
 
 struct NodeEffects {

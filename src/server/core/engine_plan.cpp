@@ -72,7 +72,7 @@ EngineVerdict judge_engine(const EnginePlan& plan, uint32_t apply_version,
   if (has_changed && has_engine(own.version, plan.changes.back()) && lacks_checkpoint(plan, record))
     return {EngineVerdict::Kind::needs_checkpoint,
             "it needs a checkpoint of the commands before log index " +
-                to_string(plan.changes.back().at) + ", which only the previous SQLite can run"};
+                to_string(plan.changes.back().at) + ", which only the previous engine can run"};
   const std::string engine = library_of(own, apply_version);
   const rsm::EngineChange* change = plan.in_force();
   // A plugin with two engines switches at a behaviour version, without a change in the log.

@@ -1,4 +1,4 @@
-// engine_plan.hpp: decides whether this member's SQLite may run a service from a checkpoint.
+// engine_plan.hpp: decides whether this member's engine may run a service from a checkpoint.
 //
 // A command runs only under the engine that was in force at its log index. The member's record
 // (library_record.hpp) names the first engine, and the log names each later one. At a change,
@@ -30,7 +30,7 @@ struct EnginePlan {
 struct EngineVerdict {
   enum class Kind : uint8_t { runs, mismatch, needs_checkpoint };
   Kind kind = Kind::runs;
-  std::string reason{};  // continues "sql.so has SQLite 3.46.1, and "
+  std::string reason{};  // continues "rules.so has Lua 5.4.6, and "
 };
 
 // A member's answer to the question which engine runs a service.

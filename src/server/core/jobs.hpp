@@ -73,6 +73,7 @@ struct QueryItem {
   bool elsewhere = false;  // the leader answers it, if this member cannot
   uint64_t epoch = 0;      // of the decoupled replica that ran it (service_jobs.hpp)
   uint8_t failures = 0;    // weighs the instances that were lost while it ran
+  uint64_t status_token = 0;  // not 0: no client has sent it (services/status_queries.hpp)
 };
 struct ApplyEntries {
   std::vector<raft::Entry> entries;
@@ -287,7 +288,7 @@ struct BackupRead {  // for a client (upkeep/backups.hpp)
   uint64_t bytes_max = 0;
   storage::BackupOrigin origin;
   bool with_libraries = false;  // the client reads format 3
-  std::string sql_plugin;       // its version on this node
+  std::string engine_plugin;    // its version on this node
   uint64_t reader = 0;          // chosen by the client
   bool releases = false;        // the client reads no more
 };

@@ -1,7 +1,7 @@
-// library_record.hpp: the stored record of which SQLite version ran a service's commands.
+// library_record.hpp: the stored record of which engine version ran a service's commands.
 //
-// The file holds a behaviour version and the plugin's version: "4 1.3.0 (SQLite 3.40.1)". An empty
-// file means that a restore has released the service from its old version
+// The file holds a behaviour version and the plugin's version: "4 1.3.0 (engine Lua 5.4.6)". An
+// empty file means that a restore has released the service from its old version
 // (recovery/index_jump.cpp).
 #pragma once
 
@@ -14,7 +14,6 @@
 
 namespace raftcs::server {
 
-constexpr char kSqlType[] = "org.raftcs.sql";
 constexpr char kLibraryRecordName[] = "library";
 
 struct LibraryRecord {

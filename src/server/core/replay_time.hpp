@@ -1,7 +1,7 @@
 // replay_time.hpp: estimates the replay time of a restart, and decides when it justifies saving the
 // state.
 //
-// Entry and byte counts are poor predictors: one SQL command may take a second, and each entry of a
+// Entry and byte counts are poor predictors: one command may take a second, and each entry of a
 // decoupled service waits for another process.
 #pragma once
 

@@ -90,9 +90,9 @@ auto BackupSender::open_with_files(Index snapshot, BackupPart* out) -> Result<co
 
 Status BackupSender::add_libraries(const BackupRead& job, const Opened& opened,
                                    storage::BackedUpFiles* files) {
-  // For SQL services whose first command is in the archived log after this backup.
-  if (plugin::names_library(job.sql_plugin))
-    files->libraries.push_back({0, UINT32_MAX, job.sql_plugin});
+  // For services whose first command is in the archived log after this backup.
+  if (plugin::names_library(job.engine_plugin))
+    files->libraries.push_back({0, UINT32_MAX, job.engine_plugin});
   for (const ServiceNum service : opened.services) {
     RCS_ASSIGN(record, files_.library_record(service));
     if (record)

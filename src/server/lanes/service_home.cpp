@@ -80,7 +80,8 @@ Status ServiceHome::record(Index at) {
   if (!recorded_) is_assumed_ = at && at <= stored_;
   if (!recorded_ && is_assumed_ && !std::exchange(has_warned_, true)) {
     const std::string text =
-        "the data of a service has no recorded SQLite version; assuming " + own +
+        "the data of a service has no recorded " + own.substr(0, own.find(' ')) +
+        " version; assuming " + own +
         ". If another version wrote it, rows and indexes may now be wrong: kill this server with "
         "SIGKILL, delete " +
         home_.where.path(kLibraryRecordName) + " and start it with the original " + file_;

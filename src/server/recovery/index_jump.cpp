@@ -105,23 +105,24 @@ Result<raft::SnapshotMeta> write_snapshot(storage::DataDir& dir, rsm::Machine& m
   return published;
 }
 
-// A new cluster may change the SQLite version of a service that has no commands to replay. Only
-// then is the sql plugin's leap called, which rebuilds the indexes that hold computed values.
-struct SqlServices {
+// A new cluster may change the engine version of a service that has no commands to replay. Only
+// then is its leap called, which rebuilds what the engine has computed, such as indexes.
+struct EngineServices {
   std::vector<ServiceNum> unchanged;
   std::map<ServiceNum, std::string> changed;  // with a line for the log
 };
 
-Result<SqlServices> sql_services(sys::FileSystem& fs, const std::string& directory,
-                                 rsm::TypeSource& types, const rsm::Machine& machine) {
-  SqlServices found;
+Result<EngineServices> engine_services(sys::FileSystem& fs, const std::string& directory,
+                                       rsm::TypeSource& types, const rsm::Machine& machine) {
+  EngineServices found;
   for (const rsm::ServiceInfo& s : machine.services()) {
-    if (s.type != kSqlType || !s.apart) continue;
+    if (!s.has(rsm::ServiceCapabilities::kEngine) || !s.apart) continue;
     const rsm::Beginning from = machine.beginnings(s.num).at(0);
     const bool replays = std::any_of(from.work.begin(), from.work.end(), uses_library);
     const files::Where where = files_of(directory, s.num);
     RCS_ASSIGN(record, read_library_record(fs, where));
-    if (replays && (!record || library_of(*record, s.apply_version).empty())) {
+    if (replays && s.type == rsm::legacy::kEngineType &&
+        (!record || library_of(*record, s.apply_version).empty())) {
       RCS_ASSIGN(of_backup, read_library_record(fs, files_of(directory, ServiceNum())));
       if (of_backup && (!record || record->version == of_backup->version) &&
           (from.engines.empty() || !has_engine(of_backup->version, from.engines.front())))
@@ -178,17 +179,18 @@ Status leap_if_marked(sys::FileSystem& fs, const std::string& directory, storage
   rsm::Machine machine(types, {});
   RCS_TRY(bring_up(dir, *image, &machine)
               .with_context("applying the services' backlogs for the new cluster"));
-  RCS_ASSIGN(sql, sql_services(fs, directory, types, machine));
-  const auto unaware = machine.leap(index_jump_target(machine.applied(), wall_ms), sql.unchanged);
+  RCS_ASSIGN(engines, engine_services(fs, directory, types, machine));
+  const auto unaware =
+      machine.leap(index_jump_target(machine.applied(), wall_ms), engines.unchanged);
   if (!unaware) return {RAFTCS_ERR_PLUGIN_LOAD, unaware.status().text()};  // not tied to an entry
   const auto snapshot = write_snapshot(dir, machine, *image);
   RCS_TRY(snapshot.status().with_context("writing the initial snapshot of the new cluster"));
   image->snapshot = *snapshot;
   image->entries.clear();
   image->commit = {};
-  for (const rsm::ServiceInfo& s : *unaware) sql.changed.erase(s.num);  // an older plugin
+  for (const rsm::ServiceInfo& s : *unaware) engines.changed.erase(s.num);  // an older plugin
   // An empty record, so that the old version can still take over if the rebuild fails.
-  for (const auto& [service, line] : sql.changed) {
+  for (const auto& [service, line] : engines.changed) {
     RCS_TRY(write_library_record(fs, files_of(directory, service), {}));
     notes->push_back(line);
   }

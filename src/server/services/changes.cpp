@@ -123,14 +123,19 @@ void ServiceChanges::restored(const Restored& state) {
 void ServiceChanges::created(const rsm::ServiceCreated& created) {
   if (!created.num) return;
   auto& table = node_.edit(Owner<ServiceChanges>());
-  table.services[created.name] = {created.num, created.name, created.type, created.apply_version};
-  table.services[created.name].tables = created.tables;
+  rsm::ServiceInfo& info = table.services[created.name];
+  info = {created.num, created.name, created.type, created.apply_version};
+  info.tables = created.tables;
+  info.capabilities = created.capabilities;
   table.services_made = std::max(table.services_made, created.num.value);
 }
 
 void ServiceChanges::version_raised(const rsm::VersionRaised& raised) {
-  for (auto& [name, service] : node_.edit(Owner<ServiceChanges>()).services)
-    if (service.num == raised.service) service.apply_version = raised.apply_version;
+  for (auto& [name, service] : node_.edit(Owner<ServiceChanges>()).services) {
+    if (service.num != raised.service) continue;
+    service.apply_version = raised.apply_version;
+    service.capabilities = raised.capabilities;
+  }
 }
 
 void ServiceChanges::dropped(const rsm::ServiceDropped& dropped) {

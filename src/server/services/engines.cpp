@@ -9,15 +9,16 @@
 
 namespace raftcs::server {
 
-std::string sql_replicas_json(const NodeState& node, const Replicas& replicas) {
+std::string engine_replicas_json(const NodeState& node, const Replicas& replicas,
+                                 const std::string& type) {
   std::string version;
   if (node.environment.list_plugins)
     for (const PluginFile& file : node.environment.list_plugins())
-      if (version.empty() && std::ranges::count(file.types, kSqlType) > 0) version = file.version;
+      if (version.empty() && std::ranges::count(file.types, type) > 0) version = file.version;
   nlohmann::json services = nlohmann::json::object();
   for (const auto& [name, info] : node.services) {
     const ServiceReplica* replica = replicas.find(info.num);
-    if (info.type != kSqlType || replica == nullptr) continue;
+    if (info.type != type || replica == nullptr) continue;
     const Backlog& backlog = replica->backlog();
     nlohmann::json& one = services[name];
     one = {{"engine", plugin::library_of({version, UINT32_MAX}, info.apply_version)},
@@ -43,11 +44,12 @@ Status propose_engine_change(const NodeState& node, const Replicas& replicas, Pr
   RCS_ASSIGN(service, service_named(node, text_arg(args, "name")));
   const ServiceReplica* replica = replicas.find(service.num);
   const std::string version = text_arg(args, "plugin");
-  if (service.type != kSqlType || replica == nullptr)
-    return {RAFTCS_ERR_INVALID_ARGUMENT, "'" + service.name + "' is not an SQL service"};
+  if (replica == nullptr || !replica->uses_engine())
+    return {RAFTCS_ERR_INVALID_ARGUMENT,
+            "'" + service.name + "' is not a decoupled service with an engine"};
   if (!plugin::names_library(version) || !plugin::has_fingerprint(version))
     return {RAFTCS_ERR_INVALID_ARGUMENT,
-            "the new engine needs version 1.4.0 or later of the plugin sql, with a fingerprint"};
+            "the new plugin's version must name an engine and its fingerprint: use a later file"};
   RCS_TRY(check_level(node, rsm::kLevelEngines));
   if (replica->engine_changed_at() && replica->engines().back().plugin == version)
     return Status::ok();

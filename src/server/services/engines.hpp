@@ -1,4 +1,5 @@
-// engines.hpp: the administration verbs behind 'raftcs sql upgrade-engine' (core/engine_plan.hpp).
+// engines.hpp: the administration verbs that move a service to another engine
+// (core/engine_plan.hpp).
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -8,10 +9,11 @@
 
 namespace raftcs::server {
 
-// The verb sql_replicas.
-std::string sql_replicas_json(const NodeState& node, const Replicas& replicas);
+// The verb engine_replicas.
+std::string engine_replicas_json(const NodeState& node, const Replicas& replicas,
+                                 const std::string& type);
 
-// The verb sql_engine_change. Only proposes: sql_replicas shows the outcome. Requires: serving.
+// The verb engine_change. Only proposes: engine_replicas shows the outcome. Requires: serving.
 Status propose_engine_change(const NodeState& node, const Replicas& replicas, Proposals& proposals,
                              const nlohmann::json& args);
 

@@ -2,7 +2,8 @@
 //
 // Each member polls the voters for each service, a follower after it has asked the leader. Until
 // then its replicas take no checkpoint, because their state may be wrong. Before its first verdict
-// a leader also admits no SQL command and does not name its library, which would halt followers.
+// a leader also admits no command that uses a library, and does not name its own, which would
+// halt followers.
 //
 // A poll is an offers frame whose type is "library SERVICE VERSION TYPE". The answer has the
 // plugin's version and a VoteKind in `min`. Earlier releases answer that they lack this type.

@@ -1,4 +1,4 @@
-// replica_engine.cpp: the part of ServiceReplica that follows a change of the SQLite engine
+// replica_engine.cpp: the part of ServiceReplica that follows a change of the engine
 // (core/engine_plan.hpp).
 #include <algorithm>
 
@@ -43,10 +43,10 @@ Index ServiceReplica::checkpoint_to_fetch() const {
 // A command that enters the log now would need the old engine, which may be uninstalled.
 bool ServiceReplica::awaits_engine() const {
   if (is_changing_engine()) return true;
-  if (type_ == kSqlType && context_.holds_checkpoints) return true;  // see leaders_plugins.cpp
+  if (context_.holds_checkpoints && uses_engine()) return true;  // see leaders_plugins.cpp
   if (phase() == ReplicaPhase::running) return false;
   if (const auto found = fault()) return found->code == FaultCode::engine_mismatch;
-  return type_ == kSqlType && checkpoints_.latest().at && !executed_to_;  // not checked yet
+  return uses_engine() && checkpoints_.latest().at && !executed_to_;  // not checked yet
 }
 
 }  // namespace raftcs::server

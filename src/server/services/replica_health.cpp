@@ -183,7 +183,7 @@ std::string ServiceReplica::advice(const ServiceFault& found) const {
   // Released clients look for the first words.
   std::string replace = ". Rename a file of its plugin that can run it over the old one";
   if (found.code == FaultCode::engine_mismatch)
-    return replace + ", or see 'raftcs sql upgrade-engine --help'";
+    return type_ == rsm::legacy::kEngineType ? replace + rsm::legacy::kEngineRemedy : replace;
   // A skip discards commands and nothing else, so it is no remedy for any other call.
   const bool is_stalled = found.code == FaultCode::stalled;
   const auto [kind, entry] = found.call;

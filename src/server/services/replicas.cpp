@@ -236,9 +236,9 @@ std::string Replicas::plugin_of(const std::string& type) const {
 
 // --- checkpoints on request ---------------------------------------------------------------------
 
-// The SQL service has no timers or session hooks.
+// Timers and session hooks must not use an engine, so another one can replay them.
 Index Replicas::last_change(const ServiceReplica& replica, Cover cover) {
-  const bool has_hooks = cover == Cover::all_entries && replica.type() != kSqlType;
+  const bool has_hooks = cover == Cover::all_entries && !replica.uses_engine();
   return has_hooks ? replica.backlog().last() : replica.backlog().last_command();
 }
 

@@ -18,6 +18,7 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
       skips(node, clients, replicas),
       transfers(node, replicas),
       lists(node, clients, sessions.table, offers),
+      statuses(node, clients),
       leaders_plugins(node, offers, replicas),
       table_services(node, clients, sessions),
       node_(node),
@@ -91,6 +92,7 @@ void ServiceManager::want_timers(Mono now) {
 void ServiceManager::reply(std::vector<QueryDone>& queries) {
   std::vector<rsm::Reply> replies = replicas.early().take_replies();
   sessions_.requests.answer_replies(replies);
+  statuses.take_results(queries);
   sessions_.requests.answer_queries(queries);
 }
 

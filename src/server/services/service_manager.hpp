@@ -13,6 +13,7 @@
 #include "server/services/service_facts.hpp"
 #include "server/services/services.hpp"
 #include "server/services/skips.hpp"
+#include "server/services/status_queries.hpp"
 #include "server/services/upgrades.hpp"
 #include "server/sessions/sessions.hpp"
 #include "server/tables/table_services.hpp"
@@ -42,6 +43,7 @@ class ServiceManager {
   Skips skips;
   FileTransfers transfers;
   Lists lists;
+  StatusQueries statuses;
   LeadersPlugins leaders_plugins;
   TableServices table_services;
 

@@ -272,7 +272,7 @@ void ServiceReplica::executed(ServiceDone& done) {
 bool ServiceReplica::may_propose() const {
   return node_.serving() && pending_skips_ == 0 && !condemned_at_ &&
          replies_.audit.divergence() == nullptr &&
-         !(type_ == kSqlType && context_.holds_checkpoints);  // the engine is not confirmed yet
+         !(context_.holds_checkpoints && uses_engine());  // the engine is not confirmed yet
 }
 
 void ServiceReplica::propose_replies() {

@@ -80,6 +80,9 @@ class ServiceReplica {
   std::optional<ServiceFault> fault() const;
   uint64_t epoch() const { return epoch_; }
   const std::string& type() const { return type_; }
+  bool uses_engine() const {
+    return context_.info(service_).has(rsm::ServiceCapabilities::kEngine);
+  }
   const Backlog& backlog() const { return backlog_; }
   const ReplyLedger& replies() const { return replies_; }
   const CheckpointSet& checkpoints() const { return checkpoints_; }

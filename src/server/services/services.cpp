@@ -8,7 +8,6 @@
 #include <algorithm>
 
 #include "server/core/admin_json.hpp"
-#include "server/core/library_record.hpp"
 #include "server/services/levels.hpp"
 
 namespace raftcs::server {
@@ -80,6 +79,15 @@ Result<rsm::ServiceInfo> service_named(const NodeState& node, const std::string&
     return Status(RAFTCS_ERR_BUSY, "a new cluster is creating the service");
   return Status(RAFTCS_ERR_NOT_FOUND,
                 "there is no service '" + name + "'; see: raftcs service list");
+}
+
+std::optional<rsm::ServiceCapabilities> capabilities_to_record(const NodeState& node,
+                                                               const rsm::ServiceInfo& service,
+                                                               uint32_t level) {
+  if (level < rsm::kLevelCapabilities || !node.environment.capabilities_of) return std::nullopt;
+  rsm::ServiceCapabilities declared = node.environment.capabilities_of(service.type);
+  if (declared == service.capabilities.value_or(rsm::ServiceCapabilities())) return std::nullopt;
+  return declared;
 }
 
 Status check_can_skip(const rsm::ServiceInfo& service) {
@@ -154,7 +162,10 @@ bool Services::runs_apart(const std::string& type, uint32_t level) const {
 // The trial clears `early_replies` unless the type requests them.
 rsm::CreateService Services::creation_of(const std::string& name, const std::string& type,
                                          uint32_t version, uint32_t level) const {
-  return {name, type, version, runs_apart(type, level), level >= rsm::kLevelReplyModes};
+  rsm::CreateService op{name, type, version, runs_apart(type, level),
+                        level >= rsm::kLevelReplyModes};
+  op.capabilities = capabilities_to_record(node_, {{}, name, type}, level);
+  return op;
 }
 
 // Services open some descriptors only when they are used, so the present count is not enough.
@@ -163,8 +174,8 @@ Status Services::check_descriptors(const rsm::CreateService& op) const {
   const sys::ProcessStats process = node_.environment.process_stats();
   uint64_t services = 1;
   for (const auto& [name, service] : node_.services)
-    if (service.type == op.type || service.type == kSqlType || service.tables ||
-        runs_apart(service.type, node_.cluster_level))
+    if (service.type == op.type || service.has(rsm::ServiceCapabilities::kEngine) ||
+        service.tables || runs_apart(service.type, node_.cluster_level))
       ++services;
   (void)creations_.has([&services](const Creation& c) {
     if (c.stage == Stage::proposed) ++services;
@@ -396,7 +407,7 @@ void Services::tried_late(const ServicesTried& done) {
     if (const auto made = node_.services.find(op.name); made != node_.services.end()) {
       const rsm::ServiceInfo& service = made->second;
       if (status.is_ok() && service.type == op.type && service.apply_version < op.apply_version)
-        proposals_.add_alone(rsm::RaiseVersion{service.num, op.apply_version});
+        proposals_.add_alone(rsm::RaiseVersion{service.num, op.apply_version, op.capabilities});
     } else if (!status.is_ok()) {
       not_made(op.name, status);
     } else if (first_level_ < level_needed(op)) {

@@ -17,6 +17,10 @@ namespace raftcs::server {
 
 // Returns the service with this name, or an error that says why there is none.
 Result<rsm::ServiceInfo> service_named(const NodeState& node, const std::string& name);
+// The capabilities to log for a service at this feature level, unless it has them already.
+std::optional<rsm::ServiceCapabilities> capabilities_to_record(const NodeState& node,
+                                                               const rsm::ServiceInfo& service,
+                                                               uint32_t level);
 // Refuses `service skip`, which only a deterministic service needs.
 Status check_can_skip(const rsm::ServiceInfo& service);
 Status check_service_name(const std::string& name);  // validates the name for a new service

@@ -88,7 +88,8 @@ void Upgrades::told(const Call& call) {
                   {RAFTCS_ERR_BAD_STATE, who + " stays at version " + std::to_string(now) +
                                              " until newer files are loaded: " + waiting},
                   now);
-  if (version == now) return answer(call, Status::ok(), now);
+  const auto capabilities = capabilities_to_record(node_, service->second, node_.cluster_level);
+  if (version == now && !capabilities) return answer(call, Status::ok(), now);
   if (const std::string lacking = who_lacks(offers, version); !lacking.empty())
     return answer(call,
                   {RAFTCS_ERR_BAD_STATE, who + " stays at version " + std::to_string(now) +
@@ -101,7 +102,7 @@ void Upgrades::told(const Call& call) {
   if (proposed_.add(call.origin, std::move(proposed)) == 0) return;
   // In its own entry, so that a member without the version halts between two entries and not in the
   // middle of one.
-  proposals_.add_alone(rsm::RaiseVersion{wish.service.num, version});
+  proposals_.add_alone(rsm::RaiseVersion{wish.service.num, version, capabilities});
 }
 
 void Upgrades::raised(const rsm::VersionRaised& raised) {

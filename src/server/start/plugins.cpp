@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "plugin/builtin_types.hpp"
+#include "plugin/descriptor.hpp"
 #include "rsm/services.hpp"
 #include "server/start/plugin_order.hpp"
 #include "server/start/start_check.hpp"
@@ -53,15 +54,23 @@ bool Plugins::is_subscription(const std::string& type, std::string_view command)
   return found != subscriptions_.end() && found->second.contains(command);
 }
 
+rsm::ServiceCapabilities Plugins::capabilities_of(const std::string& type) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = capabilities_.find(type);
+  return found != capabilities_.end() ? found->second : rsm::ServiceCapabilities();
+}
+
 void Plugins::refresh() {
   std::vector<PluginFile> files;
   for (const plugin::PluginInfo& info : registry_.list())
     files.push_back({info.file, info.name, info.version, info.types, info.error, info.state,
                      info.isolated, info.mark});
   Subscriptions declared;
+  std::map<std::string, rsm::ServiceCapabilities> capabilities;
   for (const PluginFile& file : files)
     for (const std::string& id : file.types) {
       const raftcs_sm_type_t* type = registry_.find(id);
+      if (type != nullptr) capabilities[id] = plugin::capabilities_of(*type, file.version);
       const char* text = type ? rsm::function_of(*type, &raftcs_sm_type_t::subscriptions) : nullptr;
       std::istringstream words(text == nullptr ? "" : text);
       for (std::string word; words >> word;) declared[id].insert(word);
@@ -70,6 +79,7 @@ void Plugins::refresh() {
   const std::lock_guard lock(mutex_);
   list_ = std::move(files);
   subscriptions_ = std::move(declared);
+  capabilities_ = std::move(capabilities);
   if (keeps_order_) write_order();
 }
 

@@ -45,7 +45,7 @@ void Backups::begin(const AdminOrigin& origin, const json& args, const Replicas&
   job.origin.cluster = node_.identity.cluster;
   job.origin.wall_ms = wall_ms_arg(args);
   job.with_libraries = flag_arg(args, "libraries");
-  job.sql_plugin = replicas.plugin_of(kSqlType);
+  job.engine_plugin = replicas.plugin_of(rsm::legacy::kEngineType);  // the format has room for one
   ask(origin, args, job);
 }
 

@@ -129,7 +129,7 @@ void Checkpoints::finish(const Status& status, const raft::SnapshotMeta& snapsho
   if (stops_ && !status.is_ok())
     node_.log_line(RAFTCS_LOG_WARNING,
                    "stopping without a checkpoint, so the next start replays commands and needs "
-                   "plugins with the same behaviour and the same SQLite version: " +
+                   "plugins with the same behaviour and the same engine version: " +
                        status.text());
   // Under load, a member that leaves a running cluster always has commands to catch up with.
   if (!stops_ || is_last_ || !node_.service_faults.empty()) warn_of_replay();

@@ -2,7 +2,7 @@
 // shutdowns.
 //
 // A snapshot holds each decoupled service's last checkpoint and the commands after it. Changed code
-// or another SQLite version would replay these with other results, so the services take a
+// or another engine version would replay these with other results, so the services take a
 // checkpoint first. If more commands have arrived meanwhile, the leader delays new ones for a
 // second checkpoint. Every wait is bounded, and commands that remain are reported.
 #pragma once

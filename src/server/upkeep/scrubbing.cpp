@@ -76,10 +76,10 @@ void Scrubbing::files_repaired(ServiceNum service) {
   update_health();
 }
 
-const char* Scrubbing::files_remedy() const {
-  return node_.is_alone() ? "; no other member has these state files: restore a backup, or save "
-                            "the intact SQL tables with `raftcs sql export --salvage`"
-                          : "; fetching the state files from another member";
+std::string Scrubbing::files_remedy() const {
+  if (!node_.is_alone()) return "; fetching the state files from another member";
+  return std::string("; no other member has these state files: restore a backup") +
+         rsm::legacy::kSalvageRemedy;
 }
 
 void Scrubbing::update_health() {

@@ -34,7 +34,7 @@ class Scrubbing {
 
  private:
   void damage_is_known(const storage::ScrubFinding& found);
-  const char* files_remedy() const;
+  std::string files_remedy() const;
   void update_health();
   void mended(const std::vector<MendPlan::Damage>& gone);
   MendPlan::View view() const;

@@ -103,7 +103,8 @@ int upgrade_service(const Context& context, const Upgrade& wish) {
       throw Failure(kFailed, "nothing was changed");
     context.restart_timeout();
   }
-  Json answer = wish.dry_run || !changes ? plan : raise_version(context, args);
+  // Even the same version may have new capabilities to record.
+  Json answer = wish.dry_run ? plan : raise_version(context, args);
   answer["from"] = plan["from"];
   if (!wish.dry_run) rebuild_math_indexes(context, answer);
   if (context.json()) {
@@ -112,7 +113,10 @@ int upgrade_service(const Context& context, const Upgrade& wish) {
   }
   const std::string to = cell_of(answer["version"]), from = cell_of(answer["from"]);
   std::string text = "service " + wish.name;
-  if (!changes)
+  if (!changes && answer["index"] != 0)
+    text += " runs version " + to + " with its plugin's capabilities from entry " +
+            cell_of(answer["index"]) + " on";
+  else if (!changes)
     text += " runs version " + to + " already";
   else if (wish.dry_run)
     text += " would run version " + to + is_final;

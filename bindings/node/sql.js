@@ -216,6 +216,7 @@ class Database extends Connection {
   async #close() {
     this.#link.isClosed = true;
     await this.#protocol.idle();
+    await Promise.all([...this.#link.transactions].map((open) => open.deref()?.abandon()));
     await this.#link.giveBack();
   }
 }
@@ -225,7 +226,7 @@ class Database extends Connection {
  * with the same settings share a session.
  */
 function connect(config, service = 'sql', { timeout, lockTimeout, stale = false } = {}) {
-  const link = { service, timeout, lockTimeout, stale, isClosed: false };
+  const link = { service, timeout, lockTimeout, stale, isClosed: false, transactions: new Set() };
   const protocol = new Protocol(link); // first: a library without SQL needs no client
   const isClient = typeof config?.submit === 'function';
   Object.assign(link, isClient ? { client: config, giveBack() {} } : takeClient(config));

@@ -46,6 +46,7 @@ function turnAfter(before, signal) {
 class Protocol {
   #handle;
   #link;
+  #weak;
   #last = Promise.resolve(); // fulfilled when all calls so far have ended
 
   /**
@@ -55,6 +56,7 @@ class Protocol {
   constructor(link, like) {
     this.#handle = check(native.sqlCreate(milliseconds(link.lockTimeout), like?.#handle));
     this.#link = link;
+    this.#weak = new WeakRef(this); // an abandoned transaction can still be collected
     /** The transaction that is open. */
     this.transaction = undefined;
   }
@@ -96,6 +98,17 @@ class Protocol {
     return this.transaction === transaction && !this.#link.isClosed;
   }
 
+  /** After the calls so far, rolls back what is open, also when the database is closed. */
+  async abandon() {
+    await this.idle();
+    if (this.transaction === undefined) return;
+    try {
+      await this.#talk(native.sqlRun(this.#handle, packStatements(['rollback'], false), 0), {});
+    } catch {
+      // The end of the session or of the lease frees the lock.
+    }
+  }
+
   /** Waits until all calls so far have ended. */
   idle() {
     return this.#last;
@@ -122,6 +135,7 @@ class Protocol {
   async #talk(first, options) {
     let turn = first;
     let failure;
+    this.#link.transactions.add(this.#weak); // it may be waiting for the lock
     while (turn.next !== NEXT.DONE) {
       if (turn.waitMs > 0) await setTimeout(turn.waitMs);
       const { status, outcome, appCode, data, error } =
@@ -129,6 +143,7 @@ class Protocol {
       failure ??= error;
       turn = native.sqlAnswer(this.#handle, status, outcome, appCode, data);
     }
+    if (!turn.inTransaction) this.#link.transactions.delete(this.#weak);
     const { transaction } = this;
     if (!turn.inTransaction) this.transaction = undefined;
     else this.transaction ??= { hasConflict: false, hasEnded: false };

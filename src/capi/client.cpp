@@ -8,6 +8,7 @@
 #include "capi/config.hpp"
 #include "capi/error.hpp"
 #include "capi/guard.hpp"
+#include "capi/lock_claim.hpp"
 #include "client/token.hpp"
 #include "rsm/hash.hpp"
 #include "sys/clock.hpp"
@@ -88,6 +89,7 @@ raftcs_status_t call(raftcs_client_t* client, Call::Kind kind, const char* servi
     if (auto bad = make_call(*client->core, kind, service, tag, data, len, options, &op)) {
       return bad;
     }
+    if (kind == Call::Kind::submit) LockClaim::note_command(*client, service, op.payload.view());
     return client->core->post(*client->runtime, std::move(op), out_op_id);
   });
 }
@@ -103,6 +105,7 @@ raftcs_status_t call_wait(raftcs_client_t* client, Call::Kind kind, const char* 
     if (auto bad = make_call(*client->core, kind, service, 0, data, len, options, &op)) {
       return bad;
     }
+    if (kind == Call::Kind::submit) LockClaim::note_command(*client, service, op.payload.view());
     auto core = client->core;  // another thread may destroy the handle while this one waits
     auto runtime = client->runtime;
     return core->post_and_wait(*runtime, std::move(op), out_event);

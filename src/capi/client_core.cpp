@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "capi/guard.hpp"
+#include "capi/lock_claim.hpp"
 #include "sys/clock.hpp"
 
 namespace raftcs::capi {
@@ -204,6 +205,31 @@ raftcs_status_t ClientCore::post_and_wait(client::Runtime& runtime, Call&& call,
   return RAFTCS_OK;
 }
 
+void ClientCore::post_detached(client::Runtime* runtime, Call&& call) {
+  std::lock_guard hold(gate_);
+  if (admit(&call) != RAFTCS_OK) return;
+  const uint64_t op_id = call.op_id;
+  try {
+    {
+      std::lock_guard hold_state(lock_);
+      ++detached_;
+      waiters_[op_id] = nullptr;
+    }
+    runtime->call(std::move(call));
+  } catch (const std::bad_alloc&) {  // nothing was posted
+    std::lock_guard hold_state(lock_);
+    waiters_.erase(op_id);
+    --detached_;
+    account_->release();
+  }
+}
+
+void ClientCore::wait_for_detached(Mono deadline) {
+  std::unique_lock hold(lock_);
+  changed_.wait_for(hold, std::chrono::nanoseconds(deadline - sys::mono_now()),
+                    [&] { return detached_ == 0; });
+}
+
 raftcs_status_t ClientCore::ack(client::Runtime& runtime, uint64_t id) {
   std::lock_guard hold(gate_);
   if (closing_) return RAFTCS_ERR_CLOSED;
@@ -240,9 +266,15 @@ raftcs_status_t ClientCore::wait_connected(client::Runtime& runtime, int64_t tim
 }
 
 void ClientCore::close(client::Runtime& runtime, bool keep) {
+  LockClaim::release_all_of(*this);
   std::lock_guard hold(gate_);
   if (closing_) return;
-  runtime.close(session_, keep);
+  std::unique_lock hold_state(lock_);
+  const bool is_deferred = detached_ > 0;
+  if (is_deferred) deferred_close_ = &runtime;
+  keeps_session_ = keep;
+  hold_state.unlock();
+  if (!is_deferred) runtime.close(session_, keep);
   closing_ = true;  // if nothing was thrown
 }
 
@@ -309,11 +341,21 @@ void ClientCore::note(const client::Event& event) {
 }
 
 bool ClientCore::give_to_waiter(std::unique_ptr<raftcs_event>& event) {
-  std::lock_guard hold(lock_);
+  std::unique_lock hold(lock_);
   auto it = waiters_.find(event->op_id);
   if (it == waiters_.end()) return false;
   Waiter* waiter = it->second;
   waiters_.erase(it);
+  if (waiter == nullptr) {
+    client::Runtime* const closes = --detached_ == 0 ? deferred_close_ : nullptr;
+    changed_.notify_all();
+    hold.unlock();
+    const raftcs_event* const dropped = event.get();
+    account_->taken(&dropped, 1);
+    account_->given(&dropped, 1);
+    if (closes != nullptr) closes->close(session_, keeps_session_);
+    return true;
+  }
   waiter->event = std::move(event);
   waiter->has_event = true;
   waiter->done.notify_one();  // under the lock: the waiter ends as soon as it has it

@@ -81,6 +81,10 @@ class ClientCore final : public client::Receiver {
   raftcs_status_t post(client::Runtime& runtime, Call&& call, uint64_t* out_op_id);
   // Waits for the operation's own event.
   raftcs_status_t post_and_wait(client::Runtime& runtime, Call&& call, raftcs_event** out_event);
+  // Drops the operation's event. close() lets the operation finish first, so it needs a deadline.
+  // Does nothing after close(), when `runtime` may be gone.
+  void post_detached(client::Runtime* runtime, Call&& call);
+  void wait_for_detached(Mono deadline);
   raftcs_status_t ack(client::Runtime& runtime, uint64_t id);
   raftcs_status_t wait_connected(client::Runtime& runtime, int64_t timeout_ms);
   void close(client::Runtime& runtime, bool keep);
@@ -127,7 +131,10 @@ class ClientCore final : public client::Receiver {
   client::SessionState state_ = client::SessionState::disconnected;
   raftcs_status_t lost_ = RAFTCS_OK;
   bool closed_ = false;
-  std::unordered_map<uint64_t, Waiter*> waiters_;
+  std::unordered_map<uint64_t, Waiter*> waiters_;  // null: the operation is detached
+  size_t detached_ = 0;
+  client::Runtime* deferred_close_ = nullptr;  // close() waits for the detached operations
+  bool keeps_session_ = false;
   std::shared_ptr<client::Runtime> kept_runtime_;
 };
 

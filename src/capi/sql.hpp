@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "capi/handle.hpp"
+#include "capi/lock_claim.hpp"
 #include "capi/sql_follow.hpp"
 #include "raftcs_sql.h"
 #include "sql/connection.hpp"
@@ -27,6 +28,7 @@ struct raftcs_sql : raftcs::capi::Handle<0x657361626c7173> {  // "sqlbase"
 
   raftcs::capi::OwnClient own_client;
   raftcs_client_t* client = nullptr;
+  raftcs::capi::LockClaim claim;
   std::string service;
   std::string name;  // idempotency key of the next command outside a transaction, or empty
   std::optional<raftcs::sql::Protocol> protocol;

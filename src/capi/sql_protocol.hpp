@@ -2,6 +2,7 @@
 #pragma once
 
 #include "capi/handle.hpp"
+#include "capi/lock_claim.hpp"
 #include "raftcs_sql.h"
 #include "sql/connection.hpp"
 
@@ -15,7 +16,8 @@ sql::Protocol::Waits sql_waits(const raftcs_sql_protocol_options_t& options);
 
 struct raftcs_sql_protocol : raftcs::capi::Handle<0x6f746f72706c7173> {  // "sqlproto"
   explicit raftcs_sql_protocol(raftcs::sql::Protocol::Waits waits)
-      : protocol(raftcs::capi::sql_name(), waits) {}
+      : protocol(claim.name(), waits) {}
+  raftcs::capi::LockClaim claim;
   raftcs::sql::Protocol protocol;
   raftcs::sql::Connection connection{protocol};
   raftcs::sql::Turn turn;  // owns what the last call returned

@@ -261,6 +261,14 @@ test('who begins immediately waits for a turn', () => withDatabase(async (db) =>
   assert.deepStrictEqual([await stock(), runs], [{ tea: 10, milk: 7 }, 5]);
 }));
 
+test('closing frees the write lock in a shared session', () => withDatabase(async (db) => {
+  const holder = sql.connect();
+  await holder.begin({ immediate: true });
+  await holder.close();
+  await db.run('pragma busy_timeout = 0');
+  await db.run('create table unlocked(a)');
+}));
+
 test('the examples of the README work as they stand there', () => withDatabase(async (db) => {
   const page = fs.readFileSync(path.join(__dirname, '../../../bindings/node/README.md'), 'utf8');
   const [, section] = page.match(/^## SQL$(.*?)^## /ms);

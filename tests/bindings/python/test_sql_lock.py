@@ -102,11 +102,10 @@ class Locks(OneServer, unittest.TestCase):
         self.assertFalse(self.db.in_transaction)
         self.assert_locked(False)
 
-    def test_a_holder_that_goes_away(self):  # HOLD_MS
+    def test_a_holder_that_stays_idle(self):  # HOLD_MS
         with with_hold_ms(SHORT_MS):
-            gone = self.connect(self.db.service)
-            gone.execute("begin immediate")
-            del gone  # as if its process had ended
+            self.other = self.connect(self.db.service)
+            self.other.execute("begin immediate")
             begin = time.monotonic()
             self.db.execute("begin immediate")
             self.assertGreater(time.monotonic() - begin, SHORT_MS / 1000 * 0.5)

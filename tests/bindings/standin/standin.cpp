@@ -29,6 +29,7 @@
 #define RAFTCS_BUILDING
 #pragma GCC diagnostic ignored "-Wshadow"
 #include "capi/client_settings.hpp"
+#include "capi/sql_protocol.hpp"
 #include "raftcs.h"
 
 struct raftcs_error {
@@ -485,6 +486,11 @@ void raftcs_client_destroy(raftcs_client_t* client) {
 }
 
 }  // extern "C"
+
+// Its clients have no cluster in which a lock could be left behind.
+raftcs::capi::LockClaim::LockClaim() : registry_(nullptr), name_(sql_name()) {}
+raftcs::capi::LockClaim::~LockClaim() = default;
+void raftcs::capi::LockClaim::settle() {}
 
 raftcs_status_t raftcs::capi::copy_settings(const raftcs_client_t* client, raftcs_config_t** out) {
   *out = new raftcs_config{client->settings};

@@ -26,6 +26,8 @@ namespace {
 using Node = NodeAnswer;
 
 constexpr int64_t kElectionMs = 3'000;  // what passes in this time is no reason to wake anybody
+constexpr int64_t kLockQueryMs = 500;   // a busy service must not delay the status for long
+constexpr uint64_t kLongestLeaseMs = 60'000;
 
 std::string hash_cell(const Json& status) {
   if (!status.contains("state_hash") || !status["state_hash"].is_object()) return "-";
@@ -74,13 +76,63 @@ bool is_relayed(const std::vector<Node>& nodes) {
   return std::any_of(nodes.begin(), nodes.end(), [](const Node& n) { return n.relayed; });
 }
 
-void print_as_json(const std::vector<Node>& nodes) {
+// Only a service that has had an entry within the longest lease can be locked.
+bool may_be_locked(const Json& service) {
+  return field_or<std::string>(service, "type", "") == "org.raftcs.sql" &&
+         field_or<std::string>(service, "phase", "") == "running" && !service.contains("fault") &&
+         field_or(service, "idle_ms", uint64_t{0}) < kLongestLeaseMs;
+}
+
+// Empty if the lock is free, or if the server is too old or too slow to say.
+Json write_lock_of(const Context& context, const std::string& endpoint, const std::string& name) {
+  try {
+    Session session(context.endpoint_list(), std::min(context.left_ms(), kLockQueryMs));
+    const raftcs::Event reply = session.admin(endpoint, "service_status", Json{{"name", name}}.dump());
+    if (reply.ok()) return parse_reply(reply, "service_status").value("write_lock", Json::object());
+  } catch (const Failure&) {  // the rest of the status is still worth showing
+  }
+  return Json::object();
+}
+
+// Asks the leader who holds the write locks of the SQL services.
+Json write_locks_of(const Context& context, const std::vector<Node>& nodes) {
+  Json locks = Json::array();
+  const auto leader = std::ranges::find_if(nodes, [](const Node& node) {
+    return node.reachable && field_or(node.status, "serving", false);
+  });
+  if (leader == nodes.end() || sessions_cell(leader->status) == "0") return locks;
+  for (const Json& service : leader->status.value("services", Json::array())) {
+    if (!may_be_locked(service) || context.left_ms() <= 1) continue;
+    const std::string name = field_or<std::string>(service, "name", "");
+    Json lock = write_lock_of(context, leader->endpoint, name);
+    const auto lease_ms = field_or(lock, "lease_ms", uint64_t{0});
+    const auto idle_ms = field_or(service, "idle_ms", uint64_t{0});
+    if (lease_ms <= idle_ms) continue;
+    lock["service"] = name;
+    lock["lease_ms"] = lease_ms - idle_ms;
+    locks.push_back(std::move(lock));
+  }
+  return locks;
+}
+
+void print_write_lock(const Json& lock) {
+  const std::string session = field(lock, "session");
+  std::fprintf(stderr,
+               "raftcs: %s holds the write lock of '%s', with %s ms of its lease left and %s "
+               "waiting; see: raftcs session list\n",
+               session == "0" ? "a client" : ("session " + session).c_str(),
+               field(lock, "service").c_str(), field(lock, "lease_ms").c_str(),
+               field(lock, "waiters").c_str());
+}
+
+void print_as_json(const std::vector<Node>& nodes, const Json& write_locks) {
   Json document = Json::object();
   for (const Node& node : nodes) {
     if (node.reachable && document.empty()) document = node.status;
   }
   document["converged"] = converged(nodes);
   document["relayed"] = is_relayed(nodes);
+  if (!write_locks.empty()) document["write_locks"] = write_locks;
   Json list = Json::array();
   for (const Node& node : nodes) {
     Json one = node.reachable ? node.status : Json::object();
@@ -109,10 +161,12 @@ int run_status(const Context& context, bool wait_converged) {
     nanosleep(&pause, nullptr);
     nodes = ask_all(session, endpoints, each_ms());
   }
+  const Json write_locks = write_locks_of(context, nodes);
   if (context.json()) {
-    print_as_json(nodes);
+    print_as_json(nodes, write_locks);
   } else {
     print_table(nodes);
+    for (const Json& lock : write_locks) print_write_lock(lock);
     if (is_relayed(nodes))
       std::fprintf(stderr, "raftcs: commands go to the leader through another member\n");
     for (const Node& node : nodes)

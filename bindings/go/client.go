@@ -51,7 +51,8 @@ static int copy(_GoString_ text, char out[256]) {
 static raftcs_status_t start(raftcs_client_t *client, int is_query, _GoString_ service,
                              _GoString_ name, const void *same, size_t same_len, uint64_t tag,
                              const void *bytes, size_t len, int64_t timeout_ms, int is_stale,
-                             int64_t max_age_ms, uint64_t min_index, uint64_t *out_op_id) {
+                             int64_t max_age_ms, uint64_t min_index, uint64_t *out_op_id,
+                             raftcs_event_t **out_event) {
 	char service_text[256], name_text[256];
 	if (!copy(service, service_text) || !copy(name, name_text))
 		return RAFTCS_ERR_INVALID_ARGUMENT;
@@ -59,6 +60,10 @@ static raftcs_status_t start(raftcs_client_t *client, int is_query, _GoString_ s
 		.struct_size = sizeof options, .timeout_ms = timeout_ms, .consistency = is_stale,
 		.name = name_text[0] ? name_text : NULL, .same = same, .same_len = same_len,
 		.max_age_ms = is_query ? max_age_ms : 0, .min_index = is_query ? min_index : 0};
+	if (out_event) {
+		options.flags = RAFTCS_CALL_ON_CALLER;
+		return raftcs_client_query_wait(client, service_text, bytes, len, &options, out_event);
+	}
 	return (is_query ? raftcs_client_query : raftcs_client_submit)(
 		client, service_text, tag, bytes, len, &options, out_op_id);
 }
@@ -112,6 +117,10 @@ type Client struct {
 	room    chan struct{} // one for each operation that is under way
 	closed  chan struct{}
 	inbox   inbox
+
+	isLocal   bool         // it may belong to a server of this process
+	timeoutMs int          // the setting client.request.timeout_ms
+	holders   atomic.Int32 // of the handle: pump, and each query that runs on its caller
 
 	closedFirst atomic.Bool // of a companion: its context has ended because a client was closed
 
@@ -169,11 +178,14 @@ func Open(options Options) (*Client, error) {
 	}
 	client := &Client{
 		options: options,
-		room:    make(chan struct{}, outstandingMax(config)),
+		room:    make(chan struct{}, numberOf(config, "client.request.outstanding_max", 10000)),
 		closed:  make(chan struct{}),
 		pending: map[uint64]chan result{},
 		inbox:   inbox{ready: make(chan struct{}, 1), turn: make(chan struct{}, 1)},
 	}
+	client.isLocal = settings["client.reads_from"] != ""
+	client.timeoutMs = numberOf(config, "client.request.timeout_ms", 0)
+	client.holders.Store(1)
 	_, acksByUser := options.Settings["client.push.ack"]
 	client.inbox.leavesAcks = acksByUser
 	if err := refusal(C.make_queue(&client.queue), ""); err != nil {
@@ -246,9 +258,9 @@ func errorOf(status C.raftcs_status_t, failure *C.raftcs_error_t) error {
 	return refusal(status, text)
 }
 
-// outstandingMax is how many operations the library accepts; more wait here.
-func outstandingMax(config *C.raftcs_config_t) int {
-	name := C.CString("client.request.outstanding_max")
+// numberOf returns the value of a setting if it is positive.
+func numberOf(config *C.raftcs_config_t, setting string, otherwise int) int {
+	name := C.CString(setting)
 	defer C.free(unsafe.Pointer(name))
 	var value *C.char
 	if C.raftcs_config_get(config, name, &value) == C.RAFTCS_OK {
@@ -256,7 +268,7 @@ func outstandingMax(config *C.raftcs_config_t) int {
 			return most
 		}
 	}
-	return 10000
+	return otherwise
 }
 
 func (c *Client) begin(session []byte) error {
@@ -358,6 +370,14 @@ func WithBounds(ctx context.Context, bounds Bounds) context.Context {
 func (c *Client) call(ctx context.Context, service string, payload []byte, known identity,
 	isQuery, consistency C.int) (reply Reply, err error) {
 	defer func() { c.nameCause(ctx, err) }()
+	spentMs := 0
+	if c.isLocal && isQuery != 0 {
+		began := time.Now()
+		if found := c.queryLocally(ctx, service, payload, consistency); found != nil {
+			return found.given()
+		}
+		spentMs = int(time.Since(began).Milliseconds()) // waiting for a read index
+	}
 	select {
 	case c.room <- struct{}{}:
 	case <-c.closed:
@@ -368,7 +388,7 @@ func (c *Client) call(ctx context.Context, service string, payload []byte, known
 	defer func() { <-c.room }()
 	ended := make(chan result, 1)
 	tag := c.expect(ended)
-	opID, err := c.start(ctx, service, payload, known, isQuery, consistency, tag)
+	opID, err := c.start(ctx, service, payload, known, isQuery, consistency, tag, spentMs)
 	if err != nil {
 		c.take(tag)
 		return Reply{}, err
@@ -410,20 +430,85 @@ func statusOf(ctx context.Context) C.raftcs_status_t {
 	return C.RAFTCS_ERR_CANCELLED
 }
 
+// timeoutOf returns the milliseconds that a call has left, or 0 for the client's default.
+func (c *Client) timeoutOf(ctx context.Context, spentMs int) C.int64_t {
+	left := int64(c.timeoutMs - spentMs)
+	if deadline, ok := ctx.Deadline(); ok {
+		left = time.Until(deadline).Milliseconds()
+	} else if spentMs == 0 || c.timeoutMs == 0 {
+		return 0
+	}
+	if left < 1 {
+		return 1
+	}
+	return C.int64_t(left)
+}
+
+func boundsOf(ctx context.Context) (maxAgeMs C.int64_t, minIndex C.uint64_t) {
+	bounds, _ := ctx.Value(boundsKey{}).(Bounds)
+	maxAge := (bounds.MaxAge + time.Millisecond - 1) / time.Millisecond
+	return C.int64_t(maxAge), C.uint64_t(bounds.MinIndex)
+}
+
+// queryLocally runs a query of an embedded table service. It returns nil if the query must be sent
+// or ctx has ended. Nothing can interrupt the library, so a ctx that can end needs a goroutine.
+func (c *Client) queryLocally(ctx context.Context, service string, query []byte,
+	consistency C.int) *result {
+	if ctx.Done() == nil {
+		return c.queryHere(ctx, service, query, consistency)
+	} else if ctx.Err() != nil {
+		return nil
+	}
+	ended, own := make(chan *result, 1), append([]byte(nil), query...)
+	go func() { ended <- c.queryHere(ctx, service, own, consistency) }()
+	select {
+	case found := <-ended:
+		return found
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+// queryHere holds no lock while the method runs, so that Close does not wait for the method.
+func (c *Client) queryHere(ctx context.Context, service string, query []byte,
+	consistency C.int) *result {
+	c.mu.RLock()
+	handle := c.handle
+	if handle == nil {
+		c.mu.RUnlock()
+		return nil
+	}
+	c.holders.Add(1)
+	c.mu.RUnlock()
+	defer c.release(handle)
+	var event *C.raftcs_event_t
+	bytes := addressable(query)
+	maxAge, minIndex := boundsOf(ctx)
+	if C.start(handle, 1, service, "", nil, 0, 0, unsafe.Pointer(&bytes[0]), C.size_t(len(query)),
+		c.timeoutOf(ctx, 0), consistency, maxAge, minIndex, nil, &event) != C.RAFTCS_OK {
+		return nil
+	}
+	defer C.raftcs_event_destroy(event)
+	info := C.raftcs_event_info_t{struct_size: C.sizeof_raftcs_event_info_t}
+	C.raftcs_event_info(event, &info)
+	found := resultOf(&info)
+	return &found
+}
+
+func (c *Client) release(handle *C.raftcs_client_t) {
+	if c.holders.Add(-1) == 0 {
+		C.raftcs_client_destroy(handle)
+		C.raftcs_queue_destroy(c.queue)
+	}
+}
+
 func (c *Client) start(ctx context.Context, service string, payload []byte, known identity,
-	isQuery, consistency C.int, tag uint64) (C.uint64_t, error) {
+	isQuery, consistency C.int, tag uint64, spentMs int) (C.uint64_t, error) {
 	if ctx.Err() != nil {
 		return 0, refusal(statusOf(ctx), "")
 	}
-	var timeout C.int64_t
-	if deadline, ok := ctx.Deadline(); ok {
-		timeout = C.int64_t(time.Until(deadline) / time.Millisecond)
-		if timeout < 1 {
-			timeout = 1
-		}
-	}
-	bounds, _ := ctx.Value(boundsKey{}).(Bounds)
-	maxAge := (bounds.MaxAge + time.Millisecond - 1) / time.Millisecond
+	timeout := c.timeoutOf(ctx, spentMs)
+	maxAge, minIndex := boundsOf(ctx)
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	if c.handle == nil {
@@ -437,7 +522,7 @@ func (c *Client) start(ctx context.Context, service string, payload []byte, know
 	}
 	status := C.start(c.handle, isQuery, service, known.name, same, C.size_t(len(known.same)),
 		C.uint64_t(tag), unsafe.Pointer(&bytes[0]), C.size_t(len(payload)), timeout, consistency,
-		C.int64_t(maxAge), C.uint64_t(bounds.MinIndex), &opID)
+		maxAge, minIndex, &opID, nil)
 	return opID, refusal(status, "")
 }
 
@@ -469,10 +554,9 @@ func (c *Client) pump() {
 	C.raftcs_event_destroy_batch(&batch.events[0], batch.count)
 	C.free(unsafe.Pointer(batch))
 	c.mu.Lock()
-	C.raftcs_client_destroy(c.handle)
+	c.release(c.handle)
 	c.handle = nil
 	c.mu.Unlock()
-	C.raftcs_queue_destroy(c.queue)
 	c.inbox.clear()
 	close(c.closed)
 }

@@ -45,7 +45,8 @@ static raftcs_sm_type_t *fill_slot(size_t n, char *id, char *doc, uint32_t timeo
 	for (raftcs_table_method_t *each = methods; each->declaration; ++each) each->run = run;
 	slots[n].service = (raftcs_table_service_t){
 		.struct_size = sizeof(raftcs_table_service_t), .timeout_ms = timeout_ms, .doc = doc,
-		.tables = (const char *const *)tables, .methods = methods, .context = &slots[n]};
+		.tables = (const char *const *)tables, .methods = methods, .context = &slots[n],
+		.flags = RAFTCS_TABLES_QUERY_ON_CALLER};
 	slots[n].type = (raftcs_sm_type_t){
 		.struct_size = sizeof(raftcs_sm_type_t), .flags = RAFTCS_SM_TABLES, .id = id,
 		.apply_version_min = 1, .apply_version_max = 1, .extension = extensions[n]};

@@ -19,7 +19,7 @@ import (
 
 // TableService describes a service whose state is in tables. Only ID is required. Add all tables
 // and methods before its first use. Its methods need not be deterministic, and may run several
-// times for one call. In an embedded node, a command and a query can run at the same time.
+// times for one call. In an embedded node, a command and queries can run at the same time.
 type TableService struct {
 	// ID is a name such as "org.example.bank". Its last part names the default service.
 	ID string

@@ -4,7 +4,7 @@
 // NUL-terminated bytes from Native.text(), because JNI's own strings are not UTF-8. A status other
 // than OK is returned as a number, and Java creates the exception.
 //
-// Invariant: no Java array stays open across a blocking call, and only take() blocks.
+// Invariant: only take() and queryHere() block, and no Java array is pinned meanwhile.
 #include <dlfcn.h>
 #include <jni.h>
 #include <pthread.h>
@@ -36,6 +36,7 @@
   X(raftcs_client_wait_connected) \
   X(raftcs_client_submit)         \
   X(raftcs_client_query)          \
+  X(raftcs_client_query_wait)     \
   X(raftcs_client_admin)          \
   X(raftcs_client_cancel)         \
   X(raftcs_client_ack)            \
@@ -182,15 +183,15 @@ static raftcs_status_t set_all(JNIEnv* env, raftcs_config_t* config, jobjectArra
   return status;
 }
 
-static jlong outstanding_max(raftcs_config_t* config) {
+static jlong number_of(raftcs_config_t* config, const char* setting, jlong otherwise) {
   const char* value = "";
-  api.raftcs_config_get(config, "client.request.outstanding_max", &value);
+  api.raftcs_config_get(config, setting, &value);
   const long most = strtol(value, NULL, 10);
-  return most > 0 ? most : kOutstandingMax;
+  return most > 0 ? most : otherwise;
 }
 
-// Names and values alternate in `settings`. `out` receives the handle and the limit on operations
-// in flight, and `why` the message of an error.
+// Names and values alternate in `settings`. `out` receives the handle, the limit on operations
+// in flight and the default timeout, and `why` the message of an error.
 NATIVE(jint, create, jobjectArray settings, jlong queue, jlong tag, jlongArray out,
        jobjectArray why) {
   raftcs_config_t* config = NULL;
@@ -203,8 +204,10 @@ NATIVE(jint, create, jobjectArray settings, jlong queue, jlong tag, jlongArray o
                                       &client, &error);
   }
   if (status == RAFTCS_OK) {
-    const jlong made[] = {NUMBER(client), outstanding_max(config)};
-    (*env)->SetLongArrayRegion(env, out, 0, 2, made);
+    const jlong made[] = {NUMBER(client),
+                          number_of(config, "client.request.outstanding_max", kOutstandingMax),
+                          number_of(config, "client.request.timeout_ms", -1)};
+    (*env)->SetLongArrayRegion(env, out, 0, 3, made);
   }
   if (error != NULL) {
     const char* text = api.raftcs_error_text(error);
@@ -353,6 +356,29 @@ static void give_event(JNIEnv* env, raftcs_event_t* event, jsize i, jlongArray r
   };
   (*env)->SetLongArrayRegion(env, rows, i * kColumns, kColumns, row);
   if (!is_kept) api.raftcs_event_destroy(event);
+}
+
+// Runs a query on this thread and stores its event as take() does. False if it must be sent.
+NATIVE(jboolean, queryHere, jlong client, jbyteArray service, jbyteArray payload, jlong timeoutMs,
+       jboolean isStale, jlong maxAgeMs, jlong minIndex, jlongArray rows, jobjectArray bytes) {
+  const raftcs_call_options_t options = {
+      .struct_size = sizeof options,
+      .flags = RAFTCS_CALL_ON_CALLER,
+      .timeout_ms = timeoutMs,
+      .consistency = isStale ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
+      .max_age_ms = maxAgeMs,
+      .min_index = (uint64_t)minIndex,
+  };
+  const bytes_t place = open_bytes(env, service), query = open_bytes(env, payload);
+  raftcs_event_t* event = NULL;
+  const int has_run =
+      place.data != NULL && query.data != NULL &&
+      api.raftcs_client_query_wait(POINTER(raftcs_client_t, client), text_of(&place), query.data,
+                                   (size_t)query.length, &options, &event) == RAFTCS_OK;
+  close_bytes(env, &query);
+  close_bytes(env, &place);
+  if (has_run) give_event(env, event, 0, rows, bytes);
+  return has_run;
 }
 
 // Waits for events and returns their number.

@@ -99,8 +99,13 @@ SERVER(jlong, offer, jobject runner, jbyteArray texts, jint table_count, jint me
                                   .apply_version_min = 1,
                                   .apply_version_max = 1,
                                   .extension = kExtensions[n]};
-  slot->service = (raftcs_table_service_t){
-      sizeof slot->service, (uint32_t)timeout_ms, tables, methods, slot, next_text(&rest), 0};
+  slot->service = (raftcs_table_service_t){.struct_size = sizeof slot->service,
+                                           .timeout_ms = (uint32_t)timeout_ms,
+                                           .tables = tables,
+                                           .methods = methods,
+                                           .context = slot,
+                                           .doc = next_text(&rest),
+                                           .flags = RAFTCS_TABLES_QUERY_ON_CALLER};
   for (jint i = 0; i < table_count; ++i) tables[i] = next_text(&rest);
   for (jint i = 0; i < method_count; ++i)
     methods[i] = (raftcs_table_method_t){next_text(&rest), run_method};

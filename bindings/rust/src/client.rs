@@ -71,6 +71,7 @@ impl Options {
             owner,
             timeout_ms: 0,
             is_stale: false,
+            is_blocking: false,
             max_age_ms: 0,
             min_index: 0,
             name: None,
@@ -94,6 +95,9 @@ impl Options {
             sys::raftcs_client_create(config, shared.queue, 0, &mut shared.client, &mut failure)
         };
         explained(status, failure)?;
+        let (name, mut value) = (c_text("client.request.timeout_ms")?, null());
+        unsafe { sys::raftcs_config_get(config, name.as_ptr(), &mut value) };
+        shared.timeout_ms = text_of(value).parse().unwrap_or(0);
         Ok(shared)
     }
 }
@@ -128,6 +132,7 @@ pub struct Client {
     owner: Arc<Owner>,
     timeout_ms: i64,
     is_stale: bool,
+    is_blocking: bool,
     max_age_ms: i64,       // of queries; 0: any
     min_index: u64,        // likewise
     name: Option<String>,  // of the next command
@@ -201,6 +206,13 @@ impl Client {
         Client { is_stale: true, ..self.clone() }
     }
 
+    /// The same session, for callers that [`wait`](Call::wait) for each query. With the client of
+    /// an embedded node, a query of an embedded table service runs on the thread that starts it,
+    /// which is much faster. Starting a query may then block, so do not use this in async code.
+    pub fn blocking(&self) -> Client {
+        Client { is_blocking: true, ..self.clone() }
+    }
+
     /// The same session, whose queries need not be linearizable, only no older than this. Any server
     /// where that holds answers.
     pub fn with_max_age(&self, age: Duration) -> Client {
@@ -262,7 +274,11 @@ impl Client {
             max_age_ms: if is_query { self.max_age_ms } else { 0 },
             min_index: if is_query { self.min_index } else { 0 },
         };
-        shared.start(operation, payload);
+        if is_query && self.is_blocking {
+            shared.query_here(operation, payload);
+        } else {
+            shared.start(operation, payload);
+        }
         call
     }
 

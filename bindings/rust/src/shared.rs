@@ -11,9 +11,10 @@ use std::mem::replace;
 use std::os::raw::{c_char, c_void};
 use std::ptr::{null, null_mut};
 use std::sync::{Arc, Condvar, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 const BATCH: usize = 256;
+const CALL_ON_CALLER: u32 = 1;
 const BUSY: std::result::Result<(), i32> = Err(sys::ERR_BUSY);
 
 thread_local!(static IS_PUMP: Cell<bool> = Cell::new(false));
@@ -30,10 +31,28 @@ pub(crate) struct Operation {
     pub min_index: u64,
 }
 
+impl Operation {
+    fn options(&self) -> sys::CallOptions {
+        sys::CallOptions {
+            struct_size: std::mem::size_of::<sys::CallOptions>() as u32,
+            flags: 0,
+            timeout_ms: self.timeout_ms,
+            consistency: self.consistency,
+            reserved: 0,
+            name: self.name.as_ref().map_or_else(null, |name| name.as_ptr()),
+            same: self.same.as_ref().map_or_else(null, |same| same.as_ptr().cast()),
+            same_len: self.same.as_ref().map_or(0, Vec::len),
+            max_age_ms: self.max_age_ms,
+            min_index: self.min_index,
+        }
+    }
+}
+
 /// The library's client, which lives as long as any call that it may complete.
 pub(crate) struct Shared {
     pub queue: *mut c_void,
     pub client: *mut c_void,
+    pub timeout_ms: i64, // the setting client.request.timeout_ms
     waiting: Mutex<VecDeque<(Operation, Vec<u8>)>>, // queued until a slot is free
     pub inbox: Inbox,
     pub trouble: Mutex<String>, // why there is no session yet
@@ -60,6 +79,7 @@ impl Shared {
         let mut shared = Shared {
             queue: null_mut(),
             client: null_mut(),
+            timeout_ms: 0,
             waiting: Mutex::default(),
             inbox: Inbox::new(leaves_acks),
             trouble: Mutex::default(),
@@ -72,6 +92,25 @@ impl Shared {
         };
         check(unsafe { sys::raftcs_queue_create(&options, &mut shared.queue) })?;
         Ok(shared)
+    }
+
+    /// Runs a query on this thread. If that is not possible, it begins the query as usual.
+    pub fn query_here(&self, mut query: Operation, payload: &[u8]) {
+        let options = sys::CallOptions { flags: CALL_ON_CALLER, ..query.options() };
+        let (began, mut event) = (Instant::now(), Kept::none());
+        let (service, data, len) = (query.service.as_ptr(), payload.as_ptr().cast(), payload.len());
+        let status = unsafe {
+            sys::raftcs_client_query_wait(self.client, service, data, len, &options, &mut event.0)
+        };
+        if status == sys::OK {
+            return query.slot.end(result_of(&info_of(event.0)), Kept::none());
+        }
+        // It may have waited for a read index, and that counts towards the timeout.
+        let timeout_ms = if query.timeout_ms != 0 { query.timeout_ms } else { self.timeout_ms };
+        if timeout_ms > 0 {
+            query.timeout_ms = (timeout_ms - began.elapsed().as_millis() as i64).max(1);
+        }
+        self.start(query, payload);
     }
 
     /// Begins an operation, or queues it until there is room.
@@ -91,18 +130,7 @@ impl Shared {
         if state.is_dropped {
             return Ok(());
         }
-        let options = sys::CallOptions {
-            struct_size: std::mem::size_of::<sys::CallOptions>() as u32,
-            flags: 0,
-            timeout_ms: operation.timeout_ms,
-            consistency: operation.consistency,
-            reserved: 0,
-            name: operation.name.as_ref().map_or_else(null, |name| name.as_ptr()),
-            same: operation.same.as_ref().map_or_else(null, |same| same.as_ptr().cast()),
-            same_len: operation.same.as_ref().map_or(0, Vec::len),
-            max_age_ms: operation.max_age_ms,
-            min_index: operation.min_index,
-        };
+        let options = operation.options();
         let start =
             if operation.is_query { sys::raftcs_client_query } else { sys::raftcs_client_submit };
         let tag = Arc::into_raw(operation.slot.clone());
@@ -152,9 +180,7 @@ impl Shared {
             let out = events.as_mut_ptr();
             unsafe { sys::raftcs_queue_next_batch(self.queue, -1, out, BATCH, &mut count) };
             for event in &mut events[..count] {
-                let mut info: sys::EventInfo = unsafe { std::mem::zeroed() };
-                info.struct_size = std::mem::size_of_val(&info) as u32;
-                unsafe { sys::raftcs_event_info(*event, &mut info) };
+                let info = info_of(*event);
                 self.on_event(&info, event);
                 is_open = is_open && info.kind != sys::EVENT_CLOSED;
             }
@@ -191,6 +217,13 @@ impl Shared {
             is_closed = self.closed.wait(is_closed).unwrap();
         }
     }
+}
+
+fn info_of(event: *mut c_void) -> sys::EventInfo {
+    let mut info: sys::EventInfo = unsafe { std::mem::zeroed() };
+    info.struct_size = std::mem::size_of_val(&info) as u32;
+    unsafe { sys::raftcs_event_info(event, &mut info) };
+    info
 }
 
 fn bytes_of(event: &sys::EventInfo) -> Vec<u8> {

@@ -4,10 +4,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"math"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -83,4 +87,62 @@ func TestReloadAdmitsANewKey(t *testing.T) {
 	client := must(raftcs.Open(options))
 	defer client.Close()
 	equal(t, must(caller.Call(ctx, client, none{})), "ann")
+}
+
+func TestQueriesRunOnTheirCallers(t *testing.T) {
+	const readers = 4
+	s := &service.TableService{ID: "org.test.local", Timeout: time.Minute}
+	rows := service.NewTable[int, int](s, "rows")
+	put := service.TableCommand(s, "put", func(tx tx, _ none) (none, error) {
+		rows.Put(tx, rows.Len(tx), 0)
+		return none{}, nil
+	})
+	var inside sync.WaitGroup
+	inside.Add(readers)
+	meet := service.TableQuery(s, "meet", func(tx tx, _ none) ([]int, error) {
+		inside.Done()
+		inside.Wait()
+		return []int{syscall.Gettid(), rows.Len(tx)}, nil
+	})
+	thread := service.TableQuery(s, "thread",
+		func(tx, none) (int, error) { return syscall.Gettid(), nil })
+	broken := service.TableQuery(s, "broken", func(tx, none) (int, error) { panic("on purpose") })
+	began, resume := make(chan none), make(chan none)
+	slow := service.TableQuery(s, "slow", func(tx, none) (none, error) {
+		close(began)
+		return <-resume, nil
+	})
+	client := startNode(t, nil, s).Client()
+	defer close(resume)
+	must(put.Call(ctx, client, none{}))
+
+	// These are stale, because a late read index would send the query to a worker.
+	areRight := make(chan bool)
+	for i := 0; i < readers; i++ {
+		go func() {
+			runtime.LockOSThread()
+			defer runtime.UnlockOSThread()
+			seen, err := meet.Stale().Call(ctx, client, none{})
+			areRight <- err == nil && seen[0] == syscall.Gettid() && seen[1] == 1
+		}()
+	}
+	for i := 0; i < readers; i++ {
+		equal(t, <-areRight, true)
+	}
+
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	_, err := broken.Call(ctx, client, none{})
+	failed(t, err, "panic: on purpose")
+	equal(t, must(thread.Stale().Call(ctx, client, none{})), syscall.Gettid())
+
+	// Neither a cancelled call nor Close waits for a running method.
+	cancellable, cancel := context.WithCancel(ctx)
+	must(thread.Call(cancellable, client, none{}))
+	go func() { <-began; cancel() }()
+	_, err = slow.Call(cancellable, client, none{})
+	equal(t, errors.Is(err, context.Canceled), true)
+	client.Close()
+	_, err = thread.Call(ctx, client, none{})
+	equal(t, errors.Is(err, raftcs.Closed), true)
 }

@@ -1,8 +1,12 @@
 // EmbeddedTest.java: both kinds of service in one embedded node, with a deadline and keys.
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executors;
+import org.raftcs.CallOptions;
 import org.raftcs.Client;
 import org.raftcs.ClientOptions;
 import org.raftcs.RaftcsException;
@@ -33,7 +37,64 @@ final class EmbeddedTest {
         public String describe() { return context().caller() + " sees " + rows.size(); }
     }
 
+    @Service(value = "org.test.local", timeoutMs = 60000)
+    interface Local {
+        @Command void put();
+        @Query long meet() throws InterruptedException;
+        @Query long thread();
+        @Query long broken();
+        @Query void interrupted() throws InterruptedException;
+    }
+
+    static final class Reader extends TableService implements Local {
+        private static final int COUNT = 4;
+        private static final CountDownLatch INSIDE = new CountDownLatch(COUNT);
+        private final Table<Long, Long> rows = new Table<>();
+
+        public void put() { rows.set(1L, 1L); }
+
+        public long meet() throws InterruptedException {
+            INSIDE.countDown();
+            INSIDE.await();
+            return thread() * rows.size();
+        }
+
+        public long thread() { return Thread.currentThread().getId(); }
+
+        public long broken() { throw new IllegalStateException("on purpose"); }
+
+        public void interrupted() throws InterruptedException {
+            Thread.currentThread().interrupt();
+            Thread.sleep(60000);
+        }
+    }
+
     private EmbeddedTest() {}
+
+    private static void queryOnCallers(Client client) {
+        // Stale, because a late read index would send the query to a worker.
+        CallOptions stale = CallOptions.DEFAULTS.withStaleReads();
+        Local service = Services.proxy(client, Local.class, "local", stale);
+        Tests.test("queries run on their callers, several at once", () -> {
+            Services.proxy(client, Local.class).put();
+            Callable<Boolean> read = () -> service.meet() == Thread.currentThread().getId();
+            var pool = Executors.newFixedThreadPool(Reader.COUNT);
+            var answers = pool.invokeAll(Collections.nCopies(Reader.COUNT, read));
+            pool.shutdown();
+            for (var each : answers) {
+                Tests.isTrue(each.get(), "it runs on its caller");
+            }
+        });
+        Tests.test("an exception fails only its query", () -> {
+            HarnessTest.failsWith("on purpose", Services.proxy(client, Local.class)::broken);
+            Tests.equal(Thread.currentThread().getId(), service.thread());
+        });
+        Tests.test("the caller keeps its interrupt", () -> {
+            HarnessTest.failsWith("InterruptedException", service::interrupted);
+            Tests.isTrue(service.thread() != Thread.currentThread().getId(), "a worker runs it");
+            Tests.isTrue(Thread.interrupted(), "the flag is set");
+        });
+    }
 
     private static String newKey(Path folder, String name, String roles) throws Exception {
         String cli = System.getenv("RAFTCS_BUILD_DIR") + "/bin/raftcs";
@@ -78,7 +139,9 @@ final class EmbeddedTest {
         ServiceType other =
                 ServiceType.of(NegativeSessionTest.Pusher.class, NegativeSessionTest.State::new);
         ServiceType late = ServiceType.ofTables(Late.class, Code::new);
-        try (var cluster = new TestCluster(1, keys, late, other)) {
+        ServiceType local = ServiceType.ofTables(Local.class, Reader::new);
+        try (var cluster = new TestCluster(1, keys, late, other, local)) {
+            queryOnCallers(cluster.node(0).client());
             run(cluster.node(0), folder, ownKey);
         } finally {
             for (String name : folder.toFile().list()) {

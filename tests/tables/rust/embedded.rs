@@ -3,14 +3,19 @@
 use crate::checks::{Words, WordsClient};
 use crate::runner::assert_fails;
 use raftcs::service::{Answer, Context, ServerOptions, Service, TestCluster};
+use raftcs::tables::{self, Table, TableService};
 use raftcs::Result;
 use std::fs;
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::Mutex;
+use std::thread;
+use std::time::Duration;
 
 crate::tests![
     a_push_to_an_unknown_session_succeeds_in_both_kinds,
     a_slow_call_is_abandoned,
     keys_are_reloaded,
+    blocking_queries_run_on_their_callers,
 ];
 
 raftcs::record! { #[derive(Default)] struct Pusher { count: i64 } }
@@ -77,5 +82,61 @@ fn keys_are_reloaded() -> Result<()> {
     words.add("a".into()).wait()?;
     assert_eq!(words.between("+a".into(), "+b".into(), false).wait()?[0].0, "+ann");
     fs::remove_dir_all(&folder).unwrap();
+    Ok(())
+}
+
+raftcs::table_service! {
+    struct Local { rows: Table<i64, i64> }
+    client LocalClient;
+    command put() -> ();
+    query meet(readers: u64) -> String;
+    query broken() -> ();
+}
+
+impl TableService for Local {
+    const ID: &'static str = "org.test.local";
+    const TIMEOUT_MS: u32 = 60_000;
+}
+
+fn this_thread(rows: u64) -> String {
+    format!("{:?} sees {rows}", thread::current().id())
+}
+
+impl Local {
+    fn put(&mut self, _: &mut tables::Context) -> tables::Answer {
+        self.rows.insert(&1, &1);
+        Ok(())
+    }
+
+    fn meet(&self, _: &tables::Context, readers: u64) -> tables::Answer<String> {
+        static ARRIVED: AtomicU64 = AtomicU64::new(0);
+        ARRIVED.fetch_add(1, SeqCst);
+        while ARRIVED.load(SeqCst) < readers {
+            thread::sleep(Duration::from_millis(1));
+        }
+        Ok(this_thread(self.rows.len() as u64))
+    }
+
+    fn broken(&self, _: &tables::Context) -> tables::Answer {
+        panic!("on purpose")
+    }
+}
+
+fn blocking_queries_run_on_their_callers() -> Result<()> {
+    let cluster = TestCluster::new(1, ServerOptions::default().with::<Local>().with::<Pusher>())?;
+    let client = cluster.node(0).client();
+    // Stale, because a late read index would send the query to a worker.
+    let local = LocalClient::new(&client.blocking().stale());
+    local.put().wait()?;
+    thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| assert_eq!(local.meet(4).wait().unwrap(), this_thread(1)));
+        }
+    });
+    assert_fails(LocalClient::new(&client.blocking()).broken().wait(), "on purpose");
+    assert_eq!(local.meet(0).wait()?, this_thread(1));
+    assert_ne!(LocalClient::new(client).meet(0).wait()?, this_thread(1));
+    // A query of a deterministic service is sent as usual.
+    assert_ne!(client.blocking().query("pusher", b"nonsense").wait()?.app_code, 0);
     Ok(())
 }

@@ -104,6 +104,7 @@ fn new_offer<S: TableService>() -> Offer {
         methods: entries.collect::<Vec<_>>().leak().as_ptr(),
         context: methods.leak().as_ptr().cast(),
         doc: leak(&S::doc()),
+        flags: sys::QUERY_ON_CALLER,
     };
     let sm_type = sys::SmType {
         struct_size: size_of::<sys::SmType>() as u32,

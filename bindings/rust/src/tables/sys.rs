@@ -71,6 +71,8 @@ pub struct TableMethod {
     pub run: unsafe extern "C" fn(*mut Txn) -> i32,
 }
 
+pub const QUERY_ON_CALLER: u64 = 1;
+
 #[repr(C)]
 pub struct TableService {
     pub struct_size: u32,
@@ -79,6 +81,7 @@ pub struct TableService {
     pub methods: *const TableMethod,
     pub context: *const c_void,
     pub doc: *const c_char,
+    pub flags: u64,
 }
 
 #[repr(C)]

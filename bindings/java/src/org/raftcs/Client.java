@@ -142,6 +142,26 @@ public final class Client implements AutoCloseable {
     }
 
     /**
+     * As {@code query(service, query, with).join()}. With the client of an embedded node, a query
+     * of an embedded table service runs on this thread, which is much faster.
+     */
+    public Reply queryAndWait(String service, byte[] query, CallOptions with) {
+        // An earlier interrupt is meant for the caller, and must not fail the method.
+        if (!options.isLocal() || Thread.currentThread().isInterrupted()) {
+            return query(service, query, with).join();
+        }
+        long began = System.nanoTime();
+        Event answer = link.queryHere(Native.text(service), query, with);
+        if (answer == null) { // it may have waited for a read index
+            long spentMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began);
+            return query(service, query, link.after(spentMs, with)).join();
+        } else if (answer.status() != Status.OK) {
+            throw answer.exception();
+        }
+        return new Reply(answer.data(), answer.appCode(), answer.index());
+    }
+
+    /**
      * Opens a client with the same settings and a separate session. It is not a queue worker, and
      * it closes with this client at the latest.
      */

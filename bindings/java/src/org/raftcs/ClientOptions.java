@@ -77,6 +77,11 @@ public final class ClientOptions {
         return all;
     }
 
+    /** True if the client may belong to a server of this process. */
+    boolean isLocal() {
+        return settings.containsKey("client.reads_from");
+    }
+
     boolean leavesAcksToProgram() {
         return settings.containsKey(ACK);
     }

@@ -2,10 +2,12 @@ package org.raftcs;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.LongUnaryOperator;
@@ -24,6 +26,8 @@ final class Link {
     private final Set<Runnable> lookouts = ConcurrentHashMap.newKeySet();
     private final Set<Client> companions = ConcurrentHashMap.newKeySet();
     private final ReadWriteLock life = new ReentrantReadWriteLock(); // write-locked to destroy
+    private final AtomicInteger holders = new AtomicInteger(1); // this link, and each queryHere
+    private final long timeoutMs; // the default; -1: none
     private long handle;
     private volatile String trouble = ""; // why there is no session yet
     private volatile boolean isClosing;
@@ -33,7 +37,7 @@ final class Link {
         this.options = options;
         long tag = Events.newTag();
         Events.expect(tag, this);
-        long[] made = new long[2];
+        long[] made = new long[3];
         byte[][] why = new byte[1][];
         int status = Native.create(packed(options), Events.QUEUE, tag, made, why);
         if (status == Status.OK.code()) {
@@ -46,6 +50,7 @@ final class Link {
             throw RaftcsException.of(Status.of(status), Outcome.NOT_APPLIED, sentence);
         }
         gate = new Gate(made[1]);
+        timeoutMs = made[2];
         life.writeLock().lock();
         handle = made[0];
         life.writeLock().unlock();
@@ -75,6 +80,45 @@ final class Link {
         if (status != Status.OK.code()) {
             throw RaftcsException.refusal(Status.of(status));
         }
+    }
+
+    /**
+     * Runs a query on this thread, or returns null if it must be sent. It holds no lock meanwhile,
+     * because the thread that closes this link handles the events of all clients.
+     */
+    Event queryHere(byte[] service, byte[] query, CallOptions with) {
+        long[] row = new long[Native.COLUMNS];
+        byte[][] bytes = new byte[2][];
+        long held = use(this::hold);
+        if (held == Status.CLOSED.code()) {
+            return null;
+        }
+        try {
+            boolean hasRun =
+                    Native.queryHere(
+                            held, service, query, with.timeoutMs(), with.isStale(),
+                            with.maxAgeMs(), with.minIndex(), row, bytes);
+            return hasRun ? Event.of(row, bytes, 0) : null;
+        } finally {
+            release(held);
+        }
+    }
+
+    private long hold(long held) {
+        holders.incrementAndGet();
+        return held;
+    }
+
+    private void release(long held) {
+        if (holders.decrementAndGet() == 0) {
+            Native.destroy(held); // waits for nothing after the CLOSED event
+        }
+    }
+
+    /** The options with the timeout that is left after some time. */
+    CallOptions after(long spentMs, CallOptions with) {
+        long all = with.timeoutMs() != 0 ? with.timeoutMs() : timeoutMs;
+        return all < 0 ? with : with.withTimeout(Duration.ofMillis(Math.max(1, all - spentMs)));
     }
 
     /** Begins an operation as soon as there is room for it. */
@@ -120,7 +164,7 @@ final class Link {
     private void onClosed() {
         life.writeLock().lock();
         try {
-            Native.destroy(handle); // waits for nothing after this event
+            release(handle);
             handle = 0;
         } finally {
             life.writeLock().unlock();

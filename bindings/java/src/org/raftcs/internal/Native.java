@@ -71,6 +71,17 @@ public final class Native {
             long maxAgeMs,
             long minIndex);
 
+    public static native boolean queryHere(
+            long client,
+            byte[] service,
+            byte[] payload,
+            long timeoutMs,
+            boolean isStale,
+            long maxAgeMs,
+            long minIndex,
+            long[] rows,
+            byte[][] bytes);
+
     public static native long admin(
             long client, byte[] endpoint, long tag, byte[] verb, byte[] arguments, long timeoutMs);
 

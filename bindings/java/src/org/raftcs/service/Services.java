@@ -50,7 +50,7 @@ public final class Services {
                 (operation, payload) ->
                         operation.isCommand
                                 ? client.submit(service, payload, options).join()
-                                : client.query(service, payload, options).join());
+                                : client.queryAndWait(service, payload, options));
     }
 
     static <T> T proxy(Class<T> api, BiFunction<Operation, byte[], Reply> send) {

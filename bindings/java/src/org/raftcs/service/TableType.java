@@ -14,6 +14,8 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.raftcs.internal.Native;
 
 /** Offers a {@link TableService} to the library, whose workers call its methods. */
 final class TableType {
@@ -169,6 +171,9 @@ final class TableType {
             ServerNative.refuse(txn, refused.code(), text);
             return;
         }
+        if (error instanceof InterruptedException && isOnCaller()) {
+            Thread.currentThread().interrupt(); // the caller must not lose its interrupt
+        }
         String reason = error + placeOf(error);
         Throwable cause = error.getCause();
         if (cause instanceof InvocationTargetException) {
@@ -176,6 +181,11 @@ final class TableType {
         }
         reason += cause == null ? "" : ", caused by " + cause + placeOf(cause);
         ServerNative.failCall(txn, reason.getBytes(StandardCharsets.UTF_8));
+    }
+
+    private static boolean isOnCaller() {
+        return Stream.of(new Throwable().getStackTrace())
+                .anyMatch(frame -> frame.getClassName().equals(Native.class.getName()));
     }
 
     /** The innermost line of the method that is outside the JDK and this package. */

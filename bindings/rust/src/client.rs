@@ -77,6 +77,7 @@ impl Options {
             owner,
             timeout_ms: 0,
             is_stale: false,
+            is_blocking: false,
             max_age_ms: 0,
             min_index: 0,
             name: None,
@@ -100,6 +101,9 @@ impl Options {
             sys::raftcs_client_create(config, shared.queue, 0, &mut shared.client, &mut failure)
         };
         explained(status, failure)?;
+        let (name, mut value) = (c_text("client.request.timeout_ms")?, null());
+        unsafe { sys::raftcs_config_get(config, name.as_ptr(), &mut value) };
+        shared.timeout_ms = text_of(value).parse().unwrap_or(0);
         Ok(shared)
     }
 }
@@ -134,6 +138,7 @@ pub struct Client {
     owner: Arc<Owner>,
     timeout_ms: i64,
     is_stale: bool,
+    is_blocking: bool,
     max_age_ms: i64,       // of queries; 0: any
     min_index: u64,        // of queries; 0: any
     name: Option<String>,  // the idempotency key of the next command
@@ -206,6 +211,13 @@ impl Client {
         Client { is_stale: true, ..self.clone() }
     }
 
+    /// The same session, for callers that [`wait`](Call::wait) for each query. With the client of
+    /// an embedded node, a query of an embedded table service runs on the thread that starts it,
+    /// which is much faster. Starting a query may then block, so do not use this in async code.
+    pub fn blocking(&self) -> Client {
+        Client { is_blocking: true, ..self.clone() }
+    }
+
     /// Returns the same session with queries that need not be linearizable. Any server whose state
     /// is no older than this may answer.
     pub fn with_max_age(&self, age: Duration) -> Client {
@@ -267,7 +279,11 @@ impl Client {
             max_age_ms: if is_query { self.max_age_ms } else { 0 },
             min_index: if is_query { self.min_index } else { 0 },
         };
-        shared.start(operation, payload);
+        if is_query && self.is_blocking {
+            shared.query_here(operation, payload);
+        } else {
+            shared.start(operation, payload);
+        }
         call
     }
 

@@ -70,7 +70,8 @@ class StateSnapshot final : public Snapshot {
     });
     if (status != RAFTCS_OK) return service->failure("snapshot_begin", head_.applied, status, what);
     concurrent_ = concurrent_ && service->concurrent_snapshot();
-    parts_.push_back({service, handle, service->apply_version, service->name, {}, service->capabilities, service->callers});
+    parts_.push_back({service, handle, service->apply_version, service->name, {},
+                      service->capabilities, service->callers});
     return Status::ok();
   }
 

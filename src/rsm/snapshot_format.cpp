@@ -381,7 +381,8 @@ SnapshotService decode_service(ChunkReader* in) {
   const bool has_capabilities = (kind & ~1) == kHasCapabilities && in->version() >= 7;
   s.apart = has_capabilities ? kind != kHasCapabilities : kind != 0 && !s.tables;
   if (has_capabilities) {
-    s.capabilities = ServiceCapabilities{get_u32(in), static_cast<int32_t>(get_u32(in)), in->blob().str()};
+    s.capabilities =
+        ServiceCapabilities{get_u32(in), static_cast<int32_t>(get_u32(in)), in->blob().str()};
     if (!s.capabilities->is_valid()) in->fail("a service's capabilities are invalid");
     if (!s.apart && s.capabilities->has(ServiceCapabilities::kOwnSessions)) {
       s.callers.emplace();

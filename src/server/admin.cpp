@@ -278,7 +278,8 @@ std::string Node::Impl::status_json() const {
     if (lags && services_.replicas.find(info.num) != nullptr) one["behind"] = true;
     // Time passes in the service only with its entries, so `explain` subtracts this from a lease.
     if (const ServiceReplica* replica = services_.replicas.find(info.num);
-        replica != nullptr && info.has(rsm::ServiceCapabilities::kOwnSessions) && replica->backlog().last_at() != Mono())
+        replica != nullptr && info.has(rsm::ServiceCapabilities::kOwnSessions) &&
+        replica->backlog().last_at() != Mono())
       one["idle_ms"] = (node_.now - replica->backlog().last_at()) / kNsPerMs;
     if (service.files.is_any()) one["files"] = files_json(service.files);
   }

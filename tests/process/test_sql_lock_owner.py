@@ -24,7 +24,7 @@ LONG_SESSIONS = ('session.timeout_min_ms=600000',)
 PRELUDE = '''
 import os, sys, time
 from raftcs import sql
-db = sql.connect({"client.endpoints": sys.argv[1].split(","), "client.session_timeout_ms": 2000},
+db = sql.connect({"client.endpoints": sys.argv[1].split(","), "client.session_timeout_ms": 4000},
                  isolation_level=None)
 db.execute("pragma busy_timeout = 600000")
 '''
@@ -45,6 +45,7 @@ class LockTest(unittest.TestCase):
         self.cluster.must('sql', 'create table t(id integer primary key, v)')
         self.client = self.enterContext(
             raftcs.Client({'client.endpoints': self.cluster.endpoints.split(',')}))
+        self.assertTrue(self.is_free())  # now it has its session
 
     def connect(self) -> sql.Connection:
         """Its lease outlasts the test."""
@@ -144,7 +145,7 @@ class WhenTheSessionEnds(LockTest):
                                '_sql_protocol.HOLD_MS = 60000\ndb = ')
         workers = [self.program(work + 'db.execute("begin immediate")\ntime.sleep(600)')
                    for _ in range(5)]
-        support.wait_until(lambda: self.lock().get('waiters') == 4, 'a holder and four waiters', 120)
+        support.wait_until(lambda: self.lock().get('waiters') == 4, 'four waiters', 120)
         for worker in workers:
             worker.kill()
         self.wait_until_free()

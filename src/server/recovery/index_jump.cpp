@@ -105,8 +105,8 @@ Result<raft::SnapshotMeta> write_snapshot(storage::DataDir& dir, rsm::Machine& m
   return published;
 }
 
-// A new cluster may change the engine version of a service that has no commands to replay. Only
-// then is its leap called, which rebuilds what the engine has computed, such as indexes.
+// A new cluster may change the engine version of a service that has no commands to replay. Its
+// leap then rebuilds what the engine has computed, such as indexes.
 struct EngineServices {
   std::vector<ServiceNum> unchanged;
   std::map<ServiceNum, std::string> changed;  // with a line for the log
@@ -134,11 +134,11 @@ Result<EngineServices> engine_services(sys::FileSystem& fs, const std::string& d
     std::string recorded =
         record ? library_of(*record, std::min(s.apply_version, record->apply_version_max)) : "";
     if (!from.engines.empty()) recorded = engine_of(from.engines.back(), s.apply_version);
-    if (replays || !plugin::libraries_differ(own, recorded))
-      found.unchanged.push_back(s.num);
-    else
+    if (!replays && plugin::libraries_differ(own, recorded))
       found.changed[s.num] = "service '" + s.name + "' changes from " + std::string(recorded) +
                              " to " + std::string(own) + "; rebuilding its expression indexes";
+    else if (s.type == rsm::legacy::kEngineType)  // other types may need the leap for their numbers
+      found.unchanged.push_back(s.num);
   }
   return found;
 }

@@ -87,7 +87,8 @@ bool may_be_locked(const Json& service) {
 Json write_lock_of(const Context& context, const std::string& endpoint, const std::string& name) {
   try {
     Session session(context.endpoint_list(), std::min(context.left_ms(), kLockQueryMs));
-    const raftcs::Event reply = session.admin(endpoint, "service_status", Json{{"name", name}}.dump());
+    const raftcs::Event reply =
+        session.admin(endpoint, "service_status", Json{{"name", name}}.dump());
     if (reply.ok()) return parse_reply(reply, "service_status").value("write_lock", Json::object());
   } catch (const Failure&) {  // the rest of the status is still worth showing
   }

@@ -29,8 +29,9 @@ unsigned long check_failures() { return g_failures.load(); }
 const char* first_check_failure() { return g_first.load(); }
 
 void CheckSink::record(const char* expression, const char* file, int line) {
-  const std::lock_guard lock(mutex_);
-  if (failures() == 0) {
+  if (is_claimed_.exchange(true)) {
+    while (failures() == 0) continue;  // another thread is storing the first failure
+  } else {
     expression_ = expression;
     file_ = file;
     line_ = line;

@@ -7,7 +7,6 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <utility>
 
 #include "base/result.hpp"
@@ -22,7 +21,7 @@ class CheckSink : public std::enable_shared_from_this<CheckSink> {
   Status status() const;  // OK, or INTERNAL with the first failure
 
  private:
-  std::mutex mutex_;
+  std::atomic<bool> is_claimed_{false};
   std::atomic<uint64_t> failures_{0};
   // These are written once, before failures_ becomes 1.
   const char* expression_ = "";

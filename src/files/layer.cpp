@@ -216,7 +216,7 @@ void Layer::drop_pages(std::mutex& mutex) {
         Place& place = *part.places.find(i);
         if (place.page == nullptr) continue;
         RCS_CHECK(place.slot < slots_ && !is_in_doubt_);  // the file now has the only copy
-        std::unique_ptr<Page> gone;  // freed after the mutex is unlocked
+        std::unique_ptr<Page> gone;                       // freed after the mutex is unlocked
         const std::lock_guard lock(mutex);
         gone = std::move(place.page);
         place.is_dirty = false;

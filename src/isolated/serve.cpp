@@ -8,12 +8,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <cstring>
 #include <optional>
 
-#include "base/check.hpp"
-#include "base/check_sink.hpp"
 #include "files/home.hpp"
 #include "isolated/call_batcher.hpp"
 #include "isolated/serve_queries.hpp"
@@ -23,6 +20,7 @@
 #include "plugin/loader.hpp"
 #include "rsm/services.hpp"
 #include "sys/clock.hpp"
+#include "sys/gated_file_system.hpp"
 #include "tables/serve.hpp"
 #include "wire/program_messages.hpp"
 
@@ -37,23 +35,6 @@ void write_line(std::string_view text) {
   const std::string line = std::string(text) + "\n";
   (void)!::write(STDERR_FILENO, line.data(), line.size());
 }
-
-// This process serves one service and acknowledges nothing once it has ended. The node treats that
-// as a crash, and recovers the service from its last checkpoint.
-[[noreturn]] void exit_at_failed_check(const char* expression, const char* file, int line) {
-  CheckSink failure;
-  failure.record(expression, file, line);
-  write_line(failure.status().text());
-  ::_exit(EXIT_FAILURE);
-}
-
-class ExitAtFailedChecks {
- public:
-  ~ExitAtFailedChecks() { set_check_handler(before_); }
-
- private:
-  const CheckHandler before_ = set_check_handler(exit_at_failed_check);
-};
 
 // There is no channel to the node while the plugin loads, so this host logs to stderr.
 raftcs_host_t quiet_host() {
@@ -112,6 +93,7 @@ class Serving {
   // --- the IPC channel --------------------------------------------------------------------------
 
   Status send(const wire::ProgramMessage& message) {
+    RCS_TRY(current_check_status());
     // There is no timeout: the node kills this process when it no longer needs it.
     return ipc_.send(pushes_.before(wire::encode_program(message)), -1);
   }
@@ -551,7 +533,8 @@ class Serving {
   const long thread_ = ::syscall(SYS_gettid);
   raftcs_host_t host_{};
   raftcs_sink_t sink_{};
-  const std::unique_ptr<sys::FileSystem> disk_ = sys::posix_file_system();
+  const std::unique_ptr<sys::FileSystem> disk_ =
+      sys::gate_writes(sys::posix_file_system(), current_check_sink());
   const std::shared_ptr<files::Activity> activity_;
   std::optional<files::Home> home_;  // location of the service's state files
   rsm::Service service_;
@@ -584,7 +567,10 @@ class Serving {
 }  // namespace
 
 Status serve(const std::string& path, const std::string& known_as, const std::string& address) {
-  const ExitAtFailedChecks while_serving;
+  // After a failed check, this process writes and sends nothing, and returns the failure. The node
+  // treats its exit as a crash, and recovers the service.
+  const auto checks = std::make_shared<CheckSink>();
+  const CheckScope scope(checks.get());
   const raftcs_host_t quiet = quiet_host();
   const auto accept = [](const std::string&) { return Status::ok(); };
   RCS_ASSIGN(plugin, plugin::load_plugin(path, &quiet, accept, known_as));

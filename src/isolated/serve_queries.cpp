@@ -4,6 +4,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/check_sink.hpp"
 #include "isolated/reply_channel.hpp"
 #include "rsm/services.hpp"
 #include "sys/clock.hpp"
@@ -60,6 +61,7 @@ Bytes answer(rsm::Beside& beside, const Bytes& frame) {
     });
     if (thrown != RAFTCS_OK) status = {thrown, what};
   }
+  if (Status check = current_check_status(); !check.is_ok()) status = std::move(check);
   done.status = status.code();
   done.reason = status.text();
   if (status.is_ok() && reply.is_there) done.replies.push_back({0, reply.app_code, reply.data});
@@ -72,10 +74,11 @@ Status serve_queries(std::shared_ptr<rsm::Beside> beside, const std::string& add
   RCS_ASSIGN(line, net::IpcChannel::connect(address));
   RCS_TRY(line.send(wire::encode_program(wire::ProgramStatus{})));  // signals that it is connected
   // The thread is detached, because this process is killed and never joins its threads.
-  std::thread([beside = std::move(beside), own = std::make_shared<ReplyChannel>(std::move(line))] {
+  std::thread(inherit_checks([beside = std::move(beside),
+                              own = std::make_shared<ReplyChannel>(std::move(line))] {
     while (own->answer(answer(*beside, own->wait_for_query()))) {
     }
-  }).detach();
+  })).detach();
   return Status::ok();
 }
 

@@ -7,6 +7,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/check_sink.hpp"
 #include "net/ipc_channel.hpp"
 #include "rsm/services.hpp"
 #include "sys/clock.hpp"
@@ -86,21 +87,22 @@ struct Memory {
 // The thread is detached, because this process is killed and never joins its threads.
 void write_in_thread(const raftcs_sm_type_t& type, void* sm, void* snapshot,
                      std::optional<Memory> copy, net::IpcChannel line) {
-  std::thread([&type, sm, snapshot, copy = std::move(copy),
-               parts = std::make_unique<Parts>(std::move(line))] {
+  std::thread(inherit_checks([&type, sm, snapshot, copy = std::move(copy),
+                              parts = std::make_unique<Parts>(std::move(line))] {
     std::string what;
     const raftcs_status_t status = rsm::guarded(&what, [&] {
       if (copy) return parts->write(copy->bytes.data(), copy->bytes.size());
       const raftcs_writer_t writer = writer_to(parts.get());
       return type.snapshot_write(sm, snapshot, &writer);
     });
-    parts->end(status, what);
+    const Status check = current_check_status();
+    check.is_ok() ? parts->end(status, what) : parts->end(check.code(), check.text());
     if (copy) return;
     (void)rsm::guarded(&what, [&] {  // this can be slow if it merges state files
       type.snapshot_end(sm, snapshot);
       return RAFTCS_OK;
     });
-  }).detach();
+  })).detach();
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 
+#include "base/check_sink.hpp"
 #include "sys/clock.hpp"
 #include "tables/runtime.hpp"
 
@@ -14,6 +15,10 @@ constexpr uint32_t kDefaultTimeoutMs = 2000;
 Status link_closed() { return {RAFTCS_ERR_CLOSED, "the node has closed the worker's connection"}; }
 
 Status serve_batches(Link& link, Runtime& runtime, Progress& progress) {
+  // A failed check ends the worker before it sends results. On a node's thread, it stops the node.
+  std::shared_ptr<CheckSink> checks = current_check_sink();
+  if (checks == nullptr) checks = std::make_shared<CheckSink>();
+  const CheckScope scope(checks.get());
   std::shared_ptr<store::Memory> memory;
   for (Bytes message; link.receive(&message);) {
     if (const int fd = link.take_descriptor(); fd >= 0) memory = store::Memory::open_read_only(fd);
@@ -31,6 +36,7 @@ Status serve_batches(Link& link, Runtime& runtime, Progress& progress) {
     };
     const Bytes results = encode(runtime.run(batch, {*memory, batch.root}, may_start));
     progress.call = 0;
+    RCS_TRY(checks->status());
     if (!link.send(results)) break;
   }
   return link_closed();

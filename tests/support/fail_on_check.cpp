@@ -1,4 +1,5 @@
-// fail_on_check.cpp: makes every failed RCS_CHECK fail the running test of the program that links it.
+// fail_on_check.cpp: makes every failed RCS_CHECK fail the running test of the program that links
+// it.
 #include <gtest/gtest.h>
 
 #include "base/check.hpp"

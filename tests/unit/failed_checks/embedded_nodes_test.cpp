@@ -66,8 +66,8 @@ class EmbeddedNode {
     raftcs_event_t* event = nullptr;
     const auto call_and_wait =
         kind == Call::query ? raftcs_client_query_wait : raftcs_client_submit_wait;
-    const raftcs_status_t sent =
-        kind == Call::snapshot_write ? raftcs_server_admin_wait(server_, "snapshot", "{}", &event)
+    const raftcs_status_t sent = kind == Call::snapshot_write
+                                     ? raftcs_server_admin_wait(server_, "snapshot", "{}", &event)
                                      : call_and_wait(client_, "tripwire", "x", 1, &options, &event);
     return sent == RAFTCS_OK ? consume(event).status : sent;
   }

@@ -76,7 +76,7 @@ int exec(raftcs_sql_t& db, const char* sql, int (*row)(void*, int, char**, char*
 
 using namespace raftcs;
 
-raftcs_sql::raftcs_sql() : connection_(protocol.emplace(capi::sql_name(), capi::sql_waits({}))) {}
+raftcs_sql::raftcs_sql() : connection_(protocol.emplace(claim.name(), capi::sql_waits({}))) {}
 
 int raftcs_sql::fail(int32_t why, std::string sentence, int32_t effect) {
   code = why;
@@ -146,6 +146,7 @@ sql::Turn raftcs_sql::talk(sql::Turn turn) {
     turn = connection_.answer(answer, capi::sql_moment());
   }
   if (has_used_name) name.clear();
+  if (!protocol->in_transaction()) claim.settle();
   if (turn.code != RAFTCS_SQL_OK) fail(turn.code, turn.text, turn.outcome);
   return turn;
 }

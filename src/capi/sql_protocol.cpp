@@ -18,6 +18,8 @@ static_assert(sizeof(raftcs_sql_protocol_options_t) >= kProtocolOptionsFirst &&
 raftcs_status_t give(raftcs_sql_protocol_t& protocol, sql::Turn turn, raftcs_sql_turn_t* out) {
   protocol.turn = std::move(turn);
   const sql::Turn& now = protocol.turn;
+  if (now.next == RAFTCS_SQL_NEXT_DONE && !protocol.protocol.in_transaction())
+    protocol.claim.settle();
   raftcs_sql_turn_t filled = {};
   filled.next = now.next;
   filled.data = now.data.data();

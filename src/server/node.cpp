@@ -231,6 +231,7 @@ void Node::Impl::read_beside(std::vector<QueryDone>&& done, Mono now) {
   if (node_.finished) return;
   node_.set_now(Owner<Node>(), now);
   services_.replicas.screen(done);
+  services_.statuses.take_results(done);
   sessions_.requests.answer_queries(done);
 }
 

@@ -155,6 +155,9 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   environment.is_subscription = [this](const std::string& type, std::string_view command) {
     return plugins_.is_subscription(type, command);
   };
+  environment.capabilities_of = [this](const std::string& type) {
+    return plugins_.capabilities_of(type);
+  };
   if (dir_->healing() != nullptr) environment.healing = *dir_->healing();
   environment.lost_end = told_lost_end(*dir_);
   environment.wall_ms = [] { return sys::wall_now_ns() / kNsPerMs; };

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 
+#include "base/check_sink.hpp"
 #include "sys/clock.hpp"
 
 namespace raftcs::tables {
@@ -11,6 +12,10 @@ namespace {
 Status link_closed() { return {RAFTCS_ERR_CLOSED, "the node has closed the worker's connection"}; }
 
 Status serve_batches(Link& link, Runtime& runtime, Progress& progress) {
+  // A failed check ends the worker before it sends results. On a node's thread, it stops the node.
+  std::shared_ptr<CheckSink> checks = current_check_sink();
+  if (checks == nullptr) checks = std::make_shared<CheckSink>();
+  const CheckScope scope(checks.get());
   std::shared_ptr<store::Memory> memory;
   for (Bytes message; link.receive(&message);) {
     if (const int fd = link.take_descriptor(); fd >= 0) memory = store::Memory::open_read_only(fd);
@@ -18,7 +23,9 @@ Status serve_batches(Link& link, Runtime& runtime, Progress& progress) {
     if (!decode(Bytes::borrow(message.data(), message.size()), &batch) || memory == nullptr)
       return {RAFTCS_ERR_MALFORMED, "the worker has received a malformed batch"};
     RCS_TRY(memory->map_segments(batch.segments));
-    if (!link.send(encode(run_batch(runtime, batch, {*memory, batch.root}, progress)))) break;
+    const Bytes results = encode(run_batch(runtime, batch, {*memory, batch.root}, progress));
+    RCS_TRY(checks->status());
+    if (!link.send(results)) break;
   }
   return link_closed();
 }

@@ -52,19 +52,24 @@ struct Tables {
   static constexpr raftcs::ServiceInfo kService{.id = "org.example.map",
                                                 .timeout_ms = kCheckTimeoutMs};
   raftcs::Table<std::string, Bytes> items;
-  raftcs::Table<std::string, uint64_t> counts;
-  RAFTCS_TABLES(items, counts)
+  RAFTCS_TABLES(items)
 
-  void put(Context&, const std::string& key, const Bytes& value) {
-    items.put(key, value);
-    counts.put("puts", applied() + 1);
-  }
+  void put(Context&, const std::string& key, const Bytes& value) { items.put(key, value); }
   void fill(Context&, uint64_t first, uint64_t count) {
     const Bytes unwritten{bench::value_of(0)};
     for (uint64_t i = first; i < first + count; ++i) items.put(bench::key_at(i), unwritten);
   }
   Bytes get(const std::string& key) const { return items.at(key); }
-  uint64_t applied() const { return counts.get("puts").value_or(0); }
+  // The latest put's number. A counter would be a second row for each put.
+  uint64_t applied() const {
+    uint64_t latest = 0;
+    for (const auto& [key, value] : items.scan()) {
+      uint64_t number = 0;
+      view(value).copy(reinterpret_cast<char*>(&number), sizeof number);
+      latest = std::max(latest, number);
+    }
+    return latest;
+  }
   std::string check() const {
     struct Rows {
       raftcs::Table<std::string, Bytes>::Scan scan;
@@ -212,7 +217,7 @@ int main(int, char** argv) {
   const auto answer = [&](const std::string& verb, uint64_t a, uint64_t b) -> std::string {
     if (verb == "leads") return "leads=" + std::to_string(node.info().leads);
     if (verb == "acknowledged") return "ops=" + std::to_string(load->acknowledged());
-    if (verb == "applied") return "puts=" + std::to_string(stale.call<&Tables::applied>());
+    if (verb == "applied") return "puts=" + std::to_string(patient.call<&Tables::applied>());
     if (verb == "check") return patient.call<&Tables::check>();
     if (verb == "stop") return load->stop();
     if (verb == "stale") {

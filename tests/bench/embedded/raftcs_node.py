@@ -44,12 +44,10 @@ class Deterministic:
 @raftcs.service('org.example.map', timeout_ms=1000 * CHECK_TIMEOUT_S)
 class Tables:
     items = raftcs.Table(str, bytes)
-    counts = raftcs.Table(str, int)
 
     @raftcs.command
     def put(self, ctx: raftcs.Context, key: str, value: bytes) -> None:
         self.items[key] = value
-        self.counts['puts'] = self.counts.get('puts', 0) + 1
 
     @raftcs.command
     def fill(self, ctx: raftcs.Context, first: int, count: int) -> None:
@@ -61,11 +59,13 @@ class Tables:
 
     @raftcs.query
     def applied(self) -> int:
-        return self.counts.get('puts', 0)
+        """The latest put's number. A counter would be a second row for each put."""
+        return max((int.from_bytes(value[:8], 'little') for value in self.items.values()),
+                   default=0)
 
     @raftcs.query
     def check(self) -> str:
-        return harness.check(self.items, self.counts.get('puts', 0))
+        return harness.check(self.items, self.applied())
 
 
 class Node:

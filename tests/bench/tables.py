@@ -94,12 +94,19 @@ def measure_size(rows, seconds):
         start(cluster, 'C++ tables')
         leader = cluster.leader()
 
-        def snapshot(delay_s=0):
-            time.sleep(delay_s)
+        def snapshot():
             cluster.must('-e', cluster.client[leader], 'snapshot', timeout_ms=300_000)
 
+        def snapshot_under_load():
+            # The client first prepares a command for each row, which takes long for a large table.
+            idle = cluster.status(leader)['applied']
+            while cluster.status(leader)['applied'] < idle + 100:
+                time.sleep(0.5)
+            time.sleep(seconds / 4)
+            snapshot()
+
         # A large table takes snapshots so rarely that a run would miss the pause of one.
-        result, = puts(cluster, rows, seconds, [1024], lambda: snapshot(seconds / 2))
+        result, = puts(cluster, rows, seconds, [1024], snapshot_under_load)
         snapshot()
         memory = proportional_bytes(cluster.servers[leader].process.pid)
         follower = leader % 3 + 1

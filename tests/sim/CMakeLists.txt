@@ -31,7 +31,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   rcs_compile_quickly(sim_session_time)
   gtest_discover_tests(sim_session_time DISCOVERY_MODE PRE_TEST
     PROPERTIES TIMEOUT 300 LABELS sim_session_time)
-  set(seeds 580)
+  set(seeds 180)  # scripts/soak.sh runs the campaigns that must meet every rare event
   if(RAFTCS_SANITIZE)
     set(seeds 60)  # fewer seeds, because each takes several times as long
   endif()

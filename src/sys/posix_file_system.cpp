@@ -31,6 +31,7 @@
 #include "sys/direct_writer.hpp"
 #include "sys/file_system.hpp"
 #include "sys/fork.hpp"
+#include "sys/gradual_unlink.hpp"
 
 namespace raftcs::sys {
 namespace {
@@ -268,7 +269,7 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Status remove(const std::string& path) override {
-    if (::unlink(path.c_str()) != 0) return failure(errno, "removing", path);
+    if (gradual_unlink(path) != 0) return failure(errno, "removing", path);
     return Status::ok();
   }
 

@@ -12,9 +12,8 @@ namespace {
 Status link_closed() { return {RAFTCS_ERR_CLOSED, "the node has closed the worker's connection"}; }
 
 Status serve_batches(Link& link, Runtime& runtime, Progress& progress) {
-  // A failed check ends the worker before it sends results. On a node's thread, it stops the node.
-  std::shared_ptr<CheckSink> checks = current_check_sink();
-  if (checks == nullptr) checks = std::make_shared<CheckSink>();
+  // A failed check ends the worker before it sends results.
+  const auto checks = std::make_shared<CheckSink>();
   const CheckScope scope(checks.get());
   std::shared_ptr<store::Memory> memory;
   for (Bytes message; link.receive(&message);) {

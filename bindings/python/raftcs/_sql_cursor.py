@@ -52,7 +52,8 @@ class BaseConnection:
         if lock_timeout is None:
             lock_timeout = LOCK_TIMEOUT_S if timeout is None else timeout
         self.service = service
-        self.timeout = timeout
+        # In sqlite3, 0 means "do not wait for the lock". No message could be that fast.
+        self.timeout = timeout if timeout is not None and timeout > 0 else None
         self.stale = stale
         self.detect_types = detect_types
         self.text_factory: Callable[[bytes], Any] = str

@@ -366,7 +366,7 @@ def connect(config: Union[Source, Client] = None, service: str = "sql", *,
     factory are as in sqlite3; cached_statements is ignored.
 
     As in sqlite3, writes and BEGIN IMMEDIATE wait up to `timeout` seconds for the write lock, or 5.
-    It also limits each message. `lock_timeout` sets the wait for the lock alone.
+    If positive, it also limits each message. `lock_timeout` sets the wait for the lock alone.
 
     With `stale` any member answers what only reads outside a transaction; what others have just
     written may be missing.

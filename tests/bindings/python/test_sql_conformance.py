@@ -95,6 +95,18 @@ class Limits(OneServer, unittest.TestCase):
             db = self.connect(**options)
             self.assertEqual(db.execute("pragma busy_timeout").fetchone(), (wait_ms,))
 
+    def test_a_timeout_of_zero_only_means_not_to_wait_for_the_lock(self) -> None:
+        holder = self.connect(isolation_level=None)
+        holder.execute("create table impatient(x)")
+        for timeout in (0, -1):
+            db = self.connect(holder.service, timeout=timeout, isolation_level=None)
+            for _ in range(20):
+                db.execute("insert into impatient values (1)")
+            holder.execute("begin immediate")
+            with self.assertRaisesRegex(sql.OperationalError, "database is locked"):
+                db.execute("insert into impatient values (2)")
+            holder.execute("commit")
+
     def test_too_many_parameters(self) -> None:
         db = self.connect()
         for begin in ("select 1", "begin"):

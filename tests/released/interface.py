@@ -273,7 +273,8 @@ def missing_fields(old, new, where):
 def narrower(old, new):
     """Whether the new range excludes a value that the old range allowed."""
     if '..' not in old or '..' not in new:
-        return bool(new) and not set(old.split('|')) <= set(new.split('|'))
+        before, after = (set(r.replace('\\|', '|').split('|')) for r in (old, new))
+        return bool(new) and not before <= after
     (low, high), (new_low, new_high) = ([float(x) for x in r.split('..')] for r in (old, new))
     return new_low > low or new_high < high
 

@@ -60,6 +60,7 @@ class Released(unittest.TestCase):
                             ('"KEY", "[VALUE]"', '"KEY", "VALUE"'), ('"exit": 4', '"exit": 1'),
                             ('"raftcs.kv.Kv.incr"', '"raftcs.kv.Kv.inc"'),
                             ('["service", 1, false]', '["name", 1, false]'),
+                            (r'report\\|renew', 'report'),
                             ('10..600000', '20..600000'), ('raftcs_client_ack@', 'raftcs_ack@')):
             self.assertIn(whole, text)
             found = list(interface.losses(json.loads(text), json.loads(text.replace(whole, less))))

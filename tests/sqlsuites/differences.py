@@ -22,6 +22,8 @@ def surprises(listed: List[Difference], on_sqlite: Mapping[str, str],
     differing: Dict[str, str] = {}
     for test in sorted({*on_sqlite, *on_raftcs}):
         theirs, ours = on_sqlite.get(test, "absent"), on_raftcs.get(test, "absent")
+        if ours == "absent" and any(name.startswith(test + ".") for name in on_raftcs):
+            continue  # SQLite skipped the whole class, and its tests are compared by their names
         if theirs != ours and ours != "passed":
             differing[test] = f"{theirs} on SQLite, {ours} on raftcs"
     known = [line.test for line in listed]

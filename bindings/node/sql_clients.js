@@ -8,7 +8,7 @@ const shared = new Map(); // settings, as text -> { client, users }
 
 /** A client for these settings, and what gives it back. */
 function takeClient(config) {
-  // A connection goes on in a new session after an expiry or a restore: it has nothing in it.
+  // A connection continues in a new session after an expiry or a restore.
   const settings = { 'client.expiry': 'renew_any', ...settingsOf(config) };
   const pairs = Object.entries(settings).map(([name, value]) => [name, String(value)]);
   const name = JSON.stringify(pairs.sort());

@@ -21,8 +21,8 @@ Kind = TypeVar("Kind")
 
 
 def with_renewal(source: Source) -> Union[Config, Settings]:
-    """A connection goes on in a new session when its own has expired, or after a restore: nothing
-    is in it that a program would miss. A Config is as the program wants it."""
+    """A connection continues in a new session after an expiry or a restore. A Config that the
+    program passes is used unchanged."""
     if isinstance(source, Config):
         return source
     settings: Dict[str, object] = {"client.expiry": "renew_any"}

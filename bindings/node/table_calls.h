@@ -1,4 +1,4 @@
-// table_calls.h: the part of addon.c for table services and their harness.
+// table_calls.h: the part of addon.c for table services.
 //
 // In a plugin and a harness, the library runs a method on the thread that called it from
 // JavaScript. In an embedded node it uses threads of its own, which cannot enter JavaScript. Each
@@ -456,117 +456,9 @@ static napi_value txn_fail(napi_env env, napi_value* in) {
   return number(env, here.txn->fail(here.txn, reason.data, reason.len));
 }
 
-// ---- harnesses: the first two arguments are the harness and the function that runs its calls
-
-typedef struct {
-  raftcs_harness_t* handle;
-  table_type_t* type;
-} harness_t;
-
-static void close_harness(harness_t* self) {
-  table_api.raftcs_harness_close(self->handle);
-  free_type(self->type);
-  *self = (harness_t){0};
-}
-
-static void finalize_harness(napi_env env, void* self, void* hint) {
-  (void)env, (void)hint;
-  close_harness(self);
-  free(self);
-}
-
-static napi_value harness_create(napi_env env, napi_value* in) {
-  (void)in;
-  harness_t* self = calloc(1, sizeof *self);
-  napi_value made = NULL;
-  if (self != NULL && napi_create_external(env, self, finalize_harness, NULL, &made) == napi_ok)
-    return made;
-  free(self);
-  return fail(env, "out of memory");
-}
-
-static raftcs_harness_t* enter_harness(napi_env env, napi_value* in) {
-  harness_t* self = external_of(env, in[0]);
-  here.env = env;
-  here.run = in[1];
-  here.deployed = self->type;
-  return self->handle;
-}
-
-// deploy(harness, run, declarations): the first deployment opens it.
-static napi_value harness_deploy(napi_env env, napi_value* in) {
-  harness_t* self = external_of(env, in[0]);
-  table_type_t* made = new_type(env, in[2]);
-  if (made == NULL) return NULL;
-  here.deployed = made;
-  raftcs_error_t* error = NULL;
-  const raftcs_status_t status =
-      self->handle == NULL ? table_api.raftcs_harness_open(&made->type, &self->handle, &error)
-                           : table_api.raftcs_harness_deploy(self->handle, &made->type, &error);
-  free_type(status == RAFTCS_OK ? self->type : made);
-  if (status == RAFTCS_OK) self->type = made;
-  return outcome(env, status, error, NULL);
-}
-
-// useSession(harness, run, session, caller)
-static napi_value harness_use_session(napi_env env, napi_value* in) {
-  char* caller = copy_text(env, in[3]);
-  raftcs_error_t* error = NULL;
-  const raftcs_status_t status =
-      caller == NULL
-          ? RAFTCS_ERR_INVALID_ARGUMENT
-          : table_api.raftcs_harness_use_session(enter_harness(env, in),
-                                                 (uintptr_t)pointer_of(env, in[2]), caller, &error);
-  free(caller);
-  return outcome(env, status, error, NULL);
-}
-
-static napi_value harness_end_session(napi_env env, napi_value* in) {
-  raftcs_error_t* error = NULL;
-  const raftcs_status_t status = table_api.raftcs_harness_end_session(
-      enter_harness(env, in), (uintptr_t)pointer_of(env, in[2]), &error);
-  return outcome(env, status, error, NULL);
-}
-
-// call(harness, run, isQuery, payload): {appCode, data}
-static napi_value harness_call(napi_env env, napi_value* in) {
-  const raftcs_packed_t call = packed_of(env, in[3]);
-  raftcs_packed_t reply = {0};
-  int32_t code = 0;
-  raftcs_error_t* error = NULL;
-  const raftcs_status_t status =
-      table_api.raftcs_harness_call(enter_harness(env, in), uint_of(env, in[2]), call.data,
-                                    call.len, &code, &reply.data, &reply.len, &error);
-  if (status != RAFTCS_OK) return outcome(env, status, error, NULL);
-  return message_of(env, &(field_t){"appCode", code}, 1, reply.data, reply.len, NULL);
-}
-
-static napi_value harness_advance(napi_env env, napi_value* in) {
-  int64_t ms = -1;
-  napi_get_value_int64(env, in[2], &ms);
-  raftcs_error_t* error = NULL;
-  const raftcs_status_t status =
-      table_api.raftcs_harness_advance(enter_harness(env, in), ms, &error);
-  return outcome(env, status, error, NULL);
-}
-
-// nextPush(harness, run): {session, data}, or undefined.
-static napi_value harness_next_push(napi_env env, napi_value* in) {
-  uint64_t session = 0;
-  raftcs_packed_t data = {0};
-  if (table_api.raftcs_harness_next_push(enter_harness(env, in), &session, &data.data, &data.len))
-    return NULL;
-  napi_value made = message_of(env, NULL, 0, data.data, data.len, NULL);
-  napi_set_named_property(env, made, "session", natural(env, session));
-  return made;
-}
-
-static napi_value harness_close(napi_env env, napi_value* in) {
-  close_harness(external_of(env, in[0]));
-  return NULL;
-}
-
 // ---- exports
+
+#include "harness_calls.h"
 
 static server_call_t table_call_table[] = {
     {"serve", tables_serve},

@@ -36,12 +36,3 @@ pid_t process_id() {
 }
 
 }  // namespace raftcs::sys
-
-// Replaces getpid() in this project's executables, never in the library. libzmq calls it whenever
-// one of its threads wakes another or checks for a wake-up: sixty times for a durable write.
-#ifdef RAFTCS_REPLACES_GETPID
-constexpr bool kGetpidIsNoexcept = noexcept(getpid());  // in glibc, but not in musl
-extern "C" __attribute__((visibility("default"))) pid_t getpid() noexcept(kGetpidIsNoexcept) {
-  return raftcs::sys::process_id();
-}
-#endif

@@ -50,16 +50,17 @@ void Queue::push(std::unique_ptr<raftcs_event> event) {
 
 void Queue::pushed(std::unique_lock<std::mutex>& hold, bool was_empty, size_t count) {
   if (was_empty) set_readable();
-  if (waiting_ > 0) {
+  const bool has_waiter = waiting_ > 0;
+  raftcs_wakeup_fn wakeup = was_empty ? wakeup_ : nullptr;
+  uint64_t user_data = wakeup_data_;
+  hold.unlock();  // first, because a woken thread often preempts this one and needs the lock
+  if (has_waiter) {
     if (count > 1) {
       changed_.notify_all();
     } else {
       changed_.notify_one();
     }
   }
-  raftcs_wakeup_fn wakeup = was_empty ? wakeup_ : nullptr;
-  uint64_t user_data = wakeup_data_;
-  hold.unlock();
   if (!wakeup) return;
   CallbackScope scope;
   wakeup(user_data);

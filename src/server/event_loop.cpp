@@ -137,7 +137,11 @@ void RealServer::run_core() {
   while (!finished_) {
     inputs.clear();
     sockets_->poll(next_deadline(), &inputs, &lock);
-    if (!finished_) turn(&inputs);
+    if (!finished_ && turn(&inputs)) {
+      lock.unlock();
+      board_->interrupt();
+      lock.lock();
+    }
     if (service_threads_) service_threads_->sweep();  // joins threads, so only the core may call it
     if (table_threads_) table_threads_->sweep();
   }
@@ -158,17 +162,20 @@ Mono RealServer::next_deadline() const {
 void RealServer::hand_over(bool lane_is_busy) {
   const CheckScope scope(checks_.get());  // the thread may belong to the application
   std::unique_lock lock(turn_mutex_, std::defer_lock);
+  bool wakes_readers = false, wakes_core = true;
   if (!lane_is_busy && lock.try_lock() && !finished_ && sys::mono_now() < next_deadline()) {
     std::vector<net::ServerInput> none;
-    turn(&none);
-    if (!finished_ && sockets_->may_sleep_on(next_deadline())) return;
+    wakes_readers = turn(&none);
+    wakes_core = finished_ || !sockets_->may_sleep_on(next_deadline());
   }
   if (lock) lock.unlock();
-  sockets_->wake();
+  if (wakes_core) sockets_->wake();
+  if (wakes_readers) board_->interrupt();
 }
 
-// Requires: turn_mutex_.
-void RealServer::turn(std::vector<net::ServerInput>* inputs) {
+// Requires: turn_mutex_. Returns true if local readers must be woken. That is done without the
+// lock, because a reader often preempts this thread, and then needs the lock for its next read.
+bool RealServer::turn(std::vector<net::ServerInput>* inputs) {
   Mono now = sys::mono_now();
   node_->read_clock(sys::boot_now());
   take_outbox(now);
@@ -190,9 +197,10 @@ void RealServer::turn(std::vector<net::ServerInput>* inputs) {
   }
   if (now >= node_->next_deadline()) node_->tick(now);
   NodeEffects effects = node_->take_effects(now);
-  board_->publish(*node_, now);
+  const bool wakes_readers = board_->publish(*node_, now);
   carry_out(std::move(effects));
   if (monitor_ && now >= monitor_->next()) monitor_->publish(node_->facts(now));
+  return wakes_readers;
 }
 
 // Rate-limited, because a member's connection errors may alternate until their cause is fixed.

@@ -57,13 +57,11 @@ void QueryBoard::collect(Node& node, Mono now) {
   node.local_news(news, now);
 }
 
-void QueryBoard::publish(const Node& node, Mono now) {
-  Lock lock(mutex_);
+bool QueryBoard::publish(const Node& node, Mono now) {
+  const Lock lock(mutex_);
   const std::pair before(view_.granted, view_.refused);
   node.update_view(&view_, now);
-  if (before == std::pair(view_.granted, view_.refused)) return;
-  lock.unlock();
-  changed_.notify_all();
+  return before != std::pair(view_.granted, view_.refused);
 }
 
 void QueryBoard::close() {
@@ -97,7 +95,7 @@ SessionNum QueryBoard::session_of(const Uuid& id) {
 }
 
 void QueryBoard::interrupt() {
-  const Lock lock(mutex_);
+  Lock{mutex_}.unlock();  // a caller that has just checked its condition is asleep after this
   changed_.notify_all();
 }
 

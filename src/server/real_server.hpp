@@ -96,7 +96,7 @@ class RealServer final : public Server {
   void start_service_lanes();
   void run_core();
   Mono next_deadline() const;
-  void turn(std::vector<net::ServerInput>* inputs);
+  [[nodiscard]] bool turn(std::vector<net::ServerInput>* inputs);
   void hand_over(bool lane_is_busy);
   void log_peer_error(Mono now);
   void take_outbox(Mono now);

@@ -42,6 +42,11 @@ void Evaluator::set_code(std::shared_ptr<Code> code, std::string why_none) {
   why_no_code_ = std::move(why_none);
 }
 
+void Evaluator::set_tables(Pinned tables) {
+  tables_ = std::move(tables);
+  summary_ = TaskSummary(tables_->tree());
+}
+
 void Evaluator::submit(Request request, bool may_be_known, Mono now) {
   if (items_.empty())
     std::erase_if(full_sessions_, [&](const auto& each) { return now > each.second + kFullForNs; });
@@ -198,34 +203,31 @@ void Evaluator::drop_waiting_tasks(size_t from) {
   last_hook_.clear();
 }
 
-// A hook is recorded before its session can send a command, and so is queued before that. After
-// a change of leader or schema, it has to pass the commands that are waiting.
 void Evaluator::queue_tasks(Mono now, Clocks clocks) {
   if (now < tasks_paused_until_) return void(next_ = tasks_paused_until_);
-  const store::Tree applied = tables_->tree();
-  if (tasks_ == 0)
-    for (const std::string& key : due_tasks(applied, clocks, kTimersAtOnce))
+  const std::optional<int64_t> due_in_ms = summary_.next_due_in_ms(clocks);
+  if (tasks_ == 0 && due_in_ms && *due_in_ms <= 0)
+    for (const std::string& key : due_tasks(tables_->tree(), clocks, kTimersAtOnce))
       add_task(items_.size(), key);
-  const auto hooks =
-      hooks_after(applied, last_hook_, kHooksQueuedMax - std::min(tasks_, kHooksQueuedMax));
-  if (!hooks.empty()) {
-    const std::string space = store::key_in(store::Space::hooks);
-    size_t place = items_.size();
-    const auto is_hook = [&](const Item& item) {
-      return item.is_task() && item.request.command.payload.view().starts_with(space);
-    };
-    while (place > proposed_ + running_ && !is_hook(items_[place - 1])) --place;
-    for (const std::string& key : hooks) add_task(place++, key);
-    last_hook_ = hooks.back();
-  }
-  if (tasks_ != 0) return;
-  for (const int32_t clock : {RAFTCS_TIMER_AFTER, RAFTCS_TIMER_AT}) {
-    const std::optional<int64_t> at_ms = next_deadline_ms(applied, clock);
-    if (!at_ms) continue;
-    const int64_t wait_ms =
-        *at_ms - (clock == RAFTCS_TIMER_AT ? clocks.wall_ms : clocks.cluster_ms);
-    next_ = std::min(next_, now + std::clamp<int64_t>(wait_ms, 1, kTimerWaitMaxMs) * kNsPerMs);
-  }
+  if (summary_.has_hooks()) queue_hooks();
+  if (tasks_ == 0 && due_in_ms)
+    next_ = now + std::clamp<int64_t>(*due_in_ms, 1, kTimerWaitMaxMs) * kNsPerMs;
+}
+
+// A hook is recorded before its session can send a command, and so is queued before that. After
+// a change of leader or schema, it has to pass the commands that are waiting.
+void Evaluator::queue_hooks() {
+  const auto hooks = hooks_after(tables_->tree(), last_hook_,
+                                 kHooksQueuedMax - std::min(tasks_, kHooksQueuedMax));
+  if (hooks.empty()) return;
+  const std::string space = store::key_in(store::Space::hooks);
+  size_t place = items_.size();
+  const auto is_hook = [&](const Item& item) {
+    return item.is_task() && item.request.command.payload.view().starts_with(space);
+  };
+  while (place > proposed_ + running_ && !is_hook(items_[place - 1])) --place;
+  for (const std::string& key : hooks) add_task(place++, key);
+  last_hook_ = hooks.back();
 }
 
 void Evaluator::start_lookup() {

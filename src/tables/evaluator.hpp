@@ -37,7 +37,7 @@ class Evaluator {
 
   // Requires: every entry of earlier terms is applied in `tables`.
   Evaluator(ServiceNum service, Pinned tables, const Limits& limits)
-      : service_(service), limits_(limits), tables_(std::move(tables)) {}
+      : service_(service), limits_(limits), tables_(std::move(tables)), summary_(tables_->tree()) {}
 
   // Without code, calls wait. With `why_none` they fail for that reason instead.
   void set_code(std::shared_ptr<Code> code, std::string why_none = {});
@@ -48,7 +48,7 @@ class Evaluator {
   // Returns the command, if the log has answered it.
   std::optional<Request> transaction_ended(const rsm::TransactionEnded& ended, Mono now);
   // Must follow the transactions that it includes, before the next step.
-  void set_tables(Pinned tables) { tables_ = std::move(tables); }
+  void set_tables(Pinned tables);
 
   Effects step(Mono now, Clocks clocks);
   Mono next() const { return next_; }
@@ -75,6 +75,7 @@ class Evaluator {
   void check_invariants() const;
   void reopen();
   void queue_tasks(Mono now, Clocks clocks);
+  void queue_hooks();
   void add_task(size_t place, const std::string& key);
   void drop_waiting_tasks(size_t from);
   void start_lookup();
@@ -88,6 +89,7 @@ class Evaluator {
   const ServiceNum service_;
   const Limits limits_;
   Pinned tables_;
+  TaskSummary summary_;  // of `tables_`; every event-loop iteration steps every service
   std::shared_ptr<Code> code_;
   std::string why_no_code_;
 

@@ -113,6 +113,19 @@ void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64
   tables->set(store::key_in(Space::failures, task.id()), reason);
 }
 
+TaskSummary::TaskSummary(const store::Tree& tables)
+    : has_hooks_(!hooks_after(tables, {}, 1).empty()),
+      cluster_deadline_ms_(next_deadline_ms(tables, RAFTCS_TIMER_AFTER)),
+      wall_deadline_ms_(next_deadline_ms(tables, RAFTCS_TIMER_AT)) {}
+
+std::optional<int64_t> TaskSummary::next_due_in_ms(Clocks now) const {
+  std::optional<int64_t> in_ms;
+  if (cluster_deadline_ms_) in_ms = *cluster_deadline_ms_ - now.cluster_ms;
+  if (wall_deadline_ms_)
+    in_ms = std::min(in_ms.value_or(INT64_MAX), *wall_deadline_ms_ - now.wall_ms);
+  return in_ms;
+}
+
 std::vector<std::string> hooks_after(const store::Tree& tables, const std::string& key,
                                      size_t count_max) {
   const std::string space = store::key_in(Space::hooks);

@@ -39,6 +39,18 @@ std::optional<Task> take_task(Overlay* tables, std::string_view key);
 void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64_t cluster_ms);
 
 // For the node.
+// Tells whether a version of the tables has any task to run, without searching them again.
+class TaskSummary {
+ public:
+  explicit TaskSummary(const store::Tree& tables);
+  bool has_hooks() const { return has_hooks_; }
+  std::optional<int64_t> next_due_in_ms(Clocks now) const;  // 0 or less: a task is due
+
+ private:
+  bool has_hooks_;
+  std::optional<int64_t> cluster_deadline_ms_, wall_deadline_ms_;
+};
+
 std::vector<std::string> hooks_after(const store::Tree& tables, const std::string& key,
                                      size_t count_max);
 std::vector<std::string> due_tasks(const store::Tree& tables, Clocks now, size_t count_max);

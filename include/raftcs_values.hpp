@@ -362,9 +362,29 @@ const EncodedFields& initial_fields() {
   return fields;
 }
 
+// A short str or bin that fills `bytes`. msgpack's parser allocates two stacks even for that.
+inline std::optional<msgpack::object> lone_string(std::string_view bytes) {
+  if (bytes.size() < 3) return std::nullopt;
+  const auto byte = [bytes](size_t at) -> uint32_t { return static_cast<uint8_t>(bytes[at]); };
+  const bool is_bin = byte(0) == 0xc4 || byte(0) == 0xc5;
+  const bool is_wide = byte(0) == 0xc5 || byte(0) == 0xda, is_fixed = (byte(0) & 0xe0) == 0xa0;
+  if (!is_bin && !is_wide && !is_fixed && byte(0) != 0xd9) return std::nullopt;
+  const uint32_t size = is_fixed ? byte(0) & 0x1f : is_wide ? byte(1) << 8 | byte(2) : byte(1);
+  bytes.remove_prefix(is_fixed ? 1 : is_wide ? 3 : 2);
+  if (bytes.size() != size) return std::nullopt;
+  msgpack::object value;
+  value.type = is_bin ? msgpack::type::BIN : msgpack::type::STR;
+  if (is_bin)
+    value.via.bin = {size, bytes.data()};
+  else
+    value.via.str = {size, bytes.data()};
+  return value;
+}
+
 // The one value that fills `bytes`. It points into `bytes` and `zone`.
 inline std::optional<msgpack::object> parse(std::string_view bytes, msgpack::zone& zone,
                                             size_t depth_max = 32) {
+  if (const auto string = lone_string(bytes)) return string;
   // Unpacking allocates what the lengths claim, so first verify those of a large input.
   constexpr size_t kUnverifiedBytesMax = 1024;
   const size_t size = bytes.size();

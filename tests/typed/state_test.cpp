@@ -129,12 +129,29 @@ void a_comparator_is_restored_or_refused() {
   expect(is_refused(book, "'bids'"), "a refusal of a replaced comparator");
 }
 
+void a_lone_string_is_parsed_as_msgpack_does() {
+  for (const uint32_t size : {0, 1, 2, 31, 32, 255, 256, 300, 65'535, 65'536}) {
+    for (const bool is_bin : {false, true}) {
+      msgpack::sbuffer head;
+      msgpack::packer packer(head);
+      is_bin ? packer.pack_bin(size) : packer.pack_str(size);
+      const std::string bytes = std::string(head.data(), head.size()) + std::string(size, '\xa1');
+      msgpack::zone zone;
+      const msgpack::object expected = msgpack::unpack(zone, bytes.data(), bytes.size());
+      expect(parse(bytes, zone).value_or(msgpack::object()) == expected, "a string");
+      expect(!parse(bytes + 'x', zone), "a refusal of further bytes");
+      expect(!parse(bytes.substr(0, bytes.size() - 1), zone), "a refusal of a truncated string");
+    }
+  }
+}
+
 }  // namespace
 
 int main() try {
   a_changed_default_keeps_the_stored_values();
   a_record_gains_and_loses_a_field();
   a_comparator_is_restored_or_refused();
+  a_lone_string_is_parsed_as_msgpack_does();
 } catch (const std::exception& failure) {
   std::cerr << failure.what() << "\n";
   return 1;

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import dataclasses
+import struct
 import typing
 from ctypes import byref, c_uint64, sizeof
 from threading import get_ident
@@ -17,6 +18,7 @@ from ._typed_values import checked_name
 
 K = TypeVar("K")
 V = TypeVar("V")
+_fields_of_packed = struct.Struct("PN").unpack_from
 
 
 class CallFailed(Exception):
@@ -136,11 +138,15 @@ class Table(MutableMapping[K, V]):
 
     def __getitem__(self, key: K) -> V:
         call, raw = self._call, self._encode_key(key)
-        txn = call.txn()
+        txn = call.address if call.thread == get_ident() else call.txn()
         if status := call.functions.get(txn, self._number, raw, word(len(raw)), call.row_pointer):
             check(status)
             raise KeyError(key)
-        row: V = self._read(raw)
+        if call.tracked is None:  # a query; this saves a call of _read()
+            start, size = _fields_of_packed(call.row)
+            row: V = self._row_decoder(MEMORY[start:start + size])
+        else:
+            row = self._read(raw)
         return row
 
     def __contains__(self, key: object) -> bool:

@@ -150,11 +150,11 @@ class Client(BaseClient, BlockingServices):
         left = timeout
         if self._embedded_timeout is not None:
             if timeout is None and max_age is None and min_index == 0:
-                options = _ON_CALLER[1 if stale else 0]
+                here = _ON_CALLER[1 if stale else 0]
             else:
-                options = on_caller(call_options(timeout, stale, None, None, max_age, min_index))
+                here = on_caller(call_options(timeout, stale, None, None, max_age, min_index))
             began = time.monotonic()
-            reply = query_on_caller(self._handle(), service, query, options)
+            reply = query_on_caller(self._handle(), service, query, here)
             if reply is not None:
                 if self._pending:  # take their events, as the wait for a reply would
                     self._mail.wait(lambda: False, 0)

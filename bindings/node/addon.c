@@ -43,6 +43,7 @@
   X(raftcs_client_wait_connected) \
   X(raftcs_client_submit)         \
   X(raftcs_client_query)          \
+  X(raftcs_client_query_wait)     \
   X(raftcs_client_cancel)         \
   X(raftcs_client_ack)            \
   X(raftcs_client_info)           \
@@ -375,19 +376,24 @@ static napi_value client_info(napi_env env, napi_callback_info info) {
 
 // ---- operations and events
 
+enum { kServiceBytes = 256 };
+
+static bool service_name_of(napi_env env, napi_value value, char name[kServiceBytes]) {
+  size_t length = 0;
+  return napi_get_value_string_utf8(env, value, name, kServiceBytes, &length) == napi_ok &&
+         length < kServiceBytes - 1 && strlen(name) == length;
+}
+
 // start(handle, isQuery, service, tag, payload, timeoutMs, stale, name, same, maxAgeMs, minIndex):
 // the operation's number, above 0, or a status.
 static napi_value start(napi_env env, napi_callback_info info) {
   napi_value values[kArguments];
   client_t* self = NULL;
   arguments(env, info, values, &self);
-  char service[256];
+  char service[kServiceBytes];
   size_t length = 0;
   void* payload = NULL;
-  if (napi_get_value_string_utf8(env, values[2], service, sizeof service, &length) != napi_ok ||
-      length == sizeof service - 1 || strlen(service) != length) {
-    return number(env, RAFTCS_ERR_INVALID_ARGUMENT);
-  }
+  if (!service_name_of(env, values[2], service)) return number(env, RAFTCS_ERR_INVALID_ARGUMENT);
   if (!bytes_of(env, values[4], &payload, &length)) {
     return fail(env, "the payload must be a Buffer or Uint8Array");
   }

@@ -17,7 +17,7 @@
 const net = require('node:net');
 const native = require('./library.js');
 const { RaftcsError, located } = require('./errors.js');
-const { proxyOf } = require('./service_proxy.js');
+const { proxyOf, syncProxyOf } = require('./service_proxy.js');
 const { onAbort } = require('./signals.js');
 
 const OK = 0;
@@ -181,6 +181,23 @@ class Client {
   /** The methods of a typed service, from its class or, given its name, from its description. */
   service(target, options) {
     return proxyOf(this, target, options);
+  }
+
+  /** The queries of a class, which block this thread. On an embedded node they also run on it. */
+  serviceSync(Class,
+    { service, timeout, stale = false, maxAge = 0, minIndex = 0, ...unknown } = {}) {
+    if (Object.values(unknown).some((value) => value !== undefined)) {
+      throw new TypeError('serviceSync() takes only service, timeout, stale, maxAge and minIndex');
+    }
+    const timeoutMs = milliseconds(timeout);
+    const limits = bounds(maxAge, minIndex);
+    return syncProxyOf(Class, service, (run, codeId, name, payload) => {
+      const reply = check(native.tables.queryWait(this.#handle, run, codeId, name, payload,
+        timeoutMs, Number(stale), limits.maxAge, limits.minIndex));
+      if (Buffer.isBuffer(reply)) return { appCode: 0, data: reply };
+      if (reply.status !== OK) throw new RaftcsError(reply.status, reply.text, reply.outcome, reply);
+      return reply;
+    });
   }
 
   async #call(isQuery, service, payload, options) {

@@ -1,6 +1,6 @@
 // Types of the package raftcs.
 
-import { Method, MethodNames, TableCall, Value } from './tables';
+import { Method, MethodNames, SyncQueries, TableCall, TableServiceClass, Value } from './tables';
 
 export * from './tables';
 
@@ -540,6 +540,9 @@ export interface Client {
     ServiceProxy<S>;
   service(name: string, options?: ServiceOptions):
     Record<string, (...args: unknown[]) => Promise<unknown>>;
+  /** The queries of a class, which block this thread. On an embedded node they also run on it. */
+  serviceSync<S>(type: TableServiceClass<S>, options?: Omit<QueryOptions, 'signal'> &
+    Pick<ServiceOptions, 'service'>): SyncQueries<S>;
 }
 
 /** Thrown by a method to refuse a call, and to its caller. Only tables are rolled back. */

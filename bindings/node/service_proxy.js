@@ -4,10 +4,12 @@
 const { badResult } = require('./errors.js');
 const { Refused, convertArguments, untyped } = require('./service_types.js');
 const { Pairs, STATE_DEPTH_MAX, encode, entriesOf, isPlainObject, parse } = require('./msgpack.js');
-const { serviceOf } = require('./table_service.js');
+const { Runner, serviceOf } = require('./table_service.js');
 const { read, write } = require('./table_values.js');
 
 const MARKER = encode('raftcs.methods/1');
+
+const callerRuns = new WeakMap(); // by definition
 
 /** A parsed description. Defaults stay as they are: an object would turn their keys to strings. */
 function described(value) {
@@ -138,9 +140,34 @@ function proxyOf(client, target, options = {}) {
   return new Proxy({}, { get: (_, name) => (isMethod(name) ? call.bind(null, name) : undefined) });
 }
 
+/**
+ * The queries of a class as synchronous functions. `send(run, codeId, service, payload)` returns the
+ * reply. If the node in this process has the same class, the library calls `run` meanwhile.
+ */
+function syncProxyOf(Class, name, send) {
+  if (typeof Class !== 'function') throw new TypeError('serviceSync() takes a class, not a name');
+  const definition = serviceOf(Class);
+  const { service, methods, codeId = 0 } = definition;
+  const run = codeId === 0 ? undefined : callerRunOf(definition);
+  return Object.fromEntries([...methods].map(([key, method]) => [key, (...args) => {
+    if (method.kind !== 'query') {
+      throw new TypeError(`${key} is a command: call it through service(), and await it`);
+    }
+    return decodeReply(method, send(run, codeId, name ?? service, encodeCall(method, args, true)));
+  }]));
+}
+
+function callerRunOf(definition) {
+  if (!callerRuns.has(definition)) {
+    const runner = new Runner(definition);
+    callerRuns.set(definition, (_, ...call) => runner.run(...call));
+  }
+  return callerRuns.get(definition);
+}
+
 /** A push of a typed service, as [name, value...]. */
 function readPush(request) {
   return untyped(parse(request.data, STATE_DEPTH_MAX));
 }
 
-module.exports = { decodeReply, encodeCall, proxyOf, readPush };
+module.exports = { decodeReply, encodeCall, proxyOf, readPush, syncProxyOf };

@@ -2,7 +2,8 @@
 //
 // In a plugin and a harness, the library runs a method on the thread that called it from
 // JavaScript. In an embedded node it uses threads of its own, which cannot enter JavaScript. Each
-// of those waits while a worker thread takes its call from a pool and runs it.
+// of those waits while a worker thread takes its call from a pool and runs it. The exception is
+// a blocking query, which stays on its thread if that thread has the node's code.
 
 // An older library lacks them, and does all but table services.
 #define TABLE_FUNCTIONS(X)          \
@@ -43,6 +44,7 @@ typedef struct {
   raftcs_sm_type_t type;
   raftcs_table_service_t service;
   uint32_t number;  // its position among the program's table services
+  double code_id;   // a hash of its class and declarations; never 0
   pool_t* pool;     // NULL unless it is embedded
 } table_type_t;
 
@@ -51,6 +53,7 @@ static _Thread_local struct thread_state {
   napi_value run;  // the JavaScript function that runs a call
   raftcs_txn_t* txn;
   const table_type_t* deployed;  // what a harness is being given
+  double code_id;                // of the class that `run` runs during a blocking query
 } here;
 
 static raftcs_packed_t packed_of(napi_env env, napi_value value) {
@@ -131,8 +134,9 @@ static void run_here(raftcs_txn_t* txn) {
 }
 
 static raftcs_status_t run_method(raftcs_txn_t* txn) {
-  pool_t* pool = ((table_type_t*)txn->context)->pool;
-  if (pool == NULL) {
+  const table_type_t* type = txn->context;
+  pool_t* pool = type->pool;
+  if (pool == NULL || type->code_id == here.code_id) {
     run_here(txn);
     return RAFTCS_OK;
   }
@@ -202,7 +206,7 @@ static void free_type(table_type_t* self) {
   free(self);
 }
 
-// From [id, timeoutMs, doc, tables, methods]. NULL: it has thrown.
+// From [id, timeoutMs, doc, tables, methods, codeId]. NULL: it has thrown.
 static table_type_t* new_type(napi_env env, napi_value declared) {
   napi_value table_texts = element(env, declared, 3), method_texts = element(env, declared, 4);
   const uint32_t table_count = length_of(env, table_texts);
@@ -222,7 +226,9 @@ static table_type_t* new_type(napi_env env, napi_value declared) {
                                            .tables = tables,
                                            .methods = methods,
                                            .context = self,
-                                           .doc = copy_text(env, element(env, declared, 2))};
+                                           .doc = copy_text(env, element(env, declared, 2)),
+                                           .flags = RAFTCS_TABLES_QUERY_ON_CALLER};
+  self->code_id = double_of(env, element(env, declared, 5));
   bool is_whole = tables && methods && self->type.id && self->service.doc;
   for (uint32_t i = 0; is_whole && i < table_count; ++i)
     is_whole = (tables[i] = copy_text(env, element(env, table_texts, i))) != NULL;
@@ -367,6 +373,42 @@ static napi_value pool_close(napi_env env, napi_value* in) {
   return NULL;
 }
 
+// queryWait(client, run, codeId, service, payload, timeoutMs, stale, maxAgeMs, minIndex): the
+// reply's data if it has no code, and otherwise {status, outcome, appCode, retryAfterMs, data, text}.
+// A query that is not accepted gives a status.
+static napi_value query_wait(napi_env env, napi_value* in) {
+  const client_t* self = external_of(env, in[0]);
+  char service[kServiceBytes];
+  if (!service_name_of(env, in[3], service)) return number(env, RAFTCS_ERR_INVALID_ARGUMENT);
+  const raftcs_packed_t payload = packed_of(env, in[4]);
+  const raftcs_call_options_t options = {
+      .struct_size = sizeof options,
+      .timeout_ms = (int64_t)double_of(env, in[5]),
+      .consistency = uint_of(env, in[6]) != 0 ? RAFTCS_STALE : RAFTCS_LINEARIZABLE,
+      .max_age_ms = (int64_t)double_of(env, in[7]),
+      .min_index = (uint64_t)double_of(env, in[8]),
+  };
+  const struct thread_state outer = here;
+  here = (struct thread_state){.env = env, .run = in[1], .code_id = double_of(env, in[2])};
+  raftcs_event_t* event = NULL;
+  const raftcs_status_t status = api.raftcs_client_query_wait(self->client, service, payload.data,
+                                                              payload.len, &options, &event);
+  here = outer;
+  if (status != RAFTCS_OK) return number(env, status);
+  raftcs_event_info_t reply = {.struct_size = sizeof reply};
+  api.raftcs_event_info(event, &reply);
+  const field_t fields[] = {{"status", reply.status},
+                            {"outcome", reply.outcome},
+                            {"appCode", reply.app_code},
+                            {"retryAfterMs", reply.retry_after_ms}};
+  napi_value made = reply.status == RAFTCS_OK && reply.app_code == 0
+                        ? buffer(env, (raftcs_packed_t){reply.data, reply.data_len})
+                        : message_of(env, fields, sizeof fields / sizeof fields[0], reply.data,
+                                     reply.data_len, reply.text);
+  api.raftcs_event_destroy_batch(&event, 1);
+  return made;
+}
+
 // ---- the transaction of the method that runs on this thread
 
 // The value for OK; undefined for a missing row or a full push window. The library keeps the reason
@@ -467,6 +509,7 @@ static server_call_t table_call_table[] = {
     {"runNext", pool_run_next},
     {"load", pool_load},
     {"closePool", pool_close},
+    {"queryWait", query_wait},
     {"newHarness", harness_create},
     {"deploy", harness_deploy},
     {"call", harness_call},

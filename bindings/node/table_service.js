@@ -1,6 +1,7 @@
 // table_service.js: declares a class with tables to the library, and runs the calls that it makes.
 'use strict';
 
+const { createHash } = require('node:crypto');
 const path = require('node:path');
 const { inspect, types: { isAsyncFunction, isNativeError } } = require('node:util');
 const { txn } = require('./library.js');
@@ -48,6 +49,13 @@ function hooksOf(instance) {
 /** Whether the object belongs to a table service. */
 const usesTables = (instance) => tablesOf(instance).length + methodsOf(instance).length > 0;
 
+/** Equal in two threads if they have the same class. Never 0. */
+function codeIdOf(Class, declarations) {
+  const hash = createHash('sha256').update(JSON.stringify(declarations));
+  for (let each = Class; each; each = Object.getPrototypeOf(each)) hash.update(String(each));
+  return 1 + hash.digest().readUIntBE(0, 6);
+}
+
 function tableDefinitionOf(Class, instance) {
   const { id, timeoutMs = 0, doc = '', ...unknown } = Class.service;
   if (Object.keys(unknown).length > 0 || timeoutMs !== timeoutMs >>> 0) {
@@ -57,10 +65,12 @@ function tableDefinitionOf(Class, instance) {
   const methods = methodsOf(instance);
   const methodTexts = methods.map((each) => `${each.keyword} ${each.name}(${
     spellFields(each.arguments)}) -> ${spell(each.result)}${spellDoc(each.doc)}`);
-  return { methods: new Map(methods.map((method) => [method.name, method])),
-    declarations: [id, timeoutMs, String(doc),
-      tablesOf(instance).map(([name, table]) => Table.declaration(table, checkName(name))),
-      [...methodTexts, ...hooksOf(instance).map((name) => HOOKS[name])]] };
+  const declarations = [id, timeoutMs, String(doc),
+    tablesOf(instance).map(([name, table]) => Table.declaration(table, checkName(name))),
+    [...methodTexts, ...hooksOf(instance).map((name) => HOOKS[name])]];
+  const codeId = codeIdOf(Class, declarations);
+  return { methods: new Map(methods.map((method) => [method.name, method])), codeId,
+    declarations: [...declarations, codeId] };
 }
 
 /** The definition of either kind of service. Only a table service has `declarations`. */

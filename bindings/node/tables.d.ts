@@ -169,6 +169,12 @@ export function query<A extends Fields = {}, R extends Type | undefined = undefi
 export type TableCall<A, Result> =
   {} extends Input<A> ? (args?: Input<A>) => Result : (args: Input<A>) => Result;
 
+/** The queries of a table service. Only the body of a command needs more than a QueryContext. */
+export type SyncQueries<S> = {
+  [K in MethodNames<S> as S[K] extends (ctx: QueryContext, args: never) => unknown ? K : never]:
+    S[K] extends Method<infer A, infer R> ? TableCall<A, Value<R>> : never;
+};
+
 export interface TableServiceClass<S> {
   new (): S;
   service: { id: string; timeoutMs?: number; doc?: string };

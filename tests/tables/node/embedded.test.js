@@ -7,7 +7,7 @@ const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const { test } = require('node:test');
-const { Client, Server, command, field, query, table } = require('raftcs');
+const { Client, Refused, Server, TestCluster, command, field, query, table } = require('raftcs');
 
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'raftcs-node-'));
 process.on('exit', () => fs.rmSync(folder, { recursive: true }));
@@ -151,6 +151,79 @@ test('a call that hangs or exits fails alone', async () => {
     await hangs.put('fine');
     assert.deepEqual(await hangs.keys(), ['fine']);
   });
+});
+
+const threadsOf = (mark) => `const { Refused, command, query, table } = require('raftcs');
+  const { isMainThread } = require('node:worker_threads');
+  module.exports = class {
+    static service = { id: 'org.test.threads', timeoutMs: 1500 };
+    rows = table('str', 'int');
+    put = command({ args: { key: 'str', row: 'int' } },
+      (ctx, { key, row }) => { this.rows.set(key, row); });
+    get = query({ args: { key: 'str' }, result: 'int' }, (ctx, { key }) => this.rows.at(key));
+    where = query({ result: 'str' }, () => (isMainThread ? 'main' : 'worker') + '${mark}');
+    bad = query({ args: { how: 'str' } }, (ctx, { how }) => {
+      if (how === 'refuse') throw new Refused(7, 'not today');
+      if (how === 'write') this.rows.set('x', 1);
+      if (how === 'nest') globalThis.nest();
+      while (how === 'loop') this.rows.has('x');
+    });
+  };`;
+
+test('a blocking query runs on its thread, and fails as any other', async () => {
+  const file = write('threads.js', threadsOf(''));
+  const Threads = require(file);
+  await withNode('threads', [file], async (client, node) => {
+    await client.service(Threads).put({ key: 'a', row: 1 });
+    const reader = client.serviceSync(Threads);
+    for (const options of [{}, { stale: true }, { minIndex: 1 }]) {
+      assert.equal(client.serviceSync(Threads, options).where(), 'main');
+      assert.equal(client.serviceSync(Threads, options).get({ key: 'a' }), 1);
+    }
+    assert.equal(await client.service(Threads).where(), 'worker');
+
+    assert.throws(() => reader.bad({ how: 'refuse' }), (e) => e instanceof Refused && e.code === 7);
+    assert.throws(() => reader.get({ key: 'b' }), { code: 'PLUGIN_FAILED', message: /threads.js/ });
+    assert.throws(() => reader.get({ key: 1 }), { code: Refused.WRONG_ARGUMENTS });
+    assert.throws(() => reader.bad({ how: 'write' }), { code: 'PLUGIN_FAILED' });
+    assert.throws(() => reader.bad({ how: 'loop' }), { message: /deadline of 1500/ });
+    assert.throws(() => client.serviceSync(Threads, { timeout: 20 }).bad({ how: 'loop' }),
+      { code: 'TIMED_OUT' });
+    globalThis.nest = reader.where;
+    assert.throws(() => reader.bad({ how: 'nest' }), { message: /WRONG_THREAD/ });
+    assert.throws(() => client.serviceSync(Threads, { service: 'none' }).where(),
+      { code: 'NOT_FOUND' });
+    assert.throws(() => reader.put({ key: 'a', row: 2 }), /put is a command/);
+    assert.throws(() => client.serviceSync('threads'), /takes a class/);
+    assert.throws(() => client.serviceSync(Threads, { signal: AbortSignal.abort() }), /takes only/);
+    assert.equal(reader.get({ key: 'a' }), 1);
+
+    // The node's code decides, so another version of the class does not run.
+    const Other = require(write('other.js', threadsOf(' 2')));
+    assert.equal(client.serviceSync(Other).where(), 'worker');
+    await node.close();
+    assert.throws(reader.where, { code: 'CLOSED' });
+  });
+});
+
+test('a blocking query on a follower sees every acknowledged command', async () => {
+  const file = write('followers.js', threadsOf(''));
+  const Threads = require(file);
+  const cluster = await TestCluster.start(3, [file],
+    { settings: { 'client.request.timeout_ms': 60000 } });
+  try {
+    await Promise.all(cluster.nodes.map(serviceIsCreated));
+    const readers = cluster.nodes.map((node) => node.client().serviceSync(Threads));
+    const places = cluster.nodes.map(() => new Set());
+    for (let row = 0; row < 60; row++) {
+      await cluster.nodes[row % 3].client().service(Threads).put({ key: 'a', row });
+      assert.deepEqual(readers.map((reader) => reader.get({ key: 'a' })), [row, row, row]);
+      readers.forEach((reader, i) => places[i].add(reader.where()));
+    }
+    assert.ok(places.every((each) => each.has('main')));
+  } finally {
+    await cluster.close();
+  }
 });
 
 test('clients convert values, and leave defaults to the service', async () => {

@@ -76,6 +76,12 @@ bank.open({ name: 1 });
 bank.open();
 // @ts-expect-error: a hook is no method
 bank.onTimer('x');
+const reader = client.serviceSync(Bank, { stale: true });
+is<number>()(reader.total());
+// @ts-expect-error: a command cannot block
+reader.reset();
+// @ts-expect-error: nothing could abort it
+client.serviceSync(Bank, { signal: new AbortController().signal });
 is<string | null>()(new Harness(Bank).service.open({ name: 'ann', cents: 1 }).note);
 
 // A deterministic service as in release 0.4, and with checked declarations.

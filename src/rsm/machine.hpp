@@ -179,6 +179,7 @@ struct ServiceCreated {
   uint32_t apply_version = 1;  // in force
   bool tables = false;
   std::optional<ServiceCapabilities> capabilities{};
+  bool apart = false;
 };
 struct VersionRaised {  // answers each RaiseVersion of a service that is there
   ServiceNum service;

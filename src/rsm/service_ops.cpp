@@ -58,6 +58,7 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     created.num = taken->num;
     created.apply_version = taken->apply_version;
     created.tables = taken->has_tables;
+    created.apart = taken->apart != nullptr;
     created.existed = true;
   } else if (taken != nullptr) {
     created.refused = "service '" + op.name + "' exists and is of type '" + taken->type_id + "'";
@@ -78,6 +79,7 @@ Status Applier::on(const CreateService& op, uint64_t* outcome) {
     service->num = created.num = ServiceNum(++s_.services_made);
     if (records) service->capabilities = op.capabilities;
     begin_apart(*service);
+    created.apart = true;
     if (s_.level >= kLevelReplyModes)
       service->apart->early_until = op.early_replies ? kAlwaysEarly : Index();
     s_.services.push_back(std::move(service));

@@ -125,6 +125,7 @@ void ServiceChanges::created(const rsm::ServiceCreated& created) {
   auto& table = node_.edit(Owner<ServiceChanges>());
   rsm::ServiceInfo& info = table.services[created.name];
   info = {created.num, created.name, created.type, created.apply_version};
+  info.apart = created.apart;
   info.tables = created.tables;
   info.capabilities = created.capabilities;
   table.services_made = std::max(table.services_made, created.num.value);

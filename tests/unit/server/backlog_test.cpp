@@ -102,6 +102,20 @@ TEST_F(Backlogs, ASnapshotReportsTheHaltedServiceThatKeepsABacklog) {
   EXPECT_EQ(json::parse(c().admin(1, "snapshot").json)["replayed"], json::array({"apart"}));
 }
 
+// As the SQL service is. The node must know it to be decoupled before its first restart.
+TEST_F(Backlogs, ALastCheckpointHoldsBackTheCommandsOfANewBuiltInService) {
+  static raftcs_sm_type_t type = *raftcs_sm::type_of<Counter>();
+  type.id = "org.raftcs.apart";
+  start(1, &type);
+  c().slow_aparts(1, 300 * kMs);
+  submit();
+  c().node(1).begin_stop(c().now());
+  c().run(20 * kMs);
+  submit();
+  ASSERT_TRUE(client_->last<wire::RequestError>());
+  EXPECT_EQ(client_->last<wire::RequestError>()->status, RAFTCS_ERR_BUSY);
+}
+
 class FileBacklogs : public StateFilesTest {
  protected:
   static inline const NodeHarness* running_ = nullptr;

@@ -57,6 +57,9 @@ asan_suites=(
   replay_{{client,server,peer}_frame,config_entry,core_step,ops,segment,session_table,snapshot_file}
 )
 
+# These repeat paths that shorter tests cover, for minutes under ASan. The default tier runs them.
+asan_long_tests='FailedTransfersAreRetriedWithBackoff|TheMaximumNumberOfSessionsCanCloseAtOnce'
+
 configure_release() {
   local has_clang=ON
   command -v clang++ >/dev/null || has_clang=OFF
@@ -126,7 +129,8 @@ run_stage() {
     asan-build) wait; build_asan ;;
     asan-test)
       needs asan-build &&
-        run_tests asan -j "$jobs" -L "^($(IFS='|'; echo "${asan_suites[*]}")|mutants_smoke)$" ;;
+        run_tests asan -j "$jobs" -E "$asan_long_tests" \
+          -L "^($(IFS='|'; echo "${asan_suites[*]}")|mutants_smoke)$" ;;
     tsan-build) build_tsan ;;
     tsan-test) needs tsan-build && run_tests tsan -j $((jobs + 1)) -L '^unit_net$' ;;
     tsan-capi-test) needs tsan-build && run_tests tsan -R '^capi_(client|server)_test$' ;;

@@ -374,8 +374,8 @@ static napi_value pool_close(napi_env env, napi_value* in) {
 }
 
 // queryWait(client, run, codeId, service, payload, timeoutMs, stale, maxAgeMs, minIndex): the
-// reply's data if it has no code, and otherwise {status, outcome, appCode, retryAfterMs, data, text}.
-// A query that is not accepted gives a status.
+// reply's data if it has no code, and otherwise {status, outcome, appCode, retryAfterMs, data,
+// text}. A query that is not accepted gives a status.
 static napi_value query_wait(napi_env env, napi_value* in) {
   const client_t* self = external_of(env, in[0]);
   char service[kServiceBytes];

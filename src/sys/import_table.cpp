@@ -9,6 +9,7 @@
 #include <atomic>
 #include <cstdint>
 #include <span>
+#include <utility>
 
 namespace raftcs::sys {
 namespace {
@@ -31,7 +32,8 @@ struct LoadedObject {
       return each.p_type == PT_LOAD && (each.p_flags & permission) != 0 && covers(each, address);
     });
   }
-  // The dynamic linker of glibc makes the addresses in the dynamic section absolute; musl's does not.
+  // The dynamic linker of glibc makes the addresses in the dynamic section absolute; musl's does
+  // not.
   template <class T>
   T* at(uintptr_t address) const {
     // NOLINTNEXTLINE(performance-no-int-to-ptr): ELF gives addresses as integers.
@@ -66,14 +68,19 @@ LoadedObject library_at(const void* inside) {
 }
 
 void** import_slot(const LoadedObject& object, std::string_view name) {
-  if (sizeof(void*) != 8 || object.dynamic_value(DT_PLTREL) != DT_RELA) return nullptr;
+  if (sizeof(void*) != 8 || object.dynamic_value(DT_RELA) == 0 ||
+      object.dynamic_value(DT_PLTREL) == DT_REL)
+    return nullptr;
   const auto* symbols = object.at<const ElfW(Sym)>(object.dynamic_value(DT_SYMTAB));
   const auto* names = object.at<const char>(object.dynamic_value(DT_STRTAB));
-  const std::span imports(object.at<const ElfW(Rela)>(object.dynamic_value(DT_JMPREL)),
-                          object.dynamic_value(DT_PLTRELSZ) / sizeof(ElfW(Rela)));
-  for (const ElfW(Rela) & each : imports)
-    if (names + symbols[ELF64_R_SYM(uint64_t{each.r_info})].st_name == name)
-      return object.at<void*>(each.r_offset);
+  // The second table has the slot if the library takes the function's address, or has no PLT.
+  for (const auto& [start, bytes] : {std::pair(DT_JMPREL, DT_PLTRELSZ), {DT_RELA, DT_RELASZ}}) {
+    const std::span imports(object.at<const ElfW(Rela)>(object.dynamic_value(start)),
+                            object.dynamic_value(bytes) / sizeof(ElfW(Rela)));
+    for (const ElfW(Rela) & each : imports)
+      if (names + symbols[ELF64_R_SYM(uint64_t{each.r_info})].st_name == name)
+        return object.at<void*>(each.r_offset);
+  }
   return nullptr;
 }
 

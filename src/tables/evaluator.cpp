@@ -217,8 +217,8 @@ void Evaluator::queue_tasks(Mono now, Clocks clocks) {
 // A hook is recorded before its session can send a command, and so is queued before that. After
 // a change of leader or schema, it has to pass the commands that are waiting.
 void Evaluator::queue_hooks() {
-  const auto hooks = hooks_after(tables_->tree(), last_hook_,
-                                 kHooksQueuedMax - std::min(tasks_, kHooksQueuedMax));
+  const auto hooks =
+      hooks_after(tables_->tree(), last_hook_, kHooksQueuedMax - std::min(tasks_, kHooksQueuedMax));
   if (hooks.empty()) return;
   const std::string space = store::key_in(store::Space::hooks);
   size_t place = items_.size();

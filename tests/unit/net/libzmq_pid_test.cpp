@@ -55,6 +55,7 @@ TEST(LibzmqPid, NeedsNoSystemCall) {
 TEST(LibzmqPid, OnlyAnImportOfASharedLibraryIsRedirected) {
   static const char kInProgram[] = "";
   const char* const in_libzmq = zmq_strerror(ETERM);
+  EXPECT_TRUE(sys::ImportSlot::find(in_libzmq, "__cxa_finalize"));  // its address is taken
   EXPECT_FALSE(sys::ImportSlot::find(in_libzmq, "getpi"));
   EXPECT_FALSE(sys::ImportSlot::find(kInProgram, "getpid"));
   EXPECT_FALSE(sys::ImportSlot::find(&in_libzmq, "getpid"));

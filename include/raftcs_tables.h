@@ -108,7 +108,8 @@ typedef struct raftcs_table_method {
 } raftcs_table_method_t;
 
 /* Queries may run on any thread, and on several at once. If the service is embedded, a local
- * client's raftcs_client_query_wait then runs the method itself, which is much faster. */
+ * client's raftcs_client_query_wait then runs the method itself, which is much faster. If the
+ * method returns WRONG_THREAD there, a worker runs the query instead. */
 #define RAFTCS_TABLES_QUERY_ON_CALLER 1u
 
 /* It and all that it points to must stay valid as long as the process runs. */

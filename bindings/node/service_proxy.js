@@ -8,6 +8,7 @@ const { Runner, serviceOf } = require('./table_service.js');
 const { read, write } = require('./table_values.js');
 
 const MARKER = encode('raftcs.methods/1');
+const NO_CODE = -1; // the code id of a deterministic service, which never runs on the caller's thread
 
 const callerRuns = new WeakMap(); // by definition
 
@@ -145,10 +146,12 @@ function proxyOf(client, target, options = {}) {
  * reply. If the node in this process has the same class, the library calls `run` meanwhile.
  */
 function syncProxyOf(Class, name, send) {
-  if (typeof Class !== 'function') throw new TypeError('serviceSync() takes a class, not a name');
+  if (typeof Class !== 'function') {
+    throw new TypeError('serviceSync() takes a class, not a name, a module or an instance');
+  }
   const definition = serviceOf(Class);
-  const { service, methods, codeId = 0 } = definition;
-  const run = codeId === 0 ? undefined : callerRunOf(definition);
+  const { service, methods, codeId = NO_CODE } = definition;
+  const run = codeId === NO_CODE ? undefined : callerRunOf(definition);
   return Object.fromEntries([...methods].map(([key, method]) => [key, (...args) => {
     if (method.kind !== 'query') {
       throw new TypeError(`${key} is a command: call it through service(), and await it`);

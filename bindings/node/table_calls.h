@@ -44,7 +44,7 @@ typedef struct {
   raftcs_sm_type_t type;
   raftcs_table_service_t service;
   uint32_t number;  // its position among the program's table services
-  double code_id;   // a hash of its class and declarations; never 0
+  double code_id;   // a hash of its class and declarations; positive
   pool_t* pool;     // NULL unless it is embedded
 } table_type_t;
 
@@ -53,7 +53,7 @@ static _Thread_local struct thread_state {
   napi_value run;  // the JavaScript function that runs a call
   raftcs_txn_t* txn;
   const table_type_t* deployed;  // what a harness is being given
-  double code_id;                // of the class that `run` runs during a blocking query
+  double code_id;                // of the class that `run` runs; 0 outside a blocking query
 } here;
 
 static raftcs_packed_t packed_of(napi_env env, napi_value value) {
@@ -140,6 +140,7 @@ static raftcs_status_t run_method(raftcs_txn_t* txn) {
     run_here(txn);
     return RAFTCS_OK;
   }
+  if (here.code_id != 0) return RAFTCS_ERR_WRONG_THREAD;  // waiting here would ignore the timeout
   pooled_call_t call = {.txn = txn, .finished = PTHREAD_COND_INITIALIZER};
   pthread_mutex_lock(&pool->mutex);
   if (!pool->is_closed) {

@@ -49,7 +49,7 @@ function hooksOf(instance) {
 /** Whether the object belongs to a table service. */
 const usesTables = (instance) => tablesOf(instance).length + methodsOf(instance).length > 0;
 
-/** Equal in two threads if they have the same class. Never 0. */
+/** Equal in two threads if they have the same class. Positive. */
 function codeIdOf(Class, declarations) {
   const hash = createHash('sha256').update(JSON.stringify(declarations));
   for (let each = Class; each; each = Object.getPrototypeOf(each)) hash.update(String(each));

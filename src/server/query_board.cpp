@@ -179,7 +179,8 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
   }
   code->put_back(std::move(runtime));
 
-  if (result.reply.size() > view_.result_bytes_max && now < until) return std::nullopt;
+  if ((result.is_wrong_thread || result.reply.size() > view_.result_bytes_max) && now < until)
+    return std::nullopt;
   LocalAnswer answer{result.has_failed ? RAFTCS_ERR_PLUGIN_FAILED : RAFTCS_OK, result.app_code,
                      std::move(result.reply)};
   if (now >= until && until == query.deadline)

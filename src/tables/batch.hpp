@@ -57,6 +57,7 @@ struct CallResult {
   int32_t app_code = 0;
   Bytes reply{}, writes{};
   std::vector<rsm::Answers::Push> pushes{};
+  bool is_wrong_thread = false;  // it failed for that reason; not part of a worker's reply
 
   uint64_t bytes() const;
 };

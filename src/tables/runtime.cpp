@@ -89,7 +89,8 @@ CallResult Runtime::run_call(const Batch& batch, const Call& call, uint64_t numb
             Bytes::adopt("wrong arguments: " + read.text() + "; expected " + method->name + "(" +
                          text_of(method->arguments) + ")")};
   CallResult result = invoke(batch, *method, number, call.session.value, call.caller.str());
-  return result.has_failed ? failed(result.reply) : std::move(result);
+  if (result.has_failed) result.reply = failed(result.reply).reply;
+  return result;
 }
 
 // A client may predate an argument and omit it, or know no defaults and send nil. It may also send

@@ -88,7 +88,11 @@ CallResult Transaction::run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs
   }
   if (!failure_.empty()) return failed_call(failure_);
   if (app_code_ != 0) return {false, app_code_, Bytes::adopt(std::move(reply_))};
-  if (status != RAFTCS_OK) return failed_call("it returned status " + std::to_string(status));
+  if (status != RAFTCS_OK) {
+    CallResult failed = failed_call("it returned status " + std::to_string(status));
+    failed.is_wrong_thread = status == RAFTCS_ERR_WRONG_THREAD;
+    return failed;
+  }
   if (!has_replied_ && method_.result.kind != Type::Kind::nil)
     if (const Status nil = reply(kNil.data(), kNil.size()); !nil.is_ok())
       return failed_call(nil.text());

@@ -162,6 +162,13 @@ const threadsOf = (mark) => `const { Refused, command, query, table } = require(
       (ctx, { key, row }) => { this.rows.set(key, row); });
     get = query({ args: { key: 'str' }, result: 'int' }, (ctx, { key }) => this.rows.at(key));
     where = query({ result: 'str' }, () => (isMainThread ? 'main' : 'worker') + '${mark}');
+    sleep = query({ args: { marker: 'str' } }, (ctx, { marker }) => {
+      const { existsSync, writeFileSync } = require('node:fs');
+      for (const until = Date.now() + 20000; !existsSync(marker);) {
+        if (Date.now() > until) return writeFileSync(marker + '.late', '');
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+      }
+    });
     bad = query({ args: { how: 'str' } }, (ctx, { how }) => {
       if (how === 'refuse') throw new Refused(7, 'not today');
       if (how === 'write') this.rows.set('x', 1);
@@ -201,6 +208,12 @@ test('a blocking query runs on its thread, and fails as any other', async () => 
     // The node's code decides, so another version of the class does not run.
     const Other = require(write('other.js', threadsOf(' 2')));
     assert.equal(client.serviceSync(Other).where(), 'worker');
+    // The method sleeps until the file exists, which this thread must be free to create.
+    const marker = path.join(folder, 'awake');
+    assert.throws(() => client.serviceSync(Other, { timeout: 100 }).sleep({ marker }),
+      { code: 'TIMED_OUT' });
+    assert.ok(!fs.existsSync(`${marker}.late`));
+    fs.writeFileSync(marker, '');
     await node.close();
     assert.throws(reader.where, { code: 'CLOSED' });
   });

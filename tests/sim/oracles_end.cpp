@@ -65,7 +65,8 @@ void Cluster::final_checks() {
 // resumed tokens. (One that two processes hold may differ. So may one that asks again for what a
 // full disk has refused: others found space meanwhile.)
 void Cluster::check_program_order() {
-  const bool was_full = report_.hits.contains("no space for a write");
+  const bool was_full = report_.hits.contains("no space for a write") ||
+                        report_.hits.contains("a command was refused for lack of space");
   std::map<uint32_t, uint64_t> last;
   for (const LedgerOp& op : model_.ledger()) {
     if (op.who >= kHostileWho || (was_full && asked_again_.contains(op.who)) ||

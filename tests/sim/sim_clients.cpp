@@ -284,6 +284,7 @@ void Cluster::end_op(uint32_t c, WorkSession& s, const client::Event& e) {
   s.open.erase(it);
   if (clients_[c].zombie) return;  // its successor's word counts
   if (clients_[c].engine->info(s.handle).busy > 0) asked_again_.insert(s.who);
+  if (e.status == RAFTCS_ERR_NO_SPACE) hit("a command was refused for lack of space");
   r.ended = now_;
   r.outcome = e.outcome;
   if (r.plugin) {

@@ -131,7 +131,9 @@ constexpr uint32_t kLevelDigests = 7;     // snapshots have format 7, with Apart
 constexpr uint32_t kLevelSkips = 7;       // a skip keeps the pushes of timers and session hooks
 constexpr uint32_t kLevelTables = 7;      // table services
 constexpr uint32_t kLevelCapabilities = 7;  // service_capabilities.hpp
-constexpr uint32_t kLevelMax = 7;
+constexpr uint32_t kLevelOrder = 8;  // no command overtakes one that the reply cache has refused
+constexpr uint32_t kLevelQuota = 8;  // the memory quota of table services
+constexpr uint32_t kLevelMax = 8;
 // Members tell the levels that they know as the versions of this type.
 constexpr const char* kLevelType = "raftcs.level";
 

@@ -29,6 +29,11 @@ struct StoredPush {
   Bytes payload;
 };
 
+// The request ids that a full reply cache has refused. Zeros: none. From kLevelOrder on.
+struct RefusedRange {
+  RequestId first{}, last{};
+};
+
 struct Session {
   SessionNum num;
   Uuid id;
@@ -44,6 +49,7 @@ struct Session {
   Capabilities capabilities;
   Ring<StoredPush> pushes;
   ReplyCache replies;
+  RefusedRange refused{};
 
   PushId last_push() const { return acked_push + pushes.size(); }
   bool silent_at(LogTime now) const;

@@ -29,6 +29,7 @@ class StateSnapshot final : public Snapshot {
     head_.services_made = state.services_made;
     head_.service_changes = state.service_changes;
     head_.level = state.level;
+    head_.table_quota = state.table_quota;
     sessions_.reserve(state.sessions.size());
     for (const Session* s : state.sessions.sorted()) sessions_.push_back(*s);
     if (head_.version() >= 4) names_ = state.names.view();
@@ -87,7 +88,7 @@ class StateSnapshot final : public Snapshot {
     out.add(piece);
     for (const Session& s : sessions_) {
       piece.clear();
-      encode(s, &piece);
+      encode(s, head_.version(), &piece);
       if (!out.add(piece)) break;
     }
     out.end_section();
@@ -352,6 +353,7 @@ Result<std::unique_ptr<State>> read_snapshot(TypeSource& types, const ReadFn& re
   state->services_made = head.services_made;
   state->service_changes = head.service_changes;
   state->level = head.level;
+  state->table_quota = head.table_quota;
   SessionNum before;
   for (uint64_t i = 0; i < head.sessions && in.ok(); ++i) {
     std::unique_ptr<Session> session = decode_session(&in, head);

@@ -171,6 +171,39 @@ void get_logged(ChunkReader* in, const SnapshotHead& head, ServiceNum service, A
   }
 }
 
+void put_quota(const TableQuota& quota, ByteWriter* out) {
+  out->u8(static_cast<uint8_t>(quota.setting.mode));
+  out->varint(quota.setting.fixed_bytes);
+  out->varint(quota.limits.size());
+  for (const auto& [member, bytes] : quota.limits) {
+    out->varint(member.value);
+    out->varint(bytes);
+  }
+}
+
+TableQuota get_quota(ChunkReader* in) {
+  TableQuota quota;
+  quota.setting.mode = static_cast<QuotaMode>(in->u8());
+  quota.setting.fixed_bytes = in->varint();
+  if (!quota.setting.is_valid()) in->fail("the quota of tables is invalid");
+  NodeId before;
+  for (uint64_t n = in->varint(); n > 0 && in->ok(); --n) {
+    const NodeId member(in->varint());
+    if (member <= before) in->fail("the memory limits of members are not in order");
+    quota.limits[member] = in->varint();
+    before = member;
+  }
+  return quota;
+}
+
+RefusedRange get_refused(ChunkReader* in) {
+  RefusedRange refused;
+  refused.first = RequestId(in->varint());
+  refused.last = RequestId(in->varint());
+  if (refused.first > refused.last) in->fail("a session's refused requests are invalid");
+  return refused;
+}
+
 }  // namespace
 
 void encode(const SnapshotHead& head, ByteWriter* out) {
@@ -192,6 +225,7 @@ void encode(const SnapshotHead& head, ByteWriter* out) {
   out->varint(head.services_made);
   out->varint(head.service_changes);
   out->varint(head.level);
+  if (head.version() >= 8) put_quota(head.table_quota, out);
 }
 
 SnapshotHead decode_head(ChunkReader* in) {
@@ -213,6 +247,7 @@ SnapshotHead decode_head(ChunkReader* in) {
   h.services_made = in->version() >= 3 ? in->varint() : h.services;
   h.service_changes = in->version() >= 3 ? in->varint() : 0;
   h.level = in->version() >= 3 ? get_u32(in) : 1;
+  if (in->version() >= 8) h.table_quota = get_quota(in);
   if (in->ok() && in->version() >= 3 && (h.level < kLevelServices || h.level > kLevelMax))
     in->fail("its level is invalid");
   if (in->ok() && (h.services > kServicesMax || h.services > h.services_made ||
@@ -225,7 +260,7 @@ SnapshotHead decode_head(ChunkReader* in) {
   return h;
 }
 
-void encode(const Session& session, ByteWriter* out) {
+void encode(const Session& session, uint32_t version, ByteWriter* out) {
   out->varint(session.num.value);
   put_uuid(session.id, out);
   put_uuid(session.proof, out);
@@ -252,6 +287,9 @@ void encode(const Session& session, ByteWriter* out) {
     out->u64(static_cast<uint64_t>(p.created.ns));
     out->blob(p.payload);
   }
+  if (version < 8) return;
+  out->varint(session.refused.first.value);
+  out->varint(session.refused.last.value);
 }
 
 std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& head) {
@@ -284,6 +322,7 @@ std::unique_ptr<Session> decode_session(ChunkReader* in, const SnapshotHead& hea
   session->capabilities = std::move(as_asked.capabilities);
   if (in->ok()) get_replies(in, head, &session->replies);
   if (in->ok()) get_pushes(in, head, session.get());
+  if (in->version() >= 8) session->refused = get_refused(in);
   if (in->ok() && session->num >= head.next_session) in->fail("a session's number is invalid");
   return in->ok() ? std::move(session) : nullptr;
 }

@@ -27,9 +27,10 @@ namespace raftcs::rsm {
 constexpr uint32_t kSnapshotMagic = 0x4D534352;  // "RCSM"
 // 2: sessions have a holder and are connected or not. 3: there is a level, and numbers of services
 // may lack. 4: commands have names. 5: as 4, for members that know no level 4. 6: decoupled
-// services list their writers. 7: their backlogs have the digests of the logged replies. Lower
-// levels are written as 2 to 6, which the releases before read.
-constexpr uint32_t kSnapshotVersion = 7;
+// services list their writers. 7: their backlogs have the digests of the logged replies. 8: the
+// head has the quota of tables, and sessions have their refused ids. Lower levels are written as 2
+// to 7, which the releases before read.
+constexpr uint32_t kSnapshotVersion = 8;
 constexpr uint32_t kSnapshotVersionMin = 1;
 constexpr size_t kSnapshotChunk = 64 * 1024;
 
@@ -104,8 +105,10 @@ struct SnapshotHead {
   uint64_t services_made = 0;
   uint64_t service_changes = 0;
   uint32_t level = 1;
+  TableQuota table_quota{};  // from format 8 on
 
   uint32_t version() const {
+    if (level >= kLevelQuota) return 8;
     if (level >= kLevelDigests) return 7;
     if (level >= kLevelWriters) return 6;
     if (level >= kLevelWitness) return 5;
@@ -126,7 +129,7 @@ struct SnapshotService {
 };
 
 void encode(const SnapshotHead& head, ByteWriter* out);
-void encode(const Session& session, ByteWriter* out);
+void encode(const Session& session, uint32_t version, ByteWriter* out);
 void encode(const SnapshotService& service, uint32_t version, ByteWriter* out);
 // In the place of the service's own stream.
 struct SnapshotApart {

@@ -10,6 +10,7 @@
 #include "rsm/idempotency_keys.hpp"
 #include "rsm/services.hpp"
 #include "rsm/sessions.hpp"
+#include "rsm/table_quota.hpp"
 
 namespace raftcs::rsm {
 
@@ -32,6 +33,7 @@ struct State {
   uint64_t pushes_dropped = 0;
   uint64_t reply_bytes = 0;  // in the caches of all sessions
   Names names;
+  TableQuota table_quota;
 
   // What follows from the sessions, after a restore.
   void count_bytes() {

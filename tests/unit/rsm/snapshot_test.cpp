@@ -111,7 +111,7 @@ TEST(Snapshots, WhatItSaysIsCheckedBeforeItIsUsed) {
     ChunkWriter out(write, head.version());
     ByteWriter piece;
     encode(head, &piece);
-    encode(session, &piece);
+    encode(session, head.version(), &piece);
     out.add(piece);
     out.end_section();
     piece.clear();

@@ -148,7 +148,8 @@ void Core::on_request_error(Session& s, const wire::RequestError& m, Mono now) {
   if (ask_again || is_retriable(m)) {
     s.commands.send_again(id, m.status != RAFTCS_ERR_DROPPED);
     s.link->answered();
-    if (m.status == RAFTCS_ERR_BUSY && s.commands_held_until == Mono::never()) s.commands.narrow();
+    const bool is_full = m.status == RAFTCS_ERR_BUSY || m.status == RAFTCS_ERR_RESOURCE_LIMIT;
+    if (is_full && s.commands_held_until == Mono::never()) s.commands.narrow();
     if (m.status == RAFTCS_ERR_RESOURCE_LIMIT) s.commands.make_room(now);
     s.hold(&s.commands_held_until, m.retry_after_ms, random_, now);
     out_.arm(s);

@@ -144,6 +144,10 @@ constexpr Setting kSettings[] = {
      "Memory limit per service for dirty pages of state files; the rest spill to disk. Applies "
      "separately to the old page versions that concurrent queries need.",
      nullptr},
+    {"plugins.query_workers", Type::integer, "4", "1..64", "",
+     "Maximum number of query workers of each table service. All but the first start only when "
+     "slow queries delay others.",
+     nullptr},
     {"plugins.memory_bytes", Type::bytes, "0", "0..1099511627776", "bytes",
      "Limit of the private memory that a plugin process uses; it is replaced if it uses more. "
      "0: no limit.",

@@ -36,7 +36,7 @@ class Applier {
   // Not OK: failed(), or BAD_STATE within an entry.
   Status between_entries() const;
   void reset();  // after restore
-  bool knows_key(const Command& op) const;  // its idempotency key is in use
+  static std::string stored_key(ServiceNum service, const CommandName& name);
 
   // Pushes that the call of this sink can still make to any sessions without a refusal. None for
   // other sinks, or if finding out would mean looking at more than `sessions_max` sessions.
@@ -71,6 +71,8 @@ class Applier {
   Status command(const CommandView& op, Session* session);
   [[gnu::noinline]] void answer_again(const CachedReply& cached, const CommandView& op);
   bool has_room(const ReplyCache& replies, RequestId id) const;
+  [[gnu::noinline]] static bool is_held_back(RequestId id, Session* session);
+  [[gnu::noinline]] void refuse_for_now(const CommandView& op, Session* session);
   Status count(ReplyCache& replies);
   bool is_copy(const CachedReply& cached, const CommandView& op) const;
   [[gnu::noinline]] void add_reply(const CommandView& op, ReplyKind kind, int32_t app_code,

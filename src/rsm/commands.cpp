@@ -6,7 +6,8 @@
 //   3. below the floor        evicted, never run
 //   4. the id is cached       the cached reply, or misuse if the payload is another
 //   5. no place               too_many_replies; no final answer: the id may come again. There
-//                             is place for the lowest id, in this entry or the next one
+//                             is place for the lowest id, in this entry or the next one. Later ids
+//                             get the same answer meanwhile (refused_range.hpp)
 //   6. unknown service        refused, and remembered like a reply: "not applied" stays true
 //                             even if the service exists when a copy of the request arrives
 //   7. its name is known      the reply that the name has (idempotent_commands.cpp)
@@ -79,8 +80,8 @@ Status Applier::command(const CommandView& op, Session* session) {
   // A machine of one keeps no replies, so its batches have no bound by session.
   if (!s_.alone) {
     RCS_TRY(count(replies));
-    if (!has_room(replies, op.id)) {
-      add_reply(op, ReplyKind::too_many_replies, 0, {}, index_);
+    if ((session->refused.first && is_held_back(op.id, session)) || !has_room(replies, op.id)) {
+      refuse_for_now(op, session);
       return Status::ok();
     }
   }
@@ -111,6 +112,18 @@ bool Applier::has_room(const ReplyCache& replies, RequestId id) const {
                             s_.level >= kLevelServices && id != replies.floor();
   return !all_are_full && id - replies.floor() < s_.limits.replies_max &&
          replies.has_room(id, s_.limits.reply_bytes_max);
+}
+
+bool Applier::is_held_back(RequestId id, Session* session) {
+  ReplyCache& replies = session->replies;
+  return session->refused.holds_back(
+      id, replies.floor(), [&](RequestId each) { return replies.find(each) != nullptr; });
+}
+
+// The only refusal of the log after which a client resends the command.
+void Applier::refuse_for_now(const CommandView& op, Session* session) {
+  if (s_.level >= kLevelOrder) session->refused.add(op.id);
+  add_reply(op, ReplyKind::too_many_replies, 0, {}, index_);
 }
 
 void Applier::answer_again(const CachedReply& cached, const CommandView& op) {

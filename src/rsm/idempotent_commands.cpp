@@ -9,15 +9,6 @@
 namespace raftcs::rsm {
 namespace {
 
-// The owner is length-prefixed, so that the keys of different owners cannot collide.
-std::string key_of(const CommandView& op) {
-  ByteWriter key(op.name->owner.size() + op.name->name.size() + 16);
-  key.varint(op.service.value);
-  key.blob(op.name->owner);
-  key.raw(op.name->name.data(), op.name->name.size());
-  return {reinterpret_cast<const char*>(key.data()), key.size()};
-}
-
 LogTime later(LogTime now, uint64_t ms) {
   const uint64_t left = static_cast<uint64_t>(INT64_MAX - now.ns) / kNsPerMs;
   return now + static_cast<DurationNs>(std::min(ms, left)) * kNsPerMs;
@@ -25,14 +16,19 @@ LogTime later(LogTime now, uint64_t ms) {
 
 }  // namespace
 
-bool Applier::knows_key(const Command& op) const {
-  return op.name != nullptr && s_.names.find(key_of({{}, {}, {}, op.service, {}, op.name.get()}));
+// The owner is length-prefixed, so that the keys of different owners cannot collide.
+std::string Applier::stored_key(ServiceNum service, const CommandName& name) {
+  ByteWriter key(name.owner.size() + name.name.size() + 16);
+  key.varint(service.value);
+  key.blob(name.owner);
+  key.raw(name.name.data(), name.name.size());
+  return {reinterpret_cast<const char*>(key.data()), key.size()};
 }
 
 // Returns true if the command must not run: it has been answered, or will be together with the
 // first command of its key. Otherwise sets *name to the key's new record, if one is made.
 Result<bool> Applier::knows(const CommandView& op, Session* session, uint64_t* name) {
-  std::string key = key_of(op);
+  std::string key = stored_key(op.service, *op.name);
   uint64_t num = s_.names.find(key);
   if (num != 0 && s_.names.at(num).state == NamedReply::State::running) {
     RCS_TRY(flush());  // the first command's reply is needed

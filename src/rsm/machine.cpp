@@ -5,6 +5,7 @@
 #include <deque>
 
 #include "rsm/applier.hpp"
+#include "rsm/forecast.hpp"
 #include "rsm/snapshot.hpp"
 #include "rsm/table_state.hpp"
 
@@ -354,10 +355,8 @@ bool Machine::trim_tables() {
   return has_more;
 }
 
-bool Machine::knows(const Command& command) const {
-  Session* session = impl_->state.sessions.find(command.session);
-  return session == nullptr || command.id < session->replies.floor() ||
-         session->replies.find(command.id) != nullptr || impl_->applier.knows_key(command);
+std::vector<bool> Machine::forecast(const std::vector<Command>& commands) const {
+  return forecast_runs(impl_->state, commands);
 }
 
 void Machine::clear() {

@@ -239,6 +239,7 @@ struct TransactionEnded {
   uint64_t number = 0;
   TransactionFate fate = TransactionFate::accepted;
   std::vector<SessionNum> full_sessions{};  // ignored, because these cannot take its pushes
+  bool will_be_resent = false;              // its command was refused only for now
 };
 
 // What one or more entries brought about, in order within each list.
@@ -444,8 +445,7 @@ class Machine {
   bool has_tables(ServiceNum service) const;
   TableVersions pin_tables();  // of all table services; none while failed
   bool trim_tables();          // as Store::trim(), for all of them
-  // Would the command be answered without running, if it were applied now?
-  bool knows(const Command& command) const;
+  std::vector<bool> forecast(const std::vector<Command>& commands) const;  // see forecast.hpp
   // Back to how it was made.
   void clear();
   // Of the services apart: all, or one.

@@ -18,6 +18,7 @@
 #include "base/uuid.hpp"
 #include "rsm/machine.hpp"
 #include "rsm/num_map.hpp"
+#include "rsm/refused_range.hpp"
 #include "rsm/replies.hpp"
 #include "rsm/ring.hpp"
 
@@ -27,11 +28,6 @@ struct StoredPush {
   ServiceNum service;  // who made it: its dead letters go there
   LogTime created;
   Bytes payload;
-};
-
-// The request ids that a full reply cache has refused. Zeros: none. From kLevelOrder on.
-struct RefusedRange {
-  RequestId first{}, last{};
 };
 
 struct Session {

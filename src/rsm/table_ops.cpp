@@ -41,6 +41,8 @@ Status Applier::on(const Transaction& op, uint64_t* outcome) {
                      &op},
                     heard_from(call.session)));
     hash_replies();
+    ended.will_be_resent =
+        out_->replies.size() > replies && out_->replies.back().kind == ReplyKind::too_many_replies;
     // Later transactions depend only on its writes, so without any they stay valid.
     if (tables.head() == op.number)
       ended.fate = TransactionFate::accepted;
@@ -88,7 +90,11 @@ Status Applier::commit(const CommandView& op, Session* session, Service& service
     add_reply(op, ReplyKind::unknown_service, 0, {}, index_);
     return Status::ok();
   }
-  if (done->result == Transaction::Result::not_run) return Status::ok();
+  if (done->result == Transaction::Result::not_run) {
+    // The leader's forecast was wrong. A refusal keeps the transactions of other sessions valid.
+    if (s_.level >= kLevelOrder) refuse_for_now(op, session);
+    return Status::ok();
+  }
   RCS_TRY(write_tables(service, *done));
   const bool has_failed = done->result == Transaction::Result::failed;
   // A copy, or the cache would keep the whole log entry.

@@ -254,6 +254,7 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
 std::string Node::Impl::status_json() const {
   raft::NodeStatus s = node_.raft.status();
   json members = json::array(), peers = json::array(), services = json::array();
+  const SessionFacts load = sessions_.facts();
   json clocks = json::array();
   for (const raft::Member& m : node_.raft.membership().members) {
     members.push_back(member_json(m));
@@ -330,10 +331,10 @@ std::string Node::Impl::status_json() const {
          {"troubles", troubles_json(node_)},
          {"limits", {{"sessions", node_.options.sessions_max}}},
          {"load",
-          {{"commands_inflight", sessions_.admission.commands().used()},
-           {"commands_budget", sessions_.admission.commands().budget()},
-           {"queries_inflight", sessions_.admission.queries().used()},
-           {"queries_budget", sessions_.admission.queries().budget()}}},
+          {{"commands_inflight", load.commands_inflight},
+           {"commands_budget", load.commands_budget},
+           {"queries_inflight", load.queries_inflight},
+           {"queries_budget", load.queries_budget}}},
          {"counters",
           {{"requests", node_.counters.requests},
            {"queries", node_.counters.queries},

@@ -30,6 +30,9 @@ void RealServer::start_service_lanes() {
       [this](TableDone&& done) {
         outbox_.leave([&](Handed& o) { o.tables.push_back(std::move(done)); });
         hand_over(false);
+      },
+      [this](TableDone&& done) {
+        outbox_.post([&](Handed& o) { o.tables.push_back(std::move(done)); });
       }});
   apply_worker_ = std::make_unique<Worker<ApplyJob>>(
       "rcs-apply", kWorkerRetryMs, false, [this](std::vector<ApplyJob>* jobs) { run_apply(jobs); },
@@ -197,7 +200,7 @@ bool RealServer::turn(std::vector<net::ServerInput>* inputs) {
   }
   if (now >= node_->next_deadline()) node_->tick(now);
   NodeEffects effects = node_->take_effects(now);
-  const bool wakes_readers = board_->publish(*node_, now);
+  const bool wakes_readers = board_->publish(*node_);
   carry_out(std::move(effects));
   if (monitor_ && now >= monitor_->next()) monitor_->publish(node_->facts(now));
   return wakes_readers;

@@ -22,7 +22,7 @@ void Node::local_news(const LocalNews& news, Mono now) {
 }
 
 // In place, so that an iteration allocates nothing for it.
-void Node::update_view(LocalView* view, Mono now) const {
+void Node::update_view(LocalView* view) const {
   const NodeState& node = impl_->node_;
   const Requests& requests = impl_->sessions_.requests;
   // A rate limit is kept for each connection, so only the usual way can apply it.
@@ -52,9 +52,7 @@ void Node::update_view(LocalView* view, Mono now) const {
   view->is_serving = node.serving();
   view->applied = node.applied;
   view->fresh_as_of = requests.freshness.as_of();
-  view->at = now;
-  view->cluster_ns = node.raft.cluster_time(now).ns;
-  view->cluster_max_ns = node.raft.cluster_time(Mono::never()).ns;
+  view->applied_time = node.applied_time;
 }
 
 SessionNum Node::session_of(const Uuid& id) {

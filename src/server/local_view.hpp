@@ -29,9 +29,7 @@ struct LocalView {
   Index applied;
   std::optional<Mono> fresh_as_of;    // see Freshness
   uint64_t granted = 0, refused = 0;  // see ReadTickets
-  // Cluster time at `at`. It runs on from there, up to the second value.
-  Mono at;
-  int64_t cluster_ns = 0, cluster_max_ns = 0;
+  LogTime applied_time;
 };
 
 // What callers have done since the previous iteration.

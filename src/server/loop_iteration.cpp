@@ -32,6 +32,8 @@ NodeEffects Node::Impl::take_effects(Mono now) {
     sessions_.requests.report_in_doubt();
     services_.replicas.turn();
     services_.table_services.step_commands();
+    // A follower's request does not name the service.
+    services_.table_services.step_clock(read_indexes_.want_round() && !read_indexes_.may_wait());
     sessions_.propose(now);
     begin_read_round(now);
     run_raft(now);
@@ -74,6 +76,7 @@ Mono Node::Impl::operations_deadline(Mono now) const {
 
 void Node::Impl::begin_read_round(Mono now) {
   if (!sessions_.want_round() && !read_indexes_.want_round()) return;
+  if (services_.table_services.holds_read_round()) return;
   const bool may_wait = !sessions_.want_round() && read_indexes_.may_wait();
   const uint64_t token = ++read_token_;
   sessions_.round_begins(token);

@@ -199,6 +199,7 @@ void Node::Impl::apply_done(ApplyDone&& done, Mono now) {
     if (!done.restored) node_.count_replay_time(done.took_ns - done.snapshot_pause_ns);
     const bool was_restoring = node_.is_restoring();
     node_.edit(Owner<Node>()).applied = done.applied;
+    node_.edit(Owner<Node>()).applied_time = done.applied_time;
     node_.raft.applied(node_.applied);
     if (was_restoring && !node_.is_restoring()) members_.eligibility.update();
   }

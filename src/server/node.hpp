@@ -61,7 +61,7 @@ class Node {
 
   // Queries on their callers' threads (local_node.cpp). Update the view after take_effects().
   void local_news(const LocalNews& news, Mono now);
-  void update_view(LocalView* view, Mono now) const;
+  void update_view(LocalView* view) const;
   SessionNum session_of(const Uuid& id);  // 0: unknown
 
   NodeEffects take_effects(Mono now);

@@ -57,10 +57,10 @@ void QueryBoard::collect(Node& node, Mono now) {
   node.local_news(news, now);
 }
 
-bool QueryBoard::publish(const Node& node, Mono now) {
+bool QueryBoard::publish(const Node& node) {
   const Lock lock(mutex_);
   const std::pair before(view_.granted, view_.refused);
-  node.update_view(&view_, now);
+  node.update_view(&view_);
   return before != std::pair(view_.granted, view_.refused);
 }
 
@@ -158,9 +158,7 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
   tables::Batch batch;
   batch.head = pinned->head;
   batch.limits = service->limits;
-  batch.now.cluster_ms =
-      std::min(view_.cluster_ns + std::max<DurationNs>(now - view_.at, 0), view_.cluster_max_ns) /
-      kNsPerMs;
+  batch.now.cluster_ms = view_.applied_time.ns / kNsPerMs;
   // On a follower, queries travel outside of their session.
   const tables::Call call{
       tables::Call::Kind::query, view_.is_serving ? query.session : SessionNum(),

@@ -32,7 +32,7 @@ class QueryBoard final : public LocalQueries {
   // [event loop] At the start of an iteration, and before its effects are carried out.
   void collect(Node& node, Mono now);
   // Returns true if a caller's wait is over. interrupt() must follow.
-  [[nodiscard]] bool publish(const Node& node, Mono now);
+  [[nodiscard]] bool publish(const Node& node);
   // Waits for running queries, but not beyond their deadlines. Host functions must be able to end.
   void close();
 

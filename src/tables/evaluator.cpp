@@ -15,290 +15,381 @@ namespace raftcs::tables {
 namespace {
 
 constexpr uint64_t kProposedBytesMax = 32 << 20;  // also bounds the worker's overlay
-constexpr size_t kTimersAtOnce = 256, kHooksQueuedMax = 4096;
+constexpr size_t kWindowFirst = 16;
 constexpr DurationNs kFullForNs = 250 * kNsPerMs;  // then a push to the session is tried again
 // Cluster time can stand still, and the time of day can jump.
 constexpr int64_t kTimerWaitMaxMs = 1000;
+
+constexpr const char* kUnappliableText = "its writes exceed what members can store";
 
 uint64_t fingerprint_of(const rsm::Command& command) {
   return rsm::hash64(rsm::mix(command.session.value, command.id.value), command.payload.data(),
                      command.payload.size());
 }
 
+// A committed entry that members cannot apply would halt them for good.
+bool can_be_applied(const CallResult& result, const Limits& limits) {
+  return result.bytes() <= limits.transaction_bytes && store::are_valid_writes(result.writes);
+}
+
 }  // namespace
 
+Result<Bytes> deployment_writes(const store::Tree& applied, Definition definition,
+                                const Limits& limits) {
+  const std::string_view stored = applied.get(store::kSchemaKey).value_or("");
+  RCS_ASSIGN(schema, bind(stored, &definition));
+  ByteWriter writes;
+  if (schema != stored) store::append_write(&writes, store::kSchemaKey, schema);
+  if (definition.has_hooks() && !applied.get(store::kHooksKey))
+    store::append_write(&writes, store::kHooksKey, "");
+  const CallResult result{.writes = writes.take_bytes()};
+  if (can_be_applied(result, limits)) return result.writes;
+  return {RAFTCS_ERR_TOO_LARGE, "the schema would have " + std::to_string(schema.size()) +
+                                    " bytes, which members cannot store; use smaller defaults"};
+}
+
+Evaluator::Evaluator(ServiceNum service, Pinned tables, const Limits& limits,
+                     const SessionView& sessions)
+    : service_(service),
+      limits_(limits),
+      sessions_(sessions),
+      tables_(std::move(tables)),
+      tasks_(tables_),
+      window_(kWindowFirst) {}
+
 void Evaluator::check_invariants() const {
-  RCS_CHECK(proposed_ + running_ <= items_.size() && tasks_ <= items_.size());
-  RCS_CHECK(phase_ == Phase::broken ? proposed_ == 0 : to_ignore_ == 0);
-  RCS_CHECK(phase_ != Phase::open || next_number_ == tables_->head + 1 + proposed_);
-  RCS_CHECK(proposed_ != 0 || proposed_bytes_ == 0);
+  RCS_CHECK(batch_.empty() == (stage_ == BatchStage::none));
+  RCS_CHECK(phase_ == Phase::broken ? undecided_ <= proposed_.size()
+                                    : undecided_ == proposed_.size());
+  RCS_CHECK(phase_ != Phase::open || next_number_ == tables_->head + 1 + proposed_.size());
+  RCS_CHECK(!proposed_.empty() || proposed_bytes_ == 0);
 }
 
 // --- events -------------------------------------------------------------------------------------
 
-void Evaluator::set_code(std::shared_ptr<Code> code, std::string why_none) {
+void Evaluator::set_code(const std::shared_ptr<Code>& code, std::string why_none) {
   if (code != code_ && phase_ == Phase::open) phase_ = Phase::draining;
-  code_ = std::move(code);
+  code_ = code;
   why_no_code_ = std::move(why_none);
 }
 
 void Evaluator::set_tables(Pinned tables) {
   tables_ = std::move(tables);
-  summary_ = TaskSummary(tables_->tree());
+  tasks_.set_tables(tables_);
 }
 
-void Evaluator::submit(Request request, bool may_be_known, Mono now) {
-  if (items_.empty())
-    std::erase_if(full_sessions_, [&](const auto& each) { return now > each.second + kFullForNs; });
-  const bool needs_lookup = may_be_known || request.command.name != nullptr;
-  items_.push_back({std::move(request), needs_lookup ? Known::unchecked : Known::no});
-  has_unchecked_ = has_unchecked_ || needs_lookup;
+void Evaluator::submit(Request request) {
+  const FlowId flow = request.command.session.value;
+  waiting_.push({.flow = flow, .request = std::move(request)});
 }
 
-void Evaluator::looked_up(const std::vector<bool>& is_known) {
-  is_looking_up_ = false;
-  auto answer = is_known.begin();
-  for (auto item = items_.begin(); item != items_.end() && answer != is_known.end(); ++item)
-    if (item->known == Known::checking) item->known = *answer++ ? Known::yes : Known::no;
+void Evaluator::session_ended(SessionNum session) {
+  if (waiting_.size(session.value) > 0) waiting_.take_flow(session.value);
+  refused_up_to_.erase(session);
+  full_sessions_.erase(session);
+}
+
+// The last answers are those for the batch's commands.
+void Evaluator::looked_up(const std::vector<bool>& will_run) {
+  const auto commands =
+      std::count_if(batch_.begin(), batch_.end(), [](const Item& item) { return !item.is_task(); });
+  RCS_CHECK(stage_ == BatchStage::looking_up && commands <= std::ssize(will_run));
+  auto answer = will_run.end() - commands;
+  std::set<SessionNum> running_alone;
+  std::vector<Item> postponed;
+  for (Item& item : std::exchange(batch_, {})) {
+    if (!item.is_task() && !*answer++) item.result = rsm::Transaction::Result::not_run;
+    if (running_alone.contains(item.session())) {
+      postponed.push_back(std::move(item));
+      continue;
+    }
+    if (item.runs() && refused_up_to_.contains(item.session()))
+      running_alone.insert(item.session());
+    batch_.push_back(std::move(item));
+  }
+  for (; !postponed.empty(); postponed.pop_back()) put_back(std::move(postponed.back()));
+  stage_ = BatchStage::ready;
 }
 
 void Evaluator::batch_done(BatchResult&& done, Mono now) {
-  const size_t count = std::exchange(running_, 0);
-  RCS_CHECK(count > 0 && done.results.size() <= count && done.culprit.value_or(0) < count);
+  RCS_CHECK(stage_ == BatchStage::running && done.results.size() <= batch_.size() &&
+            done.culprit.value_or(0) < batch_.size());
   if (done.loss != BatchResult::Loss::none) return worker_lost(done, now);
-  if (phase_ == Phase::broken) return;
+  waiting_.charge(std::span(batch_).first(done.results.size()), now - running_since_);
+  if (phase_ == Phase::broken) return end_batch(0);
   effects_.proposals.reserve(effects_.proposals.size() + done.results.size());
-  for (CallResult& result : done.results) propose(std::move(result));
+  size_t count = 0;
+  for (CallResult& result : done.results) {
+    // The reason for a failure is short, whatever the limit.
+    if (!can_be_applied(result, result.has_failed ? Limits() : limits_)) {
+      batch_[count].failure = Bytes::copy(kUnappliableText);
+      phase_ = Phase::draining;
+      break;
+    }
+    propose(std::move(batch_[count++]), std::move(result));
+  }
+  end_batch(count);
 }
 
 void Evaluator::worker_lost(const BatchResult& lost, Mono now) {
-  if (lost.loss == BatchResult::Loss::no_start && phase_ != Phase::broken) {
-    tasks_paused_until_ = now + kTimerWaitMaxMs * kNsPerMs;
-    fail_waiting(lost.reason);
-  } else if (phase_ != Phase::broken) {
+  const bool has_run = lost.loss != BatchResult::Loss::no_start;
+  if (has_run) {
     // Without a culprit the first call is blamed, so that a worker cannot be restarted for ever.
-    const size_t place = proposed_ + lost.culprit.value_or(0);
-    Item& item = items_[place];
-    item.failure = failure_after(lost, &item.crashes);
-    if (item.is_task() && !item.failure.empty()) {  // commands get as much time as it has taken
-      tasks_paused_until_ = now + (now - batch_since_);
-      drop_waiting_tasks(place + 1);
-    }
+    Item& culprit = batch_[lost.culprit.value_or(0)];
+    if (phase_ != Phase::broken) culprit.failure = failure_after(lost, &culprit.crashes);
+    waiting_.charge({&culprit, 1}, now - running_since_ + kWorkerRestartNs);
+    window_ = 1;
   }
-  if (phase_ == Phase::open) phase_ = Phase::draining;
+  end_batch(0);
+  if (phase_ == Phase::broken) return;
+  if (!has_run) fail_waiting(lost.reason);
+  phase_ = Phase::draining;
 }
 
-void Evaluator::propose(CallResult&& result) {
-  Item& item = items_[proposed_++];
-  item.bytes = result.bytes();
-  proposed_bytes_ += item.bytes;
-  if (result.has_failed) effects_.failure = result.reply.str();
-  const rsm::Command& command = item.request.command;
+// The calls after the first `proposed` ones wait again.
+void Evaluator::end_batch(size_t proposed) {
+  for (; batch_.size() > proposed; batch_.pop_back()) put_back(std::move(batch_.back()));
+  batch_.clear();
+  stage_ = BatchStage::none;
+}
+
+void Evaluator::put_back(Item&& item) {
+  if (item.flow == kSchemaFlow) return;  // reopen() proposes it again
+  if (!item.is_task() && !sessions_.is_open(item.session())) return;
+  item.result = rsm::Transaction::Result::replied;
+  waiting_.put_back(std::move(item));
+}
+
+void Evaluator::propose(Item&& item, CallResult&& result) {
+  item.proposed_bytes = result.bytes();
+  proposed_bytes_ += item.proposed_bytes;
+  if (result.has_failed) {
+    item.result = rsm::Transaction::Result::failed;
+    effects_.failure = result.reply.str();
+  }
   rsm::Transaction& made = effects_.proposals.emplace_back();
   made.service = service_;
   made.number = next_number_++;
   made.writes = std::move(result.writes);
   made.pushes = std::move(result.pushes);
-  if (item.is_task()) return;
-  made.set_command(command);
-  made.result = item.known == Known::yes ? rsm::Transaction::Result::not_run
-                : result.has_failed      ? rsm::Transaction::Result::failed
-                                         : rsm::Transaction::Result::replied;
-  made.app_code = result.app_code;
-  made.reply = std::move(result.reply);
+  if (!item.is_task()) {
+    made.set_command(item.request.command);
+    made.result = item.result;
+    made.app_code = result.app_code;
+    made.reply = std::move(result.reply);
+  }
+  proposed_.push_back(std::move(item));
+  ++undecided_;
 }
 
 std::optional<Request> Evaluator::transaction_ended(const rsm::TransactionEnded& ended, Mono now) {
-  if (to_ignore_ > 0) {
+  RCS_CHECK(undecided_ > 0 && ended.number == next_number_ - undecided_);
+  if (undecided_ == 0) return std::nullopt;
+  --undecided_;
+  if (phase_ == Phase::broken) {
     RCS_CHECK(ended.fate == rsm::TransactionFate::ignored);
-    --to_ignore_;
     return std::nullopt;
   }
-  RCS_CHECK(proposed_ > 0 && ended.number == next_number_ - proposed_);
-  if (proposed_ == 0) return std::nullopt;
-  std::optional<Request> answered;
-  --proposed_;
-  proposed_bytes_ -= items_.front().bytes;
-  if (ended.fate != rsm::TransactionFate::ignored) {
-    if (items_.front().is_task())
-      --tasks_;
-    else
-      answered = std::move(items_.front().request);
-    items_.pop_front();
-  }
   if (ended.fate == rsm::TransactionFate::accepted) {
-    std::erase_if(full_sessions_, [&](const auto& each) { return now > each.second + kFullForNs; });
-    return answered;
+    ++window_;
+  } else {
+    phase_ = Phase::broken;
+    window_ = 1;
   }
-  for (const SessionNum session : ended.full_sessions) full_sessions_[session] = now;
-  phase_ = Phase::broken;
-  to_ignore_ = std::exchange(proposed_, 0);
-  proposed_bytes_ = 0;
-  // One duplicate rarely comes alone, and each would cause another rerun.
-  for (Item& item : items_)
-    if (!item.is_task() && item.known != Known::checking) item.known = Known::unchecked;
-  has_unchecked_ = true;
+  Item& item = proposed_.front();
+  if (!ended.full_sessions.empty()) {
+    for (const SessionNum session : ended.full_sessions) full_sessions_[session] = now + kFullForNs;
+    push_retry_ = {.flow = item.flow, .attempts = push_retry_ ? push_retry_->attempts + 1 : 1};
+  }
+  if (ended.fate == rsm::TransactionFate::ignored) return std::nullopt;
+  note_answer(item, ended);
+  std::optional<Request> answered;
+  if (!item.is_task()) answered = std::move(item.request);
+  proposed_bytes_ -= item.proposed_bytes;
+  proposed_.pop_front();
   return answered;
 }
 
+void Evaluator::note_answer(const Item& item, const rsm::TransactionEnded& ended) {
+  push_retry_.reset();
+  if (item.flow == kTimerFlow) tasks_.timer_done();
+  if (item.flow == kHookFlow) tasks_.hook_done();
+  const RequestId id = item.request.command.id;
+  if (ended.will_be_resent && sessions_.is_open(item.session())) {
+    RequestId& last = refused_up_to_[item.session()];
+    last = std::max(last, id);
+  } else if (const auto last = refused_up_to_.find(item.session());
+             last != refused_up_to_.end() && id >= last->second) {
+    refused_up_to_.erase(last);
+  }
+}
+
 std::vector<Request> Evaluator::take_unanswered() {
+  end_batch(0);
+  for (; !proposed_.empty(); proposed_.pop_back()) put_back(std::move(proposed_.back()));
   std::vector<Request> requests;
-  for (Item& item : items_)
-    if (!item.is_task()) requests.push_back(std::move(item.request));
+  for (Item& item : waiting_.take_while([](const Item& each) { return !each.is_task(); }))
+    requests.push_back(std::move(item.request));
   return requests;
 }
 
 // --- steps --------------------------------------------------------------------------------------
 
-Evaluator::Effects Evaluator::step(Mono now, Clocks clocks) {
+Evaluator::Effects Evaluator::step(const Conditions& conditions) {
   next_ = Mono::never();
-  if (phase_ != Phase::open && proposed_ + running_ + to_ignore_ == 0) reopen();
-  if (has_unchecked_ && !is_looking_up_) start_lookup();
-  if (phase_ == Phase::open && code_ != nullptr) queue_tasks(now, clocks);
-  if (phase_ == Phase::open && running_ == 0 && proposed_bytes_ < kProposedBytesMax) {
-    batch_since_ = now;
-    if (proposed_ < items_.size() && items_[proposed_].is_tool())
-      run_tool();
-    else if (code_ != nullptr)
-      start_batch(clocks);
-    else if (!why_no_code_.empty())
-      fail_waiting(why_no_code_);
+  if (stage_ == BatchStage::ready) start_batch(conditions);
+  if (phase_ != Phase::open && undecided_ == 0 && batch_.empty()) reopen(conditions.now);
+  if (code_ != nullptr) queue_tasks(conditions);
+  if (phase_ == Phase::open && batch_.empty() && waiting_.size() > 0) {
+    if (code_ == nullptr && !why_no_code_.empty()) fail_waiting(why_no_code_);
+    choose_batch(conditions);
   }
   check_invariants();
   return std::exchange(effects_, {});
 }
 
 // The code's additions to the schema are applied before any of its methods runs.
-void Evaluator::reopen() {
+void Evaluator::reopen(Mono now) {
+  for (; !proposed_.empty(); proposed_.pop_back()) put_back(std::move(proposed_.back()));
+  proposed_bytes_ = 0;
   next_number_ = tables_->head + 1;
   phase_ = Phase::open;
+  // The first retry may have waited for a slow batch. Later ones keep the list, so that they end.
+  if (push_retry_ && push_retry_->attempts == 1)
+    std::erase_if(full_sessions_, [&](const auto& each) {
+      return now > each.second && !sessions_.has_unacknowledged_pushes(each.first);
+    });
   if (code_ == nullptr) return;
-  const store::Tree applied = tables_->tree();
-  const std::string_view stored = applied.get(store::kSchemaKey).value_or("");
-  Definition definition = code_->definition;
-  const Result<std::string> schema = bind(stored, &definition);
-  if (!schema) return;  // its calls fail with that reason, until other code is chosen
-  ByteWriter writes;
-  if (*schema != stored) store::append_write(&writes, store::kSchemaKey, *schema);
-  if (definition.has_hooks() && !applied.get(store::kHooksKey))
-    store::append_write(&writes, store::kHooksKey, "");
-  if (writes.size() == 0) return;
-  add_task(0, {});
-  propose({false, 0, {}, writes.take_bytes()});
+  const Result<Bytes> writes = deployment_writes(tables_->tree(), code_->definition, limits_);
+  RCS_CHECK(writes.is_ok());  // the node chooses only code that fits
+  if (!writes || writes->empty()) return;
+  propose({.flow = kSchemaFlow}, {.writes = *writes});
   phase_ = Phase::draining;
 }
 
-void Evaluator::add_task(size_t place, const std::string& key) {
-  Item item{{{{}, {}, {}, service_, Bytes::copy(key)}}};
-  items_.insert(items_.begin() + static_cast<ptrdiff_t>(place), std::move(item));
-  ++tasks_;
-}
-
-// They stay in the tables, and are found again.
-void Evaluator::drop_waiting_tasks(size_t from) {
-  const auto kept = std::remove_if(items_.begin() + static_cast<ptrdiff_t>(from), items_.end(),
-                                   [](const Item& item) { return item.is_task(); });
-  tasks_ -= static_cast<size_t>(items_.end() - kept);
-  items_.erase(kept, items_.end());
-  last_hook_.clear();
-}
-
-void Evaluator::queue_tasks(Mono now, Clocks clocks) {
-  if (now < tasks_paused_until_) return void(next_ = tasks_paused_until_);
-  const std::optional<int64_t> due_in_ms = summary_.next_due_in_ms(clocks);
-  if (tasks_ == 0 && due_in_ms && *due_in_ms <= 0)
-    for (const std::string& key : due_tasks(tables_->tree(), clocks, kTimersAtOnce))
-      add_task(items_.size(), key);
-  if (summary_.has_hooks()) queue_hooks();
-  if (tasks_ == 0 && due_in_ms)
-    next_ = now + std::clamp<int64_t>(*due_in_ms, 1, kTimerWaitMaxMs) * kNsPerMs;
-}
-
-// A hook is recorded before its session can send a command, and so is queued before that. After
-// a change of leader or schema, it has to pass the commands that are waiting.
-void Evaluator::queue_hooks() {
-  const auto hooks =
-      hooks_after(tables_->tree(), last_hook_, kHooksQueuedMax - std::min(tasks_, kHooksQueuedMax));
-  if (hooks.empty()) return;
-  const std::string space = store::key_in(store::Space::hooks);
-  size_t place = items_.size();
-  const auto is_hook = [&](const Item& item) {
-    return item.is_task() && item.request.command.payload.view().starts_with(space);
+void Evaluator::queue_tasks(const Conditions& conditions) {
+  const auto queue = [this](FlowId flow, const std::vector<std::string>& keys) {
+    for (const std::string& key : keys) {
+      Item item{.flow = flow};
+      item.request.command.payload = Bytes::copy(key);
+      waiting_.push(std::move(item));
+    }
   };
-  while (place > proposed_ + running_ && !is_hook(items_[place - 1])) --place;
-  for (const std::string& key : hooks) add_task(place++, key);
-  last_hook_ = hooks.back();
-}
-
-void Evaluator::start_lookup() {
-  for (size_t i = proposed_; i < items_.size(); ++i) {
-    if (items_[i].known != Known::unchecked) continue;
-    items_[i].known = Known::checking;
-    effects_.lookup.push_back(items_[i].request.command);
-  }
-  has_unchecked_ = false;
-  is_looking_up_ = !effects_.lookup.empty();
-}
-
-// The lookup cannot see an idempotency key that an earlier call in the queue is about to use.
-void Evaluator::mark_repeated_keys(size_t end) {
-  std::set<std::pair<std::string_view, std::string_view>> keys;
-  for (size_t i = 0; i < end; ++i) {
-    const rsm::CommandName* name = items_[i].request.command.name.get();
-    if (name != nullptr && !keys.emplace(name->owner.view(), name->name.view()).second &&
-        i >= proposed_)
-      items_[i].known = Known::yes;
-  }
-}
-
-void Evaluator::start_batch(Clocks clocks) {
-  size_t end = proposed_;
-  bool has_keys = false;
-  for (uint64_t bytes = 0; end < items_.size() && end - proposed_ < kBatchCallsMax; ++end) {
-    const Item& item = items_[end];
-    if (item.known == Known::unchecked || item.known == Known::checking || item.is_tool()) break;
-    const bool runs_alone = item.crashes != 0 || items_[proposed_].crashes != 0;
-    if (end > proposed_ && (runs_alone || bytes >= kBatchBytesMax)) break;
-    bytes += item.request.command.payload.size();
-    has_keys = has_keys || item.request.command.name != nullptr;
-  }
-  if (end == proposed_) return;
-  if (has_keys) mark_repeated_keys(end);
-  running_ = end - proposed_;
-  Batch batch{tables_->root, tables_->segments, tables_->head, next_number_, clocks, limits_};
-  for (const auto& [session, since] : full_sessions_) batch.full_sessions.push_back(session);
-  batch.calls.reserve(running_);
-  for (size_t i = proposed_; i < end; ++i) {
-    const Item& item = items_[i];
-    const rsm::Command& command = item.request.command;
-    const Call::Kind kind = item.is_task()             ? Call::Kind::task
-                            : item.known == Known::yes ? Call::Kind::duplicate
-                                                       : Call::Kind::command;
-    batch.calls.push_back({kind, command.session, item.request.caller, command.payload,
-                           item.failure, fingerprint_of(command)});
-  }
-  effects_.batch = {BatchJob::Role::commands, code_, tables_, std::move(batch)};
-}
-
-// An import needs no code. It reads the applied tables, and its writes are in no worker's overlay,
-// so it runs between two drained states.
-void Evaluator::run_tool() {
-  const Item& item = items_.front();
-  if (proposed_ != 0 || item.known == Known::unchecked || item.known == Known::checking) return;
-  propose(item.known == Known::yes
-              ? CallResult()
-              : run_tool_command(tables_->tree(), item.request.command.payload.view(), limits_));
-  phase_ = Phase::draining;
+  queue(kHookFlow, tasks_.take_hooks());
+  queue(kTimerFlow, tasks_.take_timers(conditions.clocks));
+  if (const std::optional<int64_t> due_in_ms = tasks_.next_timer_in_ms(conditions.clocks))
+    next_ = conditions.now + std::clamp<int64_t>(*due_in_ms, 1, kTimerWaitMaxMs) * kNsPerMs;
 }
 
 // A failure has no writes, so it needs no worker. The log still answers duplicates as such.
 void Evaluator::fail_waiting(const std::string& reason) {
-  drop_waiting_tasks(proposed_);
-  while (proposed_ < items_.size() && items_[proposed_].known != Known::checking &&
-         !items_[proposed_].is_tool()) {
-    items_[proposed_].known = Known::no;
-    propose(failed_call(reason));
+  const auto is_method = [](const Item& item) { return !item.is_task() && !item.is_tool(); };
+  for (Item& item : waiting_.take_while(is_method)) propose(std::move(item), failed_call(reason));
+}
+
+// After a failed start, only a client's call causes another attempt before its time.
+bool Evaluator::can_run_methods(const Conditions& conditions) const {
+  if (code_ == nullptr) return false;
+  if (conditions.worker != WorkerState::Phase::failed)
+    return conditions.worker == WorkerState::Phase::idle;
+  return !batch_.empty() || waiting_.size() > waiting_.size(kTimerFlow) + waiting_.size(kHookFlow);
+}
+
+void Evaluator::choose_batch(const Conditions& conditions) {
+  if (proposed_.size() >= window_ || proposed_bytes_ >= kProposedBytesMax) return;
+  std::set<SessionNum> running_alone;
+  if (!refused_up_to_.empty())
+    for (const Item& item : proposed_)
+      if (refused_up_to_.contains(item.session())) running_alone.insert(item.session());
+  const bool has_worker = can_run_methods(conditions);
+  const auto choose = [&](const Item& item) {
+    if (push_retry_ && item.flow != push_retry_->flow) return Pick::skip_flow;
+    if (running_alone.contains(item.session())) return Pick::skip_flow;
+    if (item.is_tool()) return proposed_.empty() ? Pick::take_alone : Pick::stop;
+    const bool must_wait =
+        item.is_task() ? !conditions.has_disk_space : tasks_.is_starting(item.session());
+    if (must_wait || !has_worker) return Pick::skip_flow;
+    return item.crashes != 0 ? Pick::take_alone : Pick::take;
+  };
+  const size_t calls_max = std::min(window_ - proposed_.size(), kBatchCallsMax);
+  batch_ = waiting_.take_batch(calls_max, choose);
+  if (batch_.empty() && push_retry_) {  // that call cannot run now, and must not stop the others
+    push_retry_.reset();
+    batch_ = waiting_.take_batch(calls_max, choose);
   }
+  if (batch_.empty()) return;
+  if (std::any_of(batch_.begin(), batch_.end(), [this](const Item& i) { return needs_lookup(i); }))
+    start_lookup();
+  else
+    start_batch(conditions);
+}
+
+bool Evaluator::needs_lookup(const Item& item) const {
+  return item.request.may_be_known || item.request.command.name != nullptr ||
+         refused_up_to_.contains(item.session());
+}
+
+// The apply thread may not have seen the proposed commands yet, so they are part of the question.
+void Evaluator::start_lookup() {
+  const auto add = [this](const Item& item) {
+    if (item.is_task()) return;
+    rsm::Command& command = effects_.lookup.emplace_back(item.request.command);
+    if (item.result != rsm::Transaction::Result::replied) command.name = nullptr;
+  };
+  effects_.lookup.reserve(proposed_.size() + batch_.size());
+  std::for_each(proposed_.begin(), proposed_.end(), add);
+  std::for_each(batch_.begin(), batch_.end(), add);
+  stage_ = BatchStage::looking_up;
+}
+
+// Conditions may have changed during a lookup. The calls then wait again.
+void Evaluator::start_batch(const Conditions& conditions) {
+  const auto has_ended = [this](const Item& item) {
+    return !item.is_task() && !sessions_.is_open(item.session());
+  };
+  if (stage_ == BatchStage::ready) std::erase_if(batch_, has_ended);
+  if (phase_ != Phase::open || batch_.empty()) return end_batch(0);
+  if (batch_.front().is_tool()) return run_tool();
+  if (!can_run_methods(conditions)) return end_batch(0);
+  if (!push_retry_)
+    std::erase_if(full_sessions_, [&](const auto& each) { return conditions.now > each.second; });
+
+  Batch batch{.root = tables_->root,
+              .segments = tables_->segments,
+              .head = tables_->head,
+              .first_number = next_number_,
+              .now = conditions.clocks,
+              .limits = limits_};
+  for (const auto& [session, until] : full_sessions_) batch.full_sessions.push_back(session);
+  batch.calls.reserve(batch_.size());
+  for (const Item& item : batch_) {
+    const Call::Kind kind = item.runs() ? Call::Kind::command : Call::Kind::duplicate;
+    batch.calls.push_back({.kind = item.is_task() ? Call::Kind::task : kind,
+                           .session = item.session(),
+                           .caller = item.request.caller,
+                           .payload = item.request.command.payload,
+                           .failure = item.failure,
+                           .fingerprint = fingerprint_of(item.request.command)});
+  }
+  effects_.batch = {
+      .worker = kCommandWorker, .code = code_, .tables = tables_, .batch = std::move(batch)};
+  stage_ = BatchStage::running;
+  running_since_ = conditions.now;
+}
+
+// An import needs no code. It reads the applied tables, and its writes are in no worker's overlay,
+// so it runs between two drained states. Those cost the other flows about a time slice.
+void Evaluator::run_tool() {
+  RCS_CHECK(proposed_.empty() && batch_.size() == 1);
+  Item& item = batch_.front();
+  CallResult result;
+  if (item.runs())
+    result = run_tool_command(tables_->tree(), item.request.command.payload.view(), limits_);
+  if (!can_be_applied(result, limits_)) result = failed_call(kUnappliableText);
+  waiting_.charge(batch_, kBatchSliceNs);
+  propose(std::move(item), std::move(result));
+  end_batch(1);
+  phase_ = Phase::draining;
 }
 
 }  // namespace raftcs::tables

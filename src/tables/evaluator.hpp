@@ -1,9 +1,9 @@
 // evaluator.hpp: orders the commands of one table service on the leader, has a worker run them, and
 // proposes their results. docs/internals/table-services.md has the protocol and the state diagram.
 //
-// Each call stays in one queue until the log has decided on it. The queue has three parts: proposed
-// calls, the running batch, and waiting calls. Transactions are numbered consecutively, and each
-// has read the writes of those before it. If one is not accepted, all later calls run again.
+// A call is in one of three places until the log has decided on it: waiting, in the batch, or
+// proposed. Transactions are numbered consecutively, and each has read the writes of those before
+// it. If one is not accepted, all later calls wait again.
 //
 // An evaluator lives for one term of leadership. No I/O, clock or thread.
 #pragma once
@@ -15,8 +15,10 @@
 #include <vector>
 
 #include "rsm/machine.hpp"
+#include "tables/fair_queue.hpp"
+#include "tables/task_feed.hpp"
 #include "tables/tool_calls.hpp"
-#include "tables/worker.hpp"
+#include "tables/worker_state.hpp"
 
 namespace raftcs::tables {
 
@@ -24,88 +26,128 @@ struct Request {
   rsm::Command command;
   Bytes caller{};
   Mono since{};
+  bool may_be_known = false;  // it may have been sent before
 };
+
+// What the leader knows about sessions.
+class SessionView {
+ public:
+  virtual ~SessionView() = default;
+  virtual bool is_open(SessionNum session) const = 0;
+  virtual bool has_unacknowledged_pushes(SessionNum session) const = 0;
+};
+
+// The writes that must be applied before this code runs, or why it cannot run on these tables.
+Result<Bytes> deployment_writes(const store::Tree& applied, Definition definition,
+                                const Limits& limits);
 
 class Evaluator {
  public:
+  struct Conditions {
+    Mono now{};
+    Clocks clocks{};
+    WorkerState::Phase worker = WorkerState::Phase::idle;
+    bool has_disk_space = true;  // otherwise timers and hooks wait
+  };
   struct Effects {
     std::vector<rsm::Transaction> proposals;
     std::optional<BatchJob> batch;
-    std::vector<rsm::Command> lookup;  // which of these does the log already know?
+    std::vector<rsm::Command> lookup;  // for rsm::forecast_runs()
     std::string failure;               // of the latest call that failed
   };
 
   // Requires: every entry of earlier terms is applied in `tables`.
-  Evaluator(ServiceNum service, Pinned tables, const Limits& limits)
-      : service_(service), limits_(limits), tables_(std::move(tables)), summary_(tables_->tree()) {}
+  Evaluator(ServiceNum service, Pinned tables, const Limits& limits, const SessionView& sessions);
 
   // Without code, calls wait. With `why_none` they fail for that reason instead.
-  void set_code(std::shared_ptr<Code> code, std::string why_none = {});
-  // `may_be_known`: it may have been sent before.
-  void submit(Request request, bool may_be_known, Mono now);
-  void looked_up(const std::vector<bool>& is_known);
+  void set_code(const std::shared_ptr<Code>& code, std::string why_none = {});
+  void submit(Request request);
+  void session_ended(SessionNum session);  // drops its waiting commands
+  void looked_up(const std::vector<bool>& will_run);
   void batch_done(BatchResult&& done, Mono now);
   // Returns the command, if the log has answered it.
   std::optional<Request> transaction_ended(const rsm::TransactionEnded& ended, Mono now);
   // Must follow the transactions that it includes, before the next step.
   void set_tables(Pinned tables);
 
-  Effects step(Mono now, Clocks clocks);
+  Effects step(const Conditions& conditions);
   Mono next() const { return next_; }
   std::vector<Request> take_unanswered();  // the service was dropped
 
  private:
+  // The flow of a command is its session's number.
+  static constexpr FlowId kSchemaFlow = UINT64_MAX, kTimerFlow = kSchemaFlow - 1,
+                          kHookFlow = kSchemaFlow - 2;
+
   enum class Phase : uint8_t {
     open,      // the worker's overlay has exactly the proposed transactions
     draining,  // the overlay is gone or outdated, so nothing runs until all proposals are applied
     broken     // likewise, and what is proposed or running has read a write that was not accepted
   };
-  enum class Known : uint8_t { unchecked, checking, no, yes };
+  enum class BatchStage : uint8_t { none, looking_up, ready, running };
   struct Item {
-    Request request;  // of a task: no session, and the key of its row as the payload
-    Known known = Known::no;
+    FlowId flow = 0;
+    Request request{};  // of a task: no session, and the key of its row as the payload
+    rsm::Transaction::Result result = rsm::Transaction::Result::replied;  // expected or proposed
     uint8_t crashes = 0;
     Bytes failure{};
-    uint64_t bytes = 0;  // of its proposal
+    uint64_t proposed_bytes = 0;
 
-    bool is_task() const { return !request.command.session; }
+    SessionNum session() const { return request.command.session; }
+    size_t payload_bytes() const { return request.command.payload.size(); }
+    bool runs() const { return result != rsm::Transaction::Result::not_run; }
+    bool is_task() const { return !session(); }
     bool is_tool() const { return is_tool_call(request.command.payload.view()); }
+  };
+  // The call whose pushes did not fit. It runs next, while `full_sessions_` is still true.
+  struct PushRetry {
+    FlowId flow = 0;
+    uint32_t attempts = 0;
   };
 
   void check_invariants() const;
-  void reopen();
-  void queue_tasks(Mono now, Clocks clocks);
-  void queue_hooks();
-  void add_task(size_t place, const std::string& key);
-  void drop_waiting_tasks(size_t from);
-  void start_lookup();
-  void start_batch(Clocks clocks);
-  void run_tool();
-  void mark_repeated_keys(size_t end);
-  void fail_waiting(const std::string& reason);
-  void propose(CallResult&& result);
   void worker_lost(const BatchResult& lost, Mono now);
+  void end_batch(size_t proposed);
+  void put_back(Item&& item);
+  void propose(Item&& item, CallResult&& result);
+  void note_answer(const Item& item, const rsm::TransactionEnded& ended);
+
+  void reopen(Mono now);
+  void queue_tasks(const Conditions& conditions);
+  void fail_waiting(const std::string& reason);
+  void choose_batch(const Conditions& conditions);
+  bool can_run_methods(const Conditions& conditions) const;
+  bool needs_lookup(const Item& item) const;
+  void start_lookup();
+  void start_batch(const Conditions& conditions);
+  void run_tool();
 
   const ServiceNum service_;
   const Limits limits_;
+  const SessionView& sessions_;
   Pinned tables_;
-  TaskSummary summary_;  // of `tables_`; every event-loop iteration steps every service
+  TaskFeed tasks_;
   std::shared_ptr<Code> code_;
   std::string why_no_code_;
 
   Phase phase_ = Phase::draining;
-  std::deque<Item> items_;
-  size_t proposed_ = 0, running_ = 0;
-  size_t to_ignore_ = 0;  // proposals that the log will ignore; their calls are waiting again
+  FairQueue<Item> waiting_;
+  std::vector<Item> batch_;
+  BatchStage stage_ = BatchStage::none;
+  Mono running_since_;
+  std::deque<Item> proposed_;
+  size_t undecided_ = 0;  // the transactions that the log has yet to report
   uint64_t proposed_bytes_ = 0;
   uint64_t next_number_ = 0;
-  Mono batch_since_;
+  // How many calls may be running or proposed. It grows with each accepted transaction and restarts
+  // at 1 when work is discarded, so no more work is discarded than was accepted before.
+  size_t window_;
 
-  bool has_unchecked_ = false, is_looking_up_ = false;
-  size_t tasks_ = 0;       // in the queue
-  std::string last_hook_;  // the key of the last one that was queued
-  Mono tasks_paused_until_;
-  std::map<SessionNum, Mono> full_sessions_;  // and since when
+  // The last id that the log has refused for a session's full reply cache. Its commands up to that
+  // one run one at a time, because each reply may fill the cache again.
+  std::map<SessionNum, RequestId> refused_up_to_;
+  std::map<SessionNum, Mono> full_sessions_;  // pushes to them are refused until then
+  std::optional<PushRetry> push_retry_;
   Mono next_ = Mono::never();
   Effects effects_;
 };

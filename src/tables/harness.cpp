@@ -97,10 +97,10 @@ Status Harness::run_hook(SessionNum session, const std::string& caller, store::T
 CallResult Harness::run_method(const Batch& batch) {
   if (code_ == nullptr)
     return runtime_->run(batch, tables_->tree(), [](size_t) { return true; }).at(0);
-  BatchJob job{BatchJob::Role::commands, code_, tables_->pin(), batch};
+  BatchJob job{kCommandWorker, code_, tables_->pin(), batch};
   job.batch.root = job.tables->root;
   job.batch.segments = job.tables->segments;
-  BatchResult done = worker_.run(job).value();
+  BatchResult done = worker_.run(job);
   return done.loss == BatchResult::Loss::none ? std::move(done.results.at(0))
                                               : failed_call(done.reason);
 }

@@ -55,6 +55,12 @@ std::string Task::label() const {
          " hook of session " + std::to_string(session);
 }
 
+Task hook_of(const store::Row& row) {
+  return {.kind = static_cast<store::TaskKind>(row.key.back()),
+          .name = std::string(row.value),
+          .session = store::number_in(row.key.substr(store::kSpaceBytes + 8, 8))};
+}
+
 uint64_t count_rows(const Overlay& tables, Space space) {
   return store::number_in(tables.get(count_key(space)).value_or(""));
 }
@@ -92,8 +98,7 @@ std::optional<Task> take_task(Overlay* tables, std::string_view key) {
   const Overlay::Value value = tables->get(key);
   if (!value) return std::nullopt;
   if (key.starts_with(store::key_in(Space::hooks))) {
-    Task task{static_cast<store::TaskKind>(key.back()), std::string(*value),
-              store::number_in(key.substr(store::kSpaceBytes + 8, 8))};
+    Task task = hook_of({key, *value});
     tables->set(key, std::nullopt);
     // A start hook that is still failing must not run after the end hook has cleaned up.
     if (task.kind == store::TaskKind::session_end)

@@ -27,6 +27,8 @@ struct Task {
   std::string label() const;  // for messages
 };
 
+Task hook_of(const store::Row& row);  // of the space `hooks`
+
 // The rows of a space. Its count is a row too.
 uint64_t count_rows(const Overlay& tables, store::Space space);
 void add_to_count(Overlay* tables, store::Space space, int change);

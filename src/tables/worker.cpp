@@ -3,11 +3,11 @@
 
 namespace raftcs::tables {
 
-std::optional<BatchResult> WorkerSlot::run(const BatchJob& job,
-                                           const std::function<BatchResult(Worker&)>& run_batch) {
+BatchResult WorkerSlot::run(const BatchJob& job,
+                            const std::function<BatchResult(Worker&)>& run_batch) {
   if (job.code != code_) worker_.reset();
   code_ = job.code;
-  if (code_ == nullptr) return std::nullopt;
+  if (code_ == nullptr) return {};
   BatchResult result;
   if (worker_ == nullptr) {
     Result<std::unique_ptr<Worker>> started = code_->start_worker();
@@ -16,7 +16,7 @@ std::optional<BatchResult> WorkerSlot::run(const BatchJob& job,
     else
       result = {{}, BatchResult::Loss::no_start, started.status().text()};
   }
-  if (job.batch.calls.empty()) return std::nullopt;
+  if (job.batch.calls.empty()) return result;
   if (worker_ != nullptr)
     result = run_batch ? run_batch(*worker_) : worker_->run(job.batch, job.tables);
   if (result.loss != BatchResult::Loss::none) worker_.reset();

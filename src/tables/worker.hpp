@@ -29,6 +29,8 @@ class Worker {
   virtual ~Worker() = default;  // kills its process, if it has one
   // After a loss the worker is of no further use.
   virtual BatchResult run(const Batch& batch, const Pinned& tables) = 0;
+  // [another thread, during run()] The place in its batch of the call that is running.
+  virtual std::optional<size_t> current_call() const { return std::nullopt; }
 };
 
 class CallerCode;
@@ -42,22 +44,29 @@ class Code {
   Definition definition;                    // not bound
   std::string label;                        // its file and version, for messages
   std::shared_ptr<CallerCode> for_callers;  // null if only workers may run it
+  bool allows_concurrent_queries = true;
 };
+
+// A service's workers on one member. All from kFirstQueryWorker on run queries.
+using WorkerId = uint32_t;
+constexpr WorkerId kCommandWorker = 0, kFirstQueryWorker = 1;
+
+// A call that loses its worker is also charged this time, for starting the next one.
+constexpr DurationNs kWorkerRestartNs = 100 * kNsPerMs;
 
 struct BatchJob {
-  enum class Role : uint8_t { commands, queries };
-  Role role = Role::commands;
-  std::shared_ptr<Code> code;
+  WorkerId worker = kCommandWorker;
+  std::shared_ptr<Code> code;  // null stops the worker
   Pinned tables{};
-  Batch batch{};  // without calls, it only replaces the worker, and has no result
+  Batch batch{};  // without calls, the job only starts the worker
 };
 
-// Keeps one worker of the latest code, for one role.
+// Keeps one worker of the latest code.
 class WorkerSlot {
  public:
   // `run_batch`, if given, is called in the place of Worker::run().
-  std::optional<BatchResult> run(const BatchJob& job,
-                                 const std::function<BatchResult(Worker&)>& run_batch = nullptr);
+  BatchResult run(const BatchJob& job,
+                  const std::function<BatchResult(Worker&)>& run_batch = nullptr);
 
  private:
   std::shared_ptr<Code> code_;

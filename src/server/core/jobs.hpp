@@ -74,6 +74,7 @@ struct QueryItem {
   uint64_t epoch = 0;      // of the decoupled replica that ran it (service_jobs.hpp)
   uint8_t failures = 0;    // weighs the instances that were lost while it ran
   uint64_t status_token = 0;  // not 0: no client has sent it (services/status_queries.hpp)
+  ServiceNum budget{};        // whose admission budget pays for it; 0: the shared one
 };
 struct ApplyEntries {
   std::vector<raft::Entry> entries;
@@ -136,7 +137,7 @@ struct ApplyFindOffers {  // of plugins: which versions are here? Likewise
   uint64_t token = 0;
   std::vector<std::string> types;
 };
-struct ApplyLookup {  // which of these commands to a table service are duplicates?
+struct ApplyLookup {  // which of these commands to a table service would run?
   ServiceNum service;
   uint64_t epoch = 0;
   std::vector<rsm::Command> commands;
@@ -149,7 +150,7 @@ using ApplyJob = std::variant<ApplyEntries, ApplyRestore, ApplyQueries, ApplyFet
 struct LookedUp {
   ServiceNum service;
   uint64_t epoch = 0;
-  std::vector<bool> is_known;
+  std::vector<bool> will_run;
 };
 struct HashFound {
   NodeId asker;
@@ -252,6 +253,7 @@ struct ApplyDone {
   Status halted;              // not OK: the lane stands at an entry it cannot apply, and why
   uint64_t result_bytes = 0;  // about what the answers and pushes in here take
   Index applied;
+  LogTime applied_time;
   uint64_t state_hash = 0;                // at `applied`
   LogTime next_timer = LogTime::never();  // what the state machines want of time ...
   bool wants_presence = false;            // ... and of sessions, at `applied`

@@ -64,6 +64,7 @@ template <>
 struct FieldsOf<Node> {
   View view;
   Index applied;
+  LogTime applied_time;  // of that entry
   rsm::NamesInfo names;  // statistics of the stored idempotency keys
   bool finished = false;
 };

@@ -177,6 +177,7 @@ struct NodeState {
   // node_fields.hpp describes these and names their owners.
   const View& view = fields_.view;
   const Index& applied = fields_.applied;
+  const LogTime& applied_time = fields_.applied_time;
   const rsm::NamesInfo& names = fields_.names;
   const bool& finished = fields_.finished;
   const Place& own = fields_.own;

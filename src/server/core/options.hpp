@@ -56,6 +56,7 @@ struct Options {
   std::string plugins_dir;  // empty: no plugins
   DurationNs query_timeout_ns = 60 * kNsPerSecond;  // limits a concurrent query
   uint64_t files_memory_bytes = 64 << 20;           // memory for one service's changed pages
+  uint32_t query_workers_max = 4;                   // of each table service
   isolated::Options isolated;                       // which plugins run out of process
   std::string cluster_name = "raftcs";              // part of a new cluster's identity
   std::vector<ClusterMember> cluster;  // empty in a new directory means a one-node cluster

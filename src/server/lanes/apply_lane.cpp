@@ -112,6 +112,7 @@ void ApplyLane::run(std::vector<ApplyJob>* jobs, ApplyDone* out) {
   erase_front(jobs, at);
   if (watch_) watch_->run_ends();
   out->applied = machine_.applied();
+  out->applied_time = machine_.time();
   out->state_hash = whole_hash_;
   out->next_timer = machine_.next_timer();
   out->wants_presence = machine_.wants_presence();
@@ -143,9 +144,7 @@ Status ApplyLane::run_one(ApplyJob& job, ApplyDone* out) {
   } else if (auto* measured = std::get_if<ApplyMeasure>(&job)) {
     measure(*measured, out);
   } else if (auto* lookup = std::get_if<ApplyLookup>(&job)) {
-    LookedUp& found = out->looked_up.emplace_back(LookedUp{lookup->service, lookup->epoch, {}});
-    for (const rsm::Command& each : lookup->commands)
-      found.is_known.push_back(machine_.knows(each));
+    out->looked_up.push_back({lookup->service, lookup->epoch, machine_.forecast(lookup->commands)});
   } else if (auto* hash = std::get_if<ApplyHash>(&job)) {
     if (auto found = hash_at(hash->index)) out->hashes.push_back({hash->asker, *found});
   }

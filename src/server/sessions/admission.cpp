@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "server/sessions/service_budgets.hpp"
+
 namespace raftcs::server {
 namespace {
 
@@ -126,7 +128,13 @@ Meter::Limits meter_limits(const Admission::Limits& limits) {
 }  // namespace
 
 Admission::Admission(const Limits& limits)
-    : limits_(limits), commands_(meter_limits(limits)), queries_(meter_limits(limits)) {}
+    : limits_(limits),
+      commands_(meter_limits(limits)),
+      queries_(meter_limits(limits)),
+      service_commands_(std::make_unique<ServiceBudgets>(meter_limits(limits))),
+      service_queries_(std::make_unique<ServiceBudgets>(meter_limits(limits))) {}
+
+Admission::~Admission() = default;
 
 Decision Admission::check(const Meter& meter, uint64_t mine, size_t active, uint64_t cost) {
   const uint64_t budget = meter.budget();
@@ -142,22 +150,29 @@ Decision Admission::check(const Meter& meter, uint64_t mine, size_t active, uint
   return {};
 }
 
-Decision Admission::command(Asker who, uint32_t open, uint64_t bytes, Mono now) {
+Decision Admission::command(Asker who, uint32_t open, uint64_t bytes, Mono now,
+                            ServiceNum service) {
   const uint64_t cost = bytes + kCostPerOperation;
   Load& load = loads_[who];
   Decision d;
   if (open >= limits_.requests_per_session_max) {
     d = {Verdict::window, commands_.retry_after_ms()};
-  } else if (d = check(commands_, load.commands, commands_active_, cost); d.accepted()) {
+  } else if (d = service ? service_commands_->check(service, who, cost, now)
+                         : check(commands_, load.commands, commands_active_, cost);
+             d.accepted()) {
     const DurationNs wait = load.command_rate.wait(limits_.commands_per_second, now);
     if (wait > 0) d = {Verdict::rate, ms_of(wait)};
   }
   ++command_counts_[static_cast<size_t>(d.verdict)];
   if (!d.accepted()) {
-    if (d.verdict != Verdict::rate) commands_.refused(cost, now);
+    if (d.verdict != Verdict::rate && !service) commands_.refused(cost, now);
     return d;
   }
   load.command_rate.take(limits_.commands_per_second, now);
+  if (service) {
+    service_commands_->add(service, who, cost);
+    return d;
+  }
   if (load.commands == 0) ++commands_active_;
   load.commands += cost;
   commands_.accepted(cost);
@@ -208,47 +223,55 @@ void Admission::applied(const Bill& bill, Mono now) {
   }
 }
 
-void Admission::defer(uint64_t bytes) {
-  --bill_.commands;
-  if ((bill_.items.back().second -= bytes + kCostPerOperation) == 0) bill_.items.pop_back();
+void Admission::settle(ServiceNum service, Asker who, uint64_t bytes, Mono since, Mono now) {
+  service_commands_->done(service, who, bytes + kCostPerOperation, since, now);
 }
 
-void Admission::settle(Asker who, uint64_t bytes, Mono since, Mono now) {
-  commands_.done(bytes + kCostPerOperation, since, now);
-  release(who, &Load::commands, commands_active_, bytes + kCostPerOperation, now);
+void Admission::move(Asker who, ServiceNum from, ServiceNum to) {
+  const uint64_t cost = service_commands_->cancel(from, who);
+  if (to) service_commands_->add(to, who, cost);
 }
 
 void Admission::lost() {
+  service_commands_->clear();
   bill_ = {};
   commands_.clear();
   commands_active_ = 0;
   for (auto& [who, load] : loads_) load.commands = 0;
 }
 
-Decision Admission::query(Asker who, uint64_t bytes, Mono now) {
+Decision Admission::query(Asker who, uint64_t bytes, Mono now, ServiceNum service) {
   const uint64_t cost = bytes + kCostPerOperation;
   Load& load = loads_[who];
-  Decision d = check(queries_, load.queries, queries_active_, cost);
+  Decision d = service ? service_queries_->check(service, who, cost, now)
+                       : check(queries_, load.queries, queries_active_, cost);
   if (d.accepted()) {
     const DurationNs wait = load.query_rate.wait(limits_.queries_per_second, now);
     if (wait > 0) d = {Verdict::rate, ms_of(wait)};
   }
   ++query_counts_[static_cast<size_t>(d.verdict)];
   if (!d.accepted()) {
-    if (d.verdict != Verdict::rate) queries_.refused(cost, now);
+    if (d.verdict != Verdict::rate && !service) queries_.refused(cost, now);
     return d;
   }
   load.query_rate.take(limits_.queries_per_second, now);
+  if (service) {
+    service_queries_->add(service, who, cost);
+    return d;
+  }
   if (load.queries == 0) ++queries_active_;
   load.queries += cost;
   queries_.accepted(cost);
   return d;
 }
 
-void Admission::answered(Asker who, uint64_t bytes, Mono since, Mono now) {
+void Admission::answered(Asker who, uint64_t bytes, Mono since, Mono now, ServiceNum service) {
   const uint64_t cost = bytes + kCostPerOperation;
-  queries_.done(cost, since, now);
-  release(who, &Load::queries, queries_active_, cost, now);
+  if (service)
+    service_queries_->done(service, who, cost, since, now);
+  else
+    queries_.done(cost, since, now);
+  release(who, &Load::queries, queries_active_, service ? 0 : cost, now);
 }
 
 Decision Admission::session(size_t pending, Mono now) {

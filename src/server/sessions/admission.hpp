@@ -20,6 +20,7 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <unordered_map>
 #include <vector>
 
@@ -84,6 +85,8 @@ class Meter {
   DurationNs longest_ = 0;  // from acceptance to end, in this window
 };
 
+class ServiceBudgets;
+
 class Admission {
  public:
   struct Limits {
@@ -109,20 +112,23 @@ class Admission {
   using Counts = std::array<uint64_t, kVerdicts>;
 
   explicit Admission(const Limits& limits);
+  ~Admission();
 
   // Counted as in flight when accepted. `open`: requests of the session without an answer.
-  Decision command(Asker who, uint32_t open, uint64_t bytes, Mono now);
+  // With `service`, that service's budget pays until settle(), and the command joins no bill.
+  Decision command(Asker who, uint32_t open, uint64_t bytes, Mono now, ServiceNum service = {});
   // One that must not overtake another: refused for the same reason.
   Decision behind(Verdict verdict, uint64_t bytes, Mono now);
   Bill take_bill();  // of the commands since the last one
   void applied(const Bill& bill, Mono now);
-  // The command that was accepted last does not join the next entry. settle() accounts for it.
-  void defer(uint64_t bytes);
-  void settle(Asker who, uint64_t bytes, Mono since, Mono now);
+  void settle(ServiceNum service, Asker who, uint64_t bytes, Mono since, Mono now);
+  // All commands of `who` now wait for another service. 0: they are dropped.
+  void move(Asker who, ServiceNum from, ServiceNum to);
   void lost();  // leadership: no accepted command will end here
 
-  Decision query(Asker who, uint64_t bytes, Mono now);
-  void answered(Asker who, uint64_t bytes, Mono since, Mono now);  // an accepted query has ended
+  Decision query(Asker who, uint64_t bytes, Mono now, ServiceNum service = {});
+  // An accepted query has ended.
+  void answered(Asker who, uint64_t bytes, Mono since, Mono now, ServiceNum service = {});
   // Queries on their callers' threads need no admission, because nothing of them waits here.
   void count_queries(uint64_t count) {
     query_counts_[static_cast<size_t>(Verdict::accepted)] += count;
@@ -133,23 +139,27 @@ class Admission {
 
   const Meter& commands() const { return commands_; }
   const Meter& queries() const { return queries_; }
+  const ServiceBudgets& service_commands() const { return *service_commands_; }
+  const ServiceBudgets& service_queries() const { return *service_queries_; }
   const Counts& command_counts() const { return command_counts_; }
   const Counts& query_counts() const { return query_counts_; }
   const Counts& session_counts() const { return session_counts_; }
   size_t active() const { return commands_active_; }
   size_t askers() const { return loads_.size(); }
 
+  static Decision check(const Meter& meter, uint64_t mine, size_t active, uint64_t cost);
+
  private:
   struct Load {
     uint64_t commands = 0, queries = 0;  // cost in flight
     RateLimit command_rate, query_rate;
   };
-  static Decision check(const Meter& meter, uint64_t mine, size_t active, uint64_t cost);
   void release(Asker who, uint64_t Load::*part, size_t& active, uint64_t cost, Mono now);
   void sweep(Mono now);
 
   Limits limits_;
   Meter commands_, queries_;
+  std::unique_ptr<ServiceBudgets> service_commands_, service_queries_;
   size_t commands_active_ = 0, queries_active_ = 0;  // askers with any in flight
   std::unordered_map<Asker, Load> loads_;
   RateLimit session_rate_;

@@ -3,11 +3,14 @@
 // The client receives rejections in order and resends rejected commands in id order. Commands sent
 // meanwhile must wait. The client may also silently abandon a command. That is inferred when it
 // resends a later command that was rejected after the missing one: it must have seen both
-// rejections.
+// rejections. An id below the client's lowest pending one is abandoned too.
+//
+// This covers the leader's rejections. Those of the log are covered by rsm/refused_range.hpp.
 //
 // Threads: none.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <memory>
@@ -21,8 +24,10 @@ constexpr size_t kRefusedMax = 65'536;  // per session; more than any client has
 class RequestOrder {
  public:
   // Returns false if the command must be rejected. The caller must then call refused().
-  bool lets(RequestId id) {
+  bool lets(RequestId id, RequestId lowest_pending) {
     if (refused_ == nullptr) return true;
+    refused_->erase(refused_->begin(), refused_->lower_bound(std::min(id, lowest_pending)));
+    if (refused_->empty()) return true;
     const auto before = refused_->find(id);
     const uint64_t made = before == refused_->end() ? 0 : before->second;
     while (refused_->begin()->first < id && refused_->begin()->second < made)

@@ -94,9 +94,8 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
     clients_.send(c, wire::RequestError{m.channel, m.id, status, retry_after_ms, text});
   };
   const auto not_now = [&](const Decision& why) {
-    refuse(RAFTCS_ERR_BUSY, why.retry_after_ms, busy_reason(why));
-    s.order.refused(m.id);
-    s.refused_for = why.verdict;
+    refuse_for_now(c, s, {m.channel, m.id, RAFTCS_ERR_BUSY, why.retry_after_ms, busy_reason(why)},
+                   why.verdict);
   };
   if (m.payload.size() > node_.options.payload_bytes_max) {
     ++node_.counters.too_large;
@@ -105,7 +104,16 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   if (name != nullptr)
     if (const Status knows = check_name(*name); !knows.is_ok())
       return refuse(knows.code(), 0, knows.text());
-  if (!s.order.lets(m.id))
+  const bool is_new = m.id > s.highest_request;  // a retry skips some checks: its reply exists
+  const bool has_space = !is_new || node_.majority_has_space(now);
+  const auto no_space = [&] {  // a client resends the command if an earlier attempt is in doubt
+    ++node_.counters.no_space;
+    refuse_for_now(c, s, {m.channel, m.id, RAFTCS_ERR_NO_SPACE, 0, kNoSpaceText},
+                   Verdict::accepted);
+  };
+  const bool is_next = s.order.lets(m.id, m.lowest_pending);
+  if (!is_next && !has_space) return no_space();
+  if (!is_next)
     return not_now(s.refused_for == Verdict::accepted
                        ? Decision{Verdict::accepted, kRetrySoonMs}
                        : admission_.behind(s.refused_for, m.payload.size(), now));
@@ -117,7 +125,6 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   if (service == node_.services.end() && !node_.services_changed)
     return refuse(RAFTCS_ERR_NOT_FOUND, 0, no_service(m.service));
   const ServiceNum num = service == node_.services.end() ? ServiceNum() : service->second.num;
-  const bool is_new = m.id > s.highest_request;  // a retry skips the next checks: its reply exists
   // If a service lags, the log may declare it stalled and reject the command permanently.
   if (is_new && node_.catching_up.contains(num)) return not_now({Verdict::accepted, kRetrySoonMs});
   if (is_new && now < node_.paused_until && num && !service->second.tables &&
@@ -127,21 +134,22 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
     return refuse(RAFTCS_ERR_PLUGIN_FAILED, 0, kBacklogFullText);
   if (is_new && node_.throttled.contains(num) && now - s.last_command < kSeldomNs)
     return not_now({Verdict::accepted, kRetrySoonMs});
-  if (is_new && !node_.majority_has_space(now)) {
-    ++node_.counters.no_space;
-    return refuse(RAFTCS_ERR_NO_SPACE, 0, kNoSpaceText);
-  }
+  if (!has_space) return no_space();
+  ServiceNum waits_for = s.waits_for;
+  if (!waits_for && num && service->second.tables) waits_for = num;
   const Decision admitted =
-      admission_.command(Admission::asker(s.num), s.inflight, m.payload.size(), now);
+      admission_.command(Admission::asker(s.num), s.inflight, m.payload.size(), now, waits_for);
   if (!admitted.accepted()) return not_now(admitted);
   s.order.accepted(m.id);
   ++s.inflight;
   s.pending.add(m.id, {num, now, MethodName(method_of(m.payload.view()))});
-  s.last_logged = s.last_command = now;
-  if (s.has_table_commands || (num && service->second.tables)) {
-    admission_.defer(m.payload.size());
-    return to_tables(s, {s.num, m.id, m.lowest_pending, num, m.payload, name}, !is_new);
+  s.last_command = now;
+  if (waits_for) {  // it may reach the log much later, so it is no sign of life there
+    const bool may_be_known = !is_new || m.id <= s.highest_evaluated;
+    s.highest_evaluated = std::max(s.highest_evaluated, m.id);
+    return to_tables(s, {s.num, m.id, m.lowest_pending, num, m.payload, name}, may_be_known);
   }
+  s.last_logged = now;
   if (name == nullptr)
     proposals_.add_command(s.num, m, num);
   else
@@ -155,11 +163,17 @@ std::optional<bool> Requests::is_subscription(Connection& c, Session& s, const w
   else if (!node_.is_creating_service(m.service))
     verdict = false;
   if (verdict) return verdict;
-  clients_.send(c, wire::RequestError{m.channel, m.id, RAFTCS_ERR_BUSY, kRetrySoonMs,
-                                      "the service is starting"});
-  s.order.refused(m.id);
-  s.refused_for = Verdict::accepted;
+  refuse_for_now(c, s, {m.channel, m.id, RAFTCS_ERR_BUSY, kRetrySoonMs, "the service is starting"},
+                 Verdict::accepted);
   return std::nullopt;
+}
+
+// Every refusal of the leader after which a client may resend the command must pass through here.
+void Requests::refuse_for_now(Connection& c, Session& s, const wire::RequestError& error,
+                              Verdict why) {
+  clients_.send(c, error);
+  s.order.refused(error.id);
+  s.refused_for = why;
 }
 
 const char* Requests::busy_reason(const Decision& decision) const {
@@ -212,7 +226,9 @@ void Requests::query(Connection& c, const wire::Query& m, Mono now) {
     ++node_.counters.too_large;
     return refuse(item, RAFTCS_ERR_TOO_LARGE, 0, too_large(m.payload.size()));
   }
-  const Decision admitted = admission_.query(asker_of(item), m.payload.size(), now);
+  if (service != node_.services.end() && (service->second.tables || service->second.apart))
+    item.budget = service->second.num;
+  const Decision admitted = admission_.query(asker_of(item), m.payload.size(), now, item.budget);
   if (!admitted.accepted()) return refuse(item, RAFTCS_ERR_BUSY, admitted.retry_after_ms);
   item.since = now;
   if (asks_leader) return ask_leader(std::move(item), m.service, now);
@@ -517,7 +533,7 @@ void Requests::answer_queries(std::vector<QueryDone>& queries) {
 }
 
 void Requests::settle(const QueryItem& item) {
-  admission_.answered(asker_of(item), item.payload.size(), item.since, node_.now);
+  admission_.answered(asker_of(item), item.payload.size(), item.since, node_.now, item.budget);
 }
 
 void Requests::refuse_accepted(const QueryItem& item, raftcs_status_t status,

@@ -62,6 +62,8 @@ class Requests {
 
   // Linearizable queries wait for a read round.
   bool want_round() const { return !reads_.empty() || next_ticket_ != 0; }
+  const std::vector<QueryItem>& next_reads() const { return reads_; }
+  bool has_next_ticket() const { return next_ticket_ != 0; }
   void round_begins(uint64_t token);
   void round_ready(uint64_t token, Index index);
   void round_failed(uint64_t token);
@@ -84,6 +86,7 @@ class Requests {
     std::vector<QueryItem> items;
     uint64_t ticket = 0;
   };
+  void refuse_for_now(Connection& c, Session& s, const wire::RequestError& error, Verdict why);
   bool is_fresh_enough(const wire::Query& m) const;
   void ask_leader(QueryItem&& item, const std::string& service, Mono now);
   bool knows_services() const;

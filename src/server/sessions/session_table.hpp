@@ -25,7 +25,8 @@ struct Session {
   uint64_t timeout_ms = 0;
   std::string key_name;  // the key that opened the session; empty without authentication
   RequestId highest_request;
-  PendingCalls pending;  // admitted by this leader
+  RequestId highest_evaluated;  // of its commands that this node has passed to table services
+  PendingCalls pending;         // admitted by this leader
 
   bool bound = false;
   net::ConnId conn = 0;
@@ -35,8 +36,8 @@ struct Session {
   uint32_t inflight = 0;  // requests accepted and not answered on this binding
   RequestOrder order;     // the rejected commands on this binding
   Verdict refused_for = Verdict::accepted;  // last rejection; `accepted`: the service was not ready
-  bool has_table_commands = false;          // some are unanswered, so later commands wait
-  bool closing = false;                     // closing was proposed on this binding
+  ServiceNum waits_for;  // the table service that has its unanswered commands; later ones wait
+  bool closing = false;  // closing was proposed on this binding
 
   struct Delivery {
     PushId last;   // the session's highest push id; no client can have a higher one

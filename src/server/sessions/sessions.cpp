@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/earliest.hpp"
+#include "server/sessions/service_budgets.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -47,10 +48,10 @@ Mono Sessions::next() const {
 SessionFacts Sessions::facts() const {
   SessionFacts facts;
   facts.sessions = table.size();
-  facts.commands_inflight = admission.commands().used();
-  facts.commands_budget = admission.commands().budget();
-  facts.queries_inflight = admission.queries().used();
-  facts.queries_budget = admission.queries().budget();
+  facts.commands_inflight = admission.commands().used() + admission.service_commands().used();
+  facts.commands_budget = admission.commands().budget() + admission.service_commands().budget();
+  facts.queries_inflight = admission.queries().used() + admission.service_queries().used();
+  facts.queries_budget = admission.queries().budget() + admission.service_queries().budget();
   facts.commands = admission.command_counts();
   facts.queries = admission.query_counts();
   facts.sessions_opened = admission.session_counts();

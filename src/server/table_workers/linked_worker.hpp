@@ -29,6 +29,7 @@ class LinkedWorker final : public StartingWorker {
 
   Result<tables::Hello> await_hello(const std::function<bool()>& is_wanted) override;
   tables::BatchResult run(const tables::Batch& batch, const tables::Pinned& applied) override;
+  std::optional<size_t> current_call() const override { return running_call(*progress_); }
 
  private:
   LinkedWorker(const WorkerSetup& setup, int socket);

@@ -163,6 +163,7 @@ Result<std::shared_ptr<LoadedCode>> load_embedded_code(const WorkerSetup& setup,
   const auto code = std::make_shared<EmbeddedCode>(setup, type, version, notes);
   RCS_TRY(code->load("the code in the node's process"));
   code->for_callers = tables::CallerCode::of(type);
+  code->allows_concurrent_queries = code->for_callers != nullptr;
   return std::shared_ptr<LoadedCode>(code);
 }
 

@@ -4,7 +4,9 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <set>
+#include <system_error>
 
 #include "server/lanes/worker.hpp"
 #include "server/table_workers/loaded_code.hpp"
@@ -18,6 +20,11 @@ constexpr int kWatchFileMs = 200;
 constexpr DurationNs kReloadFirstNs = 2 * kNsPerSecond, kReloadMaxNs = 60 * kNsPerSecond;
 // After this time no client is still resending a call from before the restart.
 constexpr DurationNs kCrashNoteNs = 600 * kNsPerSecond, kQueryCrashNoteNs = 30 * kNsPerSecond;
+
+std::string no_thread_text(const std::system_error& error) {
+  return "cannot start a thread: " + error.code().message() +
+         "; raise the node's limit of threads (TasksMax, pids.max or ulimit -u)";
+}
 
 }  // namespace
 
@@ -135,21 +142,53 @@ class TableThreads::Service {
                   [log = environment.log, type](const std::string& line) {
                     log(RAFTCS_LOG_INFO, type + " says: " + line);
                   }},
-                 environment.options.data_dir + "/" + note_prefix_) {
-    loader_.post({true});
+                 environment.options.data_dir + "/" + note_prefix_) {}
+
+  // Returns false if it must be tried again.
+  bool start_loader() {
+    if (loader_) return true;
+    try {
+      loader_.emplace(
+          "rcs-deploy", 0, false, [this](auto* jobs) { open_or_close(jobs); },
+          [this] { return watch(); }, kWatchFileMs);
+    } catch (const std::system_error& error) {
+      const Status status(RAFTCS_ERR_RESOURCE_LIMIT, no_thread_text(error));
+      environment_.report_later({num_, CodeLoaded{.code = nullptr, .status = status}});
+      return false;
+    }
+    loader_->post({true});
+    return true;
   }
 
   void post(RunTables&& run) {
-    (run.job.role == tables::BatchJob::Role::queries ? queries_ : commands_).post(std::move(run));
+    const tables::WorkerId worker = run.job.worker;
+    const char* name = worker == tables::kCommandWorker ? "rcs-commands" : "rcs-queries";
+    try {
+      if (!drivers_.contains(worker)) drivers_.try_emplace(worker, name, driver_callbacks());
+    } catch (const std::system_error& error) {
+      const tables::BatchResult result{.loss = tables::BatchResult::Loss::no_start,
+                                       .reason = no_thread_text(error)};
+      environment_.report_later({num_, TablesRan{run.epoch, worker, result}});
+      return;
+    }
+    drivers_.at(worker).post(std::move(run));
   }
+
+  void probe(tables::WorkerId worker) {
+    WorkerProbed found{.worker = worker};
+    if (drivers_.contains(worker)) found.running_call = drivers_.at(worker).current_call();
+    environment_.report_later({num_, found});
+  }
+
   void close() {
     if (is_cancelled_->exchange(true)) return;
-    loader_.post({false});
-    commands_.close();
-    queries_.close();
+    if (loader_) loader_->post({false});
+    for (auto& [worker, driver] : drivers_) driver.close();
   }
   bool is_closed() const {
-    return is_loader_closed_ && commands_.is_closed() && queries_.is_closed();
+    return (!loader_ || is_loader_closed_) &&
+           std::all_of(drivers_.begin(), drivers_.end(),
+                       [](const auto& each) { return each.second.is_closed(); });
   }
 
  private:
@@ -184,14 +223,8 @@ class TableThreads::Service {
   CodeWatcher watcher_;
   CrashNotes crashes_;
   // Last, so that the threads end first.
-  Worker<char> loader_{"rcs-deploy",
-                       0,
-                       false,
-                       [this](auto* jobs) { open_or_close(jobs); },
-                       [this] { return watch(); },
-                       kWatchFileMs};
-  WorkerDriver commands_{"rcs-commands", driver_callbacks()};
-  WorkerDriver queries_{"rcs-queries", driver_callbacks()};
+  std::optional<Worker<char>> loader_;
+  std::map<tables::WorkerId, WorkerDriver> drivers_;
 };
 
 TableThreads::TableThreads(Environment environment) : environment_(std::move(environment)) {}
@@ -202,13 +235,23 @@ void TableThreads::post(TableJob&& job) {
     services_.at(job.service)->post(std::move(*run));
   } else if (const auto* open = std::get_if<OpenTables>(&job.what)) {
     services_[job.service] = std::make_unique<Service>(environment_, job.service, open->type);
+    start_loaders();
+  } else if (const auto* probe = std::get_if<ProbeWorker>(&job.what)) {
+    services_.at(job.service)->probe(probe->worker);
   } else {
     closing_.push_back(std::move(services_.extract(job.service).mapped()));
     closing_.back()->close();
   }
 }
 
+void TableThreads::start_loaders() {
+  retry_at_ = Mono::never();
+  for (auto& [num, service] : services_)
+    if (!service->start_loader()) retry_at_ = sys::mono_now() + kReloadFirstNs;
+}
+
 void TableThreads::sweep() {
+  if (retry_at_ != Mono::never() && sys::mono_now() >= retry_at_) start_loaders();
   std::erase_if(closing_, [](const auto& service) { return service->is_closed(); });
 }
 

@@ -37,6 +37,11 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
     wake_active(lock);
   }
 
+  std::optional<size_t> current_call() {
+    const std::lock_guard lock(mutex_);
+    return running_ != nullptr ? running_->current_call() : std::nullopt;
+  }
+
   bool is_closed() {
     const std::lock_guard lock(mutex_);
     return phase_ == Phase::closed;
@@ -84,11 +89,11 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
     while (std::optional<RunTables> run = next_job()) {
       callbacks_.before_batch(&run->job.batch);
       bool is_abandoned = false;
-      std::optional<tables::BatchResult> result = slot.run(
+      tables::BatchResult result = slot.run(
           run->job, [&](tables::Worker& worker) { return run_batch(worker, *run, &is_abandoned); });
       if (is_abandoned) return;
       run->job.tables.reset();
-      if (result) callbacks_.report({run->epoch, run->job.role, std::move(*result)});
+      callbacks_.report({run->epoch, run->job.worker, std::move(result)});
     }
     slot = {};
     jobs_.clear();  // post() no longer touches them
@@ -99,22 +104,26 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
 
   tables::BatchResult run_batch(tables::Worker& worker, const RunTables& run, bool* is_abandoned) {
     auto* const embedded = dynamic_cast<EmbeddedWorker*>(&worker);
-    if (embedded == nullptr) return worker.run(run.job.batch, run.job.tables);
     std::unique_lock lock(mutex_);
     try {
-      if (!standby_.joinable()) start_standby(embedded->timeout_ns());
+      if (embedded != nullptr && !standby_.joinable()) start_standby(embedded->timeout_ns());
     } catch (const std::system_error& error) {
       return {{},
               tables::BatchResult::Loss::no_start,
               std::string("cannot start a worker's thread: ") + error.what()};
     }
     // Every call starts within the batch's first slice, so each has at least its whole deadline.
-    watched_ = {embedded, &run, sys::mono_now() + embedded->timeout_ns() + tables::kBatchSliceNs};
+    if (embedded != nullptr)
+      watched_ = {embedded, &run, sys::mono_now() + embedded->timeout_ns() + tables::kBatchSliceNs};
+    running_ = &worker;
     lock.unlock();
     tables::BatchResult result = worker.run(run.job.batch, run.job.tables);
     lock.lock();
-    *is_abandoned = !watched_ || watched_->run != &run;
-    if (!*is_abandoned) watched_.reset();
+    *is_abandoned = running_ != &worker;
+    if (!*is_abandoned) {
+      running_ = nullptr;
+      watched_.reset();
+    }
     return result;
   }
 
@@ -142,9 +151,10 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
         continue;
       }
       const Watched missed = *std::exchange(watched_, std::nullopt);
+      running_ = nullptr;
       active_.detach();
       active_ = std::move(standby_);
-      return TablesRan{missed.run->epoch, missed.run->job.role, missed.worker->abandon()};
+      return TablesRan{missed.run->epoch, missed.run->job.worker, missed.worker->abandon()};
     }
     return std::nullopt;
   }
@@ -157,6 +167,7 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
   Phase phase_ = Phase::open;
   std::deque<RunTables> jobs_;
   bool is_asleep_ = false;  // the active thread waits for a job, and has not been woken
+  const tables::Worker* running_ = nullptr;  // while the active thread is in a batch
   std::optional<Watched> watched_;
   std::thread active_, standby_;
 };
@@ -172,6 +183,7 @@ WorkerDriver::~WorkerDriver() {
 }
 
 void WorkerDriver::post(RunTables&& run) { state_->post(std::move(run)); }
+std::optional<size_t> WorkerDriver::current_call() const { return state_->current_call(); }
 void WorkerDriver::close() { state_->close(); }
 bool WorkerDriver::is_closed() const { return state_->is_closed(); }
 

@@ -1,4 +1,4 @@
-// worker_driver.hpp: the thread that runs the batches of one role of a table service.
+// worker_driver.hpp: the thread that runs the batches of one worker of a table service.
 //
 // A plugin's worker is a process, and the thread waits for it. Embedded code runs on the thread
 // itself, which saves two wake-ups for each batch. A standby thread then watches the deadline. If a
@@ -25,13 +25,15 @@ class WorkerDriver {
     std::function<void(TablesRan&& ran)> report;
   };
 
+  // Throws std::system_error if its thread cannot start.
   WorkerDriver(const char* thread_name, Callbacks callbacks);
   ~WorkerDriver();  // closes, and waits for a running batch at most until its deadline
   WorkerDriver(const WorkerDriver&) = delete;
   WorkerDriver& operator=(const WorkerDriver&) = delete;
 
   void post(RunTables&& run);
-  void close();  // drops the waiting jobs, and stops the worker
+  std::optional<size_t> current_call() const;  // see tables::Worker
+  void close();                                // drops the waiting jobs, and stops the worker
   bool is_closed() const;
 
  private:

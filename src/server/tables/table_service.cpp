@@ -4,12 +4,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "tables/schema.hpp"
+#include "base/check.hpp"
 
 namespace raftcs::server {
 namespace {
-
-using TableRole = tables::BatchJob::Role;
 
 // A leader without code first tries to transfer leadership (members/leader_priority.hpp).
 constexpr DurationNs kTransferPatienceNs = kReportLifetimeNs + 2 * kNsPerSecond;
@@ -23,27 +21,23 @@ tables::Limits table_limits(const Options& o) {
   return limits;
 }
 
-// In place, because g++ 12 warns wrongly about moving the variant.
-template <class What>
-void add_job(NodeState& node, ServiceNum service, What what) {
-  TableJob& job = node.out.tables.emplace_back();
-  job.service = service;
-  job.what.emplace<What>(std::move(what));
-}
-
 }  // namespace
 
-TableService::TableService(NodeState& node, Sessions& sessions, const rsm::ServiceInfo& info,
-                           tables::Pinned applied)
-    : node_(node), sessions_(sessions), service_(info.num), limits_(table_limits(node.options)) {
+TableService::TableService(NodeState& node, Clients& clients, Sessions& sessions,
+                           const rsm::ServiceInfo& info, tables::Pinned applied)
+    : node_(node),
+      sessions_(sessions),
+      service_(info.num),
+      limits_(table_limits(node.options)),
+      queries_(node, clients, sessions, service_, limits_) {
   set_tables(std::move(applied));
-  add_job(node_, service_, OpenTables{info.type});
+  add_table_job(&node_.out.tables, service_, OpenTables{info.type});
 }
 
 std::vector<tables::Request> TableService::close() {
-  add_job(node_, service_, CloseTables{});
+  add_table_job(&node_.out.tables, service_, CloseTables{});
   node_.set_service_fault(Owner<TableService>(), service_, std::nullopt);
-  refuse_queries({RAFTCS_ERR_NOT_FOUND, "the service was dropped"});
+  queries_.close({RAFTCS_ERR_NOT_FOUND, "the service was dropped"});
   return evaluator_ ? evaluator_->take_unanswered() : std::vector<tables::Request>();
 }
 
@@ -59,7 +53,7 @@ tables::Clocks TableService::clocks() const {
 }
 
 void TableService::post(uint64_t epoch, tables::BatchJob&& job) {
-  add_job(node_, service_, RunTables{epoch, std::move(job)});
+  add_table_job(&node_.out.tables, service_, RunTables{epoch, std::move(job)});
 }
 
 // --- tables and code ----------------------------------------------------------------------------
@@ -86,8 +80,7 @@ void TableService::code_loaded(CodeLoaded&& loaded) {
 }
 
 Status TableService::check_schema(const tables::Code& code) const {
-  tables::Definition definition = code.definition;
-  return tables::bind(schema_, &definition)
+  return tables::deployment_writes(tables_->tree(), code.definition, limits_)
       .status()
       .with_context(code.label + " does not fit the stored schema");
 }
@@ -103,7 +96,6 @@ void TableService::choose_code() {
     start_failure_.clear();
     failures_ = {};
     if (code_ != nullptr) node_.log_line(RAFTCS_LOG_INFO, label() + " runs " + code_->label);
-    for (const TableRole role : {TableRole::commands, TableRole::queries}) post(0, {role, code_});
   }
   publish_health();
 }
@@ -148,85 +140,85 @@ void TableService::log_failure(const std::string& reason) {
 }
 
 void TableService::ran(TablesRan&& done) {
-  const bool has_started = done.result.loss != tables::BatchResult::Loss::no_start;
-  if (has_started != start_failure_.empty()) {
-    start_failure_ = has_started ? "" : done.result.reason;
-    publish_health();
-  }
-  if (done.role == TableRole::commands) {
+  if (done.worker == tables::kCommandWorker) {
+    command_worker_.job_done(done.result, node_.now);
     if (evaluator_ && done.epoch == epoch_)
       evaluator_->batch_done(std::move(done.result), node_.now);
-    return;
+  } else {
+    for (const std::string& failure : queries_.ran(std::move(done))) log_failure(failure);
   }
-  std::vector<QueryDone> answers;
-  for (auto& [item, result] : queries_.done(std::move(done.result))) {
-    item.elsewhere = !has_started && !node_.leads();  // a method fails on the leader too
-    rsm::QueryResult answer{{}, result.app_code, result.reply};
-    if (result.has_failed) {
-      answer = {{RAFTCS_ERR_PLUGIN_FAILED, result.reply.str()}, 0, {}};
-      log_failure(answer.status.text());
-    }
-    answers.push_back({std::move(item), std::move(answer), queries_at_});
-  }
-  sessions_.requests.answer_queries(answers);
+  note_start_failure();
+}
+
+void TableService::note_start_failure() {
+  const std::string& failure = command_worker_.start_failure().empty()
+                                   ? queries_.start_failure()
+                                   : command_worker_.start_failure();
+  if (failure == start_failure_) return;
+  start_failure_ = failure;
+  publish_health();
 }
 
 // --- commands -----------------------------------------------------------------------------------
 
+bool TableService::is_open(SessionNum session) const {
+  return sessions_.table.find(session) != nullptr;
+}
+
+bool TableService::has_unacknowledged_pushes(SessionNum session) const {
+  const Session* found = sessions_.table.find(session);
+  return found != nullptr && found->pushes.acked < found->pushes.last;
+}
+
 void TableService::begin_leading() {
-  evaluator_.emplace(service_, tables_, limits_);
+  RCS_CHECK(!evaluator_);
+  evaluator_.emplace(service_, tables_, limits_, static_cast<const SessionView&>(*this));
   ++epoch_;
   next_ = node_.now;
 }
 
 void TableService::looked_up(const LookedUp& done) {
-  if (evaluator_ && done.epoch == epoch_) evaluator_->looked_up(done.is_known);
+  if (evaluator_ && done.epoch == epoch_) evaluator_->looked_up(done.will_run);
 }
 
 void TableService::step_commands() {
   next_ = Mono::never();
-  if (!evaluator_ || !node_.serving()) return;
+  if (command_worker_.change_to(code_, node_.now))
+    post(0, {.worker = tables::kCommandWorker, .code = code_});
+  if (!evaluator_) return;
   const Mono fails_at = fails_calls_at();
   evaluator_->set_code(code_, node_.now >= fails_at ? why_no_code() : "");
-  tables::Evaluator::Effects effects = evaluator_->step(node_.now, clocks());
+  if (!node_.serving()) return;
+  tables::Evaluator::Effects effects =
+      evaluator_->step({.now = node_.now,
+                        .clocks = clocks(),
+                        .worker = command_worker_.phase(),
+                        .has_disk_space = node_.majority_has_space(node_.now)});
   next_ = std::min(evaluator_->next(), fails_at > node_.now ? fails_at : Mono::never());
   for (const rsm::Transaction& transaction : effects.proposals)
     sessions_.proposals.add(transaction);
-  if (effects.batch) post(epoch_, std::move(*effects.batch));
+  if (effects.batch) {
+    command_worker_.begin_batch(node_.now);
+    post(epoch_, std::move(*effects.batch));
+  }
   if (!effects.lookup.empty())
     node_.out.apply.push_back(ApplyLookup{service_, epoch_, std::move(effects.lookup)});
   if (!effects.failure.empty()) log_failure(effects.failure);
 }
 
 Mono TableService::next() const {
-  return evaluator_ && node_.can_take_part() ? next_ : Mono::never();
+  if (!node_.can_take_part()) return Mono::never();
+  return std::min(
+      {evaluator_ ? next_ : Mono::never(), command_worker_.retry_at(), queries_.next()});
 }
 
 // --- queries ------------------------------------------------------------------------------------
 
-void TableService::add_query(QueryItem&& item, Bytes caller) {
-  const SessionNum session = item.session;
-  const Bytes payload = item.payload;
-  queries_.add(std::move(item), session, std::move(caller), payload);
-}
-
 void TableService::step_queries() {
-  if (!queries_.can_start() || is_loading()) return;
-  if (code_ == nullptr)
-    return refuse_queries(
-        {node_.now >= fails_calls_at() ? RAFTCS_ERR_PLUGIN_FAILED : RAFTCS_ERR_BUSY,
-         why_no_code()});
-  queries_at_ = node_.applied;
-  post(0, {TableRole::queries, code_, tables_, queries_.start(*tables_, clocks(), limits_)});
-}
-
-void TableService::refuse_queries(const Status& why) {
-  std::vector<QueryDone> answers;
-  for (QueryItem& item : queries_.take_all()) {
-    item.elsewhere = !node_.leads() && node_.view.leader;
-    answers.push_back({std::move(item), {why, 0, {}}, node_.applied});
-  }
-  sessions_.requests.answer_queries(answers);
+  queries_.step(code_, tables_);
+  if (code_ != nullptr || is_loading() || queries_.empty()) return;
+  const bool is_final = node_.now >= fails_calls_at();
+  queries_.refuse_waiting({is_final ? RAFTCS_ERR_PLUGIN_FAILED : RAFTCS_ERR_BUSY, why_no_code()});
 }
 
 }  // namespace raftcs::server

@@ -12,21 +12,21 @@
 #include "server/core/repeated_logs.hpp"
 #include "server/core/usage_facts.hpp"
 #include "server/sessions/sessions.hpp"
+#include "server/tables/table_queries.hpp"
 #include "tables/evaluator.hpp"
-#include "tables/query_queue.hpp"
 
 namespace raftcs::server {
 
-class TableService {
+class TableService final : private tables::SessionView {
  public:
-  TableService(NodeState& node, Sessions& sessions, const rsm::ServiceInfo& info,
+  TableService(NodeState& node, Clients& clients, Sessions& sessions, const rsm::ServiceInfo& info,
                tables::Pinned applied);
   std::vector<tables::Request> close();  // returns the commands without an answer
 
   void set_tables(tables::Pinned applied);
   void code_loaded(CodeLoaded&& loaded);
   void ran(TablesRan&& done);
-  void add_query(QueryItem&& item, Bytes caller);
+  TableQueries& queries() { return queries_; }
 
   void begin_leading();
   void stop_leading() { evaluator_.reset(); }
@@ -50,12 +50,15 @@ class TableService {
   bool is_loading() const { return newest_ == nullptr && load_status_.is_ok(); }
 
  private:
+  bool is_open(SessionNum session) const override;
+  bool has_unacknowledged_pushes(SessionNum session) const override;
+
   Status check_schema(const tables::Code& code) const;
   void choose_code();
   std::string why_no_code() const;
   Mono fails_calls_at() const;
   void publish_health();
-  void refuse_queries(const Status& why);
+  void note_start_failure();
   void post(uint64_t epoch, tables::BatchJob&& job);
   tables::Clocks clocks() const;
   std::string label() const;
@@ -73,14 +76,14 @@ class TableService {
   std::shared_ptr<tables::Code> newest_;  // the code loaded last; it may not fit the schema
   Status load_status_;                    // the result of the latest load
   Status schema_status_;                  // whether `newest_` fits the schema
-  std::string start_failure_;             // why the latest worker did not start
+  std::string start_failure_;             // as published in health
   Mono without_code_since_;
 
+  tables::WorkerState command_worker_;  // it also runs on followers, ready for a failover
   std::optional<tables::Evaluator> evaluator_;
-  uint64_t epoch_ = 0;  // of the evaluator
+  uint64_t epoch_ = 0;  // of the evaluator; 0 marks the jobs without calls
   Mono next_ = Mono::never();
-  tables::QueryQueue<QueryItem> queries_;
-  Index queries_at_;  // the applied index that the running queries see
+  TableQueries queries_;
   Repeats failures_;
 };
 

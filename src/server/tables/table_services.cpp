@@ -4,10 +4,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.hpp"
+
 namespace raftcs::server {
 
 TableServices::TableServices(NodeState& node, Clients& clients, Sessions& sessions)
-    : node_(node), clients_(clients), sessions_(sessions) {
+    : node_(node), clients_(clients), sessions_(sessions), clock_(node, sessions.proposals) {
   sessions_.requests.to_tables = [this](Session& session, rsm::Command&& call, bool may_be_known) {
     command(session, std::move(call), may_be_known);
   };
@@ -24,7 +26,7 @@ bool TableServices::have_timers() const {
 }
 
 Mono TableServices::next() const {
-  Mono at = Mono::never();
+  Mono at = node_.can_take_part() ? clock_.next() : Mono::never();
   for (const auto& [num, service] : services_) at = std::min(at, service.next());
   if (node_.can_take_part())
     for (const auto& [num, reader] : readers_) at = std::min(at, reader.next());
@@ -35,6 +37,7 @@ Mono TableServices::next() const {
 
 void TableServices::applied(ApplyDone& done) {
   if (services_.empty() && done.tables.empty()) return;
+  for (const rsm::SessionEnded& ended : done.output.sessions_ended) session_ended(ended.num);
   for (const rsm::TransactionEnded& ended : done.output.transactions)
     if (const auto at = services_.find(ended.service); at != services_.end())
       if (tables::Evaluator* evaluator = at->second.evaluator())
@@ -50,7 +53,8 @@ void TableServices::applied(ApplyDone& done) {
       at->second.set_tables(std::move(applied));
     } else if (const auto info = info_of(num); info != node_.services.end()) {
       TableService& service =
-          services_.try_emplace(num, node_, sessions_, info->second, applied).first->second;
+          services_.try_emplace(num, node_, clients_, sessions_, info->second, applied)
+              .first->second;
       if (is_leading_) service.begin_leading();
     }
   }
@@ -75,6 +79,8 @@ void TableServices::done(TableDone&& done) {
   if (at == services_.end()) return;
   if (auto* loaded = std::get_if<CodeLoaded>(&done.what))
     at->second.code_loaded(std::move(*loaded));
+  else if (const auto* probed = std::get_if<WorkerProbed>(&done.what))
+    at->second.queries().probed(*probed);
   else
     at->second.ran(std::move(std::get<TablesRan>(done.what)));
 }
@@ -94,47 +100,69 @@ void TableServices::lost_leadership() {
   is_leading_ = false;
   for (auto& [num, service] : services_) service.stop_leading();
   for (const auto& [num, order] : std::exchange(orders_, {}))
-    if (Session* session = sessions_.table.find(num)) session->has_table_commands = false;
+    if (Session* session = sessions_.table.find(num)) session->waits_for = {};
 }
 
 // --- commands -----------------------------------------------------------------------------------
 
 void TableServices::command(Session& session, rsm::Command&& call, bool may_be_known) {
-  session.has_table_commands = true;
-  orders_[session.num].held.push_back(
-      {{std::move(call), Bytes::copy(session.key_name), node_.now}, may_be_known});
-  release(session.num);
+  SessionOrder& order = orders_[session.num];
+  RCS_CHECK(order.service == session.waits_for);
+  if (!order.service) order.service = session.waits_for = call.service;
+  order.held.push_back({.command = std::move(call),
+                        .caller = Bytes::copy(session.key_name),
+                        .since = node_.now,
+                        .may_be_known = may_be_known});
+  release(session);
 }
 
-void TableServices::release(SessionNum num) {
-  SessionOrder& order = orders_.at(num);
+void TableServices::release(Session& session) {
+  SessionOrder& order = orders_.at(session.num);
   for (; !order.held.empty(); order.held.pop_front()) {
-    auto& [request, may_be_known] = order.held.front();
+    tables::Request& request = order.held.front();
     const ServiceNum to = request.command.service;
     if (order.evaluating > 0 && to != order.service) return;
     const auto service = services_.find(to);
-    if (service != services_.end() && service->second.evaluator() != nullptr) {
-      order.service = to;
-      ++order.evaluating;
-      service->second.evaluator()->submit(std::move(request), may_be_known, node_.now);
-    } else {
+    if (service == services_.end() || service->second.evaluator() == nullptr) {
       sessions_.proposals.add(request.command);
-      settle(request);
+      settle(order, request);
+      continue;
     }
+    if (to != order.service) {
+      sessions_.admission.move(Admission::asker(session.num), order.service, to);
+      order.service = session.waits_for = to;
+    }
+    ++order.evaluating;
+    service->second.evaluator()->submit(std::move(request));
   }
   if (order.evaluating > 0) return;
-  orders_.erase(num);
-  if (Session* session = sessions_.table.find(num)) session->has_table_commands = false;
+  orders_.erase(session.num);
+  session.waits_for = {};
 }
 
-void TableServices::settle(const tables::Request& request) {
-  sessions_.admission.settle(Admission::asker(request.command.session),
+void TableServices::settle(const SessionOrder& order, const tables::Request& request) {
+  sessions_.admission.settle(order.service, Admission::asker(request.command.session),
                              request.command.payload.size(), request.since, node_.now);
 }
 
 void TableServices::answered(const tables::Request& request) {
-  settle(request);
-  if (--orders_.at(request.command.session).evaluating == 0) release(request.command.session);
+  const auto found = orders_.find(request.command.session);
+  if (found == orders_.end()) return;  // the session has ended
+  SessionOrder& order = found->second;
+  RCS_CHECK(order.evaluating > 0 && order.service == request.command.service);
+  settle(order, request);
+  if (--order.evaluating > 0) return;
+  Session* session = sessions_.table.find(request.command.session);
+  RCS_CHECK(session != nullptr);
+  if (session != nullptr) release(*session);
+}
+
+// The log would refuse its commands, so they need not run.
+void TableServices::session_ended(SessionNum session) {
+  if (!is_leading_) return;
+  for (auto& [num, service] : services_) service.evaluator()->session_ended(session);
+  if (const auto order = orders_.extract(session))
+    sessions_.admission.move(Admission::asker(session), order.mapped().service, {});
 }
 
 void TableServices::step_commands() {
@@ -157,9 +185,17 @@ void TableServices::ask(QueryItem&& item) {
         {std::move(item), {{}, result.app_code, result.reply}, node_.applied}};
     return sessions_.requests.answer_queries(answer);
   }
-  const Connection* connection = clients_.find(item.conn);
-  Bytes caller = connection ? Bytes::copy(node_.access.name_of(connection->key)) : Bytes();
-  at->second.add_query(std::move(item), std::move(caller));
+  at->second.queries().add(std::move(item));
+}
+
+void TableServices::step_clock(bool has_follower_reads) {
+  if (services_.empty() && !clock_.holds_round()) return;
+  const std::vector<QueryItem>& reads = sessions_.requests.next_reads();
+  const auto is_method = [this](const QueryItem& item) {
+    return services_.contains(item.service) && !tables::is_tool_call(item.payload.view());
+  };
+  clock_.step(has_follower_reads || sessions_.requests.has_next_ticket() ||
+              std::any_of(reads.begin(), reads.end(), is_method));
 }
 
 // Queries pass through the apply thread only while it has entries that they may need to see.
@@ -170,7 +206,9 @@ void TableServices::step_queries() {
       auto* queries = std::get_if<ApplyQueries>(&job);
       if (queries == nullptr) return false;
       std::erase_if(queries->items, [this](QueryItem& item) {
-        return services_.contains(item.service) && (ask(std::move(item)), true);
+        if (!services_.contains(item.service)) return false;
+        ask(std::move(item));
+        return true;
       });
       return queries->items.empty();
     });

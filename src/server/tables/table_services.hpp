@@ -11,6 +11,7 @@
 #include <map>
 #include <unordered_map>
 
+#include "server/tables/query_clock.hpp"
 #include "server/tables/table_service.hpp"
 #include "tables/tool_reader.hpp"
 
@@ -28,24 +29,23 @@ class TableServices {
   void log_failure(ServiceNum service, const std::string& reason);
   void began_serving();
   void lost_leadership();
-  void step_commands();  // before the iteration's proposals leave
-  void step_queries();   // after its read rounds have ended
+  void step_commands();                      // before the iteration's proposals leave
+  void step_clock(bool has_follower_reads);  // likewise
+  bool holds_read_round() const { return clock_.holds_round(); }
+  void step_queries();  // after its read rounds have ended
   Mono next() const;
 
  private:
-  struct Held {
-    tables::Request request;
-    bool may_be_known = false;
-  };
   struct SessionOrder {
-    ServiceNum service;  // the service that is evaluating the session's commands
+    ServiceNum service;  // evaluates the session's commands, and its budget pays for the held ones
     size_t evaluating = 0;
-    std::deque<Held> held;
+    std::deque<tables::Request> held;
   };
 
   void command(Session& session, rsm::Command&& command, bool may_be_known);
-  void release(SessionNum session);
-  void settle(const tables::Request& request);
+  void release(Session& session);
+  void settle(const SessionOrder& order, const tables::Request& request);
+  void session_ended(SessionNum session);
   void answered(const tables::Request& request);
   void ask(QueryItem&& item);
 
@@ -54,6 +54,7 @@ class TableServices {
   Sessions& sessions_;
   std::map<ServiceNum, TableService> services_;
   std::map<ServiceNum, tables::ToolReader> readers_;  // of the same services
+  QueryClock clock_;
   bool is_leading_ = false;
   std::unordered_map<SessionNum, SessionOrder> orders_;  // sessions with a command in progress
 };

@@ -40,6 +40,7 @@ struct Model {
   struct Session {
     uint64_t floor = 1;
     uint64_t highest = 0;
+    uint64_t refused_from = 0, refused_to = 0;
     int64_t created = 0, last_active = 0;
     std::map<uint64_t, std::pair<std::string, ModelReply>> replies;  // id -> payload, reply
     std::map<uint64_t, uint64_t> made_in;                            // id -> entry of the reply
@@ -142,8 +143,16 @@ struct Model {
       if (r.kind == ReplyKind::applied) r.kind = ReplyKind::duplicate;
       return r;
     }
-    if (c.id.value >= s.floor + limits.replies_max) return {ReplyKind::too_many_replies, 0, {}};
-    if (!has_room(s, c.id.value)) return {ReplyKind::too_many_replies, 0, {}};
+    s.refused_from = std::max(s.refused_from, s.floor);
+    while (s.replies.count(s.refused_from) != 0) ++s.refused_from;
+    const bool has_refused = s.refused_from <= s.refused_to;
+    if (!has_refused) s.refused_to = 0;
+    if ((has_refused && c.id.value > s.refused_from) || !has_room(s, c.id.value) ||
+        c.id.value >= s.floor + limits.replies_max) {
+      if (!has_refused || c.id.value < s.refused_from) s.refused_from = c.id.value;
+      s.refused_to = std::max(s.refused_to, c.id.value);
+      return {ReplyKind::too_many_replies, 0, {}};
+    }
     ModelReply r{ReplyKind::unknown_service, 0, {}};
     if (lines.count(c.service.value) != 0) {
       RC_ASSERT(ran.insert({c.session.value, c.id.value}).second);

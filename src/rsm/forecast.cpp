@@ -1,0 +1,82 @@
+// forecast.cpp: see forecast.hpp.
+#include "rsm/forecast.hpp"
+
+#include <algorithm>
+#include <string>
+#include <unordered_map>
+#include <unordered_set>
+
+#include "rsm/applier.hpp"
+
+namespace raftcs::rsm {
+namespace {
+
+// A session's reply cache, as the commands so far would leave it.
+class SessionForecast {
+ public:
+  explicit SessionForecast(Session& session)
+      : replies_(session.replies),
+        refused_(session.refused),
+        floor_(session.replies.floor()),
+        bytes_(session.replies.bytes()) {}
+
+  bool admits(const State& state, const Command& command) {
+    raise_floor(std::min(command.lowest_pending, command.id));
+    const auto has_reply = [this](RequestId id) {
+      return replies_.find(id) != nullptr || admitted_.contains(id);
+    };
+    if (command.id < floor_ || has_reply(command.id)) return false;
+    if (refused_.holds_back(command.id, floor_, has_reply) || !has_room(state, command.id)) {
+      if (state.level >= kLevelOrder) refused_.add(command.id);
+      return false;
+    }
+    admitted_.insert(command.id);
+    return true;
+  }
+
+ private:
+  void raise_floor(RequestId lowest) {
+    for (; floor_ < lowest && bytes_ > 0; ++floor_)
+      if (const CachedReply* released = replies_.find(floor_)) bytes_ -= released->data.size();
+    floor_ = std::max(floor_, lowest);
+  }
+
+  bool has_room(const State& state, RequestId id) const {
+    if (id == floor_) return true;
+    return id - floor_ < state.limits.replies_max && bytes_ < state.limits.reply_bytes_max &&
+           state.reply_bytes < state.limits.all_reply_bytes_max;
+  }
+
+  ReplyCache& replies_;
+  RefusedRange refused_;
+  RequestId floor_;
+  uint64_t bytes_;
+  std::unordered_set<RequestId> admitted_;
+};
+
+bool admits_key(const State& state, std::string key, std::unordered_set<std::string>* admitted) {
+  const bool is_full = state.names.count() + admitted->size() >= state.limits.names_max ||
+                       state.names.bytes() >= state.limits.name_bytes_max;
+  return !is_full && state.names.find(key) == 0 && admitted->insert(std::move(key)).second;
+}
+
+}  // namespace
+
+std::vector<bool> forecast_runs(State& state, std::span<const Command> commands) {
+  std::unordered_map<SessionNum, SessionForecast> sessions;
+  std::unordered_set<std::string> keys;
+  std::vector<bool> runs;
+  runs.reserve(commands.size());
+  for (const Command& command : commands) {
+    Session* session = state.sessions.find(command.session);
+    bool will_run =
+        session != nullptr &&
+        sessions.try_emplace(command.session, *session).first->second.admits(state, command);
+    if (will_run && command.name != nullptr)
+      will_run = admits_key(state, Applier::stored_key(command.service, *command.name), &keys);
+    runs.push_back(will_run);
+  }
+  return runs;
+}
+
+}  // namespace raftcs::rsm

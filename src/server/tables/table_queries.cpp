@@ -1,0 +1,109 @@
+// table_queries.cpp: see table_queries.hpp.
+#include "server/tables/table_queries.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.hpp"
+#include "rsm/hash.hpp"
+
+namespace raftcs::server {
+
+TableQueries::TableQueries(NodeState& node, Clients& clients, Sessions& sessions,
+                           ServiceNum service, const tables::Limits& limits)
+    : node_(node),
+      clients_(clients),
+      sessions_(sessions),
+      service_(service),
+      scheduler_(limits, node.options.query_workers_max,
+                 [this](tables::QueryId id) { return has_caller(id); }) {}
+
+// Each method of a client is a flow, so that a gateway's quick queries pass its slow ones.
+void TableQueries::add(QueryItem&& item) {
+  const Connection* connection = clients_.find(item.conn);
+  Bytes caller = connection ? Bytes::copy(node_.access.name_of(connection->key)) : Bytes();
+  const std::string_view method = method_of(item.payload.view());
+  const tables::FlowId flow =
+      rsm::hash64(rsm::mix(item.session.value, item.conn),
+                  reinterpret_cast<const uint8_t*>(method.data()), method.size());
+  scheduler_.add(++last_id_, flow, item.session, std::move(caller), item.payload);
+  items_.emplace(last_id_, std::move(item));
+}
+
+bool TableQueries::has_caller(tables::QueryId id) const {
+  const QueryItem& item = items_.at(id);
+  return clients_.find(item.conn) != nullptr &&
+         (!item.session || sessions_.table.find(item.session) != nullptr);
+}
+
+QueryItem TableQueries::take(tables::QueryId id) {
+  auto taken = items_.extract(id);
+  RCS_CHECK(!taken.empty());
+  return taken.empty() ? QueryItem() : std::move(taken.mapped());
+}
+
+std::vector<std::string> TableQueries::ran(TablesRan&& done) {
+  const bool has_started = done.result.loss != tables::BatchResult::Loss::no_start;
+  std::vector<std::string> failures;
+  std::vector<QueryDone> answers;
+  for (auto& [id, result, applied] :
+       scheduler_.job_done(done.worker, std::move(done.result), node_.now)) {
+    QueryDone& answer = answers.emplace_back();
+    answer.item = take(id);
+    answer.item.elsewhere = !has_started && !node_.leads();  // a method fails on the leader too
+    answer.applied = applied;
+    if (result.has_failed) {
+      answer.result.status = {RAFTCS_ERR_PLUGIN_FAILED, result.reply.str()};
+      failures.push_back(result.reply.str());
+    } else {
+      answer.result.app_code = result.app_code;
+      answer.result.data = std::move(result.reply);
+    }
+  }
+  sessions_.requests.answer_queries(answers);
+  return failures;
+}
+
+void TableQueries::probed(const WorkerProbed& done) {
+  scheduler_.probed(done.worker, done.running_call, node_.now);
+}
+
+// A query's time is that of the state that it reads (query_clock.hpp).
+void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables::Pinned& applied) {
+  tables::QueryScheduler::Effects effects =
+      scheduler_.step({.now = node_.now,
+                       .code = code,
+                       .tables = applied,
+                       .applied = node_.applied,
+                       .clocks = {.cluster_ms = node_.applied_time.ns / kNsPerMs}});
+  for (tables::BatchJob& job : effects.jobs)
+    add_table_job(&node_.out.tables, service_, RunTables{.job = std::move(job)});
+  for (const tables::WorkerId worker : effects.probes)
+    add_table_job(&node_.out.tables, service_, ProbeWorker{worker});
+  if (!effects.dropped.empty())
+    refuse(effects.dropped, {RAFTCS_ERR_BUSY, "the query's session ended while it was waiting"});
+}
+
+void TableQueries::refuse_waiting(const Status& why) { refuse(scheduler_.take_waiting(), why); }
+
+void TableQueries::close(const Status& why) {
+  std::vector<tables::QueryId> ids;
+  ids.reserve(items_.size());
+  for (const auto& [id, item] : items_) ids.push_back(id);
+  std::sort(ids.begin(), ids.end());
+  refuse(ids, why);
+}
+
+void TableQueries::refuse(const std::vector<tables::QueryId>& ids, const Status& why) {
+  std::vector<QueryDone> answers;
+  for (const tables::QueryId id : ids) {
+    QueryDone& answer = answers.emplace_back();
+    answer.item = take(id);
+    answer.item.elsewhere = !node_.leads() && node_.view.leader;
+    answer.result.status = why;
+    answer.applied = node_.applied;
+  }
+  sessions_.requests.answer_queries(answers);
+}
+
+}  // namespace raftcs::server

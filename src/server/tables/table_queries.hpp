@@ -1,0 +1,49 @@
+// table_queries.hpp: connects the clients' queries of one table service to its query scheduler.
+//
+// Invariant: each query is answered once, which also releases its share of the admission budget.
+//
+// Threads: none.
+#pragma once
+
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "server/sessions/sessions.hpp"
+#include "tables/query_scheduler.hpp"
+
+namespace raftcs::server {
+
+class TableQueries {
+ public:
+  TableQueries(NodeState& node, Clients& clients, Sessions& sessions, ServiceNum service,
+               const tables::Limits& limits);
+  TableQueries(const TableQueries&) = delete;
+  TableQueries& operator=(const TableQueries&) = delete;
+
+  void add(QueryItem&& item);
+  std::vector<std::string> ran(TablesRan&& done);  // returns why calls have failed
+  void probed(const WorkerProbed& done);
+  void step(const std::shared_ptr<tables::Code>& code, const tables::Pinned& applied);
+  void refuse_waiting(const Status& why);
+  void close(const Status& why);  // also refuses the running queries; no event may follow
+
+  bool empty() const { return items_.empty(); }
+  Mono next() const { return scheduler_.next(); }
+  const std::string& start_failure() const { return scheduler_.start_failure(); }
+
+ private:
+  bool has_caller(tables::QueryId id) const;
+  QueryItem take(tables::QueryId id);
+  void refuse(const std::vector<tables::QueryId>& ids, const Status& why);
+
+  NodeState& node_;
+  Clients& clients_;
+  Sessions& sessions_;
+  const ServiceNum service_;
+  tables::QueryScheduler scheduler_;
+  std::unordered_map<tables::QueryId, QueryItem> items_;
+  tables::QueryId last_id_ = 0;
+};
+
+}  // namespace raftcs::server

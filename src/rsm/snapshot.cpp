@@ -153,6 +153,7 @@ class StateSnapshot final : public Snapshot {
     const raftcs_status_t status = guarded(
         &what, [&] { return p.service->type->snapshot_write(p.service->sm, p.handle, &writer); });
     if (!out->ok()) return cancelled();
+    if (about.tables && status == RAFTCS_ERR_CORRUPT) return corrupt_tables(p.name);
     if (status != RAFTCS_OK)
       return p.service->failure("snapshot_write", head_.applied, status, what);
     return out->end_section() ? Status::ok() : cancelled();

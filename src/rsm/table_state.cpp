@@ -7,6 +7,7 @@
 #include <cstring>
 
 #include "store/layout.hpp"
+#include "store/verify.hpp"
 
 namespace raftcs::rsm {
 namespace {
@@ -31,10 +32,11 @@ raftcs_status_t write_tables(void*, void* snapshot, const raftcs_writer_t* write
   };
   block.u64(version.head);
   flush();
-  version.tree().for_each([&](const store::Row& row) {
+  const store::Verdict verdict = store::read_verified(version, [&](const store::Row& row) {
     store::append_write(&block, row.key, row.value);
     return block.size() < kTableBlockBytes || flush();
   });
+  if (verdict == store::Verdict::corrupt) return RAFTCS_ERR_CORRUPT;
   if (block.size() != 0) flush();
   flush();
   return status;
@@ -107,6 +109,14 @@ constexpr raftcs_sm_type_t kTableStateType = [] {
 }();
 
 }  // namespace
+
+Status corrupt_tables(const std::string& service) {
+  return {RAFTCS_ERR_CORRUPT,
+          "the tables of service '" + service +
+              "' are corrupt in this node's memory, so no snapshot was taken. The cause may be "
+              "faulty RAM, or a wild pointer in the node's process. Restart this node, which "
+              "rebuilds the tables from its last snapshot and its log"};
+}
 
 Result<std::shared_ptr<Service>> open_table_service(const std::string& name,
                                                     const std::string& type_id) {

@@ -12,6 +12,9 @@ namespace raftcs::rsm {
 Result<std::shared_ptr<Service>> open_table_service(const std::string& name,
                                                     const std::string& type_id);
 
+// Why a snapshot has failed if this type returns RAFTCS_ERR_CORRUPT while it writes.
+Status corrupt_tables(const std::string& service);
+
 // Requires: service.has_tables.
 inline store::Store& store_of(const Service& service) {
   return *static_cast<store::Store*>(service.sm);

@@ -11,7 +11,7 @@ namespace raftcs::server {
 SnapshotDone SnapshotLane::run(SnapshotJob& job, const std::function<bool()>& cancelled) {
   if (auto* write_job = std::get_if<SnapshotWrite>(&job)) {
     SnapshotWritten done = write(*write_job, cancelled);
-    done.storage = dir_.stopped();
+    if (done.storage.is_ok()) done.storage = dir_.stopped();
     return done;
   }
   if (auto* read = std::get_if<SnapshotReadChunk>(&job)) {
@@ -102,6 +102,8 @@ SnapshotWritten SnapshotLane::write(SnapshotWrite& job, const std::function<bool
     write_status = (*writer)->write(data, size);
     return write_status.is_ok();
   });
+  // A node with corrupt tables must stop serving: as the leader it would replicate wrong rows.
+  if (done.status.code() == RAFTCS_ERR_CORRUPT) done.storage = done.status;
   if (!write_status.is_ok()) done.status = write_status;
   if (!done.status.is_ok()) return done;
   auto published = (*writer)->publish();

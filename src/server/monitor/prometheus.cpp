@@ -93,6 +93,11 @@ void write_services(Writer& w, const Facts& f, const Surroundings& around) {
   w.family("raftcs_table_bytes", "gauge",
            "Size of the keys and rows in each table of a table service.");
   each_table(&TableFacts::bytes);
+  w.family("raftcs_service_memory_bytes", "gauge",
+           "Memory that the tables of a table service take, including free space and old versions "
+           "that are still being read.");
+  for (const ServiceFacts& s : f.services)
+    if (s.memory_bytes) w.sample(label("service", s.name), *s.memory_bytes);
   w.family("raftcs_service_files_disk_bytes", "gauge",
            "Disk space of a service's state files, including checkpoints that are not merged yet.");
   for (const ServiceFacts& s : f.services)

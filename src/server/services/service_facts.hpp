@@ -17,7 +17,8 @@ struct ServiceFacts {
   ReplicaPhase phase = ReplicaPhase::running;  // of an inline service: that of the apply thread
   std::optional<ServiceFault> fault{};
   uint64_t lag_entries = 0;
-  std::optional<uint64_t> size_bytes{};  // checkpoint, backlog and state files; unknown if inline
+  std::optional<uint64_t> size_bytes{};    // checkpoint, backlog and state files; unknown if inline
+  std::optional<uint64_t> memory_bytes{};  // that the store of a table service really takes
   FilesFacts files{};
   DurationNs busy_ns = 0;
 

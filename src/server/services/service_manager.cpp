@@ -138,6 +138,7 @@ std::vector<ServiceFacts> ServiceManager::facts(Mono now) const {
     }
     if (const TableService* tables = table_services.find(info.num)) {
       one.size_bytes = tables->bytes();
+      one.memory_bytes = tables->applied()->resident_bytes();
       if (!tables->has_code())
         one.phase = tables->is_loading() ? ReplicaPhase::restoring : ReplicaPhase::halted;
       if (const ServiceFault* fault = node_.fault_or_warning(info.num)) one.fault = *fault;
@@ -156,6 +157,7 @@ nlohmann::json service_json(const ServiceFacts& service) {
                      {"phase", text_of(service.phase)},
                      {"lag", service.lag_entries}};
   if (service.size_bytes) one["size_bytes"] = *service.size_bytes;
+  if (service.memory_bytes) one["memory_bytes"] = *service.memory_bytes;
   if (service.fault)
     one["fault"] = {{"code", text_of(service.fault->code)},
                     {"entry", service.fault->entry.value},

@@ -13,6 +13,7 @@
 #include "server/start/start_check.hpp"
 #include "storage/identity_file.hpp"
 #include "sys/clock.hpp"
+#include "sys/descriptors.hpp"
 #include "sys/signals.hpp"
 
 namespace raftcs::server {
@@ -214,6 +215,7 @@ Status RealServer::watch_calls(NodeEnvironment* environment, raft::BootImage* im
 Result<std::unique_ptr<Server>> Server::start(const Options& options,
                                               const std::vector<plugin::EmbeddedType>& types,
                                               Observer* observer) {
+  sys::occupy_closed_standard_streams();
   auto server = std::make_unique<RealServer>(options, observer);
   RCS_TRY(server->start(types));
   return std::unique_ptr<Server>(std::move(server));

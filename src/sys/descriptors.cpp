@@ -30,6 +30,12 @@ int open_retry(const std::string& path, int flags) {
   }
 }
 
+void occupy_closed_standard_streams() {
+  int fd = open_retry("/", O_PATH);
+  while (fd >= 0 && fd <= STDERR_FILENO) fd = open_retry("/", O_PATH);
+  if (fd >= 0) ::close(fd);
+}
+
 void KeptDescriptors::begin() {
   {
     std::lock_guard hold(mutex_);

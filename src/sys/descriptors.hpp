@@ -37,6 +37,10 @@ std::string open_files_hint(int error);
 // open(2) that no signal interrupts.
 int open_retry(const std::string& path, int flags);
 
+// Fills those of the descriptors 0 to 2 that are closed, so that the program cannot print into a
+// file of the node. Using them fails as before.
+void occupy_closed_standard_streams();
+
 // Threads: any.
 class KeptDescriptors {
  public:

@@ -16,6 +16,8 @@ namespace {
 
 constexpr uint32_t kMessageBytesMax = 1 << 30;
 constexpr size_t kFirstReadBytes = 4096;
+// Above the standard streams and the other numbers that a plugin may close or redirect blindly.
+constexpr int kLowestKeptDescriptor = 10;
 
 struct Control {
   alignas(cmsghdr) char bytes[CMSG_SPACE(sizeof(int))] = {};
@@ -89,7 +91,7 @@ bool Link::receive(Bytes* message, const Wait& wait) {
 
 int Link::take_descriptor() {
   const std::unique_ptr<sys::Descriptor> taken = std::move(received_);
-  return taken == nullptr ? -1 : ::fcntl(taken->get(), F_DUPFD_CLOEXEC, 0);
+  return taken == nullptr ? -1 : ::fcntl(taken->get(), F_DUPFD_CLOEXEC, kLowestKeptDescriptor);
 }
 
 // Written, not truncated: a store into a hole of a full disk would kill the process.

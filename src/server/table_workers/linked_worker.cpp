@@ -2,7 +2,6 @@
 #include "server/table_workers/linked_worker.hpp"
 
 #include <poll.h>
-#include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -10,6 +9,7 @@
 #include <system_error>
 
 #include "sys/clock.hpp"
+#include "sys/memory_file.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -31,8 +31,8 @@ LinkedWorker::LinkedWorker(const WorkerSetup& setup, int socket) : setup_(setup)
 Result<std::unique_ptr<StartingWorker>> LinkedWorker::start(
     const WorkerSetup& setup, const std::vector<std::string>& arguments, int file,
     uint64_t memory_bytes) {
-  const sys::Descriptor page(::memfd_create("raftcs-progress", MFD_CLOEXEC));
-  if (!tables::clear_progress(page.get())) return worker_resource_error("memory");
+  const sys::Descriptor page(sys::create_memory_file("raftcs-progress", sizeof(tables::Progress)));
+  if (page.get() < 0) return worker_resource_error("memory");
   int ends[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
     return worker_resource_error("a socket");

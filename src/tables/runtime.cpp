@@ -32,7 +32,8 @@ void Runtime::bind_schema() {
 }
 
 std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& applied,
-                                     const std::function<bool(size_t)>& may_start) {
+                                     const std::function<bool(size_t)>& may_start, Lease* lease) {
+  deadline_ = {.lease = lease};
   if (batch.first_number <= batch.head + 1) tables_.clear();
   tables_.rebase(applied, batch.head);
   bind_schema();
@@ -49,6 +50,7 @@ std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& appl
     tables_.begin(number);
     CallResult result = call.kind == Call::Kind::task ? run_task(batch, call, number)
                                                       : run_call(batch, call, number);
+    if (has_lost_tables()) return {};
     tables_.commit(&writes);
     ends.push_back(writes.size());
     bytes += result.bytes();
@@ -132,6 +134,7 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
       : method == nullptr
           ? failed_call("the deployed code has no method for timers")
           : invoke(batch, *method, number, task->session, is_timer ? "" : task->name);
+  if (has_lost_tables()) return result;
   if (!result.has_failed && result.app_code == 0) return result;
   tables_.roll_back();
   take_task(&tables_, call.payload.view());

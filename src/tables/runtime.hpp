@@ -21,14 +21,19 @@ class Runtime {
   // Requires: check_service() has passed.
   Runtime(std::string type_id, const raftcs_table_service_t& service);
 
-  // Asks `may_start` before each call, and returns the results of those that ran.
+  // Asks `may_start` before each call, and returns the results of those that ran. If `lease`
+  // ends meanwhile, there are none, and the runtime is of no further use.
   std::vector<CallResult> run(const Batch& batch, const store::Tree& applied,
-                              const std::function<bool(size_t call)>& may_start);
+                              const std::function<bool(size_t call)>& may_start,
+                              Lease* lease = nullptr);
   // One query, without the costs of a batch. `batch` has no calls. Do not mix this with run().
   CallResult run_query(const Batch& batch, const store::Tree& applied, const Call& call,
                        CallDeadline deadline);
 
  private:
+  bool has_lost_tables() const {
+    return deadline_.lease != nullptr && deadline_.lease->has_ended();
+  }
   void bind_schema();
   CallResult run_call(const Batch& batch, const Call& call, uint64_t number);
   CallResult run_task(const Batch& batch, const Call& call, uint64_t number);

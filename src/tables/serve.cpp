@@ -40,15 +40,16 @@ Hello make_hello(const raftcs_table_service_t& service, const std::string& versi
 }
 
 std::vector<CallResult> run_batch(Runtime& runtime, const Batch& batch, const store::Tree& applied,
-                                  Progress& progress) {
+                                  Progress& progress, Lease* lease) {
   const Mono until = sys::mono_now() + kBatchSliceNs;
-  std::vector<CallResult> results = runtime.run(batch, applied, [&](size_t i) {
+  const auto may_start = [&](size_t i) {
     if (i > 0 && sys::mono_now() >= until) return false;
     progress.fingerprint.store(batch.calls[i].fingerprint, std::memory_order_relaxed);
     progress.checksum.store(~batch.calls[i].fingerprint, std::memory_order_relaxed);
     progress.call.store(i + 1, std::memory_order_relaxed);
     return true;
-  });
+  };
+  std::vector<CallResult> results = runtime.run(batch, applied, may_start, lease);
   progress.call = 0;
   return results;
 }
@@ -58,8 +59,9 @@ Status serve(Link& link, std::span<const raftcs_sm_type_t* const> types,
   ::fcntl(link.fd(), F_SETFD, FD_CLOEXEC);  // a method may start other programs
   Bytes type_id;
   if (!link.receive(&type_id)) return link_closed();
-  const sys::Descriptor page(link.take_descriptor());
+  sys::Descriptor page(link.take_descriptor());
   RCS_ASSIGN(progress, map_progress(page.get()));
+  page.reset(-1);
   const raftcs_table_service_t* service = nullptr;
   for (const raftcs_sm_type_t* type : types)
     if (type_id.view() == type->id) service = service_of(*type);

@@ -20,7 +20,7 @@ constexpr int kWorkerDescriptor = 4;
 Hello make_hello(const raftcs_table_service_t& service, const std::string& version);
 // Starts calls for one slice of time, and shows the running one in `progress`.
 std::vector<CallResult> run_batch(Runtime& runtime, const Batch& batch, const store::Tree& applied,
-                                  Progress& progress);
+                                  Progress& progress, Lease* lease = nullptr);
 
 // Returns when the node closes the link, or on an error.
 Status serve(Link& link, std::span<const raftcs_sm_type_t* const> types,

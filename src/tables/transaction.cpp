@@ -53,18 +53,33 @@ CallResult failed_call(std::string_view reason) {
   return {true, 0, Bytes::adopt(message_of(reason, kReasonBytesMax))};
 }
 
+void Transaction::pause_lease() const {
+  if (deadline_.lease != nullptr) deadline_.lease->pause();
+}
+
+// False: the store may be gone, and the call has failed.
+bool Transaction::resume_lease() {
+  if (deadline_.lease == nullptr || deadline_.lease->resume()) return true;
+  failure_ = "it timed out";  // fits into the string itself
+  return false;
+}
+
 // A method that ignores an error must not commit half of its work, so the error is remembered.
 template <auto kFunction, class... Arguments>
 raftcs_status_t Transaction::forward(raftcs_txn_t* txn, Arguments... arguments) noexcept {
   auto& self = *static_cast<Transaction*>(txn->host);
+  if (!self.resume_lease()) return RAFTCS_ERR_TIMED_OUT;
+  raftcs_status_t code = RAFTCS_OK;
   try {
     const Status status = (self.*kFunction)(arguments...);
     if (self.failure_.empty()) self.failure_ = status.text();
-    return status.code();
+    code = status.code();
   } catch (const std::bad_alloc&) {
     self.failure_ = "out of memory";  // fits into the string itself
-    return RAFTCS_ERR_NO_MEMORY;
+    code = RAFTCS_ERR_NO_MEMORY;
   }
+  self.pause_lease();
+  return code;
 }
 
 CallResult Transaction::run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs_txn_t*)) {
@@ -81,12 +96,14 @@ CallResult Transaction::run(raftcs_txn_t txn, raftcs_status_t (*function)(raftcs
   txn.refuse = &forward<&Transaction::refuse>;
   txn.fail = &forward<&Transaction::fail>;
   raftcs_status_t status = RAFTCS_OK;
+  pause_lease();
   try {
     status = function(&txn);
   } catch (const std::exception& error) {
+    resume_lease();
     return failed_call(failure_.empty() ? error.what() : failure_);
   }
-  if (!failure_.empty()) return failed_call(failure_);
+  if (!resume_lease() || !failure_.empty()) return failed_call(failure_);
   if (app_code_ != 0) return {false, app_code_, Bytes::adopt(std::move(reply_))};
   if (status != RAFTCS_OK) {
     CallResult failed = failed_call("it returned status " + std::to_string(status));

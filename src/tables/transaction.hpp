@@ -7,14 +7,17 @@
 
 #include "tables/batch.hpp"
 #include "tables/definition.hpp"
+#include "tables/lease.hpp"
 #include "tables/overlay.hpp"
 
 namespace raftcs::tables {
 
-// For a call whose thread cannot be abandoned. A worker's deadline is kept by the node.
+// For embedded code, which cannot be killed. Only a call on its caller's thread reads the clock.
 struct CallDeadline {
   Mono at = Mono::never();
   Mono (*clock)() = nullptr;
+  Lease* lease = nullptr;  // another thread revokes it after the deadline
+
   bool has_passed() const { return clock != nullptr && clock() >= at; }
 };
 
@@ -57,6 +60,8 @@ class Transaction {
   Status refuse(int32_t code, const char* text, size_t text_len);
   Status fail(const char* reason, size_t reason_len);
 
+  void pause_lease() const;
+  bool resume_lease();
   Result<const Table*> table_at(uint32_t index) const;
   Result<std::string_view> stored_key_of(const Table& table, const void* key, size_t key_len);
   Status check_writable() const;

@@ -132,7 +132,6 @@ bool QueryScheduler::wants_worker(const Slot& slot, const Conditions& conditions
   const WorkerPhase phase = slot.state.phase();
   if (phase != WorkerPhase::stopped && conditions.now < deadline_of(slot)) return true;
   if (waiting_.size() == 0) return false;
-  if (phase == WorkerPhase::idle) return true;
   return std::all_of(slots_.begin(), slots_.end(), [&slot](const Slot& other) {
     return &other == &slot || other.running.slow_call ||
            other.state.phase() == WorkerPhase::stopped;
@@ -141,24 +140,18 @@ bool QueryScheduler::wants_worker(const Slot& slot, const Conditions& conditions
 
 Mono QueryScheduler::deadline_of(const Slot& slot) const {
   if (&slot != &slots_.front() && slot.state.phase() == WorkerPhase::idle)
-    return slot.state.since() + kExtraWorkerIdleNs;
+    return waiting_.size() > 0 ? Mono::never() : slot.state.since() + kExtraWorkerIdleNs;
   return std::min(slot.state.retry_at(), slot.running.probe_at);
 }
 
-// One flow's slow calls cannot occupy all workers.
+// The last free worker is for the flows that have none.
 bool QueryScheduler::must_leave_last_worker(FlowId flow) const {
-  size_t busy = 0;
-  bool is_slow = false;
-  for (const Slot& slot : slots_) {
-    if (slot.running.items.empty()) continue;
-    ++busy;
-    is_slow = is_slow || (slot.running.slow_call && slot.running.items.front().flow == flow);
-  }
-  const auto has_only_flow = [flow](const Slot& slot) {
-    return slot.running.items.empty() || slot.running.items.front().flow == flow;
+  const auto runs_flow = [flow](const Slot& slot) {
+    return !slot.running.items.empty() && slot.running.items.front().flow == flow;
   };
-  return busy > 0 && busy + 1 == workers_max_ &&
-         (is_slow || std::all_of(slots_.begin(), slots_.end(), has_only_flow));
+  const auto is_busy = [](const Slot& slot) { return !slot.running.items.empty(); };
+  const auto busy = static_cast<size_t>(std::count_if(slots_.begin(), slots_.end(), is_busy));
+  return busy + 1 == workers_max_ && std::any_of(slots_.begin(), slots_.end(), runs_flow);
 }
 
 void QueryScheduler::start_batch(WorkerId worker, const Conditions& conditions, Effects* effects) {

@@ -283,6 +283,21 @@ class LittleSpace : public testing::Test {
   uint64_t lead_ = 0, queries_ = 0, secrets_ = 0;
 };
 
+TEST_F(LittleSpace, NoCommandOvertakesOneThatWasRefusedForSpace) {
+  begin(1);
+  fill(1);
+  c_->run(3 * kNsPerSecond);
+  TestClient client(*c_, lead_);
+  ASSERT_TRUE(client.create(1, 1));
+  ASSERT_EQ(command(client, 1), RAFTCS_ERR_NO_SPACE);
+  EXPECT_EQ(command(client, 2), RAFTCS_ERR_NO_SPACE);
+  free(1);
+  c_->run(3 * kNsPerSecond);
+  EXPECT_EQ(command(client, 3), RAFTCS_ERR_BUSY);
+  EXPECT_EQ(command(client, 1), RAFTCS_OK);
+  EXPECT_EQ(command(client, 2), RAFTCS_OK);
+}
+
 TEST_F(LittleSpace, OneNodeAnswersQueriesAlsoWhenItStartsSo) {
   begin(1);
   expect_commands();

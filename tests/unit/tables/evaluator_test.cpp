@@ -1,0 +1,145 @@
+// evaluator_test.cpp: how often calls run when the real log refuses some of their transactions.
+#include "tables/evaluator.hpp"
+
+#include <set>
+
+#include "tests/unit/rsm/support.hpp"
+
+namespace raftcs::tables::TEST_FILE {
+
+struct UnusedCode : Code {
+  Result<std::unique_ptr<Worker>> start_worker() override { return {RAFTCS_ERR_INTERNAL, ""}; }
+};
+
+// Each command writes a row and replies with 100 bytes. Session 1 resends as a client does.
+struct Leader : SessionView {
+  explicit Leader(const rsm::Limits& limits) : log(limits) {
+    log.apply({rsm::RaiseLevel{rsm::kLevelMax},
+               rsm::CreateService{.name = "t", .type = "org.test.t", .tables = true},
+               rsm::testing::new_session(1)});
+    evaluator.emplace(ServiceNum(1), applied(), Limits(), *this);
+    evaluator->set_code(std::make_shared<UnusedCode>());
+  }
+  bool is_open(SessionNum) const override { return true; }
+  bool has_unacknowledged_pushes(SessionNum) const override { return false; }
+  Pinned applied() { return log.machine.pin_tables().at(0).second; }
+
+  void send(uint64_t id, bool has_key = false) {
+    pending.insert(id);
+    rsm::Command command = rsm::testing::cmd(1, id, std::to_string(id), *pending.begin());
+    if (has_key)
+      command.name = std::make_shared<rsm::CommandName>(
+          rsm::CommandName{.owner = {}, .name = command.payload, .keep_ms = 1000});
+    evaluator->submit({.command = command});
+  }
+
+  void run(const Batch& batch) {
+    BatchResult done;
+    for (const Call& call : batch.calls) {
+      CallResult& result = done.results.emplace_back();
+      if (call.kind == Call::Kind::duplicate) continue;
+      ++runs[call.payload.str()];
+      ByteWriter writes;
+      store::append_write(&writes, store::key_in(store::Space::first_table), call.payload.view());
+      result.writes = writes.take_bytes();
+      result.reply = Bytes::copy(std::string(100, 'r'));
+      if (pushes && batch.full_sessions.empty()) result.pushes.push_back({SessionNum(1), {}});
+    }
+    evaluator->batch_done(std::move(done), now);
+  }
+
+  // The log applies as late as it can, so as much as possible is in flight.
+  void settle() {
+    for (std::vector<rsm::Op> entry;;) {
+      Evaluator::Effects effects = evaluator->step({.now = now});
+      entry.insert(entry.end(), effects.proposals.begin(), effects.proposals.end());
+      if (effects.batch) {
+        run(effects.batch->batch);
+      } else if (!effects.lookup.empty()) {
+        evaluator->looked_up(log.machine.forecast(effects.lookup));
+      } else if (entry.empty()) {
+        return;
+      } else {
+        apply(std::exchange(entry, {}));
+      }
+    }
+  }
+
+  void apply(const std::vector<rsm::Op>& entry) {
+    log.apply(entry);
+    pushed += log.out.pushes.size();
+    for (const auto& ended : log.out.transactions) evaluator->transaction_ended(ended, now);
+    evaluator->set_tables(applied());
+    for (const rsm::Reply& reply : log.out.replies) {
+      if (reply.kind == rsm::ReplyKind::applied) order.push_back(reply.id.value);
+      if (reply.kind != rsm::ReplyKind::too_many_replies) pending.erase(reply.id.value);
+    }
+  }
+
+  int most_runs() const {
+    int most = 0;
+    for (const auto& [payload, count] : runs) most = std::max(most, count);
+    return most;
+  }
+
+  rsm::testing::Rig log;
+  std::optional<Evaluator> evaluator;
+  Mono now;
+  bool pushes = false;
+  size_t pushed = 0;
+  std::set<uint64_t> pending;
+  std::map<std::string, int> runs;
+  std::vector<uint64_t> order;
+};
+
+TEST(Evaluator, AFullReplyCacheCausesAtMostOneRerun) {
+  Leader leader({.reply_bytes_max = 2000});
+  for (uint64_t id = 1; id <= 200; ++id) leader.pending.insert(id);
+  for (int round = 0; round < 20; ++round) {
+    for (const uint64_t id : leader.pending) leader.send(id);
+    leader.settle();
+  }
+  EXPECT_EQ(leader.order.size(), 200u);
+  EXPECT_TRUE(std::is_sorted(leader.order.begin(), leader.order.end()));
+  EXPECT_EQ(leader.most_runs(), 2);
+}
+
+TEST(Evaluator, NoCommandRunsOnceTheIdempotencyKeysAreFull) {
+  for (const rsm::Limits& limits :
+       {rsm::Limits{.names_max = 50}, rsm::Limits{.name_bytes_max = 10'000}}) {
+    Leader leader(limits);
+    for (uint64_t id = 1; id <= 1000; ++id) leader.send(id, true);
+    leader.settle();
+    EXPECT_TRUE(leader.pending.empty());
+    EXPECT_LE(leader.runs.size(), 2 * leader.order.size() + 16);
+    EXPECT_LT(leader.order.size(), 100u);
+    EXPECT_EQ(leader.most_runs(), 1);
+  }
+}
+
+TEST(Evaluator, AFullPushWindowCausesOneRerunAndIsTriedAgainLater) {
+  Leader leader({.pushes_max = 5});
+  leader.pushes = true;
+  for (uint64_t id = 1; id <= 100; ++id) leader.send(id);
+  leader.settle();
+  EXPECT_EQ(leader.order.size(), 100u);
+  EXPECT_EQ(leader.most_runs(), 2);
+  leader.apply({rsm::Acknowledge{SessionNum(1), PushId(5)}});
+  leader.send(101);
+  leader.now = leader.now + kNsPerSecond;
+  leader.settle();
+  EXPECT_EQ(leader.pushed, 6u);
+}
+
+TEST(Evaluator, HooksWaitForDiskSpace) {
+  Leader leader({});
+  const auto tables = store::Store::create().value();
+  ASSERT_TRUE(tables->put(store::hook_key(1, 1, store::TaskKind::session_end), "").is_ok());
+  leader.settle();
+  tables->set_head(leader.applied()->head);
+  leader.evaluator->set_tables(tables->pin());
+  EXPECT_FALSE(leader.evaluator->step({.has_disk_space = false}).batch);
+  EXPECT_TRUE(leader.evaluator->step({}).batch);
+}
+
+}  // namespace raftcs::tables::TEST_FILE

@@ -1,0 +1,115 @@
+// query_scheduler_test.cpp: when query workers start and stop, and which queries they get.
+#include "tables/query_scheduler.hpp"
+
+#include <gtest/gtest.h>
+
+#include <map>
+#include <set>
+
+namespace raftcs::tables::TEST_FILE {
+
+struct UnusedCode : Code {
+  Result<std::unique_ptr<Worker>> start_worker() override { return {RAFTCS_ERR_INTERNAL, ""}; }
+};
+
+// A query whose payload is "slow" runs until `is_open_`. All others take no time.
+class QuerySchedulerTest : public testing::Test {
+ protected:
+  void add(QueryId id, FlowId flow, const std::string& payload) {
+    scheduler_.add(id, flow, SessionNum(id), {}, Bytes::copy(payload));
+  }
+
+  void run_ms(int ms) {
+    for (const Mono end = now_ + ms * kNsPerMs; now_ < end; now_ = now_ + 10 * kNsPerMs) {
+      QueryScheduler::Effects effects = scheduler_.step({now_, code_, tables_, {}, {}});
+      EXPECT_GT(scheduler_.next(), now_);
+      dropped_ += effects.dropped.size();
+      for (const BatchJob& job : effects.jobs) EXPECT_TRUE(jobs_.emplace(job.worker, job).second);
+      for (const WorkerId worker : effects.probes)
+        scheduler_.probed(worker, first_slow(jobs_.at(worker)), now_);
+      std::erase_if(jobs_, [this](const auto& each) { return finish(each.second); });
+    }
+  }
+
+  static std::optional<size_t> first_slow(const BatchJob& job) {
+    for (size_t i = 0; i < job.batch.calls.size(); ++i)
+      if (job.batch.calls[i].payload.view() == "slow") return i;
+    return std::nullopt;
+  }
+
+  bool finish(const BatchJob& job) {
+    const std::optional<size_t> slow = first_slow(job);
+    if (slow && !is_open_) return false;
+    BatchResult result;
+    for (size_t i = 0; i < (slow ? *slow + 1 : job.batch.calls.size()); ++i)
+      result.results.push_back({.reply = Bytes::copy(to_string(job.batch.calls[i].session))});
+    if (job.code == nullptr)
+      started_.erase(job.worker);
+    else if (can_start_ || started_.contains(job.worker))
+      started_.insert(job.worker);
+    else
+      result = {.loss = BatchResult::Loss::no_start, .reason = "no memory"};
+    for (const auto& answer : scheduler_.job_done(job.worker, std::move(result), now_)) {
+      EXPECT_EQ(answer.result.reply.str(), std::to_string(answer.id));
+      EXPECT_TRUE(answered_.insert(answer.id).second);
+    }
+    return true;
+  }
+
+  bool is_open_ = false, can_start_ = true, has_callers_ = true;
+  std::shared_ptr<Code> code_ = std::make_shared<UnusedCode>();
+  Pinned tables_ = store::Store::create().value()->pin();
+  QueryScheduler scheduler_{{}, 4, [this](QueryId) { return has_callers_; }};
+  Mono now_;
+  std::map<WorkerId, BatchJob> jobs_;
+  std::set<WorkerId> started_;
+  std::set<QueryId> answered_;
+  size_t dropped_ = 0;
+};
+
+TEST_F(QuerySchedulerTest, TheRestOfASlowCallsBatchRunsOnAWorkerThatLaterStops) {
+  add(1, 1, "quick");
+  add(2, 1, "slow");
+  add(3, 1, "quick");
+  run_ms(100);
+  EXPECT_EQ(answered_, (std::set<QueryId>{1, 3}));
+  EXPECT_EQ(started_.size(), 2u);
+  is_open_ = true;
+  run_ms(61'000);
+  EXPECT_EQ(answered_.size(), 3u);
+  EXPECT_EQ(started_.size(), 1u);
+}
+
+TEST_F(QuerySchedulerTest, OneFlowLeavesAWorkerForOthersAndItsQueriesEndWithIt) {
+  for (QueryId id = 1; id <= 64; ++id) add(id, 1, "slow");
+  run_ms(70'000);
+  EXPECT_EQ(jobs_.size(), 3u);
+  add(100, 2, "quick");
+  run_ms(30);
+  EXPECT_EQ(answered_, std::set<QueryId>{100});
+  has_callers_ = false;
+  is_open_ = true;
+  run_ms(100);
+  EXPECT_EQ(dropped_, 61u);
+}
+
+TEST_F(QuerySchedulerTest, CodeWithoutConcurrentQueriesHasOneWorker) {
+  code_->allows_concurrent_queries = false;
+  for (QueryId id = 1; id <= 8; ++id) add(id, id, "slow");
+  run_ms(1000);
+  EXPECT_EQ(started_.size(), 1u);
+}
+
+TEST_F(QuerySchedulerTest, AFurtherWorkerThatDoesNotStartFailsNoQuery) {
+  add(1, 1, "slow");
+  run_ms(100);
+  can_start_ = false;
+  add(2, 2, "quick");
+  run_ms(3000);
+  EXPECT_TRUE(answered_.empty());
+  can_start_ = true;
+  run_ms(3000);
+  EXPECT_EQ(answered_, std::set<QueryId>{2});
+}
+
+}  // namespace raftcs::tables::TEST_FILE

@@ -139,6 +139,11 @@ class Applier {
   Status track_callers(Service& service);
   [[gnu::noinline]] Status meet_caller(Service& service, const Session& session);
 
+  // quota_ops.cpp
+  void introduce_quota();
+  Status on(const SetQuota& op, uint64_t* outcome);
+  Status on(const SetMemoryLimit& op, uint64_t* outcome);
+
   // table_ops.cpp
   Status on(const Transaction& op, uint64_t* outcome);
   std::vector<SessionNum> full_sessions(const Service& service, const Transaction& op) const;

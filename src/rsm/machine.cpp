@@ -97,6 +97,7 @@ void ApplyOutput::clear() {
   answers_taken.clear();
   refusals_in_vain.clear();
   transactions.clear();
+  quota_changes.clear();
 }
 
 Machine::Machine(TypeSource& types, const Limits& limits, bool alone)
@@ -315,6 +316,7 @@ std::vector<ServiceInfo> Machine::services() const {
 uint64_t Machine::services_made() const { return impl_->state.services_made; }
 bool Machine::services_changed() const { return impl_->state.service_changes != 0; }
 uint32_t Machine::level() const { return impl_->state.level; }
+const TableQuota& Machine::table_quota() const { return impl_->state.table_quota; }
 NamesInfo Machine::names() const {
   return {impl_->state.names.count(), impl_->state.names.bytes()};
 }

@@ -261,6 +261,7 @@ struct ApplyOutput {
   std::vector<AnswersTaken> answers_taken;
   std::vector<ServiceNum> refusals_in_vain;  // their entry was not the next to be answered
   std::vector<TransactionEnded> transactions;
+  std::vector<TableQuota> quota_changes;  // the state after each
   void clear();
 };
 
@@ -438,6 +439,7 @@ class Machine {
   uint64_t services_made() const;  // ever, those that were dropped too
   uint32_t level() const;         // of operations (ops.hpp)
   NamesInfo names() const;
+  const TableQuota& table_quota() const;
   // For tools that run the services apart themselves, on `work`: each of their commands has a reply
   // `in_doubt` at its place, and their logged replies only free idempotency keys.
   void replay();

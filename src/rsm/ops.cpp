@@ -28,6 +28,8 @@
 //  25 Transaction     service number writes count (session payload)* session, and unless that is 0:
 //                     id lowest_pending digest[8] result(u8) app_code reply, then, if it has an
 //                     idempotency key: keep_ms same[8] owner name
+//  26 SetQuota        mode(u8) fixed_bytes
+//  27 SetMemoryLimit  member bytes
 //
 //  In the work of a service apart only:
 // 200 MeetSessions    are_all(u8) count (session connected(u8) pushes count (name value)*)*
@@ -70,6 +72,8 @@ enum class Kind : uint8_t {  // stored: do not renumber
   change_engine = 20,
   create_tables = 24,
   transaction = 25,
+  set_quota = 26,
+  set_memory_limit = 27,
   meet_sessions = 200,
   part_session = 201,
   take_pushes = 202,
@@ -253,6 +257,16 @@ Kind body_of(const Transaction& op, ByteWriter* out) {
   if (op.command.name != nullptr) put_name(*op.command.name, out);
   return Kind::transaction;
 }
+Kind body_of(const SetQuota& op, ByteWriter* out) {
+  out->u8(static_cast<uint8_t>(op.setting.mode));
+  out->varint(op.setting.fixed_bytes);
+  return Kind::set_quota;
+}
+Kind body_of(const SetMemoryLimit& op, ByteWriter* out) {
+  out->varint(op.member.value);
+  out->varint(op.bytes);
+  return Kind::set_memory_limit;
+}
 Kind body_of(const MeetSessions& op, ByteWriter* out) {
   out->u8(op.are_all ? 1 : 0);
   out->varint(op.sessions.size());
@@ -407,6 +421,15 @@ bool decode(Kind kind, Bytes body, Op* op) {
     case Kind::transaction:
       *op = get_transaction(&in, &ok);
       break;
+    case Kind::set_quota: {
+      const QuotaSetting setting{static_cast<QuotaMode>(in.u8()), in.varint()};
+      ok = setting.is_valid();
+      *op = SetQuota{setting};
+      break;
+    }
+    case Kind::set_memory_limit:
+      *op = SetMemoryLimit{NodeId(in.varint()), in.varint()};
+      break;
     case Kind::create_tables:
     case Kind::create_early:
     case Kind::create_apart:
@@ -482,6 +505,12 @@ bool decode(Kind kind, Bytes body, Op* op) {
 }
 
 }  // namespace
+
+Uuid bootstrap_session_id() {
+  Uuid id;
+  std::ranges::copy(std::string_view("raftcs.bootstrap"), id.bytes.begin());
+  return id;
+}
 
 std::optional<EngineChange> engine_change_of(Index at, const Bytes& work) {
   if (work.empty() || *work.data() != static_cast<uint8_t>(Kind::change_engine))

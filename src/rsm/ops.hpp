@@ -22,6 +22,7 @@
 #include "base/strong_id.hpp"
 #include "base/uuid.hpp"
 #include "rsm/service_capabilities.hpp"
+#include "rsm/table_quota.hpp"
 
 namespace raftcs::rsm {
 
@@ -29,6 +30,9 @@ using Capabilities = std::vector<std::pair<std::string, std::string>>;  // sorte
 
 // The capability that names the key that opened a session. Servers add it, so it is in the log.
 constexpr const char* kKeyCapability = "raftcs.key";
+
+// The id of the session that stands for a bootstrap that still waits for an initial member.
+Uuid bootstrap_session_id();
 
 // Answered by SessionStarted. The same proof again gives the same session (idempotent
 // create, SE-08); the leader chose the id.
@@ -207,6 +211,15 @@ struct Transaction {
   void set_command(const Command& whole);
 };
 
+// Both require kLevelQuota.
+struct SetQuota {
+  QuotaSetting setting{};
+};
+struct SetMemoryLimit {
+  NodeId member{};
+  uint64_t bytes = 0;  // 0: the member was removed
+};
+
 // Only in the work of a service apart, never in the log.
 struct MeetSessions {
   struct Met {
@@ -233,7 +246,8 @@ struct LeapNumbers {  // those that it gives go on there (Machine::leap)
 using Op = std::variant<CreateSession, CloseSession, Command, Acknowledge, Touch, Expire,
                         CreateService, RaiseVersion, Tick, Presence, TakeOver, RaiseLevel,
                         DropService, RenameService, Answers, MeetSessions, PartSession, TakePushes,
-                        LeapNumbers, SetReplyMode, ChangeEngine, Transaction>;
+                        LeapNumbers, SetReplyMode, ChangeEngine, Transaction, SetQuota,
+                        SetMemoryLimit>;
 
 // Appends operations to one payload. `command` takes the payload as a slice: this is the
 // one copy a command's bytes make on a leader.

@@ -137,6 +137,7 @@ Status Applier::on(const RaiseLevel& op, uint64_t* outcome) {
                       std::to_string(op.level) +
                       ", and this release of raftcs supports levels up to " +
                       std::to_string(kLevelMax) + ": upgrade this node");
+  if (s_.level < kLevelQuota && op.level >= kLevelQuota) introduce_quota();
   s_.level = std::max(s_.level, op.level);
   for (const auto& service : s_.services) track_writers(*service);
   *outcome = s_.level;

@@ -209,6 +209,12 @@ void Node::Impl::admin(const AdminOrigin& asker, const std::string& name,
        }},
       {"engine_change", Needs::leader, false, change_engine},
       {rsm::legacy::kEngineChangeVerb, Needs::leader, false, change_engine},
+      {"table_quota", Needs::leader, true,
+       [](Impl& n, auto& from, auto&, Mono) {
+         n.clients_.answer(from, Status::ok(), text_of(n.services_.quota.to_json()));
+       }},
+      {"table_quota_set", Needs::leader, false,
+       [](Impl& n, auto& from, auto& with, Mono) { n.services_.quota.set(from, with); }},
       {"level_raise", Needs::leader, false,
        [](Impl& n, auto& from, auto& with, Mono) { n.services_.levels.raise(from, with); }},
       {"service_upgrade", Needs::leader, false,
@@ -352,6 +358,7 @@ std::string Node::Impl::status_json() const {
            {"foreign_peer_frames", node_.counters.foreign_peer},
            {"dropped_frames", node_.counters.dropped_frames},
            {"relayed_bytes", node_.counters.relayed_bytes}}}};
+  if (!node_.identity.witness) j["table_quota"] = services_.quota.to_json();
   if (node_.leads() && raft::find_witness(node_.raft.membership()) != nullptr)
     j["minority_may_fail"] = s.minority_may_fail;
   return text_of(j);

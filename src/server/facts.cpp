@@ -52,6 +52,7 @@ Facts Node::Impl::facts(Mono now) {
   f.counters = node_.counters;
   f.permission_refused = node_.access.refused();
   f.names = node_.names;
+  f.table_quota = services_.quota.facts();
   f.timings = node_.timings;
   return f;
 }

@@ -192,6 +192,7 @@ void Node::Impl::roles_changed(Mono now) {
 void Node::Impl::membership_changed(Mono now) {
   View& view = node_.edit(Owner<Node>()).view;
   members_.membership_changed(std::exchange(view.members, node_.raft.membership()), now);
+  services_.quota.members_changed();
 }
 
 void Node::Impl::began_serving(Mono now) {

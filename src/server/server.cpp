@@ -13,6 +13,7 @@
 #include "server/start/start_check.hpp"
 #include "storage/identity_file.hpp"
 #include "sys/clock.hpp"
+#include "sys/memory_limit.hpp"
 #include "sys/descriptors.hpp"
 #include "sys/signals.hpp"
 
@@ -164,6 +165,7 @@ Status RealServer::start(const std::vector<plugin::EmbeddedType>& types) {
   environment.wall_ms = [] { return sys::wall_now_ns() / kNsPerMs; };
   environment.wall_offset_ns = sys::wall_offset_ns;
   environment.process_stats = sys::process_stats;
+  environment.memory_limit_bytes = [] { return sys::memory_limit_bytes("raftcs-tables"); };
   if (runs_services_) RCS_TRY(watch_calls(&environment, &image));
   RCS_ASSIGN(libraries, read_known_libraries(*fs_, options_.data_dir));
   options_.known_libraries = std::move(libraries);

@@ -29,7 +29,7 @@ uint64_t CallResult::bytes() const {
   return sum;
 }
 
-Bytes encode(const Batch& batch) {
+Bytes encode(const Batch& batch, uint32_t protocol) {
   size_t bytes = 4 * kItemHeadBytes;
   for (const Call& call : batch.calls) bytes += kItemHeadBytes + call.payload.size();
   ByteWriter out(bytes);
@@ -46,6 +46,10 @@ Bytes encode(const Batch& batch) {
     out.varint(call.session.value);
     for (const Bytes* each : {&call.caller, &call.payload, &call.failure}) out.blob(*each);
     out.u64(call.fingerprint);
+  }
+  if (protocol != kWorkerProtocolUnmetered) {
+    out.varint(batch.allowance.room_bytes);
+    out.varint(batch.allowance.reserved_bytes);
   }
   return out.take_bytes();
 }
@@ -67,6 +71,8 @@ bool decode(const Bytes& message, Batch* batch) {
                 read_blob(in),
                 in.u64()};
   });
+  batch->allowance.room_bytes = in.varint();
+  batch->allowance.reserved_bytes = in.varint();
   return in.at_end();
 }
 
@@ -85,12 +91,13 @@ Bytes encode(const std::vector<CallResult>& results) {
       out.varint(push.session.value);
       out.blob(push.payload);
     }
+    out.varint(result.growth_bytes);
   }
   return out.take_bytes();
 }
 
 // The user's code may have overwritten the worker's memory, so nothing unchecked reaches the log.
-bool decode(const Bytes& message, std::vector<CallResult>* results) {
+bool decode(const Bytes& message, std::vector<CallResult>* results, uint32_t protocol) {
   ByteReader in(message);
   bool is_valid = true;
   read_each(in, results, [&] {
@@ -99,6 +106,8 @@ bool decode(const Bytes& message, std::vector<CallResult>* results) {
     read_each(in, &result.pushes, [&] {
       return rsm::Answers::Push{SessionNum(in.varint()), in.blob()};
     });
+    if (protocol != kWorkerProtocolUnmetered) result.growth_bytes = in.varint();
+    if (result.growth_bytes > kGrowthPerWrittenByteMax * result.writes.size()) is_valid = false;
     is_valid = is_valid && result.app_code >= 0 && store::are_valid_writes(result.writes);
     return result;
   });
@@ -116,7 +125,7 @@ Bytes encode(const Hello& hello) {
 bool decode(const Bytes& message, Hello* hello) {
   ByteReader in(message);
   *hello = {in.u32(), in.text(), in.text(), in.text(), in.u32()};
-  return hello->protocol != kWorkerProtocol || in.at_end();
+  return !hello->is_supported() || in.at_end();
 }
 
 }  // namespace raftcs::tables

@@ -1,8 +1,10 @@
 // batch.hpp: the calls that a node gives to a worker, their results, and the encoding of both.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/time.hpp"
@@ -14,12 +16,34 @@ namespace raftcs::tables {
 
 // A worker may have loaded another libraftcs than its node. Raise this with any change of these
 // messages or of store/page.hpp.
-constexpr uint32_t kWorkerProtocol = 1;
+constexpr uint32_t kWorkerProtocol = 2;
+// The protocol of release 0.5, which a node also speaks. It has no allowance and no growth.
+constexpr uint32_t kWorkerProtocolUnmetered = 1;
 // A worker starts no further call of a batch after this time.
 constexpr DurationNs kBatchSliceNs = 20 * kNsPerMs;
 // Small batches let the log work on one while the worker runs the next.
 constexpr size_t kBatchCallsMax = 256, kBatchBytesMax = 1 << 20;
-constexpr uint64_t kPushHeadBytes = 16;  // what a push counts for, besides its payload
+constexpr uint64_t kPushHeadBytes = 16;        // what a push counts for, besides its payload
+constexpr uint64_t kResultBytesMax = 4 << 20;  // a batch ends early beyond this
+
+constexpr uint64_t kNoQuota = UINT64_MAX;
+constexpr uint64_t kGrowthPerWrittenByteMax = 4;  // the smallest rows are mostly overhead
+constexpr std::string_view kOverQuotaReason =
+    "it adds more data than the memory quota of the tables has room for. Delete rows, or see "
+    "'raftcs table quota'";
+
+// How much the calls of a batch may add to the tables (quota.hpp).
+struct Allowance {
+  uint64_t room_bytes = kNoQuota;  // a call that exceeds this fails
+  // The part of the room that other services cannot take meanwhile. The leader may still refuse a
+  // call that exceeds it, so that call ends the batch.
+  uint64_t reserved_bytes = kNoQuota;
+
+  void spend(uint64_t bytes) {
+    room_bytes -= std::min(room_bytes, bytes);
+    reserved_bytes -= std::min(reserved_bytes, bytes);
+  }
+};
 
 struct Call {
   enum class Kind : uint8_t {
@@ -50,6 +74,7 @@ struct Batch {
   Limits limits{};
   std::vector<SessionNum> full_sessions{};  // pushes to these are refused
   std::vector<Call> calls{};
+  Allowance allowance{};
 };
 
 struct CallResult {
@@ -58,6 +83,7 @@ struct CallResult {
   Bytes reply{}, writes{};
   std::vector<rsm::Answers::Push> pushes{};
   bool is_wrong_thread = false;  // it failed for that reason; not part of a worker's reply
+  uint64_t growth_bytes = 0;     // the net growth of the tables' data; 0 if it shrinks
 
   uint64_t bytes() const;
 };
@@ -67,14 +93,19 @@ struct Hello {  // a worker's first message
   std::string error{};  // not empty: it cannot serve
   std::string version{}, definition{};
   uint32_t timeout_ms = 0;
+
+  bool is_supported() const {
+    return protocol >= kWorkerProtocolUnmetered && protocol <= kWorkerProtocol;
+  }
 };
 
-Bytes encode(const Batch& batch);
+Bytes encode(const Batch& batch, uint32_t protocol = kWorkerProtocol);
 Bytes encode(const std::vector<CallResult>& results);  // of the first calls of a batch
 Bytes encode(const Hello& hello);
 // Each returns false if the message is malformed.
 bool decode(const Bytes& message, Batch* batch);
-bool decode(const Bytes& message, std::vector<CallResult>* results);
+bool decode(const Bytes& message, std::vector<CallResult>* results,
+            uint32_t protocol = kWorkerProtocol);
 bool decode(const Bytes& message, Hello* hello);
 
 }  // namespace raftcs::tables

@@ -7,6 +7,7 @@
 
 #include "base/check.hpp"
 #include "rsm/hash.hpp"
+#include "tables/growth_meter.hpp"
 #include "tables/schema.hpp"
 #include "tables/tool_import.hpp"
 #include "tables/transaction.hpp"
@@ -49,13 +50,16 @@ Result<Bytes> deployment_writes(const store::Tree& applied, Definition definitio
 }
 
 Evaluator::Evaluator(ServiceNum service, Pinned tables, const Limits& limits,
-                     const SessionView& sessions)
+                     const SessionView& sessions, QuotaLedger& ledger)
     : service_(service),
       limits_(limits),
       sessions_(sessions),
       tables_(std::move(tables)),
       tasks_(tables_),
-      window_(kWindowFirst) {}
+      quota_(ledger),
+      window_(kWindowFirst) {
+  quota_.set_applied(tables_->data_bytes());
+}
 
 void Evaluator::check_invariants() const {
   RCS_CHECK(batch_.empty() == (stage_ == BatchStage::none));
@@ -76,6 +80,7 @@ void Evaluator::set_code(const std::shared_ptr<Code>& code, std::string why_none
 void Evaluator::set_tables(Pinned tables) {
   tables_ = std::move(tables);
   tasks_.set_tables(tables_);
+  quota_.set_applied(tables_->data_bytes());
 }
 
 void Evaluator::submit(Request request) {
@@ -120,15 +125,22 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
   effects_.proposals.reserve(effects_.proposals.size() + done.results.size());
   size_t count = 0;
   for (CallResult& result : done.results) {
-    // The reason for a failure is short, whatever the limit.
-    if (!can_be_applied(result, result.has_failed ? Limits() : limits_)) {
-      batch_[count].failure = Bytes::copy(kUnappliableText);
+    if (const std::string_view refusal = refusal_of(result); !refusal.empty()) {
+      batch_[count].failure = Bytes::copy(refusal);
       phase_ = Phase::draining;
       break;
     }
     propose(std::move(batch_[count++]), std::move(result));
   }
   end_batch(count);
+}
+
+// Why the result must not be proposed, or nothing.
+std::string_view Evaluator::refusal_of(const CallResult& result) const {
+  // The reason for a failure is short, whatever the limit.
+  if (!can_be_applied(result, result.has_failed ? Limits() : limits_)) return kUnappliableText;
+  if (!quota_.admits(result)) return kOverQuotaReason;
+  return {};
 }
 
 void Evaluator::worker_lost(const BatchResult& lost, Mono now) {
@@ -150,6 +162,7 @@ void Evaluator::worker_lost(const BatchResult& lost, Mono now) {
 void Evaluator::end_batch(size_t proposed) {
   for (; batch_.size() > proposed; batch_.pop_back()) put_back(std::move(batch_.back()));
   batch_.clear();
+  quota_.end_batch();
   stage_ = BatchStage::none;
 }
 
@@ -163,6 +176,7 @@ void Evaluator::put_back(Item&& item) {
 void Evaluator::propose(Item&& item, CallResult&& result) {
   item.proposed_bytes = result.bytes();
   proposed_bytes_ += item.proposed_bytes;
+  quota_.proposed(result);
   if (result.has_failed) {
     item.result = rsm::Transaction::Result::failed;
     effects_.failure = result.reply.str();
@@ -186,6 +200,7 @@ std::optional<Request> Evaluator::transaction_ended(const rsm::TransactionEnded&
   RCS_CHECK(undecided_ > 0 && ended.number == next_number_ - undecided_);
   if (undecided_ == 0) return std::nullopt;
   --undecided_;
+  quota_.oldest_proposal_ended();
   if (phase_ == Phase::broken) {
     RCS_CHECK(ended.fate == rsm::TransactionFate::ignored);
     return std::nullopt;
@@ -359,7 +374,8 @@ void Evaluator::start_batch(const Conditions& conditions) {
               .head = tables_->head,
               .first_number = next_number_,
               .now = conditions.clocks,
-              .limits = limits_};
+              .limits = limits_,
+              .allowance = quota_.begin_batch()};
   for (const auto& [session, until] : full_sessions_) batch.full_sessions.push_back(session);
   batch.calls.reserve(batch_.size());
   for (const Item& item : batch_) {
@@ -385,7 +401,9 @@ void Evaluator::run_tool() {
   CallResult result;
   if (item.runs())
     result = run_tool_command(tables_->tree(), item.request.command.payload.view(), limits_);
-  if (!can_be_applied(result, limits_)) result = failed_call(kUnappliableText);
+  result.growth_bytes = growth_bytes_of(result.writes, tables_->tree());
+  if (const std::string_view refusal = refusal_of(result); !refusal.empty())
+    result = failed_call("the import failed: " + std::string(refusal));
   waiting_.charge(batch_, kBatchSliceNs);
   propose(std::move(item), std::move(result));
   end_batch(1);

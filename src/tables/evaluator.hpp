@@ -16,6 +16,7 @@
 
 #include "rsm/machine.hpp"
 #include "tables/fair_queue.hpp"
+#include "tables/quota.hpp"
 #include "tables/task_feed.hpp"
 #include "tables/tool_calls.hpp"
 #include "tables/worker_state.hpp"
@@ -57,7 +58,8 @@ class Evaluator {
   };
 
   // Requires: every entry of earlier terms is applied in `tables`.
-  Evaluator(ServiceNum service, Pinned tables, const Limits& limits, const SessionView& sessions);
+  Evaluator(ServiceNum service, Pinned tables, const Limits& limits, const SessionView& sessions,
+            QuotaLedger& ledger);
 
   // Without code, calls wait. With `why_none` they fail for that reason instead.
   void set_code(const std::shared_ptr<Code>& code, std::string why_none = {});
@@ -107,6 +109,7 @@ class Evaluator {
 
   void check_invariants() const;
   void worker_lost(const BatchResult& lost, Mono now);
+  std::string_view refusal_of(const CallResult& result) const;
   void end_batch(size_t proposed);
   void put_back(Item&& item);
   void propose(Item&& item, CallResult&& result);
@@ -127,6 +130,7 @@ class Evaluator {
   const SessionView& sessions_;
   Pinned tables_;
   TaskFeed tasks_;
+  QuotaAccount quota_;
   std::shared_ptr<Code> code_;
   std::string why_no_code_;
 

@@ -1,13 +1,30 @@
 // overlay.cpp: see overlay.hpp.
 #include "tables/overlay.hpp"
 
+#include <algorithm>
+
 #include "base/check.hpp"
 #include "store/layout.hpp"
+#include "store/store.hpp"
 
 namespace raftcs::tables {
 namespace {
 
 constexpr size_t kWriteHeadBytes = 6;  // at most, for the two sizes
+
+int64_t data_bytes_of(std::string_view key, Overlay::Value value) {
+  if (!value) return 0;
+  return static_cast<int64_t>(store::kRowOverheadBytes + key.size() + value->size());
+}
+
+// The reason of a failure is a row, and the number of attempts follows the task's place.
+int64_t failure_bytes_of(std::string_view key, Overlay::Value value) {
+  constexpr int64_t kTaskPlaceBytes = 9;
+  const auto space = static_cast<store::Space>(store::number_in(key.substr(0, store::kSpaceBytes)));
+  if (space == store::Space::failures) return data_bytes_of(key, value);
+  if (space != store::Space::tasks || !value) return 0;
+  return std::ssize(*value) - kTaskPlaceBytes;
+}
 
 }  // namespace
 
@@ -75,7 +92,9 @@ std::optional<store::Row> Overlay::last(std::string_view low, std::string_view h
   return row && row->key >= low ? row : std::nullopt;
 }
 
-void Overlay::set(std::string_view key, Value value) {
+void Overlay::replace(std::string_view key, Value before, Value value) {
+  net_bytes_ += data_bytes_of(key, value) - data_bytes_of(key, before);
+  net_failure_bytes_ += failure_bytes_of(key, value) - failure_bytes_of(key, before);
   if (value && key >= gap_low_ && key < gap_high_) gap_high_ = key;
   if (const Changes::Position own = running_ == changes_.end() ? 0 : changes_.newest(key);
       own >= running_) {
@@ -90,15 +109,21 @@ void Overlay::set(std::string_view key, Value value) {
   if (value) written_bytes_ += value->size();
 }
 
+uint64_t Overlay::growth_bytes() const {
+  return static_cast<uint64_t>(std::max({int64_t{0}, net_bytes_, net_bytes_ - net_failure_bytes_}));
+}
+
 void Overlay::commit(ByteWriter* writes) {
   for (; running_ < changes_.end(); ++running_)
     store::append_write(writes, changes_.at(running_).key, value_at(running_));
+  net_bytes_ = net_failure_bytes_ = 0;
   written_bytes_ = 0;
 }
 
 void Overlay::roll_back() {
   gap_high_.clear();
   while (changes_.end() > running_) changes_.pop_back();
+  net_bytes_ = net_failure_bytes_ = 0;
   written_bytes_ = 0;
 }
 

@@ -26,7 +26,12 @@ class Overlay {
   std::optional<store::Row> last(std::string_view low, std::string_view high) const;
 
   void begin(uint64_t number) { number_ = number; }
-  void set(std::string_view key, Value value);
+  void set(std::string_view key, Value value) { replace(key, get(key), value); }
+  // As set(), without the search. Requires: `before` is what get() returns.
+  void replace(std::string_view key, Value before, Value value);
+  // What the running transaction adds to store::Version::data_bytes(); 0 if the data shrinks.
+  // A task's failure is recorded even beyond the quota, so deleting that record pays for nothing.
+  uint64_t growth_bytes() const;
   uint64_t written_bytes() const { return written_bytes_; }
   void commit(ByteWriter* writes);  // appends them as in store/layout.hpp
   void roll_back();
@@ -40,6 +45,8 @@ class Overlay {
   // From here on, `changes_` has one change for each key that the running transaction has written.
   Changes::Position running_ = changes_.end();
   uint64_t written_bytes_ = 0;
+  int64_t net_bytes_ = 0;
+  int64_t net_failure_bytes_ = 0;  // the part of `net_bytes_` that records failed attempts
   // A range without rows, so that taking rows off one end does not pass the same deletions again.
   mutable std::string gap_low_, gap_high_;
 };

@@ -2,13 +2,13 @@
 #include "tables/runtime.hpp"
 
 #include "tables/description.hpp"
+#include "tables/growth_meter.hpp"
 #include "tables/schema.hpp"
 
 namespace raftcs::tables {
 namespace {
 
-constexpr uint64_t kResultBytesMax = 4 << 20;  // a batch ends early beyond this
-constexpr size_t kWritesBytesExpected = 160;   // of a call; only for reserving
+constexpr size_t kWritesBytesExpected = 160;  // of a call; only for reserving
 
 Method::Kind method_for(store::TaskKind kind) {
   if (kind == store::TaskKind::timer) return Method::Kind::timer;
@@ -37,6 +37,7 @@ std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& appl
   if (batch.first_number <= batch.head + 1) tables_.clear();
   tables_.rebase(applied, batch.head);
   bind_schema();
+  allowance_ = batch.allowance;
   std::vector<CallResult> results;
   results.reserve(batch.calls.size());
   uint64_t bytes = 0;
@@ -51,10 +52,15 @@ std::vector<CallResult> Runtime::run(const Batch& batch, const store::Tree& appl
     CallResult result = call.kind == Call::Kind::task ? run_task(batch, call, number)
                                                       : run_call(batch, call, number);
     if (has_lost_tables()) return {};
+    result.growth_bytes = tables_.growth_bytes();
+    const bool may_be_refused =
+        !result.has_failed && result.growth_bytes > allowance_.reserved_bytes;
+    allowance_.spend(result.growth_bytes);
     tables_.commit(&writes);
     ends.push_back(writes.size());
     bytes += result.bytes();
     results.push_back(std::move(result));
+    if (may_be_refused) break;
   }
   const Bytes block = writes.take_bytes();
   for (size_t i = 0, begin = 0; i < results.size(); begin = ends[i++])
@@ -140,6 +146,8 @@ CallResult Runtime::run_task(const Batch& batch, const Call& call, uint64_t numb
   take_task(&tables_, call.payload.view());
   if (!result.has_failed) return {};  // a refusal is final
   schedule_retry(&tables_, *task, result.reply.str(), batch.now.cluster_ms);
+  if (tables_.growth_bytes() > allowance_.reserved_bytes)
+    omit_further_reason(&tables_, store::key_in(store::Space::failures, task->id()));
   return failed_call(task->label() + " failed: " + result.reply.str());
 }
 
@@ -165,6 +173,8 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.argument_array = {argument_array_.data(), argument_array_.size()};
   CallResult result = Transaction(definition_, method, batch, tables_, buffers_, deadline_)
                           .run(txn, service_.methods[txn.method].run);
+  if (!result.has_failed && result.app_code == 0 && tables_.growth_bytes() > allowance_.room_bytes)
+    result = failed_call(kOverQuotaReason);
   if (result.has_failed || result.app_code != 0) tables_.roll_back();
   return result;
 }

@@ -48,6 +48,7 @@ class Runtime {
   Status binding_;
   std::optional<uint64_t> query_head_;  // of the tables that the last query read
   CallDeadline deadline_;
+  Allowance allowance_;  // what the running batch has left
   Overlay tables_;
   Transaction::Buffers buffers_;
   std::string argument_array_;

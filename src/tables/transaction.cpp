@@ -188,7 +188,7 @@ Status Transaction::put(uint32_t index, const void* key, size_t key_len, const v
     return too_large("a row of table '" + table->name + "' has", stored.size(),
                      batch_.limits.row_bytes);
   if (!replaced) add_to_count(&tables_, table->space, 1);
-  tables_.set(stored_key, stored);
+  tables_.replace(stored_key, replaced, stored);
   return check_size();
 }
 
@@ -199,8 +199,8 @@ Status Transaction::erase(uint32_t index, const void* key, size_t key_len) {
   const Overlay::Value row = tables_.get(stored_key);
   if (!row) return no_row();
   if (table->row.has_unknown) erased_.emplace(stored_key, *row);
+  tables_.replace(stored_key, row, std::nullopt);
   add_to_count(&tables_, table->space, -1);
-  tables_.set(stored_key, std::nullopt);
   return check_size();
 }
 

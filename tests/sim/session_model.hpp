@@ -105,6 +105,8 @@ class SessionModel {
   void on(const rsm::ChangeEngine&) { broken_ = "no simulated operator changes an engine"; }
   void on(const rsm::LeapNumbers&) { broken_ = "the log has work of a service apart"; }
   void on(const rsm::TakeOver& op);
+  void on(const rsm::SetQuota&) {}  // only the leader enforces the quota
+  void on(const rsm::SetMemoryLimit&) {}
   rsm::Reply decide(Session& s, const rsm::Command& op);
   bool knows_name(const rsm::Command& op, rsm::Reply* reply);
   bool has_place(Session& s, RequestId id);

@@ -180,6 +180,7 @@ struct Restored {
   bool services_changed = false;
   uint32_t level = 1;
   std::vector<rsm::Beginning> beginnings;
+  rsm::TableQuota table_quota{};
 };
 struct SessionRow {
   SessionNum num;

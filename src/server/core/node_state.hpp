@@ -35,6 +35,7 @@ enum class Trouble : uint8_t {
   contradicted,   // another node leads with a conflicting history
   lost_end,       // the end of the log was missing at startup
   table_service,  // a table service serves, but has a warning
+  table_quota,    // the tables are near their memory quota
   changed_code,   // has replayed commands after a crash (upkeep/code_changes.hpp)
   service,        // a decoupled or table service is unhealthy
   no_snapshot,    // a service refuses snapshots, or none is possible and the log is very long
@@ -46,7 +47,7 @@ enum class Trouble : uint8_t {
   halted,         // the apply thread has halted at an entry
   failed,         // storage has failed; this is permanent
 };
-constexpr size_t kTroubles = 20;
+constexpr size_t kTroubles = 21;
 
 constexpr uint64_t kRetrySoonMs = 20;  // during an election or the leader's first apply
 // A member repeats a status report at the first interval while the condition lasts. The receiver

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <array>
+#include <optional>
 #include <string>
 
+#include "base/strong_id.hpp"
 #include "server/core/histogram.hpp"
 
 namespace raftcs::server {
@@ -31,6 +33,14 @@ struct MethodFacts {
 struct TableFacts {
   std::string name;
   uint64_t rows = 0, bytes = 0;
+};
+
+struct QuotaFacts {  // of all tables together
+  uint64_t used_bytes = 0;
+  std::optional<uint64_t> quota_bytes{};      // nullopt: there is none
+  std::optional<uint64_t> automatic_bytes{};  // nullopt: no member's limit is known
+  NodeId smallest_member{};
+  bool is_enforced = false;
 };
 
 }  // namespace raftcs::server

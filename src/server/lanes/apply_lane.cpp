@@ -283,6 +283,7 @@ Status ApplyLane::restore(const ApplyRestore& job, ApplyDone* out) {
   restored.services_made = machine_.services_made();
   restored.services_changed = machine_.services_changed();
   restored.level = machine_.level();
+  restored.table_quota = machine_.table_quota();
   restored.beginnings = machine_.beginnings();
   out->restored = std::move(restored);
   return Status::ok();

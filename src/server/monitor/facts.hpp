@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/core/node_state.hpp"
+#include "server/core/usage_facts.hpp"
 #include "server/members/member_facts.hpp"
 #include "server/services/service_facts.hpp"
 #include "server/sessions/session_facts.hpp"
@@ -60,6 +61,7 @@ struct Facts : MembersFacts, SessionFacts {
   uint64_t permission_refused = 0;  // requests whose key lacked the permission
   rsm::NamesInfo names;             // retained idempotency keys
   Timings timings;
+  QuotaFacts table_quota;
 
   std::map<std::string, FilesFacts> service_files() const;  // only services with state files
 };

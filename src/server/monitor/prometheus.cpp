@@ -93,6 +93,13 @@ void write_services(Writer& w, const Facts& f, const Surroundings& around) {
   w.family("raftcs_table_bytes", "gauge",
            "Size of the keys and rows in each table of a table service.");
   each_table(&TableFacts::bytes);
+  w.gauge("raftcs_table_quota_used_bytes", "Data of all table services that counts for the quota.",
+          f.table_quota.used_bytes);
+  w.family("raftcs_table_quota_bytes", "gauge",
+           "Memory quota of all table services together. Absent if the quota is off.");
+  if (f.table_quota.quota_bytes) w.sample("", *f.table_quota.quota_bytes);
+  w.gauge("raftcs_table_quota_enforced", "1 if calls that would exceed the table quota fail.",
+          uint64_t{f.table_quota.is_enforced});
   w.family("raftcs_service_memory_bytes", "gauge",
            "Memory that the tables of a table service take, including free space and old versions "
            "that are still being read.");

@@ -21,10 +21,14 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
       statuses(node, clients),
       leaders_plugins(node, offers, replicas),
       table_services(node, clients, sessions),
+      quota(node, clients, sessions.proposals, offers, table_services),
       node_(node),
       sessions_(sessions) {
   offers.plugin_of = [this](const std::string& type) { return leaders_plugins.plugin_of(type); };
-  offers.vote_on = [this](const std::string& text) { return leaders_plugins.vote_on(text); };
+  offers.vote_on = [this](const std::string& text) -> std::optional<wire::TypeOffer> {
+    if (text == kMemoryOffer) return quota.offer();
+    return leaders_plugins.vote_on(text);
+  };
   lists.service_facts = [this] { return facts(node_.now); };
   sessions.requests.subscribes = [this](const rsm::ServiceInfo& service,
                                         std::string_view method) -> std::optional<bool> {
@@ -40,6 +44,7 @@ ServiceManager::ServiceManager(NodeState& node, Clients& clients, Sessions& sess
 void ServiceManager::restored(const Restored& state) {
   changes.restored(state);
   levels.restored(state.level);
+  quota.restored(state.table_quota);
   catalog.restored(state.sessions);
 }
 
@@ -63,6 +68,7 @@ void ServiceManager::applied(ApplyDone& done, Mono now) {
   for (const auto& measured : done.measured) changes.measured(measured);
   replicas.applied(done);
   table_services.applied(done);
+  quota.applied(output);
   transfers.backlog_changed(now);
   if (done.snapshot) replicas.snapshot_begins(done.snapshot_bases);
   if (output.ticks > 0) sessions_.timers.ticked();
@@ -100,12 +106,14 @@ void ServiceManager::began_serving() {
   levels.began_serving();
   replicas.began_serving();
   table_services.began_serving();
+  quota.members_changed();
   catalog.try_first();
 }
 
 void ServiceManager::tick(Mono now) {
   if (now >= offers.next()) offers.tick(now);
   if (now >= levels.next()) levels.tick();
+  if (now >= quota.next()) quota.tick();
   if (now >= catalog.next()) catalog.tick();
   if (now >= replicas.next()) replicas.tick();
   if (now >= skips.next()) skips.tick(now);
@@ -115,7 +123,7 @@ void ServiceManager::tick(Mono now) {
 
 Mono ServiceManager::next() const {
   return earliest(offers.next(), levels.next(), catalog.next(), replicas.next(), skips.next(),
-                  leaders_plugins.next(), transfers.next(), table_services.next());
+                  leaders_plugins.next(), transfers.next(), table_services.next(), quota.next());
 }
 
 std::vector<ServiceFacts> ServiceManager::facts(Mono now) const {

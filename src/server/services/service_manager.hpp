@@ -8,6 +8,7 @@
 #include "server/services/leaders_plugins.hpp"
 #include "server/services/levels.hpp"
 #include "server/services/lists.hpp"
+#include "server/services/memory_quota.hpp"
 #include "server/services/offers.hpp"
 #include "server/services/replicas.hpp"
 #include "server/services/service_facts.hpp"
@@ -46,6 +47,7 @@ class ServiceManager {
   StatusQueries statuses;
   LeadersPlugins leaders_plugins;
   TableServices table_services;
+  MemoryQuota quota;
 
  private:
   void reply(std::vector<QueryDone>& queries);

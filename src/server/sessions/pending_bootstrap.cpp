@@ -8,11 +8,7 @@
 
 namespace raftcs::server {
 
-Uuid PendingBootstrap::session_id() {
-  Uuid id;
-  std::ranges::copy(std::string_view("raftcs.bootstrap"), id.bytes.begin());
-  return id;
-}
+Uuid PendingBootstrap::session_id() { return rsm::bootstrap_session_id(); }
 
 // Each capability's value is "pending", followed by as many types as fit.
 rsm::CreateSession PendingBootstrap::record(const std::set<std::string>& types, const Uuid& proof) {

@@ -94,16 +94,25 @@ Result<tables::Hello> LinkedWorker::await_hello(const std::function<bool()>& is_
                                         : "it did not start within " +
                                               std::to_string(setup_.start_timeout_ns / kNsPerMs) +
                                               " ms (plugins.timeout_ms)"};
-  if (hello.protocol != tables::kWorkerProtocol)
+  if (!hello.is_supported())
     return {RAFTCS_ERR_PLUGIN_ABI,
             "it has loaded a libraftcs of another release; it needs the library of this node"};
   if (!hello.error.empty()) return {RAFTCS_ERR_PLUGIN_ABI, hello.error};
   timeout_ns_ = hello.timeout_ms * kNsPerMs;
+  protocol_ = hello.protocol;
   return hello;
 }
 
-// Every call starts within the batch's first slice, so each has at least its whole deadline.
 tables::BatchResult LinkedWorker::run(const tables::Batch& batch, const tables::Pinned& applied) {
+  if (protocol_ != tables::kWorkerProtocolUnmetered) return exchange(batch, applied);
+  tables::BatchResult done = exchange(tables::GrowthMeter::shorten(batch), applied);
+  meter_.measure(batch, applied->tree(), &done.results);
+  return done;
+}
+
+// Every call starts within the batch's first slice, so each has at least its whole deadline.
+tables::BatchResult LinkedWorker::exchange(const tables::Batch& batch,
+                                           const tables::Pinned& applied) {
   const Mono until = sys::mono_now() + timeout_ns_ + tables::kBatchSliceNs;
   const tables::Link::Wait in_time = [&](short events) { return wait(events, until); };
   const int memory = memory_.lock() == applied->memory ? -1 : applied->memory->fd();
@@ -111,9 +120,9 @@ tables::BatchResult LinkedWorker::run(const tables::Batch& batch, const tables::
   output_.forget();
   Bytes message;
   tables::BatchResult done;
-  if (link_.send(tables::encode(batch), memory, in_time) && link_.receive(&message, in_time) &&
-      tables::decode(message, &done.results) && !done.results.empty() &&
-      done.results.size() <= batch.calls.size() &&
+  if (link_.send(tables::encode(batch, protocol_), memory, in_time) &&
+      link_.receive(&message, in_time) && tables::decode(message, &done.results, protocol_) &&
+      !done.results.empty() && done.results.size() <= batch.calls.size() &&
       std::all_of(done.results.begin(), done.results.end(), [&](const tables::CallResult& each) {
         return each.bytes() <= batch.limits.transaction_bytes;
       }))

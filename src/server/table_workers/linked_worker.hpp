@@ -10,6 +10,7 @@
 #include "isolated/program_output.hpp"
 #include "server/table_workers/starting_worker.hpp"
 #include "sys/child_process.hpp"
+#include "tables/growth_meter.hpp"
 
 namespace raftcs::server {
 
@@ -33,6 +34,7 @@ class LinkedWorker final : public StartingWorker {
 
  private:
   LinkedWorker(const WorkerSetup& setup, int socket);
+  tables::BatchResult exchange(const tables::Batch& batch, const tables::Pinned& applied);
   bool wait(short events, Mono until);
   void read_output();
   std::string how_it_ended();
@@ -41,6 +43,8 @@ class LinkedWorker final : public StartingWorker {
   tables::Link link_;
   std::shared_ptr<tables::Progress> progress_;
   DurationNs timeout_ns_ = 0;
+  uint32_t protocol_ = tables::kWorkerProtocol;
+  tables::GrowthMeter meter_;                  // only for kWorkerProtocolUnmetered
   std::weak_ptr<const store::Memory> memory_;  // the memory that the worker has mapped
 
   std::unique_ptr<sys::ChildProcess> process_;

@@ -125,6 +125,8 @@ void TableService::publish_health() {
     report(FaultCode::deployment_refused,
            label() + " keeps running " + code_->label +
                ", because the new code was refused: " + refusal.text() + ". Deploy corrected code");
+  else if (task_failure_.ends_with(tables::kOverQuotaReason))  // it has its own advice
+    report(FaultCode::timer_failing, label() + ": " + task_failure_);
   else if (!task_failure_.empty())
     report(FaultCode::timer_failing, label() + ": " + task_failure_ + ". Deploy corrected code");
   if (node_.set_service_fault(Owner<TableService>(), service_, fault) && fault &&
@@ -170,9 +172,9 @@ bool TableService::has_unacknowledged_pushes(SessionNum session) const {
   return found != nullptr && found->pushes.acked < found->pushes.last;
 }
 
-void TableService::begin_leading() {
+void TableService::begin_leading(tables::QuotaLedger& ledger) {
   RCS_CHECK(!evaluator_);
-  evaluator_.emplace(service_, tables_, limits_, static_cast<const SessionView&>(*this));
+  evaluator_.emplace(service_, tables_, limits_, static_cast<const SessionView&>(*this), ledger);
   ++epoch_;
   next_ = node_.now;
 }

@@ -28,7 +28,7 @@ class TableService final : private tables::SessionView {
   void ran(TablesRan&& done);
   TableQueries& queries() { return queries_; }
 
-  void begin_leading();
+  void begin_leading(tables::QuotaLedger& ledger);
   void stop_leading() { evaluator_.reset(); }
   tables::Evaluator* evaluator() { return evaluator_ ? &*evaluator_ : nullptr; }
   void looked_up(const LookedUp& done);

@@ -25,6 +25,12 @@ bool TableServices::have_timers() const {
                      [](const auto& each) { return each.second.has_timers(); });
 }
 
+uint64_t TableServices::data_bytes() const {
+  uint64_t bytes = 0;
+  for (const auto& [num, service] : services_) bytes += service.applied()->data_bytes();
+  return bytes;
+}
+
 Mono TableServices::next() const {
   Mono at = node_.can_take_part() ? clock_.next() : Mono::never();
   for (const auto& [num, service] : services_) at = std::min(at, service.next());
@@ -55,7 +61,7 @@ void TableServices::applied(ApplyDone& done) {
       TableService& service =
           services_.try_emplace(num, node_, clients_, sessions_, info->second, applied)
               .first->second;
-      if (is_leading_) service.begin_leading();
+      if (is_leading_) service.begin_leading(ledger_);
     }
   }
   for (const LookedUp& each : done.looked_up)
@@ -92,7 +98,7 @@ void TableServices::log_failure(ServiceNum service, const std::string& reason) {
 
 void TableServices::began_serving() {
   is_leading_ = true;
-  for (auto& [num, service] : services_) service.begin_leading();
+  for (auto& [num, service] : services_) service.begin_leading(ledger_);
 }
 
 // Clients send their commands again to the next leader.

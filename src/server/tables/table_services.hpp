@@ -23,6 +23,9 @@ class TableServices {
 
   const TableService* find(ServiceNum service) const;
   bool have_timers() const;
+  bool empty() const { return services_.empty(); }
+  uint64_t data_bytes() const;  // of all applied tables
+  void set_quota(uint64_t bytes) { ledger_.set_quota(bytes); }
 
   void applied(ApplyDone& done);  // after NodeState::services is up to date
   void done(TableDone&& done);
@@ -52,6 +55,7 @@ class TableServices {
   NodeState& node_;
   Clients& clients_;
   Sessions& sessions_;
+  tables::QuotaLedger ledger_;  // outlives the evaluators in `services_`
   std::map<ServiceNum, TableService> services_;
   std::map<ServiceNum, tables::ToolReader> readers_;  // of the same services
   QueryClock clock_;

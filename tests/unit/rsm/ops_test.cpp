@@ -27,6 +27,8 @@ std::vector<Op> all_kinds() {
           Presence{{SessionNum(1), SessionNum(300)}, {SessionNum(2)}},
           TakeOver{SessionNum(7), HolderId(uint64_t{3} << 32 | 9)},
           RaiseLevel{2},
+          SetQuota{{QuotaMode::fixed, 1 << 30}},
+          SetMemoryLimit{NodeId(2), 1 << 20},
           DropService{ServiceNum(300)},
           RenameService{ServiceNum(2), "other"},
           CreateService{"alone", "org.test.scribe", 1, true},

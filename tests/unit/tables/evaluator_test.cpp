@@ -17,7 +17,7 @@ struct Leader : SessionView {
     log.apply({rsm::RaiseLevel{rsm::kLevelMax},
                rsm::CreateService{.name = "t", .type = "org.test.t", .tables = true},
                rsm::testing::new_session(1)});
-    evaluator.emplace(ServiceNum(1), applied(), Limits(), *this);
+    evaluator.emplace(ServiceNum(1), applied(), Limits(), *this, ledger);
     evaluator->set_code(std::make_shared<UnusedCode>());
   }
   bool is_open(SessionNum) const override { return true; }
@@ -83,6 +83,7 @@ struct Leader : SessionView {
   }
 
   rsm::testing::Rig log;
+  QuotaLedger ledger;
   std::optional<Evaluator> evaluator;
   Mono now;
   bool pushes = false;
@@ -129,6 +130,22 @@ TEST(Evaluator, AFullPushWindowCausesOneRerunAndIsTriedAgainLater) {
   leader.now = leader.now + kNsPerSecond;
   leader.settle();
   EXPECT_EQ(leader.pushed, 6u);
+}
+
+TEST(Evaluator, ACallFailsIfAnotherServiceHasTakenItsRoom) {
+  Leader leader({});
+  leader.settle();
+  leader.ledger.set_quota(1000);
+  leader.send(1);
+  ASSERT_TRUE(leader.evaluator->step({}).batch);
+  QuotaAccount other(leader.ledger);
+  other.proposed({.growth_bytes = 600});
+  leader.evaluator->batch_done({.results = {{.growth_bytes = 600}}}, leader.now);
+  const Evaluator::Effects effects = leader.evaluator->step({});
+  EXPECT_TRUE(effects.proposals.empty());
+  const Batch batch = effects.batch.value_or(BatchJob()).batch;
+  EXPECT_EQ(batch.calls.at(0).failure.view(), kOverQuotaReason);
+  EXPECT_EQ(batch.first_number, batch.head + 1);  // so the worker discards the refused writes
 }
 
 TEST(Evaluator, HooksWaitForDiskSpace) {

@@ -64,11 +64,19 @@ class Rig {
   CallResult propose(const Body& body, Call::Kind kind, const std::string& payload) {
     body_ = body;
     Batch batch{0, 0, store->head(), store->head() + 1 + proposed_.size(), now, limits};
+    batch.allowance = allowance;
     batch.calls.push_back({kind, SessionNum(7), {}, Bytes::copy(payload)});
     const auto applied = store->pin();
     CallResult result = runtime_->run(batch, applied->tree(), [](size_t) { return true; }).at(0);
     if (kind != Call::Kind::query) proposed_.push_back(result.writes);
     return result;
+  }
+  // A batch of equal commands, which are not proposed.
+  std::vector<CallResult> run_batch(const Body& body, size_t calls) {
+    body_ = body;
+    Batch batch{.allowance = allowance};
+    batch.calls.assign(calls, {.payload = Bytes::copy(V("[run]"))});
+    return runtime_->run(batch, store->tree(), [](size_t) { return true; });
   }
   void apply() {
     for (const Bytes& writes : std::exchange(proposed_, {})) {
@@ -102,6 +110,7 @@ class Rig {
   std::unique_ptr<store::Store> store = store::Store::create().value();
   Clocks now{1000, 5000};
   Limits limits;
+  Allowance allowance;
 
  private:
   Body body_;

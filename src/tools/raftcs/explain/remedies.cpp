@@ -43,6 +43,7 @@ constexpr Remedy kRemedies[] = {
     {"service", kReplacePlugin, nullptr, "Rename a file of its plugin"},
     {"no_newcomers", "systemctl edit raftcs-server  # [Service] LimitNOFILE=65536", nullptr},
     {"other_cluster", nullptr, "status --check"},
+    {"table_quota", nullptr, "table quota"},
     {"slow_disk", "iostat -x 1 5", nullptr},
     {"standing", nullptr, "member replace N N", "is known with another disk"},
 };

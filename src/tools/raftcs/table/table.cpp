@@ -6,6 +6,7 @@
 #include "common/payload.hpp"
 #include "raftcs/process/interrupt.hpp"
 #include "raftcs/table/table_client.hpp"
+#include "raftcs/table/table_quota.hpp"
 #include "raftcs/table/table_transfer.hpp"
 
 namespace tools {
@@ -161,6 +162,7 @@ void add_table_commands(CLI::App& app, Context& context) {
                import_tables)
       ->add_option("--encoding", transfer->encoding, "encoding of the file; default: detected")
       ->type_name("NAME");
+  add_table_quota_command(table, context);
 }
 
 }  // namespace tools

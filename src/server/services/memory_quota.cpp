@@ -1,0 +1,230 @@
+// memory_quota.cpp: see memory_quota.hpp.
+#include "server/services/memory_quota.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "raft/membership.hpp"
+#include "server/core/admin_json.hpp"
+#include "tables/quota.hpp"
+
+namespace raftcs::server {
+namespace {
+
+constexpr DurationNs kMemoryPollNs = 5 * kNsPerSecond;
+constexpr uint64_t kMemoryOfferUnitBytes = 1024;
+constexpr size_t kQuotaChangesMax = 64;
+constexpr std::array kQuotaModeNames{"warn", "auto", "fixed", "off"};  // by rsm::QuotaMode
+
+constexpr std::array<uint64_t, 2> kWarningPercents{80, 95};
+constexpr uint64_t kWarningHysteresisPercent = 3;
+
+bool holds_tables(const raft::Member& member) {
+  return !member.witness && member.role != raft::MemberRole::leaving;
+}
+
+// Free address space varies a little all the time, and each change would take a log entry.
+bool is_about_equal(uint64_t a, uint64_t b) {
+  return std::max(a, b) - std::min(a, b) <= std::min(a, b) / 32;
+}
+
+uint64_t warning_percent(const QuotaFacts& facts, uint64_t warned_percent) {
+  if (!facts.quota_bytes || facts.used_bytes == 0) return 0;
+  const uint64_t percent = facts.used_bytes * 100 / std::max<uint64_t>(*facts.quota_bytes, 1);
+  uint64_t reached = 0;
+  for (const uint64_t threshold : kWarningPercents) {
+    const uint64_t margin = threshold <= warned_percent ? kWarningHysteresisPercent : 0;
+    if (percent + margin >= threshold) reached = threshold;
+  }
+  return reached;
+}
+
+std::string quota_size_text(uint64_t bytes) {
+  if (bytes < (10 << 20)) return std::to_string(bytes) + " bytes";
+  return std::to_string(bytes >> 20) + " MiB";
+}
+
+Result<rsm::QuotaSetting> parse_quota_setting(const nlohmann::json& args) {
+  const std::string mode = text_arg(args, "mode");
+  for (size_t i = 0; i < kQuotaModeNames.size(); ++i) {
+    const rsm::QuotaSetting setting{.mode = static_cast<rsm::QuotaMode>(i),
+                                    .fixed_bytes = number_arg(args, "bytes")};
+    if (mode == kQuotaModeNames[i] && setting.is_valid()) return setting;
+  }
+  return Status(RAFTCS_ERR_INVALID_ARGUMENT,
+                "the quota was not changed: 'mode' must be auto, warn or off without 'bytes', or "
+                "fixed with 'bytes' above 0");
+}
+
+}  // namespace
+
+MemoryQuota::MemoryQuota(NodeState& node, Clients& clients, Proposals& proposals, Offers& offers,
+                         TableServices& services)
+    : node_(node),
+      clients_(clients),
+      proposals_(proposals),
+      offers_(offers),
+      services_(services),
+      proposed_(
+          clients, AnsweredBy::leader, kQuotaChangesMax, "the quota is already being changed",
+          {RAFTCS_ERR_DROPPED,
+           "this node is no longer the leader, and another may complete it; it is safe to retry"}) {
+  read_own_limit();
+}
+
+// --- events -------------------------------------------------------------------------------------
+
+void MemoryQuota::restored(const rsm::TableQuota& quota) {
+  replicated_ = quota;
+  update_size();
+}
+
+void MemoryQuota::applied(const rsm::ApplyOutput& output) {
+  facts_.used_bytes = services_.data_bytes();
+  for (const rsm::TableQuota& quota : output.quota_changes) {
+    replicated_ = quota;
+    update_size();
+    const auto is_in_force = [&](const rsm::QuotaSetting& asked) { return asked == quota.setting; };
+    for (const auto& call : proposed_.take_if(is_in_force))
+      clients_.answer(call.origin, Status::ok(), text_of(to_json()));
+  }
+  if (warning_percent(facts_, warned_percent_) != warned_percent_) update_health();
+  const bool is_polling = poll_at_ != Mono::never();
+  if (!services_.empty() && (!is_polling || !output.levels_raised.empty())) tick();
+}
+
+void MemoryQuota::members_changed() {
+  update_size();
+  if (!services_.empty()) poll_at_ = node_.now;
+}
+
+void MemoryQuota::set(const AdminOrigin& origin, const nlohmann::json& args) {
+  const Result<rsm::QuotaSetting> setting = parse_quota_setting(args);
+  if (!setting) return clients_.answer(origin, setting.status());
+  if (const Status level = check_level(node_, rsm::kLevelQuota); !level.is_ok())
+    return clients_.answer(origin, level);
+  if (proposed_.add(origin, *setting) != 0) proposals_.add_alone(rsm::SetQuota{*setting});
+}
+
+// --- the limits of members ----------------------------------------------------------------------
+
+void MemoryQuota::read_own_limit() {
+  if (!node_.environment.memory_limit_bytes) return;
+  const std::optional<uint64_t> limit = node_.environment.memory_limit_bytes();
+  if (!limit) return;
+  const uint64_t bytes =
+      std::clamp<uint64_t>(*limit / kMemoryOfferUnitBytes, 1, UINT32_MAX) * kMemoryOfferUnitBytes;
+  if (!is_about_equal(bytes, own_limit_bytes_)) own_limit_bytes_ = bytes;
+}
+
+wire::TypeOffer MemoryQuota::offer() const {
+  return {.type = kMemoryOffer,
+          .max = static_cast<uint32_t>(own_limit_bytes_ / kMemoryOfferUnitBytes)};
+}
+
+void MemoryQuota::tick() {
+  poll_at_ = Mono::never();
+  if (services_.empty() || !node_.can_take_part()) return;
+  poll_at_ = node_.now + kMemoryPollNs;
+  read_own_limit();
+  update_size();
+  if (!node_.serving() || node_.cluster_level < rsm::kLevelQuota) return;
+  for (const auto& [id, bytes] : replicated_.limits) {
+    if (raft::find_member(node_.raft.membership(), id) == nullptr)
+      proposals_.add(rsm::SetMemoryLimit{.member = id, .bytes = 0});
+  }
+  record_limit(node_.identity.node, own_limit_bytes_);
+  // Each member has a round of its own, so that one that is down delays no other's report.
+  for (const raft::Member& member : node_.raft.membership().members) {
+    if (member.id == node_.identity.node || !holds_tables(member)) continue;
+    offers_.ask_one(member.id, kMemoryOffer, kMemoryPollNs, [this](const MemberOffers& all, Mono) {
+      for (const MemberOffer& each : all) record_limit(each.id, each.max * kMemoryOfferUnitBytes);
+    });
+  }
+}
+
+// A member that reports nothing keeps its recorded limit.
+void MemoryQuota::record_limit(NodeId member, uint64_t bytes) {
+  if (bytes == 0 || !node_.serving()) return;
+  const auto recorded = replicated_.limits.find(member);
+  if (recorded == replicated_.limits.end() || recorded->second != bytes)
+    proposals_.add(rsm::SetMemoryLimit{.member = member, .bytes = bytes});
+}
+
+std::optional<uint64_t> MemoryQuota::limit_of(NodeId member) const {
+  if (member == node_.identity.node && own_limit_bytes_ != 0) return own_limit_bytes_;
+  const auto recorded = replicated_.limits.find(member);
+  if (recorded == replicated_.limits.end()) return std::nullopt;
+  return recorded->second;
+}
+
+// --- size and health ----------------------------------------------------------------------------
+
+void MemoryQuota::update_size() {
+  facts_ = {.used_bytes = facts_.used_bytes};
+  for (const raft::Member& member : node_.raft.membership().members) {
+    const std::optional<uint64_t> limit = limit_of(member.id);
+    if (!limit || !holds_tables(member)) continue;
+    const uint64_t bytes = tables::automatic_quota_bytes(*limit);
+    if (facts_.automatic_bytes && *facts_.automatic_bytes <= bytes) continue;
+    facts_.automatic_bytes = bytes;
+    facts_.smallest_member = member.id;
+  }
+  const rsm::QuotaMode mode = replicated_.setting.mode;
+  if (mode == rsm::QuotaMode::fixed)
+    facts_.quota_bytes = replicated_.setting.fixed_bytes;
+  else if (mode != rsm::QuotaMode::off)
+    facts_.quota_bytes = facts_.automatic_bytes;
+  facts_.is_enforced = facts_.quota_bytes && mode != rsm::QuotaMode::warn;
+  services_.set_quota(facts_.is_enforced ? facts_.quota_bytes.value_or(0) : tables::kNoQuota);
+  update_health();
+}
+
+// The text omits the present size, because each new text is logged and published.
+std::string MemoryQuota::warning() const {
+  std::string text = "the tables have reached " + std::to_string(warned_percent_) +
+                     "% of their memory quota of " +
+                     quota_size_text(facts_.quota_bytes.value_or(0));
+  if (replicated_.setting.mode != rsm::QuotaMode::fixed)
+    text += ", which follows the memory of member " + to_string(facts_.smallest_member);
+  if (facts_.is_enforced)
+    return text +
+           ". Calls that would exceed it fail. Delete rows, or add memory and see 'raftcs table "
+           "quota'";
+  return text +
+         ". It is not enforced, so members can run out of memory. Delete rows or add memory, and "
+         "run 'raftcs table quota auto'";
+}
+
+void MemoryQuota::update_health() {
+  warned_percent_ = warning_percent(facts_, warned_percent_);
+  const Status status =
+      warned_percent_ == 0 ? Status::ok() : Status(RAFTCS_ERR_RESOURCE_LIMIT, warning());
+  if (status.text() == node_.why(Trouble::table_quota).text()) return;
+  node_.set(Trouble::table_quota, status);
+  if (status.is_ok())
+    node_.log_line(RAFTCS_LOG_INFO, "the tables are no longer near a memory quota");
+  else
+    node_.log_line(RAFTCS_LOG_WARNING, status.text());
+  node_.update_health();
+}
+
+nlohmann::json MemoryQuota::to_json() const {
+  const auto or_null = [](std::optional<uint64_t> bytes) {
+    return bytes ? nlohmann::json(*bytes) : nlohmann::json();
+  };
+  nlohmann::json members = nlohmann::json::array();
+  for (const raft::Member& member : node_.raft.membership().members) {
+    if (!holds_tables(member)) continue;
+    members.push_back({{"id", member.id.value}, {"limit_bytes", or_null(limit_of(member.id))}});
+  }
+  return {{"mode", kQuotaModeNames[static_cast<size_t>(replicated_.setting.mode)]},
+          {"enforced", facts_.is_enforced},
+          {"used_bytes", facts_.used_bytes},
+          {"quota_bytes", or_null(facts_.quota_bytes)},
+          {"auto_bytes", or_null(facts_.automatic_bytes)},
+          {"members", std::move(members)}};
+}
+
+}  // namespace raftcs::server

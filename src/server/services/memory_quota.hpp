@@ -1,0 +1,63 @@
+// memory_quota.hpp: the size of the quota for all tables, its health warning and its admin verbs.
+//
+// While there are table services, the leader polls the members for their memory limits and records
+// changes in the log. tables/quota.hpp enforces the resulting size.
+//
+// Threads: none.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <string>
+
+#include "server/core/usage_facts.hpp"
+#include "server/core/waiting_calls.hpp"
+#include "server/services/offers.hpp"
+#include "server/sessions/proposals.hpp"
+#include "server/tables/table_services.hpp"
+
+namespace raftcs::server {
+
+// Members report their memory limit in KiB as the highest version of this type.
+constexpr const char* kMemoryOffer = "raftcs.memory";
+
+class MemoryQuota {
+ public:
+  MemoryQuota(NodeState& node, Clients& clients, Proposals& proposals, Offers& offers,
+              TableServices& services);
+
+  void restored(const rsm::TableQuota& quota);
+  void applied(const rsm::ApplyOutput& output);  // after the table services have seen it
+  void members_changed();                        // also when this node begins to serve
+  void tick();
+  Mono next() const { return poll_at_; }
+
+  // The verb table_quota_set. Requires: serving.
+  void set(const AdminOrigin& origin, const nlohmann::json& args);
+  wire::TypeOffer offer() const;
+  nlohmann::json to_json() const;
+  const QuotaFacts& facts() const { return facts_; }
+
+ private:
+  void read_own_limit();
+  std::optional<uint64_t> limit_of(NodeId member) const;
+  void record_limit(NodeId member, uint64_t bytes);
+  void update_size();
+  void update_health();
+  std::string warning() const;
+
+  NodeState& node_;
+  Clients& clients_;
+  Proposals& proposals_;
+  Offers& offers_;
+  TableServices& services_;
+  WaitingCalls<rsm::QuotaSetting> proposed_;
+
+  rsm::TableQuota replicated_;
+  uint64_t own_limit_bytes_ = 0;  // 0: unknown
+  QuotaFacts facts_;
+  uint64_t warned_percent_ = 0;   // the threshold that the warning names; 0: there is none
+  Mono poll_at_ = Mono::never();  // never while there is no table service
+};
+
+}  // namespace raftcs::server

@@ -1,0 +1,10 @@
+// table_quota.hpp: `raftcs table quota`, which shows and sets the memory quota of all tables.
+#pragma once
+
+#include "raftcs/context.hpp"
+
+namespace tools {
+
+void add_table_quota_command(CLI::App& table, Context& context);
+
+}  // namespace tools

@@ -1,0 +1,156 @@
+// The memory quota: how growth is measured, what a worker refuses, and what the ledger admits.
+#include "tables/quota.hpp"
+
+#include "base/prng.hpp"
+#include "rig.hpp"
+#include "tables/growth_meter.hpp"
+
+namespace raftcs::tables::test::TEST_FILE {
+namespace {
+
+constexpr Allowance kFull{.room_bytes = 0, .reserved_bytes = 0};
+
+void put_text(raftcs_txn_t* txn, uint64_t key, size_t bytes) {
+  Rig::put(txn, V(std::to_string(key)), V(std::string(bytes, 'x')));
+}
+
+void set_timer(raftcs_txn_t* txn, const std::string& name) {
+  txn->set_timer(txn, name.data(), name.size(), RAFTCS_TIMER_AFTER, 1);
+}
+
+// Returns the number of timers that have failed.
+size_t run_timers(Rig* rig, const Rig::Body& body) {
+  rig->now.cluster_ms += 100'000;
+  size_t failed = 0;
+  for (const std::string& key : due_tasks(rig->store->tree(), rig->now, 1000)) {
+    if (rig->propose(body, Call::Kind::task, key).has_failed) ++failed;
+  }
+  rig->apply();
+  return failed;
+}
+
+TEST(Quota, GrowthIsWhatTheStoreGains) {
+  Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> str"}));
+  Prng random(1);
+  const auto change = [&](raftcs_txn_t* txn) {
+    for (uint64_t n = random.below(6); n > 0; --n) {
+      const std::string name = std::to_string(random.below(8));
+      const std::string key = V(name);
+      const uint64_t what = random.below(4);
+      if (what == 0) put_text(txn, random.below(8), 1 + random.below(3000));
+      if (what == 1) txn->erase(txn, 0, key.data(), key.size());
+      if (what == 2) set_timer(txn, name);
+      if (what == 3) txn->cancel_timer(txn, name.data(), name.size());
+    }
+  };
+  for (int round = 0; round < 300; ++round) {
+    const auto before = rig.store->pin();
+    const CallResult result = rig.call(change);
+    const uint64_t after_bytes = std::max(rig.store->data_bytes(), before->data_bytes());
+    ASSERT_EQ(result.growth_bytes, after_bytes - before->data_bytes());
+    ASSERT_EQ(result.growth_bytes, growth_bytes_of(result.writes, before->tree()));
+  }
+}
+
+TEST(Quota, OnlyNetGrowthIsRefused) {
+  Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> str"}));
+  rig.call([](raftcs_txn_t* txn) { put_text(txn, 1, 100); });
+  rig.allowance = kFull;
+  const CallResult refused = rig.call([](raftcs_txn_t* txn) {
+    put_text(txn, 1, 101);
+    txn->push(txn, 7, "x", 1);
+  });
+  EXPECT_TRUE(refused.has_failed && refused.writes.empty() && refused.pushes.empty());
+  const CallResult moved = rig.call([](raftcs_txn_t* txn) {
+    put_text(txn, 2, 100);
+    txn->erase(txn, 0, V("1").data(), 1);
+  });
+  EXPECT_FALSE(moved.has_failed);
+}
+
+TEST(Quota, ABatchContinuesAfterARefusalAndEndsBeyondItsReservation) {
+  Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> str"}));
+  rig.allowance = {.room_bytes = 1000, .reserved_bytes = 300};
+  const std::vector<size_t> sizes{100, 900, 100, 100, 1};
+  const std::vector<CallResult> results = rig.run_batch(
+      [&](raftcs_txn_t* txn) { put_text(txn, txn->index, sizes.at(txn->index)); }, sizes.size());
+  ASSERT_EQ(results.size(), 4u);
+  for (size_t i = 0; i < results.size(); ++i) EXPECT_EQ(results[i].has_failed, i == 1);
+}
+
+TEST(Quota, ARetriedTimerCannotSpendTheRecordOfItsFailure) {
+  Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> str"}));
+  const auto tick = [](size_t bytes) {
+    return [bytes](raftcs_txn_t* txn) {
+      put_text(txn, 1, bytes);
+      set_timer(txn, "tick");
+    };
+  };
+  rig.call(tick(1));
+  rig.allowance = kFull;
+  for (int attempt = 0; attempt < 3; ++attempt) EXPECT_EQ(run_timers(&rig, tick(2)), 1u);
+  EXPECT_EQ(run_timers(&rig, tick(1)), 0u);
+}
+
+TEST(Quota, FailingTimersStoreOnlyOneReason) {
+  Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> str"}));
+  rig.call([](raftcs_txn_t* txn) {
+    for (int i = 0; i < 100; ++i) set_timer(txn, std::to_string(i));
+  });
+  rig.allowance = kFull;
+  const uint64_t before_bytes = rig.store->data_bytes();
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    EXPECT_EQ(run_timers(&rig, [](raftcs_txn_t* txn) { put_text(txn, 1, 100); }), 100u);
+    EXPECT_LT(rig.store->data_bytes() - before_bytes, 1000u);
+    EXPECT_TRUE(has(first_failure(rig.store->tree()), kOverQuotaReason));
+  }
+}
+
+TEST(Quota, TheMeterSeesWritesThatAreNotAppliedYet) {
+  Rig rig;
+  ASSERT_TRUE(rig.deploy({"t: int -> str"}));
+  GrowthMeter meter;
+  Batch batch;
+  for (const size_t bytes : {100u, 120u, 50u, 60u}) {
+    const CallResult reported = rig.propose([&](raftcs_txn_t* txn) { put_text(txn, 1, bytes); },
+                                            Call::Kind::command, V("[run]"));
+    std::vector<CallResult> results{{.writes = reported.writes}};
+    ++batch.first_number;
+    meter.measure(batch, rig.store->tree(), &results);
+    EXPECT_EQ(results[0].growth_bytes, reported.growth_bytes);
+    EXPECT_EQ(results[0].writes.view(), reported.writes.view());
+  }
+}
+
+TEST(Quota, TheLedgerCountsProposalsAndReservationsOfAllServices) {
+  QuotaLedger ledger;
+  ledger.set_quota(1000);
+  QuotaAccount slow(ledger);
+  {
+    QuotaAccount fast(ledger);
+    fast.set_applied(200);
+    EXPECT_EQ(slow.begin_batch().reserved_bytes, 100u);
+    EXPECT_EQ(fast.begin_batch().room_bytes, 700u);
+    EXPECT_TRUE(fast.admits({.growth_bytes = 700}));
+    EXPECT_FALSE(fast.admits({.growth_bytes = 701}));
+    fast.proposed({.growth_bytes = 700});
+    fast.end_batch();
+    EXPECT_TRUE(slow.admits({.growth_bytes = 100}));
+    EXPECT_FALSE(slow.admits({.growth_bytes = 101}));
+    fast.oldest_proposal_ended();  // the log has ignored it
+    EXPECT_TRUE(slow.admits({.growth_bytes = 800}));
+  }
+  EXPECT_TRUE(slow.admits({.growth_bytes = 1000}));
+  ledger.set_quota(1);
+  EXPECT_TRUE(slow.admits({.growth_bytes = 100}));  // later calls may have read its writes
+  slow.end_batch();
+  EXPECT_FALSE(slow.admits({.growth_bytes = 2}));
+}
+
+}  // namespace
+}  // namespace raftcs::tables::test::TEST_FILE

@@ -37,6 +37,11 @@ build_release() (
   # A user's plugin, built with the headers of that release.
   "$compiler" -std=c++20 -shared -fPIC -fvisibility=hidden -DSUM_VERSION=1 \
     -I"$work/source/include" -o "$work/out/sum.so" "$work/source/tests/plugin/sum.cpp"
+  if [ -d "$work/source/tests/tables" ]; then
+    "$compiler" -std=c++20 -shared -fPIC -fvisibility=hidden -DBANK_VERSION=1 \
+      -I"$work/source/include" -o "$work/out/bank.so" "$work/source/tests/tables/bank.cpp"
+    sed '/# version 2$/d' "$work/source/tests/tables/bank.py" >"$work/out/bank.py"
+  fi
   mv -T "$work/out" "$out" || [ -d "$out" ]  # a concurrent run may have finished first
 )
 

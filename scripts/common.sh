@@ -5,7 +5,7 @@
 # Survives a new clone. The files depend on the system's libraries, so each system has a directory.
 cache=${XDG_CACHE_HOME:-~/.cache}/raftcs/$(. /etc/os-release 2>/dev/null || true
   echo "${ID:-linux}-${VERSION_ID:-rolling}-$(uname -m)")
-earlier_releases=(64bdd57 eb4dfb2a)
+earlier_releases=(64bdd57 eb4dfb2a 4376bf4c)
 
 # earlier_builds: prints those that are built, oldest first, as a list for RAFTCS_EARLIER_BUILD.
 earlier_builds() {

@@ -1,9 +1,12 @@
 // table_import.cpp: checks all rows of a file against the stored schema, and then writes them.
 //
 // Each command also records its end under a digest of the rows, so a repeated import continues
-// there (src/tables/tool_import.hpp).
+// there (src/tables/tool_import.hpp). That record is deleted only after success has been reported.
+#include <unistd.h>
+
 #include <algorithm>
 #include <cerrno>
+#include <csignal>
 #include <cstdio>
 #include <cstring>
 #include <fstream>
@@ -124,45 +127,93 @@ ImportRows checked_rows(TableClient& client, const TableTransfer& transfer) {
   }
 }
 
+struct ImportCounts {
+  uint64_t replaced = 0;
+  uint64_t skipped = 0;  // an earlier run has stored them
+};
+
+// Repeating the command after this would store all rows again.
+struct ImportOvertaken : Failure {
+  ImportOvertaken()
+      : Failure(kFailed,
+                "another run has finished or restarted this import. Check the result of that run "
+                "before you import these rows again") {}
+};
+
+ImportCounts store_rows(TableClient& client, const ImportRows& rows, bool has_restarted) {
+  const std::string id = packed_number(rows.digest);
+  ImportCounts counts;
+  size_t next = 0;
+  const auto send = [&](const std::string& batch) {
+    try {
+      counts.replaced += client.command("import", {id, packed_number(next), batch}).get<uint64_t>();
+      return true;
+    } catch (const TableRefusal& refusal) {
+      if (refusal.status != RAFTCS_ERR_BAD_STATE) throw;
+      if (refusal.number < next || refusal.number > rows.packed.size()) throw ImportOvertaken();
+      counts.skipped += refusal.number - next;
+      next = refusal.number;
+      if (next == rows.packed.size())
+        std::fputs("raftcs: an earlier run has stored all rows, so the import is complete\n",
+                   stderr);
+      else
+        std::fprintf(stderr, "raftcs: resuming at %s, where this import was interrupted\n",
+                     rows.place(next).c_str());
+      return false;
+    }
+  };
+  try {
+    send_row_batches(rows, "importing", &next, send);
+  } catch (const ImportOvertaken&) {
+    throw;
+  } catch (const Failure& failure) {
+    throw Failure(failure.exit_code(), std::string(failure.what()) + ". The rows before " +
+                                           rows.place(next) + " are imported; repeat the command" +
+                                           (has_restarted ? " without --restart" : "") +
+                                           " to resume");
+  }
+  return counts;
+}
+
+void warn_of_kept_progress() {  // safe in a signal handler
+  constexpr std::string_view kWarning =
+      "raftcs: the import is complete, but the cluster may still have the record of its progress. "
+      "If you ever import the same rows again, add --restart\n";
+  [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, kWarning.data(), kWarning.size());
+}
+
+// From here on the command must not fail. The record may be gone although no reply arrives, and a
+// caller that repeated the command would then overwrite newer rows.
+void forget_finished_import(TableClient& client, const ImportRows& rows) {
+  for (const int each : {SIGINT, SIGTERM, SIGHUP}) {
+    std::signal(each, [](int) {
+      warn_of_kept_progress();
+      ::_exit(kDone);
+    });
+  }
+  try {
+    client.command("forget", {packed_number(rows.digest)});
+  } catch (const std::exception&) {
+    warn_of_kept_progress();
+  }
+}
+
 }  // namespace
 
 int import_tables(const Context& context, const TableTransfer& transfer) {
   TableClient client(context, transfer.service);
   const ImportRows rows = checked_rows(client, transfer);
-  const std::string id = packed_number(rows.digest);
-  size_t next = 0;
-  uint64_t replaced = 0, skipped = 0;
-  const auto send = [&](const std::string& batch) {
-    try {
-      replaced += client.command("import", {id, packed_number(next), batch}).get<uint64_t>();
-      return true;
-    } catch (const TableRefusal& refusal) {
-      if (refusal.status != RAFTCS_ERR_BAD_STATE) throw;
-      if (refusal.number < next || refusal.number > rows.packed.size())
-        throw Failure(kFailed, "another run has finished or restarted this import");
-      skipped += refusal.number - next;
-      next = refusal.number;
-      std::fprintf(stderr, "raftcs: resuming at %s, where this import was interrupted\n",
-                   rows.place(next).c_str());
-      return false;
-    }
-  };
-  try {
-    if (transfer.restart) client.command("forget", {id});
-    send_row_batches(rows, "importing", &next, send);
-    client.command("forget", {id});
-  } catch (const Failure& failure) {
-    throw Failure(failure.exit_code(), std::string(failure.what()) + ". The rows before " +
-                                           rows.place(next) +
-                                           " are imported; repeat the command to resume");
-  }
+  if (transfer.restart) client.command("forget", {packed_number(rows.digest)});
+  const ImportCounts counts = store_rows(client, rows, transfer.restart);
+  const uint64_t stored = rows.packed.size() - counts.skipped;
   if (context.json())
-    print_json({{"rows", next - skipped}, {"replaced", replaced}, {"skipped", skipped}},
+    print_json({{"rows", stored}, {"replaced", counts.replaced}, {"skipped", counts.skipped}},
                After::kDoing);
   else
-    write_out("imported " + std::to_string(next - skipped) + " rows, of which " +
-                  std::to_string(replaced) + " replaced a row with the same key\n",
+    write_out("imported " + std::to_string(stored) + " rows, of which " +
+                  std::to_string(counts.replaced) + " replaced a row with the same key\n",
               After::kDoing);
+  forget_finished_import(client, rows);
   return kDone;
 }
 

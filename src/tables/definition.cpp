@@ -61,10 +61,16 @@ bool is_key(const Type& type) {
              : is_ordered(type);
 }
 
+int hex_value(char digit) {
+  if (digit >= '0' && digit <= '9') return digit - '0';
+  return digit >= 'a' && digit <= 'f' ? digit - 'a' + 10 : -1;
+}
+
 // Parses one line. The first error is kept, and ends the input.
 class LineParser {
  public:
-  LineParser(std::string_view line, Detail detail) : rest_(line), detail_(detail) {}
+  LineParser(std::string_view line, Detail detail, size_t* default_bytes)
+      : rest_(line), detail_(detail), default_bytes_(*default_bytes) {}
 
   Status parse(Definition* into) {
     const std::string_view line = rest_;
@@ -250,20 +256,30 @@ class LineParser {
     if (detail_ == Detail::stored || !error_.empty()) return given;
     if (const Status status = canonicalize(of, given, &canonical); !status.is_ok())
       fail("the default is wrong: " + status.text());
+    default_bytes_ += canonical.size();
+    if (default_bytes_ > kDefaultsBytesMax) fail("the defaults of the service exceed 64 MiB");
     return canonical;
+  }
+
+  // A default can have megabytes, and the event loop parses the schema.
+  std::string hex_bytes() {
+    const char* digit = rest_.data();
+    const auto count = static_cast<size_t>(
+        std::find_if(digit, digit + rest_.size(), [](char each) { return hex_value(each) < 0; }) -
+        digit);
+    std::string bytes(count / 2, '\0');
+    for (char *byte = bytes.data(), *end = byte + bytes.size(); byte != end; ++byte, digit += 2)
+      *byte = static_cast<char>(16 * hex_value(digit[0]) + hex_value(digit[1]));
+    rest_.remove_prefix(count);
+    if (count == 0 || count % 2 != 0) fail("expected pairs of hexadecimal digits");
+    return bytes;
   }
 
   std::string literal() {
     std::string value;
     Out out(&value);
     if (take("#")) {
-      const std::string_view hex = take_span("0123456789abcdef");
-      for (size_t at = 0; at + 1 < hex.size(); at += 2) {
-        uint8_t byte = 0;
-        std::from_chars(&hex[at], &hex[at] + 2, byte, 16);
-        value += static_cast<char>(byte);
-      }
-      if (hex.empty() || hex.size() % 2 != 0) fail("expected pairs of hexadecimal digits");
+      value = hex_bytes();
     } else if (take("\"")) {
       out.text(string());
     } else if (take("true")) {
@@ -284,14 +300,16 @@ class LineParser {
 
   std::string_view rest_;
   const Detail detail_;
+  size_t& default_bytes_;  // of all lines
   std::string error_;
 };
 
 Result<Definition> parse_lines(std::string_view text, Detail detail) {
   Definition all;
+  size_t default_bytes = 0;
   while (!text.empty()) {
     const std::string_view line = text.substr(0, text.find('\n'));
-    RCS_TRY(LineParser(line, detail).parse(&all));
+    RCS_TRY(LineParser(line, detail, &default_bytes).parse(&all));
     text.remove_prefix(std::min(text.size(), line.size() + 1));
   }
   std::set<std::string> names;

@@ -18,6 +18,7 @@ class Out {
  public:
   explicit Out(std::string* to) : to_(*to) {}
   void write(const char* data, size_t size) { to_.append(data, size); }
+  size_t written_bytes() const { return to_.size(); }
 
   Out& raw(std::string_view value) { return to_.append(value), *this; }
   Out& boolean(bool value) { return raw(value ? "\xc3" : "\xc2"); }

@@ -175,9 +175,46 @@ std::vector<std::string_view> match_items(const Type& item,
   return matched;
 }
 
+size_t bytes_of_defaults(const Type& type);
+
+size_t bytes_of_defaults(const Field& field) {
+  return (field.fallback ? field.fallback->size() : 0) + bytes_of_defaults(field.type);
+}
+
+size_t bytes_of_defaults(const Type& type) {
+  size_t bytes = 0;
+  for (const Type& part : type.parts) bytes += bytes_of_defaults(part);
+  for (const Field& field : type.fields) bytes += bytes_of_defaults(field);
+  return bytes;
+}
+
+// Requires: there is a table.
+std::string place_of_largest_defaults(const std::vector<Table>& tables) {
+  const auto table = std::ranges::max_element(
+      tables, {}, [](const Table& each) { return bytes_of_defaults(each.row); });
+  const auto field = std::ranges::max_element(
+      table->row.fields, {}, [](const Field& each) { return bytes_of_defaults(each); });
+  std::string place = "table '" + table->name + "'";
+  if (field != table->row.fields.end()) place += ", field '" + field->name + "'";
+  return place;
+}
+
+Status check_schema_size(const std::vector<Table>& tables, uint64_t bytes,
+                         uint64_t transaction_bytes) {
+  constexpr uint64_t kOtherBytes = 32;  // its key and length, and the write of store::kHooksKey
+  const uint64_t bytes_max =
+      std::clamp<uint64_t>(transaction_bytes, kOtherBytes, store::kValueBytesMax) - kOtherBytes;
+  if (bytes <= bytes_max) return Status::ok();
+  return {RAFTCS_ERR_TOO_LARGE, "the schema would have " + std::to_string(bytes) +
+                                    " bytes, and the limit is " + std::to_string(bytes_max) +
+                                    ". Its largest defaults are in " +
+                                    place_of_largest_defaults(tables) +
+                                    ". Use smaller defaults, and keep large values in rows"};
+}
+
 }  // namespace
 
-Result<std::string> bind(std::string_view schema, Definition* code) {
+Result<std::string> bind(std::string_view schema, Definition* code, uint64_t transaction_bytes) {
   RCS_ASSIGN(stored, parse_schema(schema));
   for (Table& table : code->tables) {
     auto known = std::find_if(stored.begin(), stored.end(),
@@ -199,6 +236,8 @@ Result<std::string> bind(std::string_view schema, Definition* code) {
   for (const Table& table : stored)
     text += "table " + table.name + ": " + text_of(table.key) + " -> " +
             text_of(table.row, Detail::stored) + "\n";
+  if (text == schema) return text;
+  RCS_TRY(check_schema_size(stored, text.size(), transaction_bytes));
   RCS_TRY(parse_schema(text).status());  // the number of tables is limited
   return text;
 }

@@ -14,7 +14,9 @@ namespace raftcs::tables {
 
 // Matches the code's tables and fields with those of the schema, and notes their places in `code`.
 // Returns the schema with the code's additions. An incompatibility names its table and field.
-Result<std::string> bind(std::string_view schema, Definition* code);
+// A changed schema must fit into a transaction of `transaction_bytes`.
+Result<std::string> bind(std::string_view schema, Definition* code,
+                         uint64_t transaction_bytes = store::kValueBytesMax);
 
 // These two require a bound type. `value` is canonical.
 void from_stored(const Type& type, std::string_view stored, Out* out);

@@ -155,11 +155,23 @@ Status canonical_record(const Type& type, In& in, Out* out) {
   out->map(given.size());
   for (size_t i = 0; i < given.size(); ++i) {
     const Field& field = type.fields[i];
+    if (given[i].empty() && out->written_bytes() > kDefaultsBytesMax)
+      return {RAFTCS_ERR_TOO_LARGE, "the value exceeds 64 MiB with the defaults of its fields"};
     In value(!given[i].empty() ? given[i] : field.fallback ? *field.fallback : kNil);
     const Status status = canonicalize(field.type, &value, &out->text(field.name));
     if (!status.is_ok()) return status.with_context("field '" + field.name + "'");
   }
   return Status::ok();
+}
+
+void append_hex(std::string_view bytes, std::string* text) {
+  const size_t begin = text->size();
+  text->resize(begin + 2 * bytes.size());
+  char* digit = text->data() + begin;
+  for (const char byte : bytes) {
+    *digit++ = "0123456789abcdef"[byte >> 4 & 15];
+    *digit++ = "0123456789abcdef"[byte & 15];
+  }
 }
 
 }  // namespace
@@ -182,8 +194,7 @@ std::string text_of(const std::vector<Field>& fields, Detail detail) {
     text += ": " + text_of(field.type, detail);
     if (detail != Detail::stored || !field.fallback) continue;
     text += " = #";
-    for (const char byte : *field.fallback)
-      for (const int shift : {4, 0}) text += "0123456789abcdef"[byte >> shift & 15];
+    append_hex(*field.fallback, &text);
   }
   return text;
 }

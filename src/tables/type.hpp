@@ -77,6 +77,10 @@ std::string text_of(const Type& type, Detail detail = Detail::signature);
 std::string text_of(const std::vector<Field>& fields, Detail detail = Detail::signature);
 std::string string_literal(std::string_view text);  // as a string in a declaration
 
+// Omitted fields get their defaults, so a short list of empty records can stand for a value that
+// exhausts the memory. No default is added beyond this size.
+constexpr size_t kDefaultsBytesMax = 64 << 20;
+
 // Reads one value, and writes it in its canonical form: shortest, and with every field of a record
 // in declared order. An error names the field at fault.
 Status canonicalize(const Type& type, In* in, Out* out);

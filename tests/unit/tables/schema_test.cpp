@@ -15,6 +15,43 @@ TEST(Schema, OldRowsKeepTheDefaultThatAFieldHadWhenItWasAdded) {
   EXPECT_EQ(rig.get("2"), V("{unit:USD,cents:6}"));
 }
 
+std::string table_with_default(const std::string& name, size_t bytes) {
+  return "table " + name + ": int -> {a: int, b: str = \"" + std::string(bytes, 'x') + "\"}";
+}
+
+TEST(Schema, EveryAcceptedSchemaFitsItsTransaction) {
+  size_t accepted = 0;
+  for (size_t bytes = 450; bytes < 500; ++bytes) {
+    Definition code = parse_definition(table_with_default("t", bytes)).value();
+    const Result<std::string> schema = bind("", &code, 1000);
+    if (!schema) {
+      EXPECT_TRUE(has(schema.status().text(), "table 't', field 'b'")) << schema.status().text();
+      continue;
+    }
+    ByteWriter writes;
+    store::append_write(&writes, store::kSchemaKey, *schema);
+    store::append_write(&writes, store::kHooksKey, "");
+    EXPECT_LE(writes.size(), 1000u);
+    ++accepted;
+  }
+  EXPECT_GT(accepted, 0u);
+}
+
+TEST(Schema, TheLimitCountsEarlierDeploymentsAndSparesAnUnchangedSchema) {
+  Definition first = parse_definition(table_with_default("t", 300)).value();
+  Definition second = parse_definition(table_with_default("u", 300)).value();
+  const std::string schema = bind("", &first, 1000).value();
+  EXPECT_EQ(tables::bind(schema, &second, 1000).status().code(), RAFTCS_ERR_TOO_LARGE);
+  EXPECT_TRUE(tables::bind(schema, &first, 100));
+}
+
+TEST(Schema, NestedDefaultsCannotExhaustTheMemory) {
+  std::string type = "{a: bytes = \"" + std::string(50'000, 'x') + "\"}";
+  for (int depth = 0; depth < 5; ++depth)  // each has 15 empty records: 38 GB in all
+    type.insert(0, "{a: list[").append("] = #9f808080808080808080808080808080}");
+  EXPECT_TRUE(has(parse_definition("table t: int -> " + type).status().text(), "64 MiB"));
+}
+
 TEST(Schema, OlderCodePreservesFieldsThatItDoesNotKnowAtAnyDepth) {
   const char* older =
       "t: int -> {n: int, one: optional[{a: int}], all: list[{a: int}], "

@@ -13,6 +13,7 @@
 #include "net/poller.hpp"
 #include "net/unread_bytes.hpp"
 #include "sys/clock.hpp"
+#include "wire/peer_limits.hpp"
 
 namespace raftcs::net {
 namespace {
@@ -36,7 +37,8 @@ class ZmqServerSockets final : public ServerSockets {
     RCS_TRY(clients.set(ZMQ_ROUTER_MANDATORY, 1));
     RCS_TRY(clients.set(ZMQ_BACKLOG, 1024));
     RCS_ASSIGN(peers, Socket::open(ZMQ_ROUTER));
-    RCS_TRY(set_common_options(peers, frame_bytes_max_, 0));
+    const wire::Limits of_peers = wire::peer_limits({.frame_bytes_max = frame_bytes_max_});
+    RCS_TRY(set_common_options(peers, of_peers.frame_bytes_max, 0));
     if (options.keys) RCS_TRY(ask_for_keys(*options.keys, &clients, &peers));
     peers_.set_credentials(options.to_peers);
     RCS_TRY(clients_.open(std::move(clients), options.client_listen, kSpareDescriptors)

@@ -5,6 +5,7 @@
 
 #include "base/earliest.hpp"
 #include "server/node_impl.hpp"
+#include "wire/peer_limits.hpp"
 
 namespace raftcs::server {
 namespace {
@@ -63,7 +64,8 @@ void Node::Impl::peer_frame(const Bytes& frame, Mono now) {
   wire::PeerEnvelope envelope;
   std::vector<raft::Message> messages;
   wire::DecodeError error;
-  if (!wire::decode_peer_frame(frame, node_.wire_limits, &envelope, &messages, &error)) {
+  if (!wire::decode_peer_frame(frame, wire::peer_limits(node_.wire_limits), &envelope, &messages,
+                               &error)) {
     const bool other = error.kind == wire::DecodeError::Kind::unknown_type;
     wire::PeerContact contact;
     if (other && error.type == wire::kPeerContactType &&

@@ -18,6 +18,18 @@ constexpr size_t kPartsWaitingMax = 16;  // each is bounded by Bounds::snapshot_
 constexpr DurationNs kReaderSilentNs = 10 * kNsPerSecond;
 constexpr size_t kAttachedMax = 1024;
 constexpr int kReconnectSeconds = 3;
+constexpr uint64_t kLogPieceBytes = 4 << 20;  // in base64, well below the limit of a reply
+
+// A part that needs several pieces has one entry. So every call for a piece encodes the same bytes,
+// whatever has been committed or evicted from memory in between.
+void trim_to_one_piece(std::vector<raft::Entry>* entries) {
+  constexpr uint64_t kHeadersBytes = 64;  // more than those of a part and an entry together
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < entries->size(); ++i) {
+    bytes += kHeadersBytes + (*entries)[i].payload.size();
+    if (i > 0 && bytes > kLogPieceBytes) return entries->resize(i);
+  }
+}
 
 int64_t wall_ms_arg(const json& args) {
   return static_cast<int64_t>(std::min<uint64_t>(number_arg(args, "wall_time_ms"), INT64_MAX));
@@ -75,22 +87,23 @@ void Backups::read_log(const AdminOrigin& origin, const json& args, Mono now) {
     return clients_.answer(
         origin, {RAFTCS_ERR_COMPACTED,
                  "entry " + to_string(after.next()) + " has been compacted into a snapshot"});
+  LogRequest request{.wall_ms = wall_ms_arg(args)};
+  if (args.contains("offset")) request.offset = number_arg(args, "offset");
   const uint64_t bytes_max = node_.options.bounds.snapshot_chunk_bytes;
   if (const Index to = node_.raft.last_released(after.next(), bytes_max)) {
-    if (const uint64_t token = log_reads_.add(origin, wall_ms_arg(args)))
+    if (const uint64_t token = log_reads_.add(origin, request))
       node_.out.log.emplace_back().read = ReadLog{{NodeId(), after.next(), to}, token};
     return;
   }
-  storage::ArchivePart part;
-  part.wall_ms = wall_ms_arg(args);
+  std::vector<raft::Entry> entries;
   uint64_t bytes = 0;
   Index last = after;
   while (last < commit && bytes < bytes_max) {
     last = last.next();
-    part.entries.push_back(*node_.raft.entry(last));
-    bytes += part.entries.back().payload.size();
+    entries.push_back(*node_.raft.entry(last));
+    bytes += entries.back().payload.size();
   }
-  give_log(origin, after, part, now);
+  give_log(origin, after, request, std::move(entries), now);
 }
 
 void Backups::log_timestamp(const AdminOrigin& origin, Mono now) {
@@ -109,24 +122,29 @@ void Backups::log_was_read(const LogWasRead& done, Mono now) {
     return clients_.answer(asked->origin,
                            {may_succeed ? RAFTCS_ERR_BUSY : RAFTCS_ERR_COMPACTED, status.text()});
   }
-  storage::ArchivePart part;
-  part.wall_ms = asked->about;
-  part.entries = done.read.entries;
-  give_log(asked->origin, done.asked.entries.from.prev(), part, now);
+  give_log(asked->origin, done.asked.entries.from.prev(), asked->about, done.read.entries, now);
 }
 
-void Backups::give_log(const AdminOrigin& origin, Index after, const storage::ArchivePart& part,
-                       Mono now) {
+void Backups::give_log(const AdminOrigin& origin, Index after, const LogRequest& request,
+                       std::vector<raft::Entry> entries, Mono now) {
+  storage::ArchivePart part;
+  part.wall_ms = request.wall_ms;
+  part.entries = std::move(entries);
+  trim_to_one_piece(&part.entries);
+  const Bytes encoded = part.entries.empty() ? Bytes() : storage::encode_archive_part(part);
+  const uint64_t begin = std::min<uint64_t>(request.offset.value_or(0), encoded.size());
+  const uint64_t end =
+      request.offset ? std::min<uint64_t>(begin + kLogPieceBytes, encoded.size()) : encoded.size();
   const Index last = after + part.entries.size();
   const Index commit = node_.raft.commit_index();
-  node_.raft.keep_behind(last);
+  node_.raft.keep_behind(end == encoded.size() ? last : after);
   log_read_at_ = now;
-  const std::string data =
-      part.entries.empty() ? "" : to_base64(storage::encode_archive_part(part));
+  const std::string data = to_base64(encoded.slice(begin, end - begin));
   clients_.answer(origin, Status::ok(),
                   "{\"cluster\":\"" + node_.identity.cluster.hex() +
                       "\",\"last_index\":" + to_string(last) + ",\"commit\":" + to_string(commit) +
-                      ",\"data\":\"" + data + "\",\"head\":\"" +
+                      ",\"bytes\":" + std::to_string(encoded.size()) + ",\"data\":\"" + data +
+                      "\",\"head\":\"" +
                       to_base64(storage::encode_archive_head(node_.identity.cluster)) + "\"}");
 }
 

@@ -43,13 +43,19 @@ class Backups {
   Mono next() const { return attached_.empty() ? Mono::never() : probe_at_; }
 
  private:
+  struct LogRequest {
+    int64_t wall_ms = 0;               // the caller's
+    std::optional<uint64_t> offset{};  // nothing: the caller needs the whole part in one reply
+  };
+
   void ask(const AdminOrigin& origin, const nlohmann::json& args, BackupRead job);
-  void give_log(const AdminOrigin& origin, Index after, const storage::ArchivePart& part, Mono now);
+  void give_log(const AdminOrigin& origin, Index after, const LogRequest& request,
+                std::vector<raft::Entry> entries, Mono now);
 
   NodeState& node_;
   Clients& clients_;
   WaitingCalls<> reads_;
-  WaitingCalls<int64_t> log_reads_;  // each with the caller's wall time
+  WaitingCalls<LogRequest> log_reads_;
   struct Attached {
     net::ConnId conn = 0;
     int misses = 0;  // probes that found the connection closed

@@ -205,7 +205,7 @@ class Follower {
 
   // True: there is no more at the moment.
   bool read_part() {
-    Json args{{"wall_time_ms", wall_ms()}};
+    Json args{{"wall_time_ms", wall_ms()}, {"offset", 0}};
     if (last_ != 0) args["after"] = last_;
     const raftcs::Event reply = session_->admin(source_, "log_read", args.dump());
     if (reply.status() == RAFTCS_ERR_PERMISSION_DENIED)
@@ -220,7 +220,7 @@ class Follower {
       throw Final(options_.directory + " belongs to cluster " + cluster_ + ", and this is " +
                   cluster + ": give another directory");
     cluster_ = cluster;
-    const std::string data = from_base64(part.value("data", "")).value_or("");
+    const std::string data = read_pieces(args, part);
     if (!data.empty()) {
       if (log_fd_ < 0 || starts_new_file_)
         begin_log(last_ + 1, from_base64(part.value("head", "")).value_or(""));
@@ -232,6 +232,22 @@ class Follower {
     starts_new_file_ = starts_new_file_ || last_ == 0;
     last_ = part.value("last_index", uint64_t{0});
     return last_ >= part.value("commit", uint64_t{0});
+  }
+
+  // A large entry arrives in pieces. Earlier releases send it whole, and without "bytes".
+  std::string read_pieces(Json args, const Json& first) {
+    const uint64_t bytes = first.value("bytes", uint64_t{0});
+    std::string data = from_base64(first.value("data", "")).value_or("");
+    while (data.size() < bytes) {
+      args["offset"] = data.size();
+      const Json next = parse_reply(session_->admin(source_, "log_read", args.dump()), "log_read");
+      const std::string piece = from_base64(next.value("data", "")).value_or("");
+      if (piece.empty() || next.value("bytes", uint64_t{0}) != bytes ||
+          next.value("cluster", "") != cluster_)
+        throw Failure(kFailed, source_ + " did not send all of entry " + std::to_string(last_ + 1));
+      data += piece;
+    }
+    return data;
   }
 
   // This member cannot give the next entry. Another may: it has its own snapshots, and its own

@@ -36,6 +36,7 @@ struct DiscardInstance {
 };
 struct TakeCheckpoint {
   Index merge_limit;  // state files of checkpoints up to here may be merged
+  Status refusal{};   // an error: no thread could write it, so it fails for this reason
 };
 struct StoreAudit {  // runs ahead of all other jobs
   AuditRecord record;

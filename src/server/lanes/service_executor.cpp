@@ -101,6 +101,28 @@ void ServiceExecutor::run(std::vector<ServiceJob>* jobs, ServiceDone* out) {
   if (is_broken()) fail({RAFTCS_ERR_CORRUPT, "its state files are corrupt"}, {}, out);
 }
 
+void ServiceExecutor::refuse(ServiceJob&& job, const Status& why, ServiceDone* out) {
+  RCS_CHECK(epoch_ == 0);
+  if (const auto* instance = std::get_if<RestoreInstance>(&job)) {
+    epoch_ = instance->epoch;
+    fail(why, {}, out);
+  } else if (const auto* files = std::get_if<ApplyFiles>(&job)) {
+    FilesTaken& taken = out->files_taken.emplace_back();
+    taken.round = files->round;
+    taken.status = why;
+  } else if (const auto* trial = std::get_if<ApplyTryServices>(&job)) {
+    ServicesTried& done = out->services_tried.emplace_back();
+    done.token = trial->token;
+    done.in_own_process = trial->in_own_process;
+    for (const rsm::CreateService& op : trial->wanted) done.tried.push_back({op, why});
+  } else {  // without an instance, the other jobs call no plugin
+    std::vector<ServiceJob> jobs;
+    jobs.push_back(std::move(job));
+    run(&jobs, out);
+    RCS_CHECK(jobs.empty());
+  }
+}
+
 void ServiceExecutor::report(ServiceDone* out) {
   out->epoch = epoch_;
   out->applied = machine_.applied();
@@ -287,7 +309,7 @@ void ServiceExecutor::query(QueryItem&& item, bool as_call, ServiceDone* out) {
 
 bool ServiceExecutor::on(const TakeCheckpoint& job, ServiceDone* out) {
   if (!has_instance()) return true;
-  out->checkpoint_failed = home_.note_library();
+  out->checkpoint_failed = job.refusal.is_ok() ? home_.note_library() : job.refusal;
   if (!out->checkpoint_failed.is_ok()) return true;
   home_.home().next = {machine_.applied().value, 0};
   home_.home().durable = {job.merge_limit.value, 0};

@@ -39,6 +39,8 @@ class ServiceExecutor {
   void supervise(std::function<bool()> has_jobs, std::function<void(ServiceDone&&)> notify);
   // Runs jobs from the front, and leaves the unfinished ones in *jobs.
   void run(std::vector<ServiceJob>* jobs, ServiceDone* out);
+  // Answers a job without running the plugin, for a service whose thread has not started.
+  void refuse(ServiceJob&& job, const Status& why, ServiceDone* out);
   // [any thread] If `job` replaces the instance, kills a plugin process that is in a call.
   void expect(const ServiceJob& job);
   void cancel() { wanted_epoch_ = UINT64_MAX; }  // [any thread]

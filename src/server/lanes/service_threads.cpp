@@ -2,6 +2,7 @@
 #include "server/lanes/service_threads.hpp"
 
 #include <algorithm>
+#include <system_error>
 
 #include "sys/clock.hpp"
 
@@ -10,9 +11,21 @@ namespace {
 
 constexpr DurationNs kQueriesTurnNs = 500 * kNsPerMs;  // then other jobs pass the waiting queries
 
+template <class Job, class Run>
+Status ensure_thread(std::unique_ptr<Worker<Job>>* thread, const char* name, const Run& run) {
+  try {
+    if (*thread == nullptr) *thread = std::make_unique<Worker<Job>>(name, 0, false, run);
+  } catch (const std::system_error& error) {
+    return {RAFTCS_ERR_RESOURCE_LIMIT,
+            "cannot start a thread: " + error.code().message() +
+                ". Raise the node's limit of threads (ulimit -u, TasksMax or pids.max)"};
+  }
+  return Status::ok();
+}
+
 }  // namespace
 
-void ServiceThreads::start(ServiceNum service, Threads* threads) {
+void ServiceThreads::prepare(ServiceNum service, Threads* threads) {
   const Options& options = env_.options;
   files::Bounds files;
   files.pages_in_memory = files.pages_for_views = options.files_memory_bytes / files::kPageBytes;
@@ -34,26 +47,36 @@ void ServiceThreads::start(ServiceNum service, Threads* threads) {
       [this, service, threads](std::vector<ReadBeside>&& queries, const auto& is_over) {
         run_queries(service, *threads, std::move(queries), is_over);
       });
-  threads->worker = std::make_unique<Worker<ServiceJob>>(
-      "rcs-service", 0, false,
-      [this, service, threads](std::vector<ServiceJob>* jobs) { run(service, *threads, jobs); });
 }
 
 void ServiceThreads::post(ServiceNum service, ServiceJob&& job) {
   Threads& threads = services_[service];
-  if (!threads.executor) start(service, &threads);
+  if (!threads.executor) prepare(service, &threads);
   threads.executor->expect(job);
+  const Status started = ensure_thread(
+      &threads.worker, "rcs-service",
+      [this, service, &threads](std::vector<ServiceJob>* jobs) { run(service, threads, jobs); });
+  if (!started.is_ok()) return refuse(service, threads, std::move(job), started);
+  if (auto* checkpoint = std::get_if<TakeCheckpoint>(&job))
+    checkpoint->refusal = ensure_thread(&threads.checkpoints, "rcs-checkpoint",
+                                        [this](auto* jobs) { this->write(jobs); });
   std::vector<ServiceJob> one;
   one.push_back(std::move(job));
   threads.worker->post(std::move(one));
 }
 
+void ServiceThreads::refuse(ServiceNum service, Threads& threads, ServiceJob&& job,
+                            const Status& why) {
+  ServiceDone done;
+  threads.report_at = Mono::never();
+  threads.executor->refuse(std::move(job), why, &done);
+  env_.outbox.post([&](Handed& o) { o.services.emplace_back(service, std::move(done)); });
+}
+
+// Its thread was started before the checkpoint was taken.
 void ServiceThreads::post(WriteCheckpoint&& job) {
-  auto& thread = services_.at(job.service).checkpoints;
-  if (!thread)
-    thread = std::make_unique<Worker<WriteCheckpoint>>(
-        "rcs-checkpoint", 0, false, [this](std::vector<WriteCheckpoint>* jobs) { write(jobs); });
-  thread->post({std::move(job)});
+  Worker<WriteCheckpoint>& thread = *services_.at(job.service).checkpoints;
+  thread.post({std::move(job)});
 }
 
 bool ServiceThreads::post_query(ServiceNum service, QueryItem& item) {
@@ -138,7 +161,7 @@ void ServiceThreads::sweep() {
 void ServiceThreads::stop() {
   for (auto& [service, threads] : services_) threads.executor->cancel();
   for (auto& [service, threads] : services_) {
-    threads.worker->stop();
+    if (threads.worker) threads.worker->stop();
     threads.queries->stop();
     threads.checkpoints.reset();
   }

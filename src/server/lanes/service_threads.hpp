@@ -1,6 +1,7 @@
 // service_threads.hpp: the threads of the decoupled services. Each service has a worker thread for
 // its executor and, when it needs them, a checkpoint thread and query threads. No thread is shared,
-// so a plugin that hangs delays no other service.
+// so a plugin that hangs delays no other service. A job fails if its thread cannot start, and the
+// next job tries again.
 //
 // Threads: whichever runs the event-loop iteration; sweep() and stop() only the core thread.
 // Results arrive through the outbox.
@@ -53,7 +54,8 @@ class ServiceThreads {
     std::unique_ptr<Worker<ServiceJob>> worker;
     bool is_dropped = false;
   };
-  void start(ServiceNum service, Threads* threads);
+  void prepare(ServiceNum service, Threads* threads);
+  void refuse(ServiceNum service, Threads& threads, ServiceJob&& job, const Status& why);
   void run(ServiceNum service, Threads& threads, std::vector<ServiceJob>* jobs);
   void write(std::vector<WriteCheckpoint>* jobs);
   void run_queries(ServiceNum service, const Threads& threads, std::vector<ReadBeside>&& jobs,

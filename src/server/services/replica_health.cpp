@@ -160,6 +160,9 @@ ServiceFault ServiceReplica::divergence() const {
 
 std::string ServiceReplica::advice(const ServiceFault& found) const {
   if (found.code == FaultCode::files_in_transfer || found.code == FaultCode::disk_error) return {};
+  if (found.code == FaultCode::plugin_unavailable &&
+      found.status.code() == RAFTCS_ERR_RESOURCE_LIMIT)
+    return ". The node keeps trying";
   if (found.code == FaultCode::checkpoint_failed)
     return ". Its backlog grows until commands are refused. Remove the cause, or install a "
            "corrected plugin file and restart this member";

@@ -14,7 +14,7 @@ import members
 import support
 
 HERE = pathlib.Path(__file__).resolve().parent
-HIGHEST_LEVELS = {'0.3': 5, '0.4': 6}  # by release
+HIGHEST_LEVELS = {'0.3': 5, '0.4': 6, '0.5': 7}  # by release
 ROUNDS_PER_STEP = 5
 # A replica that repairs itself leaves no trace in the final state, only in the server's log.
 DIVERGED = re.compile('diverged|otherwise than')
@@ -171,8 +171,9 @@ class MixedRelease(unittest.TestCase):
                         pathlib.Path(cluster.folder, 'plugins-1'))
             cluster.servers[1].start()
             create = ('service', 'create', 'tally', 'org.example.tally')
-            self.assertIn('needs level 7', cluster.cli(*create).stderr)
-            cluster.must('level', 'raise')
+            if HIGHEST_LEVELS[release] < 7:
+                self.assertIn('needs level 7', cluster.cli(*create).stderr)
+                cluster.must('level', 'raise')
             cluster.must(*create)
             subprocess.run([sys.executable, '-B', '-c', TABLE_CALL, cluster.endpoints, release],
                            check=True, timeout=60, env=client_environment(self.builds['earlier']))

@@ -1,0 +1,176 @@
+"""Upgrades a cluster with table data from each earlier release that has table services.
+
+Two banks of that release are never rebuilt: a plugin compiled with its headers, and a Python
+program on its library. Each acknowledged transfer is stored once, and timers fire.
+"""
+import shutil
+import sys
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from table_cluster import BUILD, TableCluster, support
+
+from raftcs.msgpack import pack, unpack
+
+RELEASES = [Path(each) for each in support.EARLIER_BUILDS if Path(each, 'bank.so').exists()]
+BANKS = ('bank', 'pybank')
+NODES = (1, 2, 3)
+CENTS = 1_000_000
+SETTINGS = ('snapshot.entries=60', 'snapshot.trailing_entries=0', 'log.segment_bytes=65536',
+            'raft.election_timeout_ms=1000')
+PRELUDE = '''#!/usr/bin/env python3
+import os, sys
+sys.path.insert(0, '{release}/python')
+os.environ['RAFTCS_LIBRARY'] = '{release}/libraftcs.so'
+'''
+CHECK = '''
+libraries = {{line.split()[-1] for line in open('/proc/self/maps') if 'libraftcs' in line}}
+assert libraries == {{os.path.realpath('{release}/libraftcs.so')}}, libraries
+'''
+
+
+def python_bank(release):
+    source = (release / 'bank.py').read_text().replace('org.test.bank', 'org.test.pybank')
+    source = source.replace('import raftcs\n', 'import raftcs\n' + CHECK.format(release=release))
+    return (PRELUDE.format(release=release) + source).encode()
+
+
+def call(send, bank, *words):
+    reply = send(bank, pack(list(words)))
+    assert reply.app_code == 0, reply.data
+    return unpack(reply.data)
+
+
+class MixedRelease(unittest.TestCase):
+    def test_upgrade_roll_back_and_raise_the_level(self):
+        for self.release in RELEASES:
+            with self.subTest(self.release.name), TableCluster(3, SETTINGS) as self.cluster:
+                self.found()
+                self.under_load(self.upgrade)
+
+    def found(self):
+        cluster = self.cluster
+        members = ','.join(f'{n}=tcp://{cluster.peer[n]}/tcp://{cluster.client[n]}' for n in NODES)
+        for node in NODES:
+            cluster.install(node, 'bank.so', (self.release / 'bank.so').read_bytes())
+            cluster.install(node, 'pybank.run', python_bank(self.release))
+            cluster.servers[node] = cluster.server(node, '--cluster', members)
+            self.start(node, self.release)
+        cluster.in_cluster = set(NODES)
+        cluster.wait('the banks', lambda: set(BANKS) <= set(
+            cluster.cli('service', 'list').stdout.split()))
+        self.client = self.connect()
+        for bank in BANKS:
+            for name in 'ab':
+                call(self.client.submit, bank, 'open', name, CENTS)
+
+    def connect(self, node=None):
+        return self.cluster.connect(node, **{'client.session_timeout_ms': 60_000})
+
+    def start(self, node, build):
+        shutil.copy(build / 'plugins-out/kv.so', self.cluster.folder_of(node))
+        server = self.cluster.servers[node]
+        server.arguments[len(support.WITH_US)] = str(build / 'bin/raftcs-server')
+        server.start()
+
+    def under_load(self, steps):
+        self.acknowledged = {bank: [] for bank in BANKS}
+        self.is_over = threading.Event()
+        self.is_quiet = threading.Lock()
+        with ThreadPoolExecutor() as pool:
+            self.load = pool.submit(self.transfer, self.connect())
+            try:
+                steps()
+            finally:
+                self.is_over.set()
+            self.load.result()
+
+    def transfer(self, client):
+        while not self.is_over.wait(0.02):
+            with self.is_quiet:
+                for bank, transfers in self.acknowledged.items():
+                    # Some rows are too large for a page, and they fill the log's segments.
+                    tag = str(len(transfers)).ljust(len(transfers) % 5 * 1000)
+                    made = call(client.submit, bank, 'transfer', 'a', 'b', 1, tag)
+                    transfers.append({'tag': tag, 'id': made})
+
+    def make_progress(self):
+        transfers = self.acknowledged[BANKS[-1]]
+        goal = len(transfers) + 3
+        support.wait_until(lambda: self.load.done() or len(transfers) >= goal, 'transfers')
+        if self.load.done():
+            self.load.result()
+
+    def let_lead(self, node):
+        self.cluster.wait(f'node {node} to lead', lambda: self.cluster.leader() == node or
+                          self.cluster.cli('leader', 'transfer', node).returncode == 0)
+        self.make_progress()
+
+    def replace_leader(self, node, build):
+        """Kills it while timers are set. It returns after compaction, so it needs a snapshot."""
+        cluster = self.cluster
+        self.let_lead(node)
+        for bank in BANKS:
+            call(self.client.submit, bank, 'remind', 1000)
+        cluster.servers[node].kill()
+        self.assertNotIn('diverged', cluster.servers[node].text())
+        self.make_progress()
+        pushes = []
+
+        def have_timers_fired():
+            pushes.extend(unpack(each.data) for each in self.client.server_requests(0.1))
+            return len(pushes) >= len(BANKS)
+        support.wait_until(have_timers_fired, 'the timers')
+        self.assertEqual(pushes, [['total', 2 * CENTS]] * len(BANKS))
+        others = set(NODES) - {node}
+        missed = max(self.status(other)['last_index'] for other in others) + 1
+        cluster.wait('log compaction',
+                     lambda: all(self.status(other)['first_index'] > missed for other in others))
+        self.start(node, build)
+        self.verify()
+
+    def restart(self, node, build):
+        self.assertEqual(self.cluster.servers[node].stop(), 0)
+        self.assertNotIn('diverged', self.cluster.servers[node].text())
+        self.start(node, build)
+        self.let_lead(node)
+
+    def status(self, node):
+        return self.client.admin('status', endpoint=self.cluster.client[node])
+
+    def verify(self):
+        """Each member reads its own rows with its own workers, and all have one state hash."""
+        with self.is_quiet:
+            self.cluster.must('status', '--converged', timeout_ms=60_000)
+            for node in NODES:
+                reader = self.connect(node)
+                for bank, transfers in self.acknowledged.items():
+                    self.assertTrue(call(reader.query, bank, 'transfers', 'a') == transfers[::-1])
+                    self.assertEqual(call(reader.query, bank, 'total'), 2 * CENTS)
+                    self.assertEqual(call(reader.query, bank, 'account', 'b')['cents'],
+                                     CENTS + len(transfers))
+                reader.close()
+
+    def upgrade(self):
+        level = self.status(self.cluster.leader())['level']
+        self.restart(1, BUILD)
+        self.replace_leader(1, BUILD)  # only the earlier release can take over
+        self.restart(2, BUILD)
+        self.replace_leader(3, self.release)  # only the current release can take over
+        self.cluster.cli('level', 'raise')
+        self.restart(2, self.release)
+        self.assertEqual(self.status(2)['level'], level)
+        self.restart(2, BUILD)
+        self.restart(3, BUILD)
+        self.cluster.must('level', 'raise')
+        self.replace_leader(3, BUILD)
+        self.assertGreater(self.status(3)['level'], level)
+
+
+if __name__ == '__main__':
+    if not RELEASES:
+        print(support.NO_EARLIER_BUILD)
+        sys.exit(77)
+    unittest.main()

@@ -9,7 +9,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export RAFTCS_BUILD_DIR=${RAFTCS_BUILD_DIR:-$PWD/build/release} PYTHONDONTWRITEBYTECODE=1
-for needed in bin/raftcs-server tests/history/raftcs-check-history plugins-nemesis/bank.so; do
+for needed in bin/raftcs-server tests/history/raftcs-check-history \
+  plugins-nemesis/{bank,tables}.so; do
   [ -e "$RAFTCS_BUILD_DIR/$needed" ] ||
     { echo "nemesis.sh: $RAFTCS_BUILD_DIR/$needed is missing: build with -DRAFTCS_TESTS=ON" >&2
       exit 2; }

@@ -4,6 +4,11 @@ add_library(nemesis_bank MODULE bank.cpp)
 target_include_directories(nemesis_bank PRIVATE ${PROJECT_SOURCE_DIR}/include)
 set_target_properties(nemesis_bank PROPERTIES PREFIX "" OUTPUT_NAME bank
   LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/plugins-nemesis)
+add_library(nemesis_tables MODULE table_bank.cpp)
+target_include_directories(nemesis_tables PRIVATE ${PROJECT_SOURCE_DIR}/include)
+set_target_properties(nemesis_tables PROPERTIES PREFIX "" OUTPUT_NAME tables
+  LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/plugins-nemesis)
+rcs_compile_quickly(nemesis_tables)
 add_library(nemesis_shim MODULE shim.c)
 set_target_properties(nemesis_shim PROPERTIES PREFIX "" C_STANDARD 11 C_EXTENSIONS ON
   C_VISIBILITY_PRESET default)
@@ -12,7 +17,7 @@ target_link_libraries(nemesis_shim PRIVATE ${CMAKE_DL_LIBS})
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 # The counter workload is omitted: with many unknown outcomes, as on a busy machine, its search
 # takes too long.
-set(workloads register,append,bank,watch)
+set(workloads register,append,bank,watch,tableappend,tablebank)
 if(TARGET sql)
   string(APPEND workloads ,sqlappend,sqlbank)
 endif()

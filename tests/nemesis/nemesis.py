@@ -34,9 +34,10 @@ import support
 HERE = os.path.dirname(os.path.abspath(__file__))
 CHECKER = os.path.join(support.BUILD, 'tests', 'history', 'raftcs-check-history')
 BANK = os.path.join(support.BUILD, 'plugins-nemesis', 'bank.so')
+TABLES = os.path.join(support.BUILD, 'plugins-nemesis', 'tables.so')
 WHERE = {place.kind: place for place in (topology.Loopback, topology.Namespaces)}
 SQL = os.path.join(support.PLUGINS, 'sql.so')
-WORKLOADS = ('register', 'counter', 'append', 'bank', 'watch')
+WORKLOADS = ('register', 'counter', 'append', 'bank', 'watch', 'tableappend', 'tablebank')
 if os.path.exists(SQL):
     WORKLOADS += ('sqlappend', 'sqlbank')
 SETTINGS = ('raft.heartbeat_ms=40', 'raft.election_timeout_ms=400', 'session.timeout_min_ms=200',
@@ -116,6 +117,8 @@ class Round:
         shutil.copy(BANK, self.cluster.plugins)
         if any(name.startswith('sql') for name in options.workload):
             shutil.copy(SQL, self.cluster.plugins)
+        if any(name.startswith('table') for name in options.workload):
+            shutil.copy(TABLES, self.cluster.plugins)
         self.clients = []
 
     def say(self, sentence):

@@ -3,7 +3,7 @@
 
   workloads.py KIND --out FILE --name NAME --seed N --threads N --settings NAME=VALUE...
 
-KIND is register, counter, append, bank, watch, sqlappend or sqlbank. Each thread has a session of its own, waits a
+KIND is one of the workloads in README.md. Each thread has a session of its own, waits a
 little between operations, and gives many of them a deadline that faults outlast, so that outcomes
 are unknown. Keys are used for some seconds only, so that the search through their histories stays
 short; which one is a matter of the time, so that all processes agree without talking.
@@ -166,6 +166,7 @@ class Append(Session):
 
 
 class Bank(Session):
+    service = 'bank'
     opened = ()
 
     def read(self, key, timeout=None):
@@ -174,14 +175,14 @@ class Bank(Session):
                 return ('-',)
             return (','.join(f'{i}={n}' for i, n in enumerate(msgpack.unpack(reply.data))),)
         call = kv.Call(msgpack.pack(['read', key]), None)
-        self.do(key, 'read', (), call, words, query=True, timeout=timeout, service='bank')
+        self.do(key, 'read', (), call, words, query=True, timeout=timeout, service=self.service)
 
     def operation(self):
         key = self.process.key(self.random, 'bank')
         if key not in self.opened:
             balances = ','.join(f'{i}={BALANCE}' for i in range(ACCOUNTS))
             call = kv.Call(msgpack.pack(['open', key, ACCOUNTS, BALANCE]), None)
-            if self.do(key, 'open', (balances,), call, lambda r: (), service='bank'):
+            if self.do(key, 'open', (balances,), call, lambda r: (), service=self.service):
                 self.opened += (key,)
             return
         if self.random.random() < 0.4:
@@ -191,7 +192,26 @@ class Bank(Session):
         amount = self.random.randint(1, 700)
         call = kv.Call(msgpack.pack(['move', key, a, b, amount]), None)
         self.do(key, 'move', (a, b, amount), call,
-                lambda r: ('true' if r.app_code == kv.OK else 'false',), service='bank')
+                lambda r: ('true' if r.app_code == kv.OK else 'false',), service=self.service)
+
+
+class TableBank(Bank):
+    service = 'tables'
+
+
+class TableAppend(Session):
+    def read(self, key, timeout=None):
+        call = kv.Call(msgpack.pack(['elements', key]), None)
+        self.do(key, 'read', (), call, lambda r: (','.join(msgpack.unpack(r.data)) or '-',),
+                query=True, timeout=timeout, service='tables')
+
+    def operation(self):
+        key = self.process.key(self.random, 'append')
+        if self.random.random() < 0.4:
+            return self.read(key)
+        value = self.value()
+        call = kv.Call(msgpack.pack(['append', key, value]), None)
+        return self.do(key, 'append', (value,), call, lambda r: (), service='tables')
 
 
 class Interactive(Session):
@@ -354,7 +374,8 @@ class Watcher(Session):
 
 
 KINDS = {'register': Register, 'counter': Counter, 'append': Append, 'bank': Bank,
-         'sqlappend': SqlAppend, 'sqlbank': SqlBank}
+         'sqlappend': SqlAppend, 'sqlbank': SqlBank, 'tableappend': TableAppend,
+         'tablebank': TableBank}
 
 
 def main():

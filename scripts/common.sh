@@ -6,6 +6,9 @@
 cache=${XDG_CACHE_HOME:-~/.cache}/raftcs/$(. /etc/os-release 2>/dev/null || true
   echo "${ID:-linux}-${VERSION_ID:-rolling}-$(uname -m)")
 earlier_releases=(64bdd57 eb4dfb2a 4376bf4c)
+# The compiler and the header libraries of the packages, from conda-forge.
+package_toolchain=(gxx_linux-64=16 sysroot_linux-64=2.28 libboost-headers=1.91 spdlog=1.10 cli11
+  msgpack-cxx nlohmann_json tomlplusplus openssl mpfr gmp)
 
 # earlier_builds: prints those that are built, oldest first, as a list for RAFTCS_EARLIER_BUILD.
 earlier_builds() {

@@ -23,9 +23,7 @@ for tool in dpkg-source python3 javac node npm; do
 done
 node bindings/node/build.js --check
 
-conda_environment "$toolchain" gxx_linux-64=16 sysroot_linux-64=2.28 cmake=4 ninja pkg-config \
-  patchelf libboost-headers=1.91 spdlog=1.10 cli11 msgpack-cxx nlohmann_json tomlplusplus openssl \
-  mpfr gmp
+conda_environment "$toolchain" "${package_toolchain[@]}" cmake=4 ninja pkg-config patchelf
 export PATH=$toolchain/bin:$PATH CC=x86_64-conda-linux-gnu-gcc CXX=x86_64-conda-linux-gnu-g++
 export CFLAGS='-O2 -DNDEBUG -ffunction-sections -fdata-sections'
 export CXXFLAGS="$CFLAGS --param=ggc-min-heapsize=2097152 -ffile-prefix-map=$PWD=. \

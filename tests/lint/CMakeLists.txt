@@ -6,3 +6,7 @@ foreach(kind cpp python shell)
   set_tests_properties(lint_${kind} PROPERTIES TIMEOUT 1800 LABELS lint COST 200)
 endforeach()
 set_tests_properties(lint_cpp PROPERTIES ENVIRONMENT "${RAFTCS_HUGE_PAGES}")
+add_test(NAME lint_current_compiler
+  COMMAND ${PROJECT_SOURCE_DIR}/scripts/check-compiler.sh ${PROJECT_BINARY_DIR})
+set_tests_properties(lint_current_compiler PROPERTIES TIMEOUT 900 LABELS lint COST 150
+  SKIP_RETURN_CODE 77 ENVIRONMENT "${RAFTCS_HUGE_PAGES}")

@@ -81,7 +81,7 @@ class LargeEntries(unittest.TestCase):
         cluster.install(1, 'blobs.run', blobs('large', default_bytes))
         cluster.wait('the refusal', lambda: cluster.fault(1, 'blobs'))
         self.assertEqual(cluster.fault(1, 'blobs')['code'], 'deployment_refused')
-        cluster.servers[1].says("table 'large', field 'padding'. Use smaller defaults")
+        cluster.servers[1].says('the schema would have', 'smaller defaults')
         service.fill(4)
         cluster.must('kv', 'put', 'key', 'value')
         return cluster.folder_of(1) / 'blobs.run'
@@ -91,7 +91,7 @@ class LargeEntries(unittest.TestCase):
         done = subprocess.run(['raftcs-plugin-check', '--timeout', '60000', file], text=True,
                               stdout=subprocess.PIPE, check=False)
         self.assertEqual(done.returncode, 1, done.stdout)
-        self.assertIn('Use smaller defaults', done.stdout)
+        self.assertIn("table 'large', field 'padding'", done.stdout)
 
     def test_a_schema_that_exceeds_a_lower_limit_is_refused(self):
         self.refuse_deployment(1 << 20, SMALL_FRAMES)

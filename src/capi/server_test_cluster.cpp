@@ -69,6 +69,7 @@ class TestCluster {
   // The socket stays bound but never listens. The kernel then hands the port to no other socket,
   // even while its node is stopped, and SO_REUSEADDR still lets the node listen there.
   Result<std::string> reserve_port() {
+    sys::occupy_closed_standard_streams();
     const int fd = ports_.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)).get();
     sockaddr_in address{};
     address.sin_family = AF_INET;

@@ -318,7 +318,7 @@ using SnapshotJob =
 
 struct SnapshotWritten {
   Status status;
-  Status storage;  // not OK: storage has stopped for good (S21)
+  Status storage;  // not OK: storage has stopped for good (S21), or tables are corrupt
   raft::SnapshotMeta meta;
   DurationNs took_ns = 0;
 };

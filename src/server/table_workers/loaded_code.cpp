@@ -12,6 +12,7 @@
 #include "isolated/program.hpp"
 #include "plugin/directory.hpp"
 #include "server/table_workers/embedded_worker.hpp"
+#include "sys/memory_file.hpp"
 #include "tables/caller_code.hpp"
 #include "tables/serve.hpp"
 
@@ -35,14 +36,15 @@ class FileCode final : public LoadedCode {
         memory_bytes_(memory_bytes),
         prefers_copy_(prefers_copy),
         file_(sys::open_retry(path, O_RDONLY)),
-        copy_(::memfd_create(path.substr(path.rfind('/') + 1).c_str(), MFD_CLOEXEC)) {}
+        copy_(::memfd_create(path.substr(path.rfind('/') + 1).c_str(),
+                             MFD_CLOEXEC | MFD_ALLOW_SEALING)) {}
 
   Status make_copy() {
     RCS_ASSIGN(mark, plugin::check_file(path_));
     mark_ = mark;
     ssize_t n = 0;
     while ((n = ::sendfile(copy_.get(), file_.get(), nullptr, 1 << 30)) > 0) continue;
-    if (n < 0 || ::fchmod(copy_.get(), S_IRWXU) != 0)
+    if (n < 0 || ::fchmod(copy_.get(), S_IRWXU) != 0 || !sys::seal_contents(copy_.get()))
       return {RAFTCS_ERR_PLUGIN_LOAD,
               "it cannot be read: " + std::generic_category().message(errno)};
     RCS_ASSIGN(host, isolated::find_host());

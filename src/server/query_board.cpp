@@ -41,6 +41,29 @@ class QueryBoard::Unlocked {
   size_t& threads_;
 };
 
+// Lists a query's lease on the board, so that a method that hangs does not keep its pin. It is
+// created and destroyed under the lock.
+class QueryBoard::RunningQuery {
+ public:
+  RunningQuery(QueryBoard& board, tables::Pinned pinned, Mono deadline)
+      : board_(board), lease_(std::move(pinned)), deadline_(deadline) {
+    board_.running_.push_back(this);
+  }
+  ~RunningQuery() { std::erase(board_.running_, this); }
+  RunningQuery(const RunningQuery&) = delete;
+  RunningQuery& operator=(const RunningQuery&) = delete;
+
+  tables::Lease& lease() { return lease_; }
+  void revoke_if_overdue(Mono now) {
+    if (now >= deadline_) lease_.revoke();
+  }
+
+ private:
+  QueryBoard& board_;
+  tables::Lease lease_;
+  const Mono deadline_;
+};
+
 QueryBoard::QueryBoard(const Options& options, Host host)
     : payload_bytes_max_(options.payload_bytes_max),
       patience_ns_(options.election_timeout_ns),
@@ -59,6 +82,10 @@ void QueryBoard::collect(Node& node, Mono now) {
 
 bool QueryBoard::publish(const Node& node) {
   const Lock lock(mutex_);
+  if (!running_.empty()) {
+    const Mono now = sys::mono_now();
+    for (RunningQuery* query : running_) query->revoke_if_overdue(now);
+  }
   const std::pair before(view_.granted, view_.refused);
   node.update_view(&view_);
   return before != std::pair(view_.granted, view_.refused);
@@ -153,10 +180,9 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
   const ServiceNum num = service->num;
   const Index index = view_.applied;
   const std::shared_ptr<tables::CallerCode> code = service->code;
-  const tables::Pinned pinned = service->tables;
   const Access::List names = view_.access;  // keeps the caller's name alive
   tables::Batch batch;
-  batch.head = pinned->head;
+  batch.head = service->tables->head;
   batch.limits = service->limits;
   batch.now.cluster_ms = view_.applied_time.ns / kNsPerMs;
   // On a follower, queries travel outside of their session.
@@ -170,9 +196,11 @@ std::optional<LocalAnswer> QueryBoard::evaluate(const LocalQuery& query, Mono si
   std::unique_ptr<tables::Runtime> runtime = code->take_idle();
   tables::CallResult result;
   {
+    RunningQuery running(*this, service->tables, until);
     const Unlocked unlocked(*this, lock, in_methods_);
     if (runtime == nullptr) runtime = code->make_runtime();
-    result = runtime->run_query(batch, pinned->tree(), call, {until, &sys::mono_now});
+    result = runtime->run_query(batch, running.lease().tree(), call,
+                                {.at = until, .clock = &sys::mono_now, .lease = &running.lease()});
     now = sys::mono_now();
   }
   code->put_back(std::move(runtime));

@@ -9,6 +9,7 @@
 #include <condition_variable>
 #include <functional>
 #include <mutex>
+#include <vector>
 
 #include "server/local_queries.hpp"
 #include "server/local_view.hpp"
@@ -39,6 +40,7 @@ class QueryBoard final : public LocalQueries {
  private:
   using Lock = std::unique_lock<std::mutex>;
   class Unlocked;
+  class RunningQuery;
 
   const LocalView::Service* find(std::string_view service) const;
   const LocalView::Service* admit(const LocalQuery& query, const config::Grant** grant) const;
@@ -55,6 +57,7 @@ class QueryBoard final : public LocalQueries {
   std::mutex mutex_;
   std::condition_variable changed_;
   LocalView view_;
+  std::vector<RunningQuery*> running_;
   LocalNews news_;
   std::atomic<bool> has_news_{false};
   uint64_t tickets_ = 0;

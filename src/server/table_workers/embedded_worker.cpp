@@ -41,8 +41,13 @@ EmbeddedWorker::~EmbeddedWorker() {
 Result<tables::Hello> EmbeddedWorker::await_hello(const std::function<bool()>&) { return hello_; }
 
 tables::BatchResult EmbeddedWorker::run(const tables::Batch& batch, const tables::Pinned& applied) {
+  tables::Lease lease(applied);
+  return run_leased(batch, lease);
+}
+
+tables::BatchResult EmbeddedWorker::run_leased(const tables::Batch& batch, tables::Lease& applied) {
   try {
-    return {tables::run_batch(runtime_, batch, applied->tree(), *progress_)};
+    return {tables::run_batch(runtime_, batch, applied.tree(), *progress_, &applied)};
   } catch (const std::bad_alloc&) {
     return {{},
             tables::BatchResult::Loss::crash,

@@ -22,6 +22,7 @@ class EmbeddedWorker final : public StartingWorker {
   Result<tables::Hello> await_hello(const std::function<bool()>& is_wanted) override;
   // Does not return while a method hangs.
   tables::BatchResult run(const tables::Batch& batch, const tables::Pinned& applied) override;
+  tables::BatchResult run_leased(const tables::Batch& batch, tables::Lease& applied);
   std::optional<size_t> current_call() const override { return running_call(*progress_); }
 
   DurationNs timeout_ns() const { return hello_.timeout_ms * kNsPerMs; }

@@ -60,6 +60,7 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
   struct Watched {  // the batch of embedded code that the active thread is running
     EmbeddedWorker* worker;
     const RunTables* run;
+    tables::Lease* lease;
     Mono deadline;
   };
 
@@ -102,8 +103,9 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
     closed_.notify_all();
   }
 
-  tables::BatchResult run_batch(tables::Worker& worker, const RunTables& run, bool* is_abandoned) {
+  tables::BatchResult run_batch(tables::Worker& worker, RunTables& run, bool* is_abandoned) {
     auto* const embedded = dynamic_cast<EmbeddedWorker*>(&worker);
+    std::optional<tables::Lease> lease;
     std::unique_lock lock(mutex_);
     try {
       if (embedded != nullptr && !standby_.joinable()) start_standby(embedded->timeout_ns());
@@ -113,11 +115,18 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
               std::string("cannot start a worker's thread: ") + error.what()};
     }
     // Every call starts within the batch's first slice, so each has at least its whole deadline.
-    if (embedded != nullptr)
-      watched_ = {embedded, &run, sys::mono_now() + embedded->timeout_ns() + tables::kBatchSliceNs};
+    if (embedded != nullptr) {
+      lease.emplace(std::move(run.job.tables));
+      watched_ =
+          Watched{.worker = embedded,
+                  .run = &run,
+                  .lease = &*lease,
+                  .deadline = sys::mono_now() + embedded->timeout_ns() + tables::kBatchSliceNs};
+    }
     running_ = &worker;
     lock.unlock();
-    tables::BatchResult result = worker.run(run.job.batch, run.job.tables);
+    tables::BatchResult result = lease ? embedded->run_leased(run.job.batch, *lease)
+                                       : worker.run(run.job.batch, run.job.tables);
     lock.lock();
     *is_abandoned = running_ != &worker;
     if (!*is_abandoned) {
@@ -154,7 +163,9 @@ class WorkerDriver::State : public std::enable_shared_from_this<State> {
       running_ = nullptr;
       active_.detach();
       active_ = std::move(standby_);
-      return TablesRan{missed.run->epoch, missed.run->job.worker, missed.worker->abandon()};
+      TablesRan ran{missed.run->epoch, missed.run->job.worker, missed.worker->abandon()};
+      missed.lease->revoke();  // last, because it may end the call that abandon() must find
+      return ran;
     }
     return std::nullopt;
   }

@@ -350,11 +350,15 @@ TableVersions Machine::pin_tables() {
   return all;
 }
 
-bool Machine::trim_tables() {
-  bool has_more = false;
-  for (const auto& s : impl_->state.services)
-    if (s->has_tables && store_of(*s).trim()) has_more = true;
-  return has_more;
+TablesTrimmed Machine::trim_tables() {
+  TablesTrimmed trimmed;
+  for (const auto& s : impl_->state.services) {
+    if (!s->has_tables || !impl_->applier.failed().is_ok()) continue;
+    store::Store& tables = store_of(*s);
+    if (tables.trim() || tables.has_old_pins()) trimmed.has_more = true;
+    if (!tables.is_pinned()) trimmed.needs_new_pins = true;
+  }
+  return trimmed;
 }
 
 std::vector<bool> Machine::forecast(const std::vector<Command>& commands) const {

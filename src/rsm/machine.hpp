@@ -310,6 +310,10 @@ struct ServiceInfo {
   }
 };
 using TableVersions = std::vector<std::pair<ServiceNum, std::shared_ptr<const store::Version>>>;
+struct TablesTrimmed {
+  bool has_more = false;        // now, or once old pins are released
+  bool needs_new_pins = false;  // the latest TableVersions keep memory that could be freed
+};
 
 // From where a copy of a service apart begins.
 struct Beginning {
@@ -446,7 +450,7 @@ class Machine {
   bool is_apart(ServiceNum service) const;
   bool has_tables(ServiceNum service) const;
   TableVersions pin_tables();  // of all table services; none while failed
-  bool trim_tables();          // as Store::trim(), for all of them
+  TablesTrimmed trim_tables(); // as Store::trim(), for all of them
   std::vector<bool> forecast(const std::vector<Command>& commands) const;  // see forecast.hpp
   // Back to how it was made.
   void clear();

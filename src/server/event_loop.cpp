@@ -9,6 +9,7 @@ namespace {
 
 constexpr int kWorkerRetryMs = 500;            // a full disk, a missing plugin
 constexpr int kApplyEveryMs = 10;              // the apply interval while no caller is waiting
+constexpr int kWorkPerTrim = 19;               // so trimming takes 5 % of a busy apply thread
 constexpr DurationNs kTellNs = 50 * kNsPerMs;  // busy workers report results this often
 constexpr size_t kLocalTurnBytesMax = 4096;
 
@@ -38,7 +39,7 @@ void RealServer::start_service_lanes() {
       "rcs-apply", kWorkerRetryMs, false, [this](std::vector<ApplyJob>* jobs) { run_apply(jobs); },
       [this] {
         outbox_.wake_if_applied();
-        return apply_lane_->trim_tables();
+        return trim_tables_while_idle();
       },
       kApplyEveryMs);
   snapshot_worker_ = std::make_unique<Worker<SnapshotJob>>(
@@ -106,7 +107,28 @@ void RealServer::run_apply(std::vector<ApplyJob>* jobs) {
     if (awaits_applied_ || !only_entries || halted)
       hand_over(!jobs->empty() || apply_worker_->has_jobs());
   }
-  apply_lane_->trim_tables();  // a busy apply thread never runs its idle task
+  trim_tables_while_busy();
+}
+
+// A busy apply thread never runs its idle task.
+void RealServer::trim_tables_while_busy() {
+  const Mono begun = sys::mono_now();
+  if (begun < trim_at_) return;
+  apply_lane_->trim_tables();
+  const Mono ended = sys::mono_now();
+  trim_at_ = ended + kWorkPerTrim * (ended - begun);
+}
+
+// Compaction frees nothing until the event loop has exchanged its pins for new ones.
+bool RealServer::trim_tables_while_idle() {
+  const rsm::TablesTrimmed trimmed = apply_lane_->trim_tables();
+  if (trimmed.needs_new_pins) {
+    std::vector<ApplyJob> none;
+    ApplyDone done;
+    apply_lane_->run(&none, &done);
+    outbox_.post([&](Handed& o) { o.apply.push_back(std::move(done)); });
+  }
+  return trimmed.has_more;
 }
 
 // Usually no caller waits for a follower to apply entries, and waking the apply thread or the core

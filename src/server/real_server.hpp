@@ -103,6 +103,8 @@ class RealServer final : public Server {
   void carry_out(NodeEffects&& effects);
   void end_core();
   void run_apply(std::vector<ApplyJob>* jobs);
+  void trim_tables_while_busy();
+  bool trim_tables_while_idle();
   void post_apply(std::vector<ApplyJob>&& jobs, bool awaits_applied);
   void read_again(std::vector<std::pair<ServiceNum, QueryItem>>&& items, Mono now);
 
@@ -130,6 +132,7 @@ class RealServer final : public Server {
   std::atomic<bool> end_lanes_{false};
   std::atomic<bool> awaits_applied_{false};  // the node's latest NodeEffects::awaits_applied
   Mono tell_at_;                             // [apply thread] when to report results
+  Mono trim_at_;                             // [apply thread] the next step of trimming under load
 
   Outbox outbox_{options_.lane_bounds.result_bytes, [this] {
                    if (sockets_) sockets_->wake();

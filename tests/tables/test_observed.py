@@ -187,6 +187,7 @@ class OneNode(unittest.TestCase):
         self.assertEqual(metrics['raftcs_table_rows{service="tabled",table="empty"}'], 0)
         self.assertAlmostEqual(metrics['raftcs_table_bytes{service="tabled",table="notes"}'],
                                32_000_000, delta=32_000)
+        self.assertGreater(metrics['raftcs_service_memory_bytes{service="tabled"}'], 32_000_000)
         self.assertLess(metrics[memory], before + 24 * MIB)
         call(self.client.query, 'tabled', 'hoard', 64 * MIB)
         self.assertGreater(self.cluster.metrics()[memory], before + 48 * MIB)

@@ -37,7 +37,7 @@ class ApplyLane {
   // why), or the results in *out are many or old. What is unfinished stays in *jobs. One entry is
   // never divided, and one query or list is not.
   void run(std::vector<ApplyJob>* jobs, ApplyDone* out);
-  bool trim_tables() { return machine_.trim_tables(); }  // true: there is more to do
+  rsm::TablesTrimmed trim_tables() { return machine_.trim_tables(); }
   const rsm::Machine& machine() const { return machine_; }
   static bool only_entries(const std::vector<ApplyJob>& jobs);
   // Is there a job before which new plugin files are looked for?

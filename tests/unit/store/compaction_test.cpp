@@ -118,12 +118,13 @@ TEST(Compaction, AnyHistorySettlesWithinTwiceItsData) {
 
 // The ratio must hold without the constant, which would hide it at this size.
 TEST(Compaction, PacksTheWorstSizesBelowTwiceTheirData) {
-  const std::pair<size_t, size_t> shapes[] = {{1036, 0}, {1008, 0}, {1004, 17}, {0, 1273}};
+  const std::pair<size_t, size_t> shapes[] = {{1036, 0}, {1007, 0}, {1004, 17}};
   for (const auto& [prefix_bytes, row_bytes] : shapes) {
     SCOPED_TRACE(prefix_bytes);
     History history(prefix_bytes);
-    for (uint64_t n = 16'000; n-- > 0;) history.put(n, row_bytes);
-    for (uint64_t n = 0; n < 16'000; n += 2) history.erase(n);
+    for (uint64_t n = 0; n < 9000; ++n) history.put(n, row_bytes);
+    for (uint64_t n = 0; n < 9000; n += 3) history.erase(n);  // one of the three in each leaf
+    ASSERT_GT(history.store->memory_bytes(), history.store->data_bytes() * 5 / 2);
     history.expect_to_settle();
     EXPECT_LT(history.store->memory_bytes(), history.store->data_bytes() * 19 / 10);
   }

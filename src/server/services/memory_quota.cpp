@@ -118,7 +118,8 @@ void MemoryQuota::read_own_limit() {
   if (!is_about_equal(bytes, own_limit_bytes_)) own_limit_bytes_ = bytes;
 }
 
-wire::TypeOffer MemoryQuota::offer() const {
+wire::TypeOffer MemoryQuota::offer() {
+  read_own_limit();  // without table services, this member has not been reading it
   return {.type = kMemoryOffer,
           .max = static_cast<uint32_t>(own_limit_bytes_ / kMemoryOfferUnitBytes)};
 }

@@ -34,7 +34,7 @@ class MemoryQuota {
 
   // The verb table_quota_set. Requires: serving.
   void set(const AdminOrigin& origin, const nlohmann::json& args);
-  wire::TypeOffer offer() const;
+  wire::TypeOffer offer();
   nlohmann::json to_json() const;
   const QuotaFacts& facts() const { return facts_; }
 

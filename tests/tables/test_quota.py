@@ -3,10 +3,12 @@
 With the argument "earlier", the workers load the library of release 0.5.
 """
 import json
+import re
 import resource
 import sys
 import tarfile
 import unittest
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -52,7 +54,7 @@ ADDITION = '''
 class QuotaCluster(TableCluster):
     def __init__(self, count, names=('heap',), limits=None):
         """`limits` has an option of prlimit for some nodes."""
-        super().__init__(count, ['log.segment_bytes=4MiB'])
+        super().__init__(count, ['log.segment_bytes=4MiB', 'server.http_listen=127.0.0.1:0'])
         self.limits = limits or {}
         self.runs = Path(self.folder, 'runs')
         for name in names:
@@ -84,6 +86,12 @@ class QuotaCluster(TableCluster):
     def await_quota(self, size):
         support.wait_until(lambda: self.quota()['quota_bytes'] == size, f'a quota of {size}')
 
+    def metrics(self, node):
+        self.servers[node].says('status page: ')
+        address = re.findall(r'status page: (\S+)', self.servers[node].text())[-1]
+        with urllib.request.urlopen(address + 'metrics', timeout=60) as answer:
+            return set(answer.read().decode().splitlines())
+
     def troubles(self, node):
         return {each['kind']: each['text'] for each in self.status(node).get('troubles', [])}
 
@@ -108,6 +116,10 @@ class Enforcement(unittest.TestCase):
             self.assertNotIn('table_quota', cluster.troubles(1))
             heap.put(2, 15_000)
             self.assertIn('80%', cluster.troubles(1)['table_quota'])
+            used = cluster.status(1)['table_quota']['used_bytes']
+            expected = {'raftcs_table_quota_bytes 102400', 'raftcs_table_quota_enforced 1',
+                        f'raftcs_table_quota_used_bytes {used}'}
+            support.wait_until(lambda: expected <= cluster.metrics(1), 'the metrics')
             keyed = ('invoke', 'heap', 'put', 3, 20_000, '--name', 'once')
             self.assertIn('memory quota', cluster.cli(*keyed).stderr)
             heap.put_on_timer(30_000)

@@ -48,7 +48,9 @@ def make(path):
         cluster.found()
         cluster.must('invoke', 'stock', 'add', 'a', -300, 'ann', '--name', 'first')
         support.wait_until(lambda: cluster.fault(1, 'stock'), 'a failing timer')
+        cluster.must('table', 'quota', '1MiB')
         cluster.must('snapshot')
+        cluster.must('table', 'quota', '2MiB')
         cluster.install(1, 'stock.run', program(SECOND))
         stock = cluster.connect().service('stock')
         support.wait_until(lambda: 'holder' in stock.dump(), 'the deployment')
@@ -75,6 +77,8 @@ class Released(unittest.TestCase):
                 support.wait_until(lambda: stock.dump().count(': 2') == 2, 'the timers')
                 again = cluster.must('invoke', 'stock', 'add', 'a', -300, 'ann', '--name', 'first')
                 self.assertEqual((again.stdout, stock.dump()), ('1\n', EXPECTED))
+                self.assertIn('mode: warn' if sample.name == 'level-7.tar.xz' else 'quota: 2.0 MiB',
+                              cluster.must('table', 'quota').stdout)
 
 
 if __name__ == '__main__':

@@ -59,7 +59,6 @@ endfunction()
 foreach(folder base raft rsm wire sys store tables storage files net plugin isolated config http client kv sql server replay)
   rcs_gtest(unit_${folder} DIR unit/${folder} DEPS ${folder})
 endforeach()
-rcs_gtest(unit_table_simulation DIR unit/table_simulation DEPS server)
 # It has the library's objects, because the function behind RCS_CHECK is not exported.
 if(TARGET raftcs)
   rcs_gtest(unit_failed_checks DIR unit/failed_checks DEPS node_harness client kv sql replay)

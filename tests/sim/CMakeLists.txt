@@ -8,7 +8,9 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
     ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/fake_environment.cpp
     plugin_reference.cpp oracles.cpp oracles_elections.cpp oracles_members.cpp oracles_durable.cpp
     oracles_answers.cpp oracles_end.cpp oracles_liveness.cpp sim_marks.cpp sim_profile.cpp
-    sim_bounds.cpp sim_loads.cpp sim_islands.cpp sim_replay.cpp sim_shrink.cpp session_model.cpp)
+    sim_bounds.cpp sim_loads.cpp sim_islands.cpp sim_replay.cpp sim_shrink.cpp session_model.cpp
+    session_model_tables.cpp chain_service.cpp table_oracle.cpp sim_tables.cpp sim_table_workers.cpp
+    sim_table_pressure.cpp session_model_cache.cpp)
   set_source_files_properties(
     ${PROJECT_SOURCE_DIR}/src/tools/raftcs-plugin-check/fake_environment.cpp PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -U_FORTIFY_SOURCE)  # as for that tool
@@ -31,7 +33,7 @@ if(TARGET rcs_test_support OR EXISTS ${PROJECT_SOURCE_DIR}/tests/support/sim_dis
   rcs_compile_quickly(sim_session_time)
   gtest_discover_tests(sim_session_time DISCOVERY_MODE PRE_TEST
     PROPERTIES TIMEOUT 300 LABELS sim_session_time)
-  set(seeds 180)  # scripts/soak.sh runs the campaigns that must meet every rare event
+  set(seeds 500)  # a campaign of this size must meet every rare event
   if(RAFTCS_SANITIZE)
     set(seeds 60)  # fewer seeds, because each takes several times as long
   endif()

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <stdexcept>
 
+#include "raftcs_tables.h"
 #include "sim/spare_machine.hpp"
 
 namespace raftcs::sim {
@@ -239,6 +240,19 @@ const raftcs_sm_type_t* LedgerTypes::find(const std::string& id) {
     for (uint32_t i = 0; i < kLedgerVersions; ++i) all[i] = make_type(i + 1);
     return all;
   }();
+  // The node only needs to know that these are table services: its workers load their code.
+  static const auto chains = [] {
+    std::array<raftcs_sm_type_t, std::size(kChainTypes)> all{};
+    for (size_t i = 0; i < all.size(); ++i) {
+      all[i].struct_size = sizeof all[i];
+      all[i].flags = RAFTCS_SM_TABLES;
+      all[i].id = kChainTypes[i];
+      all[i].apply_version_min = all[i].apply_version_max = 1;
+    }
+    return all;
+  }();
+  for (const raftcs_sm_type_t& chain : chains)
+    if (id == chain.id) return &chain;
   if (is_spare(id)) return spare_type(id);
   return id == kLedgerType ? &files[loaded_ - 1] : nullptr;
 }

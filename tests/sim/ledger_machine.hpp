@@ -88,5 +88,6 @@ class LedgerTypes : public rsm::TypeSource {
 };
 
 constexpr const char* kLedgerType = "sim.ledger";
+constexpr const char* kChainTypes[] = {"sim.chain", "sim.other"};  // see chain_service.hpp
 
 }  // namespace raftcs::sim

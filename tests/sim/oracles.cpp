@@ -86,6 +86,7 @@ void Cluster::check_node(SimNode& n) {
   n.led_last = s.last;
   if (oracle_.chance(0.02)) check_leader(n, s);
   if (s.minority_may_fail) check_promise(n);
+  n.promised = s.minority_may_fail;
 }
 
 // S6: a new leader has every entry that was committed before its term. (Its votes may have been

@@ -37,7 +37,7 @@ void Cluster::final_checks() {
     if (!agree(other->ops, ledger->ops)) fail("ledgers differ on node " + to_string(n->id));
   }
   for (const OpRecord& r : records_) {
-    if (r.is_query || r.plugin || !r.spare.empty()) continue;
+    if (r.is_query || !r.is_for_ledger()) continue;
     bool there = ledger->seen.contains({r.op.who, r.op.what});
     if (r.outcome == RAFTCS_OUTCOME_NOT_APPLIED && there && !r.again)
       fail("a command reported as not applied was applied");
@@ -52,26 +52,22 @@ void Cluster::final_checks() {
         fail("a client still waits for something");
   if (!p_.hostile && model_.kinds().contains("an id came with another payload"))
     fail("a client used a request id twice");
-  if (p_.reply_bytes == 0 && !p_.takeovers) check_program_order();
+  if (model_.promises_order() && !p_.takeovers) check_program_order();
   if (!agree(ledger->ops, model_.ledger())) fail("the ledger is not what the log says");
   check_order(*ledger);
   check_bounds();
   check_spares();
+  tables_.check_end();
   if (plugin_ != nullptr) return check_plugin_end();
   check_replay();
 }
 
 // X11: what a session asks for takes effect in the order of asking, over reconnections and
-// resumed tokens. (One that two processes hold may differ. So may one that asks again for what a
-// full disk has refused: others found space meanwhile.)
+// resumed tokens, and across services. (One that two processes hold may differ.)
 void Cluster::check_program_order() {
-  const bool was_full = report_.hits.contains("no space for a write") ||
-                        report_.hits.contains("a command was refused for lack of space");
   std::map<uint32_t, uint64_t> last;
-  for (const LedgerOp& op : model_.ledger()) {
-    if (op.who >= kHostileWho || (was_full && asked_again_.contains(op.who)) ||
-        named_again_.contains({op.who, op.what}))
-      continue;
+  for (const LedgerOp& op : model_.order()) {
+    if (op.who >= kHostileWho || named_again_.contains({op.who, op.what})) continue;
     auto [it, fresh] = last.emplace(op.who, op.what);
     if (!fresh && op.what <= it->second)
       fail("session " + std::to_string(op.who) + " was served out of order: operation " +
@@ -105,7 +101,7 @@ void Cluster::check_order(const Ledger&) {
   };
   std::vector<const OpRecord*> done;
   for (const OpRecord& r : records_)
-    if (!r.plugin && r.spare.empty() && !r.stale && !r.again &&
+    if (r.is_for_ledger() && !r.stale && !r.again &&
         (!r.min_index || r.max_age_ms > 0) &&
         (r.outcome == RAFTCS_OUTCOME_APPLIED || (r.is_query && r.position > 0)))
       done.push_back(&r);

@@ -39,6 +39,8 @@ void Cluster::expect_an_end() {
   catching_up_ns_ = catching_up() + sending_snapshots();
   leader_at_ = Mono::never();
   settled_term_ = Term();
+  stops_pending_ = static_cast<uint64_t>(
+      std::ranges::count_if(nodes_, [](const auto& n) { return n->up && n->stopping; }));
 }
 
 // The longest that somebody waits before it seeks election, on the slowest of clocks.
@@ -147,7 +149,8 @@ void Cluster::told_too_late() {
         why << " it has node " << p.id.value << " at " << p.match.value
             << (p.snapshotting ? ", with a snapshot;" : ";");
     }
-  fail(why.str() + who_waits() + (probed_.empty() ? "" : unhealthy_replica()));
+  fail(why.str() + who_waits() + tables_.unfinished() +
+       (probed_.empty() ? "" : unhealthy_replica()));
 }
 
 std::string Cluster::who_waits() {
@@ -179,7 +182,9 @@ void Cluster::phase_ended() {
   // Where a leader is stopped in the middle of a replacement, the one that leaves may have to lead
   // until that is committed, and then somebody else does (seed 8901018).
   const uint64_t asked = p_.transfers || p_.drains || p_.churn ? 1 : 0;
-  const uint64_t terms = kTermsAfterHealing * (1 + asked + static_cast<uint64_t>(more));
+  // Each node that was still stopping may transfer leadership once (seed 234).
+  const uint64_t terms =
+      kTermsAfterHealing * (1 + asked + static_cast<uint64_t>(more)) + stops_pending_;
   for (const auto& n : nodes_)
     if (n->up && leader_at_ != Mono::never() &&
         n->node->raft().term().value > settled_term_.value + terms)
@@ -291,15 +296,20 @@ double Cluster::touches_per_second(const SimNode& leader) {
   return std::min(most, 20.0);
 }
 
+// Whether a leader serves, and no earlier fault can still take effect.
+bool Cluster::is_undisturbed() {
+  for (auto& n : nodes_)  // who was told to stop before the healing may do so now (seed 1457633)
+    if (n->wiped || n->stopping || n->paused_until > now_) return false;
+  for (auto& n : nodes_)  // whose slow write ends now hands leadership over (seed 7402173)
+    if (n->slow_until + kNsPerSecond > now_) return false;
+  return serving_leader() != nullptr;
+}
+
 // L1, L7, L9: with nothing to do the leader stays, terms stand still, and what is said is
 // heartbeats.
 void Cluster::stay_calm() {
+  if (!is_undisturbed()) return;
   SimNode* leader = serving_leader();
-  for (auto& n : nodes_)  // who was told to stop before the healing may do so now (seed 1457633)
-    if (n->wiped || n->stopping || n->paused_until > now_) return;
-  for (auto& n : nodes_)  // whose slow write ends now hands leadership over (seed 7402173)
-    if (n->slow_until + kNsPerSecond > now_) return;
-  if (leader == nullptr) return;
   hit("a calm was watched");
   Term term = leader->node->raft().term();
   Mono end = now_ + kCalmNs;

@@ -71,7 +71,8 @@ void Cluster::check_promise(const SimNode& n) {
     if (lost->wiped && now_ > lost->lost_at + 2 * election_max())
       return fail("leader " + to_string(n.id) + " says that a minority may fail, and node " +
                   to_string(lost->id) + " is lost already");
-  if (!bears_a_loss() || !oracle_.chance(kPromisesHeld)) return;
+  // A claim that comes too early is wrong only at first, so a new one is always checked.
+  if ((n.promised && !oracle_.chance(kPromisesHeld)) || !bears_a_loss()) return;
   hit("a promise to bear a loss was held against the disks");
   std::vector<const SimNode*> voters;
   std::map<NodeId, Left> left;

@@ -49,7 +49,7 @@ void Scenario::session_lost(uint32_t c, WorkSession& s, const client::Event& e) 
 
 void Scenario::run(DurationNs duration) {
   const Mono end = now_ + duration;
-  while (report_.ok && !queue_.empty() && queue_.top().at <= end) step();
+  while (report_.ok && !queue_.empty() && queue_.front().at <= end) step();
   now_ = std::max(now_, end);
 }
 
@@ -146,7 +146,6 @@ void Scenario::set_rate(SimNode& n, double rate) {
   const Mono local = n.clock.local(now_);
   n.clock.rate = rate;
   n.clock.offset_ns += local.ns - n.clock.local(now_).ns;
-  n.timer_at = Mono::never();
   drive(n);
 }
 

@@ -74,6 +74,7 @@ std::string SessionModel::apply(const raft::Entry& entry, const rsm::ApplyOutput
   now_ = entry.time;
   term_ = entry.term;
   std::erase_if(names_, [this](const auto& named) { return named.second.until <= now_; });
+  while (!name_places_.empty() && name_places_.front() <= now_) name_places_.pop_front();
   expected_.emplace_back();
   if (entry.type == raft::EntryType::ops) {
     rsm::OpsReader reader(entry.payload);
@@ -120,6 +121,7 @@ void SessionModel::on(const rsm::Acknowledge& op) {
   Session* s = find(op.session);
   if (s == nullptr) return;
   heard(*s);
+  if (op.up_to > s->info.acked_push) s->acknowledged_in = index_;
   s->info.acked_push = std::max(s->info.acked_push, std::min(op.up_to, s->info.last_push));
   s->push_bytes.erase(s->push_bytes.begin(), s->push_bytes.upper_bound(s->info.acked_push));
 }
@@ -146,6 +148,7 @@ void SessionModel::on(const rsm::Expire& op) {
 
 void SessionModel::end(uint64_t num, int32_t reason) {
   ended_.insert(sessions_[num].info.id);
+  ended_at_[SessionNum(num)] = index_;
   sessions_.erase(num);
   expected_.back().ended.push_back({SessionNum(num), reason});
 }
@@ -169,6 +172,7 @@ void SessionModel::on(const rsm::CreateService& op) {
   services_.back().name = op.name;
   services_.back().type = op.type;
   services_.back().apart = op.apart;
+  services_.back().tables = op.tables;
   if (op.name == "ledger") version_ = op.apply_version;
 }
 
@@ -238,10 +242,12 @@ std::vector<std::string> SessionModel::spares() const {
 void SessionModel::on(const rsm::Tick&) {}
 void SessionModel::on(const rsm::Presence&) {}
 
-void SessionModel::on(const rsm::Command& op) {
+void SessionModel::on(const rsm::Command& op) { answer(op, nullptr); }
+
+void SessionModel::answer(const rsm::Command& op, const rsm::Transaction* done) {
   rsm::Reply reply;
   if (Session* s = find(op.session))
-    reply = decide(*s, op);
+    reply = decide(*s, op, done);
   else
     reply.kind = rsm::ReplyKind::unknown_session;  // X5
   if (reply.kind == kNoReplyYet) return;
@@ -261,29 +267,17 @@ void SessionModel::on(const rsm::Command& op) {
       "a copy of a command for a service that stood",
       "a name came with another command",
       "too many commands had a name",
+      "",
   };
   const char* name = kNames[static_cast<size_t>(reply.kind)];
-  if (*name != '\0') ++kinds_[name];
+  // The leader asks again with the payload, and the client gets that answer.
+  const bool is_undecided =
+      reply.kind == rsm::ReplyKind::misuse && done != nullptr && service_changes_ > 0;
+  if (*name != '\0' && !is_undecided) ++kinds_[name];
   expected_.back().replies.push_back(std::move(reply));
 }
 
-// What earlier entries left takes the room, but from the lowest id, which frees it; and what the
-// entry at hand has made, counted after every so many commands (rsm/replies.hpp).
-bool SessionModel::has_place(Session& s, RequestId id) {
-  if (std::exchange(s.made_in, index_) != index_) s.made = s.counted = s.uncounted = 0;
-  if (s.uncounted >= rsm::kUncountedMax) {
-    s.counted = s.made;
-    s.uncounted = 0;
-  }
-  uint64_t held = s.counted;
-  for (const auto& [other, cached] : s.replies)
-    if (cached.reply.index < index_) held += cached.reply.data.size();
-  if (id.value - s.floor >= limits_.replies_max || s.counted >= limits_.reply_bytes_max)
-    return false;
-  return id.value == s.floor || held < limits_.reply_bytes_max;
-}
-
-rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op) {
+rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op, const rsm::Transaction* done) {
   rsm::Reply reply;
   heard(s);
   s.floor = std::max(s.floor, std::min(op.lowest_pending, op.id).value);  // W-M6
@@ -293,11 +287,9 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op) {
     reply.kind = rsm::ReplyKind::evicted;
     return reply;
   }
-  std::string payload = to_string(op.service) + "/" + op.payload.str();
+  std::string payload = identity_of(op, done);
   if (auto it = s.replies.find(op.id.value); it != s.replies.end()) {
-    const bool is_copy = it->second.payload == payload ||
-                         (service_changes_ > 0 && it->second.command.str() == op.payload.str());
-    if (!is_copy) {  // X12
+    if (!is_copy(it->second, op, payload)) {  // X12
       reply.kind = rsm::ReplyKind::misuse;
       return reply;
     }
@@ -310,10 +302,8 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op) {
     if (reply.kind == rsm::ReplyKind::applied) reply.kind = rsm::ReplyKind::duplicate;
     return reply;
   }
-  if (!has_place(s, op.id)) {
-    reply.kind = rsm::ReplyKind::too_many_replies;
-    return reply;
-  }
+  const bool fits = has_place(s, op.id);
+  if (overtakes(s, op.id) || !fits) return refuse_for_now(s, op.id);
   reply.index = index_;
   Service* const asked = service(op.service);
   if (asked == nullptr) {
@@ -332,11 +322,23 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op) {
     }
   } else if (asked->apart) {
     give_to_spare(*asked, op, &reply);
+  } else if (done != nullptr && done->result == rsm::Transaction::Result::not_run) {
+    if (op.name != nullptr) name_places_.push_back(now_);
+    if (level_ >= rsm::kLevelOrder) return refuse_for_now(s, op.id);
+    reply.kind = kNoReplyYet;
+    return reply;
   } else {
     if (!ran_.insert({op.session.value, op.id.value}).second) broken_ = "an id ran twice";  // X1
     s.info.highest_request = std::max(s.info.highest_request, op.id);
     const size_t at = expected_.back().replies.size();
-    if (asked->name == "ledger") {
+    if (done != nullptr) {
+      if (done->result == rsm::Transaction::Result::failed) reply.kind = rsm::ReplyKind::failed;
+      reply.app_code = done->app_code;
+      reply.data = done->reply;
+      write_tables(*asked, *done);
+    } else if (asked->tables) {
+      broken_ = "the log has a command of a table service without its transaction";
+    } else if (asked->name == "ledger") {
       run_ledger(s, op, &reply);
     } else if (is_spare(asked->type)) {
       run_spare(*asked, op, &reply);
@@ -346,9 +348,12 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op) {
     }
     ++s.uncounted;
     s.made += reply.data.size();
-    if (op.name != nullptr)
-      names_[{op.service.value, op.name->name.str()}] = {
-          op.payload.str(), reply, now_ + static_cast<DurationNs>(op.name->keep_ms) * kNsPerMs};
+    if (op.name != nullptr) name_places_.push_back(now_);
+    if (op.name != nullptr && reply.kind != rsm::ReplyKind::failed) {
+      name_places_.back() = now_ + static_cast<DurationNs>(op.name->keep_ms) * kNsPerMs;
+      names_[{op.service.value, op.name->name.str()}] = {op.payload.str(), reply,
+                                                         name_places_.back()};
+    }
   }
   s.replies[op.id.value] = {std::move(payload), reply, op.payload};
   if (reply.kind == rsm::ReplyKind::service_stands)  // remembered so
@@ -357,11 +362,11 @@ rsm::Reply SessionModel::decide(Session& s, const rsm::Command& op) {
   return reply;
 }
 
-// Only the ledger's commands have names here.
+// The commands of spares have no names here.
 bool SessionModel::knows_name(const rsm::Command& op, rsm::Reply* reply) {
   if (level_ < rsm::kLevelNames) broken_ = "a command had a name before its level";
   const auto known = names_.find({op.service.value, op.name->name.str()});
-  if (known == names_.end() && names_.size() < limits_.names_max) return false;
+  if (known == names_.end() && name_places_.size() < limits_.names_max) return false;
   if (known == names_.end()) {
     reply->kind = rsm::ReplyKind::too_many_names;
   } else if (known->second.payload != op.payload.str()) {
@@ -375,8 +380,10 @@ bool SessionModel::knows_name(const rsm::Command& op, rsm::Reply* reply) {
 
 void SessionModel::run_spare(Service& spare, const rsm::Command& op, rsm::Reply* reply) {
   reply->data = spare_data(spare.name, ++spare.commands);
-  if (const auto command = decode_command(op.payload.data(), op.payload.size()))
+  if (const auto command = decode_command(op.payload.data(), op.payload.size())) {
     spare_ops_.insert({command->op.who, command->op.what});
+    order_.push_back(command->op);
+  }
 }
 
 // It answers through the log, and what it will say is known now.
@@ -396,8 +403,10 @@ void SessionModel::give_to_spare(Service& spare, const rsm::Command& op, rsm::Re
     spare.open.push_back({index_, now_, {}, {}});
   spare.open.back().replies.push_back(std::move(answer));
   spare.open.back().names.push_back(spare.name);
-  if (const auto command = decode_command(op.payload.data(), op.payload.size()))
+  if (const auto command = decode_command(op.payload.data(), op.payload.size())) {
     given_[{command->op.who, command->op.what}] = {op.service, index_, op.session, op.id};
+    order_.push_back(command->op);
+  }
   reply->kind = kNoReplyYet;
 }
 
@@ -507,6 +516,7 @@ void SessionModel::run_ledger(Session& s, const rsm::Command& op, rsm::Reply* re
   }
   const auto& [line, load] = *command;
   ledger_.push_back(line);
+  order_.push_back(line);
   const uint64_t position = ledger_.size();
   if (load.reply > limits_.reply_bytes_max) ++kinds_["a reply was too large"];
   reply->app_code = app_code_of(line, version_);
@@ -534,7 +544,7 @@ void SessionModel::take_pushes(const std::vector<rsm::Push>& pushes) {
 
 std::string SessionModel::compare(const rsm::ApplyOutput& output, Index from, Index to) const {
   if (to > applied()) return "a node applied index " + to_string(to) + ", which nobody committed";
-  size_t reply = 0, ended = 0, started = 0, push = 0, taken = 0;
+  size_t reply = 0, ended = 0, started = 0, push = 0, taken = 0, transaction = 0;
   for (uint64_t i = from.value + 1; i <= to.value; ++i) {
     const Expected& e = expected_[i];
     const std::string where = " at index " + std::to_string(i);
@@ -544,7 +554,8 @@ std::string SessionModel::compare(const rsm::ApplyOutput& output, Index from, In
       if (o.session != r.session || o.id != r.id || o.kind != r.kind || o.index != r.index ||
           o.app_code != r.app_code || o.data.str() != r.data.str())
         return "session " + to_string(r.session) + " request " + to_string(r.id) +
-               " has another reply" + where;
+               " has another reply" + where + ": kind " + std::to_string(static_cast<int>(o.kind)) +
+               ", expected " + std::to_string(static_cast<int>(r.kind));
     }
     for (const rsm::SessionEnded& r : e.ended) {
       if (ended == output.sessions_ended.size()) return "a session did not end" + where;
@@ -563,6 +574,11 @@ std::string SessionModel::compare(const rsm::ApplyOutput& output, Index from, In
       if (o.session != r.session || o.holder != r.holder)
         return "another holder has a session" + where;
     }
+    for (const rsm::TransactionFate fate : e.transactions) {
+      if (transaction == output.transactions.size()) return "a transaction is missing" + where;
+      if (output.transactions[transaction++].fate != fate)
+        return "a transaction has another fate" + where;
+    }
     for (const rsm::Push& r : e.pushes) {
       if (push == output.pushes.size()) return "a push is missing" + where;
       const rsm::Push& o = output.pushes[push++];
@@ -572,7 +588,7 @@ std::string SessionModel::compare(const rsm::ApplyOutput& output, Index from, In
   }
   if (reply != output.replies.size() || ended != output.sessions_ended.size() ||
       started != output.sessions_started.size() || taken != output.takeovers.size() ||
-      push != output.pushes.size())
+      push != output.pushes.size() || transaction != output.transactions.size())
     return "more came of the entries up to index " + to_string(to) + " than they say";
   return {};
 }

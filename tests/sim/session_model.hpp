@@ -30,6 +30,16 @@ struct Expected {  // of one entry
   std::vector<Started> started;
   std::vector<rsm::Push> pushes;
   std::vector<rsm::TakenOver> takeovers;
+  std::vector<rsm::TransactionFate> transactions;
+};
+
+// Learns what the log decides about each transaction whose number follows its service's head.
+class TransactionObserver {
+ public:
+  virtual ~TransactionObserver() = default;
+  // Returns the command that has taken effect, if any.
+  virtual std::optional<LedgerOp> applied(const rsm::Transaction& op, Term term) = 0;
+  virtual void rejected(const rsm::Transaction& op, Term term) = 0;
 };
 
 class SessionModel {
@@ -66,10 +76,21 @@ class SessionModel {
   std::optional<std::string> spare_said(const LedgerOp& op) const;
   // The name of a service apart, and the entry that it has to answer next.
   std::optional<std::pair<std::string, Index>> next_open(ServiceNum num) const;
+  // The commands of all services, in the order in which they took effect.
+  const std::vector<LedgerOp>& order() const { return order_; }
+  // False if the reply cache refused a command at a feature level that lets others overtake it.
+  bool promises_order() const { return promises_order_; }
+
+  // For table services (session_model_tables.cpp).
+  void set_observer(TransactionObserver* observer) { observer_ = observer; }
+  std::map<ServiceNum, std::string> table_services() const;
+  std::vector<rsm::SessionInfo> live_sessions() const;
+  std::optional<Index> ended_at(SessionNum num) const;
+  std::optional<Index> window_empty_since(SessionNum num) const;  // of its pushes
 
  private:
   struct CachedReply {
-    std::string payload;  // service and bytes
+    std::string payload;  // see identity_of()
     rsm::Reply reply;
     Bytes command;
   };
@@ -77,8 +98,10 @@ class SessionModel {
     rsm::SessionInfo info;
     Term heard_in;  // the term of last_active
     uint64_t floor = 1;
+    uint64_t refused_from = 1, refused_to = 0;  // ids that later ones must not overtake
     std::map<uint64_t, CachedReply> replies;
     std::map<PushId, uint64_t> push_bytes;  // of those that are not acknowledged
+    Index acknowledged_in;                  // the last entry that removed one of them
     Index made_in;  // the entry for which these three are kept: see has_place
     uint64_t made = 0, counted = 0, uncounted = 0;
   };
@@ -98,7 +121,7 @@ class SessionModel {
   void on(const rsm::RenameService& op);
   void on(const rsm::SetReplyMode& op);
   void on(const rsm::Answers& op);
-  void on(const rsm::Transaction&) { broken_ = "the log has a table service"; }
+  void on(const rsm::Transaction& op);
   void on(const rsm::MeetSessions&) { broken_ = "the log has work of a service apart"; }
   void on(const rsm::PartSession&) { broken_ = "the log has work of a service apart"; }
   void on(const rsm::TakePushes&) { broken_ = "the log has work of a service apart"; }
@@ -107,12 +130,21 @@ class SessionModel {
   void on(const rsm::TakeOver& op);
   void on(const rsm::SetQuota&) {}  // only the leader enforces the quota
   void on(const rsm::SetMemoryLimit&) {}
-  rsm::Reply decide(Session& s, const rsm::Command& op);
+  // `done` is the command's transaction, if it has one.
+  void answer(const rsm::Command& op, const rsm::Transaction* done);
+  rsm::Reply decide(Session& s, const rsm::Command& op, const rsm::Transaction* done);
+  static std::string identity_of(const rsm::Command& op, const rsm::Transaction* done);
+  bool is_copy(const CachedReply& cached, const rsm::Command& op,
+               const std::string& identity) const;
+  bool pushes_fit(const rsm::Transaction& op);
   bool knows_name(const rsm::Command& op, rsm::Reply* reply);
+  static bool overtakes(Session& s, RequestId id);
+  rsm::Reply refuse_for_now(Session& s, RequestId id);
   bool has_place(Session& s, RequestId id);
   struct Service;
   Service* service(ServiceNum num);
   bool has_service(const std::string& name) const;
+  void write_tables(Service& tables, const rsm::Transaction& op);
   void run_spare(Service& spare, const rsm::Command& op, rsm::Reply* reply);
   void give_to_spare(Service& spare, const rsm::Command& op, rsm::Reply* reply);
   void spare_answers(const rsm::Reply& reply);
@@ -125,10 +157,16 @@ class SessionModel {
   rsm::Limits limits_;
   std::map<uint64_t, Session> sessions_;
   std::set<Uuid> ended_;
+  std::map<SessionNum, Index> ended_at_;
+  TransactionObserver* observer_ = nullptr;
+  std::vector<LedgerOp> order_;
+  bool promises_order_ = true;
   struct Service {
     std::string name;  // empty: it was dropped
     std::string type;
     uint64_t commands = 0;
+    bool tables = false;
+    uint64_t head = 0;   // the number of its last accepted transaction
     bool apart = false;  // a spare made at level 1 runs with the others
     // Of one apart: what it has to answer, by entry.
     struct Open {
@@ -162,6 +200,9 @@ class SessionModel {
     LogTime until;
   };
   std::map<std::pair<uint64_t, std::string>, Named> names_;  // by service and name
+  // When each place for a name becomes free, oldest first. A command that fails leaves its name
+  // unused, but its place is free only after all earlier ones.
+  std::deque<LogTime> name_places_;
   uint32_t level_ = 1;
   const rsm::ApplyOutput* truth_ = nullptr;
   std::set<std::pair<uint64_t, uint64_t>> ran_;

@@ -115,7 +115,6 @@ void Cluster::resume_all(uint32_t c, const client::Engine& before) {
   SimClient& client = clients_[c];
   for (WorkSession& s : client.sessions) {
     report_.resent += before.info(s.handle).resent;
-    if (before.info(s.handle).busy > 0) asked_again_.insert(s.who);
     s.handle = client.engine->add(options_of(client));
     if (!s.token.empty()) {
       s.pushes = s.token_pushes;
@@ -258,6 +257,8 @@ void Cluster::submit_more(uint32_t c, WorkSession& s) {
     draw_load(&r);
     r.named = !r.is_query && !r.plugin && r.spare.empty() && names_.chance(0.15);
     r.known = told_;
+    r.known_index = told_index_;
+    tables_.redirect(&r);
     client::Engine::Call call = call_of(s, r);
     if (rng_.chance(0.05))
       call.deadline = time_of(c) + static_cast<DurationNs>(rng_.between(5, 2000)) * kNsPerMs;
@@ -283,7 +284,6 @@ void Cluster::end_op(uint32_t c, WorkSession& s, const client::Event& e) {
   OpRecord& r = records_[it->second];
   s.open.erase(it);
   if (clients_[c].zombie) return;  // its successor's word counts
-  if (clients_[c].engine->info(s.handle).busy > 0) asked_again_.insert(s.who);
   if (e.status == RAFTCS_ERR_NO_SPACE) hit("a command was refused for lack of space");
   r.ended = now_;
   r.outcome = e.outcome;
@@ -291,6 +291,8 @@ void Cluster::end_op(uint32_t c, WorkSession& s, const client::Event& e) {
     plugin_replied(r, e);
   } else if (!r.spare.empty()) {
     spare_replied(r, e);
+  } else if (!r.table.empty()) {
+    tables_.replied(r, e);
   } else {
     ledger_replied(&r, e);
   }
@@ -301,7 +303,7 @@ void Cluster::end_op(uint32_t c, WorkSession& s, const client::Event& e) {
   if (!r.is_query && e.outcome == RAFTCS_OUTCOME_APPLIED) ++report_.ops_applied;
   if (!r.is_query && e.outcome == RAFTCS_OUTCOME_UNKNOWN) ++report_.ops_unknown;
   if (!r.is_query && e.outcome == RAFTCS_OUTCOME_NOT_APPLIED) ++report_.ops_not_applied;
-  if (r.named) submit_again(c, r);
+  if (r.named && !clients_[c].is_scripted) submit_again(c, r);
   submit_more(c, s);
 }
 
@@ -337,15 +339,16 @@ void Cluster::on_event(uint32_t c, const client::Event& e) {
       break;
     }
     case client::EventKind::push: {
+      if (e.op_id != s->pushes + 1)
+        fail("pushes of session " + std::to_string(s->who) + " have a gap or a repeat");
+      s->pushes = e.op_id;
+      ++report_.pushes;
+      if (tables_.check_push(e.data)) break;
       const auto pushed = decode_answer(e.data.data(), e.data.size());
       if (!pushed && plugin_ == nullptr) fail("a push that the ledger did not send");
       const uint64_t position = pushed.value_or(0);
-      if (e.op_id != s->pushes + 1)
-        fail("pushes of session " + std::to_string(s->who) + " have a gap or a repeat");
       if (position <= s->last_push_position && plugin_ == nullptr) fail("pushes out of order");
-      s->pushes = e.op_id;
       s->last_push_position = position;
-      ++report_.pushes;
       break;
     }
     case client::EventKind::pushes_gone:  // another holder has had them: said, not skipped
@@ -360,6 +363,7 @@ void Cluster::on_event(uint32_t c, const client::Event& e) {
       clients_[c].engine->forget(s->handle);
       s->closing = false;
       s->pushes = s->last_push_position = 0;
+      if (clients_[c].is_scripted) break;
       open_session(c, *s);
       submit_more(c, *s);
       break;

@@ -46,6 +46,8 @@ void Cluster::make_nodes() {
       n->options.payload_bytes_max = p_.payload_max;
     if (p_.inflight_bytes > 0)
       n->options.inflight_bytes_max = n->options.uncommitted_bytes_max = p_.inflight_bytes;
+    if (p_.tables > 0 && static_cast<Pressure>(p_.pressure) == Pressure::arguments)
+      n->options.inflight_bytes_max = kTinyInflightBytes;
     if (p_.snapshot_log_bytes > 0) n->options.snapshot_log_bytes = p_.snapshot_log_bytes;
     n->options.auto_services = true;
     n->options.lane_bounds.result_bytes = p_.result_bytes;
@@ -98,6 +100,8 @@ void Cluster::start(SimNode& n) {
   environment.wall_ms = [this, &n] { return n.clock.local(now_).ns / kNsPerMs; };
   environment.list_plugins = [this] { return plugin_files(); };
   environment.runs_apart = is_spare;
+  if (p_.tables > 0 && p_.quota_bytes > 0)  // the quota is a tenth of the smallest limit
+    environment.memory_limit_bytes = [this] { return uint64_t{10} * p_.quota_bytes; };
   n.begin_node(std::move(*image), std::move(environment), n.clock.local(now_));
   // Scanning the log after each input takes more than half of a run.
   n.node->set_invariant_checks(true, p_.seed % 16 == 3 ? 1 : 32);
@@ -106,8 +110,9 @@ void Cluster::start(SimNode& n) {
   n.log_busy = n.apply_busy = n.snapshot_busy = n.halting_disk = false;
   n.unreported = 0;
   n.stalled_until = Mono();
-  n.timer_at = Mono::never();
+  n.ticks.clear();
   n.seen_commit = n.seen_applied = n.seen_snapshot = n.seen_durable = n.seen_config = Index();
+  n.told_applied = Index();
   n.led_term = Term();
   n.log_terms.clear();
   n.configs.clear();
@@ -164,6 +169,7 @@ void Cluster::come_back(SimNode& n) {
 }
 
 void Cluster::stop_process(SimNode& n) {
+  tables_.process_ended(n);
   n.end();
   n.up = false;
   ++n.life;
@@ -203,19 +209,18 @@ void Cluster::drive(SimNode& n) {
   check_node(n);
   if (e.stopped) return stopped(n);
   run_lanes(n);
+  if (p_.tables > 0) tables_.take_jobs(n);
   Mono deadline = n.clock.global(n.node->next_deadline());
-  if (deadline < n.timer_at || n.timer_at <= now_) {
-    n.timer_at = deadline;
-    uint64_t life = n.life;
-    if (deadline != Mono::never())
-      at(deadline, [this, &n, life] {
-        if (n.life == life) n.timer_at = Mono::never();
-        with_node(n, life, [this, &n] {
-          Mono t = n.clock.local(now_);
-          if (t >= n.node->next_deadline()) n.node->tick(t);
-        });
-      });
-  }
+  // An earlier tick schedules the next one. Duplicates would multiply for the rest of the run.
+  if (deadline == Mono::never() || (!n.ticks.empty() && *n.ticks.begin() <= deadline)) return;
+  n.ticks.insert(deadline);
+  at(deadline, [this, &n, life = n.life, deadline] {
+    if (n.life == life) n.ticks.erase(deadline);
+    with_node(n, life, [this, &n] {
+      Mono t = n.clock.local(now_);
+      if (t >= n.node->next_deadline()) n.node->tick(t);
+    });
+  });
 }
 
 void Cluster::begin() {
@@ -235,8 +240,9 @@ void Cluster::begin() {
 
 bool Cluster::step() {
   if (!report_.ok || queue_.empty()) return false;
-  Item item = queue_.top();
-  queue_.pop();
+  std::pop_heap(queue_.begin(), queue_.end());
+  const Item item = std::move(queue_.back());
+  queue_.pop_back();
   now_ = item.at;
   ++report_.events;
   item.what();
@@ -269,7 +275,8 @@ Report Cluster::run() {
     look_for_leader();
     if ((report_.events & 63) != 0) continue;
     done = leader_at_ != Mono::never() && clients_done() && replicas_equal() &&
-           operations_done() && (!must_bear_a_loss() || bears_a_loss()) && replicas_healthy();
+           operations_done() && (!must_bear_a_loss() || bears_a_loss()) && replicas_healthy() &&
+           tables_.unfinished().empty();
     told_too_late();
     if (!done) continue;
     phase_ended();
@@ -282,6 +289,7 @@ Report Cluster::run() {
   }
   if (report_.ok && !done) fail("the simulation ran dry");
   if (report_.ok && p_.seed % 4 == 1 && plugin_ == nullptr && !p_.replicas) stay_calm();
+  if (report_.ok && p_.pressure != 0 && !all_is_lost_) apply_pressure();
   finish();
   set_check_handler(before);
   return report_;

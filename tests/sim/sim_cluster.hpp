@@ -8,7 +8,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <queue>
 #include <set>
 #include <string>
 #include <vector>
@@ -24,6 +23,12 @@
 #include "support/sim_disk.hpp"
 
 namespace raftcs::sim {
+
+// What overloads a table service after healing (sim_table_pressure.cpp).
+enum class Pressure : uint8_t {
+  none, commands, queries, timers, hooks, arguments, waiting, replies, keys, pushes
+};
+constexpr uint32_t kTinyReplyBytes = 300, kTinyInflightBytes = 5000;
 
 // What a seed runs; drawn from the seed by profile_of().
 struct Profile {
@@ -122,6 +127,15 @@ struct Profile {
   bool corrupt_files = false;   // state files of a minority
   bool scrubbing = false;
   uint64_t link_bytes_per_second = 0;  // between the last node and each other one; 0: no limit
+  // Table services (sim_tables.cpp). Without any, the other fields have no effect.
+  uint32_t tables = 0;         // how many, up to 2
+  bool hooks = false;          // their code has session hooks
+  bool method_faults = false;  // methods are slow, throw, crash or hang
+  bool worker_faults = false;  // workers fail to start
+  bool code_changes = false;
+  bool tiny_limits = false;  // of the reply cache, idempotency keys and pushes
+  uint32_t pressure = 0;     // a Pressure
+  uint32_t quota_bytes = 0;  // of all tables, a multiple of 512; 0: none
   // What no setting names (sim_bounds.cpp).
   server::Bounds bounds;
   server::LaneBounds lane_bounds;

@@ -58,6 +58,8 @@ const std::vector<Cluster::FaultKind>& Cluster::fault_kinds() {
       {"an upgrade", &Profile::upgrades, [](Cluster& w, SimNode&) { w.roll_out(); }},
       {"a change of services", &Profile::services,
        [](Cluster& w, SimNode&) { w.change_services(); }},
+      {"other code for table services", &Profile::code_changes,
+       [](Cluster& w, SimNode& n) { w.tables_.change_code(n); }},
       {"a corrupt state file", &Profile::corrupt_files,
        [](Cluster& w, SimNode&) { w.corrupt_state_file(); }},
       {"a reader of state files", &Profile::corrupt_files,
@@ -125,7 +127,7 @@ void Cluster::planted_failure() {
 void Cluster::fault(uint64_t number) {
   std::vector<const FaultKind*> on;
   for (const FaultKind& kind : fault_kinds())
-    if (p_.*kind.on) on.push_back(&kind);
+    if (p_.*kind.on && (p_.tables > 0 || kind.on != &Profile::code_changes)) on.push_back(&kind);
   if (on.empty()) return;
   const FaultKind& kind = *on[faults_.below(on.size())];
   SimNode& n = any_node();
@@ -198,7 +200,6 @@ void Cluster::jump_clock(SimNode& n, DurationNs by) {
   note("the clock of node " + to_string(n.id) + " jumps by " + std::to_string(by / kNsPerMs) +
        " ms");
   n.clock.offset_ns += by;
-  n.timer_at = Mono::never();
   drive(n);
 }
 

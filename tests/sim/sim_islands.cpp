@@ -62,6 +62,7 @@ Mono Cluster::sets_out(uint32_t c, NodeId node) const {
 // Behind a wall a client reaches one node for ever, and the leader through it: what it sends to
 // others is lost without a word.
 bool Cluster::is_walled(uint32_t c, NodeId node) const {
+  if (clients_[c].is_scripted) return false;
   return p_.walls && c % 2 == 0 && node.value != 1 + c / 2 % p_.nodes;
 }
 

@@ -164,8 +164,10 @@ void Cluster::run_apply_lane(SimNode& n) {
     check_applied(n, *done);
     if (done->restored) hit("a state was restored");
     n.apply_busy = false;
-    report(n, &n.apply_told,
-           [this, &n, done] { n.node->apply_done(std::move(*done), n.clock.local(now_)); });
+    report(n, &n.apply_told, [this, &n, done] {
+      n.told_applied = done->applied;
+      n.node->apply_done(std::move(*done), n.clock.local(now_));
+    });
   });
 }
 

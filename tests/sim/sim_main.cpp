@@ -66,6 +66,7 @@ constexpr const char* kSometimes[] = {
     "a foreign frame came",
     "a founder lost its disk",
     "a frame was corrupted",
+    "a further query worker ran",
     "a held frame was released",
     "a joint configuration was in force",
     "a leader began in a joint configuration",
@@ -116,7 +117,28 @@ constexpr const char* kSometimes[] = {
     "a stale queue was flushed",
     "a start failed",
     "a state was restored",
+    "a table call failed",
+    "a table command crashed",
+    "a table command exceeded the quota",
+    "a table command hung",
+    "a table command refused",
+    "a table command threw",
+    "a table command was answered",
+    "a table end hook returned",
+    "a table query crashed",
+    "a table query hung",
+    "a table query was answered",
+    "a table service got other code",
+    "a table service pushed",
+    "a table service's code did not load",
+    "a table start hook crashed",
+    "a table timer hung",
+    "a table timer threw",
+    "a table worker did not start",
     "a torn write was cut at a start",
+    "a transaction had read writes that were discarded",
+    "a transaction was rejected",
+    "a transaction's pushes found no room",
     "a transfer was done",
     "a vote was held against its disk",
     "a vote was held against two logs",
@@ -155,6 +177,11 @@ constexpr const char* kSometimes[] = {
     "scrubbing found a rotten record",
     "storage stopped in a snapshot",
     "the only copies were lost",
+    "the wait of a command behind slow timers was measured",
+    "the wait of a command of another service was measured",
+    "the wait of a query behind slow queries was measured",
+    "the wait of a timer behind slow commands was measured",
+    "the wait of a timer behind slow hooks was measured",
     "two disks were lost at once",
     "two partitions at once",
     "two snapshots of an index were compared",
@@ -380,6 +407,7 @@ int main(int argc, char** argv) {
     if (plugin != nullptr) profile.hostile = false;
     // Nor is what the ledger does.
     if (plugin != nullptr) profile.plugin_faults = profile.upgrades = profile.services = false;
+    if (plugin != nullptr) profile.tables = 0;
     // What the plugin is compared with has the usual limits.
     if (plugin != nullptr) profile.reply_bytes = profile.push_bytes = 0;
     if (std::string wrong; !pin(pinned, &profile, &wrong) || !pin(a.sets, &profile, &wrong)) {

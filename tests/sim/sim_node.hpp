@@ -58,7 +58,7 @@ struct SimNode : test::NodeProcess {
   Mono log_told, apply_told, snapshot_told;  // when the last result of the lane arrives
   size_t unreported = 0;                     // results that are on their way to the process
   Mono stalled_until;                        // a lane stands still
-  Mono timer_at = Mono::never();  // global, of the earliest scheduled tick
+  std::set<Mono> ticks;           // global, of those that are scheduled
   bool halting_disk = false;      // a power cut was armed: the next failing write is the crash
 
   bool broken = false;        // a write failed: it must be silent until it is restarted
@@ -88,11 +88,13 @@ struct SimNode : test::NodeProcess {
   Index seen_durable;   // of this process
   Index seen_config;    // the configuration in force when it was looked at last
   Index seen_applied;  // by the apply lane of this process
+  Index told_applied;  // to its event loop
   Term asked_term;     // it asked for votes in this term
   Term voted_term;     // its vote when it was looked at last
   NodeId voted_for;
   Uuid voted_disk;
   Term led_term;       // it led this term when it was looked at last
+  bool promised = false;  // that a minority may fail, when it was looked at last as leader
   Index led_last;      // and its log ended here (S4)
   Index led_config;    // and its configuration was this one
   std::map<NodeId, Index> led_match;  // and it counted this of its peers (LR-04)

@@ -23,6 +23,8 @@ std::unique_ptr<LedgerTypes> Cluster::make_types() {
 std::vector<server::PluginFile> Cluster::plugin_files() const {
   std::vector<server::PluginFile> files{{"", "ledger", "1", {kLedgerType}, ""}};
   if (plugin_ != nullptr) files.push_back({"", "plugin", "1", {plugin_->type().id}, ""});
+  for (size_t i = 0; i < p_.tables && i < std::size(kChainTypes); ++i)
+    files.push_back({"", "chain", "1", {kChainTypes[i]}, ""});
   return files;
 }
 
@@ -32,7 +34,8 @@ client::Engine::Call Cluster::call_of(const WorkSession& s, const OpRecord& r) {
   call.op_id = call.tag = ++next_op_;
   if (r.is_query) call.kind = client::Engine::Call::Kind::query;
   call.service = r.plugin ? plugin_->service() : r.spare.empty() ? "ledger" : r.spare;
-  if (r.plugin)
+  if (!r.table.empty()) call.service = r.table;
+  if (r.plugin || !r.table.empty())
     call.payload = r.payload;
   else if (!r.is_query)
     call.payload = encode({r.op, r.load});

@@ -114,6 +114,14 @@ constexpr Field kFields[] = {
     {"corrupt_files", &Profile::corrupt_files},
     {"scrubbing", &Profile::scrubbing},
     {"link_bytes_per_second", &Profile::link_bytes_per_second},
+    {"tables", &Profile::tables},
+    {"hooks", &Profile::hooks},
+    {"method_faults", &Profile::method_faults},
+    {"worker_faults", &Profile::worker_faults},
+    {"code_changes", &Profile::code_changes},
+    {"tiny_limits", &Profile::tiny_limits},
+    {"pressure", &Profile::pressure},
+    {"quota_bytes", &Profile::quota_bytes},
 };
 
 constexpr uint64_t kNumbersMax = 100'000;
@@ -336,6 +344,21 @@ void draw_spare_interval(Profile* p) {
   if (r.chance(0.5)) p->spare_ms = r.chance(0.4) ? 0 : static_cast<uint32_t>(r.between(1, 100));
 }
 
+// Changes no other field, so tables=0 gives the same seed without table services.
+void draw_tables(Profile* p) {
+  Prng r(p->seed * 9377 + 53);
+  if (!r.chance(0.35)) return;
+  p->tables = r.chance(0.4) ? 2 : 1;
+  p->pressure = static_cast<uint32_t>(r.between(1, static_cast<uint64_t>(Pressure::pushes)));
+  const auto pressure = static_cast<Pressure>(p->pressure);
+  p->hooks = r.chance(0.7) || pressure == Pressure::hooks;
+  p->method_faults = r.chance(0.6);
+  p->worker_faults = r.chance(0.3);
+  p->code_changes = r.chance(0.4);
+  p->tiny_limits = r.chance(0.25) || pressure >= Pressure::replies;
+  if (r.chance(0.2)) p->quota_bytes = static_cast<uint32_t>(512 * r.between(3, 8));
+}
+
 // Few faults of other kinds, so that services get enough work for checkpoints and merges.
 Profile replica_profile(uint64_t seed) {
   Prng r(seed * 9109 + 47);
@@ -374,6 +397,11 @@ rsm::Limits limits_of(const Profile& profile) {
   if (profile.push_bytes > 0) limits.push_bytes_max = profile.push_bytes;
   limits.pushes_max = static_cast<uint32_t>(profile.pushes_max);
   if (profile.seed % 8 == 5) limits.names_max = 12;
+  if (profile.tables > 0 && profile.tiny_limits) {
+    limits.reply_bytes_max = kTinyReplyBytes;
+    limits.pushes_max = 3;
+    limits.names_max = 12;
+  }
   return limits;
 }
 
@@ -469,6 +497,7 @@ Profile profile_of(uint64_t seed) {
   draw_bounds(&p);
   draw_frequent_saves(&p);
   draw_spare_interval(&p);
+  draw_tables(&p);
   // Whom a client reaches must be there in the end, and what it passes on stay in order.
   p.walls = seed % 4 == 1 && p.nodes > 1 && !p.churn && !p.wipes && !p.early_wipe && !p.reorder;
   return p;

@@ -16,6 +16,7 @@
 #include "sim/plugin_reference.hpp"
 #include "sim/session_model.hpp"
 #include "sim/sim_node.hpp"
+#include "sim/sim_tables.hpp"
 #include "wire/client_messages.hpp"
 
 namespace raftcs::sim {
@@ -50,6 +51,11 @@ struct OpRecord {
   std::string said;   // by that one
   bool named = false;  // a command that runs once, however often it is submitted
   bool again = false;  // and was submitted before
+  std::string table;     // for the table service of this name, with `payload`
+  Index known_index;     // the highest index that a client was told before it began
+  int64_t known_ms = 0;  // and the highest now_ms
+
+  bool is_for_ledger() const { return !plugin && spare.empty() && table.empty(); }
 };
 
 struct WorkSession {
@@ -79,6 +85,7 @@ struct SimClient {
   bool chokes = false;   // takes no answers
   std::vector<client::Event> untaken;
   bool frail = false;    // has a short session timeout, and may lose its session and renew it
+  bool is_scripted = false;  // it reaches all nodes, and does nothing by itself
   int64_t second = 0;    // of virtual time, and the connections opened in it
   uint64_t opened = 0;
   SimClock clock;
@@ -142,6 +149,9 @@ class Cluster {
   Report run();
 
  protected:
+  friend class SimTables;
+  friend class TablePressure;
+
   struct Item {
     Mono at;
     uint64_t seq;
@@ -150,7 +160,8 @@ class Cluster {
   };
 
   void at(Mono when, std::function<void()> what) {
-    queue_.push({std::max(when, now_), ++seq_, std::move(what)});
+    queue_.push_back({std::max(when, now_), ++seq_, std::move(what)});
+    std::push_heap(queue_.begin(), queue_.end());
   }
   void after(DurationNs d, std::function<void()> what) { at(now_ + d, std::move(what)); }
   DurationNs delay(DurationNs mean) {
@@ -477,6 +488,8 @@ class Cluster {
   bool replicas_equal();
   SimNode* serving_leader();
   SimNode* known_leader();
+  bool is_undisturbed();
+  void apply_pressure();
   void stay_calm();
   static double touches_per_second(const SimNode& leader);
   void check_bounds();
@@ -494,7 +507,7 @@ class Cluster {
   Prng rng_, faults_, net_, oracle_, loads_, names_, islands_;
   Mono now_{1'000'000'000};
   uint64_t seq_ = 0, hash_ = 0;
-  std::priority_queue<Item> queue_;
+  std::vector<Item> queue_;  // a heap
   Report report_;
   bool faulty_ = true;
   bool jumps_ = false;  // clocks have jumped: their rate says nothing
@@ -504,6 +517,7 @@ class Cluster {
   Mono leader_at_ = Mono::never();  // since then all have known one
   DurationNs catching_up_ns_ = 0;   // of those who were behind when it was healed
   Term settled_term_;               // and this was its term
+  uint64_t stops_pending_ = 0;      // nodes that were still stopping when it was healed
   std::map<uint64_t, Asked> asked_;  // token -> what has no answer yet
   bool joint_leader_crashes_ = false;  // the next one
   uint64_t next_token_ = 1000;
@@ -576,8 +590,8 @@ class Cluster {
   uint64_t told_ = 0;  // the highest position that a client was told
   Index told_index_;   // the highest index
   uint64_t next_op_ = 0;
-  std::set<uint32_t> asked_again_;  // sessions (who) that did so after a refusal
   std::set<std::pair<uint32_t, uint64_t>> named_again_;  // commands that were submitted twice
+  SimTables tables_{*this};
 };
 
 }  // namespace raftcs::sim

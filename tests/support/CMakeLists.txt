@@ -32,8 +32,6 @@ target_link_libraries(rcs_node_process PRIVATE rcs_flags PUBLIC rcs_ledger rcs_t
 # Whole clusters in virtual time, for unit tests.
 add_library(rcs_node_harness STATIC node_harness.cpp)
 target_link_libraries(rcs_node_harness PRIVATE rcs_flags PUBLIC rcs_node_process)
-foreach(name unit_server unit_table_simulation)
-  if(TARGET ${name})
-    target_link_libraries(${name} PRIVATE rcs_node_harness)
-  endif()
-endforeach()
+if(TARGET unit_server)
+  target_link_libraries(unit_server PRIVATE rcs_node_harness)
+endif()

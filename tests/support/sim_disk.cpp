@@ -332,7 +332,8 @@ void SimDisk::crash(Prng& prng, const CrashProfile& profile) {
     fates.push_back((profile.ordered_metadata ? i < ordered : prng.chance(0.5)) ? Fate::kept
                                                                                 : Fate::lost);
   static constexpr Fate kHurt[] = {Fate::lost, Fate::half, Fate::garbage};
-  while (fates.size() < pending_count())
+  const size_t pending = pending_count();
+  while (fates.size() < pending)
     fates.push_back(prng.chance(profile.hurt) ? kHurt[prng.below(3)] : Fate::kept);
   crash(fates, prng.next());
 }

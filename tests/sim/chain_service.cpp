@@ -1,0 +1,266 @@
+// chain_service.cpp: see chain_service.hpp.
+#include "sim/chain_service.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+
+#include "tables/runtime.hpp"
+
+namespace raftcs::sim {
+namespace {
+
+using tables::BatchResult;
+using tables::In;
+using tables::Out;
+
+constexpr std::string_view kMark = "run#";
+constexpr size_t kMarkDigits = 8;
+constexpr uint32_t kLastTable = 0, kSlotsTable = 1;
+constexpr DurationNs kQuickCallNs = 100'000;
+constexpr uint32_t ChainCall::*kCallNumbers[] = {
+    &ChainCall::cost_ms, &ChainCall::reply_bytes,    &ChainCall::row_bytes,    &ChainCall::pushes,
+    &ChainCall::timers,  &ChainCall::timer_after_ms, &ChainCall::timer_cost_ms};
+
+std::string mark_of(const ChainRun& run) {
+  const std::string digits = std::to_string(run.number);
+  return std::string(kMark) + std::string(kMarkDigits - digits.size(), '0') + digits;
+}
+
+std::string_view view_of(raftcs_packed_t value) {
+  return {static_cast<const char*>(value.data), value.len};
+}
+
+uint32_t next_number(In& in) { return static_cast<uint32_t>(in->read_int("", 0, UINT32_MAX)); }
+
+// One run of a method.
+class ChainMethod {
+ public:
+  ChainMethod(raftcs_txn_t* txn, ChainRun::Kind kind)
+      : txn_(txn),
+        world_(*static_cast<ChainWorld*>(txn->context)),
+        run_(world_.runs.emplace_back()) {
+    run_.number = world_.runs.size();
+    run_.kind = kind;
+    run_.session = SessionNum(txn->session);
+    run_.now_ms = txn->now_ms;
+  }
+
+  void run() {
+    const bool has_caller =
+        run_.kind == ChainRun::Kind::command || run_.kind == ChainRun::Kind::query;
+    if (has_caller)
+      read_arguments();
+    else if (run_.kind == ChainRun::Kind::timer)
+      read_timer_name();
+    else
+      call_.cost_ms = world_.hook_cost_ms;
+    draw_faults();
+    read_rows();
+    if (run_.kind != ChainRun::Kind::query) {
+      write_rows();
+      set_timers();
+      push();
+    }
+    const std::string mark = mark_of(run_);
+    if (run_.ending == Ending::throws) throw std::runtime_error(mark);
+    if (run_.ending == Ending::refuses) txn_->refuse(txn_, 1, mark.data(), mark.size());
+    if (!has_caller) return;
+    std::string reply;
+    Out(&reply).bytes(mark + std::string(call_.reply_bytes, '.'));
+    txn_->reply(txn_, reply.data(), reply.size());
+  }
+
+ private:
+  void read_arguments() {
+    In in(view_of(txn_->arguments[0]));
+    in.array();
+    run_.op.who = next_number(in);
+    run_.op.what = next_number(in);
+    call_.ending = static_cast<Ending>(next_number(in));
+    for (const auto field : kCallNumbers) call_.*field = next_number(in);
+  }
+
+  // The name is "SESSION/COST/NUMBER", so a session's later commands replace its timers.
+  void read_timer_name() {
+    const std::string name(In(view_of(txn_->arguments[0])).text());
+    run_.timers.push_back(name);
+    run_.session = SessionNum(std::stoull(name));
+    call_.cost_ms = static_cast<uint32_t>(std::stoul(name.substr(name.find('/') + 1)));
+    call_.pushes = call_.cost_ms == 0 ? 1 : 0;
+  }
+
+  void draw_faults() {
+    Prng& random = world_.random;
+    // Timers and hooks are rare, so they fail more often.
+    const double chance = world_.fault_chance * (run_.op.who == 0 ? 5 : 1);
+    run_.ending = call_.ending;
+    if (random.chance(chance)) run_.ending = Ending::throws;
+    if (random.chance(chance)) run_.ending = Ending::crashes;
+    if (random.chance(chance / 4)) run_.ending = Ending::hangs;
+    if (random.chance(chance)) call_.cost_ms += static_cast<uint32_t>(random.between(5, 400));
+    run_.cost_ns =
+        run_.ending == Ending::hangs ? kChainDeadlineNs : kQuickCallNs + call_.cost_ms * kNsPerMs;
+  }
+
+  void read_rows() {
+    const char zero = 0;
+    raftcs_packed_t key{};
+    raftcs_packed_t row{};
+    if (txn_->get(txn_, kLastTable, &zero, 1, &row) == RAFTCS_OK)
+      run_.read.last = world_.marked_in(view_of(row))->number;
+    char slot = 0;
+    for (const char* after = nullptr;
+         txn_->scan(txn_, kSlotsTable, nullptr, after, 1, &key, &row) == RAFTCS_OK; after = &slot) {
+      slot = view_of(key).front();
+      run_.read.slots.at(static_cast<uint8_t>(slot)) = world_.marked_in(view_of(row))->number;
+    }
+  }
+
+  void put(uint32_t table, uint8_t key, size_t fill_bytes) {
+    std::string row;
+    Out(&row).map(1).text("mark").bytes(mark_of(run_) + std::string(fill_bytes, '.'));
+    txn_->put(txn_, table, &key, 1, row.data(), row.size());
+  }
+
+  void write_rows() {
+    const auto slot = static_cast<uint8_t>(world_.random.below(run_.read.slots.size()));
+    run_.wrote = run_.read;
+    run_.wrote.last = run_.number;
+    run_.wrote.slots[slot] = call_.row_bytes > 0 ? run_.number : 0;
+    put(kLastTable, 0, 0);
+    if (call_.row_bytes > 0)
+      put(kSlotsTable, slot, call_.row_bytes);
+    else
+      txn_->erase(txn_, kSlotsTable, &slot, 1);
+  }
+
+  void set_timers() {
+    const int32_t clock = call_.timer_after_ms > 0 ? RAFTCS_TIMER_AFTER : RAFTCS_TIMER_AT;
+    run_.deadline_ms = run_.now_ms + call_.timer_after_ms;
+    for (uint32_t i = 0; i < call_.timers; ++i) {
+      const std::string name = to_string(run_.session) + "/" + std::to_string(call_.timer_cost_ms) +
+                               "/" + std::to_string(run_.op.what % 3 + i);
+      txn_->set_timer(txn_, name.data(), name.size(), clock, call_.timer_after_ms);
+      run_.timers.push_back(name);
+    }
+  }
+
+  void push() {
+    const std::string mark = mark_of(run_);
+    for (uint32_t i = 0; i < call_.pushes; ++i) {
+      if (txn_->push(txn_, run_.session.value, mark.data(), mark.size()) == RAFTCS_OK)
+        ++run_.pushes;
+      else
+        ++run_.refused_pushes;
+    }
+  }
+
+  raftcs_txn_t* const txn_;
+  ChainWorld& world_;
+  ChainRun& run_;
+  ChainCall call_;
+};
+
+template <ChainRun::Kind kKind>
+raftcs_status_t run_method(raftcs_txn_t* txn) {
+  ChainMethod(txn, kKind).run();
+  return RAFTCS_OK;
+}
+
+constexpr size_t kHookMethods = 2;
+constexpr raftcs_table_method_t kChainMethods[] = {
+    {"session_start", &run_method<ChainRun::Kind::session_start>},
+    {"session_end", &run_method<ChainRun::Kind::session_end>},
+    {"command step(call: list[int], padding: bytes) -> bytes",
+     &run_method<ChainRun::Kind::command>},
+    {"query peek(call: list[int], padding: bytes) -> bytes", &run_method<ChainRun::Kind::query>},
+    {"timer", &run_method<ChainRun::Kind::timer>},
+    {nullptr, nullptr}};
+constexpr const char* kFirstTables[] = {"last: int -> {mark: bytes}", "slots: int -> {mark: bytes}",
+                                        nullptr};
+constexpr const char* kLaterTables[] = {"last: int -> {mark: bytes}",
+                                        "slots: int -> {mark: bytes, extra: int = 7}", nullptr};
+
+class ChainWorker final : public tables::Worker {
+ public:
+  ChainWorker(ChainWorld& world, const raftcs_table_service_t& service)
+      : world_(world), service_(service), runtime_("sim.chain", service_) {}
+
+  BatchResult run(const tables::Batch& batch, const tables::Pinned& applied) override {
+    std::vector<DurationNs>& ends_ns = world_.call_ends_ns;
+    size_t counted = world_.runs.size();
+    const ChainRun* lost = nullptr;
+    // Duplicates and calls that have already failed reach no method.
+    const auto count_last_call = [&] {
+      if (counted == world_.runs.size()) return;
+      const ChainRun& last = world_.runs[counted++];
+      ends_ns.back() += last.cost_ns;
+      if (last.was_lost()) lost = &last;
+    };
+    BatchResult result;
+    result.results = runtime_.run(batch, applied->tree(), [&](size_t call) {
+      count_last_call();
+      const DurationNs spent_ns = call == 0 ? 0 : ends_ns.back();
+      if (lost != nullptr || spent_ns >= tables::kBatchSliceNs) return false;
+      ends_ns.push_back(spent_ns);
+      return true;
+    });
+    count_last_call();
+    if (lost == nullptr) return result;
+    return {.loss = lost->ending == Ending::hangs ? BatchResult::Loss::timeout
+                                                  : BatchResult::Loss::crash,
+            .reason = mark_of(*lost),
+            .culprit = ends_ns.size() - 1};
+  }
+
+ private:
+  ChainWorld& world_;
+  const raftcs_table_service_t service_;
+  tables::Runtime runtime_;
+};
+
+class ChainCode final : public tables::Code {
+ public:
+  ChainCode(ChainWorld& world, ChainVersion version) : world_(world) {
+    service_.struct_size = sizeof service_;
+    service_.tables = version.has_extra_field ? kLaterTables : kFirstTables;
+    service_.methods = kChainMethods + (version.has_hooks ? 0 : kHookMethods);
+    service_.context = &world;
+    definition = tables::parse_definition(tables::definition_text(service_)).value();
+    label = "simulated code";
+  }
+
+  Result<std::unique_ptr<tables::Worker>> start_worker() override {
+    if (world_.random.chance(world_.start_failure_chance))
+      return Status(RAFTCS_ERR_PLUGIN_LOAD, "the simulated worker did not start");
+    return std::unique_ptr<tables::Worker>(std::make_unique<ChainWorker>(world_, service_));
+  }
+
+ private:
+  ChainWorld& world_;
+  raftcs_table_service_t service_{};
+};
+
+}  // namespace
+
+Bytes encode_call(const LedgerOp& op, bool is_query, const ChainCall& call) {
+  std::string payload;
+  Out out(&payload);
+  out.array(3).text(is_query ? "peek" : "step").array(3 + std::size(kCallNumbers));
+  out.natural(op.who).natural(op.what).natural(static_cast<uint64_t>(call.ending));
+  for (const auto field : kCallNumbers) out.natural(call.*field);
+  out.bytes(std::string(call.padding_bytes, '.'));
+  return Bytes::adopt(std::move(payload));
+}
+
+ChainRun* ChainWorld::marked_in(std::string_view bytes) {
+  const size_t at = bytes.find(kMark);
+  if (at == std::string_view::npos) return nullptr;
+  return &runs.at(std::stoull(std::string(bytes.substr(at + kMark.size(), kMarkDigits))) - 1);
+}
+
+std::shared_ptr<tables::Code> make_chain_code(ChainWorld& world, ChainVersion version) {
+  return std::make_shared<ChainCode>(world, version);
+}
+
+}  // namespace raftcs::sim

@@ -1,0 +1,87 @@
+// chain_service.hpp: the table service that the simulator runs, and the record of its calls.
+//
+// Each run of a method gets a unique number, and is recorded with the state that it read and wrote.
+// Its writes, reply and pushes carry that number as a mark. So the checks can tell which run the
+// log accepted, although the methods are not deterministic.
+#pragma once
+
+#include <array>
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/prng.hpp"
+#include "raftcs_tables.h"
+#include "sim/ledger_bytes.hpp"
+#include "tables/worker.hpp"
+
+namespace raftcs::sim {
+
+constexpr DurationNs kChainDeadlineNs = 2 * kNsPerSecond;
+
+enum class Ending : uint8_t { returns, refuses, throws, crashes, hangs };
+
+// The arguments of a command or query.
+struct ChainCall {
+  Ending ending = Ending::returns;
+  uint32_t cost_ms = 0;
+  uint32_t reply_bytes = 0;
+  uint32_t row_bytes = 0;  // 0: it deletes a row
+  uint32_t pushes = 0;
+  uint32_t timers = 0;
+  uint32_t timer_after_ms = 0;  // 0: at a time of day that has passed
+  uint32_t timer_cost_ms = 0;
+  uint32_t padding_bytes = 0;
+};
+Bytes encode_call(const LedgerOp& op, bool is_query, const ChainCall& call);
+
+// The numbers of the runs that wrote each row last.
+struct ChainState {
+  uint64_t last = 0;
+  std::array<uint64_t, 4> slots{};
+  bool operator==(const ChainState&) const = default;
+};
+
+struct ChainRun {
+  enum class Kind : uint8_t { command, query, timer, session_start, session_end };
+  bool was_lost() const { return ending == Ending::crashes || ending == Ending::hangs; }
+
+  uint64_t number = 0;
+  Kind kind = Kind::command;
+  ServiceNum service{};
+  Term term{};
+  SessionNum session{};  // of a timer: the one that set it
+  LedgerOp op{};
+  int64_t now_ms = 0;
+  DurationNs cost_ns = 0;
+  Ending ending = Ending::returns;
+  ChainState read{};
+  ChainState wrote{};
+  std::vector<std::string> timers{};  // that it set, or the one that fired
+  int64_t deadline_ms = 0;            // of those that it set
+  uint32_t pushes = 0;
+  uint32_t refused_pushes = 0;
+  uint32_t quota_bytes = 0;  // 0: none was in force
+};
+
+// What all workers of a simulated cluster share.
+struct ChainWorld {
+  ChainRun* marked_in(std::string_view bytes);  // null: they have no mark
+
+  Prng random;
+  double fault_chance = 0;  // scales how often methods are slow or fail
+  double start_failure_chance = 0;
+  uint32_t hook_cost_ms = 0;
+  std::deque<ChainRun> runs{};
+  std::vector<DurationNs> call_ends_ns{};  // of the latest batch, from its start
+};
+
+struct ChainVersion {
+  bool has_hooks = false;
+  bool has_extra_field = false;
+};
+// Its workers run a batch at once, and leave the virtual time that it took in `world`.
+std::shared_ptr<tables::Code> make_chain_code(ChainWorld& world, ChainVersion version);
+
+}  // namespace raftcs::sim

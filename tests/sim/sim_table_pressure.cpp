@@ -1,0 +1,273 @@
+// sim_table_pressure.cpp: overloads a table service after healing, and measures what others notice.
+//
+// Under faults a wait has too many possible causes to be judged. Here the overload is the only one.
+// Each bound depends on the number of competitors, and is far below the time of their queues.
+#include <algorithm>
+
+#include "sim/sim_world.hpp"
+
+namespace raftcs::sim {
+
+class TablePressure {
+ public:
+  TablePressure(Cluster& cluster, std::string service)
+      : cluster_(cluster), world_(cluster.tables_.world()), service_(std::move(service)) {}
+
+  void run() {
+    quick_ = connect(1, kQuickTimeoutMs);
+    switch (static_cast<Pressure>(cluster_.p_.pressure)) {
+      case Pressure::none:
+        break;
+      case Pressure::commands:
+        slow_commands();
+        break;
+      case Pressure::queries:
+        slow_queries();
+        break;
+      case Pressure::timers:
+        slow_timers();
+        break;
+      case Pressure::hooks:
+        slow_hooks();
+        break;
+      case Pressure::arguments:
+        large_arguments();
+        break;
+      case Pressure::waiting:
+        waiting_session();
+        break;
+      case Pressure::replies:
+        full_limit(Target::command);
+        break;
+      case Pressure::keys:
+        full_limit(Target::keyed_command);
+        break;
+      case Pressure::pushes:
+        full_window();
+        break;
+    }
+    close(quick_);
+    await("the end of the overload", [this] {
+      return cluster_.clients_done() && cluster_.tables_.unfinished().empty() &&
+             cluster_.replicas_equal();
+    });
+  }
+
+ private:
+  enum class Target : uint8_t { command, keyed_command, query, ledger };
+  static constexpr uint32_t kSlowMs = 300, kVerySlowMs = 1900, kQueued = 24;
+  static constexpr uint64_t kQuickTimeoutMs = 6000;
+  static constexpr uint32_t kFirstWho = 1000;
+
+  // --- the kinds of overload ---
+
+  void slow_commands() {
+    const auto competitors = static_cast<uint32_t>(world_.random.between(1, 3));
+    const uint32_t greedy = connect(competitors);
+    flood(greedy, kQueued, Target::command, {.cost_ms = kSlowMs});
+    expect_reply("a command behind slow commands", Target::command, competitors);
+    expect_timer("a timer behind slow commands", competitors);
+    expect_reply("a query during slow commands", Target::query, 0);
+    close(greedy);
+  }
+
+  void slow_queries() {
+    const uint32_t greedy = connect(1);
+    flood(greedy, 1, Target::query, {.cost_ms = kVerySlowMs});
+    expect_reply("a query behind one slow query", Target::query, 0);
+    flood(greedy, 4 * kQueued, Target::query, {.cost_ms = kSlowMs});
+    expect_reply("a query behind slow queries", Target::query, 1);
+    close(greedy);
+  }
+
+  void slow_timers() {
+    flood(quick_, 1, Target::command,
+          {.timers = kQueued, .timer_after_ms = 1, .timer_cost_ms = kSlowMs});
+    pass(round_trip_ns());
+    expect_reply("a command behind slow timers", Target::command, 1);
+  }
+
+  void slow_hooks() {
+    const uint32_t crowd = connect(kQueued);
+    world_.hook_cost_ms = kSlowMs;
+    close(crowd);
+    expect_reply("a command behind slow hooks", Target::command, 1);
+    expect_timer("a timer behind slow hooks", 1);
+    world_.hook_cost_ms = 0;
+  }
+
+  // Together, the arguments exceed the node's admission budget.
+  void large_arguments() {
+    const uint32_t greedy = connect(8);
+    const auto padding_bytes =
+        static_cast<uint32_t>(world_.random.between(kTinyInflightBytes / 2, kTinyInflightBytes));
+    flood(greedy, 4, Target::command, {.cost_ms = kSlowMs, .padding_bytes = padding_bytes});
+    for (int i = 0; i < 5; ++i) expect_reply("a command of another service", Target::ledger, 0);
+    close(greedy);
+  }
+
+  // T10. A new leader knows only the activity that is in the log.
+  void waiting_session() {
+    const uint32_t greedy = connect(4);
+    flood(greedy, 2, Target::command, {.cost_ms = kVerySlowMs});
+    for (int i = 0; i < 14; ++i) {
+      submit(quick_, 0, Target::command, {.cost_ms = i == 0 ? kVerySlowMs : 0});
+      pass(500 * kNsPerMs);
+      for (const rsm::SessionInfo& session : cluster_.model_.live_sessions()) {
+        const auto silent_ms =
+            static_cast<uint64_t>((cluster_.model_.time() - session.last_active) / kNsPerMs);
+        if (session.timeout_ms == kQuickTimeoutMs && silent_ms > kQuickTimeoutMs * 3 / 4)
+          judge("the log has no activity of a session whose commands wait");
+      }
+    }
+    close(greedy);
+  }
+
+  // T11
+  void full_limit(Target target) {
+    const size_t first_run = world_.runs.size();
+    flood(quick_, 2 * kQueued, target,
+          {.reply_bytes = target == Target::command ? kTinyReplyBytes / 3 : 0});
+    await_replies(quick_);
+    std::map<LedgerOp, int> runs;
+    for (size_t i = first_run; i < world_.runs.size(); ++i)
+      if (world_.runs[i].kind == ChainRun::Kind::command && ++runs[world_.runs[i].op] > 2)
+        judge("a full reply cache or key table made a command run three times");
+  }
+
+  // The timer pushes long after the window was full. SimTables::check_run() judges that.
+  void full_window() {
+    submit(quick_, 0, Target::command, {.timers = 1, .timer_after_ms = 3000});
+    flood(quick_, 4, Target::command, {.pushes = 2});
+    await_replies(quick_);
+    await("a timer", [this] { return cluster_.tables_.unfinished().empty(); });
+  }
+
+  // --- bounds (T8) ---
+
+  // Each delay is at most twice its mean. A relayed call has six hops, and may wait for two earlier
+  // appends and for a group commit.
+  DurationNs round_trip_ns() const {
+    return 20 * cluster_.p_.delay_mean_ns + 12 * cluster_.p_.disk_mean_ns + 250 * kNsPerMs;
+  }
+
+  // Each competitor may finish one call and have one more turn.
+  void check_wait(const std::string& what, Mono since, uint32_t competitors) {
+    cluster_.hit(("the wait of " + what + " was measured").c_str());
+    const DurationNs waited_ns = cluster_.now_ - since;
+    if (waited_ns > round_trip_ns() + 2 * kNsPerMs * kSlowMs * competitors)
+      judge(what + " waited " + std::to_string(waited_ns / kNsPerMs) + " ms");
+  }
+
+  void expect_reply(const std::string& what, Target target, uint32_t competitors,
+                    const ChainCall& call = {}) {
+    const Mono since = cluster_.now_;
+    submit(quick_, 0, target, call);
+    await_replies(quick_);
+    check_wait(what, since, competitors);
+  }
+
+  void expect_timer(const std::string& what, uint32_t competitors) {
+    const uint64_t pushes = cluster_.clients_[quick_].sessions[0].pushes;
+    expect_reply("a command that sets a timer", Target::command, competitors,
+                 {.timers = 1, .timer_after_ms = 1});
+    const Mono since = cluster_.now_;
+    await(what, [&] { return cluster_.clients_[quick_].sessions[0].pushes > pushes; });
+    check_wait(what, since, competitors);
+  }
+
+  void judge(const std::string& failure) { cluster_.fail("under overload, " + failure); }
+
+  // --- clients ---
+
+  void pass(DurationNs time_ns) {
+    const Mono until = cluster_.now_ + time_ns;
+    cluster_.at(until, [] {});
+    while (cluster_.now_ < until && cluster_.step()) {
+    }
+  }
+
+  void await(const std::string& what, const std::function<bool()>& condition) {
+    const Mono until = cluster_.now_ + cluster_.end_bound();
+    while (cluster_.report_.ok && !condition()) {
+      if (cluster_.now_ > until)
+        judge(what + " never came:" + cluster_.who_waits() + cluster_.tables_.unfinished());
+      pass(10 * kNsPerMs);
+    }
+  }
+
+  void await_replies(uint32_t client) {
+    await("a reply", [&] {
+      return std::ranges::all_of(cluster_.clients_[client].sessions,
+                                 [](const WorkSession& s) { return s.open.empty() && !s.closing; });
+    });
+  }
+
+  // Returns a new client whose sessions have each run a command.
+  uint32_t connect(uint32_t sessions, uint64_t timeout_ms = 30'000) {
+    const auto number = static_cast<uint32_t>(cluster_.clients_.size());
+    SimClient& client = cluster_.clients_.emplace_back();
+    Prng& random = world_.random;
+    client.engine = std::make_unique<client::Engine>(
+        std::array<uint64_t, 4>{random.next(), random.next(), random.next(), random.next()});
+    client.is_scripted = true;
+    client::SessionOptions options = cluster_.options_of(client);
+    options.endpoints = {leader_address_};
+    options.session_timeout_ms = timeout_ms;
+    options.reads_nearest = false;  // all compete for the workers of one node
+    client.sessions.resize(sessions);
+    for (WorkSession& s : client.sessions) {
+      s.who = next_who_++;
+      s.handle = client.engine->add(options);
+      client.engine->open(s.handle, cluster_.time_of(number));
+    }
+    for (size_t s = 0; s < sessions; ++s) submit(number, s, Target::command, {});
+    await_replies(number);
+    return number;
+  }
+
+  void close(uint32_t client) {
+    for (WorkSession& s : cluster_.clients_[client].sessions) cluster_.close_session(client, s);
+    await_replies(client);
+  }
+
+  void submit(uint32_t client, size_t session, Target target, const ChainCall& call) {
+    WorkSession& s = cluster_.clients_[client].sessions[session];
+    OpRecord r;
+    r.op = {.who = s.who, .what = s.next};
+    r.is_query = target == Target::query;
+    r.named = target == Target::keyed_command;
+    r.begun = cluster_.now_;
+    if (target != Target::ledger) cluster_.tables_.prepare(&r, service_, call);
+    client::Engine::Call made = cluster_.call_of(s, r);
+    s.last = ++s.next;
+    s.open[made.op_id] = cluster_.records_.size();
+    cluster_.records_.push_back(r);
+    cluster_.clients_[client].engine->call(std::move(made), cluster_.time_of(client));
+    cluster_.drive_client(client);
+  }
+
+  // Submits `count` calls in each session, and lets them reach the leader.
+  void flood(uint32_t client, uint32_t count, Target target, const ChainCall& call) {
+    for (size_t s = 0; s < cluster_.clients_[client].sessions.size(); ++s)
+      for (uint32_t i = 0; i < count; ++i) submit(client, s, target, call);
+    pass(4 * cluster_.p_.delay_mean_ns);
+  }
+
+  Cluster& cluster_;
+  ChainWorld& world_;
+  const std::string service_;
+  const std::string leader_address_ = address_of(cluster_.serving_leader()->id.value);
+  uint32_t quick_ = 0;  // the client whose waits are measured
+  uint32_t next_who_ = kFirstWho;
+};
+
+void Cluster::apply_pressure() {
+  const std::map<ServiceNum, std::string> services = model_.table_services();
+  // A tiny quota would refuse the overload.
+  if (services.empty() || p_.quota_bytes > 0 || !is_undisturbed()) return;
+  note("a table service is overloaded");
+  TablePressure(*this, services.begin()->second).run();
+}
+
+}  // namespace raftcs::sim

@@ -1,0 +1,200 @@
+// sim_tables.cpp: see sim_tables.hpp.
+#include "sim/sim_tables.hpp"
+
+#include <algorithm>
+
+#include "sim/sim_world.hpp"
+
+namespace raftcs::sim {
+namespace {
+
+std::string chain_name(uint64_t number) {
+  const std::string type = kChainTypes[number];
+  return type.substr(type.find('.') + 1);
+}
+
+}  // namespace
+
+SimTables::SimTables(Cluster& cluster)
+    : cluster_(cluster),
+      world_{.random = Prng(cluster.p_.seed ^ 0x7ab1e5u),
+             .fault_chance = cluster.p_.method_faults ? 0.008 : 0,
+             .start_failure_chance = cluster.p_.worker_faults ? 0.15 : 0},
+      oracle_(world_, cluster.model_, [this](const std::string& why) { cluster_.fail(why); }) {
+  cluster.model_.set_observer(&oracle_);
+}
+
+// --- clients ------------------------------------------------------------------------------------
+
+ChainCall SimTables::draw_call() {
+  Prng& random = world_.random;
+  const auto between = [&](uint64_t least, uint64_t most) {
+    return static_cast<uint32_t>(random.between(least, most));
+  };
+  ChainCall call;
+  if (random.chance(0.1)) call.ending = Ending::refuses;
+  if (random.chance(world_.fault_chance)) call.ending = Ending::crashes;  // in every attempt
+  if (random.chance(0.7))
+    call.row_bytes = between(1, cluster_.p_.payloads || cluster_.p_.quota_bytes > 0 ? 3000 : 60);
+  if (cluster_.p_.tiny_limits && random.chance(0.2)) call.reply_bytes = between(1, kTinyReplyBytes);
+  if (random.chance(0.15)) call.pushes = between(1, 2);
+  if (random.chance(0.1)) call.timers = between(1, 3);
+  if (random.chance(0.9)) call.timer_after_ms = between(1, random.chance(0.8) ? 100 : 1500);
+  return call;
+}
+
+void SimTables::redirect(OpRecord* r) {
+  const uint32_t services = cluster_.p_.tables;
+  if (services == 0 || !r->is_for_ledger() || !world_.random.chance(0.7)) return;
+  const uint64_t number = services > 1 && world_.random.chance(0.2) ? 1 : 0;
+  ChainCall call = draw_call();
+  call.padding_bytes = r->load.padding;
+  prepare(r, chain_name(number), call);
+}
+
+void SimTables::prepare(OpRecord* r, const std::string& service, const ChainCall& call) const {
+  r->table = service;
+  r->payload = encode_call(r->op, r->is_query, call);
+  r->known_ms = told_ms_;
+}
+
+void SimTables::replied(const OpRecord& r, const client::Event& e) {
+  const ChainRun* run = world_.marked_in(e.status == RAFTCS_OK ? e.data.view() : e.text);
+  if (run != nullptr && (run->op.who != r.op.who || run->op.what != r.op.what))
+    return cluster_.fail("a table call got the reply or the failure of another call");
+  if (e.status == RAFTCS_ERR_PLUGIN_FAILED) cluster_.hit("a table call failed");
+  if (e.text.ends_with(tables::kOverQuotaReason))
+    cluster_.hit("a table command exceeded the quota");
+  if (e.status == RAFTCS_ERR_MISUSE) cluster_.fail("a table command was taken for misuse");
+  if (e.status != RAFTCS_OK) return;
+  if (run == nullptr || run->ending != (e.app_code == 0 ? Ending::returns : Ending::refuses))
+    return cluster_.fail("a table call got a reply that its method did not give");
+  cluster_.hit(r.is_query ? "a table query was answered" : "a table command was answered");
+  const Index index(e.index);
+  if (!r.is_query && !oracle_.is_committed(*run))  // T2
+    cluster_.fail("a client has the reply of a run that was not committed");
+  if (r.is_query && (index < r.min_index || run->read != oracle_.state_at(run->service, index)))
+    cluster_.fail("a table query did not read the state at index " + to_string(index));  // T3
+  cluster_.told_index_ = std::max(cluster_.told_index_, index);
+  if (r.stale || r.max_age_ms > 0 || r.min_index) return;
+  if (run->read.last < oracle_.state_at(run->service, r.known_index).last)  // T3
+    cluster_.fail("a table call did not see what had ended before it began");
+  if (run->now_ms < r.known_ms)  // T6
+    cluster_.fail("now_ms went back by " + std::to_string(r.known_ms - run->now_ms) + " ms in a " +
+                  (r.is_query ? "linearizable query" : "command"));
+  told_ms_ = std::max(told_ms_, run->now_ms);
+}
+
+bool SimTables::check_push(const Bytes& payload) {
+  if (cluster_.p_.tables == 0 || decode_answer(payload.data(), payload.size())) return false;
+  const ChainRun* run = world_.marked_in(payload.view());
+  if (run == nullptr) return false;
+  cluster_.hit("a table service pushed");
+  if (!oracle_.is_committed(*run)) cluster_.fail("a client has a push that was not committed");
+  return true;
+}
+
+// --- workers ------------------------------------------------------------------------------------
+
+// T9
+void SimTables::check_batch(const SimNode& n, const tables::Batch& batch) {
+  for (const tables::Call& call : batch.calls) {
+    const bool runs =
+        call.kind == tables::Call::Kind::command || call.kind == tables::Call::Kind::query;
+    const std::optional<Index> ended = cluster_.model_.ended_at(call.session);
+    if (runs && call.failure.empty() && ended && *ended <= n.told_applied)
+      cluster_.fail("node " + to_string(n.id) + " starts a call of a session that has ended");
+  }
+}
+
+void SimTables::check_run(const SimNode& n, const ChainRun& run) {
+  constexpr const char* kKinds[] = {"command", "query", "timer", "start hook", "end hook"};
+  constexpr const char* kEndings[] = {"returned", "refused", "threw", "crashed", "hung"};
+  const std::string event = std::string("a table ") + kKinds[static_cast<size_t>(run.kind)] + " " +
+                            kEndings[static_cast<size_t>(run.ending)];
+  cluster_.hit(event.c_str());
+  if (cluster_.verbose_)
+    cluster_.note("node " + to_string(n.id) + " service " + to_string(run.service) + " run " +
+                  std::to_string(run.number) + ": " + event + " after " +
+                  std::to_string(run.cost_ns / kNsPerMs) + " ms (session " +
+                  to_string(run.session) + ", operation " + std::to_string(run.op.who) + "/" +
+                  std::to_string(run.op.what) + ", now_ms " + std::to_string(run.now_ms) + ")");
+  if (run.refused_pushes == 0) return;
+  cluster_.hit("a method's push was refused");
+  const std::optional<Index> emptied = cluster_.model_.window_empty_since(run.session);
+  if (!emptied) return;
+  const std::map<Index, Mono>& applied_at = hosts_[n.id].applied_at;
+  const auto known = applied_at.lower_bound(*emptied);
+  if (known != applied_at.end() && cluster_.now_ - known->second > kNsPerSecond)  // T7
+    cluster_.fail("a push was refused for a window that has been empty for a second");
+}
+
+// --- faults -------------------------------------------------------------------------------------
+
+void SimTables::load_code(SimNode& n, ServiceNum service) {
+  const Profile& profile = cluster_.p_;
+  Hosted& hosted = hosts_[n.id].services[service];
+  hosted.has_bad_file = cluster_.faulty_ && profile.code_changes && world_.random.chance(0.05);
+  server::CodeLoaded loaded;
+  if (hosted.has_bad_file) {
+    cluster_.hit("a table service's code did not load");
+    loaded.status = {RAFTCS_ERR_PLUGIN_LOAD, "the simulated file is corrupt"};
+  } else {
+    const bool is_older = profile.code_changes && world_.random.chance(0.5);
+    const bool lacks_hooks = is_older && cluster_.faulty_ && world_.random.chance(0.3);
+    loaded.code = make_chain_code(
+        world_, {.has_hooks = profile.hooks && !lacks_hooks, .has_extra_field = !is_older});
+  }
+  cluster_.report(n, &hosted.told, [this, &n, service, loaded] {
+    n.node->table_done({service, loaded}, n.clock.local(cluster_.now_));
+  });
+}
+
+// Deploys other code on one node. At times the second service is dropped or created again.
+void SimTables::change_code(SimNode& n) {
+  if (!n.up) return;
+  for (const auto& [service, hosted] : hosts_[n.id].services) {
+    cluster_.hit("a table service got other code");
+    load_code(n, service);
+  }
+  SimNode* const leader = cluster_.serving_leader();
+  if (leader == nullptr || cluster_.p_.tables < 2 || !cluster_.faults_.chance(0.2)) return;
+  const std::string name = R"({"name":")" + chain_name(1);
+  if (cluster_.model_.table_services().size() == 2)
+    cluster_.ask(*leader, "service_drop", name + R"(","dry_run":false})");
+  else
+    cluster_.ask(*leader, "service_create", name + R"(","type":")" + kChainTypes[1] + "\"}");
+}
+
+void SimTables::heal() {
+  world_.fault_chance = 0;
+  world_.start_failure_chance = 0;
+  for (const auto& [id, host] : hosts_)
+    for (const auto& [service, hosted] : host.services)
+      if (hosted.has_bad_file) load_code(cluster_.node(id), service);
+}
+
+// T12
+std::string SimTables::unfinished() {
+  if (const std::string task = oracle_.pending_task(); !task.empty())
+    return " " + task + " of a table service has not run;";
+  for (const auto& [id, host] : hosts_) {
+    if (!cluster_.counts(cluster_.node(id))) continue;
+    for (const auto& [service, hosted] : host.services)
+      for (const auto& [number, worker] : hosted.workers)
+        if (number <= tables::kFirstQueryWorker && worker.has_failed_start)
+          return " node " + to_string(id) + " has not started its table worker again;";
+  }
+  return {};
+}
+
+void SimTables::check_end() {
+  for (const OpRecord& r : cluster_.records_) {
+    if (r.table.empty() || r.is_query || r.again) continue;
+    if (r.outcome == RAFTCS_OUTCOME_NOT_APPLIED && oracle_.has_applied(r.op))  // T2
+      cluster_.fail("a table command that was reported as not applied was applied");
+  }
+  oracle_.check_reruns();
+}
+
+}  // namespace raftcs::sim

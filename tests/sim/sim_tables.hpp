@@ -1,0 +1,70 @@
+// sim_tables.hpp: the table services of a simulated cluster: their calls, faults and workers.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "sim/sim_node.hpp"
+#include "sim/table_oracle.hpp"
+
+namespace raftcs::sim {
+
+class Cluster;
+struct OpRecord;
+
+class SimTables {
+ public:
+  explicit SimTables(Cluster& cluster);
+
+  // Clients.
+  void redirect(OpRecord* r);  // turns some operations into calls of a table service
+  void prepare(OpRecord* r, const std::string& service, const ChainCall& call) const;
+  void replied(const OpRecord& r, const client::Event& e);
+  bool check_push(const Bytes& payload);  // false: no table service sent it
+
+  // Faults, and their end.
+  void change_code(SimNode& n);
+  void heal();
+  std::string unfinished();  // empty: all tasks have run, and all workers have started
+  void check_end();
+
+  // Workers (sim_table_workers.cpp).
+  void take_jobs(SimNode& n);
+  void process_ended(const SimNode& n) { hosts_.erase(n.id); }
+
+  ChainWorld& world() { return world_; }
+
+ private:
+  struct Worker {
+    tables::WorkerSlot slot;
+    bool has_failed_start = false;
+    Mono busy_since, busy_until;
+    std::vector<DurationNs> call_ends_ns;  // from `busy_since`
+  };
+  struct Hosted {
+    std::map<tables::WorkerId, Worker> workers;
+    bool has_bad_file = false;
+    Mono told;
+  };
+  struct Host {
+    std::map<ServiceNum, Hosted> services;
+    std::map<Index, Mono> applied_at;  // when the event loop learned of it
+  };
+
+  ChainCall draw_call();
+  void load_code(SimNode& n, ServiceNum service);
+  void run_batch(SimNode& n, ServiceNum service, const server::RunTables& run);
+  void probe_worker(SimNode& n, ServiceNum service, tables::WorkerId id);
+  void report_at(Mono when, SimNode& n, const server::TableDone& done);
+  void check_batch(const SimNode& n, const tables::Batch& batch);
+  void check_run(const SimNode& n, const ChainRun& run);
+
+  Cluster& cluster_;
+  ChainWorld world_;
+  TableOracle oracle_;
+  std::map<NodeId, Host> hosts_;
+  int64_t told_ms_ = 0;  // the highest now_ms of a command or linearizable query that has ended
+};
+
+}  // namespace raftcs::sim

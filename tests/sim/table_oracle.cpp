@@ -1,0 +1,150 @@
+// table_oracle.cpp: see table_oracle.hpp.
+#include "sim/table_oracle.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "store/layout.hpp"
+
+namespace raftcs::sim {
+namespace {
+
+constexpr uint64_t kRerunsPerSetback = 16;
+
+}  // namespace
+
+std::optional<LedgerOp> TableOracle::applied(const rsm::Transaction& op, Term term) {
+  Service& service = services_[op.service];
+  const uint64_t bytes_before = data_bytes();
+  note_writes(service, op);
+  if (op.reply.view().ends_with(tables::kOverQuotaReason) ||
+      op.writes.view().find(tables::kOverQuotaReason) != std::string_view::npos)
+    ++tallies_[{op.service, term}].over_quota;
+  const bool has_failed = op.result == rsm::Transaction::Result::failed;
+  if ((has_failed || op.app_code != 0) && (!op.writes.empty() || !op.pushes.empty()))
+    fail_("a failed or refused table command has effects");  // T2
+  const ChainRun* run = world_.marked_in(op.command.session ? op.reply.view() : op.writes.view());
+  if (run == nullptr && op.command.session && !has_failed)
+    fail_("a table command has a reply that no method gave");
+  if (run == nullptr || run->was_lost()) return std::nullopt;
+  if (!committed_.insert(run->number).second) fail_("one run of a method was applied twice");
+  if (run->service != op.service || run->read != service.states.rbegin()->second)  // T1
+    fail_("transaction " + std::to_string(op.number) + " did not read the state before it");
+  if (run->now_ms < service.now_ms) fail_("now_ms went back between two transactions");  // T6
+  service.now_ms = run->now_ms;
+  const bool is_command = run->kind == ChainRun::Kind::command;
+  if (is_command) check_command(service, *run, op);
+  // T13. Running or replacing a task deletes its rows, which may pay for other growth.
+  if (is_command && run->timers.empty() && run->quota_bytes > 0 &&
+      data_bytes() > std::max<uint64_t>(bytes_before, run->quota_bytes))
+    fail_("a command made the tables grow beyond their quota");
+  if (run->ending == Ending::returns) {
+    if (op.pushes.size() != run->pushes) fail_("a transaction lacks a push that was accepted");
+    service.states[model_.applied()] = run->wrote;
+    if (is_command) {
+      for (const std::string& name : run->timers) service.deadlines_ms[name] = run->deadline_ms;
+    } else {
+      check_task(service, *run);
+    }
+  }
+  if (!is_command || has_failed) return std::nullopt;
+  return run->op;
+}
+
+void TableOracle::rejected(const rsm::Transaction& op, Term term) {
+  ++tallies_[{op.service, term}].setbacks;
+}
+
+uint64_t TableOracle::data_bytes() {
+  uint64_t sum = 0;
+  for (const auto& [num, name] : model_.table_services())
+    for (const auto& [key, bytes] : services_[num].row_bytes) sum += bytes;
+  return sum;
+}
+
+// The first attempt of a hook deletes its row, even if it fails.
+void TableOracle::note_writes(Service& service, const rsm::Transaction& op) {
+  const std::string hooks = store::key_in(store::Space::hooks);
+  store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
+    if (key >= store::key_in(store::Space::first_table))
+      service.row_bytes[std::string(key)] =
+          row ? key.size() + row->size() + store::kRowOverheadBytes : 0;
+    if (key == store::kHooksKey) service.has_hooks = true;
+    if (!key.starts_with(hooks)) return true;
+    const SessionNum session(store::number_in(key.substr(hooks.size() + 8, 8)));
+    if (static_cast<store::TaskKind>(key.back()) == store::TaskKind::session_start)
+      service.start_tried.insert(session);
+    else
+      service.end_tried.insert(session);
+    return true;
+  });
+}
+
+void TableOracle::check_command(const Service& service, const ChainRun& run,
+                                const rsm::Transaction& op) {
+  if (run.session != op.command.session) fail_("a table command ran for another session");
+  if (service.has_hooks && !service.start_tried.contains(run.session))  // T4
+    fail_("a command of session " + to_string(run.session) + " ran before its start hook");
+  if (run.ending == Ending::throws) return;
+  // An idempotency key does not outlive its service.
+  ServiceNum& ran_on = commands_[{run.op.who, run.op.what}];
+  if (ran_on == op.service) fail_("a table command was applied twice");  // T2
+  ran_on = op.service;
+}
+
+// T4, T5
+void TableOracle::check_task(Service& service, const ChainRun& run) {
+  if (run.kind == ChainRun::Kind::timer) {
+    const auto timer = service.deadlines_ms.extract(run.timers.front());
+    if (timer.empty())
+      fail_("a timer fired twice, or was never set");
+    else if (run.now_ms < timer.mapped())
+      fail_("a timer fired early");
+  } else if (run.kind == ChainRun::Kind::session_start) {
+    if (!service.started.insert(run.session).second || service.end_tried.contains(run.session))
+      fail_("a start hook ran twice, or after the end hook");
+  } else if (!service.ended.insert(run.session).second || !model_.ended_at(run.session)) {
+    fail_("an end hook ran twice, or for a live session");
+  }
+}
+
+ChainState TableOracle::state_at(ServiceNum service, Index index) {
+  return std::prev(services_[service].states.upper_bound(index))->second;
+}
+
+std::string TableOracle::pending_task() {
+  for (const auto& [num, name] : model_.table_services()) {
+    const Service& service = services_[num];
+    if (!service.deadlines_ms.empty()) return "timer " + service.deadlines_ms.begin()->first;
+    if (!service.has_hooks) continue;
+    for (const rsm::SessionInfo& session : model_.live_sessions())
+      if (!service.start_tried.contains(session.num)) return "a start hook";
+    for (const SessionNum session : service.start_tried)
+      if (model_.ended_at(session) && !service.end_tried.contains(session)) return "an end hook";
+  }
+  return {};
+}
+
+// T11. The runs after a leader's last committed one were lost with its term, and do not count.
+void TableOracle::check_reruns() {
+  for (const ChainRun& run : world_.runs) {
+    if (run.kind == ChainRun::Kind::query) continue;
+    Tally& tally = tallies_[{run.service, run.term}];
+    if (run.was_lost()) {
+      ++tally.setbacks;
+    } else if (is_committed(run)) {
+      ++tally.useful;
+      tally.discarded += std::exchange(tally.undecided, 0);
+    } else {
+      ++tally.undecided;
+    }
+  }
+  for (const auto& [leadership, tally] : tallies_) {
+    if (tally.discarded > tally.useful + kRerunsPerSetback * tally.setbacks + tally.over_quota)
+      fail_(std::to_string(tally.discarded) + " runs were discarded for " +
+            std::to_string(tally.useful) + " useful ones and " + std::to_string(tally.setbacks) +
+            " rejections or lost workers");
+  }
+}
+
+}  // namespace raftcs::sim

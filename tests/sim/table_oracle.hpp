@@ -1,0 +1,60 @@
+// table_oracle.hpp: checks the committed transactions of table services against the recorded runs.
+//
+// The codes T1 to T13 are those of docs/internals/invariants.md.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+
+#include "sim/chain_service.hpp"
+#include "sim/session_model.hpp"
+
+namespace raftcs::sim {
+
+class TableOracle final : public TransactionObserver {
+ public:
+  using Fail = std::function<void(const std::string& why)>;
+  TableOracle(ChainWorld& world, const SessionModel& model, Fail fail)
+      : world_(world), model_(model), fail_(std::move(fail)) {}
+
+  std::optional<LedgerOp> applied(const rsm::Transaction& op, Term term) override;
+  void rejected(const rsm::Transaction& op, Term term) override;
+
+  bool is_committed(const ChainRun& run) const { return committed_.contains(run.number); }
+  bool has_applied(const LedgerOp& op) const { return commands_.contains({op.who, op.what}); }
+  ChainState state_at(ServiceNum service, Index index);
+  std::string pending_task();  // empty: all timers and hooks have run
+  void check_reruns();
+
+ private:
+  struct Service {
+    std::map<Index, ChainState> states{{Index(), {}}};
+    int64_t now_ms = 0;
+    std::map<std::string, int64_t> deadlines_ms;  // by timer
+    std::map<std::string, uint64_t> row_bytes;    // of the declared tables, by key
+    bool has_hooks = false;
+    std::set<SessionNum> start_tried, end_tried, started, ended;
+  };
+  struct Tally {  // of runs, and of the rejections and lost workers that excuse reruns
+    uint64_t useful = 0, discarded = 0, undecided = 0, setbacks = 0;
+    uint64_t over_quota = 0;  // these count as discarded, because their failures have no mark
+  };
+  using Leadership = std::pair<ServiceNum, Term>;
+
+  static void note_writes(Service& service, const rsm::Transaction& op);
+  void check_command(const Service& service, const ChainRun& run, const rsm::Transaction& op);
+  uint64_t data_bytes();
+  void check_task(Service& service, const ChainRun& run);
+
+  ChainWorld& world_;
+  const SessionModel& model_;
+  const Fail fail_;
+  std::map<ServiceNum, Service> services_;
+  std::set<uint64_t> committed_;
+  std::map<std::pair<uint32_t, uint64_t>, ServiceNum> commands_;
+  std::map<Leadership, Tally> tallies_;
+};
+
+}  // namespace raftcs::sim

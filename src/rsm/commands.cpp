@@ -127,9 +127,11 @@ void Applier::refuse_for_now(const CommandView& op, Session* session) {
 }
 
 void Applier::answer_again(const CachedReply& cached, const CommandView& op) {
-  if (!is_copy(cached, op))
+  if (!is_copy(cached, op)) {
     add_reply(op, ReplyKind::misuse, 0, {}, index_);
-  else if (cached.state == CachedReply::State::waiting) {
+    if (op.transaction != nullptr && s_.service_changes > 0)
+      out_->replies.back().cause = RefusalCause::no_payload;
+  } else if (cached.state == CachedReply::State::waiting) {
     const Service* asked = s_.service(op.service);  // else its answer comes
     if (s_.replays || (asked != nullptr && asked->apart != nullptr && asked->apart->stands))
       add_reply(op, ReplyKind::in_doubt, 0, {}, cached.index);

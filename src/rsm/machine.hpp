@@ -124,11 +124,14 @@ enum class ReplyKind : uint8_t {
   failed = 12,          // ... the method of a table service failed; `data` is the reason
 };
 
-// Why a reply is `unknown_service`. Only for the client's message: it is neither hashed nor stored.
+// Why a reply is `unknown_service` or `misuse`. Only for the leader: neither hashed nor stored.
 enum class RefusalCause : uint8_t {
   no_service,
   skipped,
   forgotten,  // a retry, which the reply cache answers
+  // Misuse, or a retry whose service name has another number by now. A transaction lacks the
+  // payload that decides this, so the leader proposes the plain command instead of answering.
+  no_payload,
 };
 
 struct Reply {

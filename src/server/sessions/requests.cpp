@@ -54,6 +54,7 @@ const char* refusal_text(rsm::RefusalCause cause) {
       return "the command was not applied: an operator skipped it, or the service was halted or "
              "did not exist at that time. Submit it again as a new command";
     case rsm::RefusalCause::no_service:
+    case rsm::RefusalCause::no_payload:
       break;
   }
   return "there is no such service; see: raftcs service list";
@@ -398,7 +399,7 @@ void Requests::refuse_here(std::vector<WaitingRead>&& reads) {
 void Requests::answer_replies(std::vector<rsm::Reply>& replies) {
   for (rsm::Reply& r : replies) {
     Session* found = sessions_.find(r.session);
-    if (found == nullptr) continue;
+    if (found == nullptr || r.cause == rsm::RefusalCause::no_payload) continue;
     Session& s = *found;
     if (r.kind == rsm::ReplyKind::applied || r.kind == rsm::ReplyKind::duplicate ||
         r.kind == rsm::ReplyKind::failed)

@@ -2,6 +2,7 @@
 #include "server/tables/table_services.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/check.hpp"
@@ -44,10 +45,20 @@ Mono TableServices::next() const {
 void TableServices::applied(ApplyDone& done) {
   if (services_.empty() && done.tables.empty()) return;
   for (const rsm::SessionEnded& ended : done.output.sessions_ended) session_ended(ended.num);
-  for (const rsm::TransactionEnded& ended : done.output.transactions)
-    if (const auto at = services_.find(ended.service); at != services_.end())
-      if (tables::Evaluator* evaluator = at->second.evaluator())
-        if (const auto request = evaluator->transaction_ended(ended, node_.now)) answered(*request);
+  std::set<std::pair<SessionNum, RequestId>> undecided;
+  if (is_leading_ && node_.services_changed)
+    for (const rsm::Reply& reply : done.output.replies)
+      if (reply.cause == rsm::RefusalCause::no_payload) undecided.emplace(reply.session, reply.id);
+  for (const rsm::TransactionEnded& ended : done.output.transactions) {
+    const auto at = services_.find(ended.service);
+    if (at == services_.end() || at->second.evaluator() == nullptr) continue;
+    const auto request = at->second.evaluator()->transaction_ended(ended, node_.now);
+    if (!request) continue;
+    // Its id has a cached reply, so the log answers the command without running it.
+    const rsm::Command& call = request->command;
+    if (undecided.contains({call.session, call.id})) sessions_.proposals.add(call);
+    answered(*request);
+  }
   const auto info_of = [this](ServiceNum num) {
     return std::find_if(node_.services.begin(), node_.services.end(),
                         [num](const auto& each) { return each.second.num == num; });

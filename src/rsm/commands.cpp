@@ -122,7 +122,7 @@ bool Applier::is_held_back(RequestId id, Session* session) {
 
 // The only refusal of the log after which a client resends the command.
 void Applier::refuse_for_now(const CommandView& op, Session* session) {
-  if (s_.level >= kLevelOrder) session->refused.add(op.id);
+  if (s_.level >= kLevelOrder && !RCS_MUTANT("X11-cache")) session->refused.add(op.id);
   add_reply(op, ReplyKind::too_many_replies, 0, {}, index_);
 }
 

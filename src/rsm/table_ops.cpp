@@ -4,6 +4,7 @@
 // follows the store's head. Otherwise the checks of commands.cpp decide, as for any command.
 #include <map>
 
+#include "base/mutant.hpp"
 #include "rsm/applier.hpp"
 #include "rsm/table_state.hpp"
 #include "store/layout.hpp"
@@ -24,7 +25,8 @@ Status Applier::on(const Transaction& op, uint64_t* outcome) {
   TransactionEnded ended{op.service, op.number};
   if (op.number == tables.head() + 1 && !op.pushes.empty())
     ended.full_sessions = full_sessions(*service, op);
-  if (op.number != tables.head() + 1 || !ended.full_sessions.empty()) {
+  const bool is_next = op.number == tables.head() + 1 || RCS_MUTANT("T1");
+  if (!is_next || !ended.full_sessions.empty()) {
     ended.fate = TransactionFate::ignored;
   } else if (!op.command.session) {
     RCS_TRY(write_tables(*service, op));
@@ -48,7 +50,7 @@ Status Applier::on(const Transaction& op, uint64_t* outcome) {
       ended.fate = TransactionFate::accepted;
     else if (out_->replies.size() == replies)
       ended.fate = TransactionFate::ignored;
-    else if (op.writes.empty())
+    else if (op.writes.empty() || RCS_MUTANT("T1-rejected"))
       tables.set_head(op.number);
     else
       ended.fate = TransactionFate::rejected;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/mutant.hpp"
 #include "rsm/hash.hpp"
 #include "tables/growth_meter.hpp"
 #include "tables/schema.hpp"
@@ -89,7 +90,7 @@ void Evaluator::submit(Request request) {
 }
 
 void Evaluator::session_ended(SessionNum session) {
-  if (waiting_.size(session.value) > 0) waiting_.take_flow(session.value);
+  if (waiting_.size(session.value) > 0 && !RCS_MUTANT("T9")) waiting_.take_flow(session.value);
   refused_up_to_.erase(session);
   full_sessions_.erase(session);
 }
@@ -120,7 +121,8 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
   RCS_CHECK(stage_ == BatchStage::running && done.results.size() <= batch_.size() &&
             done.culprit.value_or(0) < batch_.size());
   if (done.loss != BatchResult::Loss::none) return worker_lost(done, now);
-  waiting_.charge(std::span(batch_).first(done.results.size()), now - running_since_);
+  if (!RCS_MUTANT("T8"))
+    waiting_.charge(std::span(batch_).first(done.results.size()), now - running_since_);
   if (phase_ == Phase::broken) return end_batch(0);
   effects_.proposals.reserve(effects_.proposals.size() + done.results.size());
   size_t count = 0;
@@ -155,6 +157,7 @@ void Evaluator::worker_lost(const BatchResult& lost, Mono now) {
   end_batch(0);
   if (phase_ == Phase::broken) return;
   if (!has_run) fail_waiting(lost.reason);
+  if (RCS_MUTANT("T1-overlay")) return;
   phase_ = Phase::draining;
 }
 
@@ -209,7 +212,7 @@ std::optional<Request> Evaluator::transaction_ended(const rsm::TransactionEnded&
     ++window_;
   } else {
     phase_ = Phase::broken;
-    window_ = 1;
+    if (!RCS_MUTANT("T11-keys")) window_ = 1;
   }
   Item& item = proposed_.front();
   if (!ended.full_sessions.empty()) {
@@ -230,7 +233,7 @@ void Evaluator::note_answer(const Item& item, const rsm::TransactionEnded& ended
   if (item.flow == kTimerFlow) tasks_.timer_done();
   if (item.flow == kHookFlow) tasks_.hook_done();
   const RequestId id = item.request.command.id;
-  if (ended.will_be_resent && sessions_.is_open(item.session())) {
+  if (ended.will_be_resent && !RCS_MUTANT("T11-replies") && sessions_.is_open(item.session())) {
     RequestId& last = refused_up_to_[item.session()];
     last = std::max(last, id);
   } else if (const auto last = refused_up_to_.find(item.session());
@@ -321,8 +324,8 @@ void Evaluator::choose_batch(const Conditions& conditions) {
     if (push_retry_ && item.flow != push_retry_->flow) return Pick::skip_flow;
     if (running_alone.contains(item.session())) return Pick::skip_flow;
     if (item.is_tool()) return proposed_.empty() ? Pick::take_alone : Pick::stop;
-    const bool must_wait =
-        item.is_task() ? !conditions.has_disk_space : tasks_.is_starting(item.session());
+    const bool must_wait = item.is_task() ? !conditions.has_disk_space
+                                          : tasks_.is_starting(item.session()) && !RCS_MUTANT("T4");
     if (must_wait || !has_worker) return Pick::skip_flow;
     return item.crashes != 0 ? Pick::take_alone : Pick::take;
   };
@@ -340,7 +343,8 @@ void Evaluator::choose_batch(const Conditions& conditions) {
 }
 
 bool Evaluator::needs_lookup(const Item& item) const {
-  return item.request.may_be_known || item.request.command.name != nullptr ||
+  return item.request.may_be_known ||
+         (item.request.command.name != nullptr && !RCS_MUTANT("T11-keys")) ||
          refused_up_to_.contains(item.session());
 }
 
@@ -366,7 +370,7 @@ void Evaluator::start_batch(const Conditions& conditions) {
   if (phase_ != Phase::open || batch_.empty()) return end_batch(0);
   if (batch_.front().is_tool()) return run_tool();
   if (!can_run_methods(conditions)) return end_batch(0);
-  if (!push_retry_)
+  if (!push_retry_ && !RCS_MUTANT("T7"))
     std::erase_if(full_sessions_, [&](const auto& each) { return conditions.now > each.second; });
 
   Batch batch{.root = tables_->root,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/mutant.hpp"
 #include "rsm/hash.hpp"
 #include "tables/transaction.hpp"
 
@@ -104,7 +105,8 @@ QueryScheduler::Effects QueryScheduler::step(const Conditions& conditions) {
   const std::shared_ptr<Code> none;
   const bool is_concurrent =
       workers_max_ > 1 && conditions.code != nullptr && conditions.code->allows_concurrent_queries;
-  if (is_concurrent && slots_.size() < workers_max_ && slots_.back().running.slow_call)
+  if (is_concurrent && slots_.size() < workers_max_ && slots_.back().running.slow_call &&
+      !RCS_MUTANT("T8-queries"))
     slots_.emplace_back();
   WorkerId worker = kFirstQueryWorker;
   for (Slot& slot : slots_) {

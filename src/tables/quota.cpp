@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/check.hpp"
+#include "base/mutant.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -60,8 +61,8 @@ bool QuotaAccount::admits(const CallResult& result) const {
 
 void QuotaAccount::proposed(const CallResult& result) {
   set_part(&reserved_bytes_, reserved_bytes_ - std::min(reserved_bytes_, result.growth_bytes));
-  set_part(&proposed_bytes_, proposed_bytes_ + result.growth_bytes);
-  proposals_.push_back(result.growth_bytes);
+  proposals_.push_back(RCS_MUTANT("T13") ? 0 : result.growth_bytes);
+  set_part(&proposed_bytes_, proposed_bytes_ + proposals_.back());
 }
 
 void QuotaAccount::oldest_proposal_ended() {

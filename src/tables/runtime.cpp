@@ -1,6 +1,7 @@
 // runtime.cpp: see runtime.hpp.
 #include "tables/runtime.hpp"
 
+#include "base/mutant.hpp"
 #include "tables/description.hpp"
 #include "tables/growth_meter.hpp"
 #include "tables/schema.hpp"
@@ -175,7 +176,7 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
                           .run(txn, service_.methods[txn.method].run);
   if (!result.has_failed && result.app_code == 0 && tables_.growth_bytes() > allowance_.room_bytes)
     result = failed_call(kOverQuotaReason);
-  if (result.has_failed || result.app_code != 0) tables_.roll_back();
+  if (result.has_failed || (result.app_code != 0 && !RCS_MUTANT("T2"))) tables_.roll_back();
   return result;
 }
 

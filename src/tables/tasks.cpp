@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.hpp"
 #include "raftcs_tables.h"
 
 namespace raftcs::tables {
@@ -147,7 +148,7 @@ std::vector<std::string> due_tasks(const store::Tree& tables, Clocks now, size_t
     const std::string prefix = due_prefix(clock);
     const int64_t now_ms = clock == RAFTCS_TIMER_AT ? now.wall_ms : now.cluster_ms;
     const auto is_due = [&](std::string_view key) {
-      return key.starts_with(prefix) && deadline_in(key) <= now_ms;
+      return key.starts_with(prefix) && (deadline_in(key) <= now_ms || RCS_MUTANT("T5"));
     };
     collect_keys(tables, prefix, count_max, is_due, &keys);
   }

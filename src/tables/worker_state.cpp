@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/check.hpp"
+#include "base/mutant.hpp"
 
 namespace raftcs::tables {
 namespace {
@@ -39,6 +40,7 @@ void WorkerState::job_done(const BatchResult& result, Mono now) {
   RCS_CHECK(phase_ == Phase::changing || phase_ == Phase::busy);
   if (result.loss == BatchResult::Loss::no_start && code_ != nullptr) {
     retry_ns_ = std::clamp(2 * retry_ns_, kStartRetryFirstNs, kStartRetryMaxNs);
+    if (RCS_MUTANT("T12")) retry_ns_ = 3600 * kNsPerSecond;
     start_failure_ = result.reason;
     enter(Phase::failed, now);
     return;

@@ -47,9 +47,30 @@ def unit(pattern):
     return ('unit_raft', pattern)
 
 
+def replay(seed, **fields):
+    """One fixed run of the simulator, as a direct test."""
+    sets = ''.join(f' --set {name}={value}' for name, value in fields.items())
+    return ('raftcs-sim', f'--seed {seed}{sets}')
+
+
+def overload(kind):
+    """A script of tests/sim/sim_table_pressure.cpp, on one node."""
+    return replay(2, nodes=1, clients=1, ops=2, takeovers=0, tables=1, hooks=1, quota_bytes=0,
+                  tiny_limits=int(kind >= 7), pressure=kind)
+
+
 CUT = 'Store.SurvivesAPowerCutAtAnyMoment'
 NOT_KILLED_IN_A_CALL = 'no process is killed there between a write and its sync'
 NOT_BEFORE_SERVING = 'a whole node asks its core for that only when it serves: after an own commit'
+
+# These bugs need a rare combination of faults, so their campaigns set it in every seed.
+WHOLE_DISKS = 'wipes=0 early_wipe=0 bit_rot=0 live_rot=0'
+FOCUS = {
+    'CM-07': f'churn=1 spares=3 walls=0 {WHOLE_DISKS}',
+    'WT-04': f'nodes=3 witness=1 slow_disks=1 pauses=1 tables=0 churn=0 {WHOLE_DISKS}',
+    'X11-space': 'nodes=1 witness=0 window=8 client_cuts=1 disk_full=1 disk_reserve=65536 '
+                 f'takeovers=0 tables=0 {WHOLE_DISKS}',
+}
 
 MUTANTS = [
     Mutant('EL-01', 'a vote is granted before it is durable', [unit('*EL_01*')], 'A'),
@@ -160,6 +181,35 @@ MUTANTS = [
     Mutant('SE-02', 'last activity is not in snapshots', [('unit_rsm', 'Snapshots.*')], ''),
     Mutant('SE-05', 'duplicates run', [('unit_rsm', 'Commands.*')], ''),
     Mutant('SE-07', 'the newest request evicts all replies', [('unit_rsm', 'Commands.*')], ''),
+    Mutant('T1', 'a transaction counts although it has read discarded writes', [overload(7)], ''),
+    Mutant('T1-rejected', 'a rejected transaction with writes advances the head',
+           [overload(7)], ''),
+    Mutant('T1-overlay', 'a new worker runs before earlier proposals are applied', [replay(2)], ''),
+    Mutant('T2', 'a refused call keeps its writes', [replay(1)], ''),
+    Mutant('T4', "a command does not wait for its session's start hook", [replay(2)], ''),
+    Mutant('T5', 'all timers fire when one is due', [replay(1)], ''),
+    Mutant('T6', "a query's time comes from its member's clock", [replay(126)], ''),
+    Mutant('T7', 'a full push window is never tried again',
+           [('unit_tables', 'Evaluator.*'), overload(9)], ''),
+    Mutant('T8', 'calls are not charged for their time', [overload(1)], ''),
+    Mutant('T8-queries', 'no further query worker starts',
+           [('unit_tables', 'QuerySchedulerTest.*'), overload(2)], ''),
+    Mutant('T8-budget', 'one service uses the admission budget of all', [overload(5)], ''),
+    Mutant('T9', 'the commands of an ended session run', [overload(6)], ''),
+    Mutant('T10', 'a waiting command counts as activity in the log', [overload(6)], ''),
+    Mutant('T11-replies', 'commands run on although the reply cache is full',
+           [('unit_tables', 'Evaluator.*'), overload(7)], ''),
+    Mutant('T11-keys', 'commands run on although the key table is full',
+           [('unit_tables', 'Evaluator.*'), overload(8)], ''),
+    Mutant('T12', 'a failed worker start is not retried for an hour', [replay(9)], ''),
+    Mutant('T13', 'proposed writes do not count against the quota',
+           [('unit_tables', 'Quota.*'), replay(1)], ''),
+    Mutant('X11-cache', 'a command overtakes one that the reply cache refused',
+           [('unit_rsm', 'RefusedRange.*'), overload(7)], ''),
+    Mutant('X11-space', 'a command overtakes one that was refused for disk space',
+           [('unit_server', 'LittleSpace.*'),
+            replay(2, nodes=1, window=8, client_cuts=1, disk_full=1, takeovers=0,
+                   disk_reserve=65536, tables=0)], ''),
 ]
 
 
@@ -212,6 +262,8 @@ class Runner:
         """The name of the test that fails, or ''."""
         for name, pattern in mutant.tests:
             command = [self.program(name), '--gtest_brief=1', f'--gtest_filter={pattern}']
+            if name == 'raftcs-sim':
+                command[1:] = pattern.split()
             if not os.path.exists(command[0]) or not self.clean(command, DIRECT_S):
                 continue
             failed, output, _ = self.run(command, mutant.ident, DIRECT_S)
@@ -241,16 +293,20 @@ class Runner:
     def simulate(self, mutant):
         """(seeds until it failed, the sentence), or None."""
         command = [self.program('raftcs-sim'), '--from', '1', '--seeds', str(self.arguments.seeds)]
+        for field in FOCUS.get(mutant.ident, '').split():
+            command += ['--set', field]
         endless = mutant.sim is ENDLESS
         failed, output, ended = self.run(command, mutant.ident, ENDLESS_S if endless else SIM_S)
         if not ended:
             return (0, 'does not end') if endless else None
         if not failed:
             return None
-        seed = re.search(r'--seed (\d+) --verbose', output)
+        seed = re.search(r'--seed (\d+).* --verbose', output)
         reason = re.search(r'FAILED.*\n\s+(.*)', output)
         if seed is None:
             return (0, 'ends early') if 'exercised too little' not in output else None
+        if mutant.ident in FOCUS and not self.clean(command + ['--seed', seed.group(1)], SIM_S):
+            return None
         return int(seed.group(1)), reason.group(1)[:70] if reason else ''
 
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.hpp"
 #include "server/sessions/service_budgets.hpp"
 
 namespace raftcs::server {
@@ -163,6 +164,8 @@ Decision Admission::command(Asker who, uint32_t open, uint64_t bytes, Mono now,
     const DurationNs wait = load.command_rate.wait(limits_.commands_per_second, now);
     if (wait > 0) d = {Verdict::rate, ms_of(wait)};
   }
+  if (RCS_MUTANT("T8-budget") && service_commands_->used() >= commands_.budget())
+    d = {Verdict::full, commands_.retry_after_ms()};
   ++command_counts_[static_cast<size_t>(d.verdict)];
   if (!d.accepted()) {
     if (d.verdict != Verdict::rate && !service) commands_.refused(cost, now);

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.hpp"
 #include "plugin/builtin_types.hpp"
 #include "server/sessions/pending_bootstrap.hpp"
 #include "wire/command_name.hpp"
@@ -145,6 +146,7 @@ void Requests::command(Connection& c, Session& s, const wire::Request& m,
   ++s.inflight;
   s.pending.add(m.id, {num, now, MethodName(method_of(m.payload.view()))});
   s.last_command = now;
+  if (RCS_MUTANT("T10")) s.last_logged = now;
   if (waits_for) {  // it may reach the log much later, so it is no sign of life there
     const bool may_be_known = !is_new || m.id <= s.highest_evaluated;
     s.highest_evaluated = std::max(s.highest_evaluated, m.id);
@@ -173,6 +175,7 @@ std::optional<bool> Requests::is_subscription(Connection& c, Session& s, const w
 void Requests::refuse_for_now(Connection& c, Session& s, const wire::RequestError& error,
                               Verdict why) {
   clients_.send(c, error);
+  if (RCS_MUTANT("X11-space") && error.status == RAFTCS_ERR_NO_SPACE) return;
   s.order.refused(error.id);
   s.refused_for = why;
 }

@@ -1,6 +1,8 @@
 // query_clock.cpp: see query_clock.hpp.
 #include "server/tables/query_clock.hpp"
 
+#include "base/mutant.hpp"
+
 namespace raftcs::server {
 namespace {
 
@@ -10,6 +12,7 @@ constexpr DurationNs kQueryTimeLagNs = 50 * kNsPerMs;
 
 // Queries are answered even if the disks are full or stalled. Their time then stands still.
 void QueryClock::step(bool is_read) {
+  if (RCS_MUTANT("T6")) return;
   const Index committed = node_.raft.commit_index();
   if (holds_round()) {
     if (committed >= awaited_ || node_.now >= held_until_ || !node_.serving())

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.hpp"
+#include "base/mutant.hpp"
 #include "rsm/hash.hpp"
 
 namespace raftcs::server {
@@ -70,12 +71,13 @@ void TableQueries::probed(const WorkerProbed& done) {
 
 // A query's time is that of the state that it reads (query_clock.hpp).
 void TableQueries::step(const std::shared_ptr<tables::Code>& code, const tables::Pinned& applied) {
+  const LogTime time = RCS_MUTANT("T6") ? node_.raft.cluster_time(node_.now) : node_.applied_time;
   tables::QueryScheduler::Effects effects =
       scheduler_.step({.now = node_.now,
                        .code = code,
                        .tables = applied,
                        .applied = node_.applied,
-                       .clocks = {.cluster_ms = node_.applied_time.ns / kNsPerMs}});
+                       .clocks = {.cluster_ms = time.ns / kNsPerMs}});
   for (tables::BatchJob& job : effects.jobs)
     add_table_job(&node_.out.tables, service_, RunTables{.job = std::move(job)});
   for (const tables::WorkerId worker : effects.probes)

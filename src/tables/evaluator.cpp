@@ -39,7 +39,7 @@ bool can_be_applied(const CallResult& result, const Limits& limits) {
 Result<Bytes> deployment_writes(const store::Tree& applied, Definition definition,
                                 const Limits& limits) {
   const std::string_view stored = applied.get(store::kSchemaKey).value_or("");
-  RCS_ASSIGN(schema, bind(stored, &definition));
+  RCS_ASSIGN(schema, bind(stored, &definition, limits.transaction_bytes));
   ByteWriter writes;
   if (schema != stored) store::append_write(&writes, store::kSchemaKey, schema);
   if (definition.has_hooks() && !applied.get(store::kHooksKey))

@@ -7,7 +7,7 @@ namespace raftcs::rsm::testing::TEST_FILE {
 void fill_reply_cache(Rig* rig, uint32_t level) {
   rig->begin(1);
   rig->apply({RaiseLevel{level}});
-  rig->one(cmd(1, 1, std::string(100, 'r')));
+  EXPECT_EQ(rig->one(cmd(1, 1, std::string(98, 'r'))).data.size(), 100u);
   EXPECT_EQ(rig->one(cmd(1, 2, "b")).kind, ReplyKind::too_many_replies);
   EXPECT_EQ(rig->one(cmd(1, 3, "c")).kind, ReplyKind::too_many_replies);
 }

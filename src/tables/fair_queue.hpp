@@ -90,7 +90,7 @@ class FairQueue {
       if (flow.items.empty()) {
         ranks_.pop_back();
       } else {
-        ranks_.back().finish_ns += flow.call_ns;
+        ranks_.back().finish_ns += charge_for(flow.call_ns);
         std::push_heap(ranks_.begin(), ranks_.end());
       }
     }
@@ -105,16 +105,18 @@ class FairQueue {
     const DurationNs each_ns = std::max((elapsed_ns - excess_ns) / std::ssize(ran), kCallMinNs);
     for (const Item& item : ran) ++list(item.flow).uncharged_calls;
     const Flow* const last = &list(ran.back().flow);
-    // This is what a flow with its fair share has got, so newcomers cannot starve a slow flow.
-    virtual_ns_ += (each_ns * std::ssize(ran) + excess_ns) / std::ssize(listed_);
+    DurationNs charged_ns = 0, latest_start_ns = 0;
     for (Flow* flow : listed_) {
       const int64_t calls = std::exchange(flow->uncharged_calls, 0);
       if (calls == 0) continue;
       const DurationNs cost_ns = calls * each_ns + (flow == last ? excess_ns : 0);
-      virtual_ns_ = std::max(virtual_ns_, flow->start_ns);
-      flow->start_ns += cost_ns;
+      latest_start_ns = std::max(latest_start_ns, flow->start_ns);
+      flow->start_ns += charge_for(cost_ns);
+      charged_ns += charge_for(cost_ns);
       flow->call_ns = std::max(cost_ns / calls, flow->call_ns / 2);
     }
+    // It advances at least by one flow's share, so newcomers cannot starve a slow flow.
+    virtual_ns_ = std::max(virtual_ns_ + charged_ns / std::ssize(listed_), latest_start_ns);
   }
 
  private:
@@ -135,6 +137,12 @@ class FairQueue {
       return std::tie(finish_ns, place) > std::tie(other.finish_ns, other.place);
     }
   };
+
+  // A flow waits until every other has had as much time. Among many flows, one slow call would then
+  // block its flow for minutes, so that wait is cut to twice the call's time, or to a second.
+  DurationNs charge_for(DurationNs cost_ns) const {
+    return std::min(cost_ns, std::max(2 * cost_ns, kNsPerSecond) / std::ssize(listed_));
+  }
 
   Flow& list(FlowId id) {
     Flow& flow = flows_[id];
@@ -165,7 +173,8 @@ class FairQueue {
     if (flows_.size() >= sweep_at_) forget_idle_flows();
     ranks_.clear();
     for (const Flow* flow : listed_)
-      ranks_.push_back({.finish_ns = flow->start_ns + flow->call_ns, .place = ranks_.size()});
+      ranks_.push_back(
+          {.finish_ns = flow->start_ns + charge_for(flow->call_ns), .place = ranks_.size()});
     std::make_heap(ranks_.begin(), ranks_.end());
   }
 

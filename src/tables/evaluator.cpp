@@ -127,7 +127,7 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
   effects_.proposals.reserve(effects_.proposals.size() + done.results.size());
   size_t count = 0;
   for (CallResult& result : done.results) {
-    if (const std::string_view refusal = refusal_of(result); !refusal.empty()) {
+    if (const std::string_view refusal = refusal_of(batch_[count], result); !refusal.empty()) {
       batch_[count].failure = Bytes::copy(refusal);
       phase_ = Phase::draining;
       break;
@@ -138,10 +138,14 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
 }
 
 // Why the result must not be proposed, or nothing.
-std::string_view Evaluator::refusal_of(const CallResult& result) const {
+std::string_view Evaluator::refusal_of(const Item& item, const CallResult& result) const {
   // The reason for a failure is short, whatever the limit.
   if (!can_be_applied(result, result.has_failed ? Limits() : limits_)) return kUnappliableText;
-  if (!quota_.admits(result)) return kOverQuotaReason;
+  // As in Runtime::invoke(), the quota must not move a start hook after its session's commands.
+  const bool is_start_hook =
+      item.flow == kHookFlow &&
+      hook_of({item.request.command.payload.view(), {}}).kind == store::TaskKind::session_start;
+  if (!is_start_hook && !quota_.admits(result)) return kOverQuotaReason;
   return {};
 }
 
@@ -406,7 +410,7 @@ void Evaluator::run_tool() {
   if (item.runs())
     result = run_tool_command(tables_->tree(), item.request.command.payload.view(), limits_);
   result.growth_bytes = growth_bytes_of(result.writes, tables_->tree());
-  if (const std::string_view refusal = refusal_of(result); !refusal.empty())
+  if (const std::string_view refusal = refusal_of(item, result); !refusal.empty())
     result = failed_call("the import failed: " + std::string(refusal));
   waiting_.charge(batch_, kBatchSliceNs);
   propose(std::move(item), std::move(result));

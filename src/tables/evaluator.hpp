@@ -109,7 +109,7 @@ class Evaluator {
 
   void check_invariants() const;
   void worker_lost(const BatchResult& lost, Mono now);
-  std::string_view refusal_of(const CallResult& result) const;
+  std::string_view refusal_of(const Item& item, const CallResult& result) const;
   void end_batch(size_t proposed);
   void put_back(Item&& item);
   void propose(Item&& item, CallResult&& result);

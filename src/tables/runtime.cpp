@@ -174,8 +174,10 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.argument_array = {argument_array_.data(), argument_array_.size()};
   CallResult result = Transaction(definition_, method, batch, tables_, buffers_, deadline_)
                           .run(txn, service_.methods[txn.method].run);
-  if (!result.has_failed && result.app_code == 0 && tables_.growth_bytes() > allowance_.room_bytes)
-    result = failed_call(kOverQuotaReason);
+  // The retry of a refused start hook would overwrite what its session has written meanwhile.
+  const bool fits =
+      tables_.growth_bytes() <= allowance_.room_bytes || method.kind == Method::Kind::session_start;
+  if (!result.has_failed && result.app_code == 0 && !fits) result = failed_call(kOverQuotaReason);
   if (result.has_failed || (result.app_code != 0 && !RCS_MUTANT("T2"))) tables_.roll_back();
   return result;
 }

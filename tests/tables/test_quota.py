@@ -47,7 +47,11 @@ ADDITION = '''
         visits = raftcs.Table(int, bytes)
 
         def on_session_start(self, ctx):
-            self.visits[ctx.session] = bytes(1000)
+            self.visits[ctx.session] = bytes(100)
+
+        @raftcs.command
+        def has_started(self, ctx: raftcs.Context) -> bool:
+            return ctx.session in self.visits
 '''
 
 
@@ -135,7 +139,8 @@ class Enforcement(unittest.TestCase):
             cluster.deploy('heap', SOURCE + ADDITION)
             support.wait_until(lambda: 'visits' in cluster.must('table', 'list', 'heap').stdout,
                                'the deployment')
-            cluster.must('invoke', 'heap', 'delete', 1)  # although its start hook is refused
+            self.assertTrue(cluster.connect().service('heap').has_started())
+            cluster.must('invoke', 'heap', 'delete', 1)
             self.assertEqual(heap.keys(), [2])
 
             cluster.quota('100KiB')

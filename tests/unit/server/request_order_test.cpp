@@ -29,7 +29,7 @@ struct Line {
     if (wire.empty()) return;
     const uint64_t id = wire.front();
     wire.pop_front();
-    if (order.lets(RequestId(id)) && prng.chance(0.7)) {
+    if (order.lets(RequestId(id), RequestId(1)) && prng.chance(0.7)) {
       order.accepted(RequestId(id));
       done.push_back(id);
     } else {
@@ -72,10 +72,10 @@ TEST(RequestOrder, X11_NoCommandOvertakesARejectedOne) {
 TEST(RequestOrder, TracksABoundedNumberOfRejectedIds) {  // kRefusedMax
   RequestOrder order;
   for (uint64_t id = 1; id <= kRefusedMax; ++id) order.refused(RequestId(id));
-  EXPECT_FALSE(order.lets(RequestId(kRefusedMax + 1)));
+  EXPECT_FALSE(order.lets(RequestId(kRefusedMax + 1), RequestId(1)));
   order.refused(RequestId(kRefusedMax + 1));
-  EXPECT_TRUE(order.lets(RequestId(2)));
-  EXPECT_FALSE(order.lets(RequestId(kRefusedMax + 2)));
+  EXPECT_TRUE(order.lets(RequestId(2), RequestId(1)));
+  EXPECT_FALSE(order.lets(RequestId(kRefusedMax + 2), RequestId(1)));
 }
 
 }  // namespace raftcs::server::TEST_FILE

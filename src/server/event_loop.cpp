@@ -156,6 +156,7 @@ void RealServer::run_core() {
   std::unique_lock lock(turn_mutex_);
   // A local client handles a small frame itself. Under load, the core works in parallel with it.
   sockets_->local().set_on_frame(
+      // NOLINTNEXTLINE(bugprone-exception-escape): std::visit throws only for a valueless job.
       [this](size_t bytes) noexcept { hand_over(bytes > kLocalTurnBytesMax); });
   sockets_->wake();  // for frames that came earlier
   std::vector<net::ServerInput> inputs;

@@ -66,9 +66,9 @@ uint64_t TableOracle::data_bytes() {
 void TableOracle::note_writes(Service& service, const rsm::Transaction& op) {
   const std::string hooks = store::key_in(store::Space::hooks);
   store::for_each_write(op.writes, [&](std::string_view key, std::optional<std::string_view> row) {
+    const uint64_t bytes = row ? key.size() + row->size() + store::kRowOverheadBytes : 0;
     if (key >= store::key_in(store::Space::first_table))
-      service.row_bytes[std::string(key)] =
-          row ? key.size() + row->size() + store::kRowOverheadBytes : 0;
+      service.row_bytes[std::string(key)] = bytes;
     if (key == store::kHooksKey) service.has_hooks = true;
     if (!key.starts_with(hooks)) return true;
     const SessionNum session(store::number_in(key.substr(hooks.size() + 8, 8)));

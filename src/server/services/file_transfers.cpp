@@ -308,9 +308,13 @@ void FileTransfers::take(const wire::PeerEnvelope& e, wire::PeerFiles&& f, Mono 
     if (wanted->again_at != Mono::never()) answered(f.service, *wanted, std::move(f), now);
     return;
   }
-  // A full part has arrived after its timeout: the link is slow, not down.
-  if (f.data.size() < std::min(kSmallestPartBytes, part_bytes())) return;
-  in_flight_bytes_ = kSmallestPartBytes;
+  // A full part has arrived after its timeout: the link is slow, not down. A snapshot's files have
+  // only one source, so any late answer counts for them: that member's disk may be slow.
+  const bool is_full = f.data.size() >= std::min(kSmallestPartBytes, part_bytes());
+  const bool is_for_install = found->second.is_exact && found->second.from == e.from;
+  if (!is_full && !is_for_install) return;
+  if (is_full) in_flight_bytes_ = kSmallestPartBytes;
+  if (is_for_install) install_->unanswered = 0;
   found->second.timeout_ns = std::min(2 * found->second.timeout_ns, kSlowestAnswerNs);
 }
 

@@ -27,10 +27,12 @@ void UnreachableMembers::began(Mono now) {
 
 // A leader that steps down for lack of a quorum has not logged the missing members yet.
 void UnreachableMembers::lost(Mono now) {
-  if (node_.can_take_part() && !node_.stopping && voters_to_spare(now) < 0) {
+  // Raft counts from a member's last acknowledgement, and other frames may have followed that.
+  const Mono as_of = node_.view.leader ? now : now + node_.options.election_timeout_ns / 2;
+  if (node_.can_take_part() && !node_.stopping && voters_to_spare(as_of) < 0) {
     std::string missing;
     for (const raft::Member& m : node_.raft.membership().members)
-      if (silent_ns(m.id, now) > 0) missing += (missing.empty() ? "" : ", ") + to_string(m.id);
+      if (silent_ns(m.id, as_of) > 0) missing += (missing.empty() ? "" : ", ") + to_string(m.id);
     node_.log_line(
         RAFTCS_LOG_WARNING,
         "this node stepped down as leader: it cannot reach a majority. Missing: " + missing);

@@ -9,6 +9,7 @@
 #include "server/monitor/page.hpp"
 #include "server/monitor/prometheus.hpp"
 #include "support/node_harness.hpp"
+#include "wire/reads_codec.hpp"
 
 namespace raftcs::test::TEST_FILE {
 namespace {
@@ -167,6 +168,24 @@ TEST(UnreachableMembers, TheLeaderLogsWhenAMemberIsLostAndReturns) {
   for (uint64_t id : {other, third}) cluster.isolate(id);
   cluster.run(3 * kNsPerSecond);
   EXPECT_TRUE(says(cluster, leader, "it cannot reach a majority. Missing: "));
+}
+
+TEST(UnreachableMembers, TheLossOfTheMajorityIsLoggedIfTheLastFrameWasNoAcknowledgement) {
+  for (DurationNs phase_ns = 0; phase_ns < 500 * kMs; phase_ns += 50 * kMs) {
+    NodeHarness cluster(2);
+    const uint64_t leader = cluster.wait_for_leader(), other = 3 - leader;
+    const auto sender = nlohmann::json::parse(cluster.admin(other, "status").json);
+    wire::PeerEnvelope envelope{{}, NodeId(other), NodeId(leader), {}};
+    ASSERT_TRUE(Uuid::parse(sender["cluster"].get<std::string>(), &envelope.cluster));
+    ASSERT_TRUE(Uuid::parse(sender["incarnation"].get<std::string>(), &envelope.incarnation));
+    cluster.run(kNsPerSecond + phase_ns);
+    cluster.isolate(other);
+    cluster.run(100 * kMs);
+    cluster.node(leader).peer_frame(wire::encode_peer_read(envelope, {false, 1, {}}),
+                                    cluster.now());
+    cluster.run(3 * kNsPerSecond);
+    EXPECT_TRUE(says(cluster, leader, "a majority. Missing: " + std::to_string(other))) << phase_ns;
+  }
 }
 
 // A long-serving leader remembers the last contact with a member, however long ago it was.

@@ -18,6 +18,9 @@ constexpr DurationNs kClaimNs = 30 * kNsPerSecond;
 // 0047).
 constexpr DurationNs kFounderNs = 2'300 * kNsPerMs;
 constexpr DurationNs kSilentServerNs = 3'500 * kNsPerMs;  // an attempt, and the pause behind it
+// Clients of a table service wait 30 s for an initial member that has never started. The leader
+// notices the end within 3 s. Both are on the slowest of clocks.
+constexpr DurationNs kLateMemberNs = 37 * kNsPerSecond;
 constexpr uint64_t kSmallAppendBytes = 1024;
 
 }  // namespace
@@ -87,8 +90,15 @@ DurationNs Cluster::end_bound() const {
   const DurationNs sending = slow ? 3 * chunks * 120 * p_.disk_mean_ns : 0;
   // Behind a wall a client waits for each server in turn, and only one of them answers.
   const DurationNs searching = p_.walls ? (p_.nodes - 1) * kSilentServerNs : 0;
+  const bool is_bootstrapping =
+      p_.tables > 0 && std::ranges::any_of(model_.live_sessions(), [](const rsm::SessionInfo& s) {
+        return s.id == rsm::bootstrap_session_id();
+      });
+  const bool lacks_member = std::ranges::any_of(
+      nodes_, [](const auto& n) { return n->wiped || n->frozen != Frozen::no; });
+  const DurationNs late_member = is_bootstrapping && lacks_member ? kLateMemberNs : 0;
   return 15 * kNsPerSecond + 15 * election_max() + claims + sending + searching + catching_up_ns_ +
-         300 * (p_.delay_mean_ns + p_.disk_mean_ns) + replica_recovery();
+         300 * (p_.delay_mean_ns + p_.disk_mean_ns) + replica_recovery() + late_member;
 }
 
 // L1, at every event.

@@ -140,7 +140,7 @@ std::optional<uint64_t> address_space_for(std::string_view memfd_name) {
     const std::vector<std::string_view> fields = split_at(line, ' ');
     if (fields.size() < 3) continue;
     const uint64_t offset = leading_number(fields[2], 16).value_or(0);
-    if (offset != 0 && line.find(path) != std::string_view::npos) continue;
+    if (offset != 0 && !memfd_name.empty() && line.find(path) != std::string_view::npos) continue;
     const uint64_t begin = leading_number(line, 16).value_or(0);
     const uint64_t end = leading_number(line.substr(line.find('-') + 1), 16).value_or(begin);
     left -= std::min(left, end - begin);
@@ -176,6 +176,8 @@ std::optional<uint64_t> cgroup_memory_limit_bytes(const std::string& root) {
   }
   return lowest;
 }
+
+std::optional<uint64_t> free_address_space_bytes() { return address_space_for({}); }
 
 std::optional<uint64_t> memory_limit_bytes(std::string_view memfd_name) {
   const std::optional<uint64_t> cgroup = cgroup_memory_limit_bytes();

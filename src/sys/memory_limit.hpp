@@ -14,6 +14,9 @@ constexpr uint64_t kNoMemoryLimit = UINT64_MAX;
 // prepended to every path. Returns nullopt if the process lacks the resources to read a file.
 std::optional<uint64_t> cgroup_memory_limit_bytes(const std::string& root = {});
 
+// What all mappings leave of RLIMIT_AS. Returns nullopt if it cannot be determined at the moment.
+std::optional<uint64_t> free_address_space_bytes();
+
 // The limit for data in memory files with this name: the lowest of the machine's memory, the cgroup
 // limit, RLIMIT_DATA, RLIMIT_FSIZE, and what other mappings leave of RLIMIT_AS. Returns nullopt if
 // it cannot be determined at the moment.

@@ -184,6 +184,20 @@ class Size(unittest.TestCase):
             self.assertEqual(cluster.connect(3).service('heap').keys(), [7])
             support.wait_until(lambda: cluster.status(3).get('health') == 'ok', 'good health')
 
+    def test_a_service_that_a_member_cannot_map_is_not_created(self):
+        with QuotaCluster(3, limits={3: f'--as={900 * MIB}'}) as cluster:
+            cluster.found((1, 2, 3))
+            client = cluster.connect(3)
+            for number in range(15):
+                made = cluster.cli('service', 'create', f'more{number}', 'org.test.heap')
+                if made.returncode != 0:
+                    break
+                client.service(f'more{number}').put(number, 1)
+                self.assertEqual(client.service(f'more{number}').keys(), [number])
+            self.assertGreater(number, 0)
+            self.assertRegex(made.stderr, 'member 3 has .*ulimit -v')
+            support.wait_until(lambda: cluster.status(3).get('health') == 'ok', 'good health')
+
     def test_it_follows_the_smallest_member(self):
         limits = {1: f'--fsize={400 * MIB}', 3: f'--fsize={100 * MIB}', 4: f'--fsize={300 * MIB}'}
         with QuotaCluster(4, limits=limits) as cluster:

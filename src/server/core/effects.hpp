@@ -55,6 +55,8 @@ struct NodeEnvironment {
   std::function<rsm::ServiceCapabilities(const std::string& type)> capabilities_of;
   // The memory that this node may use; nullopt if that is unknown at the moment. May be empty.
   std::function<std::optional<uint64_t>()> memory_limit_bytes;
+  // What this node may still map under `ulimit -v`; nullopt if that is unknown. May be empty.
+  std::function<std::optional<uint64_t>()> free_address_space_bytes;
 };
 
 struct NodeEffects {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "raft/membership.hpp"
+#include "server/services/address_space.hpp"
 #include "wire/reads_codec.hpp"
 
 namespace raftcs::server {
@@ -114,6 +115,9 @@ void Offers::take(const wire::PeerEnvelope& e, wire::PeerOffers&& o) {
 }
 
 void Offers::found(OffersFound&& found, Mono now) {
+  for (wire::TypeOffer& offer : found.types)
+    if (offer.type == kAddressSpaceOffer && node_.environment.free_address_space_bytes)
+      offer.max = address_space_version(node_.environment.free_address_space_bytes());
   if (const auto asker = askers_.extract(found.token)) {
     for (wire::TypeOffer& type : found.types) {
       const std::optional<std::string> version = plugin_of ? plugin_of(type.type) : std::string();

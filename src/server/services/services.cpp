@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "server/core/admin_json.hpp"
+#include "server/services/address_space.hpp"
 #include "server/services/levels.hpp"
 
 namespace raftcs::server {
@@ -119,12 +120,13 @@ void Services::try_first() {
     types.push_back(type);
     initial().first_services.insert(name);
   }
-  types.emplace_back(rsm::kLevelType);
+  types.insert(types.end(), {kAddressSpaceOffer, rsm::kLevelType});
   offers_.ask(std::move(types), kFirstPatienceNs, Offers::Absent::wait,
               [this, wanted](const OffersByType& offers, Mono) {
                 if (!node_.serving() || node_.services_made != 0)
                   return initial().first_services.clear();  // they exist, or leadership was lost
                 const MemberOffers& members = offers.at(rsm::kLevelType);
+                address_space_ = offers.at(kAddressSpaceOffer);
                 uint32_t level = first_level_ = raise_level(members);
                 if (has_silent(members)) {
                   unfinished_.emplace();
@@ -191,6 +193,22 @@ Status Services::check_descriptors(const rsm::CreateService& op) const {
               ". Raise the limit on every member (ulimit -n, LimitNOFILE), or drop a service"};
 }
 
+// A service that is not created yet is missing from the members' reports.
+Status Services::check_mappable(const rsm::CreateService& op, const ServicesTried& done) const {
+  if (!op.tables) return Status::ok();
+  uint64_t existing = 0;
+  uint64_t added = 0;
+  for (const auto& [name, service] : node_.services)
+    if (service.tables) ++existing;
+  for (const auto& [other, status] : done.tried)
+    if (other.tables && &other <= &op) ++added;
+  (void)creations_.has([&added](const Creation& c) {
+    if (c.stage == Stage::proposed) ++added;
+    return false;
+  });
+  return check_address_space(address_space_, op.name, existing, added);
+}
+
 void Services::keep_named(std::map<std::string, std::string>* wanted) const {
   const std::vector<std::string>& names = node_.options.first_services;
   if (names.empty()) return;
@@ -238,6 +256,7 @@ void Services::create(const AdminOrigin& origin, const std::string& name, const 
   if (token == 0 || node_.is_creating_services()) return;
   creations_.find(token)->stage = Stage::tried;
   std::vector<std::string> types{type};
+  if (type != kAddressSpaceOffer) types.emplace_back(kAddressSpaceOffer);
   if (is_new_cluster()) types.emplace_back(rsm::kLevelType);
   offers_.ask(std::move(types), kCreatePatienceNs, Offers::Absent::skip_soon,
               [this, token](const OffersByType& offers, Mono) {
@@ -259,6 +278,7 @@ Result<rsm::CreateService> Services::plan(Creation* creation, const OffersByType
   RCS_ASSIGN(version, version_for(name, type, offers.at(type)));
   creation->not_asked = who_was_not_asked(offers.at(type));
   creation->level = node_.cluster_level;
+  address_space_ = offers.at(kAddressSpaceOffer);
   if (is_new_cluster() && offers.contains(rsm::kLevelType)) {
     const MemberOffers& members = offers.at(rsm::kLevelType);
     creation->level = raise_level(members);
@@ -305,6 +325,7 @@ void Services::tried_first(ServicesTried& done) {
         continue;
       }
     }
+    if (status.is_ok()) status = check_mappable(op, done);
     if (!status.is_ok()) {
       not_made(op.name, status);
     } else if (op.apart && !done.in_own_process) {
@@ -367,7 +388,7 @@ void Services::let_clients_wait(bool wait) {
 void Services::await_late_members() {
   late_.is_asking = true;
   std::vector<std::string> types(pending_->types.begin(), pending_->types.end());
-  types.emplace_back(rsm::kLevelType);
+  types.insert(types.end(), {kAddressSpaceOffer, rsm::kLevelType});
   offers_.ask(std::move(types), kFirstPatienceNs, Offers::Absent::wait,
               [this, attempt = late_.attempt](const OffersByType& offers, Mono) {
                 if (attempt == late_.attempt && pending_) late_members_reported(offers);
@@ -383,6 +404,7 @@ void Services::late_members_reported(const OffersByType& offers) {
     return;
   }
   first_level_ = raise_level(members);
+  address_space_ = offers.at(kAddressSpaceOffer);
   ApplyTryServices job{kLateServices, {}};
   for (const std::string& type : pending_->types) {
     const std::string name = name_for(type);
@@ -412,6 +434,8 @@ void Services::tried_late(const ServicesTried& done) {
       not_made(op.name, status);
     } else if (first_level_ < level_needed(op)) {
       not_made(op.name, check_level(node_, level_needed(op)));
+    } else if (const Status mappable = check_mappable(op, done); !mappable.is_ok()) {
+      not_made(op.name, mappable);
     } else if (op.apart && !done.in_own_process) {
       node_.out.apart.push_back({ServiceNum(), ApplyTryServices{kLateServices, {op}, true}});
       continue;
@@ -437,6 +461,7 @@ void Services::tried(ServicesTried&& done) {
   if (status.is_ok() && creation->level < level_needed(op))
     status = check_level(node_, level_needed(op));
   if (status.is_ok() && (op.apart || op.tables)) status = check_descriptors(op);
+  if (status.is_ok()) status = check_mappable(op, done);
   if (status.is_ok() && op.apart && !done.in_own_process)
     return node_.out.apart.push_back({ServiceNum(), ApplyTryServices{done.token, {op}, true}});
   const auto is_proposed = [&name = op.name](const Creation& c) {

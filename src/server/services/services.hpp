@@ -53,6 +53,7 @@ class Services {
                                  uint32_t level) const;
   bool runs_apart(const std::string& type, uint32_t level) const;
   Status check_descriptors(const rsm::CreateService& op) const;
+  Status check_mappable(const rsm::CreateService& op, const ServicesTried& done) const;
   void keep_named(std::map<std::string, std::string>* wanted) const;
   Result<uint32_t> version_for(const std::string& name, const std::string& type,
                                const MemberOffers& offers);
@@ -85,8 +86,9 @@ class Services {
   WaitingCalls<Creation> creations_;
   std::vector<rsm::CreateService> held_;  // initial services that wait for the decoupled ones
   Mono held_until_;
-  WaitingCalls<> lists_;      // of plugins
-  uint32_t first_level_ = 1;  // the feature level at which the initial services are created
+  MemberOffers address_space_;  // as the members reported it for the latest creation
+  WaitingCalls<> lists_;        // of plugins
+  uint32_t first_level_ = 1;    // the feature level at which the initial services are created
   // Set if an initial member had not started by then: the types to record with `held_`.
   std::optional<std::set<std::string>> unfinished_;
   std::optional<PendingBootstrap> pending_;  // as applied

@@ -373,6 +373,11 @@ Transaction get_transaction(ByteReader* in, bool* ok) {
     op.reply = in->blob();
     if (in->remaining() != 0) op.command.name = get_name(in);
   }
+  // Release 0.5 could commit a schema that no member can store, and halted there. Without a number
+  // it is ignored, so such a cluster resumes after an upgrade.
+  if (!op.command.session && op.writes.size() > store::kValueBytesMax &&
+      !store::are_valid_writes(op.writes))
+    return {op.service};
   *ok = *ok && op.result <= Transaction::Result::not_run && op.app_code >= 0 &&
         store::are_valid_writes(op.writes);
   return op;

@@ -26,6 +26,11 @@ class Tree {
   bool for_each(const Visit& visit) const {
     return root_ == 0 || walk(page(root_), visit);
   }
+  // The same for the keys that are not less than `key`.
+  template <class Visit>
+  bool for_each_from(std::string_view key, const Visit& visit) const {
+    return root_ == 0 || walk_from(page(root_), key, visit);
+  }
 
  private:
   const Page& page(Offset offset) const {
@@ -36,8 +41,14 @@ class Tree {
   std::optional<Row> last_before(const Page& from, std::string_view key) const;
 
   template <class Visit>
-  bool walk(const Page& from, const Visit& visit) const {
-    for (size_t i = 0; i < from.count; ++i)
+  bool walk_from(const Page& from, std::string_view key, const Visit& visit) const {
+    if (from.height == 0) return walk(from, visit, from.lower_bound(key));
+    const size_t i = from.route(key);
+    return walk_from(page(from.cell(i).child()), key, visit) && walk(from, visit, i + 1);
+  }
+  template <class Visit>
+  bool walk(const Page& from, const Visit& visit, size_t first = 0) const {
+    for (size_t i = first; i < from.count; ++i)
       if (!(from.height == 0 ? visit(row(from, i)) : walk(page(from.cell(i).child()), visit)))
         return false;
     return true;

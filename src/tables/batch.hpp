@@ -63,6 +63,8 @@ struct Limits {
   uint64_t transaction_bytes = 16 << 20;  // writes, pushes and the reply
   uint64_t row_bytes = 8 << 20;
   uint64_t timers = 10'000'000;
+  // Session hooks that may wait or fail while the tables exceed their quota. Not sent to workers.
+  uint64_t pending_hooks = 200'000;
 };
 
 struct Batch {

@@ -21,6 +21,8 @@ constexpr size_t kWindowFirst = 16;
 constexpr DurationNs kFullForNs = 250 * kNsPerMs;  // then a push to the session is tried again
 // Cluster time can stand still, and the time of day can jump.
 constexpr int64_t kTimerWaitMaxMs = 1000;
+// A search for excess hooks reads all that are kept, so it waits until many sessions have ended.
+constexpr uint64_t kHooksSearchedPerEnd = 64;
 
 constexpr const char* kUnappliableText = "its writes exceed what members can store";
 
@@ -93,6 +95,8 @@ void Evaluator::session_ended(SessionNum session) {
   if (waiting_.size(session.value) > 0 && !RCS_MUTANT("T9")) waiting_.take_flow(session.value);
   refused_up_to_.erase(session);
   full_sessions_.erase(session);
+  failed_starts_.erase(session);
+  if (quota_.is_beyond_headroom()) ++ends_beyond_quota_;
 }
 
 // The last answers are those for the batch's commands.
@@ -141,12 +145,8 @@ void Evaluator::batch_done(BatchResult&& done, Mono now) {
 std::string_view Evaluator::refusal_of(const Item& item, const CallResult& result) const {
   // The reason for a failure is short, whatever the limit.
   if (!can_be_applied(result, result.has_failed ? Limits() : limits_)) return kUnappliableText;
-  // As in Runtime::invoke(), the quota must not move a start hook after its session's commands.
-  const bool is_start_hook =
-      item.flow == kHookFlow &&
-      hook_of({item.request.command.payload.view(), {}}).kind == store::TaskKind::session_start;
-  if (!is_start_hook && !quota_.admits(result)) return kOverQuotaReason;
-  return {};
+  const bool fits = item.is_start_hook() ? quota_.admits_start_hook(result) : quota_.admits(result);
+  return fits ? std::string_view() : kOverQuotaReason;
 }
 
 void Evaluator::worker_lost(const BatchResult& lost, Mono now) {
@@ -174,7 +174,7 @@ void Evaluator::end_batch(size_t proposed) {
 }
 
 void Evaluator::put_back(Item&& item) {
-  if (item.flow == kSchemaFlow) return;  // reopen() proposes it again
+  if (item.flow == kNodeFlow) return;  // reopen() proposes it again
   if (!item.is_task() && !sessions_.is_open(item.session())) return;
   item.result = rsm::Transaction::Result::replied;
   waiting_.put_back(std::move(item));
@@ -260,18 +260,20 @@ std::vector<Request> Evaluator::take_unanswered() {
 Evaluator::Effects Evaluator::step(const Conditions& conditions) {
   next_ = Mono::never();
   if (stage_ == BatchStage::ready) start_batch(conditions);
-  if (phase_ != Phase::open && undecided_ == 0 && batch_.empty()) reopen(conditions.now);
+  if (phase_ == Phase::open && batch_.empty() && needs_upkeep(conditions)) phase_ = Phase::draining;
+  if (phase_ != Phase::open && undecided_ == 0 && batch_.empty()) reopen(conditions);
   if (code_ != nullptr) queue_tasks(conditions);
   if (phase_ == Phase::open && batch_.empty() && waiting_.size() > 0) {
     if (code_ == nullptr && !why_no_code_.empty()) fail_waiting(why_no_code_);
     choose_batch(conditions);
+    if (batch_.empty() && needs_upkeep(conditions)) next_ = conditions.now;
   }
   check_invariants();
   return std::exchange(effects_, {});
 }
 
 // The code's additions to the schema are applied before any of its methods runs.
-void Evaluator::reopen(Mono now) {
+void Evaluator::reopen(const Conditions& conditions) {
   for (; !proposed_.empty(); proposed_.pop_back()) put_back(std::move(proposed_.back()));
   proposed_bytes_ = 0;
   next_number_ = tables_->head + 1;
@@ -279,14 +281,50 @@ void Evaluator::reopen(Mono now) {
   // The first retry may have waited for a slow batch. Later ones keep the list, so that they end.
   if (push_retry_ && push_retry_->attempts == 1)
     std::erase_if(full_sessions_, [&](const auto& each) {
-      return now > each.second && !sessions_.has_unacknowledged_pushes(each.first);
+      return conditions.now > each.second && !sessions_.has_unacknowledged_pushes(each.first);
     });
-  if (code_ == nullptr) return;
-  const Result<Bytes> writes = deployment_writes(tables_->tree(), code_->definition, limits_);
-  RCS_CHECK(writes.is_ok());  // the node chooses only code that fits
-  if (!writes || writes->empty()) return;
-  propose({.flow = kSchemaFlow}, {.writes = *writes});
+  Bytes writes;
+  if (code_ != nullptr) {
+    const Result<Bytes> schema = deployment_writes(tables_->tree(), code_->definition, limits_);
+    RCS_CHECK(schema.is_ok());  // the node chooses only code that fits
+    if (schema) writes = *schema;
+  }
+  if (writes.empty() && needs_upkeep(conditions)) writes = upkeep_writes();
+  if (writes.empty()) return;
+  propose({.flow = kNodeFlow}, {.writes = std::move(writes)});
   phase_ = Phase::draining;
+}
+
+bool Evaluator::needs_upkeep(const Conditions& conditions) const {
+  return conditions.has_disk_space &&
+         (!failed_starts_.empty() ||
+          ends_beyond_quota_ * kHooksSearchedPerEnd > limits_.pending_hooks);
+}
+
+Bytes Evaluator::upkeep_writes() {
+  const store::Tree applied = tables_->tree();
+  const uint64_t bytes_max = std::min<uint64_t>(limits_.transaction_bytes / 2, kBatchBytesMax);
+  Overlay rows;
+  rows.rebase(applied, 0);
+  for (const SessionNum session : std::exchange(failed_starts_, {}))
+    if (rows.written_bytes() < bytes_max) abandon_start_hook(&rows, session);
+  if (ends_beyond_quota_ * kHooksSearchedPerEnd > limits_.pending_hooks) {
+    if (quota_.is_beyond_headroom())
+      effects_.discarded_sessions =
+          discard_excess_hooks(applied, limits_.pending_hooks, bytes_max, &rows);
+    if (rows.written_bytes() < bytes_max) ends_beyond_quota_ = 0;
+  }
+  ByteWriter writes;
+  rows.commit(&writes);
+  return writes.take_bytes();
+}
+
+// A start hook that ran after a command of its session could overwrite that command's writes.
+bool Evaluator::waits_for_start_hook(SessionNum session) {
+  if (tasks_.is_starting(session)) return !RCS_MUTANT("T4");
+  const StartHook hook = RCS_MUTANT("T4-retry") ? StartHook::settled : tasks_.start_hook(session);
+  if (hook == StartHook::failing) failed_starts_.insert(session);
+  return hook != StartHook::settled;
 }
 
 void Evaluator::queue_tasks(const Conditions& conditions) {
@@ -328,9 +366,9 @@ void Evaluator::choose_batch(const Conditions& conditions) {
     if (push_retry_ && item.flow != push_retry_->flow) return Pick::skip_flow;
     if (running_alone.contains(item.session())) return Pick::skip_flow;
     if (item.is_tool()) return proposed_.empty() ? Pick::take_alone : Pick::stop;
-    const bool must_wait = item.is_task() ? !conditions.has_disk_space
-                                          : tasks_.is_starting(item.session()) && !RCS_MUTANT("T4");
-    if (must_wait || !has_worker) return Pick::skip_flow;
+    if (!has_worker) return Pick::skip_flow;
+    if (item.is_task() ? !conditions.has_disk_space : waits_for_start_hook(item.session()))
+      return Pick::skip_flow;
     return item.crashes != 0 ? Pick::take_alone : Pick::take;
   };
   const size_t calls_max = std::min(window_ - proposed_.size(), kBatchCallsMax);

@@ -11,6 +11,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,7 @@ class Evaluator {
     std::optional<BatchJob> batch;
     std::vector<rsm::Command> lookup;  // for rsm::forecast_runs()
     std::string failure;               // of the latest call that failed
+    uint64_t discarded_sessions = 0;   // whose hooks will not run
   };
 
   // Requires: every entry of earlier terms is applied in `tables`.
@@ -77,9 +79,9 @@ class Evaluator {
   std::vector<Request> take_unanswered();  // the service was dropped
 
  private:
-  // The flow of a command is its session's number.
-  static constexpr FlowId kSchemaFlow = UINT64_MAX, kTimerFlow = kSchemaFlow - 1,
-                          kHookFlow = kSchemaFlow - 2;
+  // The flow of a command is its session's number. The node's own writes never wait in a flow.
+  static constexpr FlowId kNodeFlow = UINT64_MAX, kTimerFlow = kNodeFlow - 1,
+                          kHookFlow = kNodeFlow - 2;
 
   enum class Phase : uint8_t {
     open,      // the worker's overlay has exactly the proposed transactions
@@ -99,6 +101,10 @@ class Evaluator {
     size_t payload_bytes() const { return request.command.payload.size(); }
     bool runs() const { return result != rsm::Transaction::Result::not_run; }
     bool is_task() const { return !session(); }
+    bool is_start_hook() const {
+      return is_task() &&
+             kind_of_task(request.command.payload.view()) == store::TaskKind::session_start;
+    }
     bool is_tool() const { return is_tool_call(request.command.payload.view()); }
   };
   // The call whose pushes did not fit. It runs next, while `full_sessions_` is still true.
@@ -115,7 +121,10 @@ class Evaluator {
   void propose(Item&& item, CallResult&& result);
   void note_answer(const Item& item, const rsm::TransactionEnded& ended);
 
-  void reopen(Mono now);
+  void reopen(const Conditions& conditions);
+  bool needs_upkeep(const Conditions& conditions) const;
+  Bytes upkeep_writes();
+  bool waits_for_start_hook(SessionNum session);
   void queue_tasks(const Conditions& conditions);
   void fail_waiting(const std::string& reason);
   void choose_batch(const Conditions& conditions);
@@ -152,6 +161,8 @@ class Evaluator {
   std::map<SessionNum, RequestId> refused_up_to_;
   std::map<SessionNum, Mono> full_sessions_;  // pushes to them are refused until then
   std::optional<PushRetry> push_retry_;
+  std::set<SessionNum> failed_starts_;  // their commands wait until their hooks are abandoned
+  uint64_t ends_beyond_quota_ = 0;      // of sessions, since excess hooks were last discarded
   Mono next_ = Mono::never();
   Effects effects_;
 };

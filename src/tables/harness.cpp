@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "tables/hook_upkeep.hpp"
 #include "tables/schema.hpp"
 #include "tables/tool_reader.hpp"
 #include "tables/transaction.hpp"
@@ -58,6 +59,7 @@ Result<CallResult> Harness::call(Call::Kind kind, Bytes payload) {
   }
   if (kind == Call::Kind::command && started_.emplace(session_, caller_).second)
     RCS_TRY(run_hook(session_, caller_, store::TaskKind::session_start));
+  if (kind == Call::Kind::command) RCS_TRY(settle_start_hook());
   return run({kind, session_, Bytes::copy(caller_), std::move(payload)});
 }
 
@@ -88,6 +90,25 @@ std::optional<rsm::Answers::Push> Harness::next_push() {
   return oldest;
 }
 
+// As on a node, a start hook never runs after a command of its session.
+Status Harness::settle_start_hook() {
+  if (start_hook_of(tables_->tree(), session_) == StartHook::settled) return Status::ok();
+  Overlay rows;
+  rows.rebase(tables_->tree(), 0);
+  abandon_start_hook(&rows, session_);
+  ByteWriter writes;
+  rows.commit(&writes);
+  return apply(writes.take_bytes());
+}
+
+Status Harness::apply(const Bytes& writes) {
+  Status stored;
+  store::for_each_write(writes, [&](std::string_view key, Overlay::Value row) {
+    return (stored = row ? tables_->put(key, *row) : tables_->erase(key)).is_ok();
+  });
+  return stored;
+}
+
 Status Harness::run_hook(SessionNum session, const std::string& caller, store::TaskKind kind) {
   const std::string key = store::hook_key(tables_->head(), session.value, kind);
   RCS_TRY(tables_->put(key, caller));
@@ -111,11 +132,7 @@ Result<CallResult> Harness::run(Call call) {
   const bool is_query = call.kind == Call::Kind::query;
   batch.calls.push_back(std::move(call));
   CallResult result = run_method(batch);
-  Status stored;
-  store::for_each_write(result.writes, [&](std::string_view key, Overlay::Value row) {
-    return (stored = row ? tables_->put(key, *row) : tables_->erase(key)).is_ok();
-  });
-  RCS_TRY(stored);
+  RCS_TRY(apply(result.writes));
   if (!is_query) tables_->set_head(batch.first_number);
   if (result.has_failed) return {RAFTCS_ERR_PLUGIN_FAILED, result.reply.str()};
   pushes_.insert(pushes_.end(), result.pushes.begin(), result.pushes.end());

@@ -17,13 +17,26 @@ int64_t data_bytes_of(std::string_view key, Overlay::Value value) {
   return static_cast<int64_t>(store::kRowOverheadBytes + key.size() + value->size());
 }
 
-// The reason of a failure is a row, and the number of attempts follows the task's place.
-int64_t failure_bytes_of(std::string_view key, Overlay::Value value) {
+// The part of a row that is stored even beyond the quota: all of a session hook, and of a timer
+// the reason for its failure and the number of attempts, which follows its place.
+int64_t exempt_bytes_of(std::string_view key, Overlay::Value value) {
   constexpr int64_t kTaskPlaceBytes = 9;
-  const auto space = static_cast<store::Space>(store::number_in(key.substr(0, store::kSpaceBytes)));
-  if (space == store::Space::failures) return data_bytes_of(key, value);
-  if (space != store::Space::tasks || !value) return 0;
-  return std::ssize(*value) - kTaskPlaceBytes;
+  if (!value) return 0;
+  const auto is_timer_at = [key](size_t at) {
+    at += store::kSpaceBytes;
+    return at < key.size() && key[at] == static_cast<char>(store::TaskKind::timer);
+  };
+  switch (static_cast<store::Space>(store::number_in(key.substr(0, store::kSpaceBytes)))) {
+    case store::Space::hooks:
+    case store::Space::failures:
+      return data_bytes_of(key, value);
+    case store::Space::tasks:
+      return is_timer_at(0) ? std::ssize(*value) - kTaskPlaceBytes : data_bytes_of(key, value);
+    case store::Space::due:
+      return is_timer_at(kTaskPlaceBytes) ? 0 : data_bytes_of(key, value);
+    default:
+      return 0;
+  }
 }
 
 }  // namespace
@@ -94,7 +107,7 @@ std::optional<store::Row> Overlay::last(std::string_view low, std::string_view h
 
 void Overlay::replace(std::string_view key, Value before, Value value) {
   net_bytes_ += data_bytes_of(key, value) - data_bytes_of(key, before);
-  net_failure_bytes_ += failure_bytes_of(key, value) - failure_bytes_of(key, before);
+  net_exempt_bytes_ += exempt_bytes_of(key, value) - exempt_bytes_of(key, before);
   if (value && key >= gap_low_ && key < gap_high_) gap_high_ = key;
   if (const Changes::Position own = running_ == changes_.end() ? 0 : changes_.newest(key);
       own >= running_) {
@@ -110,20 +123,20 @@ void Overlay::replace(std::string_view key, Value before, Value value) {
 }
 
 uint64_t Overlay::growth_bytes() const {
-  return static_cast<uint64_t>(std::max({int64_t{0}, net_bytes_, net_bytes_ - net_failure_bytes_}));
+  return static_cast<uint64_t>(std::max({int64_t{0}, net_bytes_, net_bytes_ - net_exempt_bytes_}));
 }
 
 void Overlay::commit(ByteWriter* writes) {
   for (; running_ < changes_.end(); ++running_)
     store::append_write(writes, changes_.at(running_).key, value_at(running_));
-  net_bytes_ = net_failure_bytes_ = 0;
+  net_bytes_ = net_exempt_bytes_ = 0;
   written_bytes_ = 0;
 }
 
 void Overlay::roll_back() {
   gap_high_.clear();
   while (changes_.end() > running_) changes_.pop_back();
-  net_bytes_ = net_failure_bytes_ = 0;
+  net_bytes_ = net_exempt_bytes_ = 0;
   written_bytes_ = 0;
 }
 

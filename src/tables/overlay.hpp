@@ -30,7 +30,7 @@ class Overlay {
   // As set(), without the search. Requires: `before` is what get() returns.
   void replace(std::string_view key, Value before, Value value);
   // What the running transaction adds to store::Version::data_bytes(); 0 if the data shrinks.
-  // A task's failure is recorded even beyond the quota, so deleting that record pays for nothing.
+  // Hooks and failures are recorded even beyond the quota, so deleting them pays for nothing.
   uint64_t growth_bytes() const;
   uint64_t written_bytes() const { return written_bytes_; }
   void commit(ByteWriter* writes);  // appends them as in store/layout.hpp
@@ -46,7 +46,7 @@ class Overlay {
   Changes::Position running_ = changes_.end();
   uint64_t written_bytes_ = 0;
   int64_t net_bytes_ = 0;
-  int64_t net_failure_bytes_ = 0;  // the part of `net_bytes_` that records failed attempts
+  int64_t net_exempt_bytes_ = 0;  // the part of `net_bytes_` that records hooks and failures
   // A range without rows, so that taking rows off one end does not pass the same deletions again.
   mutable std::string gap_low_, gap_high_;
 };

@@ -19,6 +19,9 @@ constexpr uint64_t kMemoryPerDataByte = 5;
 constexpr uint64_t kReservedBytesMax = 4 << 20;
 constexpr uint64_t kRoomPerReservedByte = 4;
 
+constexpr uint64_t kHeadroomBytesMin = 1 << 20;
+constexpr uint64_t kQuotaPerHeadroomByte = 16;
+
 }  // namespace
 
 uint64_t automatic_quota_bytes(uint64_t memory_limit_bytes) {
@@ -28,6 +31,12 @@ uint64_t automatic_quota_bytes(uint64_t memory_limit_bytes) {
 
 uint64_t QuotaLedger::room_bytes() const {
   return quota_bytes_ - std::min(quota_bytes_, held_bytes_);
+}
+
+uint64_t QuotaLedger::headroom_bytes() const {
+  const uint64_t extra_bytes = std::max(kHeadroomBytesMin, quota_bytes_ / kQuotaPerHeadroomByte);
+  const uint64_t limit_bytes = quota_bytes_ + std::min(extra_bytes, kNoQuota - quota_bytes_);
+  return limit_bytes - std::min(limit_bytes, held_bytes_);
 }
 
 QuotaAccount::QuotaAccount(QuotaLedger& ledger) : ledger_(ledger) { ++ledger_.accounts_; }
@@ -57,6 +66,10 @@ void QuotaAccount::end_batch() { set_part(&reserved_bytes_, 0); }
 
 bool QuotaAccount::admits(const CallResult& result) const {
   return result.has_failed || result.growth_bytes <= reserved_bytes_ + ledger_.room_bytes();
+}
+
+bool QuotaAccount::admits_start_hook(const CallResult& result) const {
+  return admits(result) || result.growth_bytes <= ledger_.headroom_bytes();
 }
 
 void QuotaAccount::proposed(const CallResult& result) {

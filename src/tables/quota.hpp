@@ -23,6 +23,7 @@ class QuotaLedger {
   friend class QuotaAccount;
 
   uint64_t room_bytes() const;
+  uint64_t headroom_bytes() const;  // the room, and what start hooks may add beyond it
 
   uint64_t quota_bytes_ = kNoQuota;
   uint64_t held_bytes_ = 0;  // by all accounts
@@ -43,6 +44,9 @@ class QuotaAccount {
 
   // Whether the result may be proposed now. A failure always may, so that a task can be retried.
   bool admits(const CallResult& result) const;
+  // Start hooks get a little more room, so that a new client can still connect and delete rows.
+  bool admits_start_hook(const CallResult& result) const;
+  bool is_beyond_headroom() const { return ledger_.headroom_bytes() == 0; }
   void proposed(const CallResult& result);
   void oldest_proposal_ended();
 

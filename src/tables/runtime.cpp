@@ -174,7 +174,7 @@ CallResult Runtime::invoke(const Batch& batch, const Method& method, uint64_t nu
   txn.argument_array = {argument_array_.data(), argument_array_.size()};
   CallResult result = Transaction(definition_, method, batch, tables_, buffers_, deadline_)
                           .run(txn, service_.methods[txn.method].run);
-  // The retry of a refused start hook would overwrite what its session has written meanwhile.
+  // Start hooks have some room beyond the quota, so the evaluator decides on them.
   const bool fits =
       tables_.growth_bytes() <= allowance_.room_bytes || method.kind == Method::Kind::session_start;
   if (!result.has_failed && result.app_code == 0 && !fits) result = failed_call(kOverQuotaReason);

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "tables/hook_upkeep.hpp"
 #include "tables/tasks.hpp"
 #include "tables/worker.hpp"
 
@@ -29,6 +30,10 @@ class TaskFeed {
   // The first attempt of the session's start hook is not applied yet.
   bool is_starting(SessionNum session) const {
     return first_starting_ && session >= first_starting_;
+  }
+  StartHook start_hook(SessionNum session) const {
+    if (!summary_.has_failed_starts()) return StartHook::settled;
+    return start_hook_of(tables_->tree(), session);
   }
 
  private:

@@ -32,6 +32,15 @@ Task task_of(std::string_view id) {
   return task;
 }
 
+std::string prefix_of(Space space, store::TaskKind kind) {
+  return store::key_in(space) + static_cast<char>(kind);
+}
+
+bool has_prefix(const store::Tree& tables, const std::string& prefix) {
+  const std::optional<store::Row> row = tables.first_from(prefix);
+  return row && row->key.starts_with(prefix);
+}
+
 template <class Wanted>
 void collect_keys(const store::Tree& tables, std::string from, size_t count_max,
                   const Wanted& is_wanted, std::vector<std::string>* keys) {
@@ -60,6 +69,22 @@ Task hook_of(const store::Row& row) {
   return {.kind = static_cast<store::TaskKind>(row.key.back()),
           .name = std::string(row.value),
           .session = store::number_in(row.key.substr(store::kSpaceBytes + 8, 8))};
+}
+
+Task scheduled_task_of(const store::Row& row) {
+  Task task = task_of(row.key.substr(store::kSpaceBytes));
+  task.attempts = store::number_in(row.value.substr(kPlaceBytes));
+  return task;
+}
+
+store::TaskKind kind_of_task(std::string_view key) {
+  const bool is_first_attempt = key.starts_with(store::key_in(Space::hooks));
+  return static_cast<store::TaskKind>(is_first_attempt ? key.back()
+                                                       : key[store::kSpaceBytes + kPlaceBytes]);
+}
+
+bool is_abandoned(std::string_view place) {
+  return !place.empty() && store::number_in(place.substr(1, 8)) == kAbandonedDeadlineMs;
 }
 
 uint64_t count_rows(const Overlay& tables, Space space) {
@@ -121,6 +146,8 @@ void schedule_retry(Overlay* tables, Task task, const std::string& reason, int64
 
 TaskSummary::TaskSummary(const store::Tree& tables)
     : has_hooks_(!hooks_after(tables, {}, 1).empty()),
+      has_failed_starts_(
+          has_prefix(tables, prefix_of(Space::tasks, store::TaskKind::session_start))),
       cluster_deadline_ms_(next_deadline_ms(tables, RAFTCS_TIMER_AFTER)),
       wall_deadline_ms_(next_deadline_ms(tables, RAFTCS_TIMER_AT)) {}
 
@@ -164,10 +191,17 @@ std::optional<int64_t> next_deadline_ms(const store::Tree& tables, int32_t clock
 
 std::string first_failure(const store::Tree& tables) {
   const std::string space = store::key_in(Space::failures);
-  const std::optional<store::Row> row = tables.first_from(space);
+  std::optional<store::Row> row = tables.first_from(space);
   if (!row || !row->key.starts_with(space)) return {};
-  return task_of(row->key.substr(space.size())).label() +
-         " has failed and will be retried: " + std::string(row->value);
+  // An abandoned start hook stays as long as its session, and must not hide the other kinds.
+  const auto other = tables.first_from(prefix_of(Space::failures, store::TaskKind::session_end));
+  if (other && other->key.starts_with(space)) row = other;
+  const Task task = task_of(row->key.substr(space.size()));
+  const std::string reason = row->value.empty() ? "see the leader's log" : std::string(row->value);
+  if (is_abandoned(tables.get(store::key_in(Space::tasks, task.id())).value_or("")))
+    return task.label() + " has failed, so its client works without it until it opens a new " +
+           "session: " + reason;
+  return task.label() + " has failed and will be retried: " + reason;
 }
 
 }  // namespace raftcs::tables

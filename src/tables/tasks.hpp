@@ -27,7 +27,13 @@ struct Task {
   std::string label() const;  // for messages
 };
 
-Task hook_of(const store::Row& row);  // of the space `hooks`
+Task hook_of(const store::Row& row);                 // of the space `hooks`
+Task scheduled_task_of(const store::Row& row);       // of the space `tasks`
+store::TaskKind kind_of_task(std::string_view key);  // in `hooks` or `due`
+
+// The deadline of a start hook that will not be retried. It is later than that of any timer.
+constexpr int64_t kAbandonedDeadlineMs = 9'100'000'000'000;
+bool is_abandoned(std::string_view place);  // a value of the space `tasks`
 
 // The rows of a space. Its count is a row too.
 uint64_t count_rows(const Overlay& tables, store::Space space);
@@ -46,10 +52,11 @@ class TaskSummary {
  public:
   explicit TaskSummary(const store::Tree& tables);
   bool has_hooks() const { return has_hooks_; }
+  bool has_failed_starts() const { return has_failed_starts_; }
   std::optional<int64_t> next_due_in_ms(Clocks now) const;  // 0 or less: a task is due
 
  private:
-  bool has_hooks_;
+  bool has_hooks_, has_failed_starts_;
   std::optional<int64_t> cluster_deadline_ms_, wall_deadline_ms_;
 };
 

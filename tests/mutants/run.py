@@ -187,6 +187,8 @@ MUTANTS = [
     Mutant('T1-overlay', 'a new worker runs before earlier proposals are applied', [replay(2)], ''),
     Mutant('T2', 'a refused call keeps its writes', [replay(1)], ''),
     Mutant('T4', "a command does not wait for its session's start hook", [replay(2)], ''),
+    Mutant('T4-retry', 'a failed start hook is retried after a command of its session',
+           [('unit_tables', 'HookUpkeep.*'), replay(8, ops=40, hooks=1, pressure=0)], ''),
     Mutant('T5', 'all timers fire when one is due', [replay(1)], ''),
     Mutant('T6', "a query's time comes from its member's clock", [replay(126)], ''),
     Mutant('T7', 'a full push window is never tried again',

@@ -80,12 +80,12 @@ void TableOracle::note_writes(Service& service, const rsm::Transaction& op) {
   });
 }
 
-void TableOracle::check_command(const Service& service, const ChainRun& run,
-                                const rsm::Transaction& op) {
+void TableOracle::check_command(Service& service, const ChainRun& run, const rsm::Transaction& op) {
   if (run.session != op.command.session) fail_("a table command ran for another session");
   if (service.has_hooks && !service.start_tried.contains(run.session))  // T4
     fail_("a command of session " + to_string(run.session) + " ran before its start hook");
   if (run.ending == Ending::throws) return;
+  if (service.has_hooks) service.commanded.insert(run.session);
   // An idempotency key does not outlive its service.
   ServiceNum& ran_on = commands_[{run.op.who, run.op.what}];
   if (ran_on == op.service) fail_("a table command was applied twice");  // T2
@@ -103,6 +103,8 @@ void TableOracle::check_task(Service& service, const ChainRun& run) {
   } else if (run.kind == ChainRun::Kind::session_start) {
     if (!service.started.insert(run.session).second || service.end_tried.contains(run.session))
       fail_("a start hook ran twice, or after the end hook");
+    if (service.commanded.contains(run.session))
+      fail_("a start hook took effect after a command of its session");
   } else if (!service.ended.insert(run.session).second || !model_.ended_at(run.session)) {
     fail_("an end hook ran twice, or for a live session");
   }

@@ -35,7 +35,7 @@ class TableOracle final : public TransactionObserver {
     std::map<std::string, int64_t> deadlines_ms;  // by timer
     std::map<std::string, uint64_t> row_bytes;    // of the declared tables, by key
     bool has_hooks = false;
-    std::set<SessionNum> start_tried, end_tried, started, ended;
+    std::set<SessionNum> start_tried, end_tried, started, ended, commanded;
   };
   struct Tally {  // of runs, and of the rejections and lost workers that excuse reruns
     uint64_t useful = 0, discarded = 0, undecided = 0, setbacks = 0;
@@ -44,7 +44,7 @@ class TableOracle final : public TransactionObserver {
   using Leadership = std::pair<ServiceNum, Term>;
 
   static void note_writes(Service& service, const rsm::Transaction& op);
-  void check_command(const Service& service, const ChainRun& run, const rsm::Transaction& op);
+  void check_command(Service& service, const ChainRun& run, const rsm::Transaction& op);
   uint64_t data_bytes();
   void check_task(Service& service, const ChainRun& run);
 

@@ -206,6 +206,13 @@ void TableService::step_commands() {
   if (!effects.lookup.empty())
     node_.out.apply.push_back(ApplyLookup{service_, epoch_, std::move(effects.lookup)});
   if (!effects.failure.empty()) log_failure(effects.failure);
+  if (effects.discarded_sessions > 0)
+    node_.log_line(
+        RAFTCS_LOG_ERROR,
+        label() + " discards the hooks of " + std::to_string(effects.discarded_sessions) +
+            " ended sessions: the tables exceed their memory quota, and " +
+            std::to_string(limits_.pending_hooks) +
+            " older hooks are waiting or failing. Correct the hooks, or see 'raftcs table quota'");
 }
 
 Mono TableService::next() const {

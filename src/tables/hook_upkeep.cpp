@@ -1,0 +1,86 @@
+// hook_upkeep.cpp: see hook_upkeep.hpp.
+#include "tables/hook_upkeep.hpp"
+
+#include <algorithm>
+#include <map>
+#include <string>
+
+#include "raftcs_tables.h"
+#include "tables/keys.hpp"
+#include "tables/tasks.hpp"
+
+namespace raftcs::tables {
+namespace {
+
+constexpr uint64_t kStartAttemptsAwaited = 2;
+
+// The key of the session's failed start hook, without the name of the session's key.
+std::string failed_start_prefix(uint64_t session) {
+  const Task hook{.kind = store::TaskKind::session_start, .session = session};
+  return store::key_in(store::Space::tasks, hook.id());
+}
+
+// In order, until `visit` returns false.
+template <class Visit>
+void visit_prefix(const store::Tree& tables, const std::string& prefix, const Visit& visit) {
+  tables.for_each_from(
+      prefix, [&](const store::Row& row) { return row.key.starts_with(prefix) && visit(row); });
+}
+
+}  // namespace
+
+StartHook start_hook_of(const store::Tree& tables, SessionNum session) {
+  const std::string prefix = failed_start_prefix(session.value);
+  const std::optional<store::Row> row = tables.first_from(prefix);
+  if (!row || !row->key.starts_with(prefix) || is_abandoned(row->value)) return StartHook::settled;
+  return scheduled_task_of(*row).attempts < kStartAttemptsAwaited ? StartHook::retrying
+                                                                  : StartHook::failing;
+}
+
+void abandon_start_hook(Overlay* tables, SessionNum session) {
+  const std::string prefix = failed_start_prefix(session.value);
+  const std::optional<store::Row> row = tables->first(prefix, after_prefix(prefix));
+  if (!row || is_abandoned(row->value)) return;
+  const Task hook = scheduled_task_of(*row);
+  const std::string reason_key = store::key_in(store::Space::failures, hook.id());
+  const std::string reason(tables->get(reason_key).value_or(""));
+  schedule(tables, hook, RAFTCS_TIMER_AT, kAbandonedDeadlineMs);
+  tables->set(reason_key, reason);
+}
+
+// A session loses all its hooks or none, so no start hook runs whose end hook is gone.
+uint64_t discard_excess_hooks(const store::Tree& applied, uint64_t kept, uint64_t bytes_max,
+                              Overlay* tables) {
+  uint64_t seen = 0;
+  uint64_t last_kept_session = 0;
+  const auto is_kept = [&](const Task& hook) {
+    if (++seen <= kept) last_kept_session = std::max(last_kept_session, hook.session);
+    return hook.session <= last_kept_session;
+  };
+  uint64_t sessions = 0;
+  const std::string failed_ends =
+      store::key_in(store::Space::tasks) + static_cast<char>(store::TaskKind::session_end);
+  visit_prefix(applied, failed_ends, [&](const store::Row& row) {
+    if (const Task hook = scheduled_task_of(row); !is_kept(hook)) {
+      unschedule(tables, hook);
+      ++sessions;
+    }
+    return tables->written_bytes() < bytes_max;
+  });
+  std::map<uint64_t, std::string_view> start_keys;
+  visit_prefix(applied, store::key_in(store::Space::hooks), [&](const store::Row& row) {
+    const Task hook = hook_of(row);
+    if (is_kept(hook)) return true;
+    if (hook.kind == store::TaskKind::session_start) {
+      start_keys.emplace(hook.session, row.key);
+      return true;
+    }
+    if (const auto start = start_keys.extract(hook.session)) take_task(tables, start.mapped());
+    take_task(tables, row.key);
+    ++sessions;
+    return tables->written_bytes() < bytes_max;
+  });
+  return sessions;
+}
+
+}  // namespace raftcs::tables
